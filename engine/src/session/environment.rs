@@ -100,6 +100,7 @@ impl Session {
             read_only,
             isolation,
             rights,
+            is_as_of,
             lists,
             database,
             process_id: _,
@@ -123,7 +124,7 @@ impl Session {
         follow(deferred, &self.deferred);
         lists.clone_from(&self.lists);
         (*login, *session, *database_id) = (self.identity.login, self.identity.session_role(), self.database_id);
-        (*read_only, *isolation) = (block.read_only, level_name(block.isolation));
+        (*read_only, *isolation, *is_as_of) = (block.read_only, level_name(block.isolation), block.as_of.is_some());
         Arc::clone(shared)
     }
 
@@ -148,6 +149,7 @@ impl Session {
             read_only: false,
             isolation: "",
             rights: view.clone(),
+            is_as_of: false,
             state: self.state.clone(),
             lists: None,
             started: self.gateway.started,

@@ -11,7 +11,8 @@
 
 use super::Session;
 use crate::error::{Error, SqlState};
-use quorate_exec::Notice;
+use quorate_exec::settings::Setter;
+use quorate_exec::{Authority, Notice};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, Ownership, Role, RoleId, SearchPath};
 use std::sync::{Arc, Weak};
@@ -53,8 +54,15 @@ impl Default for Identity {
 
 impl Identity {
     /// The identity right after login.
-    pub(super) fn of(role: &Role) -> Identity {
-        Identity { login: role.id, session: (role.name.clone(), role.id), ..Identity::default() }
+    pub(super) fn of(role: &Role, view: &CatalogView, database: DatabaseId) -> Identity {
+        let actor = Arc::new(Actor::new(view, database, role.id));
+        Identity { login: role.id, session: (role.name.clone(), role.id), actor, ..Identity::default() }
+    }
+
+    /// The current role as it changes settings outside of a transaction.
+    pub(super) fn setter<'s>(&'s self, rights: &'s CatalogView, database: DatabaseId) -> Setter<'s> {
+        let roles = (self.login, self.session_role());
+        Setter { actor: &self.actor, authority: Authority::Session, rights, roles, database, in_transaction: false }
     }
 
     /// The role of the session, whatever SET ROLE has made of it.
@@ -87,7 +95,7 @@ impl Session {
     }
 
     /// Looks the roles up, their rights, and the schemas that names without one are looked for in.
-    fn identify(&mut self, view: &Arc<CatalogView>) {
+    pub(super) fn identify(&mut self, view: &Arc<CatalogView>) {
         let identity = &mut self.identity;
         let role = |setting| self.settings.get(setting).unwrap_or_default().to_owned();
         let (session, current) = (role(AUTHORIZATION), role(ROLE));
@@ -121,22 +129,13 @@ impl Session {
         }
     }
 
-    /// Fails if SET ROLE or SET SESSION AUTHORIZATION may not make this role of the session, or the role may not set this value.
-    pub(super) async fn may_become(&mut self, setting: &str, value: Option<&[String]>) -> Result<(), Error> {
-        for value in value.unwrap_or_default() {
-            quorate_exec::settings::may_set(&self.identity.actor, setting, value)?;
+    /// Takes the options of the connection, with the rights of the role that has logged in.
+    pub(super) fn apply_options(&mut self, view: &CatalogView, options: Vec<(String, String)>) -> Result<(), Error> {
+        for (name, value) in options {
+            self.identity.setter(view, self.database_id).allow(&name, Some(&value))?;
+            Arc::make_mut(&mut self.settings).set_default(&name, &value)?;
         }
-        let (Some([name]), ROLE | AUTHORIZATION) = (value, setting) else { return Ok(()) };
-        if setting == ROLE && name == "none" {
-            return Ok(());
-        }
-        self.follow_rights(self.gateway.runtime.now()).await?;
-        let view = match self.rights_view().cloned() {
-            Some(view) => view,
-            None => Box::pin(self.current_catalog()).await?,
-        };
-        let who = (self.identity.login, self.identity.session_role());
-        view.role_to_become(setting, name, who, self.database_id).map(|_| ())
+        Ok(())
     }
 
     /// Takes the settings that the catalog has for the session: those of the role in this database go before those of the

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   GRANT, REVOKE, DROP ROLE   commit ─► post the ID to all nodes ─► answer the client
+//!   policies, views, routines  the same
 //!   a statement in a block     a newer ID is posted, or the last look is a second old ─► read the newest catalog
 //! ```
 //! So a statement pays no request for it. The second bounds how long a node that misses the post goes on with the old rights.
@@ -12,8 +13,10 @@ use super::block::Block;
 use super::prepared::Planned;
 use crate::error::Error;
 use quorate_exec::catalog::store::{descriptor_key, record_key};
+use quorate_exec::history::with_dropped;
 use quorate_net::runtime::Instant;
-use quorate_planner::catalog::{Actor, CatalogView};
+use quorate_planner::catalog::CatalogView;
+use quorate_planner::plan::Needs;
 use quorate_storage::Span;
 use quorate_txn::Isolation;
 use std::sync::Arc;
@@ -22,7 +25,35 @@ use std::time::Duration;
 /// How long a transaction relies on posts alone.
 const TRUSTED_FOR: Duration = Duration::from_secs(1);
 
+/// The catalog whose rights count for a transaction that sees an older one.
+pub struct NewerRights {
+    /// The newest catalog, with the last state of the objects that were dropped since, and with the transaction's own changes.
+    catalog: Arc<CatalogView>,
+    /// The transaction's catalog when its changes were last taken over.
+    merged: Arc<CatalogView>,
+}
+
 impl Block {
+    /// Takes over the changes that the transaction has made to its catalog, or has rolled back.
+    fn merge_rights(&mut self) {
+        if let (Some(rights), Some(view)) = (&mut self.rights, &self.view)
+            && !Arc::ptr_eq(&rights.merged, view)
+        {
+            let catalog = Arc::new(rights.catalog.with_changes(&rights.merged, view));
+            *rights = NewerRights { catalog, merged: view.clone() };
+        }
+    }
+
+    /// Goes on with the catalog that the transaction's DDL has made.
+    pub(super) fn change_view(&mut self, view: Arc<CatalogView>) {
+        self.changes_rights |= self.view.as_ref().is_some_and(|before| before.access_differs_in(&view));
+        let before = self.view.replace(view);
+        if !std::mem::replace(&mut self.overlay, true) {
+            self.base = before;
+        }
+        self.merge_rights();
+    }
+
     /// Whether each statement sees the newest catalog anyway.
     fn follows_catalog(&self) -> bool {
         self.isolation == Isolation::ReadCommitted && self.as_of.is_none() && !self.overlay
@@ -34,45 +65,59 @@ impl Session {
     pub(super) async fn follow_rights(&mut self, now: Instant) -> Result<(), Error> {
         let posted = self.gateway.client.posted_catalog().0;
         let Some(block) = &mut self.block else { return Ok(()) };
-        let Some(seen) = block.view.as_ref().map(|view| view.version()) else { return Ok(()) };
-        let is_past = block.as_of.is_some();
-        block.rights.take_if(|rights| !is_past && rights.version() <= seen);
+        let Some(view) = &block.view else { return Ok(()) };
+        // The rights were gathered for one version of the catalog, and the transaction may have moved to another.
+        if block.rights.take_if(|rights| rights.merged.version() != view.version()).is_some() {
+            block.rights_read = None;
+        }
+        let known = block.rights.as_ref().map_or(view.version(), |rights| rights.catalog.version());
         let is_due = block.rights_read.is_none_or(|read| now.saturating_duration_since(read) >= TRUSTED_FOR);
-        let is_outdated = posted > block.rights.as_ref().map_or(seen, |rights| rights.version());
-        if (is_due || is_outdated) && !block.follows_catalog() {
-            let newest = Box::pin(self.current_catalog()).await?;
-            if let Some(block) = &mut self.block {
-                block.rights = Some(newest).filter(|newest| is_past || newest.version() > seen);
-                block.rights_read = Some(now);
-            }
+        if (is_due || posted > known) && !block.follows_catalog() {
+            self.read_rights(known, now).await?;
+        }
+        if let Some(block) = self.block.as_mut().filter(|block| block.rights.is_some()) {
+            block.merge_rights();
         }
         self.know_rights();
         Ok(())
     }
 
-    /// The catalog that roles and their rights are taken from. The transaction's own changes count, unless others have changed
-    /// its role meanwhile.
+    /// Takes the rights of the newest catalog, if that is newer than the version `known`.
+    #[crate::boxed]
+    async fn read_rights(&mut self, known: u64, now: Instant) -> Result<(), Error> {
+        let newest = self.current_catalog().await?;
+        let Some(block) = &mut self.block else { return Ok(()) };
+        let base = if block.overlay { &block.base } else { &block.view };
+        if let Some(base) = base.clone().filter(|_| newest.version() > known) {
+            let catalog = with_dropped(&self.gateway.client, newest, &base).await?;
+            block.rights = Some(NewerRights { catalog, merged: base });
+        }
+        block.rights_read = Some(now);
+        Ok(())
+    }
+
+    /// The catalog that roles and their rights are taken from.
     pub(super) fn rights_view(&self) -> Option<&Arc<CatalogView>> {
         let block = self.block.as_ref()?;
-        let actor = |view| Actor::new(view, self.database_id, self.identity.current_role());
-        match (&block.rights, block.base.as_ref().filter(|_| block.overlay)) {
-            (Some(now), Some(base)) if actor(now) == actor(base) => block.view.as_ref(),
-            (now, _) => now.as_ref().or(block.view.as_ref()),
-        }
+        block.rights.as_ref().map(|rights| &rights.catalog).or(block.view.as_ref())
     }
 
     /// Fails if the session may not run a plan.
     pub(super) fn permit(&self, planned: &Planned) -> Result<(), Error> {
+        self.permit_needs(&planned.program.plan.needs)
+    }
+
+    /// As [`Session::permit`], for a plan that is not kept.
+    pub(super) fn permit_needs(&self, needs: &Needs) -> Result<(), Error> {
         let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;
         let view = block.view.as_deref().ok_or_else(|| Error::internal("the transaction has no catalog"))?;
-        let (needs, actor) = (&planned.program.plan.needs, &self.identity.actor);
+        let actor = &self.identity.actor;
         if self.settings.derived().refuses_policies {
             needs.refuse_policies(view)?;
         }
-        match (&block.rights, block.base.as_ref().filter(|_| block.overlay)) {
-            (None, _) => needs.check(view, actor),
-            (Some(now), None) => needs.check_past(now, view, actor),
-            (Some(now), Some(base)) => needs.check(view, actor).and_then(|()| needs.check_kept(now, base, actor)),
+        match &block.rights {
+            None => needs.check(view, actor),
+            Some(now) => needs.check_past(&now.catalog, view, actor, block.as_of.is_some()),
         }
     }
 

@@ -7,7 +7,8 @@ use super::execution::{ExecuteMode, Execution};
 use super::prepared::describe;
 use super::{ColumnDesc, CommandTag, Notice, Row, Session};
 use crate::error::{Error, SqlState};
-use quorate_exec::settings::{boolean, joined, names, unknown_setting};
+use quorate_exec::settings::{Setter, boolean, joined, names, needs_rights, unknown_setting};
+use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{IsolationLevel, TransactionModes};
 use quorate_planner::plan::OutputColumn;
 use quorate_types::{Text, Type, Value};
@@ -76,42 +77,49 @@ impl Session {
                 false => Ok(CommandTag::new("SET")),
             };
         }
-        self.may_become(name, value).await?;
+        if needs_rights(name) {
+            self.follow_rights(self.gateway.runtime.now()).await?;
+        }
+        let rights = match self.rights_view().cloned() {
+            None if needs_rights(name) => Some(Box::pin(self.current_catalog()).await?),
+            known => known,
+        };
         if local {
             self.warn_outside_of_blocks("SET LOCAL", mode);
         }
-        let shared = self.shares_transaction(mode);
-        let settings = Arc::make_mut(&mut self.settings);
-        match value {
-            Some(values) => settings.set(name, &joined(name, values)?, local, shared)?,
-            None if local => {
-                let value = settings.default_of(name)?.to_owned();
-                settings.set(name, &value, true, shared)?;
-            }
-            None => settings.reset(name, shared)?,
-        }
-        if name == "session_authorization" {
-            // Changing the session user resets the role.
-            settings.set("role", "none", local, shared)?;
-        }
-        self.settings_changed();
-        Ok(CommandTag::new("SET"))
+        let value = value.map(|values| joined(name, values)).transpose()?;
+        self.change_setting(rights, (name, value.as_deref()), local, mode).map(|()| CommandTag::new("SET"))
     }
 
     pub(super) fn reset(&mut self, name: Option<&str>, mode: ExecuteMode) -> Result<CommandTag, Error> {
-        let shared = self.shares_transaction(mode);
-        let settings = Arc::make_mut(&mut self.settings);
         match name {
-            Some(name) => {
-                settings.reset(name, shared)?;
-                if name == "session_authorization" {
-                    settings.set("role", "none", false, shared)?;
-                }
+            Some(name) => self.change_setting(self.rights_view().cloned(), (name, None), false, mode)?,
+            None => {
+                let shared = self.shares_transaction(mode);
+                Arc::make_mut(&mut self.settings).reset_all(shared)?;
+                self.settings_changed();
             }
-            None => settings.reset_all(shared)?,
         }
-        self.settings_changed();
         Ok(CommandTag::new("RESET"))
+    }
+
+    /// SET, or RESET without a value. Without a catalog of `rights`, the newest that this node knows will do.
+    fn change_setting(
+        &mut self,
+        rights: Option<Arc<CatalogView>>,
+        (name, value): (&str, Option<&str>),
+        local: bool,
+        mode: ExecuteMode,
+    ) -> Result<(), Error> {
+        let rights = rights.or_else(|| self.gateway.catalog.latest()).unwrap_or_default();
+        if needs_rights(name) {
+            self.identify(&rights);
+        }
+        let in_transaction = self.shares_transaction(mode);
+        let setter = Setter { in_transaction, ..self.identity.setter(&rights, self.database_id) };
+        setter.set(Arc::make_mut(&mut self.settings), name, value, local)?;
+        self.settings_changed();
+        Ok(())
     }
 
     pub(super) fn show(&self, name: Option<&str>) -> Result<Execution, Error> {

@@ -53,10 +53,7 @@ impl Session {
     /// Lets the open transaction go on with the catalog that its DDL has made.
     pub(super) fn adopt(&mut self, change: &mut CatalogChange) {
         if let (Some(block), Some(view)) = (&mut self.block, change.view.take()) {
-            let before = block.view.replace(view);
-            if !std::mem::replace(&mut block.overlay, true) {
-                block.base = before;
-            }
+            block.change_view(view);
         }
         let Some(schema) = change.temporary else { return };
         let all = self.gateway.temporaries.clone();

@@ -58,7 +58,7 @@ fn named(need: &Need) -> Option<u32> {
             ) || *class == ObjectClass::Type && *id >= quorate_planner::catalog::FIRST_USER_OID;
             has_descriptor.then_some(*id)
         }
-        Need::CreateDatabases(_) | Need::Comment(_) | Need::Call { .. } => None,
+        Need::CreateDatabases(_) | Need::Comment(_) | Need::StoredCall(_) | Need::Call { .. } => None,
     }
 }
 

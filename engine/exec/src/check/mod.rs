@@ -5,6 +5,7 @@
 //!        └─► a sum of the hashes of each index's entries  ═?═  the same sum over the stored entries        (index.rs)
 //! ```
 //! Invariant: damage is a finding, never an error; nothing is written.
+//! Invariant: the expressions of a table are evaluated as its owner.
 
 mod index;
 
@@ -61,11 +62,9 @@ struct Checker {
 
 /// Checks a table that stores rows. The result has at least one finding.
 pub async fn check_table(context: &mut Context<'_>, table: &Table) -> Result<Vec<Finding>> {
-    let facts = context.env.facts.clone();
-    context.env.facts = ddl::restore::facts_for(&facts, &facts.catalog, table);
-    let findings = Checker::new(&facts.catalog, table)?.run(context).await;
-    context.env.facts = facts;
-    findings
+    let catalog = context.env.facts.catalog.clone();
+    let context = &mut *ddl::restore::as_table_owner(context, &catalog, table)?;
+    Checker::new(&catalog, table)?.run(context).await
 }
 
 /// A table as findings name it, with its database and schema.
@@ -136,7 +135,7 @@ impl Checker {
     async fn decoded(&mut self, context: &mut Context<'_>, value: &[u8]) -> Result<Row> {
         interrupt::turn(8).await?;
         let mut rows = [self.layout.decode(value)?];
-        ddl::compute(context.env, &self.layout, &self.bound, &mut rows).await?;
+        ddl::compute_again(context.env, &self.layout, &self.bound, &mut rows).await?;
         let [row] = rows;
         Ok(row)
     }
@@ -234,9 +233,9 @@ async fn value_of(context: &mut Context<'_>, expr: &Expr, row: &Row) -> Result<R
     }
 }
 
-/// The message of an error that comes of a row's values; any other error ends the check.
+/// The message of an error that comes of a row's values or of the owner's rights; any other error ends the check.
 fn finding_of(error: Error) -> Result<String> {
     let is_of_data =
-        |state: SqlState| ["22", "23", "XX001", "P0"].iter().any(|class| state.as_str().starts_with(class));
+        |state: SqlState| ["22", "23", "42501", "XX001", "P0"].iter().any(|class| state.as_str().starts_with(class));
     if error.sqlstate().is_some_and(is_of_data) { Ok(error.message().to_owned()) } else { Err(error) }
 }

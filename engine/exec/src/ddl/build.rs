@@ -9,8 +9,11 @@ use super::super::sequence::retry;
 use super::super::{Env, Row};
 use super::writer::Writer;
 use crate::dml::duplicated_key;
+use crate::routine::{Authority, as_owner};
 use quorate_planner::binder::bind_indexes;
-use quorate_planner::catalog::{Index, IndexId, Table};
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::stored::Used;
+use quorate_planner::catalog::{CatalogView, Index, IndexId, Table};
 use quorate_planner::plan::BoundIndex;
 use quorate_storage::Span;
 use quorate_txn::{Isolation, Scan, Transaction, TxnId, WriteBatch};
@@ -65,18 +68,35 @@ pub async fn build_index(writer: &mut Writer<'_, '_>, table: &Table, index: &Ind
     let mut rows = Rows::new(writer, &layout);
     while let Some(mut page) = rows.next(writer).await? {
         writer.context.env.facts.job.wrote(page.len());
-        compute(writer.context.env, &layout, &bound, &mut page).await?;
+        compute(writer.context.env, &writer.view, &layout, &bound, &mut page).await?;
         write_entries(writer, &layout, Some(0), &Arc::new(page)).await?;
     }
     Ok(())
 }
 
-/// Appends to rows the values that the indexes of `layout` compute.
-pub async fn compute(env: &mut Env, layout: &TableLayout, bound: &[BoundIndex], rows: &mut [Row]) -> Result<()> {
-    if bound.is_empty() {
+/// Appends to rows the values that the indexes of `layout` compute, as the owner that `catalog` gives the table.
+pub async fn compute(
+    env: &mut Env,
+    catalog: &CatalogView,
+    layout: &TableLayout,
+    bound: &[BoundIndex],
+    rows: &mut [Row],
+) -> Result<()> {
+    if bound.is_empty() || rows.is_empty() {
         return Ok(());
     }
-    for row in rows {
+    let env = &mut *as_owner(env, catalog.owner(ObjectClass::Table, layout.table.id.0), Authority::Restricted)?;
+    for used in layout.table.indexes.iter().flat_map(Index::texts).flat_map(|text| text.uses()) {
+        if let Used::Routine(id) = used {
+            env.may_call(id)?;
+        }
+    }
+    compute_again(env, layout, bound, rows).await
+}
+
+/// Appends those values to rows that have had them before. The caller has taken the authority of the owner.
+pub async fn compute_again(env: &mut Env, layout: &TableLayout, bound: &[BoundIndex], rows: &mut [Row]) -> Result<()> {
+    for row in rows.iter_mut().filter(|_| !bound.is_empty()) {
         interrupt::turn(8).await?;
         layout.compute(env, bound, row)?;
     }
@@ -104,7 +124,7 @@ pub async fn rebuild(
 pub async fn write_rows(writer: &mut Writer<'_, '_>, layout: &TableLayout, mut rows: Vec<Row>) -> Result<()> {
     writer.context.env.facts.job.wrote(rows.len());
     let bound = bind_indexes(&writer.view, &layout.table)?;
-    compute(writer.context.env, layout, &bound, &mut rows).await?;
+    compute(writer.context.env, &writer.view, layout, &bound, &mut rows).await?;
     let rows = Arc::new(rows);
     for place in layout.indexes() {
         write_entries(writer, layout, place, &rows).await?;
@@ -112,10 +132,10 @@ pub async fn write_rows(writer: &mut Writer<'_, '_>, layout: &TableLayout, mut r
     Ok(())
 }
 
-/// Writes the entries of rows that are in the primary index already into the other indexes.
+/// Writes the entries of restored rows into the other indexes. The writer must have the authority of the table's owner.
 pub async fn write_secondary(writer: &mut Writer<'_, '_>, layout: &TableLayout, mut rows: Vec<Row>) -> Result<()> {
     let bound = bind_indexes(&writer.view, &layout.table)?;
-    compute(writer.context.env, layout, &bound, &mut rows).await?;
+    compute_again(writer.context.env, layout, &bound, &mut rows).await?;
     let rows = Arc::new(rows);
     for place in 0..layout.secondary.len() {
         write_entries(writer, layout, Some(place), &rows).await?;

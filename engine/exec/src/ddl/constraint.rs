@@ -5,6 +5,7 @@ use super::super::{Env, Row};
 use super::build::Rows;
 use super::definition;
 use super::writer::Writer;
+use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{ForeignKey, Reference, Table, TableId};
 use quorate_planner::plan::ddl::{NewCheck, NewForeignKey};
 use quorate_planner::plan::{Expr, ForeignKeyLink};
@@ -63,6 +64,7 @@ pub async fn add_check(writer: &mut Writer<'_, '_>, table: TableId, check: &NewC
 async fn validate_check(writer: &mut Writer<'_, '_>, table: TableId, name: &str, condition: &Expr) -> Result<()> {
     let table = writer.table(table)?;
     let layout = TableLayout::new(table.clone());
+    let writer = &mut *writer.as_owner(ObjectClass::Table, table.id.0)?;
     let mut rows = Rows::new(writer, &layout);
     while let Some(page) = rows.next(writer).await? {
         for row in &page {

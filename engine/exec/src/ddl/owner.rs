@@ -27,7 +27,7 @@ pub async fn set(writer: &mut Writer<'_, '_>, (class, id): Owned, owner: &RoleSp
         writer.context.env.notice(Notice { hint: Some(hint), ..notice });
         return Ok(());
     }
-    if writer.view.owner(class, id) == new.id {
+    if writer.view.owner(class, id) == Some(new.id) {
         return Ok(());
     }
     refuse_owned(writer, class, id)?;
@@ -106,7 +106,7 @@ pub async fn reassign(writer: &mut Writer<'_, '_>, from: &[RoleSpec], to: &RoleS
         return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "permission denied to reassign objects"));
     }
     for (class, id) in objects(writer) {
-        if roles.iter().any(|role| role.id == writer.view.owner(class, id)) {
+        if roles.iter().any(|role| Some(role.id) == writer.view.owner(class, id)) {
             give(writer, (class, id), new.id).await?;
         }
     }
@@ -119,7 +119,7 @@ pub async fn drop_owned(writer: &mut Writer<'_, '_>, specs: &[RoleSpec], cascade
     let ids: Vec<RoleId> = roles.iter().map(|role| role.id).collect();
     let mut owned = Vec::new();
     for (class, id) in objects(writer) {
-        if ids.contains(&writer.view.owner(class, id)) && class != ObjectClass::Database {
+        if writer.view.owner(class, id).is_some_and(|owner| ids.contains(&owner)) && class != ObjectClass::Database {
             owned.push(Object::whole(id));
             continue;
         }

@@ -415,7 +415,7 @@ pub async fn set(
 fn change_settings(writer: &Writer<'_, '_>, settings: &mut Settings, change: &SettingChange) -> Result<()> {
     let (name, value) = match change {
         SettingChange::Reset(None) => {
-            settings.clear();
+            settings.retain(|(name, _)| settings::may_set(&writer.actor(), name).is_err());
             return Ok(());
         }
         SettingChange::Reset(Some(name)) | SettingChange::Set(name, None) => (name, None),
@@ -425,8 +425,8 @@ fn change_settings(writer: &Writer<'_, '_>, settings: &mut Settings, change: &Se
         }
     };
     let name = canonical(name);
+    settings::may_set(&writer.actor(), &name)?;
     if let Some(value) = &value {
-        settings::may_set(&writer.actor(), &name, value)?;
         // Roles are looked up when a session begins.
         settings::Settings::new().set(&name, value, false, false)?;
     }

@@ -18,24 +18,31 @@ pub async fn create(ddl_context: &mut DdlContext<'_>, schema: &Ddl, elements: &[
     let mut view = changed.view.take().ok_or_else(|| Error::internal("CREATE SCHEMA changed nothing"))?;
     let new = view.schemas(facts.database_id).find(|schema| facts.catalog.schema(schema.id).is_none()).cloned();
     let new = new.ok_or_else(|| Error::internal("CREATE SCHEMA made no schema"))?;
-    let owner = view.owner(ObjectClass::Schema, new.id.0);
+    let owner =
+        view.owner(ObjectClass::Schema, new.id.0).ok_or_else(|| Error::internal("a new schema has no owner"))?;
     let mut path = SearchPath::clone(&facts.search_path);
     path.schemas.insert(0, new.name.clone());
     // The objects exist in this transaction alone.
     ddl_context.in_block = true;
     for sql in elements {
-        let ddl = plan(sql, &view, &path, &Actor::new(&view, facts.database_id, owner))?;
+        let rights = facts.rights.with_changes(&facts.catalog, &view);
+        let ddl = plan(sql, (&view, &rights), &path, &Actor::new(&rights, facts.database_id, owner))?;
         view = change_in(ddl_context, &ddl, view.clone(), Some(owner)).await?.view.unwrap_or(view);
     }
     Ok(CatalogChange { view: Some(view), ..changed })
 }
 
-fn plan(sql: &str, catalog: &CatalogView, path: &SearchPath, actor: &Actor) -> Result<Box<Ddl>> {
+fn plan(
+    sql: &str,
+    (catalog, rights): (&CatalogView, &CatalogView),
+    path: &SearchPath,
+    actor: &Actor,
+) -> Result<Box<Ddl>> {
     let wrong =
         || Error::new(SqlState::SYNTAX_ERROR, "CREATE SCHEMA takes CREATE TABLE, VIEW, INDEX and SEQUENCE, and GRANT");
     let context = BindContext { catalog, path, sql, parameters: &[], literals: false, actor: Some(actor) };
     let plan = compile::plan(parser::parse(sql)?.first().ok_or_else(wrong)?, context, Options::default())?;
-    plan.needs.check(catalog, actor)?;
+    plan.needs.check_past(rights, catalog, actor, false)?;
     match &plan.body {
         PlanBody::Ddl(ddl) if !matches!(&**ddl, Ddl::CreateTable(create) if has_rows(create)) => Ok(ddl.clone()),
         _ => Err(wrong()),

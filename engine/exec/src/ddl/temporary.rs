@@ -1,12 +1,15 @@
 //! Temporary relations: ordinary ones in a schema that belongs to a session, `pg_temp_` and its id.
 //!
 //! Invariant: the rows of a temporary table are deleted by the transaction that drops, truncates or rewrites it.
+//! Invariant: only its own session adds a name to a temporary schema, where it would hide other objects from that session.
 
 use super::drop;
 use super::writer::Writer;
+use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
     Descriptor, Index, Object, POSTGRES_ROLE, Persistence, Schema, SchemaId, TEMPORARY_SCHEMA, Table,
 };
+use quorate_planner::plan::needs::denied_object;
 use quorate_storage::Feature;
 use quorate_txn::Scan;
 use quorate_types::error::{Error, Result, SqlState};
@@ -25,6 +28,25 @@ impl Writer<'_, '_> {
         self.put(Descriptor::Schema(schema)).await?;
         (self.owner, self.temporary) = (creator, Some(id));
         Ok(id)
+    }
+
+    /// Fails unless an object may take a new name in its schema, if that is or was a temporary one.
+    pub(super) fn check_temporary(&self, after: &Descriptor, before: Option<&Descriptor>) -> Result<()> {
+        let (to, from) = (after.schema(), before.map(|before| before.schema()));
+        if let Some(schema) = to.filter(|schema| self.view.is_temporary(*schema)) {
+            let env = &*self.context.env;
+            if ![self.temporary, env.facts.search_path.temporary].contains(&Some(schema)) {
+                let denied = denied_object(&self.view, ObjectClass::Schema, schema.0);
+                return denied.map_err(|error| error.with_detail("It is the temporary schema of another session."));
+            }
+            env.nesting.authority.refuse_restricted("create temporary objects")?;
+        }
+        let is_moved = from.is_some_and(|from| from != to);
+        if is_moved && to.into_iter().chain(from.flatten()).any(|schema| self.view.is_temporary(schema)) {
+            let message = "cannot move objects into or out of temporary schemas";
+            return Err(Error::unsupported(message, "Create the object in that schema."));
+        }
+        Ok(())
     }
 
     /// The persistence that a table is stored with: beside nodes of 0.2.0, UNLOGGED is accepted and not noted.

@@ -1,16 +1,18 @@
 //! Referential actions: the fate of children whose parent is deleted or changes its key.
 //!
 //! Children that follow their parents may be parents too. They are written by a [`TableWriter`], which queues the next step, so
-//! rows can refer to each other in chains of any length.
+//! rows can refer to each other in chains of any length. The defaults, checks and BEFORE triggers of a child run as its owner.
 
 use super::super::Env;
 use super::super::memory::LISTED;
+use super::super::routine::{Authority, as_owner};
 use super::super::run::Context;
 use super::events::{Cause, Check, check_later};
 use super::foreign_key::{find_children, key_at};
 use super::layout::TableLayout;
 use super::writer::{Change, TableWriter};
 use super::{Row, violation};
+use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{ForeignKeyRule, TableId};
 use quorate_planner::plan::{ForeignKeyAction, ForeignKeyLink};
 use quorate_txn::{LockMode, LockWait};
@@ -92,6 +94,14 @@ pub(super) async fn run(context: &mut Context<'_>, cascade: Cascade) -> Result<(
             context.txn.get_many_columns(rows, Some((mode, LockWait::Wait)), &None).await?;
         }
     }
+    let mut as_child_owner;
+    let context = if !families.is_empty() && evaluates_expressions(action) {
+        let owner = context.env.facts.catalog.owner(ObjectClass::Table, link.child.id.0);
+        as_child_owner = as_owner(context, owner, Authority::Definer)?;
+        &mut *as_child_owner
+    } else {
+        context
+    };
     let mut changes = Vec::new();
     for (key, children) in families {
         let rule = key.rule(link);
@@ -108,6 +118,13 @@ pub(super) async fn run(context: &mut Context<'_>, cascade: Cascade) -> Result<(
     }
     let rules = action.rules.as_ref().ok_or_else(|| Error::internal("rows follow a key that has no action"))?;
     TableWriter::following(layout, rules, &cascade.actions).apply(context, &mut changes).await
+}
+
+/// Whether any code of the child runs when its rows follow their parents.
+fn evaluates_expressions(action: &ForeignKeyAction) -> bool {
+    let Some(rules) = &action.rules else { return false };
+    let checks = rules.checks.len() + rules.waiting_checks.len() + rules.above.len() + action.domains.len();
+    rules.triggers.is_some() || checks + rules.generated.len() + rules.indexes.len() + action.defaults.len() > 0
 }
 
 /// The lock that a statement would take for the same change of a child.

@@ -137,7 +137,7 @@ impl Deferred {
                 if let (Cause::Trigger(firing), [old, new]) = (&check.cause, check.values.as_slice())
                     && env.facts.catalog.trigger(check.constraint).is_some()
                 {
-                    firing.fire((&mut *txn, &state.client), env, [old.clone(), new.clone()], None).await?;
+                    firing.fire_deferred((&mut *txn, &state.client), env, [old.clone(), new.clone()]).await?;
                 }
             }
         }

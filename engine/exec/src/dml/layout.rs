@@ -71,7 +71,7 @@ impl TableLayout {
         }
         // An entry is found again by computing it again, perhaps in a session that writes numbers differently.
         let style = std::mem::take(&mut env.types.style);
-        let done = indexes.iter().try_for_each(|index| append_values(env, index, row));
+        let done = env.without_execute(|env| indexes.iter().try_for_each(|index| append_values(env, index, row)));
         env.types.style = style;
         done?;
         let is_whole = row.len() == self.table.columns.len() + self.computed;

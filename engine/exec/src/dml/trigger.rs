@@ -8,10 +8,11 @@
 //! to look at a table: it pauses, the batch is written, and it goes on.
 
 use super::super::memory::LISTED;
-use super::super::routine::{Host, Invocation};
+use super::super::routine::{Authority, Host, Invocation, as_owner};
 use super::super::{Context, Env, Row};
 use super::events::{Cause, Check, check_later};
 use super::writer::{Change, TableWriter};
+use quorate_planner::catalog::RoleId;
 use quorate_planner::catalog::trigger::{Events, Timing, Trigger};
 use quorate_planner::plan::Triggers;
 use quorate_txn::{Client, LockMode, LockWait, Transaction};
@@ -27,6 +28,8 @@ pub(super) struct Firing {
     triggers: Arc<Triggers>,
     place: usize,
     event: Events,
+    /// The authority and the role of the statement that has caused the event.
+    issuer: (Authority, RoleId),
 }
 
 /// The triggers that wait for the end of a statement.
@@ -63,7 +66,10 @@ impl Firing {
             it.events.has(event) && (it.timing, it.for_each_row) == (timing, for_each_row) && it.is_enabled(is_replica)
         };
         let places = (0..triggers.list.len()).filter(|place| fires(&triggers.list[*place].trigger));
-        places.map(|place| Firing { triggers: triggers.clone(), place, event }).collect()
+        let (authority, actor) = env.issuer();
+        places
+            .map(|place| Firing { triggers: triggers.clone(), place, event, issuer: (authority, actor.role) })
+            .collect()
     }
 
     fn trigger(&self) -> &Trigger {
@@ -110,6 +116,21 @@ impl Firing {
         let named = [&trigger.old_table, &trigger.new_table].into_iter().enumerate().filter(|(_, name)| name.is_some());
         let tables = named.map(|(at, _)| tables.map_or(Value::Null, |tables| tables[at].clone())).collect();
         Ok(Invocation::new(env, &self.triggers.list[self.place].call, variables)?.with_tables(tables))
+    }
+
+    /// Fires a deferred trigger. Its role is that of its statement if a SECURITY DEFINER routine has begun or ended since.
+    pub(super) async fn fire_deferred(
+        &self,
+        host: (&mut Transaction, &Client),
+        env: &mut Env,
+        rows: [Value; 2],
+    ) -> Result<()> {
+        env.nesting.authority.refuse_restricted("fire deferred trigger")?;
+        if [self.issuer.0, env.nesting.authority] == [Authority::Session; 2] {
+            return self.fire(host, env, rows, None).await;
+        }
+        let env = &mut *as_owner(env, Some(self.issuer.1), Authority::Definer)?;
+        self.fire(host, env, rows, None).await
     }
 
     /// Fires a trigger whose result does not count.
@@ -203,6 +224,7 @@ fn queue(env: &mut Env, firing: Firing, rows: [Value; 2]) -> Result<()> {
     let (table, constraint, deferral) =
         (firing.triggers.table.id, firing.trigger().id, firing.trigger().deferral.unwrap_or_default());
     if env.facts.deferred.defers(constraint, deferral) {
+        env.nesting.authority.refuse_restricted("fire deferred trigger")?;
         return check_later(
             env,
             Check { table, constraint, deferral, values: rows.into(), cause: Cause::Trigger(firing) },

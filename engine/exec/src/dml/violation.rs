@@ -1,6 +1,6 @@
 //! Constraint violations in PostgreSQL's words.
 //!
-//! Invariant: a DETAIL shows only values of columns that the current role may read, and none under row security.
+//! Invariant: a DETAIL shows only values of columns that the role of the statement may read now, and none under row security.
 
 use crate::Env;
 use crate::function::partition::key_text;
@@ -147,18 +147,22 @@ fn with_failing_row(env: &Env, table: &Table, row: &[Value], error: Error) -> Er
 }
 
 fn reads_table(env: &Env, table: &Table) -> bool {
-    let (actor, catalog) = (&env.facts.actor, &env.facts.catalog);
+    let ((_, actor), catalog) = (env.issuer(), &env.facts.rights);
     let reads = |table: &Table| {
-        !catalog.hides_rows(actor, table)
-            && actor.rights_on(catalog, ObjectClass::Table, table.id.0).has(Rights::SELECT)
+        !hides_rows(env, table) && actor.rights_on(catalog, ObjectClass::Table, table.id.0).has(Rights::SELECT)
     };
     reads(table) || catalog.ancestors(table).any(|above| reads(above))
 }
 
 fn reads_column(env: &Env, table: &Table, column: &Column) -> bool {
     reads_table(env, table)
-        || !env.facts.catalog.hides_rows(&env.facts.actor, table)
-            && env.facts.actor.rights_on_column(&env.facts.catalog, table.id.0, column.id).has(Rights::SELECT)
+        || !hides_rows(env, table)
+            && env.issuer().1.rights_on_column(&env.facts.rights, table.id.0, column.id).has(Rights::SELECT)
+}
+
+fn hides_rows(env: &Env, table: &Table) -> bool {
+    let newest = env.facts.rights.table(table.id);
+    env.facts.rights.hides_rows(env.issuer().1, newest.map_or(table, |newest| newest))
 }
 
 fn shown(env: &Env, value: &Value, ty: &Type) -> String {

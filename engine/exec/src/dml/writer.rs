@@ -148,7 +148,7 @@ impl<'r> TableWriter<'r> {
                 row[rowid] = Value::Int8(facts.sequences.rowid(&facts.runtime));
             }
             for (place, value) in &self.rules.generated {
-                row[*place] = context.env.eval(value, row)?;
+                row[*place] = context.env.without_execute(|env| env.eval(value, row))?;
             }
             self.check(context, row)?;
             self.layout.compute(context.env, &self.rules.indexes, row)?;

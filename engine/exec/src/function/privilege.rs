@@ -94,8 +94,8 @@ fn has_privilege(call: &Call<'_>, class: ObjectClass) -> Result<Value> {
         let Some(column) = column(call, id, first + 1)? else { return Ok(Value::Null) };
         has = has.and(actor.rights_on_column(view, id, column));
         let acl = view.ownership(ObjectClass::Table, id).and_then(|known| known.column_acl(column).cloned());
-        let own = acl.unwrap_or_default().grantable_by(view.owner(class, id), |role| actor.holds(role));
-        grantable = grantable.and(own);
+        let own = view.owner(class, id).map(|owner| acl.unwrap_or_default().grantable_by(owner, |it| actor.holds(it)));
+        grantable = grantable.and(own.unwrap_or(Rights::NONE));
     }
     Ok(is_any(&wanted, has, grantable))
 }
@@ -290,8 +290,7 @@ fn explode(call: &Call<'_>) -> Result<Value> {
 /// Fails unless the current role may use a sequence in one of these ways. The sequence of an identity column is covered by
 /// the right to write to its table.
 pub fn check_sequence(env: &Env, id: SequenceId, rights: Rights) -> Result<()> {
-    let (actor, now) = (&env.facts.actor, &env.facts.rights);
-    let view = if actor.superuser || now.sequence(id).is_some() { now } else { &env.facts.catalog };
+    let (actor, view) = (&env.facts.actor, &env.facts.rights);
     if actor.superuser || !actor.rights_on(view, ObjectClass::Sequence, id.0).common(rights).is_none() {
         return Ok(());
     }

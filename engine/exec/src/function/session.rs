@@ -35,12 +35,7 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::NextVal => next_value(call),
         F::CurrVal => current_value(call),
         F::SetVal => set_value(call),
-        F::LastVal => {
-            let last = facts.session_sequences.values.lock();
-            last.1.and_then(|id| last.0.get(&id).copied()).map(Value::Int8).ok_or_else(|| {
-                Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "lastval is not yet defined in this session")
-            })
-        }
+        F::LastVal => last_value(call),
         F::Version => Ok(text_value(version())),
         F::CurrentDatabase => Ok(text_value(facts.database.as_ref())),
         F::CurrentSchema => Ok(match facts.catalog.current_schema(&facts.search_path) {
@@ -237,6 +232,16 @@ fn current_value(call: &Call<'_>) -> Result<Value> {
     })
 }
 
+/// The sequence may be one that a SECURITY DEFINER routine has used.
+fn last_value(call: &Call<'_>) -> Result<Value> {
+    let last = call.env.facts.session_sequences.values.lock();
+    let Some((id, value)) = last.1.and_then(|id| Some((id, *last.0.get(&id)?))) else {
+        let message = "lastval is not yet defined in this session";
+        return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+    };
+    check_sequence(call.env, id, Rights::USAGE.and(Rights::SELECT)).map(|()| Value::Int8(value))
+}
+
 fn set_value(call: &Call<'_>) -> Result<Value> {
     refuse_in_read_only(call, "setval()")?;
     let id = sequence(call)?;
@@ -285,18 +290,7 @@ fn set_config(call: &Call<'_>) -> Result<Value> {
     }
     let mut effects = call.env.effects.borrow_mut();
     let settings = effects.settings.get_or_insert_with(|| call.env.settings.as_ref().clone());
-    match call.given(1) {
-        Some(value) if !value.is_null() => {
-            let (name, value_text, facts) = (call.text(0), value.as_str().unwrap_or_default(), &call.env.facts);
-            crate::settings::may_set(&facts.actor, name, value_text)?;
-            let names_role = ["role", "session_authorization"].iter().any(|known| known.eq_ignore_ascii_case(name));
-            if names_role && value_text != "none" {
-                facts.rights.role_to_become(name, value_text, (facts.login, facts.session), facts.database_id)?;
-            }
-            settings.set(call.text(0), value.as_str().unwrap_or_default(), local, true)?;
-        }
-        _ => settings.reset(call.text(0), true)?,
-    }
+    call.env.setter().set(settings, call.text(0), call.given(1).and_then(Value::as_str), local)?;
     Ok(text_value(settings.get(call.text(0)).unwrap_or_default()))
 }
 

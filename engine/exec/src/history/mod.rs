@@ -24,6 +24,7 @@ pub use cursors::HistoryCall;
 pub(crate) use cursors::hold_rows;
 pub(crate) use rows::ChangeRows;
 pub use space::{are_of_dropped_indexes, free_space};
+pub use timeline::with_dropped;
 pub(crate) use undo::undo;
 
 use crate::catalog::store::descriptor_key;

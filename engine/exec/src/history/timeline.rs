@@ -8,11 +8,11 @@ use crate::Context;
 use crate::catalog::CatalogCache;
 use crate::catalog::store::{descriptor_key, record_key};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, Descriptor, Record, Schema, Table};
+use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, Descriptor, Record, Schema, SchemaId, Shared, Table};
 use quorate_planner::plan::needs::denied_object;
-use quorate_storage::Span;
+use quorate_storage::{Feature, Span};
 use quorate_txn::history::{Interval, KeyChange, OrderedChanges};
-use quorate_txn::{TxnId, TxnOptions};
+use quorate_txn::{Client, Error as TxnError, TxnId, TxnOptions};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row::TableKey;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -50,11 +50,8 @@ impl Timeline {
         let is_newest = planned.version() == txn.catalog_id().0 && !context.txn.is_changing_catalog();
         let newest = if is_newest { planned } else { CatalogCache::new().at(&txn).await? };
         let spans = vec![Span::new(descriptor_key(0), Span::point(&record_key(u32::MAX)).end)];
-        let mut read = OrderedChanges::new(Interval { spans, after, upto: txn.catalog_id(), old_values: true });
-        let mut changes = Vec::new();
-        while let Some(page) = read.next(context.client).await.map_err(of_history)? {
-            changes.extend(page);
-        }
+        let interval = Interval { spans, after, upto: txn.catalog_id(), old_values: true };
+        let changes = all_changes(context.client, interval).await.map_err(of_history)?;
         Timeline::of(&newest, &changes, upto)
     }
 
@@ -78,10 +75,8 @@ impl Timeline {
             if let Some((_, edits)) = timeline.commits.back_mut().filter(|_| is_descriptor && change.id <= upto) {
                 edits.push((id, decode(change.value.as_deref())?));
             }
-            match change.old.as_deref().filter(|_| change.value.is_none() && newest.descriptor(id).is_none()) {
-                Some(last) if is_descriptor => timeline.known = timeline.known.with(Descriptor::from_bytes(last)?),
-                Some(last) if change.key == record_key(id) => timeline.known.set_record(id, Record::from_bytes(last)?),
-                _ => {}
+            if newest.descriptor(id).is_none() {
+                keep_last(&mut timeline.known, change)?;
             }
         }
         Ok(timeline)
@@ -137,6 +132,58 @@ impl Timeline {
         }
         concerned
     }
+}
+
+/// Puts the descriptor or record that a change deletes into `known`. A dropped role and a dropped SECURITY DEFINER routine stay
+/// out, so that they lend no rights.
+fn keep_last(known: &mut CatalogView, change: &KeyChange) -> Result<()> {
+    let (id, Some(last)) = (object_of(change), change.old.as_deref().filter(|_| change.value.is_none())) else {
+        return Ok(());
+    };
+    if change.key == record_key(id) {
+        known.set_record(id, Record::from_bytes(last)?);
+    } else if change.key == descriptor_key(id) {
+        match Descriptor::from_bytes(last)? {
+            Descriptor::Role(_) => {}
+            Descriptor::Routine(routine) if routine.is_definer => {}
+            other => *known = known.with(other),
+        }
+    }
+    Ok(())
+}
+
+/// The catalog `newest` with the objects of `then` that have been dropped, each with its last definition and rights. An object
+/// whose last state cannot be read stays out, and so gives no rights.
+pub async fn with_dropped(client: &Client, newest: Arc<CatalogView>, then: &CatalogView) -> Result<Arc<CatalogView>> {
+    let is_lasting = |it: &&Shared| !then.is_temporary(it.schema().unwrap_or(SchemaId(it.id())));
+    let ids: BTreeSet<u32> = then.dropped_in(&newest).filter(is_lasting).map(|it| it.id()).collect();
+    if ids.is_empty() || !client.version().has(Feature::Changes) {
+        return Ok(newest);
+    }
+    let keys = ids.iter().map(|id| descriptor_key(*id)).chain(ids.iter().map(|id| record_key(*id)));
+    let spans: Vec<Span> = keys.map(|key| Span::point(&key)).collect();
+    let (mut after, upto) = (TxnId(then.version()), TxnId(newest.version()));
+    let changes = loop {
+        match all_changes(client, Interval { spans: spans.clone(), after, upto, old_values: true }).await {
+            // The version of a catalog may be much older than the state that is read with it.
+            Err(TxnError::TooOld { floor, .. }) if floor > after => after = floor,
+            changes => break changes?,
+        }
+        if after >= upto {
+            return Ok(newest);
+        }
+    };
+    let mut known = CatalogView::clone(&newest);
+    changes.iter().try_for_each(|change| keep_last(&mut known, change))?;
+    Ok(Arc::new(known))
+}
+
+async fn all_changes(client: &Client, interval: Interval) -> std::result::Result<Vec<KeyChange>, TxnError> {
+    let (mut read, mut changes) = (OrderedChanges::new(interval), Vec::new());
+    while let Some(page) = read.next(client).await? {
+        changes.extend(page);
+    }
+    Ok(changes)
 }
 
 /// The id in a key of a descriptor, a comment or a record.

@@ -6,6 +6,7 @@
 //!   end      foreign keys are checked
 //! ```
 //! So rows may have exchanged unique keys in any way. Neither cascades nor triggers fire: what they did is part of the commit.
+//! Only the owner of a table may pass its triggers, and its checks and indexes are evaluated as that role.
 
 use super::timeline::{Timeline, lasting_tables, lineage, needed_rights};
 use super::{id_of, need_changes, of_history};
@@ -13,13 +14,15 @@ use crate::catalog::store::descriptor_key;
 use crate::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
 use crate::cluster::key_text;
 use crate::dml::{Change, TableLayout, TableWriter, finish_statement};
-use crate::{Context, MemoryCharge, Notice};
+use crate::routine::{Authority, as_owner};
+use crate::{Context, Env, MemoryCharge, Notice};
 use bytes::Bytes;
 use quorate_planner::binder::{UndoRules, bind_undo_rules};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::{Table, TableId};
+use quorate_planner::catalog::trigger::Events;
+use quorate_planner::catalog::{CatalogView, RoleId, Table, TableId};
 use quorate_planner::plan::Expr;
-use quorate_planner::plan::needs::denied_object;
+use quorate_planner::plan::needs::{denied_object, denied_owner};
 use quorate_storage::Span;
 use quorate_txn::history::{ChangeScan, Interval, KeyChange};
 use quorate_txn::{Error as TxnError, Gate, Isolation, LockMode, LockWait, RetryReason, TxnId};
@@ -55,6 +58,9 @@ struct Target {
     layout: Arc<TableLayout>,
     rules: UndoRules,
     rights: Rights,
+    /// The kinds of writes that a trigger would see, unless the role may pass it.
+    watched: Rights,
+    owner: Option<RoleId>,
     /// The places of the columns that unique indexes depend on.
     unique: Vec<usize>,
 }
@@ -121,6 +127,7 @@ impl Undo {
                 } else {
                     self.take_back(context, &target, batch).await?
                 };
+                let context = &mut *as_owner(context, target.owner, Authority::Restricted)?;
                 for row in changes.iter().filter_map(Change::after) {
                     target.rules.domains.iter().try_for_each(|check| context.env.eval(check, row).map(drop))?;
                 }
@@ -140,6 +147,10 @@ impl Undo {
     ) -> Result<Vec<Change>> {
         if !batch.iter().all(|change| target.rights.has(right_for(change))) {
             return denied_object(&context.env.facts.catalog, ObjectClass::Table, target.layout.table.id.0);
+        }
+        if batch.iter().any(|change| target.watched.has(right_for(change))) {
+            let denied = denied_owner(&context.env.facts.catalog, ObjectClass::Table, target.layout.table.id.0);
+            return denied.map_err(|error| error.with_detail("An undo does not fire the triggers of the table."));
         }
         let locks = self.undone < MOST_LOCKS || context.txn.isolation() != Isolation::Serializable;
         let keys = batch.iter().map(|change| change.key.to_vec()).collect();
@@ -184,7 +195,9 @@ impl Undo {
             now => return Err(replaced(self.id, &then, now.is_some())),
         };
         let rules = bind_undo_rules(&facts.catalog, &table)?;
-        let target = Target { unique: unique_places(&table), layout: Arc::new(TableLayout::new(table)), rules, rights };
+        let (watched, owner) = (watched_writes(context.env, known, last), facts.catalog.owner(ObjectClass::Table, id));
+        let (unique, layout) = (unique_places(&table), Arc::new(TableLayout::new(table)));
+        let target = Target { layout, rules, rights, watched, owner, unique };
         target.enter(context).await?;
         Ok(vacant.insert(Arc::new(target)).clone())
     }
@@ -217,6 +230,15 @@ impl Target {
             (present, earlier) => (present.map(Change::Delete), earlier.map(Change::Insert)),
         })
     }
+}
+
+/// The writes to a table that would fire a trigger, of it or of a table above it, which the current role does not own.
+fn watched_writes(env: &Env, catalog: &CatalogView, table: &Table) -> Rights {
+    let of_others = lineage(catalog, table).filter(|it| !env.facts.actor.owns(catalog, ObjectClass::Table, it.id.0));
+    let triggers = of_others.flat_map(|it| &it.triggers).filter(|it| it.is_enabled(env.settings.derived().is_replica));
+    let events = Events(triggers.fold(0, |events, trigger| events | trigger.events.0));
+    let writes = [(Events::INSERT, Rights::INSERT), (Events::UPDATE, Rights::UPDATE), (Events::DELETE, Rights::DELETE)];
+    writes.into_iter().filter(|(event, _)| events.has(*event)).map(|(_, right)| right).fold(Rights::NONE, Rights::and)
 }
 
 fn unique_places(table: &Table) -> Vec<usize> {

@@ -1,14 +1,15 @@
 //! One call of a routine: its variables, the role and settings that it runs with, and its result.
 
+use super::authority::Authority;
 use super::awaited::{Deeper, deeper};
 use super::commit::Suspended;
 use super::instance::Instance;
 use super::machine::{Frame, Machine};
 use super::nesting::{self, Calls};
-use crate::Env;
 use crate::settings::Settings;
+use crate::{Env, Facts};
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::routine::{Language, TRIGGER};
+use quorate_planner::catalog::routine::{Language, Routine, TRIGGER};
 use quorate_planner::plan::{RoutineCall, Volatility};
 use quorate_txn::{Client, Transaction};
 use quorate_types::Value;
@@ -35,12 +36,21 @@ pub struct Invocation {
 
 impl Invocation {
     /// A call with a value for each input.
-    pub fn new(caller: &mut Env, call: &Arc<RoutineCall>, mut args: Vec<Value>) -> Result<Invocation> {
+    pub fn new(caller: &mut Env, call: &Arc<RoutineCall>, args: Vec<Value>) -> Result<Invocation> {
+        caller.before_call()?;
+        let call = newest_if_definer(&caller.facts, call)?;
+        // A trigger's function was checked at CREATE TRIGGER, and a DO is in no catalog.
+        if call.routine.result != TRIGGER && call.routine.id != 0 {
+            caller.may_call(call.routine.id)?;
+        }
+        Invocation::of(caller, call, args)
+    }
+
+    fn of(caller: &mut Env, call: Arc<RoutineCall>, mut args: Vec<Value>) -> Result<Invocation> {
         if caller.nesting.depth >= MAX_DEPTH {
             return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, "stack depth limit exceeded")
                 .with_detail(format!("The limit is {MAX_DEPTH} calls of functions and triggers inside each other.")));
         }
-        caller.before_call()?;
         let routine = &call.routine;
         for (slot, parameter) in routine.parameters.iter().enumerate() {
             if routine.language == Language::Plpgsql && !parameter.mode.is_input() {
@@ -50,11 +60,12 @@ impl Invocation {
         let mut env = caller.inner(args);
         env.nesting.depth += 1;
         env.nesting.triggers += u32::from(routine.result == TRIGGER);
-        env.nesting.calls = Calls::Volatile;
+        (env.nesting.calls, env.nesting.skips_execute) = (Calls::Volatile, false);
         if routine.is_definer {
-            env.nesting.definer = Some(env.facts.rights.owner(ObjectClass::Function, routine.id));
+            let owner = env.facts.rights.owner(ObjectClass::Function, routine.id);
+            env.nesting.authority = env.authority_of(owner, Authority::Definer)?;
         }
-        Ok(Invocation { call: call.clone(), env, tables: Vec::new(), begun: None })
+        Ok(Invocation { call, env, tables: Vec::new(), begun: None })
     }
 
     /// The call of a CALL or DO that has committed on its way, if this is one.
@@ -69,7 +80,8 @@ impl Invocation {
                 format!("procedure {} was dropped during its call", call.routine.name),
             ));
         }
-        let mut invocation = Invocation::new(caller, &kept.instance.call, kept.variables.clone())?;
+        caller.before_call()?;
+        let mut invocation = Invocation::of(caller, kept.instance.call.clone(), kept.variables.clone())?;
         invocation.env.params.clone_from(&kept.variables);
         invocation.begun = Some((kept.instance.clone(), kept.frame.resumed()));
         caller.effects.get_mut().nested.notice_bytes = kept.notice_bytes;
@@ -133,7 +145,7 @@ impl Invocation {
     /// effects held.
     fn enter(&mut self) -> Result<Option<(Arc<Settings>, Arc<Settings>, Option<Arc<Settings>>)>> {
         let (routine, env) = (&self.call.routine, &mut self.env);
-        if env.nesting.definer.is_some_and(|role| role != env.facts.actor.role) {
+        if env.nesting.authority.role().is_some_and(|role| role != env.facts.actor.role) {
             nesting::derive(env, None);
         }
         if routine.settings.is_empty() {
@@ -143,7 +155,7 @@ impl Invocation {
         routine
             .settings
             .iter()
-            .try_for_each(|(name, value)| nesting::set(env, &mut settings, name, Some(value), true))?;
+            .try_for_each(|(name, value)| env.setter().set(&mut settings, name, Some(value), true))?;
         let entered = Arc::new(settings);
         let pending = env.effects.get_mut().nested.settings.replace(entered.clone());
         nesting::follow(env).map(|()| Some((outer, entered, pending)))
@@ -179,5 +191,26 @@ impl Invocation {
             self.env.facts.state.routines.progress().reached = Some(Arc::new(reached));
         }
         Ok(result)
+    }
+}
+
+/// An owner lends its rights only to the definition that a routine has today, whichever catalog the call was planned with.
+fn newest_if_definer(facts: &Facts, call: &Arc<RoutineCall>) -> Result<Arc<RoutineCall>> {
+    let planned = &call.routine;
+    if !planned.is_definer && Arc::ptr_eq(&facts.rights, &facts.catalog) {
+        return Ok(call.clone());
+    }
+    match facts.rights.routine(planned.id) {
+        None if planned.is_definer => {
+            Err(Error::new(SqlState::UNDEFINED_FUNCTION, format!("function {} has been dropped", planned.name)))
+        }
+        Some(now)
+            if (planned.is_definer || now.is_definer) && !Arc::ptr_eq(planned, now) && !planned.runs_like(now) =>
+        {
+            // The plan relies on the volatility.
+            let routine = Arc::new(Routine { volatility: planned.volatility, ..Routine::clone(now) });
+            Ok(Arc::new(RoutineCall { routine, ..RoutineCall::clone(call) }))
+        }
+        _ => Ok(call.clone()),
     }
 }

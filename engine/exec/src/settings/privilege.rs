@@ -1,15 +1,122 @@
-//! The settings that only superusers may give some values.
+//! The one way in which a role changes a setting: SET, RESET, `set_config`, the SET clause of a routine and start-up options.
 
-use quorate_planner::catalog::Actor;
+use super::Settings;
+use crate::Env;
+use crate::routine::Authority;
+use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, RoleId};
 use quorate_types::error::{Error, Result, SqlState};
 
-/// 42501 if the value would free a role from rules that hold for it.
-pub fn may_set(actor: &Actor, name: &str, value: &str) -> Result<()> {
-    let suspends_keys =
-        name.eq_ignore_ascii_case("session_replication_role") && value.trim().eq_ignore_ascii_case("replica");
-    if suspends_keys && !actor.superuser {
-        let message = format!("permission denied to set parameter \"{name}\"");
-        return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
+/// The settings that only superusers change, as in PostgreSQL: they lift limits and rules, or decide what is recorded.
+const OF_SUPERUSERS: [&str; 26] = [
+    "commit_delay",
+    "compute_query_id",
+    "deadlock_timeout",
+    "lc_messages",
+    "log_duration",
+    "log_error_verbosity",
+    "log_lock_waits",
+    "log_min_duration_statement",
+    "log_min_error_statement",
+    "log_min_messages",
+    "log_parameter_max_length",
+    "log_statement",
+    "log_statement_sample_rate",
+    "log_statement_stats",
+    "log_temp_files",
+    "log_transaction_sample_rate",
+    "max_stack_depth",
+    "session_replication_role",
+    "temp_file_limit",
+    "track_activities",
+    "track_counts",
+    "track_functions",
+    "track_io_timing",
+    "track_wal_io_timing",
+    "update_process_title",
+    "wal_compression",
+];
+
+/// Whether only superusers change a setting.
+pub fn is_of_superusers(name: &str) -> bool {
+    OF_SUPERUSERS.iter().any(|known| known.eq_ignore_ascii_case(name))
+}
+
+/// The setting of a role that this name means.
+fn role_setting(name: &str) -> Option<&'static str> {
+    ["role", "session_authorization"].into_iter().find(|known| known.eq_ignore_ascii_case(name))
+}
+
+/// Whether a change of the setting depends on the roles and their rights.
+pub fn needs_rights(name: &str) -> bool {
+    is_of_superusers(name) || role_setting(name).is_some()
+}
+
+/// 42501 if the setting is for superusers and the role is none.
+pub fn may_set(actor: &Actor, name: &str) -> Result<()> {
+    if actor.superuser || !is_of_superusers(name) {
+        return Ok(());
     }
-    Ok(())
+    Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, format!("permission denied to set parameter \"{name}\"")))
+}
+
+/// A role that changes settings.
+pub struct Setter<'s> {
+    pub actor: &'s Actor,
+    pub authority: Authority,
+    /// The catalog whose rights count.
+    pub rights: &'s CatalogView,
+    /// The role that logged in, and that of SET SESSION AUTHORIZATION.
+    pub roles: (RoleId, RoleId),
+    pub database: DatabaseId,
+    /// Whether the end of a transaction may have to undo the change.
+    pub in_transaction: bool,
+}
+
+impl Setter<'_> {
+    /// Fails unless the role may give the setting this value, or reset it.
+    pub fn allow(&self, name: &str, value: Option<&str>) -> Result<()> {
+        let Some(setting) = role_setting(name) else { return may_set(self.actor, name) };
+        if self.authority != Authority::Session {
+            let action = format!("set parameter \"{setting}\"");
+            self.authority.refuse_restricted(&action)?;
+            let message = format!("cannot {action} within security-definer function");
+            return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
+        }
+        match value.filter(|value| (setting, *value) != ("role", "none")) {
+            Some(role) => self.rights.role_to_become(setting, role, self.roles, self.database).map(drop),
+            None => Ok(()),
+        }
+    }
+
+    /// SET; without a value, RESET.
+    pub fn set(&self, settings: &mut Settings, name: &str, value: Option<&str>, local: bool) -> Result<()> {
+        self.allow(name, value)?;
+        match value {
+            Some(value) => settings.set(name, value, local, self.in_transaction)?,
+            None if local => {
+                let default = settings.default_of(name)?.to_owned();
+                settings.set(name, &default, true, self.in_transaction)?;
+            }
+            None => settings.reset(name, self.in_transaction)?,
+        }
+        if role_setting(name) == Some("session_authorization") {
+            settings.set("role", "none", local, self.in_transaction)?;
+        }
+        Ok(())
+    }
+}
+
+impl Env {
+    /// The current role of a statement, which is always in a transaction.
+    pub(crate) fn setter(&self) -> Setter<'_> {
+        let facts = &*self.facts;
+        Setter {
+            actor: &facts.actor,
+            authority: self.nesting.authority,
+            rights: &facts.rights,
+            roles: (facts.login, facts.session),
+            database: facts.database_id,
+            in_transaction: true,
+        }
+    }
 }

@@ -83,6 +83,7 @@ impl Definition {
         match self.kind {
             Kind::Fixed => "internal",
             Kind::Start => "postmaster",
+            _ if super::is_of_superusers(self.name) => "superuser",
             _ => "user",
         }
     }

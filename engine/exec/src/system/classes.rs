@@ -76,13 +76,14 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
     // What every database begins with is not told: dumps would repeat it.
     let acl = view.ownership(object, class.id).and_then(|known| known.acl.as_ref());
     let access = acl.map_or(Value::Null, |acl| acl_value(view, acl));
+    let owner = rights::owner(rows, composite.map_or(object, |_| ObjectClass::Type), composite.unwrap_or(class.id));
     rows.push([
         ("oid", oid(class.id)),
         ("relname", text(class.name)),
         ("relnamespace", oid(class.schema.0)),
         ("reltype", oid(composite.unwrap_or(row_type))),
         ("reloftype", oid(0)),
-        ("relowner", oid(rights::owner(rows, object, composite.unwrap_or(class.id)).0)),
+        ("relowner", oid(owner.0)),
         ("relam", oid(method)),
         ("relfilenode", oid(if class.kind == 'v' { 0 } else { class.id })),
         ("reltablespace", oid(0)),

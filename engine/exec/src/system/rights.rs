@@ -29,9 +29,9 @@ pub fn written(rows: &Rows<'_>, class: ObjectClass, id: u32) -> Value {
     view.written_acl(class, id).map_or(Value::Null, |acl| acl_value(view, &acl))
 }
 
-/// The owner of an object.
+/// The owner of an object; the OID 0 if it does not exist.
 pub fn owner(rows: &Rows<'_>, class: ObjectClass, id: u32) -> RoleId {
-    rows.env.facts.catalog.owner(class, id)
+    rows.env.facts.catalog.owner(class, id).unwrap_or_default()
 }
 
 /// The name of the owner of an object.
@@ -163,7 +163,7 @@ fn defaults(rows: &mut Rows<'_>, role: &Role) {
 fn initial(rows: &mut Rows<'_>) {
     for (id, _) in system::schemas() {
         let view = &rows.env.facts.catalog;
-        let owner = view.owner(ObjectClass::Schema, id.0);
+        let owner = owner(rows, ObjectClass::Schema, id.0);
         let public = AclItem { grantee: PUBLIC, grantor: owner, rights: Rights::USAGE, grantable: Rights::NONE };
         let mut acl = Acl::default_of(ObjectClass::Schema, owner);
         acl.0.push(public);

@@ -52,8 +52,6 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
     let (actor, rights) = (&env.facts.actor, &env.facts.rights);
     for table in rows.asked.relations(env).tables {
         let Some(statistics) = report(env, &table).statistics.filter(|it| it.rows > 0.0) else { continue };
-        // The newest catalog tells, unless the table is the transaction's own.
-        let rights = if rights.table(table.id).is_some() { rights } else { &env.facts.catalog };
         if rights.table(table.id).is_none_or(|newest| rights.hides_rows(actor, newest)) {
             continue;
         }

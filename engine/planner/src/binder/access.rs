@@ -2,14 +2,16 @@
 //!
 //! Roles are left to the executor, which knows the current role: a plan may be shared by sessions of several roles.
 
-use super::Binder;
 use super::scope::{ident, name_parts, name_span};
+use super::{Binder, Bound};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::names::parse_qualified;
-use crate::catalog::{ColumnId, Relation, SchemaId, Table, system};
+use crate::catalog::{Actor, ColumnId, Relation, SchemaId, Table, system};
 use crate::parser::{Access, GrantedOn, RoleSpec};
+use crate::plan::ddl::AlterAction;
 use crate::plan::logical::{ColId, Rel};
-use crate::plan::{Ddl, Need};
+use crate::plan::partition::PartitionDdl;
+use crate::plan::{Ddl, Need, Needs, RoutineChange};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use sqlparser::ast;
@@ -19,10 +21,41 @@ type Objects = Vec<(ObjectClass, u32)>;
 
 /// What a statement needs.
 impl Binder<'_> {
-    /// Notes a need. What the catalog keeps (checks, defaults) is the owner's, and needs none.
+    /// Notes a need. An expression of the catalog needs USAGE on schemas when it is written, and from then on only EXECUTE.
     pub(super) fn need(&self, need: Need) {
-        if !self.of_catalog {
-            self.needs.borrow_mut().add(need);
+        match need.executed() {
+            _ if !self.of_catalog => self.needs.borrow_mut().add(need),
+            None if need.used_schema().is_some() && !self.is_stored() => self.needs.borrow_mut().add(need),
+            Some(function) if !self.security.skips_calls => self.needs.borrow_mut().add(Need::StoredCall(function)),
+            _ => {}
+        }
+    }
+
+    /// Binds expressions of the catalog. Their functions need EXECUTE only if the statement evaluates them for the current role.
+    pub(super) fn evaluated_if<T>(&mut self, is_evaluated: bool, bind: impl FnOnce(&mut Self) -> T) -> T {
+        let outer = self.security.skips_calls;
+        self.security.skips_calls |= !is_evaluated;
+        let bound = bind(self);
+        self.security.skips_calls = outer;
+        bound
+    }
+
+    /// Whether the body of a function names a schema that not every role may use. Stored SQL asks for no USAGE, so the routines
+    /// that such a body calls must not become part of it.
+    pub(super) fn names_closed_schema(&self, body: &Needs) -> bool {
+        let rights = |id| Actor::public().rights_on(self.context.catalog, ObjectClass::Schema, id);
+        body.iter().filter_map(Need::used_schema).any(|id| !rights(id).has(Rights::USAGE))
+    }
+
+    /// Ends the needs of a statement. The expressions that are bound from here on only serve the optimizer.
+    pub(super) fn end_needs(&mut self, bound: &Bound) {
+        self.security.skips_calls = true;
+        match bound {
+            Bound::Ddl(ddl, _) if let Ddl::Refresh { table, .. } = &**ddl => {
+                self.needs.get_mut().give_to_owner(table.id)
+            }
+            Bound::Ddl(ddl, None) if !evaluates_expressions(ddl) => self.needs.get_mut().forget_calls(makes_calls(ddl)),
+            _ => {}
         }
     }
 
@@ -130,6 +163,39 @@ impl Binder<'_> {
             }
             _ => {}
         }
+    }
+}
+
+/// Whether DDL evaluates the expressions that it binds. The build of an index asks for EXECUTE when it meets a row.
+fn evaluates_expressions(ddl: &Ddl) -> bool {
+    let evaluates = |action: &AlterAction| {
+        matches!(
+            action,
+            AlterAction::AddColumn { fill: Some(_), .. }
+                | AlterAction::AddCheck { not_valid: false, .. }
+                | AlterAction::Validate { .. }
+                | AlterAction::SetTypes { convert: Some(_), .. }
+        )
+    };
+    match ddl {
+        Ddl::AlterTable { actions, .. } => actions.iter().any(evaluates),
+        Ddl::Partition(change) if let PartitionDdl::Alter { steps, .. } = &**change => {
+            steps.iter().flat_map(|(_, actions)| actions).any(evaluates)
+        }
+        Ddl::Type(change) => !change.validate.is_empty(),
+        _ => false,
+    }
+}
+
+/// Whether DDL needs EXECUTE on the functions that it names itself: those of a trigger, a bound or an argument.
+fn makes_calls(ddl: &Ddl) -> bool {
+    match ddl {
+        Ddl::CreateTable(_) | Ddl::AlterTable { .. } | Ddl::Type(_) | Ddl::Policy { .. } => false,
+        Ddl::Routine(change) => !matches!(**change, RoutineChange::Put { .. }),
+        Ddl::Partition(change) => {
+            matches!(**change, PartitionDdl::Create { of: Some(_), .. } | PartitionDdl::Attach { .. })
+        }
+        _ => true,
     }
 }
 

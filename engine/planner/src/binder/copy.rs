@@ -24,7 +24,7 @@ impl Binder<'_> {
         let places = self.copy_columns(&table, columns)?;
         self.secure_copy(&table)?;
         self.need_columns(&table, Rights::INSERT, &places);
-        let mut row = self.defaults(&table)?;
+        let mut row = self.defaults(&table, |place| !places.contains(&place))?;
         let (mut types, mut names) = (Vec::new(), Vec::new());
         for (field, place) in places.iter().enumerate() {
             let column = &table.columns[*place];

@@ -3,7 +3,7 @@
 use super::{Binder, Bound};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::stored::Name;
-use crate::catalog::{Actor, TableId, View};
+use crate::catalog::{TableId, View};
 use crate::parser::TableLock;
 use crate::plan::needs::denied_object;
 use crate::plan::{Need, PlanBody};
@@ -39,7 +39,7 @@ impl Binder<'_> {
         }
         let view = catalog.table(id).and_then(|table| table.view.as_ref());
         let Some(view) = view.filter(|view| !view.materialized) else { return Ok(Vec::new()) };
-        let owner = Actor::new(catalog, self.context.path.database, catalog.owner(ObjectClass::Table, id.0));
+        let owner = catalog.owner_of_relation(id);
         let mut tables = Vec::new();
         for place in view.query.places() {
             let Name::Source(source) = &place.name else { continue };

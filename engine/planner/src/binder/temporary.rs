@@ -5,6 +5,7 @@ use super::{Binder, Bound};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::{Persistence, Relation, SchemaId, Stored, TEMPORARY_SCHEMA};
 use crate::parser::Like;
+use crate::plan::needs::denied_object;
 use crate::plan::{Ddl, Need};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
@@ -26,6 +27,9 @@ impl Binder<'_> {
         if !is_temporary {
             let found = self.new_name(name)?;
             let message = match (catalog.is_temporary(found.0), temporary) {
+                (true, _) if self.context.actor.is_some_and(|actor| !actor.superuser) => {
+                    return denied_object(catalog, ObjectClass::Schema, found.0.0);
+                }
                 (true, _) => "cannot create relations in temporary schemas of other sessions",
                 (false, true) => "cannot create temporary relation in non-temporary schema",
                 (false, false) => return Ok(found),

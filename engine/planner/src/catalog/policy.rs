@@ -80,6 +80,7 @@ impl CatalogView {
     /// The owner of a relation, as an actor in its database. A relation that is gone has no owner, and so no rights.
     pub fn owner_of_relation(&self, id: super::TableId) -> Actor {
         let schema = self.table(id).and_then(|table| self.schema(table.schema));
-        schema.map_or_else(Actor::public, |it| Actor::new(self, it.database, self.owner(ObjectClass::Table, id.0)))
+        let owner = schema.zip(self.owner(ObjectClass::Table, id.0));
+        owner.map_or_else(Actor::public, |(schema, owner)| Actor::new(self, schema.database, owner))
     }
 }

@@ -8,12 +8,14 @@
 //! connect to databases and read most system tables.
 //!
 //! Invariant: an [`Actor`] belongs to one version of the catalog, and is rebuilt for the next.
+//! Invariant: an object that does not exist has no owner and gives no rights; a role that does not exist has those of PUBLIC.
 
 use super::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
 use super::descriptor::{ColumnId, DatabaseId, FIRST_USER_OID, RoleId};
 use super::descriptor::{POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA};
 use super::role::Ownership;
-use super::{CatalogView, Relation, SchemaId, VirtualTable, system};
+use super::routine::Routine;
+use super::{CatalogView, Relation, SchemaId, VirtualTable, id_within, system};
 use quorate_types::error::{Error, Result, SqlState};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -52,14 +54,14 @@ pub struct Actor {
 }
 
 impl Actor {
-    /// A role in a session of a database. One that was dropped meanwhile has no rights.
+    /// A role in a session of a database. One that was dropped meanwhile has no rights of its own.
     pub fn new(view: &CatalogView, database: DatabaseId, role: RoleId) -> Actor {
         let known = view.role(role);
         Actor {
             role,
             name: known.map_or_else(|| role.to_string(), |role| role.name.clone()).into(),
             superuser: known.is_some_and(|role| role.superuser),
-            roles: view.roles_of(role, database, true),
+            roles: if known.is_some() { view.roles_of(role, database, true) } else { BTreeSet::new() },
         }
     }
 
@@ -92,7 +94,7 @@ impl Actor {
         } else if class == ObjectClass::Schema && (reads || writes || view.is_temporary(SchemaId(id))) {
             rights = rights.and(Rights::USAGE);
         }
-        // A session can name only its own temporary schema, in which TEMPORARY on the database stands for CREATE.
+        // TEMPORARY on the database stands for CREATE. The writer of the catalog keeps a session to its own temporary schema.
         let temporary = view.schema(SchemaId(id)).filter(|it| class == ObjectClass::Schema && it.node.is_some());
         if temporary.is_some_and(|it| self.rights_on(view, ObjectClass::Database, it.database.0).has(Rights::TEMPORARY))
         {
@@ -122,12 +124,13 @@ impl Actor {
         if self.superuser {
             return Rights(u16::MAX);
         }
-        view.acl(class, id).grantable_by(view.owner(class, id), |role| self.roles.contains(&role))
+        let acl = view.acl(class, id);
+        view.owner(class, id).map_or(Rights::NONE, |owner| acl.grantable_by(owner, |role| self.roles.contains(&role)))
     }
 
     /// Whether it has the rights of the owner.
     pub fn owns(&self, view: &CatalogView, class: ObjectClass, id: u32) -> bool {
-        self.holds(view.owner(class, id))
+        self.superuser || view.owner(class, id).is_some_and(|owner| self.holds(owner))
     }
 
     /// Whether it may see what other sessions do.
@@ -155,19 +158,25 @@ impl CatalogView {
         self.ownership_at(record_id(class, id))
     }
 
-    /// The owner of an object; an index belongs to the owner of its table.
-    pub fn owner(&self, class: ObjectClass, id: u32) -> RoleId {
+    /// The owner of an object; `None` if it does not exist. An index belongs to the owner of its table, and an object without a
+    /// record to PostgreSQL's first role.
+    pub fn owner(&self, class: ObjectClass, id: u32) -> Option<RoleId> {
         if let Some(known) = self.ownership(class, id) {
-            return known.owner;
+            return Some(known.owner);
         }
-        match class {
-            ObjectClass::Schema if self.is_public(id) => DATABASE_OWNER,
-            ObjectClass::Table => match self.relation(id) {
-                Some(Relation::Index(table, _)) => self.owner(class, table.id.0),
-                _ => POSTGRES_ROLE,
+        let exists = match class {
+            ObjectClass::Schema if self.is_public(id) => return Some(DATABASE_OWNER),
+            ObjectClass::Schema => self.schema_name(SchemaId(id)).is_some(),
+            ObjectClass::Database => self.database(DatabaseId(id)).is_some(),
+            ObjectClass::Table | ObjectClass::Column | ObjectClass::Sequence => match self.relation(id)? {
+                Relation::Index(table, _) => return self.owner(class, table.id.0),
+                _ => true,
             },
-            _ => POSTGRES_ROLE,
-        }
+            ObjectClass::Function => id < FIRST_USER_OID || self.routine(id).is_some(),
+            ObjectClass::Type => id_within(id) < FIRST_USER_OID || self.holder(id_within(id)).is_some(),
+            ObjectClass::Language | ObjectClass::Tablespace | ObjectClass::Parameter => true,
+        };
+        exists.then_some(POSTGRES_ROLE)
     }
 
     /// PUBLIC may use the initial schema of a database, but not a later schema of the same name.
@@ -182,7 +191,7 @@ impl CatalogView {
             return Some(Cow::Borrowed(acl));
         }
         let for_public = |rights| {
-            let owner = self.owner(class, id);
+            let owner = self.owner(class, id)?;
             let item = |grantee, rights| AclItem { grantee, grantor: owner, rights, grantable: Rights::NONE };
             Some(Cow::Owned(Acl(vec![item(owner, class.all()), item(PUBLIC, rights)])))
         };
@@ -207,7 +216,8 @@ impl CatalogView {
     /// The rights on an object.
     pub fn acl(&self, class: ObjectClass, id: u32) -> Cow<'_, Acl> {
         let written = self.written_acl(class, id);
-        written.unwrap_or_else(|| Cow::Owned(Acl::default_of(class, self.owner(class, id))))
+        let default = || self.owner(class, id).map(|owner| Acl::default_of(class, owner)).unwrap_or_default();
+        written.unwrap_or_else(|| Cow::Owned(default()))
     }
 
     /// The roles that a role is a member of, itself among them; `inherited`: only those whose rights it has without SET ROLE.
@@ -220,7 +230,7 @@ impl CatalogView {
             if inherited && !record.inherit {
                 continue;
             }
-            let implied = (role == owner).then_some(DATABASE_OWNER);
+            let implied = (Some(role) == owner).then_some(DATABASE_OWNER);
             let roles = record.member_of.iter().map(|membership| membership.role).chain(implied);
             next.extend(roles.filter(|role| found.insert(*role)));
         }
@@ -274,6 +284,14 @@ impl CatalogView {
             return denied("permission denied to set session authorization".to_owned());
         }
         Ok(wanted.id)
+    }
+}
+
+impl Routine {
+    /// Whether a call of another version of this routine does the same, with the same rights.
+    pub fn runs_like(&self, other: &Routine) -> bool {
+        (self.is_definer, self.language, &self.body, &self.statements, &self.settings)
+            == (other.is_definer, other.language, &other.body, &other.statements, &other.settings)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::rules::ViewCondition;
 use crate::catalog::{Actor, CatalogView, TableId};
-use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::error::{Error, SqlState};
 
 /// A condition of the policies that a row must meet, or the statement fails.
 #[derive(Clone, Debug)]
@@ -62,16 +62,4 @@ impl Secured {
         let message = format!("query would be affected by row-level security policy for table \"{name}\"");
         Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)
     }
-}
-
-/// Fails if a statement that is planned with the catalog of `then` would see rows of a table under other policies than those that
-/// bind the role `now`.
-pub(super) fn refuse_outdated(now: &CatalogView, then: &CatalogView, actor: &Actor, table: TableId) -> Result<()> {
-    let (Some(new), Some(old)) = (now.table(table), then.table(table)) else { return Ok(()) };
-    let policies = now.policies_for(actor, new);
-    if policies.is_none() || policies == then.policies_for(actor, old) {
-        return Ok(());
-    }
-    let message = format!("row-level security of table \"{}\" has changed since the state that is read", new.name);
-    Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message).with_hint("Read a later state, in a new transaction."))
 }

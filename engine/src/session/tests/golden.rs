@@ -46,10 +46,25 @@ struct Script {
     gateway: Arc<Gateway>,
     sessions: BTreeMap<String, Session>,
     current: String,
+    /// The value that `:id` stands for.
+    id: Option<String>,
 }
 
 impl Script {
+    /// A block that ends in `\gset` shows its notices or its error, and keeps its first value as `:id`.
     async fn run(&mut self, sql: &str) -> String {
+        let sql = self.id.as_ref().map_or(sql.to_owned(), |id| sql.replace(" :id", &format!(" {id}")));
+        let Some(query) = sql.trim_end().strip_suffix("\\gset") else { return self.send(&sql).await };
+        let answer = self.send(query).await;
+        if answer.contains("ERROR") {
+            return answer;
+        }
+        let (notices, result): (Vec<&str>, Vec<&str>) = answer.lines().partition(|line| line.contains(": "));
+        self.id = result[1].split(' ').next().map(str::to_owned);
+        notices.iter().map(|line| format!("{line}\n")).collect()
+    }
+
+    async fn send(&mut self, sql: &str) -> String {
         if !self.sessions.contains_key(&self.current) {
             let session = connect(self.gateway.clone(), "postgres").await.unwrap();
             self.sessions.insert(self.current.clone(), session);
@@ -83,7 +98,7 @@ async fn run(path: &Path) -> Result<(), String> {
     let text = std::fs::read_to_string(path).unwrap();
     let (blocks, tail) = read(&text);
     let node = node().await;
-    let mut script = Script { gateway: node.gateway(), sessions: BTreeMap::new(), current: "a".into() };
+    let mut script = Script { gateway: node.gateway(), sessions: BTreeMap::new(), current: "a".into(), id: None };
     let mut updated = String::new();
     let mut failures = String::new();
     for block in blocks {

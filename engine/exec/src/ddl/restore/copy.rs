@@ -2,15 +2,17 @@
 //!
 //! An object keeps its id if this cluster has never given that out, so a restore into a new cluster keeps all OIDs.
 
-use super::Restoration;
 use super::select::{Choice, detach, holds_values};
+use super::{Restoration, withdrawn};
 use crate::Notice;
 use crate::catalog::store;
+use crate::history::with_dropped;
 use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, PUBLIC};
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::{
     CatalogView, ColumnId, DatabaseId, DefaultAcl, Descriptor, FIRST_USER_OID, ForeignKey, Membership, Name, NameKind,
-    Ownership, Reference, Role, RoleId, RoleRecord, SchemaId, Shared, Stored, Table, id_within, renumbered_oid,
+    Ownership, POSTGRES_ROLE, Reference, Role, RoleId, RoleRecord, SchemaId, Shared, Stored, Table, View, id_within,
+    renumbered_oid,
 };
 use quorate_txn::Client;
 use quorate_types::error::{Error, Result};
@@ -22,6 +24,8 @@ struct Copier<'a> {
     choice: Choice<'a>,
     /// The role that gets the objects whose owner is missing.
     caller: RoleId,
+    /// The newest catalog with the last state of dropped objects, if the image is of this cluster's past.
+    last: Option<Arc<CatalogView>>,
     descriptors: BTreeMap<u32, Descriptor>,
     /// Foreign keys to tables of this cluster: the child and its key in the image, and the parent here.
     outward: Vec<(u32, u32, Arc<Table>)>,
@@ -35,7 +39,11 @@ pub async fn plan(client: &Client, choice: Choice<'_>, caller: RoleId) -> Result
     let descriptors = choice.copied.iter().filter_map(|id| Some((*id, catalog.descriptor(*id)?.to_descriptor())));
     let descriptors = descriptors.collect();
     let (outward, ids, restoration) = Default::default();
-    let mut copier = Copier { choice, caller, descriptors, outward, ids, restoration };
+    let last = match choice.image.is_own {
+        true => Some(with_dropped(client, Arc::new(choice.target.clone()), catalog).await?),
+        false => None,
+    };
+    let mut copier = Copier { choice, caller, last, descriptors, outward, ids, restoration };
     copier.settle_tables()?;
     copier.rename();
     copier.number(client).await?;
@@ -49,6 +57,13 @@ impl Copier<'_> {
         for descriptor in descriptors.values_mut() {
             let Descriptor::Table(table) = descriptor else { continue };
             table.closed = false;
+            if self.last.as_ref().is_some_and(|last| withdrawn::secure(table, last)) {
+                let message =
+                    format!("{} \"{}\" is restored with its later security settings", table.kind(), table.name);
+                let hint = "Policies that were changed or added since are missing.".to_owned();
+                let hint = table.security.enabled.then_some(hint);
+                self.restoration.notices.push(Notice { hint, ..Notice::new(message) });
+            }
             if table.partition_of.is_some_and(|parent| !self.choice.copied.contains(&parent.0)) {
                 detach(table);
                 let message = format!("partition \"{}\" is restored as a table by itself", table.name);
@@ -187,8 +202,17 @@ impl Copier<'_> {
                 _ => {}
             }
             if let Some(class) = descriptor.class() {
-                let ownership = self.ownership(&ownership_in(&image.catalog, class, id));
-                self.restoration.ownerships.push((class, copy.id(), ownership));
+                let mut before = ownership_in(&image.catalog, class, id);
+                if self.last.as_ref().is_some_and(|last| withdrawn::revoke(&mut before, last, class, id)) {
+                    let (noun, name) = (copy.noun(), copy.name());
+                    let message =
+                        format!("{noun} \"{}\" is restored without the rights that were revoked since", name.shown());
+                    self.restoration.notices.push(Notice::new(message));
+                }
+                if self.role(before.owner).is_none() {
+                    self.restoration.disown(&mut copy);
+                }
+                self.restoration.ownerships.push((class, copy.id(), self.ownership(&before)));
             }
             if self.choice.needed.contains(&id) {
                 let message = format!("{} \"{}\" was missing, and is restored too", copy.noun(), copy.name().shown());
@@ -319,6 +343,28 @@ impl Copier<'_> {
 }
 
 impl Restoration {
+    /// Notes an object whose owner is missing, and keeps it from lending the rights of the role that gets it.
+    fn disown(&mut self, object: &mut Descriptor) {
+        self.orphans.insert(object.id());
+        let message = format!("the owner of {} \"{}\" is missing", object.noun(), object.name().shown());
+        let (effect, then) = match object {
+            Descriptor::Routine(routine) if routine.is_definer => {
+                routine.is_definer = false;
+                ("it is SECURITY INVOKER now", ", then make it SECURITY DEFINER again")
+            }
+            Descriptor::Table(Table { view: Some(view), .. }) if view.materialized => {
+                ("REFRESH would run its query with your rights", "")
+            }
+            Descriptor::Table(Table { view: Some(view), .. }) if !view.is_on(View::SECURITY_INVOKER) => {
+                withdrawn::turn_on(view, View::SECURITY_INVOKER);
+                ("it is security_invoker now", ", then reset the option")
+            }
+            _ => return,
+        };
+        let hint = Some(format!("Give it an owner with ALTER ... OWNER TO{then}."));
+        self.notices.push(Notice { hint, ..Notice::new(format!("{message}: {effect}")) });
+    }
+
     fn changes(&self, id: u32) -> bool {
         self.descriptors.iter().any(|descriptor| descriptor.id() == id)
     }
@@ -326,7 +372,8 @@ impl Restoration {
 
 /// The owner and rights of an object, also if it has no record.
 fn ownership_in(catalog: &CatalogView, class: ObjectClass, id: u32) -> Ownership {
-    catalog.ownership(class, id).map_or_else(|| Ownership::of(catalog.owner(class, id)), |known| known.as_ref().clone())
+    let unrecorded = || Ownership::of(catalog.owner(class, id).unwrap_or(POSTGRES_ROLE));
+    catalog.ownership(class, id).map_or_else(unrecorded, |known| known.as_ref().clone())
 }
 
 /// The columns of `new` that a foreign key to these columns of `old` can refer to.

@@ -4,10 +4,12 @@
 use super::super::build;
 use super::super::writer::Writer;
 use super::{Restoration, RowSource};
+use crate::Context;
 use crate::dml::TableLayout;
+use crate::routine::{AsOwner, Authority, as_owner};
 use crate::sequence::retry;
-use crate::{Context, Facts};
-use quorate_planner::catalog::{CatalogView, SearchPath, Table};
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::{CatalogView, SearchPath, Table, quote_ident};
 use quorate_storage::Span;
 use quorate_txn::{Client, Isolation, Scan, TxnOptions, WriteBatch};
 use quorate_types::error::{Error, Result};
@@ -28,24 +30,30 @@ const ATTEMPTS: u32 = 8;
 pub async fn load(context: &mut Context<'_>, restoration: &Restoration, source: &mut dyn RowSource) -> Result<()> {
     replay(context.client, restoration, source).await?;
     let indexed: Vec<&Table> = restoration.tables.values().filter(|table| !table.indexes.is_empty()).collect();
-    let facts = context.env.facts.clone();
-    let planned = restoration.descriptors.iter().fold(facts.catalog.as_ref().clone(), |view, it| view.with(it.clone()));
-    let planned = Arc::new(planned);
+    let planned = Arc::new(restoration.planned(&context.env.facts.catalog));
     for (done, table) in indexed.iter().enumerate() {
         source.indexed(done, indexed.len());
-        context.env.facts = facts_for(&facts, &planned, table);
+        let context = &mut *as_table_owner(context, &planned, table)?;
         build_indexes(&mut Writer::new(context, planned.clone(), false), table).await?;
     }
-    context.env.facts = facts;
     Ok(())
 }
 
-/// The facts under which the expressions of a table's indexes are evaluated; they may call routines that are restored too.
-pub(crate) fn facts_for(facts: &Facts, catalog: &Arc<CatalogView>, table: &Table) -> Arc<Facts> {
-    let database_id = catalog.schema(table.schema).map_or(facts.database_id, |schema| schema.database);
-    let schemas = catalog.schema_name(table.schema).into_iter().chain(["public"]).map(str::to_owned).collect();
-    let search_path = Arc::new(SearchPath::new(database_id, schemas));
-    Arc::new(Facts { catalog: catalog.clone(), rights: catalog.clone(), database_id, search_path, ..facts.clone() })
+/// Evaluates as the owner of a table of any database, with the table's schema and `public` as the search path. `catalog` may have
+/// routines that are being restored. The context must serve no session's statement: it keeps this catalog and path.
+pub(crate) fn as_table_owner<'h, 'a>(
+    context: &'h mut Context<'a>,
+    catalog: &Arc<CatalogView>,
+    table: &Table,
+) -> Result<AsOwner<'h, Context<'a>>> {
+    let env = &mut *context.env;
+    let database_id = catalog.schema(table.schema).map_or(env.facts.database_id, |schema| schema.database);
+    let schemas = format!("{}, public", quote_ident(catalog.schema_name(table.schema).unwrap_or("public")));
+    Arc::make_mut(&mut env.settings).set("search_path", &schemas, false, false)?;
+    let facts = Arc::make_mut(&mut env.facts);
+    (facts.catalog, facts.rights, facts.database_id) = (catalog.clone(), catalog.clone(), database_id);
+    facts.search_path = Arc::new(SearchPath::new(database_id, Vec::new()));
+    as_owner(context, catalog.owner(ObjectClass::Table, table.id.0), Authority::Restricted)
 }
 
 async fn replay(client: &Client, restoration: &Restoration, source: &mut dyn RowSource) -> Result<()> {

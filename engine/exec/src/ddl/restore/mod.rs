@@ -3,6 +3,7 @@
 //! ```text
 //!   select.rs    which objects are copied, and which of those that they name are here already
 //!   copy.rs      their descriptors and rights under the ids of this cluster
+//!   withdrawn.rs the rights and policies of a copy from history, without the access that was withdrawn since
 //!   in_place.rs  a table that is still here keeps its definition, and gets the rows of the past
 //!   load.rs      rows and index entries, in small transactions, under ids that no descriptor has yet
 //!   publish      one transaction writes all descriptors
@@ -11,11 +12,13 @@
 //! the dependency graph.
 //!
 //! Invariant: no query sees anything before the publishing transaction commits.
+//! Invariant: restored code never runs as the role that restores it, although that role gets the objects of missing owners.
 
 mod copy;
 mod in_place;
 mod load;
 mod select;
+mod withdrawn;
 
 use super::writer::Writer;
 use super::{CatalogChange, object, user_type};
@@ -26,14 +29,18 @@ use crate::{Context, Notice};
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{CatalogView, Descriptor, Ownership, Sequence, SequenceId, Shared, Table};
+use quorate_planner::catalog::rights::record_id;
+use quorate_planner::catalog::{
+    CatalogView, Descriptor, FIRST_USER_OID, Ownership, Record, Role, RoleId, RoleRecord, Sequence, SequenceId, Shared,
+    Table,
+};
 use quorate_planner::parser::maintenance::Selection;
 use quorate_storage::Span;
 use quorate_types::error::{Result, SqlState};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-pub(crate) use load::facts_for;
+pub(crate) use load::as_table_owner;
 
 /// The table id and index id that begin the keys of a primary index.
 pub type IndexKey = (u32, u32);
@@ -58,6 +65,8 @@ pub struct Restoration {
     descriptors: Vec<Descriptor>,
     removed: Vec<u32>,
     ownerships: Vec<(ObjectClass, u32, Ownership)>,
+    /// The objects whose owner is missing here.
+    orphans: BTreeSet<u32>,
     comments: Vec<(u32, u32, String)>,
     counters: Vec<(SequenceId, SequenceState)>,
     /// Sequences that are here, and must count on from a later state.
@@ -127,6 +136,23 @@ impl Restoration {
         }
         user_type::refresh_users(&mut writer, &before).await?;
         Ok(CatalogChange { view: writer.finish(), ..CatalogChange::default() })
+    }
+
+    /// The catalog in which indexes are built. A role without attributes stands in for the missing owners there.
+    fn planned(&self, here: &CatalogView) -> CatalogView {
+        let (id, name) = (RoleId(FIRST_USER_OID - 1), "pg_missing_owner".to_owned());
+        let stand_in = Role { id, name, login: false, superuser: false, verifier: None, record: RoleRecord::default() };
+        let mut view =
+            self.descriptors.iter().fold(here.with(Descriptor::Role(stand_in)), |view, it| view.with(it.clone()));
+        for (class, object, ownership) in &self.ownerships {
+            let mut ownership = ownership.clone();
+            if self.orphans.contains(object) {
+                let restorer = std::mem::replace(&mut ownership.owner, id);
+                ownership.acl.iter_mut().for_each(|acl| acl.change_owner(restorer, id));
+            }
+            view.set_record(record_id(*class, *object), Record::Object(ownership));
+        }
+        view
     }
 
     fn warn(&mut self, message: String, hint: String) {

@@ -22,6 +22,10 @@ pub fn resolve_body(routine: &Routine, context: BindContext<'_>) -> Result<Vec<S
     if !routine.is_standard || routine.is_polymorphic() {
         return Ok(Vec::new());
     }
+    quorate_types::meter::run(|| resolve_statements(routine, context))
+}
+
+fn resolve_statements(routine: &Routine, context: BindContext<'_>) -> Result<Vec<Stored>> {
     let routine = Arc::new(Routine { statements: Vec::new(), ..routine.clone() });
     let call = typed(context.catalog, &routine, &[Type::Unknown, Type::Unknown])?;
     let (code, mut kept) = (call.code()?, Vec::new());

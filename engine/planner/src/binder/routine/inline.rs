@@ -26,6 +26,9 @@ impl Binder<'_> {
             return None;
         }
         let (mut body, needs) = stack::deeper(|| self.body_value(call))?;
+        if body.calls_routine() && self.names_closed_schema(&needs) {
+            return None;
+        }
         let (mut uses, mut nodes) = (vec![0; args.len()], 0);
         body.walk(&mut |part| {
             nodes += 1;

@@ -216,7 +216,6 @@ impl Binder<'_> {
             self.refuse_concurrent(&table, view, *with_data)?;
         }
         let query = with_data.then(|| self.expand(&table)).transpose()?;
-        self.needs.borrow_mut().give_to_owner(table.id);
         Ok(Bound::Ddl(Box::new(Ddl::Refresh { table, in_place: *concurrently, source: None }), query))
     }
 

@@ -313,3 +313,17 @@ async fn sessions_begin_with_the_settings_of_their_role() {
     drop((app, owner));
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn only_a_superuser_lifts_limits_by_the_options_of_a_connection() {
+    let node = node().await;
+    node.db().batch("CREATE USER q_app; ALTER ROLE q_app SET temp_file_limit = '1MB'").await.unwrap();
+    let denied = "permission denied to set parameter \"Temp_File_Limit\"";
+    for (user, refusal) in [("q_app", Some(denied)), ("postgres", None)] {
+        let settings = vec![("Temp_File_Limit".to_owned(), "-1".to_owned())];
+        let params = StartupParams { user: user.into(), database: "postgres".into(), settings, process_id: 1 };
+        let started = Session::new(node.gateway(), params).start().await;
+        assert_eq!(started.as_ref().err().map(|error| error.message()), refusal);
+    }
+    node.shutdown().await.unwrap();
+}

@@ -1,0 +1,198 @@
+//! The role whose rights count while code runs.
+//!
+//! | authority | role | where |
+//! |---|---|---|
+//! | `Session` | that of SET ROLE | statements, and the defaults, checks, policies and triggers that they meet |
+//! | `Definer` | an owner | SECURITY DEFINER routines, referential actions |
+//! | `Restricted` | an owner | builds of indexes, REFRESH, validation of rows that exist, CHECK, RESTORE, UNDO |
+//!
+//! Invariant: code runs as its caller or its owner, never as a role that only maintains or restores it.
+//! Invariant: restricted code stays restricted in all that it calls, and leaves the session as it found it.
+
+use super::nesting::derive;
+use crate::settings::Settings;
+use crate::{Context, Env, Facts};
+use quorate_planner::catalog::{Actor, RoleId};
+use quorate_planner::plan::needs::may_execute;
+use quorate_types::TypeContext;
+use quorate_types::error::{Error, Result, SqlState};
+use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
+
+/// The source of the current role.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Authority {
+    #[default]
+    Session,
+    /// The role cannot be changed.
+    Definer(RoleId),
+    /// Also: no temporary objects, deferred triggers or LISTEN, and settings are restored afterwards.
+    Restricted(RoleId),
+}
+
+/// [`Authority::Definer`] or [`Authority::Restricted`].
+pub type Mode = fn(RoleId) -> Authority;
+
+impl Authority {
+    /// The role that stands in for the session's.
+    pub fn role(self) -> Option<RoleId> {
+        match self {
+            Authority::Session => None,
+            Authority::Definer(role) | Authority::Restricted(role) => Some(role),
+        }
+    }
+
+    /// Fails in a restricted operation, where code cannot do `action`.
+    pub fn refuse_restricted(self, action: &str) -> Result<()> {
+        let Authority::Restricted(_) = self else { return Ok(()) };
+        let message = format!("cannot {action} within security-restricted operation");
+        Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message))
+    }
+}
+
+impl Env {
+    /// The authority of an owner's code inside this one. An object or a role that is gone has none.
+    pub(super) fn authority_of(&self, owner: Option<RoleId>, mode: Mode) -> Result<Authority> {
+        let Some(owner) = owner.filter(|owner| self.facts.rights.role(*owner).is_some()) else {
+            let message = "permission denied to run code of an object whose owner no longer exists";
+            return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
+        };
+        Ok(match self.nesting.authority {
+            Authority::Restricted(_) => Authority::Restricted(owner),
+            _ => mode(owner),
+        })
+    }
+
+    /// Takes on the roles that the settings name, if they named others `before`. A name is looked up only then: it may pass to
+    /// another role later.
+    pub(super) fn follow_role(&mut self, before: &Settings) {
+        let changed = |name| self.settings.get(name).filter(|value| before.get(name) != Some(*value));
+        let (session, current) = (changed("session_authorization"), changed("role"));
+        if self.nesting.authority != Authority::Session || session.or(current).is_none() {
+            return;
+        }
+        let facts = Arc::make_mut(&mut self.facts);
+        if let Some(role) = session.and_then(|name| facts.rights.role_named(name)) {
+            (facts.session, facts.session_user) = (role.id, role.name.as_str().into());
+        }
+        let actor = match self.settings.get("role").filter(|name| *name != "none") {
+            None => Some(facts.session),
+            Some(name) => facts.rights.role_named(name).map(|role| role.id),
+        };
+        facts.actor = Arc::new(actor.map_or_else(Actor::public, |id| Actor::new(&facts.rights, facts.database_id, id)));
+    }
+
+    /// The authority and the role of the statement itself, also during a step that [`as_owner`] runs.
+    pub(crate) fn issuer(&self) -> (Authority, &Arc<Actor>) {
+        let own = (self.nesting.authority, &self.facts.actor);
+        self.nesting.issuer.as_ref().map_or(own, |(authority, actor)| (*authority, actor))
+    }
+
+    /// Fails unless the current role may call a routine. This holds for every expression, with or without a plan around it.
+    pub(crate) fn may_call(&self, routine: u32) -> Result<()> {
+        if self.facts.actor.superuser || self.nesting.skips_execute {
+            return Ok(());
+        }
+        may_execute(&self.facts.rights, &self.facts.actor, routine)
+    }
+
+    /// Computes index keys or generated columns without asking for EXECUTE. Old rows must be found and restored whatever was
+    /// revoked since, so the statements that compute new values ask for the right beforehand.
+    pub(crate) fn without_execute<T>(&mut self, compute: impl FnOnce(&Env) -> T) -> T {
+        let outer = std::mem::replace(&mut self.nesting.skips_execute, true);
+        let computed = compute(self);
+        self.nesting.skips_execute = outer;
+        computed
+    }
+}
+
+/// An `Env`, or something that evaluates with one.
+pub trait HasEnv {
+    fn env(&mut self) -> &mut Env;
+}
+
+impl HasEnv for Env {
+    fn env(&mut self) -> &mut Env {
+        self
+    }
+}
+
+impl HasEnv for Context<'_> {
+    fn env(&mut self) -> &mut Env {
+        self.env
+    }
+}
+
+/// Evaluates as an owner until it is dropped.
+pub struct AsOwner<'h, H: HasEnv> {
+    holder: &'h mut H,
+    /// `None` if nothing had to change.
+    outer: Option<Box<Outer>>,
+}
+
+/// The state of an `Env` before it took on an owner's authority.
+struct Outer {
+    authority: Authority,
+    issuer: Option<(Authority, Arc<Actor>)>,
+    facts: Arc<Facts>,
+    types: TypeContext,
+    settings: Arc<Settings>,
+    /// The changes of settings that the effects held, if the owner's own are to be undone.
+    pending: Option<(Option<Settings>, Option<Arc<Settings>>)>,
+}
+
+/// Makes `owner` the current role of `holder`. The owner must come from the same catalog as the code that is to run.
+///
+/// # Errors
+/// 42501 if there is no owner.
+pub fn as_owner<H: HasEnv>(holder: &mut H, owner: Option<RoleId>, mode: Mode) -> Result<AsOwner<'_, H>> {
+    let env = holder.env();
+    let authority = env.authority_of(owner, mode)?;
+    if authority == env.nesting.authority && env.nesting.issuer.is_some() {
+        return Ok(AsOwner { holder, outer: None });
+    }
+    let (effects, undoes) = (env.effects.get_mut(), matches!(mode(RoleId::default()), Authority::Restricted(_)));
+    let outer = Outer {
+        pending: undoes.then(|| (effects.settings.clone(), effects.nested.settings.clone())),
+        authority: env.nesting.authority,
+        issuer: env.nesting.issuer.clone(),
+        facts: env.facts.clone(),
+        types: env.types.clone(),
+        settings: env.settings.clone(),
+    };
+    env.nesting.issuer.get_or_insert_with(|| (outer.authority, outer.facts.actor.clone()));
+    env.nesting.authority = authority;
+    derive(env, None);
+    Ok(AsOwner { holder, outer: Some(Box::new(outer)) })
+}
+
+impl<H: HasEnv> Drop for AsOwner<'_, H> {
+    fn drop(&mut self) {
+        let Some(outer) = self.outer.take() else { return };
+        let (env, Outer { authority, issuer, facts, types, settings, pending }) = (self.holder.env(), *outer);
+        if let Some(pending) = pending {
+            let effects = env.effects.get_mut();
+            ((effects.settings, effects.nested.settings), env.settings) = (pending, settings.clone());
+        }
+        let changed = Some(env.facts.catalog.clone()).filter(|catalog| !Arc::ptr_eq(catalog, &facts.catalog));
+        (env.nesting.authority, env.nesting.issuer, env.facts, env.types) = (authority, issuer, facts, types);
+        if changed.is_some() || !Arc::ptr_eq(&env.settings, &settings) {
+            env.follow_role(&settings);
+            derive(env, changed);
+        }
+    }
+}
+
+impl<H: HasEnv> Deref for AsOwner<'_, H> {
+    type Target = H;
+
+    fn deref(&self) -> &H {
+        self.holder
+    }
+}
+
+impl<H: HasEnv> DerefMut for AsOwner<'_, H> {
+    fn deref_mut(&mut self) -> &mut H {
+        self.holder
+    }
+}

@@ -1,0 +1,55 @@
+//! The difference between two versions of the catalog. Versions share their maps, so a comparison costs what was changed.
+
+use super::CatalogView;
+use crate::catalog::Shared;
+use imbl::ordmap::DiffItem;
+
+/// The key of a difference between two maps, with its value before and after.
+fn sides<'m, K, V>(item: DiffItem<'m, 'm, K, V>) -> (&'m K, Option<&'m V>, Option<&'m V>) {
+    match item {
+        DiffItem::Add(key, new) => (key, None, Some(new)),
+        DiffItem::Update { old: (key, old), new: (_, new) } => (key, Some(old), Some(new)),
+        DiffItem::Remove(key, old) => (key, Some(old), None),
+    }
+}
+
+impl CatalogView {
+    /// The objects that `later` no longer has.
+    pub fn dropped_in<'c>(&'c self, later: &'c CatalogView) -> impl Iterator<Item = &'c Shared> {
+        self.descriptors.diff(&later.descriptors).map(sides).filter_map(|(_, old, new)| old.filter(|_| new.is_none()))
+    }
+
+    /// Whether `later` changes a definition that decides which rows a role gets: row security, a view or a routine.
+    pub fn access_differs_in(&self, later: &CatalogView) -> bool {
+        self.descriptors.diff(&later.descriptors).map(sides).any(|(_, old, new)| match (old, new) {
+            (Some(Shared::Table(old)), Some(Shared::Table(new))) => {
+                old.security != new.security || old.plain_view() != new.plain_view()
+            }
+            (Some(Shared::Routine(_)), _) => true,
+            _ => false,
+        })
+    }
+
+    /// A copy with the changes of descriptors and rights that lead from `before` to `after`. An object that differs here from
+    /// `before` stays as it is: the transaction that has changed an outdated state of it cannot commit.
+    pub fn with_changes(&self, before: &CatalogView, after: &CatalogView) -> CatalogView {
+        let mut merged = self.clone();
+        for (key, old, new) in before.descriptors.diff(&after.descriptors).map(sides) {
+            if self.descriptors.get(key) != old {
+                continue;
+            }
+            merged.remove(key.1);
+            if let Some(new) = new {
+                merged.put(new.to_descriptor());
+            }
+        }
+        for (place, old, new) in before.ownerships.diff(&after.ownerships).map(sides) {
+            match new {
+                _ if self.ownerships.get(place) != old => None,
+                Some(new) => merged.ownerships.insert(*place, new.clone()),
+                None => merged.ownerships.remove(place),
+            };
+        }
+        merged
+    }
+}

@@ -1,0 +1,110 @@
+//! The rights for a plan that was made with an older catalog: that of AS OF, or of a transaction that is still open.
+//!
+//! | since then | the statement needs |
+//! |---|---|
+//! | anything | the rights of today; those on a dropped object are its last |
+//! | a column was dropped, a view was redefined | also the rights of that time |
+//! | a view became `security_invoker` or `security_barrier`, or was replaced under an open transaction | also the reader's own rights below it |
+//! | the reader's policies or their functions have changed | a later state |
+
+use super::{Need, Needs, reader};
+use crate::catalog::stored::Used;
+use crate::catalog::{Actor, CatalogView, Table, TableId, View};
+use quorate_types::error::{Error, Result, SqlState};
+
+/// The catalog whose rights count, the one that a plan was made with, and the role that runs it.
+struct Versions<'c> {
+    now: &'c CatalogView,
+    then: &'c CatalogView,
+    actor: &'c Actor,
+}
+
+impl Needs {
+    /// As [`Needs::check`], for a plan that was made with `then`. The catalog `now` has the dropped objects of `then` with their
+    /// last rights. `is_as_of`: the statement has asked for the past.
+    ///
+    /// # Errors
+    /// 42501, or 40001 if a new transaction would be planned with a view that the role may read.
+    pub fn check_past(&self, now: &CatalogView, then: &CatalogView, actor: &Actor, is_as_of: bool) -> Result<()> {
+        self.check_secured(then, actor)?;
+        self.check_rights(now, actor)?;
+        if std::ptr::eq(now, then) {
+            return Ok(());
+        }
+        let versions = Versions { now, then, actor };
+        for (view, need) in self.with_readers() {
+            let Need::Rows { relation, columns, .. } = need else { continue };
+            let Some((old, new)) = versions.table(*relation) else { continue };
+            versions.check_policies((old, view), (new, view))?;
+            let is_redefined = old.plain_view() != new.plain_view();
+            if is_redefined || columns.iter().any(|(_, column)| new.column(*column).is_none()) {
+                versions.check_then(old, view, need)?;
+            }
+            if is_redefined {
+                let mut below = self.in_views.iter().filter(|(view, _)| *view == Some(old.id));
+                below.try_for_each(|(_, need)| versions.check_below((old, new), need, is_as_of))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Versions<'_> {
+    fn table(&self, id: u32) -> Option<(&Table, &Table)> {
+        Some((self.then.table(TableId(id))?, self.now.table(TableId(id))?))
+    }
+
+    /// Checks a need that comes of `table` with the roles and rights of that time.
+    fn check_then(&self, table: &Table, view: Option<TableId>, need: &Need) -> Result<()> {
+        let database = self.then.schema(table.schema).map(|schema| schema.database).unwrap_or_default();
+        let actor = Actor::new(self.then, database, self.actor.role);
+        let actor = if self.actor.superuser { self.actor } else { &actor };
+        need.check_for(self.then, &reader(self.then, view, actor))
+    }
+
+    /// Checks a need of the old query of a view that has been redefined.
+    fn check_below(&self, (old, new): (&Table, &Table), need: &Need, is_as_of: bool) -> Result<()> {
+        // Today's owner has not agreed to that query.
+        self.check_then(old, Some(old.id), need)?;
+        let (Some(before), Some(after)) = (old.plain_view(), new.plain_view()) else { return Ok(()) };
+        let has_gained = |option| after.is_on(option) && !before.is_on(option);
+        if has_gained(View::SECURITY_INVOKER) {
+            return self.check_own(old.id, need);
+        }
+        let is_narrowed = has_gained(View::SECURITY_BARRIER) || !is_as_of && before.query != after.query;
+        if !is_narrowed || self.check_own(old.id, need).is_ok() {
+            return Ok(());
+        }
+        let state = if is_as_of { SqlState::INSUFFICIENT_PRIVILEGE } else { SqlState::SERIALIZATION_FAILURE };
+        Err(outdated(state, format!("view \"{}\"", new.name)))
+    }
+
+    /// Fails unless the role could do by itself what the plan does as the owner of `view`.
+    fn check_own(&self, view: TableId, need: &Need) -> Result<()> {
+        need.check_for(self.now, self.actor)?;
+        let Need::Rows { relation, .. } = need else { return Ok(()) };
+        self.table(*relation).map_or(Ok(()), |(old, new)| self.check_policies((old, Some(view)), (new, None)))
+    }
+
+    /// Fails if the plan has other policies than those that bind the reader now. Each table comes with the view whose owner reads it.
+    fn check_policies(&self, old: (&Table, Option<TableId>), new: (&Table, Option<TableId>)) -> Result<()> {
+        let Some(policies) = self.now.policies_for(&reader(self.now, new.1, self.actor), new.0) else { return Ok(()) };
+        let mut used = policies.iter().flat_map(|policy| policy.texts()).flat_map(|text| text.uses());
+        let is_changed = |used| match used {
+            Used::Routine(id) => {
+                !self.then.routine(id).zip(self.now.routine(id)).is_some_and(|(old, new)| old.runs_like(new))
+            }
+            _ => false,
+        };
+        let planned = self.then.policies_for(&reader(self.then, old.1, self.actor), old.0);
+        if planned.as_ref() == Some(&policies) && !used.any(is_changed) {
+            return Ok(());
+        }
+        Err(outdated(SqlState::INSUFFICIENT_PRIVILEGE, format!("row-level security of table \"{}\"", new.0.name)))
+    }
+}
+
+fn outdated(state: SqlState, subject: String) -> Error {
+    Error::new(state, format!("{subject} has changed since the state that is read"))
+        .with_hint("Read a later state, in a new transaction.")
+}
