@@ -353,4 +353,6 @@ impl Node {
 #[cfg(test)]
 mod aging_tests;
 #[cfg(test)]
+mod stored_sql_tests;
+#[cfg(test)]
 mod tests;

@@ -7,6 +7,7 @@ use quorate_planner::binder::{BindContext, resolve_again, resolve_body};
 use quorate_planner::catalog::codec::change_parts;
 use quorate_planner::catalog::definition::for_all;
 use quorate_planner::catalog::routine::Routine;
+use quorate_planner::catalog::stored::Name;
 use quorate_planner::catalog::{CatalogNames, Descriptor, SearchPath, Shared, Stored, TableId};
 use quorate_planner::plan::ddl::AlterAction;
 use quorate_planner::plan::{Ddl, RoutineChange};
@@ -35,7 +36,10 @@ pub async fn before_change(writer: &mut Writer<'_, '_>, ddl: &Ddl) -> Result<()>
     let changes_names = match ddl {
         Ddl::Rename { .. } | Ddl::RenameRelation { .. } | Ddl::SetSchema { .. } => true,
         Ddl::Type(change) => writer.view.user_type(change.after.id).is_some_and(|known| known.ty != change.after.ty),
-        Ddl::Routine(change) => matches!(&**change, RoutineChange::Put { check: None, .. }),
+        Ddl::Routine(change) if let RoutineChange::Put { check: Some(_), .. } = &**change => {
+            return resolve_bodies(writer).await;
+        }
+        Ddl::Routine(change) => matches!(&**change, RoutineChange::Put { .. }),
         _ => false,
     };
     if changes_names { resolve_older(writer).await } else { Ok(()) }
@@ -50,14 +54,24 @@ pub async fn before_actions(writer: &mut Writer<'_, '_>, id: TableId, actions: &
     if changes_row && writer.table(id)?.partition_of.is_none() { resolve_older(writer).await } else { Ok(()) }
 }
 
+/// A new routine could take the calls in bodies whose names were not kept.
+async fn resolve_bodies(writer: &mut Writer<'_, '_>) -> Result<()> {
+    let (view, is_possible) = (writer.view.clone(), writer.context.client.version().has(Feature::ResolvedNames));
+    let older: Vec<_> =
+        view.routines(writer.database()).filter(|routine| is_possible && routine.is_unresolved()).collect();
+    for routine in older {
+        resolve(writer, Descriptor::Routine(routine.as_ref().clone()), |_| false).await?;
+    }
+    Ok(())
+}
+
 async fn resolve_older(writer: &mut Writer<'_, '_>) -> Result<()> {
     if !writer.context.client.version().has(Feature::ResolvedNames) {
         return Ok(());
     }
     let is_older = |text: &Stored| !text.is_resolved() && !text.is_bare();
     let has_older = |it: &&Shared| {
-        it.stored().into_iter().any(is_older)
-            || matches!(it, Shared::Routine(routine) if routine.is_standard && routine.statements.is_empty())
+        it.stored().into_iter().any(is_older) || matches!(it, Shared::Routine(routine) if routine.is_unresolved())
     };
     let view = writer.view.clone();
     let older: Vec<&Shared> =
@@ -70,9 +84,7 @@ async fn resolve_older(writer: &mut Writer<'_, '_>) -> Result<()> {
 
 /// After columns of a table have got other types, its calls may mean other routines.
 pub async fn after_new_types(writer: &mut Writer<'_, '_>, id: TableId) -> Result<()> {
-    let calls = |text: &Stored| {
-        text.places().iter().any(|place| matches!(place.name, quorate_planner::catalog::stored::Name::Routine(_)))
-    };
+    let calls = |text: &Stored| text.places().iter().any(|place| matches!(place.name, Name::Routine(_)));
     let table = writer.table(id)?;
     resolve(writer, Descriptor::Table(table.as_ref().clone()), calls).await
 }

@@ -71,10 +71,11 @@ async fn put(
     if is_checked {
         check_body(writer.context.env, &writer.view, RoutineCall { routine: Arc::new(routine), ..call.clone() })?;
     }
+    let is_final = |error: &Error| {
+        error.is_retryable() || error.is(SqlState::QUERY_CANCELED) || error.is(SqlState::INSUFFICIENT_PRIVILEGE)
+    };
     match kept {
-        Err(error) if is_checked && !sets_path || error.is_retryable() || error.is(SqlState::QUERY_CANCELED) => {
-            Err(error)
-        }
+        Err(error) if is_checked && !sets_path || is_final(&error) => Err(error),
         _ => Ok(()),
     }
 }

@@ -3,6 +3,7 @@
 use super::collation::from_sort_key;
 use super::functions::{self, Choice};
 use super::group::columns_in;
+use super::notes::RowPlace;
 use super::refuse::SortBy;
 use super::{Binder, scope};
 use crate::catalog::acl::Rights;
@@ -102,7 +103,7 @@ impl Binder<'_> {
                 other => fields.push(self.expr(other)?),
             }
         }
-        self.row_of_values(fields)
+        self.row_of_values(fields, RowPlace::After(call.span))
     }
 
     fn coalesce(&mut self, call: &Call<'_>) -> Result<Expr> {

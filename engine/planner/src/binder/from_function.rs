@@ -120,7 +120,7 @@ impl Binder<'_> {
             let col = self.table_col(table, &name, ty, None);
             columns.push(ScopeColumn { name, col, hidden: false });
         }
-        self.note_function_columns(&ty, &columns, alias);
+        self.note_function_columns(&ty, &columns, alias, span);
         let cols = columns.iter().map(|column| column.col.clone()).collect();
         let untyped = alias.map(|alias| Alias {
             name: alias.name.clone(),

@@ -101,6 +101,7 @@ impl Binder<'_> {
         let is_view = matches!(self.relation(name)?, crate::catalog::Relation::Table(table) if table.view.is_some());
         self.refuse(is_view, "MERGE into a view", "Name a table.", target.span())?;
         let table = self.table_named(name)?;
+        self.note(|notes| notes.targets.push((table.id.0, name.span())));
         let alias = alias.map_or_else(|| table.name.clone(), |alias| alias.name);
         let row = self.written_row(&table, &alias);
         Ok((table, alias, row.cols, Scope::of_table(row.table)))

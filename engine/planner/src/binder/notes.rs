@@ -17,6 +17,7 @@ use quorate_types::error::Result;
 use quorate_types::{CastKind, Type, Value};
 use sqlparser::tokenizer::Span;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 /// The names and constants that were met while a text was bound.
 #[derive(Debug, Default)]
@@ -37,6 +38,8 @@ pub(super) struct Notes {
     pub(super) spelled: Vec<(Span, String)>,
     /// The columns of functions in FROM that are called like attributes of their rows.
     pub(super) attributes: BTreeMap<ColId, (u32, ColumnId)>,
+    /// Those functions, each with a span, whether that is of an alias or of its name, and the names of the columns.
+    pub(super) column_lists: Vec<(Span, bool, Vec<String>)>,
     /// The names of routines in FROM that have no alias.
     pub(super) unaliased: Vec<Span>,
     /// The relations that statements change, and where they are named.
@@ -54,8 +57,37 @@ pub(super) struct Notes {
     strings: Vec<StringNote>,
     /// The strings that are items of a select list, by their columns.
     items: BTreeMap<ColId, usize>,
-    /// The fields of each ROW, with the strings among them.
-    row_strings: Vec<(Vec<Expr>, Vec<Option<usize>>)>,
+    /// The rows that are put together, and the composite types of those that were cast, with their numbers of fields.
+    made_rows: Vec<RowNote>,
+    cast_rows: Vec<(RowPlace, u32, usize)>,
+}
+
+/// The parentheses of a row: those after the word ROW, or those around its fields.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum RowPlace {
+    After(Span),
+    Around(Span),
+}
+
+impl RowPlace {
+    /// The piece that closes a row of `count` fields.
+    fn closing(self, outline: &Outline<'_>, count: usize) -> Option<usize> {
+        let fields = match self {
+            RowPlace::After(word) => return Some(outline.closing(outline.at_byte(bytes_of(word)?.end))),
+            RowPlace::Around(fields) => bytes_of(fields).filter(|_| count > 1)?,
+        };
+        let mut opening = (0..outline.at_byte(fields.start)).rev().filter(|at| outline.is(*at, "("));
+        let holds_all = |at: &usize| outline.pieces[outline.closing(*at)].bytes.start >= fields.end;
+        opening.find(|at| holds_all(at) && outline.arguments(*at).len() == count).map(|at| outline.closing(at))
+    }
+}
+
+#[derive(Debug)]
+struct RowNote {
+    place: RowPlace,
+    fields: Vec<Expr>,
+    /// For each field that is a string, the number of its note.
+    strings: Vec<Option<usize>>,
 }
 
 #[derive(Debug)]
@@ -64,6 +96,31 @@ struct StringNote {
     text: String,
     /// The type that it is read as, if its meaning could change, and whether the text asks for that.
     read_as: Option<(Type, bool)>,
+}
+
+/// The edits that make `= ANY` of `OPERATOR(pg_catalog.=) ANY`. Nodes of cluster version 4 read only that in an expression.
+fn plain_operators(outline: &Outline<'_>) -> Edits {
+    let edit = |at: usize| {
+        let close = outline.closing(at + 1);
+        let first = if outline.is(at + 2, "pg_catalog") { at + 4 } else { at + 2 };
+        let is_quantified = ["any", "some", "all"].iter().any(|word| outline.is(close + 1, word));
+        let is_symbol = first < close && (first..close).all(|at| outline.name(at).is_none());
+        (is_quantified && is_symbol)
+            .then(|| (outline.bytes(at..close + 1), format!(" {} ", &outline.text[outline.bytes(first..close)])))
+    };
+    (0..outline.pieces.len())
+        .filter(|at| outline.is(*at, "operator") && outline.is(at + 1, "("))
+        .filter_map(edit)
+        .collect()
+}
+
+/// The edit that gives the function which is named at `span` its name as an alias.
+pub(super) fn implicit_alias(outline: &Outline<'_>, span: Span) -> Option<(Range<usize>, String)> {
+    let open = outline.at_byte(bytes_of(span)?.end);
+    let close = outline.closing(open);
+    let last = if outline.is(close + 1, "with") && outline.is(close + 2, "ordinality") { close + 2 } else { close };
+    let end = outline.pieces.get(last)?.bytes.end;
+    Some((end..end, format!(" {}", quote_ident(&outline.name(open.checked_sub(1)?)?))))
 }
 
 /// The number of the note that a string carries.
@@ -109,6 +166,15 @@ impl Binder<'_> {
         Some((holder, self.context.catalog.attributes_of(holder).into_iter().map(|(id, _)| id).collect()))
     }
 
+    /// Notes that the attribute at `place` of a row is named at `span`.
+    pub(super) fn note_attribute(&self, row: &Type, place: usize, span: Span) {
+        if let Some((holder, ids)) = self.attributes_to_note(row)
+            && let Some(id) = ids.get(place)
+        {
+            self.note_name(span, Name::Attribute(holder, *id));
+        }
+    }
+
     /// Notes that the first `count` attributes of a row are meant by their positions.
     pub(super) fn note_positional(&self, row: &Type, count: usize) {
         if let Some((holder, ids)) = self.attributes_to_note(row) {
@@ -152,7 +218,9 @@ impl Binder<'_> {
 
     fn note_string_type(&self, number: usize, text: &Value, ty: &Type, is_written: bool) {
         if can_change(ty, super::coerce::is_foldable(text, &Type::Unknown, ty)) {
-            self.note(|notes| drop(notes.strings[number].read_as.get_or_insert((ty.clone(), is_written))));
+            self.note(|notes| {
+                notes.strings[number].read_as.get_or_insert((ty.clone(), is_written));
+            });
             self.note_nested(ty);
         }
     }
@@ -166,12 +234,10 @@ impl Binder<'_> {
     }
 
     /// `ROW(...)` of these fields. Its strings are of the type `text`, until it is cast to a composite type.
-    pub(super) fn row_of_values(&mut self, fields: Vec<Expr>) -> Result<Expr> {
-        let numbers: Vec<_> = fields.iter().filter(|_| self.notes.borrow().is_some()).map(number_in).collect();
+    pub(super) fn row_of_values(&mut self, fields: Vec<Expr>, place: RowPlace) -> Result<Expr> {
+        let strings: Vec<_> = fields.iter().filter(|_| self.notes.borrow().is_some()).map(number_in).collect();
         let fields = fields.into_iter().map(|field| self.decided(field)).collect::<Result<Vec<_>>>()?;
-        if numbers.iter().any(Option::is_some) {
-            self.note(|notes| notes.row_strings.push((fields.clone(), numbers)));
-        }
+        self.note(|notes| notes.made_rows.push(RowNote { place, fields: fields.clone(), strings }));
         Ok(Expr::Row { ty: super::whole_row::anonymous(&fields), fields })
     }
 
@@ -180,8 +246,10 @@ impl Binder<'_> {
         self.note_positional(to, fields.len());
         let mut numbers = Vec::new();
         self.note(|notes| {
-            let known = notes.row_strings.iter().rposition(|(known, _)| known == fields);
-            numbers = known.map(|at| notes.row_strings.remove(at).1).unwrap_or_default();
+            let Some(at) = notes.made_rows.iter().rposition(|known| known.fields == fields) else { return };
+            let RowNote { place, strings, .. } = notes.made_rows.remove(at);
+            notes.cast_rows.extend(definer(to.oid()).map(|holder| (place, holder, fields.len())));
+            numbers = strings;
         });
         let Type::Row(row) = to else { return };
         for ((number, field), (_, ty)) in numbers.into_iter().zip(fields).zip(&row.fields) {
@@ -215,7 +283,7 @@ impl Binder<'_> {
         });
         let rows = notes.rows.iter().filter(|_| notes.trigger_rows.is_empty());
         let rows = rows.filter_map(|span| Some(Place { bytes: bytes_of(*span)?, name: Name::OwnRow }));
-        notes.kept(&outline, columns.chain(rows).collect(), Edits::new())
+        notes.kept(&outline, columns.chain(rows).collect(), plain_operators(&outline))
     }
 }
 
@@ -238,6 +306,10 @@ impl Notes {
                 edits.push((outline.bytes(at..at + 1), format!("\"{name}\"")));
             }
         }
+        for (place, holder, count) in &self.cast_rows {
+            let end = place.closing(outline, *count).map(|at| outline.bytes(at..at + 1));
+            places.extend(end.map(|bytes| Place { bytes, name: Name::RowEnd(*holder, *count) }));
+        }
         let mut seen = BTreeSet::new();
         for StringNote { span, text, read_as } in &self.strings {
             let (Some(bytes), Some((ty, is_written))) = (bytes_of(*span), read_as) else { continue };
@@ -245,7 +317,7 @@ impl Notes {
                 continue;
             }
             // A word before the string must not become its prefix.
-            let touches = outline.text[..bytes.start].ends_with(|last: char| last.is_alphanumeric());
+            let touches = outline.text.get(..bytes.start).is_some_and(|it| it.ends_with(char::is_alphanumeric));
             edits.extend(touches.then(|| (bytes.start..bytes.start, " ".to_owned())));
             edits.push((bytes.clone(), quoted(text)));
             // Bare text finds the names of relations by their type.
@@ -254,14 +326,8 @@ impl Notes {
             }
             places.push(Place { bytes, name: Name::Unsettled(ty.clone()) });
         }
-        for bytes in self.unaliased.iter().filter_map(|span| bytes_of(*span)) {
-            let open = outline.at_byte(bytes.end);
-            let close = outline.closing(open);
-            let last =
-                if outline.is(close + 1, "with") && outline.is(close + 2, "ordinality") { close + 2 } else { close };
-            let end = outline.pieces[last].bytes.end;
-            edits.push((end..end, format!(" {}", quote_ident(&outline.name(open - 1).unwrap_or_default()))));
-        }
+        edits.extend(self.unaliased.iter().filter_map(|span| implicit_alias(outline, *span)));
+        places.retain(|place| outline.text.get(place.bytes.clone()).is_some());
         edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
         edits.dedup();
         Stored::new(outline.text.to_owned(), places).with_positional(positional.into_iter().collect()).edited(edits)

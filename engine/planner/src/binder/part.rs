@@ -5,9 +5,9 @@
 //! ```
 
 use super::Binder;
-use super::scope::{ident, name_parts};
+use super::scope::name_parts;
 use crate::catalog::Table;
-use crate::parser::{TARGET, parse_expr};
+use crate::parser::{TARGET, parse_steps};
 use crate::plan::Expr;
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
@@ -28,11 +28,11 @@ pub(super) fn qualifiers(table: &Table, alias: &str, parts: &[String]) -> usize 
 /// The fields and subscripts behind the column in a target's name.
 pub(super) fn steps_of(table: &Table, alias: &str, name: &ast::ObjectName) -> Result<Vec<AccessExpr>> {
     let (parts, mut steps) = (name_parts(name)?, Vec::new());
-    for part in parts.iter().skip(1 + qualifiers(table, alias, &parts)) {
-        match part.strip_prefix(TARGET).map(|text| parse_expr(&format!("a{text}"))).transpose()? {
+    for part in name.0.iter().filter_map(ast::ObjectNamePart::as_ident).skip(1 + qualifiers(table, alias, &parts)) {
+        match parse_steps(part)? {
             Some(ast::Expr::CompoundFieldAccess { root: _, access_chain }) => steps.extend(access_chain),
             Some(_) => return Err(Error::internal("a target has lost its subscripts")),
-            None => steps.push(AccessExpr::Dot(ast::Expr::Identifier(ast::Ident::with_quote('"', part.as_str())))),
+            None => steps.push(AccessExpr::Dot(ast::Expr::Identifier(part.clone()))),
         }
     }
     Ok(steps)
@@ -63,7 +63,7 @@ impl Binder<'_> {
             ([], []) => Ok(value),
             (own, []) => self.assigned_part(old, own, value, column, span),
             ([], [AccessExpr::Dot(ast::Expr::Identifier(name)), rest @ ..]) => {
-                self.with_field(old, &ident(name), rest, value, span)
+                self.with_field(old, name, rest, value, span)
             }
             ([], _) => Err(self.at(Error::unsupported("this form of field is not supported", "Name the field."), span)),
             (own, rest) => {
@@ -74,8 +74,15 @@ impl Binder<'_> {
         }
     }
 
-    fn with_field(&mut self, old: Expr, name: &str, steps: &[AccessExpr], value: Expr, span: Span) -> Result<Expr> {
-        let ty = old.ty().clone();
+    fn with_field(
+        &mut self,
+        old: Expr,
+        field: &ast::Ident,
+        steps: &[AccessExpr],
+        value: Expr,
+        span: Span,
+    ) -> Result<Expr> {
+        let (ty, name) = (old.ty().clone(), &self.attribute_named(field));
         let Type::Row(row) = &ty else {
             let message =
                 format!("cannot assign to field \"{name}\" because its type {} is not a composite type", ty.sql_name());
@@ -88,6 +95,7 @@ impl Binder<'_> {
             );
             return self.fail(SqlState::UNDEFINED_COLUMN, message, span);
         };
+        self.note_attribute(&ty, place, field.span);
         let mut fields: Vec<Expr> = self.row_fields_of(old, span)?.into_iter().map(|(_, field)| field).collect();
         let field = self.with_part(fields[place].clone(), steps, value, name, span)?;
         fields[place] = self.assign_named(field, row.fields[place].1.base(), Some(name), span)?;

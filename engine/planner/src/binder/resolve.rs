@@ -7,6 +7,7 @@ use super::stored::{BindTree, Names};
 use super::{BindContext, Binder, routine, view};
 use crate::catalog::routine::Routine;
 use crate::catalog::{CatalogView, Column, DatabaseId, Descriptor, SearchPath, Stored, Table, UserType};
+use quorate_types::meter;
 use std::sync::Arc;
 
 /// Gives new places to the texts of a descriptor that `wants` them. Their constants are not settled.
@@ -43,11 +44,13 @@ impl<'a> Resolver<'a> {
         if text.is_bare() || !(self.wants)(text) {
             return;
         }
-        let resolved = view::with_room(self.context, self.context.catalog.room(), |mut binder| {
-            binder.views.only_defines = true;
-            (resolve(&mut binder, text), binder.views.most_room)
+        let resolved = meter::run(|| {
+            Ok(view::with_room(self.context, self.context.catalog.room(), |mut binder| {
+                binder.views.only_defines = true;
+                (resolve(&mut binder, text), binder.views.most_room)
+            }))
         });
-        if let Some(resolved) = resolved {
+        if let Ok(Some(resolved)) = resolved {
             *text = resolved;
         }
     }
@@ -98,7 +101,7 @@ impl<'a> Resolver<'a> {
     fn routine(&self, changed: &mut Routine) {
         for parameter in &mut changed.parameters {
             let ty = self.context.catalog.declared_type(parameter.ty);
-            for text in &mut parameter.default {
+            if let Some(text) = &mut parameter.default {
                 self.expression(None, text, &|binder, tree| binder.parameter_default(ty.as_ref(), tree));
             }
         }

@@ -13,8 +13,13 @@ use sqlparser::tokenizer::Span;
 impl Binder<'_> {
     /// `(a, b)` as a value.
     pub(super) fn row<'e>(&mut self, fields: impl IntoIterator<Item = &'e ast::Expr>) -> Result<Expr> {
-        let fields = fields.into_iter().map(|field| self.expr(field)).collect::<Result<_>>()?;
-        self.row_of_values(fields)
+        let mut span = Span::empty();
+        let fields = fields.into_iter().map(|field| {
+            self.note(|_| span = span.union(&field.span()));
+            self.expr(field)
+        });
+        let fields = fields.collect::<Result<_>>()?;
+        self.row_of_values(fields, super::notes::RowPlace::Around(span))
     }
 
     /// `(a, b) op (c, d)`: equality by parts; the others by the first part that differs.

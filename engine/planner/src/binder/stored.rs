@@ -64,6 +64,11 @@ impl<'a> Binder<'a> {
         self.context.catalog.attribute_name(*holder, *id)
     }
 
+    /// Today's name of the attribute or column that any text names here.
+    pub(super) fn attribute_named(&self, name: &ast::Ident) -> String {
+        self.placed_attribute(name.span).map_or_else(|| super::scope::ident(name), str::to_owned)
+    }
+
     /// The type that a stored text means by a name. Version 4 gave some names no place: those mean the oldest type so called.
     pub(super) fn stored_type(&self, name: &str, span: Span) -> Option<Type> {
         let catalog = self.context.catalog;
@@ -78,7 +83,7 @@ impl<'a> Binder<'a> {
         })
     }
 
-    /// The search path for a stored name whose object is gone, as after UNDROP TABLE. It is no reader's.
+    /// The search path for a stored name that has no place, or whose object is gone, as after UNDROP TABLE. It is no reader's.
     pub(super) fn neutral_path(&self) -> SearchPath {
         SearchPath::new(self.context.path.database, vec!["public".to_owned()])
     }

@@ -8,7 +8,7 @@
 //! relation has today, whereas `ROW(t.*)` and `(row).*` list those of the day on which it was written.
 
 use super::Binder;
-use super::scope::{ScopeColumn, ScopeTable, ident};
+use super::scope::{ScopeColumn, ScopeTable};
 use crate::catalog::Relation;
 use crate::catalog::stored::Name;
 use crate::plan::Expr;
@@ -127,7 +127,7 @@ impl Binder<'_> {
 
     /// `(row).name`
     pub(super) fn row_field(&mut self, row: Expr, name: &ast::Ident) -> Result<Expr> {
-        let wanted = self.placed_attribute(name.span).map_or_else(|| ident(name), str::to_owned);
+        let wanted = self.attribute_named(name);
         let found = match row.ty() {
             Type::Row(fields) => fields
                 .fields
@@ -149,9 +149,7 @@ impl Binder<'_> {
         };
         match found {
             Some((at, ty)) => {
-                if let Some((holder, ids)) = self.attributes_to_note(row.ty()) {
-                    ids.get(at).into_iter().for_each(|id| self.note_name(name.span, Name::Attribute(holder, *id)));
-                }
+                self.note_attribute(row.ty(), at, name.span);
                 Ok(field_at(&row, at, ty))
             }
             None => {

@@ -170,6 +170,37 @@ mod tests {
     }
 
     #[test]
+    fn names_without_schema_mean_the_nearest_relation() {
+        use crate::catalog::{Descriptor, Schema, Table, TableId};
+        let schema =
+            |id, name: &str| Descriptor::Schema(Schema { id: SchemaId(id), name: name.into(), ..Schema::default() });
+        let table = |id, schema, name: &str| {
+            Descriptor::Table(Table {
+                id: TableId(id),
+                schema: SchemaId(schema),
+                name: name.into(),
+                ..Table::default()
+            })
+        };
+        let schemas = [schema(20_001, "public"), schema(20_002, "own"), schema(20_003, "far")];
+        let tables = [
+            table(20_010, 20_001, "a"),
+            table(20_011, 20_002, "a"),
+            table(20_012, 20_001, "b"),
+            table(20_013, 20_003, "c"),
+        ];
+        let catalog = CatalogView::new(1, schemas.into_iter().chain(tables));
+        assert_eq!(
+            with_schemas(
+                "nextval('a') + setval('b'::REGCLASS, 1) + nextval(CAST('c' AS REGCLASS)) + length('a')",
+                &catalog,
+                SchemaId(20_002)
+            ),
+            "nextval('own.a'::regclass) + setval('public.b'::REGCLASS, 1) + nextval(CAST('far.c'::regclass AS REGCLASS)) + length('a')"
+        );
+    }
+
+    #[test]
     fn constants_are_written_so_that_every_session_reads_the_same() {
         let session = TypeContext { now: 3_600_000_000, ..TypeContext::default() };
         let all = TypeContext::default();

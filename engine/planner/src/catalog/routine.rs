@@ -175,11 +175,15 @@ impl Routine {
         self.is_procedure || self.id == 0
     }
 
-    /// The search path for a standard body whose names were not kept, unless the routine sets one: its schema, then `public`.
+    /// Whether it has a standard body whose names were not kept.
+    pub fn is_unresolved(&self) -> bool {
+        self.is_standard && self.statements.is_empty()
+    }
+
+    /// The search path for such a body, unless the routine sets one: its schema, then `public`.
     pub fn home_path(&self, catalog: &CatalogView) -> Option<SearchPath> {
         let is_set = self.settings.iter().any(|(name, _)| name == "search_path");
-        let schema =
-            catalog.schema(self.schema).filter(|_| self.is_standard && self.statements.is_empty() && !is_set)?;
+        let schema = catalog.schema(self.schema).filter(|_| self.is_unresolved() && !is_set)?;
         Some(SearchPath::new(schema.database, vec![schema.name.clone(), "public".to_owned()]))
     }
 

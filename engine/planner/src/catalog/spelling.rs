@@ -90,6 +90,10 @@ impl Name {
             Name::Type(oid) | Name::Cast(oid) => spelled_name(catalog, path, ObjectKind::Type, *oid),
             Name::Routine(id) => catalog.routine(*id).map(|routine| catalog.spelled_call(path, routine)),
             Name::Attribute(holder, id) => catalog.attribute_name(*holder, *id).map(quote_ident),
+            Name::RowEnd(holder, count) => {
+                let added = ", NULL".repeat(catalog.attributes_of(*holder).len().saturating_sub(*count));
+                Some(format!("{})", if *count == 0 { added.trim_start_matches(", ") } else { &added }))
+            }
             Name::Column(_) | Name::OwnRow | Name::Source(_) | Name::Field(..) | Name::Attributes(..) => None,
             Name::Variable(_) | Name::Target(..) | Name::Unsettled(_) => None,
         }
@@ -187,6 +191,7 @@ impl CatalogView {
             if self.attributes_of(*holder).into_iter().eq(kept.iter().map(|(id, name)| (*id, name.as_str()))) {
                 continue;
             }
+            quorate_types::meter::step(text.len() / 16);
             let outline = Outline::of(&text);
             let star = outline.at_byte(bytes.start + grown);
             let is_open = |at: &usize| outline.is(*at, "(") && outline.pieces[*at].depth == outline.pieces[star].depth;

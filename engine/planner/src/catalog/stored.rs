@@ -128,6 +128,8 @@ pub enum Name {
     Variable(usize),
     /// The relation that a statement changes. The place includes the alias that it got if it had none.
     Target(u32, Option<String>),
+    /// The closing parenthesis of a ROW that is cast to a composite type: the type or relation, and the number of its fields.
+    RowEnd(u32, usize),
     /// A string that the session has yet to read as this type: see [`Stored::settled`].
     Unsettled(Type),
 }
@@ -136,7 +138,7 @@ tagged! {
     enum Name {
         0 Column(id), 1 Constant(id), 2 Type(id), 3 Source(source), 4 Field(source, id), 10 Labels(ty, value), 20 Routine(id),
         30 Attribute(holder, id), 31 Attributes(holder, all), 32 Objects(ty, ids), 33 OwnRow, 34 Cast(ty), 35 Variable(slot),
-        36 Target(id, alias), 37 Unsettled(ty),
+        36 Target(id, alias), 37 Unsettled(ty), 38 RowEnd(holder, count),
     }
 }
 
@@ -386,7 +388,7 @@ impl Stored {
                 Name::Source(source) if source.read.is_empty() => used.push(Used::Relation(source.relation)),
                 Name::Source(source) => used.extend(source.read.iter().map(|id| Used::Column(source.relation, *id))),
                 Name::Column(_) | Name::Field(..) | Name::Labels(..) => {}
-                Name::OwnRow | Name::Variable(_) | Name::Unsettled(_) => {}
+                Name::OwnRow | Name::RowEnd(..) | Name::Variable(_) | Name::Unsettled(_) => {}
             }
         }
         used.sort_unstable();

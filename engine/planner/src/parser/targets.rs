@@ -1,7 +1,10 @@
 //! Subscripts in the targets of SET and in the column list of INSERT, where sqlparser reads only names. See [`TARGET`].
 
 use super::cursor::is_word;
+use super::place::{Places, bytes_of};
 use super::spellings::{TARGET, at_end_of, behind, insert_all, places};
+use quorate_types::error::Result;
+use sqlparser::ast::{Expr, Ident};
 use sqlparser::tokenizer::{Token, TokenWithSpan, Whitespace};
 use std::ops::Range;
 
@@ -17,16 +20,29 @@ pub(super) fn respell(tokens: &mut Vec<TokenWithSpan>) {
     let (assigned, listed) = find(&token, places.len());
     for steps in listed.into_iter().filter(|steps| (1..=MOST_HIDDEN).contains(&steps.len())) {
         let own = &places[steps];
-        let text: Vec<String> = own.iter().map(|place| spelled(&tokens[*place].token)).collect();
+        // Each token stays at its distance from the first, so that `parse_steps` gives it its own span again.
+        let (span, mut text) = (tokens[own[0]].span.union(&tokens[own[own.len() - 1]].span), String::new());
+        for token in own.iter().map(|place| &tokens[*place]) {
+            let offset = token.span.start.column.saturating_sub(span.start.column) as usize;
+            text.extend(std::iter::repeat_n(' ', offset.saturating_sub(text.len())));
+            text.push_str(&spelled(&token.token));
+        }
         own.iter().for_each(|place| tokens[*place].token = Token::Whitespace(Whitespace::Space));
         tokens[own[0]].token = Token::Period;
-        tokens[own[1]].token = Token::make_word(&format!("{TARGET}{}", text.join(" ")), Some('"'));
+        tokens[own[1]] = TokenWithSpan::new(Token::make_word(&format!("{TARGET}{text}"), Some('"')), span);
     }
     let before = |at: usize| {
         [Token::Eq, Token::make_word(TARGET, Some('"'))].map(|new| (places[at], at_end_of(&tokens[places[at]], new)))
     };
     let added = assigned.into_iter().flat_map(before).collect();
     insert_all(tokens, added);
+}
+
+/// The subscripts and fields in a part of a target's name, as those of an expression; `None` if the part is a plain name.
+pub fn parse_steps(part: &Ident) -> Result<Option<Expr>> {
+    let Some(steps) = part.value.strip_prefix(TARGET) else { return Ok(None) };
+    let base = bytes_of(part.span).map_or(0, |bytes| bytes.start.saturating_sub(1));
+    super::front::parse_part(Places::new(""), (&format!("a{steps}"), base), |parser| parser.parse_expr()).map(Some)
 }
 
 /// The first bracket of each target before `=`, and the steps from the first bracket on of each target in a list.

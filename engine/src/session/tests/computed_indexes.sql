@@ -354,7 +354,6 @@ SELECT 4
 ALTER TABLE member ALTER address TYPE int USING 1
 ----
 ERROR 42883: function lower(integer) does not exist
-POSITION: 1
 HINT: No function matches the given name and argument types. You might need to add explicit type casts.
 
 ALTER TABLE member DROP state, DROP data; SELECT indexname FROM pg_indexes WHERE tablename = 'member' ORDER BY 1

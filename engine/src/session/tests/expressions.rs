@@ -92,3 +92,54 @@ async fn expressions_have_the_values_of_postgres() {
     node.shutdown().await.unwrap();
     assert!(wrong.is_empty(), "{} answers differ:\n{}", wrong.len(), wrong.join("\n"));
 }
+
+/// The value of an expression that the catalog has kept in a definition, and again after that was made anew from its own text.
+/// `None` if the definition cannot hold it.
+async fn stored_answers(session: &mut Session, create: &str, shown: &str, query: &str) -> Option<[String; 2]> {
+    session.simple("BEGIN", &mut Column::default()).await.unwrap();
+    let mut answers = None;
+    if session.simple(create, &mut Column::default()).await.is_ok() {
+        let (first, mut text) = (answer(session, query).await, Column::default());
+        let again = match session.simple(&format!("SELECT {shown}"), &mut text).await {
+            Ok(_) => session.simple(&text.0[0], &mut Column::default()).await,
+            failed => failed,
+        };
+        let second =
+            if let Err(error) = again { format!("{error} in {:?}", text.0) } else { answer(session, query).await };
+        answers = Some([first, second]);
+    }
+    session.simple("ROLLBACK", &mut Column::default()).await.unwrap();
+    answers
+}
+
+#[tokio::test]
+async fn expressions_mean_the_same_when_they_are_stored_and_shown() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    let mut wrong = Vec::new();
+    for line in include_str!("expressions.tsv").lines() {
+        if let Some(setting) = line.strip_prefix('@') {
+            session.simple(&format!("set {setting}"), &mut Column::default()).await.unwrap();
+            continue;
+        }
+        let Some((expression, expected)) = line.split_once('\t').filter(|(_, it)| !it.starts_with("ERROR")) else {
+            continue;
+        };
+        let function =
+            format!("CREATE FUNCTION f(a text DEFAULT ({expression})::text) RETURNS text LANGUAGE sql AS 'SELECT a'");
+        let mut answers = stored_answers(&mut session, &function, "pg_get_functiondef('f'::regproc)", "f()").await;
+        if answers.is_none() {
+            // Sets, aggregates and subqueries need a query.
+            let view = format!("CREATE VIEW v AS SELECT x::text FROM (SELECT {expression}) t(x)");
+            let shown = "'CREATE OR REPLACE VIEW v AS ' || pg_get_viewdef('v')";
+            answers = stored_answers(&mut session, &view, shown, "x FROM v").await;
+        }
+        if answers.as_ref().is_none_or(|answers| answers.iter().any(|got| got != expected)) {
+            wrong.push(format!("{expression}\n  expected {expected}\n  got      {answers:?}"));
+        }
+    }
+    session.end().await;
+    drop(session);
+    node.shutdown().await.unwrap();
+    assert!(wrong.is_empty(), "{} answers differ:\n{}", wrong.len(), wrong.join("\n"));
+}

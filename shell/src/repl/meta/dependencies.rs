@@ -19,6 +19,10 @@ UNION ALL SELECT 'pg_rewrite'::regclass, oid, ev_class::regclass::text FROM pg_r
     SELECT DISTINCT a.name, b.name FROM pg_depend d JOIN named a ON a.class::oid = d.classid AND a.id = d.objid \
     JOIN named b ON b.class::oid = d.refclassid AND b.id = d.refobjid WHERE d.deptype = 'n' ORDER BY 1, 2";
 
+/// Each routine with a standard body, with each type of its parameters and of its result.
+const SIGNATURES: &str = "SELECT p.oid::regprocedure::text, rtrim(format_type(t, NULL), '[]') FROM pg_proc p, \
+    unnest(coalesce(proallargtypes, proargtypes::oid[]) || prorettype) t WHERE p.oid >= 16384 AND prosrc = ''";
+
 /// The objects that each object needs, by name.
 #[derive(Default)]
 pub(super) struct Dependencies(BTreeMap<String, Vec<String>>);
@@ -29,7 +33,20 @@ impl Dependencies {
         for [object, needed] in texts(shell, EDGES)? {
             all.0.entry(object).or_default().push(needed);
         }
+        let mut signatures: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for [routine, ty] in texts(shell, SIGNATURES)? {
+            signatures.entry(routine).or_default().push(ty);
+        }
+        signatures.iter().for_each(|(routine, types)| all.break_cycles(routine, types));
         Ok(all)
+    }
+
+    /// Lets a routine go before the objects that its body names and that need it, such as a table whose default calls it.
+    fn break_cycles(&mut self, routine: &str, signature: &[String]) {
+        let needs_it = |object: &String| self.sorted([object], |_| true).into_iter().any(|needed| needed == routine);
+        let needed = self.0.get(routine).into_iter().flatten();
+        let kept = needed.filter(|needed| signature.contains(needed) || !needs_it(needed)).cloned().collect();
+        self.0.insert(routine.to_owned(), kept);
     }
 
     /// The objects in their order, but each behind those that it needs and that `counts` selects.
@@ -67,5 +84,16 @@ mod tests {
         let (dependencies, objects) =
             (Dependencies(BTreeMap::from(edges.map(owned))), ["a", "b", "c", "d"].map(String::from));
         assert_eq!(dependencies.sorted(&objects, |name| name.len() == 1), ["b", "c", "a", "d"]);
+    }
+
+    #[test]
+    fn a_routine_goes_before_the_table_whose_default_calls_it() {
+        let edges = [("next()", vec!["other", "table"]), ("table", vec!["next()"])];
+        let owned =
+            |(object, needed): (&str, Vec<&str>)| (object.to_owned(), needed.into_iter().map(String::from).collect());
+        let (mut dependencies, objects) =
+            (Dependencies(BTreeMap::from(edges.map(owned))), ["next()", "table"].map(String::from));
+        dependencies.break_cycles("next()", &["integer".to_owned()]);
+        assert_eq!(dependencies.sorted(&objects, |_| true), ["other", "next()", "table"]);
     }
 }

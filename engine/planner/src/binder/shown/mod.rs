@@ -23,7 +23,7 @@ use super::scope::{Level, Scope};
 use super::{BindContext, Binder, constraint};
 use crate::catalog::{CatalogView, ColumnId, SearchPath, Table};
 use quorate_types::error::Result;
-use quorate_types::{Type, TypeContext};
+use quorate_types::{Type, TypeContext, meter};
 
 /// The clause in which columns are shown with the name of their row.
 const TRIGGER_CONDITION: &str = "trigger WHEN conditions";
@@ -47,7 +47,8 @@ impl ShownExpression<'_> {
         let own = ShownExpression { text: &catalog.with_built_in_calls(path, self.text), ..*self };
         let mut binder = Binder::new(own.context(catalog, path));
         binder.types = types.clone();
-        own.tree(&mut binder).map_or_else(|_| own.text.to_owned(), |tree| print::write(&tree, self.pretty))
+        meter::run(|| own.tree(&mut binder))
+            .map_or_else(|_| own.text.to_owned(), |tree| print::write(&tree, self.pretty))
     }
 
     /// The same for the WHEN of a trigger, which names the rows `old` and `new` of the table.
@@ -57,7 +58,7 @@ impl ShownExpression<'_> {
         let scope = self.table.map(|table| binder.trigger_scope(table)).unwrap_or_default();
         binder.levels.push(Level::with_scope(TRIGGER_CONDITION, scope));
         let text = catalog.with_built_in_calls(path, self.text);
-        let shown = constraint::parse_expr(&text).and_then(|parsed| binder.shown(&parsed));
+        let shown = meter::run(|| binder.shown(&constraint::parse_expr(&text)?));
         shown.map_or_else(|_| text.to_string(), |shown| print::write(&binder.as_type(shown, &Type::Bool), self.pretty))
     }
 

@@ -53,7 +53,10 @@ impl Printer {
                 self.out.push_str(ty);
             }
             Tree::Subscript { array, indexes } => {
-                self.part(array, tree);
+                match **array {
+                    Tree::Word(_) => self.tree(array),
+                    _ => self.list("(", std::slice::from_ref(array), ")"),
+                }
                 for index in indexes {
                     self.list("[", std::slice::from_ref(index), "]");
                 }

@@ -400,14 +400,14 @@ impl Binder<'_> {
 
     fn shown_subscripts(&mut self, root: &ast::Expr, chain: &[ast::AccessExpr], whole: &ast::Expr) -> Result<Typed> {
         let ty = self.expr(whole)?.ty().clone();
-        let (array, _) = self.shown(root)?;
+        let (array, of_array) = self.shown(root)?;
         let mut indexes = Vec::with_capacity(chain.len());
         for access in chain {
             let ast::AccessExpr::Subscript(ast::Subscript::Index { index }) = access else {
                 return Err(without_form());
             };
             let shown = self.shown(index)?;
-            indexes.push(self.as_type(shown, &Type::Int4));
+            indexes.push(self.as_type(shown, if of_array == Type::Jsonb { &Type::Unknown } else { &Type::Int4 }));
         }
         Ok((Tree::Subscript { array: Box::new(array), indexes }, ty))
     }
@@ -439,7 +439,8 @@ impl Binder<'_> {
         let ty = self.expr(whole)?.ty().clone();
         let name = super::super::scope::name_parts(&function.name)?.pop().unwrap_or_default();
         let ast::FunctionArguments::List(list) = &function.args else {
-            return Ok((Tree::Word(name.to_uppercase()), ty));
+            let is_word = function.args == ast::FunctionArguments::None;
+            return if is_word { Ok((Tree::Word(name.to_uppercase()), ty)) } else { Err(without_form()) };
         };
         let mut args = Vec::with_capacity(list.args.len());
         for arg in &list.args {

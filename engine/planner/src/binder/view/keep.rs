@@ -7,7 +7,7 @@
 //! With `*` spelled out and columns named with their relation, the text stays right when a table gets another column.
 
 use super::super::Binder;
-use super::super::notes::Notes;
+use super::super::notes::{Notes, implicit_alias};
 use super::super::refuse::Alias;
 use super::super::scope::{Scope, ScopeColumn, name_span};
 use super::super::stored::Names;
@@ -49,7 +49,11 @@ impl<'a> Binder<'a> {
         let mut text = sql.to_owned();
         if matches!(names, Names::Path) {
             let notes = self.noted(Names::Path, &mut |binder| bind(binder, sql))?;
-            Stored::bare(sql).edited(in_order(sql, notes.spelled)).written().clone_into(&mut text);
+            let mut edits = column_lists(&Outline::of(sql), &notes);
+            edits.extend(in_order(sql, notes.spelled));
+            edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
+            edits.dedup();
+            Stored::bare(sql).edited(edits).written().clone_into(&mut text);
         }
         let notes = self.noted(names, &mut |binder| bind(binder, &text))?;
         let outline = Outline::of(&text);
@@ -79,10 +83,24 @@ impl<'a> Binder<'a> {
     }
 
     /// Notes the columns of a function in FROM whose rows are of a composite type.
-    pub(in crate::binder) fn note_function_columns(&self, row: &Type, columns: &[ScopeColumn], alias: Option<&Alias>) {
+    pub(in crate::binder) fn note_function_columns(
+        &self,
+        row: &Type,
+        columns: &[ScopeColumn],
+        alias: Option<&Alias>,
+        span: Span,
+    ) {
         let Some((holder, ids)) = self.attributes_to_note(row) else { return };
         let listed = alias.map_or(0, |alias| alias.columns.len());
         self.note_positional(row, listed);
+        let names = columns.iter().take(ids.len()).map(|column| quote_ident(&column.name)).collect();
+        self.note(|notes| {
+            notes.column_lists.extend((listed == 0).then_some((
+                alias.map_or(span, |it| it.span),
+                alias.is_some(),
+                names,
+            )))
+        });
         let named = columns.iter().zip(ids).skip(listed).map(|(column, id)| (column.col.id, (holder, id)));
         self.note(|notes| notes.attributes.extend(named));
     }
@@ -175,7 +193,7 @@ impl<'a> Binder<'a> {
 /// The edits that spell names out, in order and each once.
 fn in_order(text: &str, spelled: Vec<(Span, String)>) -> Vec<(Range<usize>, String)> {
     let edit = |(span, spelled): (Span, String)| {
-        let Range { start, end } = bytes_of(span)?;
+        let Range { start, end } = bytes_of(span).filter(|bytes| text.get(bytes.clone()).is_some())?;
         // `SELECT*FROM t` has no spaces to keep the words apart.
         let touches = |byte: Option<&u8>| if byte.is_some_and(u8::is_ascii_alphanumeric) { " " } else { "" };
         let bytes = text.as_bytes();
@@ -185,6 +203,21 @@ fn in_order(text: &str, spelled: Vec<(Span, String)>) -> Vec<(Range<usize>, Stri
     edits.sort_by_key(|(bytes, _)| bytes.start);
     edits.dedup_by(|next, first| next.0.start < first.0.end);
     edits
+}
+
+/// In a query that joins by the names of columns, the edits that list those of each function in FROM after its alias.
+fn column_lists(outline: &Outline<'_>, notes: &Notes) -> Edits {
+    let joins =
+        |at: usize| outline.is_keyword(at, "natural") || outline.is_keyword(at, "using") && outline.is(at + 1, "(");
+    let edit = |(span, is_alias, names): &(Span, bool, Vec<String>)| {
+        let (bytes, alias) = match is_alias {
+            true => bytes_of(*span).map(|alias| (alias.end..alias.end, String::new()))?,
+            false => implicit_alias(outline, *span).filter(|_| notes.unaliased.contains(span))?,
+        };
+        Some((bytes, format!("{alias}({})", names.join(", "))))
+    };
+    let is_needed = !notes.column_lists.is_empty() && (0..outline.pieces.len()).any(joins);
+    notes.column_lists.iter().filter(|(.., names)| is_needed && !names.is_empty()).filter_map(edit).collect()
 }
 
 /// The places of the relations that a statement changes. One without an alias gets its name as one, which a rename leaves alone.

@@ -35,9 +35,11 @@ pub fn view_text(
 ) -> Option<String> {
     let sql = with_names(catalog, path, table)?;
     let context = BindContext { catalog, path, sql: &sql, parameters: &[], literals: false, actor: None };
-    let laid_out = with_room(context, room_of(&sql), |mut binder| {
-        (binder.types, binder.views.only_defines) = (types.clone(), true);
-        (binder.laid_out(&sql, pretty), binder.views.most_room)
+    let laid_out = quorate_types::meter::run(|| {
+        with_room(context, room_of(&sql), |mut binder| {
+            (binder.types, binder.views.only_defines) = (types.clone(), true);
+            (binder.laid_out(&sql, pretty), binder.views.most_room)
+        })
     });
     Some(format!("{};", laid_out.ok().flatten().unwrap_or_else(|| format!(" {sql}"))))
 }

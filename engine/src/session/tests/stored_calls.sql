@@ -1,0 +1,337 @@
+-- A stored call is the routine that it was bound to: a later overload changes nothing.
+CREATE FUNCTION norm(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT upper($1)'; CREATE DOMAIN loud AS varchar(20) DEFAULT norm('d'::varchar) CHECK (VALUE = norm(VALUE)); CREATE TABLE member (id int PRIMARY KEY, name varchar(20) DEFAULT norm('x'::varchar) CHECK (norm(name) <> 'BAD'), kept text GENERATED ALWAYS AS (norm(name)) STORED, cry loud); CREATE UNIQUE INDEX member_name ON member (norm(name)) WHERE norm(name) <> 'FREE'; CREATE VIEW shown AS SELECT norm(name), upper(name) FROM member WHERE id = 1; CREATE MATERIALIZED VIEW copied AS SELECT norm(name) FROM member WHERE id = 1; CREATE FUNCTION given(a text DEFAULT norm('p'::varchar)) RETURNS text LANGUAGE sql RETURN a || norm('r'::varchar); INSERT INTO member VALUES (1, 'Ann')
+----
+CREATE FUNCTION
+CREATE DOMAIN
+CREATE TABLE
+CREATE INDEX
+CREATE VIEW
+SELECT 0
+CREATE FUNCTION
+INSERT 0 1
+
+CREATE FUNCTION noisy() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE NOTICE ''fired''; RETURN new; END'; CREATE TRIGGER noisy BEFORE INSERT ON member FOR EACH ROW WHEN (norm(new.name) = 'X') EXECUTE FUNCTION noisy(); CREATE TABLE part (name varchar(9)) PARTITION BY LIST (norm(name)); CREATE TABLE part_a PARTITION OF part FOR VALUES IN ('A')
+----
+CREATE FUNCTION
+CREATE TRIGGER
+CREATE TABLE
+CREATE TABLE
+
+CREATE FUNCTION norm(varchar) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT lower($1::text)'
+----
+CREATE FUNCTION
+
+INSERT INTO member VALUES (2, 'ann')
+----
+ERROR 23505: duplicate key value violates unique constraint "member_name"
+DETAIL: Key (norm(name::text))=(ANN) already exists.
+
+INSERT INTO member VALUES (2, 'bad')
+----
+ERROR 23514: new row for relation "member" violates check constraint "member_name_check"
+DETAIL: Failing row contains (2, bad, BAD, D).
+
+INSERT INTO member (id) VALUES (2) RETURNING *
+----
+id | name | kept | cry
+2 | X | X | D
+NOTICE: fired
+INSERT 0 1
+
+INSERT INTO part VALUES ('a') RETURNING tableoid::regclass
+----
+tableoid
+part_a
+INSERT 0 1
+
+REFRESH MATERIALIZED VIEW copied; SELECT *, given() FROM shown, copied
+----
+REFRESH MATERIALIZED VIEW
+norm | upper | norm | given
+ANN | ANN | ANN | PR
+SELECT 1
+
+-- The definitions that are shown choose the same routine.
+SELECT pg_get_indexdef('member_name'::regclass), pg_get_constraintdef(oid) FROM pg_constraint WHERE conname = 'member_name_check'
+----
+pg_get_indexdef | pg_get_constraintdef
+CREATE UNIQUE INDEX member_name ON public.member USING btree (norm((name)::text)) WHERE (norm((name)::text) <> 'FREE'::text) | CHECK ((norm((name)::text) <> 'BAD'::text))
+SELECT 1
+
+SELECT pg_get_viewdef('shown'), pg_get_partkeydef('part'::regclass)
+----
+pg_get_viewdef | pg_get_partkeydef
+ SELECT norm((member.name)::text) AS norm,
+    upper((member.name)::text) AS upper
+   FROM member
+  WHERE (member.id = 1); | LIST (norm((name)::text))
+SELECT 1
+
+SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = 'member'::regclass ORDER BY adnum
+----
+pg_get_expr
+norm(('x'::character varying)::text)
+norm((name)::text)
+SELECT 2
+
+DROP FUNCTION norm(varchar); CREATE FUNCTION norm(text, exact bool DEFAULT false) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT $1'
+----
+DROP FUNCTION
+CREATE FUNCTION
+
+INSERT INTO member VALUES (3, 'Bob') RETURNING kept
+----
+kept
+BOB
+INSERT 0 1
+
+-- A reader's search path and temporary schema have no say.
+CREATE EXTENSION citext; CREATE EXTENSION pg_trgm; CREATE TYPE mood AS ENUM ('ok'); CREATE TYPE string AS ENUM ('s'); CREATE SEQUENCE numbers; CREATE ROLE stored_reader; CREATE SCHEMA mine AUTHORIZATION stored_reader
+----
+CREATE EXTENSION
+CREATE EXTENSION
+CREATE TYPE
+CREATE TYPE
+CREATE SEQUENCE
+CREATE ROLE
+CREATE SCHEMA
+
+CREATE TABLE doc (id int DEFAULT nextval('numbers'), owner varchar(40) CHECK (length(owner) > 1)); INSERT INTO doc (owner) VALUES ('Stored_Reader'), ('Somebody'); ALTER TABLE doc ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON doc USING (lower(owner) = current_user)
+----
+CREATE TABLE
+INSERT 0 2
+ALTER TABLE
+CREATE POLICY
+
+CREATE VIEW mixed AS SELECT max(owner), 'a'::citext = 'A' AS same, similarity(min(owner)::varchar, 'Somebody'), mood('ok'), 's'::string AS s, 'mood'::regtype::oid > 0 AS found, 'mood'::regtype::text LIKE '%mood' AS t, (SELECT count(*) FROM generate_series(1::int2, 2)) FROM doc; CREATE VIEW named AS SELECT 'mood'::regtype::oid AS type, '{doc}'::regclass[]::oid[] AS tables, 'noisy'::regproc::oid AS routine
+----
+CREATE VIEW
+CREATE VIEW
+
+CREATE FUNCTION secret() RETURNS text SECURITY DEFINER RETURN (SELECT lower(min(owner)::varchar) FROM doc); GRANT SELECT, INSERT ON doc, mixed, named TO stored_reader; GRANT USAGE ON numbers TO stored_reader
+----
+CREATE FUNCTION
+GRANT
+GRANT
+
+SET ROLE stored_reader; SET search_path = mine, public; CREATE FUNCTION mine.lower(varchar) RETURNS text RETURN current_user::text; CREATE FUNCTION mine.length(varchar) RETURNS int RETURN 9; CREATE FUNCTION mine.max(varchar) RETURNS text RETURN 'mine'; CREATE FUNCTION mine.similarity(varchar, text) RETURNS real RETURN 7; CREATE FUNCTION mine.generate_series(int2, int) RETURNS SETOF int LANGUAGE sql AS 'SELECT 1'; CREATE FUNCTION mine.noisy() RETURNS int RETURN 1; CREATE DOMAIN mine.citext AS text; CREATE TYPE mine.mood AS ENUM ('other'); CREATE TYPE mine.string AS ENUM ('other'); CREATE TEMP SEQUENCE numbers START 100; CREATE TEMP TABLE doc (owner text)
+----
+SET
+SET
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE DOMAIN
+CREATE TYPE
+CREATE TYPE
+CREATE SEQUENCE
+CREATE TABLE
+
+SELECT id, secret() FROM public.doc
+----
+id | secret
+1 | somebody
+SELECT 1
+
+TABLE mixed
+----
+max | same | similarity | mood | s | found | t | count
+Stored_Reader | t | 1 | ok | s | t | t | 2
+SELECT 1
+
+SELECT type::regtype, tables::regclass[], routine::regproc FROM named
+----
+type | tables | routine
+public.mood | {public.doc} | public.noisy
+SELECT 1
+
+INSERT INTO public.doc (owner) VALUES ('STORED_READER') RETURNING id
+----
+id
+3
+INSERT 0 1
+
+SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conname = 'doc_owner_check'
+----
+pg_get_constraintdef
+CHECK ((length((owner)::text) > 1))
+SELECT 1
+
+DISCARD TEMP; RESET ROLE; RESET search_path
+----
+DISCARD TEMP
+RESET
+RESET
+
+-- A renamed function or type keeps the names of the columns and relations that it gave its name to.
+CREATE FUNCTION pairs(OUT a int, OUT b int) RETURNS SETOF record LANGUAGE sql AS 'SELECT 1, 2'; CREATE FUNCTION one() RETURNS int LANGUAGE sql AS 'SELECT 1'; CREATE VIEW inner_names AS SELECT q.one, q.mood, pairs.b FROM (SELECT one(), 'ok'::mood) q, pairs()
+----
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE VIEW
+
+ALTER FUNCTION one RENAME TO uno; ALTER FUNCTION pairs RENAME TO couples; ALTER TYPE mood RENAME TO humour
+----
+ALTER FUNCTION
+ALTER FUNCTION
+ALTER TYPE
+
+TABLE inner_names
+----
+one | mood | b
+1 | ok | 2
+SELECT 1
+
+SELECT pg_get_viewdef('inner_names')
+----
+pg_get_viewdef
+ SELECT q.one,
+    q.mood,
+    pairs.b
+   FROM ( SELECT uno() AS one,
+            'ok'::humour AS mood) q,
+    couples() pairs(a, b);
+SELECT 1
+
+SELECT type::regtype FROM named
+----
+type
+humour
+SELECT 1
+
+-- A column of a new type may call another overload, which then stays.
+CREATE FUNCTION size(int) RETURNS int IMMUTABLE RETURN 4; CREATE FUNCTION size(numeric) RETURNS int IMMUTABLE RETURN 9; CREATE FUNCTION size(bool) RETURNS int IMMUTABLE RETURN 1; CREATE TABLE sized (a bool CHECK (size(a) > 0)); ALTER TABLE sized ALTER a TYPE bigint USING 0
+----
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE TABLE
+ALTER TABLE
+
+CREATE FUNCTION size(bigint) RETURNS int IMMUTABLE RETURN 0; DROP FUNCTION size(bool); INSERT INTO sized VALUES (1)
+----
+CREATE FUNCTION
+DROP FUNCTION
+INSERT 0 1
+
+-- The statements of a standard body are stored SQL.
+CREATE TYPE state AS ENUM ('new', 'done'); CREATE TABLE job (id int PRIMARY KEY, state state, n int, spare int); CREATE TABLE log (id int, note text, spare int)
+----
+CREATE TYPE
+CREATE TABLE
+CREATE TABLE
+
+CREATE FUNCTION finish(wanted int, extra int) RETURNS int BEGIN ATOMIC INSERT INTO job (id, state, n) VALUES (wanted, 'new', 0) ON CONFLICT (id) DO UPDATE SET n = job.n + excluded.n + 1; INSERT INTO log SELECT id, 'seen' FROM job WHERE state = 'new'; DELETE FROM log WHERE id < finish.wanted; UPDATE job SET state = 'done', n = n + extra WHERE id = wanted RETURNING n; END
+----
+CREATE FUNCTION
+
+SELECT finish(1, 5)
+----
+finish
+5
+SELECT 1
+
+ALTER TABLE job RENAME TO task; ALTER TABLE task RENAME n TO count; ALTER TABLE task RENAME id TO key; ALTER TABLE task ADD extra int DEFAULT 1000; ALTER TYPE state RENAME VALUE 'done' TO 'over'; ALTER TABLE log RENAME id TO key; ALTER FUNCTION finish RENAME TO end_it; ALTER TABLE log DROP spare; CREATE TABLE job (id int)
+----
+ALTER TABLE
+ALTER TABLE
+ALTER TABLE
+ALTER TABLE
+ALTER TYPE
+ALTER TABLE
+ALTER FUNCTION
+ALTER TABLE
+CREATE TABLE
+
+SELECT end_it(1, 5)
+----
+end_it
+11
+SELECT 1
+
+TABLE task
+----
+key | state | count | spare | extra
+1 | over | 11 | NULL | 1000
+SELECT 1
+
+ALTER TABLE task DROP count
+----
+ERROR 2BP01: cannot drop column count of table task because other objects depend on it
+DETAIL: function end_it(integer,integer) depends on column count of table task
+HINT: Use DROP ... CASCADE to drop the dependent objects too.
+
+ALTER TABLE log DROP note
+----
+ERROR 2BP01: cannot drop column note of table log because other objects depend on it
+DETAIL: function end_it(integer,integer) depends on column note of table log
+HINT: Use DROP ... CASCADE to drop the dependent objects too.
+
+DROP TABLE log
+----
+ERROR 2BP01: cannot drop table log because other objects depend on it
+DETAIL: function end_it(integer,integer) depends on table log
+HINT: Use DROP ... CASCADE to drop the dependent objects too.
+
+SET search_path = ''; SELECT pg_get_function_sqlbody('public.end_it'::regproc)
+----
+SET
+pg_get_function_sqlbody
+BEGIN ATOMIC
+ INSERT INTO public.task AS job (key, state, count) VALUES (wanted, 'new', 0) ON CONFLICT (key) DO UPDATE SET count = job.count + excluded.count + 1;
+ INSERT INTO public.log SELECT job.key AS id, 'seen' FROM public.task job WHERE job.state = 'new';
+ DELETE FROM public.log WHERE log.key < ($1);
+ UPDATE public.task AS job SET state = 'over', count = job.count + ($2) WHERE job.key = wanted RETURNING job.count;
+END
+SELECT 1
+
+DO $$ BEGIN EXECUTE pg_get_functiondef('public.end_it'::regproc); END $$; SELECT public.end_it(1, 5); RESET search_path
+----
+DO
+end_it
+17
+SELECT 1
+RESET
+
+CREATE FUNCTION tasks() RETURNS SETOF task STABLE BEGIN ATOMIC SELECT * FROM task; END; CREATE FUNCTION total() RETURNS bigint RETURN (SELECT sum(count) FROM task); CREATE TEMP TABLE task (count int)
+----
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE TABLE
+
+SELECT key, total() FROM tasks() WHERE key = 1
+----
+key | total
+1 | 17
+SELECT 1
+
+CREATE PROCEDURE merged(k int) BEGIN ATOMIC MERGE INTO log USING (SELECT k AS i) s ON key = i WHEN MATCHED THEN UPDATE SET note = note || '!' WHEN NOT MATCHED THEN INSERT (key, note) VALUES (i, 'merged'); END; ALTER TABLE log RENAME note TO remark; ALTER TABLE log RENAME TO journal; CREATE TEMP TABLE log (key int, note text); CALL merged(7); CALL merged(7); SELECT remark FROM journal WHERE key = 7
+----
+CREATE PROCEDURE
+ALTER TABLE
+ALTER TABLE
+CREATE TABLE
+CALL
+CALL
+remark
+merged!
+SELECT 1
+
+CREATE FUNCTION lost() RETURNS int RETURN (SELECT 1 FROM nowhere)
+----
+ERROR 42P01: relation "nowhere" does not exist
+CONTEXT: SQL function "lost"
+
+DROP TABLE pg_temp.task; DROP TABLE task CASCADE
+----
+DROP TABLE
+NOTICE: drop cascades to 3 other objects
+DROP TABLE
+
+DROP OWNED BY stored_reader; DROP ROLE stored_reader
+----
+DROP OWNED
+DROP ROLE
