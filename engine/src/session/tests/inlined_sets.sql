@@ -165,12 +165,10 @@ EXPLAIN (COSTS OFF) SELECT n.name FROM item i JOIN names() n ON n.id = i.id + 1 
 CREATE FUNCTION
 QUERY PLAN
 Project
-  ->  Hash Join
-        Hash Cond: ((i.id + 1) = id)
+  ->  Lookup Join using item_pkey on item
+        Index Cond: (id = (i.id + 1))
         ->  Index Scan using item_pkey on item i
               Index Cond: (i.id = 7)
-        ->  Project
-              ->  Seq Scan on item
 EXPLAIN
 
 SELECT * FROM priced(4)

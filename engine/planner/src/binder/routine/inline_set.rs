@@ -110,9 +110,11 @@ impl Binder<'_> {
         let statement = parser::parse(&sql.text).ok()?.pop().filter(is_query)?;
         let types: Vec<Option<Type>> = call.given_types().into_iter().map(Some).collect();
         let variables = Variables::in_body(call, &code, 0);
-        let home = variables.home_path(self.context.catalog);
-        let path = home.as_ref().unwrap_or(self.context.path);
-        let context = BindContext { path, sql: &sql.text, parameters: &types, literals: false, ..self.context };
+        // The bodies that such a body calls in turn would be bound on its path instead of the session's.
+        if variables.home_path(self.context.catalog).is_some() {
+            return None;
+        }
+        let context = BindContext { sql: &sql.text, parameters: &types, literals: false, ..self.context };
         let (first_col, first_cte, mut ctes) =
             (self.next_col, self.cte_queries.len(), std::mem::take(&mut self.cte_queries));
         let outer_guarded = std::mem::take(&mut inlining.guarded);

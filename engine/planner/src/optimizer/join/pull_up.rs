@@ -45,7 +45,7 @@ fn take(rel: &mut Rel, read: &mut BTreeSet<ColId>, is_nullable: bool, layers: &m
         }
         Rel::Extend { input, columns } if is_worth(input) => {
             let moves = |(col, expr): &(Col, Expr)| match expr {
-                Expr::Column { slot, ty } => *ty == col.ty && input.shows(*slot),
+                Expr::Column { slot, ty } => (*ty == col.ty || !read.contains(&col.id)) && input.shows(*slot),
                 _ => !is_nullable && !read.contains(&col.id) && !expr.has_effects() && !has_subquery(expr),
             };
             if !columns.iter().all(moves) {
