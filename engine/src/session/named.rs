@@ -32,7 +32,8 @@ impl Session {
         let created = wall_to_pg(self.gateway.runtime.wall());
         // Drivers keep some hundred small statements, which sessions share.
         let is_counted = |bytes: &usize| *bytes >= UNIT || self.prepared.len() >= FREE_STATEMENTS;
-        let bytes = prepared.uncharged_bytes().map(|bytes| bytes + size_of::<Prepared>()).filter(is_counted);
+        let uncharged = prepared.footprints().into_iter().filter(|part| !part.is_charged()).map(|part| part.bytes());
+        let bytes = Some(uncharged.sum::<usize>() + size_of::<Prepared>()).filter(is_counted);
         let mut memory = self.memory.reserve("prepared statements");
         memory.grow(name.len() + bytes.unwrap_or(0))?;
         self.prepared.insert(name.to_owned(), NamedStatement { prepared, created, from_sql, _memory: memory });

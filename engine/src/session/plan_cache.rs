@@ -1,14 +1,24 @@
 //! The prepared statements that the sessions of a node share, bounded in number and in bytes.
 //!
-//! Invariant: a statement whose memory is charged to a session is not kept, so the charge ends with its use.
+//! Invariant: the plans here are charged to no session, since they outlive the statements that made them.
 
 use super::Prepared;
 use lru::LruCache;
 use parking_lot::Mutex;
+use quorate_types::meter::Footprint;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 const MAX_STATEMENTS: usize = 1_024;
 const MAX_BYTES: usize = 64 << 20;
+const MAX_STATEMENT_BYTES: usize = MAX_BYTES / 2;
+
+/// A statement gets one more plan. If the cache has it, its first plans stand for this one in the count of bytes.
+pub(super) fn note_plan(prepared: &Prepared, plan: &Footprint) {
+    if prepared.is_shared.load(Ordering::Relaxed) && plan.bytes() <= MAX_STATEMENT_BYTES {
+        plan.release();
+    }
+}
 
 /// Prepared statements by key. The lock is held for one look-up, inside no other.
 pub(super) struct PlanCache {
@@ -34,7 +44,13 @@ impl PlanCache {
     }
 
     pub(super) fn put(&self, key: String, prepared: Arc<Prepared>) {
-        let Some(bytes) = prepared.uncharged_bytes() else { return };
+        let parts = prepared.footprints();
+        let bytes: usize = parts.iter().map(Footprint::bytes).sum();
+        if bytes > MAX_STATEMENT_BYTES {
+            return;
+        }
+        parts.iter().for_each(Footprint::release);
+        prepared.is_shared.store(true, Ordering::Relaxed);
         let mut entries = self.entries.lock();
         let replaced = entries.by_key.put(key, (prepared, bytes));
         entries.bytes = entries.bytes + bytes - replaced.map_or(0, |(_, bytes)| bytes);

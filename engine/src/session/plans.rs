@@ -95,6 +95,7 @@ impl Session {
             return Ok(planned.clone());
         }
         let planned = Arc::new(Planned { class, ..self.plan_again(prepared, values)? });
+        super::plan_cache::note_plan(prepared, &planned.program.footprint);
         let mut plans = prepared.plans.lock();
         plans.retain(|known| self.is_up_to_date(known, view));
         if plans.len() >= MOST_PLANS {

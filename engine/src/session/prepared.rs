@@ -47,6 +47,8 @@ pub struct Prepared {
     pub(super) statement: Statement,
     /// Its entry in `pg_stat_statements`, from its first execution on.
     pub(super) shape: std::sync::OnceLock<Arc<quorate_exec::monitor::Shape>>,
+    /// The plan cache has taken it.
+    pub(super) is_shared: std::sync::atomic::AtomicBool,
     /// Types that the client gave.
     given: Vec<Option<Type>>,
     /// The parameters stand for literals of a text.
@@ -102,6 +104,7 @@ impl Prepared {
             columns,
             statement,
             shape: Default::default(),
+            is_shared: Default::default(),
             given: Vec::new(),
             literals: false,
             analysed: (Weak::new(), None),
@@ -116,11 +119,10 @@ impl Prepared {
         Prepared { param_types, parameters, explains: Some(subject), ..Prepared::of_session(sql, statement, None) }
     }
 
-    /// The bytes of its trees and of its plans so far, unless they are charged already.
-    pub(super) fn uncharged_bytes(&self) -> Option<usize> {
+    /// The memory of its syntax tree and of its plans so far.
+    pub(super) fn footprints(&self) -> Vec<quorate_types::meter::Footprint> {
         let plans = self.plans.lock();
-        let mut parts = plans.iter().map(|planned| &planned.program.footprint).chain([&self.statement.footprint]);
-        parts.try_fold(0, |sum, part| (!part.is_charged()).then(|| sum + part.bytes()))
+        plans.iter().map(|planned| &planned.program.footprint).chain([&self.statement.footprint]).cloned().collect()
     }
 
     /// Whether a plan is made for it.
@@ -291,6 +293,7 @@ impl Session {
             sql,
             statement,
             shape: Default::default(),
+            is_shared: Default::default(),
             given,
             literals,
         }))

@@ -16,6 +16,7 @@
 use crate::budget::{Account, UNIT};
 use crate::error::{Error, Result};
 use crate::interrupt;
+use parking_lot::Mutex;
 use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
@@ -68,7 +69,8 @@ impl Drop for Charge {
 #[derive(Clone, Debug, Default)]
 pub struct Footprint {
     bytes: usize,
-    charge: Option<Arc<Charge>>,
+    /// The lock is held for one access, inside no other.
+    charge: Option<Arc<Mutex<Charge>>>,
 }
 
 impl Footprint {
@@ -78,7 +80,12 @@ impl Footprint {
 
     /// Whether the tree is so large that it stays charged to the session that made it. The holder of smaller ones bounds their sum.
     pub fn is_charged(&self) -> bool {
-        self.charge.is_some()
+        self.charge.as_ref().is_some_and(|charge| charge.lock().account.is_some())
+    }
+
+    /// Ends the charge, for a holder that bounds its trees by itself.
+    pub fn release(&self) {
+        self.charge.iter().for_each(|charge| *charge.lock() = Charge::default());
     }
 }
 
@@ -144,7 +151,10 @@ pub fn retain() -> Result<Footprint> {
     }
     check(0)?;
     KEPT.set(0);
-    Ok(Footprint { bytes, charge: CHARGE.with_borrow_mut(|charge| charge.as_mut().map(std::mem::take)).map(Arc::new) })
+    Ok(Footprint {
+        bytes,
+        charge: CHARGE.with_borrow_mut(|charge| charge.as_mut().map(std::mem::take)).map(Mutex::new).map(Arc::new),
+    })
 }
 
 #[cold]

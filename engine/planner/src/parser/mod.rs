@@ -51,6 +51,7 @@ mod strings;
 mod table;
 mod targets;
 mod tokens;
+mod transaction;
 mod trigger;
 mod user_type;
 mod vacuum;

@@ -1,8 +1,9 @@
 //! SET, RESET and SHOW: names and values of settings, and the spellings that the standard gives some of them.
 
 use super::cursor::Cursor;
-use super::front::{parse_all, transaction_modes};
+use super::front::parse_all;
 use super::statement::StatementKind;
+use super::transaction::transaction_modes;
 use quorate_types::error::Result;
 use sqlparser::tokenizer::Token;
 
