@@ -131,6 +131,13 @@ INSERT INTO mine.split VALUES (1)
 ----
 ERROR 42501: permission denied for function called
 
+CREATE TABLE mine.inlined_key (i int) PARTITION BY LIST (inlined(i));
+CREATE TABLE mine.others PARTITION OF mine.inlined_key DEFAULT; INSERT INTO mine.inlined_key VALUES (1)
+----
+CREATE TABLE
+CREATE TABLE
+ERROR 42501: permission denied for function inlined
+
 INSERT INTO mine.indexed VALUES (2, 2)
 ----
 ERROR 42501: permission denied for function inlined
@@ -272,11 +279,9 @@ CREATE FUNCTION mine.g(i int DEFAULT closed.f(1)) RETURNS int LANGUAGE sql AS 'S
 ----
 ERROR 42501: permission denied for schema closed
 
-CREATE FUNCTION mine.g() RETURNS int RETURN closed.f(1); SELECT mine.g()
+CREATE FUNCTION mine.g() RETURNS int RETURN closed.f(1)
 ----
-CREATE FUNCTION
 ERROR 42501: permission denied for schema closed
-CONTEXT: SQL function "g" statement 1
 
 RESET ROLE
 ----

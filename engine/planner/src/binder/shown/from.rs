@@ -5,7 +5,7 @@ use super::super::refuse::Alias;
 use super::super::scope::{Scope, name_parts};
 use super::layout::{Layout, Part};
 use super::query::{Output, column_list};
-use super::tree::without_form;
+use super::without_form;
 use crate::catalog::quote_ident;
 use quorate_types::error::Result;
 use sqlparser::ast::{self, JoinConstraint, JoinOperator as J, TableFactor};

@@ -22,11 +22,15 @@ pub(super) use tree::strip;
 use super::scope::{Level, Scope};
 use super::{BindContext, Binder, constraint};
 use crate::catalog::{CatalogView, ColumnId, SearchPath, Table};
-use quorate_types::error::Result;
+use quorate_types::error::{Error, Result};
 use quorate_types::{Type, TypeContext, meter};
 
 /// The clause in which columns are shown with the name of their row.
 const TRIGGER_CONDITION: &str = "trigger WHEN conditions";
+
+fn without_form() -> Error {
+    Error::unsupported("this expression has no other form", "It is shown as it was written.")
+}
 
 /// An expression to be shown.
 #[derive(Clone, Copy, Debug)]

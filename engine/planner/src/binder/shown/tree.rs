@@ -3,6 +3,7 @@
 use super::super::expr::symmetric_bound;
 use super::super::scope::ident;
 use super::super::{Binder, functions, operator};
+use super::without_form;
 use crate::catalog::{quote_ident, system};
 use crate::plan::Expr;
 use quorate_types::error::{Error, Result};
@@ -79,10 +80,6 @@ pub enum Tree {
 
 /// A tree with its type; `Unknown` of a literal that has none yet.
 pub type Typed = (Tree, Type);
-
-pub(super) fn without_form() -> Error {
-    Error::unsupported("this expression has no other form", "It is shown as it was written.")
-}
 
 impl Binder<'_> {
     /// The tree of an expression in the current level.
