@@ -6,6 +6,7 @@ use super::scope::{ident, name_parts, name_span};
 use super::{Binder, Bound};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::names::parse_qualified;
+use crate::catalog::stored::Used;
 use crate::catalog::{Actor, ColumnId, Relation, SchemaId, Table, system};
 use crate::parser::{Access, GrantedOn, RoleSpec};
 use crate::plan::ddl::AlterAction;
@@ -38,6 +39,16 @@ impl Binder<'_> {
         let bound = bind(self);
         self.security.skips_calls = outer;
         bound
+    }
+
+    /// The statement evaluates the key of a partitioned table, which is bound apart from it.
+    pub(super) fn need_partition_key(&self, table: &Table) {
+        let keys = table.partitioning.iter().flat_map(|partitioning| &partitioning.keys);
+        for used in keys.filter_map(|key| key.expression.as_ref()).flat_map(|text| text.uses()) {
+            if let (Used::Routine(function), false) = (used, self.security.skips_calls) {
+                self.needs.borrow_mut().add(Need::StoredCall(function));
+            }
+        }
     }
 
     /// Whether the body of a function names a schema that not every role may use. Stored SQL asks for no USAGE, so the routines

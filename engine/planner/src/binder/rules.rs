@@ -25,6 +25,10 @@ impl Binder<'_> {
         let changed = (!writes.deletes && !sets_any_column(&rules)).then_some(writes.updates);
         rules.referenced_by = self.actions(table, changed)?.into();
         rules.routing = self.routing(table, writes)?;
+        if writes.inserts && (table.partitioning.is_some() || table.partition_of.is_some()) {
+            let catalog = self.context.catalog;
+            catalog.ancestors(table).chain(&catalog.partition_tree(table)).for_each(|it| self.need_partition_key(it));
+        }
         Ok(Arc::new(rules))
     }
 
