@@ -222,12 +222,17 @@ async fn change_in(
 
 /// Statements about roles and rights.
 async fn access(writer: &mut Writer<'_, '_>, statement: &Access, objects: &[(ObjectClass, u32)]) -> Result<()> {
+    let facts = writer.context.env.facts.clone();
+    change_access(writer, statement, objects).await?;
     // The changes would count in this transaction at once, although they rest on attributes or memberships that are gone.
-    let facts = &writer.context.env.facts;
     let roles = facts.catalog.roles_of(facts.actor.role, facts.database_id, false);
     if roles.into_iter().any(|role| facts.catalog.role(role) != facts.rights.role(role)) {
         return Err(quorate_txn::Error::Retry(quorate_txn::RetryReason::CatalogChanged).into());
     }
+    Ok(())
+}
+
+async fn change_access(writer: &mut Writer<'_, '_>, statement: &Access, objects: &[(ObjectClass, u32)]) -> Result<()> {
     match statement {
         Access::CreateRole { name, if_not_exists, options } => {
             role::create(writer, name, *if_not_exists, options).await
