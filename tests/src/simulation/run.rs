@@ -90,16 +90,20 @@ pub struct Report {
     pub story: Vec<String>,
 }
 
-/// Runs a plan in a runtime of its own.
+/// Runs a plan on a thread and in a runtime of its own. Each thread counts the steps after which a statement gives way to others, so a
+/// count left by an earlier run would change the schedule.
 ///
 /// # Errors
 /// The runtime cannot be made.
 pub fn run(plan: &Plan) -> std::io::Result<Report> {
+    let ended = std::thread::scope(|scope| scope.spawn(|| run_here(plan)).join());
+    ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}
+
+fn run_here(plan: &Plan) -> std::io::Result<Report> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build()?;
     mutation::plant(plan.mutation);
-    let report = runtime.block_on(drive(plan));
-    mutation::plant("");
-    Ok(report)
+    Ok(runtime.block_on(drive(plan)))
 }
 
 async fn drive(plan: &Plan) -> Report {
