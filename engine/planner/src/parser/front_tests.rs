@@ -1,7 +1,7 @@
 //! Statements that the front parser takes before the grammar does.
 
 use super::*;
-use crate::parser::CopyFormat;
+use crate::parser::{CopyFormat, IsolationLevel, TransactionModes};
 use proptest::prelude::*;
 
 #[track_caller]
