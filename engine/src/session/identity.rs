@@ -125,7 +125,7 @@ impl Session {
     fn find_path(&mut self, view: &CatalogView) {
         let schemas = view.usable_schemas(&self.identity.actor, self.database_id, &self.settings.derived().search_path);
         if self.path.schemas != schemas || self.path.database != self.database_id {
-            self.path = Arc::new(SearchPath { database: self.database_id, schemas, temporary: self.path.temporary });
+            self.path = Arc::new(SearchPath { database: self.database_id, schemas, ..*self.path });
         }
     }
 

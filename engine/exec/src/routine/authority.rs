@@ -7,12 +7,13 @@
 //! | `Restricted` | an owner | builds of indexes, REFRESH, validation of rows that exist, CHECK, RESTORE, UNDO |
 //!
 //! Invariant: code runs as its caller or its owner, never as a role that only maintains or restores it.
+//! Invariant: a role cannot use its search path to place code where it runs as an owner that did not declare SECURITY DEFINER.
 //! Invariant: restricted code stays restricted in all that it calls, and leaves the session as it found it.
 
-use super::nesting::derive;
+use super::nesting::{derive, follow};
 use crate::settings::Settings;
 use crate::{Context, Env, Facts};
-use quorate_planner::catalog::{Actor, RoleId};
+use quorate_planner::catalog::{Actor, RoleId, SearchPath, quote_ident};
 use quorate_planner::plan::needs::may_execute;
 use quorate_types::TypeContext;
 use quorate_types::error::{Error, Result, SqlState};
@@ -151,7 +152,12 @@ pub fn as_owner<H: HasEnv>(holder: &mut H, owner: Option<RoleId>, mode: Mode) ->
     if authority == env.nesting.authority && env.nesting.issuer.is_some() {
         return Ok(AsOwner { holder, outer: None });
     }
-    let (effects, undoes) = (env.effects.get_mut(), matches!(mode(RoleId::default()), Authority::Restricted(_)));
+    let trusted = match owner.filter(|owner| !env.facts.actor.holds(*owner)) {
+        Some(owner) => follow(env).and_then(|()| with_trusted_path(env, owner))?,
+        None => None,
+    };
+    let undoes = trusted.is_some() || matches!(mode(RoleId::default()), Authority::Restricted(_));
+    let effects = env.effects.get_mut();
     let outer = Outer {
         pending: undoes.then(|| (effects.settings.clone(), effects.nested.settings.clone())),
         authority: env.nesting.authority,
@@ -162,8 +168,30 @@ pub fn as_owner<H: HasEnv>(holder: &mut H, owner: Option<RoleId>, mode: Mode) ->
     };
     env.nesting.issuer.get_or_insert_with(|| (outer.authority, outer.facts.actor.clone()));
     env.nesting.authority = authority;
+    if let Some(settings) = trusted {
+        let search_path = Arc::new(SearchPath { skips_temporary: true, ..SearchPath::clone(&env.facts.search_path) });
+        env.facts = Arc::new(Facts { search_path, ..Facts::clone(&env.facts) });
+        (env.effects.get_mut().nested.settings, env.settings) = (Some(settings.clone()), settings);
+    }
     derive(env, None);
     Ok(AsOwner { holder, outer: Some(Box::new(outer)) })
+}
+
+/// The settings with only those schemas of the search path that `owner` trusts; `None` if the session has no others. The bodies of the
+/// owner's routines look their names up there, and were not written to run with more rights than their caller has.
+fn with_trusted_path(env: &Env, owner: RoleId) -> Result<Option<Arc<Settings>>> {
+    let (facts, database) = (&env.facts, env.facts.database_id);
+    let actor = Actor::new(&facts.rights, database, owner);
+    let mut names = facts.rights.usable_schemas(&actor, database, &env.settings.derived().search_path);
+    names.retain(|name| facts.catalog.schema_named(database, name).is_some());
+    let known = names.len();
+    names.retain(|name| facts.rights.trusts_schema(owner, database, name));
+    if names.len() == known && facts.catalog.temporary_schema(&facts.search_path).is_none() {
+        return Ok(None);
+    }
+    let (mut settings, names) = (Settings::clone(&env.settings), names.iter().map(|name| quote_ident(name)));
+    settings.set("search_path", &Vec::from_iter(names).join(", "), true, true)?;
+    Ok(Some(Arc::new(settings)))
 }
 
 impl<H: HasEnv> Drop for AsOwner<'_, H> {

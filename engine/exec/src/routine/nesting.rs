@@ -219,6 +219,7 @@ pub(super) fn derive(env: &mut Env, catalog: Option<Arc<CatalogView>>) {
         database: facts.database_id,
         schemas: facts.rights.usable_schemas(&facts.actor, facts.database_id, &derived.search_path),
         temporary: env.effects.get_mut().nested.temporary.or(facts.search_path.temporary),
+        skips_temporary: facts.search_path.skips_temporary,
     };
     if *facts.search_path != path {
         facts.search_path = Arc::new(path.clone());

@@ -3,7 +3,7 @@
 //! The session's temporary schema comes first and `pg_catalog` second, unless the path names them; then the schemas of the path.
 
 use super::acl::{ObjectClass, Rights};
-use super::{Actor, CatalogView, DatabaseId, Persistence, Relation, SchemaId, Shared, Table, system};
+use super::{Actor, CatalogView, DatabaseId, Persistence, Relation, RoleId, SchemaId, Shared, Table, system};
 use std::sync::Arc;
 
 /// The name by which each session calls its own temporary schema.
@@ -23,12 +23,14 @@ pub struct SearchPath {
     pub schemas: Vec<String>,
     /// The temporary schema that the session made last; it does not exist if that was rolled back.
     pub temporary: Option<SchemaId>,
+    /// Names without a schema are not looked for in the temporary one.
+    pub skips_temporary: bool,
 }
 
 impl SearchPath {
     /// The path of a session without temporary objects.
     pub fn new(database: DatabaseId, schemas: Vec<String>) -> SearchPath {
-        SearchPath { database, schemas, temporary: None }
+        SearchPath { database, schemas, temporary: None, skips_temporary: false }
     }
 }
 
@@ -66,6 +68,7 @@ impl CatalogView {
     pub fn path_schemas(&self, path: &SearchPath, implicit: bool) -> Vec<SchemaId> {
         let named = || path.schemas.iter().map(String::as_str);
         let unnamed = [TEMPORARY_SCHEMA, system::PG_CATALOG].into_iter();
+        let unnamed = unnamed.filter(|name| !path.skips_temporary || *name != TEMPORARY_SCHEMA);
         let unnamed = unnamed.filter(|name| implicit && !named().any(|other| other == *name));
         unnamed.chain(named()).filter_map(|name| self.schema_on(path, name)).collect()
     }
@@ -81,6 +84,16 @@ impl CatalogView {
             .map(|name| if name == "$user" { actor.name.to_string() } else { name.clone() })
             .filter(is_usable)
             .collect()
+    }
+
+    /// Whether code that runs as `role` may look names up in a schema that another role has put on the path. That is so for `public`,
+    /// which is on the default path anyway, and where only roles that may become `role` can create objects.
+    pub fn trusts_schema(&self, role: RoleId, database: DatabaseId, name: &str) -> bool {
+        let Some(id) = self.schema_named(database, name).filter(|id| !self.is_temporary(*id)) else { return false };
+        let acl = self.acl(ObjectClass::Schema, id.0);
+        let creators = acl.0.iter().filter(|item| item.rights.has(Rights::CREATE)).map(|item| item.grantee);
+        let mut creators = creators.chain(self.owner(ObjectClass::Schema, id.0));
+        name == "public" || creators.all(|creator| self.is_member(creator, role, database))
     }
 
     /// The schema where CREATE puts objects: the first of the path that exists.
