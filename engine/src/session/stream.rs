@@ -21,7 +21,7 @@ use std::time::Duration;
 /// A statement under way. Its transaction owns it, and ends it.
 pub(super) struct Stream {
     pub(super) run: Box<Run>,
-    /// What `statement_timeout` leaves for the work to come; the time between an embedded program's fetches does not count.
+    /// The remaining `statement_timeout`; the time between an embedded program's fetches does not count.
     left: Option<Duration>,
     /// Rows that were read before they were asked for.
     ahead: Vec<Row>,

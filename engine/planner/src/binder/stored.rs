@@ -97,7 +97,7 @@ impl<'a> Binder<'a> {
         (self.levels, self.ctes, self.variables, self.names) = (levels, ctes, variables, names);
         self.notes.replace(notes);
         self.seen.truncate(seen);
-        // Its positions are not those of the statement.
+        // An error's position lies in the stored text, and would point at the wrong place in the statement.
         bound.map_err(Error::without_span)
     }
 

@@ -161,7 +161,7 @@ impl Partitioning {
         Partitioning { strategy, keys, partitions: Vec::new(), listed: Listed::default() }
     }
 
-    /// Its key with other partitions, which are in order.
+    /// A partitioning with this strategy and key over `partitions`, which must be sorted.
     pub(super) fn with_partitions(&self, partitions: Vec<Arc<Partition>>) -> Partitioning {
         Partitioning { partitions, ..Partitioning::new(self.strategy, self.keys.clone()) }
     }

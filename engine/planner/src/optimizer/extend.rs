@@ -25,7 +25,7 @@ impl Planner {
             if columns_of(&conjunct).is_disjoint(&own) { down.push(conjunct) } else { here.push(conjunct) }
         }
         let used = Want::columns(want.columns.clone()).and_exprs(&here).columns;
-        // What is volatile runs even if its value is not read.
+        // A volatile expression runs even if its value is not read.
         let is_needed = |(col, expr): &(Col, Expr)| used.contains(&col.id) || expr.has_effects();
         let columns: Vec<(Col, Expr)> = columns.into_iter().filter(is_needed).collect();
         let mut below = Want {

@@ -70,7 +70,7 @@ fn shapes() -> Vec<Shape> {
 }
 
 impl Shape {
-    /// Its text in turns of parts that stand once and parts that are repeated.
+    /// The parts of the text, each with whether it is repeated.
     fn parts(self) -> impl Iterator<Item = (bool, &'static str)> {
         self.text.split(['«', '»']).enumerate().map(|(at, part)| (at % 2 == 1, part))
     }
