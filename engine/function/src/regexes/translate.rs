@@ -364,8 +364,10 @@ impl<'a> Translator<'a> {
     }
 
     fn marker(&mut self, marker: Marker) -> Piece {
+        // The library repeats at most once what can only match the empty string, so a reference gets a part that never matches.
+        let never = if matches!(marker, Marker::Reference(_)) { r"(?:\z0)?" } else { "" };
         self.markers.push(marker);
-        constraint(&format!("(?P<m{}>)", self.markers.len() - 1))
+        constraint(&format!("(?P<m{}>){never}", self.markers.len() - 1))
     }
 
     fn escape(&mut self) -> Result<Piece> {
