@@ -82,18 +82,21 @@ fn is_name(c: char) -> bool {
 fn number_length(text: &str) -> usize {
     let digits = |from: usize| text[from..].bytes().take_while(u8::is_ascii_digit).count();
     let mut length = digits(0);
-    // `1.size()` does not exist: a point behind digits belongs to the number.
-    if text[length..].starts_with('.') && !text[length + 1..].starts_with(|c: char| c.is_ascii_alphabetic() || c == '*')
+    // A point behind digits belongs to the number, unless a member follows: `1.e3` is a thousand.
+    if let Some(rest) = text[length..].strip_prefix('.')
+        && (exponent_length(rest) > 0 || !rest.starts_with(|c: char| c.is_ascii_alphabetic() || c == '*'))
     {
         length += 1;
         length += digits(length);
     }
-    if text[length..].starts_with(['e', 'E']) {
-        let sign = usize::from(text[length + 1..].starts_with(['+', '-']));
-        let exponent = digits(length + 1 + sign);
-        length += if exponent > 0 { 1 + sign + exponent } else { 0 };
-    }
-    length
+    length + exponent_length(&text[length..])
+}
+
+fn exponent_length(text: &str) -> usize {
+    let Some(rest) = text.strip_prefix(['e', 'E']) else { return 0 };
+    let sign = usize::from(rest.starts_with(['+', '-']));
+    let digits = rest[sign..].bytes().take_while(u8::is_ascii_digit).count();
+    if digits > 0 { 1 + sign + digits } else { 0 }
 }
 
 fn name(text: &str) -> Result<(String, &str)> {

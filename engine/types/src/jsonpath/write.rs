@@ -1,7 +1,7 @@
 //! The canonical text of a path: names quoted, brackets only where they are needed.
 
 use super::{Accessor, Expr, Invocation, JsonPath};
-use crate::json::write_string;
+use crate::json::{Json, write_string};
 use std::fmt;
 
 impl<M: Clone + Into<Invocation>> fmt::Display for JsonPath<M> {
@@ -55,7 +55,11 @@ fn write_level<M: Clone + Into<Invocation>>(expr: &Expr<M>, bare: bool, out: &mu
         }
         Expr::Literal(json) => json.write(out),
         Expr::Path(base, accessors) => {
-            write(base, false, out);
+            match &**base {
+                // The point of an accessor would be read as a part of the number.
+                Expr::Literal(Json::Number(_)) => wrapped("(", base, ")", out),
+                _ => write(base, false, out),
+            }
             accessors.iter().for_each(|accessor| write_accessor(accessor, out));
         }
         Expr::Sign(negative, input) => {
