@@ -30,7 +30,10 @@ impl<'a> Viewer<'a> {
         let Viewer { actor, rights, .. } = self;
         let Some(id) = user_table(key).filter(|_| !actor.superuser) else { return true };
         let Some(table) = rights.table(id) else { return false };
-        let reads = |table: &Arc<Table>| actor.rights_on(rights, ObjectClass::Table, table.id.0).has(Rights::SELECT);
+        let reads = |table: &Arc<Table>| {
+            actor.rights_on(rights, ObjectClass::Schema, table.schema.0).has(Rights::USAGE)
+                && actor.rights_on(rights, ObjectClass::Table, table.id.0).has(Rights::SELECT)
+        };
         (actor.sees_others() || with_ancestors(rights, table).any(reads))
             && !with_ancestors(rights, table).any(|table| rights.hides_rows(actor, table))
     }

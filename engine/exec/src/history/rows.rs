@@ -11,7 +11,7 @@ use super::{id_of, id_value, json, need_changes, of_history};
 use crate::dml::TableLayout;
 use crate::{Context, Facts, Row, wall_to_pg};
 use quorate_planner::catalog::acl::Rights;
-use quorate_planner::catalog::{CatalogView, Table};
+use quorate_planner::catalog::{CatalogView, ColumnId, Table, TableId};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_txn::history::{Interval, KeyChange, OrderedChanges, TimeMarks, holds};
@@ -35,6 +35,8 @@ pub struct ChangeRows {
     interval: (TxnId, TxnId),
     timeline: Timeline,
     wanted: BTreeSet<u32>,
+    /// Dropped columns whose values the role is not shown.
+    withdrawn: BTreeSet<(TableId, ColumnId)>,
     /// `None` once it has given its last page.
     changes: Option<OrderedChanges>,
     page: VecDeque<KeyChange>,
@@ -52,6 +54,8 @@ pub struct ChangeRows {
 struct Source {
     placed: Placed,
     layout: TableLayout,
+    /// The places of the columns that are shown, and of those of the key.
+    shown: Vec<usize>,
     key: Vec<usize>,
 }
 
@@ -94,6 +98,7 @@ impl ChangeRows {
         let _beginning = context.client.begin_as_of(after).await?;
         let timeline = Timeline::read(context, after, upto).await?;
         let wanted = shown_tables(&timeline.known, &context.env.facts, relation)?;
+        let withdrawn = timeline.withdrawn(context.client, &context.env.facts, &wanted).await?;
         let mut changes =
             OrderedChanges::new(Interval { spans: timeline.spans(&wanted), after, upto, old_values: true });
         let page = changes.next(context.client).await.map_err(of_history)?;
@@ -101,6 +106,7 @@ impl ChangeRows {
             interval,
             timeline,
             wanted,
+            withdrawn,
             changes: page.is_some().then_some(changes),
             page: page.unwrap_or_default().into(),
             loads: VecDeque::new(),
@@ -146,7 +152,7 @@ impl ChangeRows {
         if let Some(source) = self.sources.get(&table) {
             return Some(source.clone());
         }
-        let source = Source::of(self.timeline.table(table)?);
+        let source = Source::of(self.timeline.table(table)?, &self.withdrawn);
         self.sources.insert(table, source.clone());
         Some(source)
     }
@@ -179,8 +185,12 @@ impl ChangeRows {
             self.sources.remove(&table);
             let old = before.as_ref().map(json::definition);
             let Some(source) = self.source(table) else {
-                let dropped =
-                    |placed| Event { id, source: Source::of(placed), op: "drop", documents: [old, None, None] };
+                let dropped = |placed| Event {
+                    id,
+                    source: Source::of(placed, &self.withdrawn),
+                    op: "drop",
+                    documents: [old, None, None],
+                };
                 events.extend(before.map(dropped));
                 continue;
             };
@@ -221,9 +231,12 @@ impl ChangeRows {
 }
 
 impl Source {
-    fn of(placed: Placed) -> Arc<Source> {
-        let (layout, key) = (TableLayout::new(placed.table.clone()), placed.table.key_places(&placed.table.primary));
-        Arc::new(Source { placed, layout, key })
+    fn of(placed: Placed, withdrawn: &BTreeSet<(TableId, ColumnId)>) -> Arc<Source> {
+        let table = &placed.table;
+        let is_shown = |place: &usize| !withdrawn.contains(&(table.id, table.columns[*place].id));
+        let shown = table.visible_columns().map(|(place, _)| place).filter(is_shown).collect();
+        let key = table.key_places(&table.primary).into_iter().filter(is_shown).collect();
+        Arc::new(Source { layout: TableLayout::new(table.clone()), placed, shown, key })
     }
 
     /// The event of a row with these stored values; none if it neither was nor is.
@@ -242,7 +255,7 @@ impl Source {
             (Some(_), Some(new)) => ("update", new),
             (Some(old), None) => ("delete", old),
         };
-        let whole = |row: &Row| json::object(table, table.visible_columns().map(|(place, _)| place), row, types);
+        let whole = |row: &Row| json::object(table, self.shown.iter().copied(), row, types);
         let key = json::object(table, self.key.iter().copied(), keyed, types);
         let documents = [old.as_ref().map(whole), new.as_ref().map(whole), Some(key)];
         Ok(Some(Event { id, source: self.clone(), op, documents }))

@@ -4,11 +4,13 @@
 //! the number of schema changes and not the size of the catalog.
 
 use super::{descriptors, of_history};
-use crate::Context;
 use crate::catalog::CatalogCache;
 use crate::catalog::store::{descriptor_key, record_key};
+use crate::{Context, Facts};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, Descriptor, Record, Schema, SchemaId, Shared, Table};
+use quorate_planner::catalog::{
+    Actor, CatalogView, ColumnId, DatabaseId, Descriptor, Record, Schema, SchemaId, Shared, Table, TableId,
+};
 use quorate_planner::plan::needs::denied_object;
 use quorate_storage::{Feature, Span};
 use quorate_txn::history::{Interval, KeyChange, OrderedChanges};
@@ -29,6 +31,8 @@ pub(super) struct Timeline {
     schemas: BTreeMap<u32, Arc<Schema>>,
     /// The commits that changed the catalog and are not applied yet.
     commits: VecDeque<(TxnId, Vec<Edit>)>,
+    /// The columns that were dropped since the interval began, each with its table, by their commits.
+    dropped: BTreeMap<TxnId, Vec<(TableId, ColumnId)>>,
 }
 
 /// A table with the names of its schema and of the table that it is a partition of.
@@ -61,11 +65,18 @@ impl Timeline {
             tables: newest.tables().map(|table| (table.id.0, table.clone())).collect(),
             schemas: newest.all::<Schema>().map(|schema| (schema.id.0, schema.clone())).collect(),
             commits: VecDeque::new(),
+            dropped: BTreeMap::new(),
         };
         let (descriptors, decode) =
             (descriptors(), |bytes: Option<&[u8]>| bytes.map(Descriptor::from_bytes).transpose());
         for change in changes.iter().rev().filter(|change| descriptors.contains(&change.key)) {
-            timeline.set(object_of(change), decode(change.old.as_deref())?);
+            let (id, old) = (object_of(change), decode(change.old.as_deref())?);
+            if let (Some(Descriptor::Table(old)), Some(new)) = (&old, timeline.tables.get(&id)) {
+                for column in old.columns.iter().filter(|column| new.column(column.id).is_none()) {
+                    timeline.dropped.entry(change.id).or_default().push((old.id, column.id));
+                }
+            }
+            timeline.set(id, old);
         }
         for change in changes {
             let (id, is_descriptor) = (object_of(change), descriptors.contains(&change.key));
@@ -89,6 +100,27 @@ impl Timeline {
             Some(_) => {}
             None => drop((self.tables.remove(&id), self.schemas.remove(&id))),
         }
+    }
+
+    /// The dropped columns of these tables that the role could not read when they were dropped: a later grant does not include them.
+    pub async fn withdrawn(
+        &self,
+        client: &Client,
+        facts: &Facts,
+        tables: &BTreeSet<u32>,
+    ) -> Result<BTreeSet<(TableId, ColumnId)>> {
+        let mut withdrawn = BTreeSet::new();
+        for (commit, columns) in &self.dropped {
+            if facts.actor.superuser || !columns.iter().any(|(table, _)| tables.contains(&table.0)) {
+                continue;
+            }
+            let then = CatalogCache::new().at(&client.begin_as_of(TxnId(commit.0 - 1)).await?).await?;
+            let actor = Actor::new(&then, facts.database_id, facts.actor.role);
+            let could_read =
+                |table| then.table(table).is_some_and(|it| whole_rights(&then, &actor, it).has(Rights::SELECT));
+            withdrawn.extend(columns.iter().filter(|(table, _)| !could_read(*table)));
+        }
+        Ok(withdrawn)
     }
 
     /// A table as it is at the ID reached.

@@ -187,6 +187,14 @@ impl Routine {
         Some(SearchPath::new(schema.database, vec![schema.name.clone(), "public".to_owned()]))
     }
 
+    /// The part of the caller's path on which a SECURITY DEFINER routine with such a body finds the names that its own path lacks.
+    pub fn trusted_path(&self, catalog: &CatalogView, caller: &SearchPath) -> Option<SearchPath> {
+        self.home_path(catalog).filter(|_| self.is_definer)?;
+        let (owner, mut schemas) = (catalog.owner(ObjectClass::Function, self.id), caller.schemas.clone());
+        schemas.retain(|name| owner.is_some_and(|owner| catalog.trusts_schema(owner, caller.database, name)));
+        Some(SearchPath::new(caller.database, schemas))
+    }
+
     /// Whether its types depend on the call.
     pub fn is_polymorphic(&self) -> bool {
         self.parameters.iter().any(|parameter| polymorphic(parameter.ty).is_some())

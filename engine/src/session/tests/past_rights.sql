@@ -423,3 +423,96 @@ has_table_privilege | has_any_column_privilege
 f | f
 f | f
 SELECT 2
+
+-- The feed shows a dropped column only to roles that could read it.
+RESET ROLE; CREATE ROLE early; CREATE TABLE pay (id int PRIMARY KEY, secret text); GRANT SELECT ON pay TO early
+----
+RESET
+CREATE ROLE
+CREATE TABLE
+GRANT
+
+INSERT INTO pay VALUES (1, 'hidden')
+----
+INSERT 0 1
+
+ALTER TABLE pay DROP secret; GRANT SELECT ON pay TO app
+----
+ALTER TABLE
+GRANT
+
+SET ROLE app; SELECT new FROM quorate.changes(relation => 'pay') WHERE op = 'insert';
+SET ROLE early; SELECT new FROM quorate.changes(relation => 'pay') WHERE op = 'insert'; RESET ROLE
+----
+SET
+new
+{"id": 1}
+SELECT 1
+SET
+new
+{"id": 1, "secret": "hidden"}
+SELECT 1
+RESET
+
+-- A function counts however far below a policy it is called.
+CREATE FUNCTION inmost() RETURNS bool LANGUAGE sql AS 'SELECT true';
+CREATE FUNCTION middle() RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN inmost(); END';
+CREATE FUNCTION outmost() RETURNS bool RETURN middle();
+CREATE FUNCTION unrelated() RETURNS bool RETURN true;
+ALTER TABLE pay ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON pay USING (outmost())
+----
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
+ALTER TABLE
+CREATE POLICY
+
+SELECT quorate.last_commit_id() \gset
+----
+
+CREATE OR REPLACE FUNCTION unrelated() RETURNS bool RETURN false
+----
+CREATE FUNCTION
+
+SET ROLE app
+----
+SET
+
+SELECT * FROM pay AS OF SYSTEM TIME :id
+----
+id
+1
+SELECT 1
+
+RESET ROLE; CREATE OR REPLACE FUNCTION inmost() RETURNS bool LANGUAGE sql AS 'SELECT false'; SET ROLE app
+----
+RESET
+CREATE FUNCTION
+SET
+
+SELECT * FROM pay AS OF SYSTEM TIME :id
+----
+ERROR 42501: row-level security of table "pay" has changed since the state that is read
+HINT: Read a later state, in a new transaction.
+
+-- The standard body of a definer that could not be bound when it was made does not find its names in the caller's schemas.
+RESET ROLE; CREATE SCHEMA later; CREATE SCHEMA own AUTHORIZATION app; GRANT USAGE ON SCHEMA later TO app; SET check_function_bodies = off;
+CREATE FUNCTION unbound() RETURNS text SECURITY DEFINER RETURN helper();
+CREATE FUNCTION later.helper() RETURNS text RETURN 'of the owner';
+SET ROLE app; CREATE FUNCTION own.helper() RETURNS text RETURN 'of the caller';
+SET search_path = own, later, public; SELECT unbound()
+----
+RESET
+CREATE SCHEMA
+CREATE SCHEMA
+GRANT
+SET
+CREATE FUNCTION
+CREATE FUNCTION
+SET
+CREATE FUNCTION
+SET
+unbound
+of the owner
+SELECT 1

@@ -1,7 +1,7 @@
 //! Bodies in the standard's form, `RETURN ...` and `BEGIN ATOMIC ... END`: their statements are stored SQL.
 //!
 //! Before cluster version 5 only the text of a body was kept, and not the search path of its author. Such a body is bound on
-//! `Routine::home_path`, and on the caller's path only if that fails.
+//! `Routine::home_path`, and on the caller's path only if that fails: that of a definer on `Routine::trusted_path`.
 
 use super::super::stored::Names;
 use super::super::{BindContext, view};

@@ -5,13 +5,14 @@ use super::super::refuse::Alias;
 use super::super::scope::{ident, name_parts};
 use super::super::stored::Names;
 use super::super::{BindContext, Binder, view};
-use crate::catalog::routine::Routine;
+use crate::catalog::routine::{Language, Routine};
 use crate::catalog::stored::{Name, Place};
 use crate::catalog::{CatalogView, SearchPath};
 use crate::parser::bytes_of;
 use crate::parser::plpgsql::{Code, Conflict, Purpose, Scope, SqlId, VariableType};
 use crate::parser::{Definition, RoutineStatement, Statement, StatementKind};
 use crate::plan::bound::{Bound, BoundStatement};
+use crate::plan::collation::Derivation;
 use crate::plan::logical::{Query, Rel};
 use crate::plan::{Expr, RoutineCall, ValueRule};
 use quorate_types::Type;
@@ -74,7 +75,13 @@ pub fn bind_in_routine<'a>(
     {
         return Ok(bound);
     }
-    bind_on_path(statement, purpose, context, variables)
+    let trusted = variables.body.and_then(|(routine, _)| routine.trusted_path(context.catalog, context.path));
+    bind_on_path(
+        statement,
+        purpose,
+        BindContext { path: trusted.as_ref().unwrap_or(context.path), ..context },
+        variables,
+    )
 }
 
 fn bind_on_path<'a>(
@@ -128,6 +135,11 @@ pub(super) fn only_value(bound: &Bound) -> Option<Expr> {
 /// The type of each variable of a body, followed by those of the transition tables.
 pub fn variable_types(call: &RoutineCall, code: &Code, context: BindContext<'_>) -> Result<Vec<Type>> {
     let (binder, mut types) = (Binder::new(context), call.given_types());
+    // Strings that are declared without a collation take that of the arguments.
+    let of_call = types.iter().find_map(Type::collation).map_or(Derivation::Default, Derivation::Implicit);
+    // A parameter of type `record` begins with the type of its argument, and may be given any other.
+    let given = call.routine.parameters.iter().zip(&mut types).filter(|_| call.routine.language == Language::Plpgsql);
+    given.filter(|(parameter, _)| parameter.ty == Type::Record.oid()).for_each(|(_, ty)| *ty = Type::Record);
     for variable in code.variables.iter().skip(types.len()) {
         let ty = match &variable.ty {
             VariableType::Given | VariableType::Record | VariableType::Any => Type::Record,
@@ -141,7 +153,7 @@ pub fn variable_types(call: &RoutineCall, code: &Code, context: BindContext<'_>)
                 found.ok_or_else(|| no_field(&code.variables[*slot].name, field))?
             }
         };
-        types.push(ty);
+        types.push(if ty.collation().is_some() { ty } else { of_call.carried_by(&ty) });
     }
     types.extend(call.tables.iter().map(|_| Type::array_of(call.result.clone())));
     Ok(types)
@@ -306,7 +318,11 @@ impl<'a> Binder<'a> {
         let steps: Vec<ast::AccessExpr> = fields.chain(chain.iter().cloned()).collect();
         self.levels.push(super::super::scope::Level::new("assignments"));
         let (old, value) = (self.variable_at(variables, slot), self.expr(value)?);
-        let whole = self.with_part(old, &steps, value, &texts[taken - 1], Span::empty())?;
+        let mut whole = self.with_part(old, &steps, value, &texts[taken - 1], Span::empty())?;
+        // A variable with a declared type is checked as a whole when it is assigned.
+        if !matches!(variables.code.variables[slot].ty, VariableType::Written(_)) {
+            self.check_fields(&mut whole, &steps)?;
+        }
         let row = Query { rel: Rel::Values { rows: vec![Vec::new()], columns: Vec::new() }, columns: Vec::new() };
         let query = self.extend_query(row, vec![whole]);
         self.result = Some(self.output_columns(&query.columns, texts));

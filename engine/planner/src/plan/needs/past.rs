@@ -8,9 +8,12 @@
 //! | the reader's policies or their functions have changed | a later state |
 
 use super::{Need, Needs, reader};
+use crate::catalog::routine::Routine;
 use crate::catalog::stored::Used;
-use crate::catalog::{Actor, CatalogView, Table, TableId, View};
+use crate::catalog::{Actor, CatalogView, Stored, Table, TableId, View};
+use crate::parser::Outline;
 use quorate_types::error::{Error, Result, SqlState};
+use std::collections::BTreeSet;
 
 /// The catalog whose rights count, the one that a plan was made with, and the role that runs it.
 struct Versions<'c> {
@@ -89,19 +92,42 @@ impl Versions<'_> {
     /// Fails if the plan has other policies than those that bind the reader now. Each table comes with the view whose owner reads it.
     fn check_policies(&self, old: (&Table, Option<TableId>), new: (&Table, Option<TableId>)) -> Result<()> {
         let Some(policies) = self.now.policies_for(&reader(self.now, new.1, self.actor), new.0) else { return Ok(()) };
-        let mut used = policies.iter().flat_map(|policy| policy.texts()).flat_map(|text| text.uses());
-        let is_changed = |used| match used {
-            Used::Routine(id) => {
-                !self.then.routine(id).zip(self.now.routine(id)).is_some_and(|(old, new)| old.runs_like(new))
-            }
-            _ => false,
-        };
+        let used = policies.iter().flat_map(|policy| policy.texts()).flat_map(routines_of);
         let planned = self.then.policies_for(&reader(self.then, old.1, self.actor), old.0);
-        if planned.as_ref() == Some(&policies) && !used.any(is_changed) {
+        if planned.as_ref() == Some(&policies) && !self.has_changed(used.collect()) {
             return Ok(());
         }
         Err(outdated(SqlState::INSUFFICIENT_PRIVILEGE, format!("row-level security of table \"{}\"", new.0.name)))
     }
+
+    /// Whether one of these routines has changed, or one that they call. A body in a string calls all that it has the name of.
+    fn has_changed(&self, mut waiting: Vec<u32>) -> bool {
+        let mut seen = BTreeSet::new();
+        while let Some(id) = waiting.pop() {
+            if !seen.insert(id) {
+                continue;
+            }
+            let Some((old, new)) = self.then.routine(id).zip(self.now.routine(id)) else { return true };
+            if !old.runs_like(new) {
+                return true;
+            }
+            waiting.extend(old.statements.iter().flat_map(routines_of));
+            if old.statements.is_empty() {
+                let (outline, database) = (Outline::of(&old.body), self.then.schema(old.schema).map(|it| it.database));
+                let calls = (0..outline.pieces.len()).filter(|at| outline.is(at + 1, "("));
+                let names: BTreeSet<String> = calls.filter_map(|at| outline.name(at)).collect();
+                let named = self.then.all::<Routine>().filter(|it| names.contains(&it.name));
+                waiting.extend(
+                    named.filter(|it| database.is_some_and(|own| self.then.is_in(it.schema, own))).map(|it| it.id),
+                );
+            }
+        }
+        false
+    }
+}
+
+fn routines_of(text: &Stored) -> impl Iterator<Item = u32> {
+    text.uses().into_iter().filter_map(|used| if let Used::Routine(id) = used { Some(id) } else { None })
 }
 
 fn outdated(state: SqlState, subject: String) -> Error {
