@@ -114,6 +114,17 @@ fn plain_operators(outline: &Outline<'_>) -> Edits {
         .collect()
 }
 
+/// The edits that make `(t.*)::text` of `t.*::text`, for the same nodes.
+fn enclosed_stars(outline: &Outline<'_>, rows: &[Span]) -> Edits {
+    let edits = |name: Range<usize>| {
+        let dot = outline.at_byte(name.end);
+        let is_cast = outline.is(dot, ".") && outline.is(dot + 1, "*") && outline.is(dot + 2, ":");
+        let end = outline.pieces.get(dot + 1).filter(|_| is_cast)?.bytes.end;
+        Some([(name.start..name.start, "(".to_owned()), (end..end, ")".to_owned())])
+    };
+    rows.iter().filter_map(|span| edits(bytes_of(*span)?)).flatten().collect()
+}
+
 /// The edit that gives the function which is named at `span` its name as an alias.
 pub(super) fn implicit_alias(outline: &Outline<'_>, span: Span) -> Option<(Range<usize>, String)> {
     let open = outline.at_byte(bytes_of(span)?.end);
@@ -283,7 +294,8 @@ impl Binder<'_> {
         });
         let rows = notes.rows.iter().filter(|_| notes.trigger_rows.is_empty());
         let rows = rows.filter_map(|span| Some(Place { bytes: bytes_of(*span)?, name: Name::OwnRow }));
-        notes.kept(&outline, columns.chain(rows).collect(), plain_operators(&outline))
+        let edits = plain_operators(&outline).into_iter().chain(enclosed_stars(&outline, &notes.rows));
+        notes.kept(&outline, columns.chain(rows).collect(), edits.collect())
     }
 }
 
