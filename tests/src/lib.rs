@@ -14,7 +14,7 @@
 //!   tests/differ.rs     random statements that must have the same answer in every way that there is to find it
 //!     differ            generates, runs and compares them; `bin/differ.rs` runs any seeds, and against PostgreSQL
 //! ```
-//! Bugs can be planted in the code (feature `mutations` of `quorate-storage`); `simulation::mutations` lists them with a
+//! Bugs can be planted in the code (feature `mutations`, which `cargo test` turns on); `simulation::mutations` lists them with a
 //! seed or a test that finds each, and the tests check that it does. [`pitfalls`] tells which bugs of other systems are covered.
 //!
 //! Tests that start real processes live beside the binary, in `shell/tests`; `faults` there plays these workloads too.
@@ -22,6 +22,7 @@
 pub mod checker;
 pub mod cluster;
 pub mod differ;
+#[cfg(feature = "mutations")]
 pub mod models;
 pub mod pitfalls;
 pub mod simulation;

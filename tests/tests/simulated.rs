@@ -1,6 +1,6 @@
 //! The whole cluster under virtual time: a fixed set of seeds, every workload, every kind of fault. And scenes, step by step.
 //!
-//! More seeds: `cargo run --release -p quorate-tests --bin simulate -- --help`.
+//! More seeds: `cargo build --release --workspace`, then `target/release/simulate --help`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 

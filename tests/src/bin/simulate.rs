@@ -88,6 +88,10 @@ struct Totals {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
+    if !cfg!(feature = "mutations") && (arguments.pin.is_some() || arguments.mutation.is_some()) {
+        eprintln!("simulate: this build cannot plant bugs; add --features quorate-tests/mutations to `cargo build`");
+        return ExitCode::from(2);
+    }
     if let Some(most) = arguments.pin {
         return pin_all(&arguments, most);
     }
@@ -362,7 +366,7 @@ fn shrink(plan: &Plan, arguments: &Arguments) {
     let leave = if leave.is_empty() { String::new() } else { format!(" --without {}", leave.join(",")) };
     let rounds = if plan.leases { "" } else { " --rounds" };
     eprintln!(
-        "see it again: cargo run --release -p quorate-tests --bin simulate -- --seeds {} --workload {} --faults {} \
+        "see it again: target/release/simulate --seeds {} --workload {} --faults {} \
          --nodes {} --steps {} --think {}{leave}{rounds} --trace",
         plan.seed, plan.workload, arguments.faults, plan.nodes, plan.steps, arguments.think
     );

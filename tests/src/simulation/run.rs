@@ -13,7 +13,6 @@ use super::world::World;
 use crate::checker::{replicas, witness};
 use crate::workload::{self, Clients, PROTOCOLS};
 use quorate_bench::target::Target;
-use quorate_storage::mutation;
 use quorate_txn::transaction::End;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -102,7 +101,8 @@ pub fn run(plan: &Plan) -> std::io::Result<Report> {
 
 fn run_here(plan: &Plan) -> std::io::Result<Report> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build()?;
-    mutation::plant(plan.mutation);
+    #[cfg(feature = "mutations")]
+    quorate_storage::mutation::plant(plan.mutation);
     Ok(runtime.block_on(drive(plan)))
 }
 
