@@ -106,7 +106,7 @@ impl Members {
     pub fn new(rows: Vec<Row>) -> Members {
         let mut members = Members { whole: table(), open: Vec::new() };
         for row in rows {
-            if row.iter().any(holds_null) {
+            if row.iter().any(Value::is_null) {
                 members.open.push(row);
             } else {
                 members.whole.insert(row, ());
@@ -118,7 +118,7 @@ impl Members {
     /// Whether `values` are among them; `None` if a NULL leaves that open.
     pub fn contains(&self, values: &[Value]) -> Option<bool> {
         let is_open = |row: &Row| compare_rows(CompareOp::Eq, values, row).is_none();
-        let open = if values.iter().any(holds_null) {
+        let open = if values.iter().any(Value::is_null) {
             // NULL leaves it open for every candidate of one value.
             (values.len() == 1 && !self.whole.is_empty()) || self.whole.keys().chain(&self.open).any(is_open)
         } else if self.whole.contains_key(values) {
@@ -127,14 +127,6 @@ impl Members {
             self.open.iter().any(is_open)
         };
         if open { None } else { Some(false) }
-    }
-}
-
-fn holds_null(value: &Value) -> bool {
-    match value {
-        Value::Null => true,
-        Value::Record(fields) => fields.iter().any(holds_null),
-        _ => false,
     }
 }
 

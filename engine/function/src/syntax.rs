@@ -3,6 +3,7 @@
 use crate::Volatility::{Immutable, Stable};
 use crate::hosted::{SessionFn, session};
 use crate::{Builtin, Call, array, array_parts, builtin, json, math, regexp, time};
+use quorate_types::datetime::is_infinite_date;
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Type, Value, cast};
 use std::cmp::Ordering;
@@ -30,18 +31,22 @@ pub static GREATEST: Builtin = math::GREATEST;
 pub static DATE_FLOOR: Builtin = builtin("date_floor(any) -> date", Stable, |c| rounded_date(c, Ordering::Greater, -1));
 pub static DATE_CEIL: Builtin = builtin("date_ceil(any) -> date", Stable, |c| rounded_date(c, Ordering::Less, 1));
 
-/// The date of a timestamp, moved by `step` if its midnight lies on the `wrong` side of the timestamp.
+/// The date of a timestamp, moved by `step` if its midnight lies on the `wrong` side of the timestamp. A day that the time zone
+/// has skipped shares its midnight with the next one, so the search begins a day further out.
 fn rounded_date(call: &Call<'_>, wrong: Ordering, step: i32) -> Result<Value> {
     let time = call.arg(0);
     let ty = Type::of(time);
     let date = cast(time, &ty, &Type::Date, CastKind::Explicit, call.types)?;
-    let midnight = cast(&date, &Type::Date, &ty, CastKind::Explicit, call.types);
-    Ok(match date {
-        Value::Date(days) if midnight.is_ok_and(|it| it.compare(time) == wrong) => {
-            Value::Date(days.saturating_add(step))
-        }
-        date => date,
-    })
+    let Value::Date(days) = date else { return Ok(date) };
+    if is_infinite_date(days) {
+        return Ok(date);
+    }
+    let fits = |day: &Value| {
+        let midnight = cast(day, &Type::Date, &ty, CastKind::Explicit, call.types);
+        midnight.is_ok_and(|midnight| midnight.compare(time) != wrong)
+    };
+    let mut near = [days - step, days].map(Value::Date).into_iter();
+    Ok(near.find(fits).unwrap_or(Value::Date(days + step)))
 }
 
 /// Marks the array of `f(VARIADIC array)`. The executor passes its elements in its place.
@@ -94,17 +99,24 @@ pub static JSONB_ASSIGN: Builtin =
 pub static SORT_KEY: Builtin = builtin("sort_key(any, oid) -> bytea", Immutable, |c| {
     let collation = u32::try_from(c.int(1)).ok().and_then(quorate_types::Collation::from_oid);
     let _budget = quorate_types::budget::Budget::of(4 * c.text(0).len())?;
-    Ok(match collation.map_or(Value::Null, |collation| collation.key(c.arg(0))) {
-        Value::Record(keys) => {
-            Value::Array(quorate_types::Array::new(quorate_types::Type::Bytea, keys.to_vec()).into())
-        }
-        key => key,
-    })
+    let Some(collation) = collation else { return Ok(Value::Null) };
+    match c.arg(0) {
+        Value::Array(strings) => Ok(Value::Array(strings.map(Type::Bytea, |it| Ok(collation.key(it)))?.into())),
+        string => Ok(collation.key(string)),
+    }
 });
 
-/// The string that a sort key was made of.
-pub static SORTED_TEXT: Builtin =
-    builtin("sorted_text(bytea) -> text", Immutable, |c| Ok(quorate_types::collation::text_of_key(c.bytes(0)).into()));
+/// The string that a sort key was made of, or the array of them.
+pub static SORTED_TEXT: Builtin = builtin("sorted_text(any) -> text", Immutable, |c| {
+    let text = |key: &Value| match key {
+        Value::Bytea(key) => Ok(quorate_types::collation::text_of_key(key).into()),
+        _ => Ok(Value::Null),
+    };
+    match c.arg(0) {
+        Value::Array(keys) => Ok(Value::Array(keys.map(Type::Text, text)?.into())),
+        key => text(key),
+    }
+});
 
 /// Whether an inverted index finds exactly the rows that match this query, so that they need not be tested.
 pub static INDEX_IS_EXACT: Builtin = builtin("index_is_exact(tsquery) -> bool", Immutable, |c| {

@@ -407,7 +407,7 @@ impl Session {
     }
 
     /// Runs BEGIN.
-    pub(super) fn begin(&mut self, modes: TransactionModes) -> Result<CommandTag, Error> {
+    pub(super) fn begin(&mut self, modes: TransactionModes) -> Result<(), Error> {
         match &mut self.block {
             Some(block) if block.explicit => {
                 let text = "there is already a transaction in progress";
@@ -420,7 +420,7 @@ impl Session {
             }
             None => self.open_block(true, modes),
         }
-        Ok(CommandTag::new("BEGIN"))
+        Ok(())
     }
 
     pub(super) fn no_transaction(&mut self) {

@@ -35,9 +35,10 @@ impl Session {
     ) -> Result<Execution, Error> {
         use StatementKind as K;
         let tag = match &statement.kind {
-            K::Begin(modes) => {
+            K::Begin { modes, tag } => {
                 self.end_left_statement().await?;
-                self.begin(*modes)?
+                self.begin(*modes)?;
+                CommandTag::new(*tag)
             }
             K::Commit { chain } => self.commit(*chain).await?,
             K::Rollback { chain } => self.rollback(*chain).await?,

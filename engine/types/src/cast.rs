@@ -56,6 +56,11 @@ pub fn cast(value: &Value, from: &Type, to: &Type, kind: CastKind, ctx: &TypeCon
         (Value::Text(text), Type::Int4) if *from == Type::InternalChar => {
             Ok(Value::Int4(i32::from(text.as_bytes().first().copied().unwrap_or(0) as i8)))
         }
+        // Reading refuses an element that is too long; an explicit cast cuts it.
+        (Value::Text(_) | Value::Bpchar(_), Type::Array(_)) if explicit && to.typmod() >= 0 => {
+            let plain = to.without_modifiers();
+            cast(&cast(value, from, &plain, kind, ctx)?, &plain, to, kind, ctx)
+        }
         (Value::Text(text), _) => Value::parse(text, to, ctx),
         (Value::Bpchar(text), _) => Value::parse(text.trim_end_matches(' '), to, ctx),
         (Value::Array(array), Type::Array(element)) => cast_array(array, from, element, kind, ctx),

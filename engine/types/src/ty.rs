@@ -314,6 +314,11 @@ impl Type {
         }
     }
 
+    /// Whether its values are rows, of a composite type or of none.
+    pub fn is_row(&self) -> bool {
+        matches!(self.base(), Type::Record | Type::Row(_))
+    }
+
     /// The same type without modifiers.
     pub fn without_modifiers(&self) -> Type {
         self.clone().with_typmod(-1)

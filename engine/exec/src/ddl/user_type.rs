@@ -16,6 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub async fn put(writer: &mut Writer<'_, '_>, change: &TypeChange) -> Result<()> {
     let mut after = change.after.clone();
     if after.id == 0 {
+        after.schema = writer.schema(after.schema).await?;
         after.id = writer.id().await?;
         after.stamp();
     }

@@ -38,10 +38,7 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::LastVal => last_value(call),
         F::Version => Ok(text_value(version())),
         F::CurrentDatabase => Ok(text_value(facts.database.as_ref())),
-        F::CurrentSchema => Ok(match facts.catalog.current_schema(&facts.search_path) {
-            Some(id) => text_value(facts.catalog.schema_name(id).unwrap_or_default()),
-            None => Value::Null,
-        }),
+        F::CurrentSchema => Ok(facts.catalog.current_schema_name(&facts.search_path).map_or(Value::Null, text_value)),
         F::CurrentSchemas => Ok(current_schemas(call)),
         F::CurrentUser => Ok(text_value(facts.actor.name.as_ref())),
         F::SessionUser => Ok(text_value(facts.session_user.as_ref())),
@@ -259,11 +256,11 @@ fn set_value(call: &Call<'_>) -> Result<Value> {
             ),
         ));
     }
-    call.env.effects.borrow_mut().set_sequence.push((id, value, called));
-    if called {
-        call.env.facts.session_sequences.values.lock().0.insert(id, value);
+    let set = ask_session(call, SessionCall::SetSequence(id, value, called), "setval()")?;
+    if let (Value::Int8(value), true) = (&set, called) {
+        call.env.facts.session_sequences.values.lock().0.insert(id, *value);
     }
-    Ok(Value::Int8(value))
+    Ok(set)
 }
 
 fn current_schemas(call: &Call<'_>) -> Value {

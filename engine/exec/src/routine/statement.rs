@@ -60,8 +60,8 @@ pub(super) struct Compiled {
     relied: Arc<[Span]>,
     gates: Arc<[Gate]>,
     closed: Option<TableId>,
-    /// Its name in errors, if it writes or locks rows.
-    writes: Option<&'static str>,
+    /// Its name in errors, if only a volatile routine may run it.
+    changes: Option<&'static str>,
     has_tables: bool,
 }
 
@@ -143,7 +143,12 @@ fn of_session(kind: &StatementKind) -> Result<Option<Work>> {
         K::SetConstraints { names, deferred } => Work::SetConstraints { names: names.clone(), deferred: *deferred },
         K::Listen(channel) => Work::Listen(Listen::On(channel.as_str().into())),
         K::Unlisten(channel) => Work::Listen(channel.as_deref().map_or(Listen::AllOff, |it| Listen::Off(it.into()))),
-        K::Begin(_) | K::Commit { .. } | K::Rollback { .. } | K::Savepoint(_) | K::Release(_) | K::RollbackTo(_) => {
+        K::Begin { .. }
+        | K::Commit { .. }
+        | K::Rollback { .. }
+        | K::Savepoint(_)
+        | K::Release(_)
+        | K::RollbackTo(_) => {
             let hint = "Use a BEGIN block with an EXCEPTION clause instead.";
             return Err(Error::unsupported("unsupported transaction command in a routine", hint));
         }
@@ -170,12 +175,12 @@ fn compiled(plan: Plan) -> Result<Compiled> {
     let is_query = matches!(plan.body, PlanBody::Query(_));
     let has_tables = !is_query || plan.needs.iter().any(|need| matches!(need, Need::Rows { .. }));
     let program = Arc::new(Program::new(Arc::new(plan))?);
-    let writes = match program.plan.body {
-        PlanBody::Query(_) => program.lock().map(|_| "SELECT FOR UPDATE"),
+    let changes = match program.plan.body {
+        PlanBody::Query(_) => program.locking_clause(),
         PlanBody::Explain { .. } | PlanBody::LockTables { .. } => None,
         _ => Some(program.plan.tag),
     };
-    Ok(Compiled { gates: gates(&program), program, relied, closed, writes, has_tables })
+    Ok(Compiled { gates: gates(&program), program, relied, closed, changes, has_tables })
 }
 
 impl Planned {
@@ -204,8 +209,8 @@ impl Planned {
     }
 
     /// The name of the statement, if it changes anything.
-    pub(super) fn writes(&self) -> Option<&'static str> {
-        if let Work::Program(compiled) = &self.work { compiled.writes } else { Some("SET") }
+    pub(super) fn changes(&self) -> Option<&'static str> {
+        if let Work::Program(compiled) = &self.work { compiled.changes } else { Some("SET") }
     }
 
     /// The values of the variables that it reads; NULL for the others.
@@ -233,11 +238,18 @@ pub(super) async fn run(
     let txn = match &mut host.txn {
         Some(txn) => &mut **txn,
         None if compiled.has_tables => {
-            let hint = "In an index, a generated column or a domain, a function can only compute. Use a trigger.";
+            let hint =
+                "In an index, a generated column or a partition key, a function can only compute. Use a trigger.";
             return Err(Error::unsupported("a function that uses tables cannot be called here", hint));
         }
         None => unused.insert(host.client.begin_unused()),
     };
+    if env.snapshot.is_none()
+        && (compiled.has_tables || compiled.program.calls != Calls::None)
+        && !env.nesting.is_detached
+    {
+        catch_up(txn, env).await?;
+    }
     if compiled.has_tables {
         admit(txn, env, compiled).await?;
     }
@@ -277,30 +289,38 @@ async fn run_unplanned(host: &mut Host<'_>, env: &mut Env, work: &Work) -> Resul
     nesting::follow(env)
 }
 
+/// Before a statement of a volatile routine takes its snapshot: it must see what the former holder of a lock has committed.
+pub(super) async fn catch_up(txn: &mut Transaction, env: &mut Env) -> Result<()> {
+    let has_claimed = std::mem::take(&mut env.effects.get_mut().nested.is_behind);
+    if env.facts.is_as_of || !has_claimed && !txn.is_behind_locks() {
+        return Ok(());
+    }
+    let catalog = txn.catalog_id();
+    txn.catch_up_inside().await?;
+    // A table lock or an advisory lock may guard DDL, which only a new outermost statement sees.
+    if has_claimed && (txn.catalog_id() != catalog || txn.has_passed_catalog()) {
+        return Err(TxnError::RestartStatement.into());
+    }
+    Ok(())
+}
+
 /// The checks before a statement that uses tables. After a wait the outermost statement begins anew.
 async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &Compiled) -> Result<()> {
-    if let Some(verb) = compiled.writes.filter(|_| env.facts.read_only) {
-        return Err(Error::new(
-            SqlState::READ_ONLY_SQL_TRANSACTION,
-            format!("cannot execute {verb} in a read-only transaction"),
-        ));
+    if env.facts.read_only {
+        compiled.program.refuse_writes()?;
     }
     let effects = env.effects.get_mut();
     if compiled.closed.is_some() {
         effects.nested.closed = compiled.closed;
         return Err(TxnError::RestartStatement.into());
     }
-    let may_move = !env.nesting.is_beside_scan && !env.facts.read_only;
-    if may_move && std::mem::take(&mut effects.nested.is_behind) {
-        // The statement must see what the former holder of a lock has committed.
-        let catalog = txn.catalog_id();
-        txn.restart_statement().await?;
-        txn.catch_up().await?;
-        if txn.catalog_id() != catalog {
+    txn.rely_on(&compiled.relied);
+    if txn.has_passed_catalog() {
+        if let PlanBody::Ddl(_) = compiled.program.plan.body {
             return Err(TxnError::RestartStatement.into());
         }
+        txn.check_definitions().await?;
     }
-    txn.rely_on(&compiled.relied);
     if !txn.passes_at_once(&compiled.gates) && txn.pass(&compiled.gates, LockWait::Wait).await? {
         effects.has_locked = true;
         return Err(TxnError::RestartStatement.into());

@@ -95,14 +95,7 @@ impl Binder<'_> {
     }
 
     fn row_of(&mut self, call: &Call<'_>) -> Result<Expr> {
-        let mut fields = Vec::with_capacity(call.args.len());
-        for arg in &call.args {
-            match &**arg {
-                // `ROW(t.*, 1)` has the fields of `t` side by side with the others.
-                ast::Expr::QualifiedWildcard(name, _) => fields.extend(self.listed_fields(name, arg)?),
-                other => fields.push(self.expr(other)?),
-            }
-        }
+        let fields = self.spread_fields(call.args.iter().map(Cow::as_ref))?;
         self.row_of_values(fields, RowPlace::After(call.span))
     }
 
@@ -148,7 +141,7 @@ impl Binder<'_> {
         };
         let (mut ty, chooses) = (choice.result, matches!(name, "greatest" | "least"));
         let of_strings = if chooses { self.collate_candidates(&mut args, &mut ty, span)? } else { None };
-        Ok(from_sort_key(Expr::Call { function: choice.function, args, ty }, of_strings))
+        self.checked_call(from_sort_key(Expr::Call { function: choice.function, args, ty }, of_strings))
     }
 
     pub(super) fn cast_args(&mut self, choice: &Choice, args: Vec<Expr>, span: Span) -> Result<Vec<Expr>> {

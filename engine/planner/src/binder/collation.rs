@@ -8,22 +8,24 @@
 
 use super::Binder;
 use super::scope::{name_parts, name_span};
+use super::whole_row::{anonymous, field_at};
 use crate::catalog::Locale;
 use crate::plan::collation::Derivation;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, SortKey};
 use quorate_function::syntax;
 use quorate_types::collation::HAS_LOCALES;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{CastKind, Collation, Type};
+use quorate_types::{CastKind, Collation, Type, stack};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 
 /// The string of a sort key, as a value of this type.
 pub(super) fn from_sort_key(key: Expr, ty: Option<Type>) -> Expr {
     let Some(ty) = ty else { return key };
-    let text = Expr::Call { function: &syntax::SORTED_TEXT, args: vec![key], ty: Type::Text };
+    let plain = if ty.base().element().is_some() { Type::array_of(Type::Text) } else { Type::Text };
+    let text = Expr::Call { function: &syntax::SORTED_TEXT, args: vec![key], ty: plain };
     let text = match ty.base() {
-        Type::Text => text,
+        same if same == text.ty() => text,
         other => Expr::Cast { input: Box::new(text), to: other.clone(), kind: CastKind::Explicit },
     };
     match ty.collation() {
@@ -145,27 +147,45 @@ impl Binder<'_> {
 
     /// Two values of one type as an operator compares them.
     pub(super) fn compared(&self, symbol: &str, left: Expr, right: Expr, span: Span) -> Result<(Expr, Expr)> {
-        let language = if matches!(symbol, "=" | "<>") { None } else { self.language_of(&[&left, &right], span)? };
-        Ok((keyed(left, language), keyed(right, language)))
+        let order = if matches!(symbol, "=" | "<>") { Order::Bytes } else { self.order_of(&[&left, &right], span)? };
+        Ok((order.key(left), order.key(right)))
+    }
+
+    /// The order of values of one type among each other.
+    fn order_of(&self, values: &[&Expr], span: Span) -> Result<Order> {
+        if !values.iter().all(|value| matches!(value.ty(), Type::Row(_))) {
+            return Ok(self.language_of(values, span)?.map_or(Order::Bytes, Order::Language));
+        }
+        // Only its type tells of a row that is not put together on the spot, so the rest need not be copied for each field.
+        let typed = |row: &&Expr| {
+            if let Expr::Row { .. } = row { fields_of(row) } else { fields_of(&Expr::null(row.ty().clone())) }
+        };
+        let (rows, mut orders) = (Vec::from_iter(values.iter().map(typed)), Vec::new());
+        for at in 0..rows.iter().map(Vec::len).min().unwrap_or(0) {
+            orders.push(stack::descend(|| self.order_of(&Vec::from_iter(rows.iter().map(|row| &row[at])), span))?);
+        }
+        Ok(if orders.iter().all(|order| matches!(order, Order::Bytes)) { Order::Bytes } else { Order::Fields(orders) })
     }
 
     /// Makes keys sort in the collations of their expressions.
     pub(super) fn collate_keys(&self, keys: &mut [SortKey]) -> Result<()> {
         for key in keys {
-            let language = self.language_of(&[&key.expr], Span::empty())?;
-            key.expr = keyed(std::mem::replace(&mut key.expr, Expr::bool(false)), language);
+            let order = self.order_of(&[&key.expr], Span::empty())?;
+            key.expr = order.key(std::mem::replace(&mut key.expr, Expr::bool(false)));
         }
         Ok(())
     }
 
     /// Replaces strings of which the least or greatest is wanted by their sort keys; then returns the type of the strings.
     pub(super) fn collate_candidates(&self, args: &mut Vec<Expr>, ty: &mut Type, span: Span) -> Result<Option<Type>> {
-        let Some(language) = self.language_of(&Vec::from_iter(&*args), span)?.filter(|_| ty.is_string()) else {
-            return Ok(None);
-        };
-        let derivation = Derivation::of(&*args);
-        *args = std::mem::take(args).into_iter().map(|arg| keyed(arg, Some(language))).collect();
-        Ok(Some(derivation.carried_by(&std::mem::replace(ty, Type::Bytea))))
+        let Some(language) = self.language_of(&Vec::from_iter(&*args), span)? else { return Ok(None) };
+        // A key has no padding: the cast to the candidates' own type brings it back.
+        let shared =
+            args.first().map(Expr::ty).filter(|first| first.same_base(ty) && args.iter().all(|it| it.ty() == *first));
+        let of_strings = Derivation::of(&*args).carried_by(shared.unwrap_or(ty));
+        *args = std::mem::take(args).into_iter().map(|arg| Order::Language(language).key(arg)).collect();
+        *ty = args.first().map_or(Type::Bytea, |key| key.ty().clone());
+        Ok(Some(of_strings))
     }
 
     /// Applies collations to an aggregate. The result is for [`from_sort_key`].
@@ -178,9 +198,34 @@ impl Binder<'_> {
     }
 }
 
-fn keyed(value: Expr, language: Option<Collation>) -> Expr {
-    match language {
-        Some(collation) => value.uncollated().sort_key(collation),
-        None => value.uncollated(),
+/// The way in which values are ordered.
+enum Order {
+    Bytes,
+    Language(Collation),
+    /// Rows, of whose fields some have a language.
+    Fields(Vec<Order>),
+}
+
+impl Order {
+    /// The value that sorts bytewise as this one does in the order.
+    fn key(&self, value: Expr) -> Expr {
+        let orders = match self {
+            Order::Bytes => return value.uncollated(),
+            Order::Language(collation) => return value.uncollated().sort_key(*collation),
+            Order::Fields(orders) => orders,
+        };
+        let Ok(key) = Expr::share(value, |row| {
+            let fields: Vec<Expr> = orders.iter().zip(fields_of(row)).map(|(order, field)| order.key(field)).collect();
+            let (left, right) = (Box::new(row.clone()), Box::new(Expr::null(row.ty().clone())));
+            let ty = anonymous(&fields);
+            let branch = (Expr::Distinct { left, right, negated: false }, Expr::Row { fields, ty: ty.clone() });
+            Ok::<_, std::convert::Infallible>(Expr::Case { branches: vec![branch], otherwise: None, ty })
+        });
+        key
     }
+}
+
+fn fields_of(row: &Expr) -> Vec<Expr> {
+    let Type::Row(of) = row.ty() else { return Vec::new() };
+    of.fields.iter().enumerate().map(|(at, (_, ty))| field_at(row, at, ty.clone())).collect()
 }

@@ -28,6 +28,17 @@ impl Binder<'_> {
         Ok(Expr::Checked { input: Box::new(input), rules: rules.into(), ty: ty.clone() })
     }
 
+    /// A call with the check of its result, if it builds rows of JSON: functions do not know the constraints of domains.
+    pub(super) fn checked_call(&mut self, call: Expr) -> Result<Expr> {
+        match &call {
+            Expr::Call { function, args: _, ty } if ty.has_domain() && function.name().starts_with("json") => {
+                let ty = ty.clone();
+                self.checked(call, &ty)
+            }
+            _ => Ok(call),
+        }
+    }
+
     /// As [`Binder::checked`], without the constraints that are NOT VALID.
     pub(super) fn checked_as_stored(&mut self, input: Expr, ty: &Type) -> Result<Expr> {
         let catalog = self.context.catalog;

@@ -2,6 +2,7 @@
 
 use super::Binder;
 use super::operator::is_long_chain;
+use super::row_ops::unnest;
 use super::scope::{self, ident};
 use crate::plan::{ArrayMatch, CompareOp, Expr, Operator};
 use quorate_types::error::{Error, Result, SqlState};
@@ -66,7 +67,7 @@ impl Binder<'_> {
             E::Subquery(query) => self.scalar_subquery(query),
             E::Array(array) => self.array_of(array, None),
             E::Function(function) => self.function(function),
-            E::Tuple(fields) => self.row(fields),
+            E::Tuple(_) => self.row(expr),
             E::Collate { expr: input, collation } => self.collate(input, collation),
             E::QualifiedWildcard(name, _) => self.row_of_table(name),
             E::SimilarTo { negated, expr: input, pattern, escape_char } => {
@@ -134,8 +135,8 @@ impl Binder<'_> {
             B::Or => return self.chain(whole, false),
             _ => {}
         }
-        if let (Some(op), Some(fields)) = (compare_op(op), row_fields(left)) {
-            return self.compare_rows(op, &fields, right, whole.span());
+        if let Some(op) = compare_op(op).filter(|_| is_row(left)) {
+            return self.compare_rows(op, left, right, whole.span());
         }
         let span = if is_long_chain(left) { right.span() } else { whole.span() };
         if *op == B::Overlaps {
@@ -150,12 +151,12 @@ impl Binder<'_> {
     fn overlaps(&mut self, left: &ast::Expr, right: &ast::Expr, span: Span) -> Result<Expr> {
         let mut args = Vec::with_capacity(4);
         for (side, name) in [(left, "left"), (right, "right")] {
-            let fields = row_fields(side).unwrap_or_default();
+            let fields = self.row_parts(side)?;
             if fields.len() != 2 {
                 let message = format!("wrong number of parameters on {name} side of OVERLAPS expression");
                 return self.fail(SqlState::SYNTAX_ERROR, message, side.span());
             }
-            args.extend(self.exprs(fields)?);
+            args.extend(fields);
         }
         self.call("overlaps", args, span)
     }
@@ -300,8 +301,8 @@ impl Binder<'_> {
 
     fn is_distinct(&mut self, left: &ast::Expr, right: &ast::Expr, negated: bool) -> Result<Expr> {
         let span = Span::union(&left.span(), &right.span());
-        if let (Some(left), Some(right)) = (row_fields(left), row_fields(right)) {
-            return self.distinct_rows(&left, &right, negated, span);
+        if is_row(left) && is_row(right) {
+            return self.distinct_rows(left, right, negated, span);
         }
         let (left, right) = (self.expr(left)?, self.expr(right)?);
         let (left, right) = self.comparable("=", left, right, span)?;
@@ -311,8 +312,12 @@ impl Binder<'_> {
     /// `a BETWEEN b AND c` is `a >= b AND a <= c`; with SYMMETRIC, either bound may be the lower one.
     fn between(&mut self, input: &ast::Expr, negated: bool, low: &ast::Expr, high: &ast::Expr) -> Result<Expr> {
         let span = input.span();
-        let input = self.expr(input)?;
         let symmetric = symmetric_bound(low);
+        if is_row(input) {
+            let both = self.row_between(input, (symmetric.unwrap_or(low), high), symmetric.is_some())?;
+            return Ok(if negated { Expr::Not(Box::new(both)) } else { both });
+        }
+        let input = self.expr(input)?;
         let (low, high) = (self.expr(symmetric.unwrap_or(low))?, self.expr(high)?);
         self.pin(&input);
         let mut within = |input: &Expr, low: Expr, high: Expr| {
@@ -557,23 +562,16 @@ fn named_operator(symbol: &str) -> Option<B> {
     })
 }
 
-/// The fields of `(a, b)` or `ROW(a, b)`.
-pub(super) fn row_fields(expr: &ast::Expr) -> Option<Vec<&ast::Expr>> {
-    match expr {
-        ast::Expr::Tuple(fields) => Some(fields.iter().collect()),
+/// Whether it is `(a, b)` or `ROW(a, b)`.
+pub(super) fn is_row(expr: &ast::Expr) -> bool {
+    match unnest(expr) {
+        ast::Expr::Tuple(_) => true,
         ast::Expr::Function(function) => {
-            let [ast::ObjectNamePart::Identifier(name)] = function.name.0.as_slice() else { return None };
-            let ast::FunctionArguments::List(list) = &function.args else { return None };
-            if name.quote_style.is_some() || !name.value.eq_ignore_ascii_case("row") {
-                return None;
-            }
-            let field = |arg| match arg {
-                &ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(ref expr)) => Some(expr),
-                _ => None,
-            };
-            list.args.iter().map(field).collect()
+            let [ast::ObjectNamePart::Identifier(name)] = function.name.0.as_slice() else { return false };
+            let has_list = matches!(function.args, ast::FunctionArguments::List(_));
+            has_list && name.quote_style.is_none() && name.value.eq_ignore_ascii_case("row")
         }
-        _ => None,
+        _ => false,
     }
 }
 

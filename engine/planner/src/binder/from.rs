@@ -11,6 +11,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{meter, stack};
 use sqlparser::ast::{self, Spanned, TableFactor};
 use sqlparser::tokenizer::Span;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The memory of a column of a relation: its id and type, and its names in scopes and facts.
@@ -52,18 +53,11 @@ impl Binder<'_> {
             left.0 = self.routine_keys(left.0, &mut on);
             right.0 = self.routine_keys(right.0, &mut on);
         }
-        let optional = |scope: &mut Scope| {
-            // In a chain of joins, the first tables are listed already.
-            let known =
-                scope.optional.iter().zip(&scope.tables).take_while(|(alias, table)| **alias == table.alias).count();
-            scope.optional.truncate(known);
-            scope.optional.extend(scope.tables[known..].iter().map(|table| table.alias.clone()));
-        };
         if matches!(kind, JoinKind::Right | JoinKind::Full) {
-            optional(&mut left.1);
+            left = self.optional_side(left);
         }
         if matches!(kind, JoinKind::Left | JoinKind::Full) {
-            optional(&mut right.1);
+            right = self.optional_side(right);
         }
         let rel = Rel::Join { left: Box::new(left.0), right: Box::new(right.0), kind, on, lateral };
         (rel, left.1.join(right.1))
@@ -391,7 +385,9 @@ impl Binder<'_> {
     ) -> Result<Source> {
         self.need_rows(relation.oid(), Rights::SELECT);
         match relation {
-            Relation::Table(table) if table.plain_view().is_some() && !self.views.only_defines => {
+            Relation::Table(table)
+                if table.plain_view().is_some() && !self.views.only_defines && !self.takes_change(&table) =>
+            {
                 self.view_source(&table, alias)
             }
             Relation::Table(table) => {
@@ -467,15 +463,18 @@ impl Binder<'_> {
     }
 
     /// A subquery or CTE in FROM.
-    pub(super) fn derived(&mut self, query: Query, names: Vec<String>, alias: Option<&Alias>) -> Result<Source> {
+    pub(super) fn derived(&mut self, mut query: Query, names: Vec<String>, alias: Option<&Alias>) -> Result<Source> {
         // A column shown twice gets an id of its own, so that names stay apart.
-        let exprs: Vec<Expr> = query.columns.iter().map(Col::expr).collect();
+        let (mut seen, mut copies) = (BTreeSet::new(), Vec::new());
+        for col in query.columns.iter_mut().filter(|col| !seen.insert(col.id)) {
+            let original = std::mem::replace(col, self.new_col(col.ty.clone()));
+            copies.push((col.clone(), original.expr()));
+        }
         let columns: Vec<ScopeColumn> = names
             .into_iter()
             .zip(&query.columns)
             .map(|(name, col)| ScopeColumn { name, col: col.clone(), hidden: false })
             .collect();
-        debug_assert_eq!(exprs.len(), columns.len());
         self.note_derived(&columns);
         let scope = self.aliased(None, "", columns, alias)?;
         if let Some(table) = scope.tables.first() {
@@ -487,7 +486,7 @@ impl Binder<'_> {
                 });
             }
         }
-        Ok((query.rel, scope))
+        Ok((super::select::extended(query.rel, copies), scope))
     }
 }
 

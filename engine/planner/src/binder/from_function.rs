@@ -5,6 +5,7 @@ use super::refuse::Alias;
 use super::scope::{ScopeColumn, name_parts, name_span};
 use super::{Binder, arguments, functions};
 use crate::catalog::system::QUORATE;
+use crate::plan::collation::Derivation;
 use crate::plan::logical::Rel;
 use crate::plan::{Expr, TableFunction};
 use quorate_function::hosted::{SessionFn, Tag};
@@ -173,6 +174,8 @@ impl Binder<'_> {
                 return self.fail(SqlState::DATATYPE_MISMATCH, message.into(), span);
             }
         }
+        rows.args =
+            std::mem::take(&mut rows.args).into_iter().map(|call| self.checked_call(call)).collect::<Result<_>>()?;
         rows.ty = defined;
         Ok(())
     }
@@ -184,11 +187,12 @@ impl Binder<'_> {
                 "coalesce" => self.unify(args, "COALESCE", span).map(|(args, ty)| Expr::Coalesce { args, ty })?,
                 _ => self.call(name, args, span)?,
             };
-            let ty = value.ty().clone();
+            let ty = value.collated_ty();
             return Ok(Rows { function: TableFunction::Scalar { fields: None }, args: vec![value], ty, column: None });
         };
         let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
-        let elements = types.iter().map(|ty| Some((name.to_string(), ty.element()?.clone()))).collect::<Option<_>>();
+        let element = |arg: &Expr| Some((name.to_string(), arg.derivation().carried_by(arg.ty().element()?)));
+        let elements = args.iter().map(element).collect::<Option<_>>();
         let (function, ty, column) = match (elements, self.resolve_call(name, &mut args, span)?) {
             (_, Some(choice)) => (choice.function, choice.result, choice.column),
             (Some(fields), None) if name == "unnest" && args.len() > 1 => (&syntax::UNNEST_ALL, row_type(fields), None),
@@ -200,8 +204,9 @@ impl Binder<'_> {
         if matches!(function.body(), Body::Hosted(Tag::Session(SessionFn::Changes))) {
             return Ok(Rows { function: TableFunction::Changes, args, ty, column });
         }
-        let call = Expr::Call { function, args, ty: Type::array_of(ty.clone()) };
-        Ok(Rows { function: TableFunction::Elements { name, fields: None }, args: vec![call], ty, column })
+        let shown = Derivation::of(&args).carried_by(&ty);
+        let call = self.checked_call(Expr::Call { function, args, ty: Type::array_of(ty) })?;
+        Ok(Rows { function: TableFunction::Elements { name, fields: None }, args: vec![call], ty: shown, column })
     }
 }
 

@@ -120,7 +120,8 @@ impl Binder<'_> {
     fn scope_columns(&self) -> BTreeSet<usize> {
         let Some(level) = self.levels.last() else { return BTreeSet::new() };
         let tables = level.scope.tables.iter().flat_map(|table| table.columns.iter());
-        tables.chain(&level.scope.columns).map(|column| column.col.id).collect()
+        let witnesses = level.scope.optional.iter().map(|(_, witness)| witness.id);
+        tables.chain(&level.scope.columns).map(|column| column.col.id).chain(witnesses).collect()
     }
 
     /// Columns of tables whose primary key is among the group keys.

@@ -66,6 +66,7 @@ mod lock;
 mod merge;
 mod notes;
 mod operator;
+mod outer_join;
 mod part;
 mod partition;
 mod query;
@@ -208,6 +209,8 @@ struct Binder<'a> {
     changes: changes::Changes,
     /// Columns that JOIN ... USING computes, with their values.
     merged: BTreeMap<ColId, Expr>,
+    /// The markers of optional sides of joins that no expression has read so far.
+    unread_markers: RefCell<std::collections::BTreeSet<ColId>>,
     next_col: ColId,
     facts: BTreeMap<ColId, ColumnFacts>,
     /// Columns and where they were named, in order.
@@ -253,6 +256,7 @@ impl<'a> Binder<'a> {
             named_early: None,
             merged: BTreeMap::new(),
             changes: changes::Changes::default(),
+            unread_markers: RefCell::default(),
             next_col: 0,
             facts: BTreeMap::new(),
             seen: Vec::new(),

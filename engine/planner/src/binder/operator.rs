@@ -8,6 +8,7 @@
 //! ```
 
 use super::Binder;
+use super::whole_row::anonymous;
 use crate::plan::{CompareOp, Expr, Operator};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Category, Type, Value, can_cast};
@@ -33,6 +34,11 @@ impl Binder<'_> {
         }
         let left = self.coerce(left, &ty, CastKind::Implicit, span)?;
         let right = self.coerce(right, &ty, CastKind::Implicit, span)?;
+        // The plain type `record` marks the comparison of rows that are written out, in which NULL is unknown.
+        let left = match left.ty() {
+            Type::Record => Expr::Cast { input: Box::new(left), to: anonymous(&[]), kind: CastKind::Implicit },
+            _ => left,
+        };
         self.compared(symbol, left, right, span)
     }
 

@@ -1,7 +1,7 @@
 //! `SET (a, b) = ...`: from a row that is written out, from `ROW(t.*)`, or from a subquery.
 
 use super::Binder;
-use super::expr::row_fields;
+use super::expr::is_row;
 use super::whole_row::anonymous;
 use crate::plan::Expr;
 use crate::plan::logical::{Col, ColId, Subquery, SubqueryKind, subqueries_of};
@@ -68,5 +68,23 @@ impl Binder<'_> {
             });
         }
         rows.into_values().collect()
+    }
+}
+
+/// The fields of `(a, b)` or `ROW(a, b)`, unless a star stands among them.
+fn row_fields(row: &ast::Expr) -> Option<Vec<&ast::Expr>> {
+    match row {
+        ast::Expr::Tuple(fields) => Some(fields.iter().collect()),
+        ast::Expr::Function(call)
+            if is_row(row)
+                && let ast::FunctionArguments::List(list) = &call.args =>
+        {
+            let field = |arg| match arg {
+                &ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(ref expr)) => Some(expr),
+                _ => None,
+            };
+            list.args.iter().map(field).collect()
+        }
+        _ => None,
     }
 }

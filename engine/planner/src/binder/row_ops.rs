@@ -1,7 +1,7 @@
 //! Rows and lists: `(a, b) = (c, d)`, IN, ANY and ALL.
 
 use super::Binder;
-use super::expr::{compare_op, row_fields};
+use super::expr::{compare_op, is_row};
 use crate::plan::logical::{Query, Subquery, SubqueryKind, columns_of};
 use crate::plan::{ArrayMatch, CompareOp, Expr};
 use quorate_function::syntax;
@@ -9,47 +9,64 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, common_type};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
+use std::borrow::Cow;
 
 impl Binder<'_> {
-    /// `(a, b)` as a value.
-    pub(super) fn row<'e>(&mut self, fields: impl IntoIterator<Item = &'e ast::Expr>) -> Result<Expr> {
+    /// `(a, b)` or `ROW(a, b)` as a value.
+    pub(super) fn row(&mut self, row: &ast::Expr) -> Result<Expr> {
+        let ast::Expr::Tuple(written) = unnest(row) else { return self.expr(row) };
         let mut span = Span::empty();
-        let fields = fields.into_iter().map(|field| {
-            self.note(|_| span = span.union(&field.span()));
-            self.expr(field)
-        });
-        let fields = fields.collect::<Result<_>>()?;
+        self.note(|_| span = Span::union_iter(written.iter().map(Spanned::span)));
+        let fields = self.spread_fields(written)?;
         self.row_of_values(fields, super::notes::RowPlace::Around(span))
+    }
+
+    /// The fields of a row, where `t.*` stands for those of `t`.
+    pub(super) fn spread_fields<'e>(&mut self, written: impl IntoIterator<Item = &'e ast::Expr>) -> Result<Vec<Expr>> {
+        let mut fields = Vec::new();
+        for field in written {
+            match field {
+                ast::Expr::QualifiedWildcard(name, _) => fields.extend(self.listed_fields(name, field)?),
+                other => fields.push(self.expr(other)?),
+            }
+        }
+        Ok(fields)
+    }
+
+    /// The fields of `(a, b)` or `ROW(a, b)`. Any other expression is its only field.
+    pub(super) fn row_parts(&mut self, row: &ast::Expr) -> Result<Vec<Expr>> {
+        match unnest(row) {
+            ast::Expr::Tuple(fields) => self.spread_fields(fields),
+            ast::Expr::Function(call) if is_row(row) => {
+                let call = self.call_parts(call)?;
+                self.spread_fields(call.args.iter().map(Cow::as_ref))
+            }
+            other => Ok(vec![self.expr(other)?]),
+        }
     }
 
     /// `(a, b) op (c, d)`: equality by parts; the others by the first part that differs.
     pub(super) fn compare_rows(
         &mut self,
         op: CompareOp,
-        left: &[&ast::Expr],
+        left: &ast::Expr,
         right: &ast::Expr,
         span: Span,
     ) -> Result<Expr> {
-        if let ast::Expr::Subquery(query) = right {
+        if let ast::Expr::Subquery(query) = unnest(right) {
             return self.compare_row_with_query(op, left, query, span);
         }
-        let Some(right) = row_fields(right) else {
+        if !is_row(right) {
             // The row of a table, perhaps.
-            let (left, right) = (self.row(left.iter().copied())?, self.expr(right)?);
+            let (left, right) = (self.row(left)?, self.expr(right)?);
             return self.compare(op, left, right, span);
-        };
-        Ok(row_comparison(op, self.pairs(op, left, &right, span)?))
+        }
+        Ok(row_comparison(op, self.pairs(op, left, right, span)?))
     }
 
     /// The parts of two rows side by side, in the types that they are compared in.
-    fn pairs(
-        &mut self,
-        op: CompareOp,
-        left: &[&ast::Expr],
-        right: &[&ast::Expr],
-        span: Span,
-    ) -> Result<Vec<(Expr, Expr)>> {
-        let (left, right) = (self.exprs(left.iter().copied())?, self.exprs(right.iter().copied())?);
+    fn pairs(&mut self, op: CompareOp, left: &ast::Expr, right: &ast::Expr, span: Span) -> Result<Vec<(Expr, Expr)>> {
+        let (left, right) = (self.row_parts(left)?, self.row_parts(right)?);
         if left.len() != right.len() {
             return self.fail(SqlState::SYNTAX_ERROR, "unequal number of entries in row expressions".into(), span);
         }
@@ -63,12 +80,12 @@ impl Binder<'_> {
     fn compare_row_with_query(
         &mut self,
         op: CompareOp,
-        left: &[&ast::Expr],
+        left: &ast::Expr,
         query: &ast::Query,
         span: Span,
     ) -> Result<Expr> {
         let (query, _) = self.subquery(query)?;
-        let left = self.exprs(left.iter().copied())?;
+        let left = self.row_parts(left)?;
         let (left, query) = self.beside_query(left, op, query, span)?;
         let fields = query.columns.iter().map(|col| col.expr()).collect();
         let query = self.extend_query(query, vec![Expr::Row { fields, ty: Type::Record }]);
@@ -77,11 +94,27 @@ impl Binder<'_> {
         Ok(Expr::compare(op, left, Expr::Subquery(Box::new(right))))
     }
 
+    /// `(a, b) BETWEEN [SYMMETRIC] low AND high`
+    pub(super) fn row_between(
+        &mut self,
+        row: &ast::Expr,
+        (low, high): (&ast::Expr, &ast::Expr),
+        symmetric: bool,
+    ) -> Result<Expr> {
+        let span = row.span();
+        let mut within = |low, high| {
+            let above = self.compare_rows(CompareOp::Ge, row, low, span)?;
+            Ok::<_, Error>(Expr::And(vec![above, self.compare_rows(CompareOp::Le, row, high, span)?]))
+        };
+        let one_way = within(low, high)?;
+        Ok(if symmetric { Expr::Or(vec![one_way, within(high, low)?]) } else { one_way })
+    }
+
     /// `(a, b) IS [NOT] DISTINCT FROM (c, d)`
     pub(super) fn distinct_rows(
         &mut self,
-        left: &[&ast::Expr],
-        right: &[&ast::Expr],
+        left: &ast::Expr,
+        right: &ast::Expr,
         negated: bool,
         span: Span,
     ) -> Result<Expr> {
@@ -110,11 +143,11 @@ impl Binder<'_> {
         }
     }
 
-    /// `is_in`: it was written as IN, where two or more constants take the type of a `real` on the left.
+    /// `is_in`: it was written as IN, and not as an array.
     fn in_list(&mut self, input: &ast::Expr, list: &[ast::Expr], negated: bool, is_in: bool) -> Result<Expr> {
         let span = input.span();
-        if let Some(fields) = row_fields(input) {
-            return self.in_rows(&fields, list, negated, span);
+        if is_in && is_row(input) {
+            return self.in_rows(input, list, negated, span);
         }
         let bound = self.expr(input)?;
         let mut candidates = self.exprs(list)?;
@@ -122,13 +155,10 @@ impl Binder<'_> {
             let op = if negated { CompareOp::Ne } else { CompareOp::Eq };
             return self.compare(op, bound, candidates.remove(0), span);
         }
-        let is_constant = |expr: &Expr| expr.ty().is_number() && columns_of(expr).is_empty();
-        if is_in && *bound.ty() == Type::Float4 {
-            let constants: Vec<&mut Expr> = candidates.iter_mut().filter(|expr| is_constant(expr)).collect();
-            if constants.len() > 1 && constants.iter().all(|expr| *expr.ty() != Type::Float8) {
-                for expr in constants {
-                    *expr = self.coerce(expr.clone(), &Type::Float4, CastKind::Implicit, span)?;
-                }
+        if is_in {
+            self.unify_constants(&bound, &mut candidates, list)?;
+            if !has_one_comparison(bound.ty(), &candidates) {
+                return self.equals_any(bound, candidates, negated, span);
             }
         }
         let types: Vec<Type> = candidates.iter().map(|expr| expr.ty().clone()).collect();
@@ -149,11 +179,38 @@ impl Binder<'_> {
         Ok(Expr::InList { input: Box::new(bound), list: values, negated })
     }
 
+    /// Gives two or more constants of an IN list the type that they have in common with its left side, as PostgreSQL does.
+    fn unify_constants(&mut self, left: &Expr, candidates: &mut [Expr], list: &[ast::Expr]) -> Result<()> {
+        let constants: Vec<_> = candidates.iter_mut().zip(list).filter(|(it, _)| columns_of(it).is_empty()).collect();
+        let types: Vec<Type> =
+            [left].into_iter().chain(constants.iter().map(|it| &*it.0)).map(|it| it.ty().clone()).collect();
+        if constants.len() < 2 || left.ty().is_row() || types.iter().all(|ty| *ty == Type::Unknown) {
+            return Ok(());
+        }
+        let Ok(common) = common_type(&types, "IN").map(|ty| ty.without_modifiers()) else { return Ok(()) };
+        for (constant, source) in constants {
+            let given = std::mem::replace(constant, Expr::bool(false));
+            *constant = self.coerce(given, &common, CastKind::Implicit, source.span())?;
+        }
+        Ok(())
+    }
+
+    /// IN as one comparison for each candidate, each in a type of its own.
+    fn equals_any(&mut self, left: Expr, candidates: Vec<Expr>, negated: bool, span: Span) -> Result<Expr> {
+        self.pin(&left);
+        let found = Expr::share(left, |left| {
+            let tests =
+                candidates.into_iter().map(|candidate| self.compare(CompareOp::Eq, left.clone(), candidate, span));
+            tests.collect::<Result<_>>().map(Expr::Or)
+        })?;
+        Ok(if negated { Expr::Not(Box::new(found)) } else { found })
+    }
+
     /// `(a, b) IN ((1, 2), (3, 4))`.
-    fn in_rows(&mut self, fields: &[&ast::Expr], list: &[ast::Expr], negated: bool, span: Span) -> Result<Expr> {
+    fn in_rows(&mut self, row: &ast::Expr, list: &[ast::Expr], negated: bool, span: Span) -> Result<Expr> {
         let mut any = Vec::with_capacity(list.len());
         for candidate in list {
-            any.push(self.compare_rows(CompareOp::Eq, fields, candidate, span)?);
+            any.push(self.compare_rows(CompareOp::Eq, row, candidate, span)?);
         }
         let found = if any.len() == 1 { any.remove(0) } else { Expr::Or(any) };
         Ok(if negated { Expr::Not(Box::new(found)) } else { found })
@@ -258,10 +315,7 @@ impl Binder<'_> {
         // Of two errors, that of the subquery is told.
         let (query, _) = self.subquery(query)?;
         let span = left.span();
-        let left = match row_fields(left) {
-            Some(fields) => self.exprs(fields)?,
-            None => vec![self.expr(left)?],
-        };
+        let left = self.row_parts(left)?;
         let (left, query) = self.beside_query(left, op, query, span)?;
         let kind = SubqueryKind::Quantified { left, op, all };
         Ok(Expr::Subquery(Box::new(Subquery { kind, query, ty: Type::Bool })))
@@ -280,6 +334,14 @@ impl Binder<'_> {
         let (left, right): (Vec<Expr>, Vec<Expr>) = casts.into_iter().unzip();
         Ok((left, self.extend_query(query, right)))
     }
+}
+
+/// Whether all candidates can be compared with `left` in one type, which changes no result.
+fn has_one_comparison(left: &Type, candidates: &[Expr]) -> bool {
+    let mut types = candidates.iter().map(|candidate| super::operator::comparison_type(left, candidate.ty()));
+    let is_exact = |ty: &Option<Type>| ty.as_ref().is_some_and(|ty| ty.is_integer() || matches!(ty, Type::Numeric(_)));
+    let first = types.next().flatten();
+    *left == Type::Unknown || types.all(|ty| ty == first || is_exact(&ty) && is_exact(&first))
 }
 
 /// The matching that an operator of patterns means.
@@ -326,7 +388,7 @@ fn is_plain(expr: &Expr) -> bool {
     matches!(expr, Expr::Column { .. } | Expr::Literal { .. } | Expr::Parameter { .. })
 }
 
-fn unnest(expr: &ast::Expr) -> &ast::Expr {
+pub(super) fn unnest(expr: &ast::Expr) -> &ast::Expr {
     match expr {
         ast::Expr::Nested(inner) => unnest(inner),
         other => other,

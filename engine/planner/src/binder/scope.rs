@@ -44,8 +44,8 @@ pub(super) struct Scope {
     /// Aliases of functions with one value a row, whose column has a name of its own: they mean that value, unless a column is
     /// called so.
     pub(super) values: Vec<(String, Col)>,
-    /// Aliases of tables that an outer join may leave out.
-    pub(super) optional: Vec<String>,
+    /// Aliases of tables that an outer join may leave out, each with a column that is NULL exactly then.
+    pub(super) optional: Vec<(String, Col)>,
 }
 
 impl Scope {

@@ -59,11 +59,14 @@ impl Binder<'_> {
         is_limited: bool,
     ) -> Result<(Query, Vec<String>)> {
         let clauses = self.select_clauses(select)?;
+        let first = self.next_col;
         let (rel, scope) = self.bind_from(clauses.from)?;
         self.levels.push(Level::with_scope("SELECT", scope));
         let bound = self.select_body(&clauses, order_by, rel, is_limited);
         self.levels.pop();
-        bound
+        let (mut query, names) = bound?;
+        self.drop_unread_markers(&mut query.rel, first);
+        Ok((query, names))
     }
 
     /// Begins a clause of the current level that takes neither aggregates nor set-returning functions.

@@ -20,15 +20,16 @@ impl Binder<'_> {
         let relation = table.columns.iter().find_map(origin)?.0.0;
         if name == "tableoid" {
             let partitioned = self.context.catalog.table(TableId(relation)).filter(|it| it.partitioning.is_some());
-            if let Some(partitioned) = partitioned {
-                return Some(self.partition_oid(partitioned, table));
-            }
-            return Some(Ok(Expr::literal(Value::Oid(relation), Type::Oid)));
+            let oid = match partitioned {
+                Some(partitioned) => self.partition_oid(partitioned, table),
+                None => Ok(Expr::literal(Value::Oid(relation), Type::Oid)),
+            };
+            return Some(oid.map(|oid| self.where_found(table, oid)));
         }
         if name == "xmin" && system::by_oid(relation).is_some() {
             // Each change of the catalog makes all of it anew.
             let version = self.context.catalog.version() as u32;
-            return Some(Ok(Expr::literal(Value::Oid(version), Type::Xid)));
+            return Some(Ok(self.where_found(table, Expr::literal(Value::Oid(version), Type::Xid))));
         }
         if name == "ctid"
             && !self.of_catalog

@@ -230,10 +230,11 @@ impl Binder<'_> {
     fn change_query(
         &mut self,
         cols: Vec<Col>,
-        rel: Rel,
+        mut rel: Rel,
         mut set: Vec<(usize, Expr)>,
         mut returning: Option<Vec<Expr>>,
     ) -> Result<(Query, Vec<(usize, Expr)>, Option<Vec<Expr>>)> {
+        self.drop_unread_markers(&mut rel, cols.first().map_or(0, |col| col.id));
         let mut columns = cols;
         let rel = super::select::extended(rel, self.shared_rows(&mut set));
         let mut computed = Vec::new();

@@ -63,7 +63,7 @@ impl Binder<'_> {
 
     /// A type under a name that is free.
     pub(super) fn new_type(&self, name: &ast::ObjectName, ty: Type) -> Result<UserType> {
-        let (schema, bare) = self.new_name(name)?;
+        let (schema, bare) = self.new_relation_name(name, false)?;
         self.refuse_taken_type(schema, &bare)?;
         Ok(UserType::new(schema, bare, ty))
     }

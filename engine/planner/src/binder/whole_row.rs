@@ -50,12 +50,6 @@ impl Binder<'_> {
     /// The row of the nearest table of this alias.
     pub(super) fn whole_row(&self, schema: Option<&str>, alias: &str, span: Span) -> Option<Expr> {
         let table = self.scope_table(schema, alias)?;
-        let is_optional = self
-            .levels
-            .iter()
-            .rev()
-            .find(|level| level.scope.tables.iter().any(|table| table.alias == alias))
-            .is_some_and(|level| level.scope.optional.iter().any(|optional| optional == alias));
         let row = self.row_of_columns(table);
         self.note(|notes| notes.rows.push(span));
         // The row of a relation needs the right to read each column, but depends on none of them.
@@ -68,11 +62,7 @@ impl Binder<'_> {
         if notes.is_some() {
             self.notes.replace(notes);
         }
-        if !is_optional {
-            return Some(row);
-        }
-        let (ty, all_null) = (row.ty().clone(), Expr::IsNull { input: Box::new(row.clone()), negated: false });
-        Some(Expr::Case { branches: vec![(all_null, Expr::null(ty.clone()))], otherwise: Some(Box::new(row)), ty })
+        Some(self.where_found(table, row))
     }
 
     /// The row has the type of its table if its columns are that table's.
@@ -161,7 +151,7 @@ impl Binder<'_> {
 }
 
 /// The field itself where the row is put together here, otherwise a look into the value.
-fn field_at(row: &Expr, at: usize, ty: Type) -> Expr {
+pub(super) fn field_at(row: &Expr, at: usize, ty: Type) -> Expr {
     if let Expr::Row { fields, .. } = row
         && let Some(field) = fields.get(at)
     {

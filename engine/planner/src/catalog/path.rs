@@ -101,6 +101,14 @@ impl CatalogView {
         self.path_schemas(path, false).into_iter().next()
     }
 
+    /// The name of that schema; `pg_temp` if that comes first and is yet to be made.
+    pub fn current_schema_name(&self, path: &SearchPath) -> Option<&str> {
+        path.schemas.iter().find_map(|name| match self.schema_on(path, name) {
+            Some(id) => self.schema_name(id),
+            None => (name == TEMPORARY_SCHEMA).then_some(TEMPORARY_SCHEMA),
+        })
+    }
+
     /// Whether the relation is found by its bare name.
     pub fn is_visible(&self, path: &SearchPath, relation: &Relation) -> bool {
         self.resolve(path, None, relation.name()).is_some_and(|found| found.oid() == relation.oid())

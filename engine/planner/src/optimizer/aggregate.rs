@@ -47,10 +47,9 @@ impl Planner {
         };
         let (down, here): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().partition(goes_down);
         let kept = Want::columns(want.columns.clone()).and_exprs(&here).columns;
-        let aggregates: Vec<(Col, AggregateCall)> =
-            aggregates.into_iter().filter(|(col, _)| kept.contains(&col.id)).collect();
         let (mut groups, mut aggregates) = (groups, aggregates);
         let input = self.volatile_first(input, &mut groups, &mut aggregates);
+        aggregates.retain(|(col, _)| kept.contains(&col.id));
         let parts = |call: &AggregateCall| -> Vec<Expr> {
             call.args.iter().chain(&call.filter).chain(call.order_by.iter().map(|key| &key.expr)).cloned().collect()
         };
@@ -86,9 +85,9 @@ impl Planner {
         groups: &mut [(Col, Expr)],
         aggregates: &mut [(Col, AggregateCall)],
     ) -> Rel {
-        let mut columns = Vec::new();
-        let mut take = |expr: &mut Expr, filter: Option<&Expr>| {
-            if !expr.is_volatile() {
+        let (mut filters, mut values) = (Vec::new(), Vec::new());
+        let mut take = |expr: &mut Expr, filter: Option<&Expr>, columns: &mut Vec<(Col, Expr)>| {
+            if !expr.is_volatile() && !expr.calls_routine() {
                 return;
             }
             let ty = expr.ty().clone();
@@ -101,13 +100,14 @@ impl Planner {
             };
             columns.push((col, filter.map_or_else(|| taken.clone(), guarded)));
         };
-        groups.iter_mut().for_each(|(_, expr)| take(expr, None));
+        groups.iter_mut().for_each(|(_, expr)| take(expr, None, &mut values));
         for (_, call) in aggregates {
-            call.filter.iter_mut().for_each(|filter| take(filter, None));
+            call.filter.iter_mut().for_each(|filter| take(filter, None, &mut filters));
             let read = call.args.iter_mut().chain(call.order_by.iter_mut().map(|key| &mut key.expr));
-            read.for_each(|expr| take(expr, call.filter.as_ref()));
+            read.for_each(|expr| take(expr, call.filter.as_ref(), &mut values));
         }
-        if columns.is_empty() { input } else { Rel::Extend { input: Box::new(input), columns } }
+        let layers = [filters, values].into_iter().filter(|columns| !columns.is_empty());
+        layers.fold(input, |input, columns| Rel::Extend { input: Box::new(input), columns })
     }
 
     /// MIN and MAX read one row if the rows come in the right order.
@@ -172,7 +172,7 @@ fn extreme_order(aggregates: &[(Col, AggregateCall)]) -> Option<(Order, Expr)> {
         _ => return None,
     };
     let [arg @ Expr::Column { slot, .. }] = call.args.as_slice() else { return None };
-    if call.filter.is_some() {
+    if call.filter.is_some() || arg.ty().is_row() {
         return None;
     }
     Some((vec![(*slot, descending)], Expr::IsNull { input: Box::new(arg.clone()), negated: true }))

@@ -189,8 +189,9 @@ impl Planner {
 /// `x IS NOT NULL` of a column that is declared so.
 pub(super) fn is_known_not_null(conjunct: &Expr, table: &Table, columns: &[Col]) -> bool {
     let Expr::IsNull { input, negated: true } = conjunct else { return false };
-    let Expr::Column { slot, .. } = &**input else { return false };
-    columns.iter().position(|col| col.id == *slot).is_some_and(|place| !table.columns[place].nullable)
+    let Expr::Column { slot, ty } = &**input else { return false };
+    // Of a row, the test asks for each field.
+    !ty.is_row() && columns.iter().position(|col| col.id == *slot).is_some_and(|place| !table.columns[place].nullable)
 }
 
 /// The scan that locks the rows of `node` and gives them their order, and `keys` as it sees them: only rows that are wanted

@@ -165,7 +165,11 @@ pub enum StatementKind {
         collects: bool,
     },
     /// BEGIN, START TRANSACTION.
-    Begin(TransactionModes),
+    Begin {
+        modes: TransactionModes,
+        /// The command tag, which follows the spelling.
+        tag: &'static str,
+    },
     /// COMMIT, END.
     Commit {
         /// AND CHAIN.

@@ -11,7 +11,7 @@ pub(super) fn transaction(cursor: &mut Cursor<'_>, word: &str) -> Result<Stateme
     match word {
         "start" => {
             cursor.expect("transaction")?;
-            return Ok(StatementKind::Begin(transaction_modes(cursor)?));
+            return Ok(StatementKind::Begin { modes: transaction_modes(cursor)?, tag: "START TRANSACTION" });
         }
         "savepoint" => return Ok(StatementKind::Savepoint(cursor.name()?)),
         "release" => {
@@ -29,7 +29,7 @@ pub(super) fn transaction(cursor: &mut Cursor<'_>, word: &str) -> Result<Stateme
         cursor.eat("work");
     }
     match word {
-        "begin" => Ok(StatementKind::Begin(transaction_modes(cursor)?)),
+        "begin" => Ok(StatementKind::Begin { modes: transaction_modes(cursor)?, tag: "BEGIN" }),
         "commit" | "end" => Ok(StatementKind::Commit { chain: chain(cursor)? }),
         _ if cursor.eat("to") => {
             cursor.eat("savepoint");

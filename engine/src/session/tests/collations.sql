@@ -83,3 +83,71 @@ SELECT 1
 CREATE DATABASE lost LOCALE 'xx_YY'
 ----
 ERROR 42809: invalid locale name: "xx_YY"
+
+-- The collation of arguments reaches into routines, and out of functions that return rows.
+CREATE TABLE book (title text COLLATE "en-x-icu", tags text[] COLLATE "en-x-icu", shelf char(3) COLLATE "en-x-icu");
+INSERT INTO book VALUES ('apple Zoo', '{art,Zen}', 'a'), ('Bee', '{Birds}', 'B');
+CREATE FUNCTION inlined(a text, b text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT least(a, b)';
+CREATE FUNCTION queried(a text) RETURNS SETOF text LANGUAGE sql AS $$ SELECT w FROM (VALUES (a), ('Az')) v (w) ORDER BY w LIMIT 1 $$;
+CREATE FUNCTION declared(a text) RETURNS bool LANGUAGE plpgsql AS $$ DECLARE b text := 'a'; c text := 'B'; BEGIN RETURN b < c; END $$;
+SELECT inlined(title, 'Mango'), inlined(title COLLATE "C", 'Mango'), queried(title), declared(title), declared('x') FROM book ORDER BY title;
+SELECT q FROM book, queried(title) q ORDER BY q;
+SELECT tag FROM book, unnest(tags) tag ORDER BY tag;
+SELECT a FROM book, unnest(tags, '{1}'::int[]) u (a, b) ORDER BY a;
+SELECT regexp_split_to_table(title, ' ') FROM book ORDER BY 1;
+SELECT l FROM book, lower(title) x, concat(title) l ORDER BY l;
+SELECT min(tags), max(tags), octet_length(max(shelf)), max(greatest(tags, '{b}')) FROM book
+----
+CREATE TABLE
+INSERT 0 2
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
+inlined | inlined | queried | declared | declared
+apple Zoo | Mango | apple Zoo | t | f
+Bee | Bee | Az | t | f
+SELECT 2
+q
+apple Zoo
+Az
+SELECT 2
+tag
+art
+Birds
+Zen
+SELECT 3
+a
+art
+Birds
+Zen
+SELECT 3
+regexp_split_to_table
+apple
+Bee
+Zoo
+SELECT 3
+l
+apple Zoo
+Bee
+SELECT 2
+min | max | octet_length | max
+{art,Zen} | {Birds} | 3 | {Birds}
+SELECT 1
+
+-- Rows are ordered in the collations of their fields.
+SELECT title FROM book b ORDER BY b;
+SELECT title FROM book ORDER BY (1, (title, 2)) DESC;
+SELECT a.title, a < b FROM book a LEFT JOIN book b ON a.title = 'apple Zoo' AND b.title = 'Bee' ORDER BY b NULLS FIRST
+----
+title
+apple Zoo
+Bee
+SELECT 2
+title
+Bee
+apple Zoo
+SELECT 2
+title | ?column?
+Bee | NULL
+apple Zoo | t
+SELECT 2

@@ -11,6 +11,7 @@ use crate::catalog::routine::{Language, Mode, Routine, TRIGGER};
 use crate::catalog::stored::Name;
 use crate::parser::Outline;
 use crate::plan::bound::Bound;
+use crate::plan::collation::Derivation;
 use crate::plan::logical::{Col, Query, Rel, Subquery, SubqueryKind, columns_of};
 use crate::plan::{AggregateCall, CompareOp, Expr, Need, RoutineCall, TableFunction, Volatility};
 use quorate_types::error::{Error, Result, SqlState};
@@ -217,11 +218,16 @@ impl Binder<'_> {
                 span,
             );
         }
-        let call = fit.call(self.context.catalog).map_err(|error| self.at(error, span))?;
+        let mut call = fit.call(self.context.catalog).map_err(|error| self.at(error, span))?;
         let args = self.inputs(fit, &call, arguments.values, span)?;
+        let collation = Derivation::of(&args);
+        // A standard body got its collations when it was made.
+        if !routine.is_standard {
+            call.parameters.iter_mut().for_each(|ty| *ty = collation.carried_by(ty));
+        }
         self.need(Need::Object { class: ObjectClass::Function, id: routine.id, rights: Rights::EXECUTE, any: false });
         self.note_name(span, Name::Routine(routine.id));
-        let ty = call.result.clone();
+        let ty = collation.carried_by(&call.result);
         let (function, value) = match routine.returns_set {
             true => (TableFunction::Elements { name: "function", fields: None }, self.calling(call, args)),
             false => {
@@ -234,6 +240,13 @@ impl Binder<'_> {
 
     /// The expression of a call. A function that returns rows gives them as an array.
     fn calling(&self, mut call: RoutineCall, args: Vec<Expr>) -> Expr {
+        // A parameter of type `record` has the fields of its argument.
+        let inputs = call.routine.parameters.iter().zip(&mut call.parameters).filter(|(it, _)| it.mode.is_input());
+        for ((_, ty), arg) in inputs.zip(&args) {
+            if *ty == Type::Record && matches!(arg.ty(), Type::Row(_)) {
+                ty.clone_from(arg.ty());
+            }
+        }
         call.names_table = call.routine.volatility == Volatility::Immutable && self.names_table(&call.routine);
         let is_volatile = call.routine.volatility == Volatility::Volatile;
         self.needs.borrow_mut().add(Need::Call { is_volatile });

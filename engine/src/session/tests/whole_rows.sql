@@ -1,0 +1,186 @@
+-- A row that an outer join has found is not NULL, though all of its columns may be.
+CREATE TABLE author (id int PRIMARY KEY, nickname text); CREATE TABLE post (id int PRIMARY KEY, author int);
+CREATE TABLE note (body text); CREATE VIEW nick AS SELECT nickname FROM author WHERE id = 2;
+INSERT INTO author VALUES (1, 'kim'), (2, NULL); INSERT INTO post VALUES (1, 1), (2, 2), (3, NULL); INSERT INTO note VALUES (NULL)
+----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE VIEW
+INSERT 0 2
+INSERT 0 3
+INSERT 0 1
+
+SELECT p.id, row_to_json(a), a IS NULL AS all_null FROM post p LEFT JOIN LATERAL (SELECT nickname FROM author WHERE id = p.author) a ON true ORDER BY 1;
+SELECT p.id, to_json(n) AS note, to_json(v) AS nick FROM post p LEFT JOIN note n ON p.id = 1 LEFT JOIN nick v ON p.id = 2 ORDER BY 1;
+WITH w AS (TABLE note) SELECT count(w.*) AS w, count(p.*) AS p FROM w FULL JOIN post p ON p.author = length(w.body);
+SELECT p.id, to_json(u) FROM unnest('{NULL}'::note[]) u RIGHT JOIN post p ON p.id = 3 ORDER BY 1
+----
+id | row_to_json | all_null
+1 | {"nickname":"kim"} | f
+2 | {"nickname":null} | t
+3 | NULL | t
+SELECT 3
+id | note | nick
+1 | {"body":null} | NULL
+2 | NULL | {"nickname":null}
+3 | NULL | NULL
+SELECT 3
+w | p
+1 | 3
+SELECT 1
+id | to_json
+1 | NULL
+2 | NULL
+3 | {"body":null}
+SELECT 3
+
+-- Each of several nested joins counts.
+SELECT p.id, to_json(n) AS outer_side, to_json(m) AS inner_side
+FROM post p LEFT JOIN ((TABLE note) n LEFT JOIN (TABLE note) m ON false) ON p.id < 3 ORDER BY 1;
+SELECT p.id, (SELECT to_json(n)) FROM post p LEFT JOIN (TABLE note) n ON p.id = 1 JOIN author a ON to_json(n) IS NOT NULL ORDER BY 1;
+SELECT n, count(*) FROM post p LEFT JOIN (TABLE note) n ON p.id = 1 GROUP BY n ORDER BY 2;
+SELECT p.id, a.tableoid::regclass FROM post p LEFT JOIN author a ON a.id = p.author ORDER BY 1
+----
+id | outer_side | inner_side
+1 | {"body":null} | NULL
+2 | {"body":null} | NULL
+3 | NULL | NULL
+SELECT 3
+id | to_json
+1 | {"body":null}
+1 | {"body":null}
+SELECT 2
+n | count
+() | 1
+NULL | 2
+SELECT 2
+id | tableoid
+1 | author
+2 | author
+3 | NULL
+SELECT 3
+
+CREATE VIEW with_note AS SELECT p.id, to_json(n) AS note FROM post p LEFT JOIN (TABLE note) n ON p.id = 1;
+SELECT * FROM with_note ORDER BY 1;
+UPDATE author SET nickname = to_json(n)::text FROM post p LEFT JOIN (TABLE note) n ON p.id = 1 WHERE p.id = author.id AND p.id = 1 RETURNING nickname
+----
+CREATE VIEW
+id | note
+1 | {"body":null}
+2 | NULL
+3 | NULL
+SELECT 3
+nickname
+{"body":null}
+UPDATE 1
+
+-- A marker that nothing reads leaves no trace in the plan.
+EXPLAIN SELECT a.nickname FROM post p LEFT JOIN (TABLE author) a ON a.id = p.author WHERE p.id = 1
+----
+QUERY PLAN
+Project  (rows=1)
+  ->  Lookup Left Join using author_pkey on author  (rows=1)
+        Index Cond: (id = p.author)
+        ->  Index Scan using post_pkey on post p  (rows=1)
+              Index Cond: (p.id = 1)
+EXPLAIN
+
+-- In a composite value NULL equals NULL; in rows that are written out it is unknown.
+CREATE TYPE place AS (town text, floor int);
+CREATE TABLE office (id int PRIMARY KEY, at place NOT NULL); CREATE TABLE closed (at place);
+INSERT INTO office VALUES (1, '(Oslo,2)'), (2, '(Bern,)'), (3, '(Riga,)'); INSERT INTO closed VALUES ('(Bern,)')
+----
+CREATE TYPE
+CREATE TABLE
+CREATE TABLE
+INSERT 0 3
+INSERT 0 1
+
+SELECT id, at IN (SELECT at FROM closed) AS listed, at NOT IN (SELECT at FROM closed) AS other, at IS NOT NULL AS whole FROM office ORDER BY 1;
+SELECT id FROM office WHERE at IS NOT NULL;
+SELECT id FROM office WHERE at = ANY (array_fill('(Bern,)'::place, '{30}'))
+----
+id | listed | other | whole
+1 | f | t | t
+2 | t | f | f
+3 | f | t | f
+SELECT 3
+id
+1
+SELECT 1
+id
+2
+SELECT 1
+
+SELECT x.id, x = y AS composite, ROW(x.*) = ROW(y.*) AS written, (x.*, 1) <> (y.*, 1) AS listed, ROW(x.*) IS DISTINCT FROM ROW(y.*) AS differs,
+  ROW(x.*) IN (ROW(y.*), ROW(9, '9')) AS among, ROW(x.*) IN (TABLE post) AS in_query, ROW(x.*) >= (SELECT 3, 1) AS later
+FROM post x JOIN post y USING (id) ORDER BY 1
+----
+id | composite | written | listed | differs | among | in_query | later
+1 | t | t | f | f | t | t | f
+2 | t | t | f | f | t | t | f
+3 | t | NULL | NULL | f | NULL | NULL | NULL
+SELECT 3
+
+CREATE FUNCTION half() RETURNS record LANGUAGE sql AS 'SELECT 1, NULL::int';
+SELECT half() = half() AS of_calls, ((1, NULL::int)) = ((1, NULL::int)) AS enclosed, (1, NULL::int) = ANY (ARRAY[(1, NULL::int)]) AS element,
+  (1, 2) BETWEEN (1, NULL) AND (3, 4) AS between, (2, 2) NOT BETWEEN SYMMETRIC (3, 4) AND (1, NULL) AS symmetric
+----
+CREATE FUNCTION
+of_calls | enclosed | element | between | symmetric
+t | NULL | t | NULL | f
+SELECT 1
+
+-- A column that a subquery shows twice is two keys.
+SELECT a, b, count(*), grouping(a, b) FROM (SELECT author AS a, author AS b FROM post WHERE id < 3) s GROUP BY ROLLUP (a, b) ORDER BY 1, 2, 4;
+CREATE VIEW twice AS SELECT id AS a, id AS b FROM post WHERE id = 1;
+SELECT a, b FROM twice GROUP BY GROUPING SETS (a, b) ORDER BY 1;
+WITH w AS (SELECT id AS a, id AS b FROM post WHERE id = 1) SELECT a, b FROM w GROUP BY GROUPING SETS (a, b) ORDER BY 1
+----
+a | b | count | grouping
+1 | 1 | 1 | 0
+1 | NULL | 1 | 1
+2 | 2 | 1 | 0
+2 | NULL | 1 | 1
+NULL | NULL | 2 | 3
+SELECT 5
+CREATE VIEW
+a | b
+1 | NULL
+NULL | 1
+SELECT 2
+a | b
+1 | NULL
+NULL | 1
+SELECT 2
+
+-- Rows that are made of JSON satisfy their domains.
+CREATE DOMAIN age AS int NOT NULL CHECK (VALUE >= 0); CREATE TYPE person AS (age age, ages age[]);
+SELECT * FROM json_to_record('{"a": 4}') AS r (a age);
+SELECT * FROM jsonb_populate_recordset(NULL::person, '[{"age": 1, "ages": [2]}]')
+----
+CREATE DOMAIN
+CREATE TYPE
+a
+4
+SELECT 1
+age | ages
+1 | {2}
+SELECT 1
+
+SELECT * FROM json_to_record('{"a": -4}') AS r (a age)
+----
+ERROR 23514: value for domain age violates check constraint "age_check"
+
+SELECT * FROM jsonb_to_recordset('[{"a": 1}, {}]') AS r (a age)
+----
+ERROR 23502: domain age does not allow null values
+
+SELECT json_populate_record(NULL::person, '{"age": 1, "ages": [-2]}')
+----
+ERROR 23514: value for domain age violates check constraint "age_check"
+
+SELECT jsonb_populate_recordset(NULL::person, '[{"age": -1}]')
+----
+ERROR 23514: value for domain age violates check constraint "age_check"
