@@ -88,7 +88,7 @@ impl Binder<'_> {
             return Ok(self.stored_type(&bare, scope::name_span(name)).inspect(note));
         }
         if let Some(schema) = &schema {
-            let Some(id) = catalog.schema_named(path.database, schema) else {
+            let Some(id) = catalog.schema_on(path, schema) else {
                 let message = format!("schema \"{schema}\" does not exist");
                 return self.fail(SqlState::INVALID_SCHEMA_NAME, message, scope::name_span(name));
             };

@@ -249,7 +249,7 @@ impl CatalogView {
             self.type_in(schema, name).or_else(|| self.type_in(schema, name.strip_prefix('_')?).map(Type::array_of))
         };
         match schema {
-            Some(schema) => within(self.schema_named(path.database, schema)?),
+            Some(schema) => within(self.schema_on(path, schema)?),
             None => self.path_schemas(path, true).into_iter().find_map(within),
         }
     }

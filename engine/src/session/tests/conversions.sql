@@ -95,5 +95,6 @@ t
 SELECT 1
 RESET
 CREATE DOMAIN
-ERROR 3F000: schema "pg_temp" does not exist
-POSITION: 171
+filled
+a
+SELECT 1
