@@ -18,6 +18,7 @@
 //!
 //! Invariant: nothing in here knows a client or its protocol.
 //! Invariant: `Env::eval` never waits and never reads the map; `Context::evaluate` calls the routines of an expression first.
+//! Invariant: operators read tables through `Context::reader`, at the snapshot of their statement; constraints read the newest state.
 //! Invariant: an execution owns everything that it needs besides the transaction, so that a portal can be suspended.
 
 mod aggregate;
@@ -58,7 +59,7 @@ mod word;
 
 pub use ddl::restore::{IndexKey, Restoration, RowSource};
 pub use ddl::{CatalogChange, DdlContext, open_abandoned, password, run_ddl};
-pub use dml::{Deferred, DeferredMark, Inserter, finish_statement};
+pub use dml::{Deferred, DeferredMark, Inserter, begin_copy, finish_copy};
 pub use env::{Effects, Env, Facts, SessionSequences, pg_to_wall, wall_to_pg};
 pub use keys::ScanLayout;
 pub use memory::{MemoryCharge, QueryMemory, SessionMemory};

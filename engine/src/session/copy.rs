@@ -197,7 +197,7 @@ impl Session {
         if end {
             let txn = copy.txn(&mut self.block, self.serial)?;
             let mut context = copy.run.context(txn, &self.gateway.client);
-            quorate_exec::finish_statement(&mut context).await?;
+            quorate_exec::finish_copy(&mut context).await?;
         }
         Ok(())
     }
@@ -207,6 +207,7 @@ impl Session {
         let PlanBody::CopyFrom(plan) = &program.plan.body else { return Ok(()) };
         let txn = copy.txn(&mut self.block, self.serial)?;
         let source = program.source.clone().ok_or_else(|| Error::internal("COPY without a source"))?;
+        quorate_exec::begin_copy(&mut copy.run.context(txn, &self.gateway.client)).await?;
         let count = copy.pending.len().min(BATCH);
         let mut inputs: Vec<Input> = copy.pending.drain(..count).collect();
         // The line of each row: WHERE may leave some out.

@@ -1,6 +1,6 @@
 //! Foreign keys and checks of tables that exist.
 
-use super::super::dml::{TableLayout, check_children};
+use super::super::dml::{TableLayout, check_children_in};
 use super::super::{Env, Row};
 use super::build::Rows;
 use super::definition;
@@ -41,11 +41,12 @@ pub async fn add_foreign_key(
 /// Fails if a row of the table has no parent.
 pub async fn validate_foreign_key(writer: &mut Writer<'_, '_>, child: TableId, key: &ForeignKey) -> Result<()> {
     let child = writer.table(child)?;
-    let link = ForeignKeyLink::of_child(&writer.view, &child, key)?;
+    let catalog = writer.view.clone();
+    let link = ForeignKeyLink::of_child(&catalog, &child, key)?;
     let layout = TableLayout::new(child.clone());
     let mut rows = Rows::new(writer, &layout);
     while let Some(page) = rows.next(writer).await? {
-        check_children(writer.context, &link, &page).await?;
+        check_children_in(writer.context, (&catalog, &link), &page).await?;
     }
     Ok(())
 }

@@ -99,7 +99,8 @@ pub fn truncated_with_triggers(catalog: &CatalogView, ddl: &Ddl) -> Vec<Arc<Tabl
     let Ddl::Truncate { tables, cascade, .. } = ddl else { return Vec::new() };
     let (mut all, mut place) = (tables.clone(), 0);
     while let Some(table) = all.get(place).cloned().filter(|_| *cascade) {
-        for child in table.referenced_by.iter().filter_map(|reference| catalog.table(reference.child)) {
+        let above = catalog.references_above(&table);
+        for child in table.referenced_by.iter().chain(&above).filter_map(|reference| catalog.table(reference.child)) {
             if all.iter().all(|known| known.id != child.id) {
                 all.push(child.clone());
             }
@@ -123,7 +124,7 @@ pub async fn truncate(ddl_context: &mut DdlContext<'_>, ddl: &Ddl, tables: &[Arc
         for table in tables {
             let facts = ddl_context.context.env.facts.clone();
             if let Some(triggers) = bind_triggers(&facts.catalog, &facts.search_path, table, Events::TRUNCATE)? {
-                dml::fire_statement(&mut ddl_context.context, &triggers, (timing, Events::TRUNCATE), None).await?;
+                dml::fire_statement(&mut ddl_context.context, &triggers, (timing, Events::TRUNCATE)).await?;
             }
         }
     }

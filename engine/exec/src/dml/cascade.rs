@@ -1,136 +1,311 @@
 //! Referential actions: the fate of children whose parent is deleted or changes its key.
 //!
-//! Children that follow their parents may be parents too. They are written by a [`TableWriter`], which queues the next step, so
-//! rows can refer to each other in chains of any length. The defaults, checks and BEFORE triggers of a child run as its owner.
+//! A cascade is a statement on the table that has the foreign key, as its owner, one level of triggers deeper. Children that follow
+//! their parents may be parents too: their [`TableWriter`] queues the next step, so rows can refer to each other in chains of any
+//! length.
+//!
+//! The children of many keys are found in one search, before any is changed: a row may take over the key that another one had.
 
 use super::super::Env;
 use super::super::memory::LISTED;
 use super::super::routine::{Authority, as_owner};
 use super::super::run::Context;
-use super::events::{Cause, Check, check_later};
+use super::events::{Cause, Check, Turn, Work, queue};
 use super::foreign_key::{find_children, key_at};
 use super::layout::TableLayout;
 use super::writer::{Change, TableWriter};
-use super::{Row, violation};
+use super::{Row, partition, trigger, violation};
 use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::trigger::Events;
 use quorate_planner::catalog::{ForeignKeyRule, TableId};
-use quorate_planner::plan::{ForeignKeyAction, ForeignKeyLink};
-use quorate_txn::{LockMode, LockWait};
-use quorate_types::error::{Error, Result};
-use quorate_types::{CastKind, Value, cast};
+use quorate_planner::plan::{ForeignKeyAction, ForeignKeyLink, WriteRules};
+use quorate_txn::{LockMode, LockWait, Snapshot};
+use quorate_types::error::Result;
+use quorate_types::{CastKind, Value, cast, interrupt};
 use std::sync::Arc;
 
 /// Children that are locked with one request for each range.
 const LOCKED_AT_ONCE: usize = 4_096;
 
-/// Keys that parents have lost in one batch, for one foreign key.
+/// A key that a parent has lost, for one foreign key.
+#[derive(Debug)]
 pub(super) struct Cascade {
     actions: Arc<[ForeignKeyAction]>,
     action: usize,
-    keys: Vec<LostKey>,
+    /// The search that led to the parent. The parents of one search are different rows.
+    source: u64,
+    key: LostKey,
+    family: Option<Box<Family>>,
 }
 
+#[derive(Debug)]
 struct LostKey {
     old: Row,
     /// `None`: the parent was deleted.
     new: Option<Row>,
 }
 
+/// The children of a key, as a search has found them.
+#[derive(Debug)]
+struct Family {
+    search: u64,
+    found_at: Snapshot,
+    /// Each with the key that it is stored under, in the columns of the table that has the foreign key.
+    children: Vec<(Vec<u8>, Row)>,
+}
+
 impl LostKey {
     fn rule(&self, link: &ForeignKeyLink) -> ForeignKeyRule {
         if self.new.is_some() { link.key.on_update } else { link.key.on_delete }
     }
+
+    /// The change that the children undergo.
+    fn event(&self, link: &ForeignKeyLink) -> Events {
+        let is_deleted = self.new.is_none() && link.key.on_delete == ForeignKeyRule::Cascade;
+        if is_deleted { Events::DELETE } else { Events::UPDATE }
+    }
 }
 
-/// Queues the events for the keys that rows of a table have lost.
+impl Cascade {
+    /// As [`Work::size`].
+    pub(super) fn size(&self) -> (&[Value], usize) {
+        (&self.key.old, self.key.new.iter().flatten().map(Value::size).sum::<usize>() + LISTED)
+    }
+
+    fn action(&self) -> &ForeignKeyAction {
+        &self.actions[self.action]
+    }
+
+    fn has_action_of(&self, other: &Cascade) -> bool {
+        Arc::ptr_eq(&self.actions, &other.actions) && self.action == other.action
+    }
+
+    fn search(&self) -> Option<u64> {
+        self.family.as_ref().map(|family| family.search)
+    }
+
+    fn children(&self) -> &[(Vec<u8>, Row)] {
+        self.family.as_ref().map_or(&[], |family| &family.children)
+    }
+
+    fn restricts(&self) -> bool {
+        self.key.rule(&self.action().link) == ForeignKeyRule::Restrict
+    }
+}
+
+/// Queues the events for the keys that rows of a table have lost; with a list of foreign keys, only for those.
 pub(super) fn parents_written(
     env: &mut Env,
-    table: TableId,
     actions: &Arc<[ForeignKeyAction]>,
+    (table, only): (TableId, Option<&[u32]>),
     changes: &[Change],
 ) -> Result<()> {
-    for (place, action) in actions.iter().enumerate().filter(|(_, action)| action.link.parent.id == table) {
-        let (link, mut keys) = (&action.link, Vec::new());
-        for change in changes.iter().filter(|change| !change.keeps(&link.parent_columns)) {
+    if env.settings.derived().is_replica {
+        return Ok(());
+    }
+    let applies = |link: &ForeignKeyLink| link.parent.id == table && only.is_none_or(|ids| ids.contains(&link.key.id));
+    for (place, action) in actions.iter().enumerate().filter(|(_, action)| applies(&action.link)) {
+        let link = &action.link;
+        for (row, change) in changes.iter().enumerate().filter(|(_, change)| !change.keeps(&link.parent_columns)) {
             let Some(old) = change.before().and_then(|old| key_at(old, &link.parent_columns)) else { continue };
             let new = change.after().map(|new| link.parent_columns.iter().map(|place| new[*place].clone()).collect());
             let key = LostKey { old, new };
             if key.rule(link) == ForeignKeyRule::NoAction {
-                check_key(env, link, key.old)?;
-            } else {
-                env.memory.charge(key.old.iter().chain(key.new.iter().flatten()), 2 * LISTED)?;
-                keys.push(key);
+                check_key(env, row, link, key.old)?;
+            } else if action.whole == link.key.id {
+                let (actions, source) = (actions.clone(), env.events.source);
+                let cascade = Cascade { actions, action: place, source, key, family: None };
+                queue(env, row, Turn::Parent, Work::Cascade(cascade))?;
             }
-        }
-        if !keys.is_empty() {
-            env.events.cascades.push_back(Cascade { actions: actions.clone(), action: place, keys });
         }
     }
     Ok(())
 }
 
-fn check_key(env: &mut Env, link: &ForeignKeyLink, values: Row) -> Result<()> {
-    check_later(env, Check::of_link(link, values, Cause::Parent))
+/// A partitioned table has no rows to check; each of its partitions has the foreign key too.
+fn check_key(env: &mut Env, row: usize, link: &ForeignKeyLink, values: Row) -> Result<()> {
+    match link.child.partitioning {
+        None => queue(env, row, Turn::Parent, Work::Check(Check::of_link(link, values, Cause::Parent))),
+        Some(_) => Ok(()),
+    }
 }
 
-/// Does to the children what the rules of their foreign key say.
-pub(super) async fn run(context: &mut Context<'_>, cascade: Cascade) -> Result<()> {
-    let action = &cascade.actions[cascade.action];
-    let (link, layout) = (&action.link, Arc::new(TableLayout::new(action.link.child.clone())));
-    // All are found before any is changed: a row may take over the key that another one had.
-    let restricts = |key: &LostKey| key.rule(link) == ForeignKeyRule::Restrict;
-    let most = if cascade.keys.iter().all(restricts) { 1 } else { usize::MAX };
-    let lost: Vec<Row> = cascade.keys.iter().map(|key| key.old.clone()).collect();
-    let found = find_children(context.txn, context.env, &layout, link, &lost, most).await?;
-    let mut families: Vec<(LostKey, Vec<Row>)> = cascade.keys.into_iter().zip(found).collect();
-    families.retain(|(_, children)| !children.is_empty());
-    if let Some((key, _)) = families.iter().find(|(key, _)| restricts(key)) {
-        return Err(violation::still_referenced(context.env, link, &key.old));
+/// The links of an action to the tables that store its children.
+fn parts<'a>(actions: &'a [ForeignKeyAction], whole: &ForeignKeyLink) -> Vec<&'a ForeignKeyLink> {
+    let of_key = actions.iter().filter(|it| it.whole == whole.key.id && it.link.parent.id == whole.parent.id);
+    of_key.map(|it| &it.link).filter(|link| link.child.partitioning.is_none()).collect()
+}
+
+/// Runs a cascade that was taken from the queue, and with it those that no trigger can tell from it.
+pub(super) async fn run(context: &mut Context<'_>, mut first: Cascade) -> Result<()> {
+    if first.family.is_none() {
+        search_ahead(context, &mut first).await?;
     }
-    for mode in [LockMode::Update, LockMode::NoKeyUpdate] {
-        let children = families.iter().filter(|(key, _)| lock_mode(link, key) == mode).flat_map(|(_, rows)| rows);
-        let rows: Vec<Vec<u8>> = children.map(|row| layout.primary.row_key(row)).collect();
-        for rows in rows.chunks(LOCKED_AT_ONCE) {
-            context.txn.get_many_columns(rows, Some((mode, LockWait::Wait)), &None).await?;
-        }
+    let (actions, place) = (first.actions.clone(), first.action);
+    context.env.events.source = first.search().unwrap_or_default();
+    let (action, mut batch) = (&actions[place], take_batch(context.env, first));
+    search_again(context, &mut batch).await?;
+    if let Some(cascade) = batch.iter().find(|it| it.restricts() && !it.children().is_empty()) {
+        return Err(violation::still_referenced(context.env, &action.link, &cascade.key.old));
     }
+    batch.retain(|it| !it.restricts());
+    let has_work = |rules: &&WriteRules| batch.iter().any(|it| rules.triggers.is_some() || !it.children().is_empty());
+    let Some(rules) = action.rules.as_ref().filter(has_work) else { return Ok(()) };
     let mut as_child_owner;
-    let context = if !families.is_empty() && evaluates_expressions(action) {
-        let owner = context.env.facts.catalog.owner(ObjectClass::Table, link.child.id.0);
+    let context = if evaluates_expressions(action, rules) {
+        let owner = context.env.facts.catalog.owner(ObjectClass::Table, action.link.child.id.0);
         as_child_owner = as_owner(context, owner, Authority::Definer)?;
         &mut *as_child_owner
     } else {
         context
     };
-    let mut changes = Vec::new();
-    for (key, children) in families {
-        let rule = key.rule(link);
-        for child in children {
+    context.env.nesting.triggers += 1;
+    let changed = change_children(context, (&actions, action, rules), batch).await;
+    context.env.nesting.triggers -= 1;
+    changed
+}
+
+/// Takes the later cascades of the same search out of the queue, up to the first event that must not be passed.
+fn take_batch(env: &mut Env, first: Cascade) -> Vec<Cascade> {
+    // A BEFORE trigger may change the children of later keys.
+    let is_alone = first.action().rules.as_ref().is_some_and(WriteRules::has_triggers_before);
+    let (events, mut batch, mut passed) = (&mut env.events, vec![first], Vec::new());
+    while !is_alone && let Some(event) = events.queue.pop_front() {
+        let may_pass = match event.work {
+            Work::Cascade(next) if next.search() == batch[0].search() => {
+                batch.push(next);
+                continue;
+            }
+            Work::Cascade(ref next) => {
+                !next.has_action_of(&batch[0]) && !(next.action().fires_triggers && batch[0].action().fires_triggers)
+            }
+            Work::Check(_) => true,
+            Work::Trigger(ref queued) => events.statements.is_replaced(queued),
+        };
+        passed.push(event);
+        if !may_pass {
+            break;
+        }
+    }
+    passed.into_iter().rev().for_each(|event| events.queue.push_front(event));
+    batch
+}
+
+/// Finds the children of a cascade, and of those in the queue that have its action and source. One from another source may have
+/// lost a key that an earlier one gives its children, so the search ends there.
+async fn search_ahead(context: &mut Context<'_>, first: &mut Cascade) -> Result<()> {
+    let (mut queue, mut later) = (std::mem::take(&mut context.env.events.queue), Vec::new());
+    for event in &mut queue {
+        match &mut event.work {
+            Work::Cascade(next) if next.has_action_of(first) && next.source != first.source => break,
+            Work::Cascade(next) if next.has_action_of(first) => later.push(next),
+            _ => {}
+        }
+    }
+    later.push(first);
+    let found = search(context, &mut later).await;
+    context.env.events.queue = queue;
+    found
+}
+
+/// Finds those families anew of which a child has been written since it was found. A child that has joined one checks its own key.
+async fn search_again(context: &mut Context<'_>, batch: &mut [Cascade]) -> Result<()> {
+    let (now, mut stale) = (context.txn.snapshot(), Vec::new());
+    for cascade in batch {
+        let Some(family) = cascade.family.as_ref().filter(|family| family.found_at != now) else { continue };
+        // At a newer S, the lock no longer tells of the changes of others.
+        let mut is_stale = family.found_at.read_id() != now.read_id() && !family.children.is_empty();
+        for (key, _) in &family.children {
+            interrupt::turn(1).await?;
+            is_stale = is_stale || context.txn.written_since(key, family.found_at)?.is_some();
+        }
+        stale.extend(is_stale.then_some(cascade));
+    }
+    search(context, &mut stale).await
+}
+
+/// Gives cascades of one action their families.
+async fn search(context: &mut Context<'_>, cascades: &mut [&mut Cascade]) -> Result<()> {
+    let Some((actions, place)) = cascades.first().map(|it| (it.actions.clone(), it.action)) else { return Ok(()) };
+    context.env.events.searches += 1;
+    let (whole, search, found_at) = (&actions[place].link, context.env.events.searches, context.txn.snapshot());
+    let most = if cascades.iter().all(|it| it.restricts()) { 1 } else { usize::MAX };
+    let lost: Vec<Row> = cascades.iter().map(|it| it.key.old.clone()).collect();
+    let mut families = vec![Vec::new(); lost.len()];
+    for link in parts(&actions, whole) {
+        let layout = TableLayout::new(link.child.clone());
+        let places = (link.child.id != whole.child.id).then(|| link.child.places_in(&whole.child));
+        let found = find_children(context.txn, context.env, &layout, link, &lost, most).await?;
+        for (family, rows) in families.iter_mut().zip(found) {
+            family.extend(rows.into_iter().map(|row| {
+                let key = layout.primary.row_key(&row);
+                (key, if let Some(places) = &places { partition::row_above(&whole.child, places, row) } else { row })
+            }));
+        }
+    }
+    for (cascade, children) in cascades.iter_mut().zip(families) {
+        context.env.memory.grow(children.iter().map(|(key, _)| LISTED + key.len()).sum())?;
+        cascade.family = Some(Box::new(Family { search, found_at, children }));
+    }
+    Ok(())
+}
+
+/// The statement on the children of some keys.
+async fn change_children(
+    context: &mut Context<'_>,
+    (actions, action, rules): (&Arc<[ForeignKeyAction]>, &ForeignKeyAction, &WriteRules),
+    mut batch: Vec<Cascade>,
+) -> Result<()> {
+    let link = &action.link;
+    let events = Events(batch.iter().fold(0, |events, cascade| events | cascade.key.event(link).0));
+    if let Some(triggers) = &rules.triggers {
+        trigger::begin(context, triggers, events).await?;
+        search_again(context, &mut batch).await?;
+    }
+    for mode in [LockMode::Update, LockMode::NoKeyUpdate] {
+        let children = batch.iter().filter(|it| lock_mode(link, &it.key) == mode).flat_map(Cascade::children);
+        let rows: Vec<Vec<u8>> = children.map(|(key, _)| key.clone()).collect();
+        for rows in rows.chunks(LOCKED_AT_ONCE) {
+            context.txn.get_many_columns(rows, Some((mode, LockWait::Wait)), &None).await?;
+        }
+    }
+    let (mut changes, mut doubted) = (Vec::new(), Vec::new());
+    for Cascade { key, family, .. } in batch {
+        let Some(family) = family.filter(|family| !family.children.is_empty()) else { continue };
+        for (_, child) in family.children {
             changes.push(follow(context, action, &key, child).await?);
         }
-        if rule == ForeignKeyRule::SetDefault {
-            // The default may be the very key that is gone.
-            check_key(context.env, link, key.old)?;
+        // The default may be the very key that is gone, and rounding may leave a child with it.
+        let rule = key.rule(link);
+        if rule == ForeignKeyRule::SetDefault || rule == ForeignKeyRule::Cascade && link.converts {
+            doubted.push(key.old);
         }
     }
-    if changes.is_empty() {
-        return Ok(());
+    let layout = Arc::new(TableLayout::new(link.child.clone()));
+    TableWriter::new(layout, rules).within(actions).apply(context, &mut changes).await?;
+    let queued = context.env.events.len();
+    for key in doubted {
+        parts(actions, link).into_iter().try_for_each(|part| check_key(context.env, 0, part, key.clone()))?;
     }
-    let rules = action.rules.as_ref().ok_or_else(|| Error::internal("rows follow a key that has no action"))?;
-    TableWriter::following(layout, rules, &cascade.actions).apply(context, &mut changes).await
+    context.env.events.put_in_order(queued, &context.env.facts.deferred);
+    match &rules.triggers {
+        Some(triggers) => trigger::end(context, triggers, events).await,
+        None => Ok(()),
+    }
 }
 
 /// Whether any code of the child runs when its rows follow their parents.
-fn evaluates_expressions(action: &ForeignKeyAction) -> bool {
-    let Some(rules) = &action.rules else { return false };
-    let checks = rules.checks.len() + rules.waiting_checks.len() + rules.above.len() + action.domains.len();
-    rules.triggers.is_some() || checks + rules.generated.len() + rules.indexes.len() + action.defaults.len() > 0
+fn evaluates_expressions(action: &ForeignKeyAction, rules: &WriteRules) -> bool {
+    let computed = rules.generated.len() + rules.indexes.len() + action.defaults.len();
+    let checked = rules.checks.len() + rules.above.len() + action.domains.len();
+    rules.triggers.is_some() || rules.routing.is_some() || computed + checked > 0
 }
 
 /// The lock that a statement would take for the same change of a child.
 fn lock_mode(link: &ForeignKeyLink, key: &LostKey) -> LockMode {
-    let is_deleted = key.new.is_none() && link.key.on_delete == ForeignKeyRule::Cascade;
-    if is_deleted || link.child.has_key_among(&link.child_columns) { LockMode::Update } else { LockMode::NoKeyUpdate }
+    let may_move = link.child.partitioning.is_some();
+    let is_strong = key.event(link) == Events::DELETE || may_move || link.child.has_key_among(&link.child_columns);
+    if is_strong { LockMode::Update } else { LockMode::NoKeyUpdate }
 }
 
 /// The change of one child.
@@ -148,18 +323,14 @@ async fn follow(context: &mut Context<'_>, action: &ForeignKeyAction, key: &Lost
             (ForeignKeyRule::Cascade, Some(values), _) if !values[at].is_null() => {
                 cast(&values[at], &parent.ty, &column.ty, CastKind::Assignment, &context.env.types)?
             }
-            (ForeignKeyRule::SetDefault, _, Some(default)) => {
-                context.evaluate(std::slice::from_ref(default), &[]).await?.pop().unwrap_or_default()
-            }
+            (ForeignKeyRule::SetDefault, _, Some(default)) => context.value(default, &[]).await?,
             _ => Value::Null,
         };
     }
-    for (_, check) in action.domains.iter().filter(|(place, _)| new[*place] != old[*place]) {
-        context.env.eval(check, &new)?;
-    }
-    if rule == ForeignKeyRule::Cascade && link.converts {
-        // Rounding may have left the child with the old key.
-        check_key(context.env, link, key.old.clone())?;
+    for (place, check) in &action.domains {
+        if new[*place] != old[*place] {
+            context.value(check, &new).await?;
+        }
     }
     Ok(Change::Update { old, new })
 }

@@ -2,50 +2,69 @@
 
 use super::super::program::Tree;
 use super::super::run::{Context, subquery_value};
+use super::violation;
 use super::writer::Change;
-use super::{Row, violation};
 use quorate_planner::catalog::Table;
-use quorate_planner::plan::rules::{ViewCheck, ViewCondition};
+use quorate_planner::plan::rules::ViewCondition;
 use quorate_planner::plan::security::{PolicyCheck, PolicyEvent};
 use quorate_planner::plan::{ApplyKind, WriteRules};
+use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
+use std::sync::Arc;
 
-/// Fails with 44000 at the first new row that a view would not show.
-pub async fn must_hold(context: &mut Context<'_>, table: &Table, check: &ViewCheck, changes: &[Change]) -> Result<()> {
-    let rows: Vec<&Row> = changes.iter().filter_map(Change::after).collect();
-    match first_failing(context, &check.condition, rows).await? {
-        Some(row) => Err(violation::check_option(context.env, table, &check.view, row)),
-        None => Ok(()),
-    }
+/// Evaluates the conditions of one writer.
+#[derive(Default)]
+pub(super) struct Conditions {
+    /// The trees of those with subqueries, by the addresses of their plans.
+    trees: Vec<(usize, Arc<Tree>)>,
 }
 
-/// Fails with 42501 if the policies do not allow one of the changes.
-pub async fn must_pass(context: &mut Context<'_>, rules: &WriteRules, changes: &[Change]) -> Result<()> {
-    for check in &rules.policies {
-        let rows = changes.iter().filter_map(|change| match (check.event, change) {
-            (PolicyEvent::Insert, Change::Insert(row))
-            | (PolicyEvent::Update, Change::Update { new: row, .. })
-            | (PolicyEvent::MergeUpdate, Change::Update { old: row, .. })
-            | (PolicyEvent::MergeDelete, Change::Delete(row)) => Some(row),
-            _ => None,
-        });
-        let rows: Vec<&Row> = rows.collect();
-        if first_failing(context, &check.condition, rows).await?.is_some() {
-            return Err(refused(&rules.table, check));
+impl Conditions {
+    /// Fails with 44000 at the first new row that a view would not show.
+    pub async fn must_show(&mut self, context: &mut Context<'_>, rules: &WriteRules, changes: &[Change]) -> Result<()> {
+        for change in changes {
+            let Some(row) = change.after() else { continue };
+            for check in &rules.check_options {
+                if !self.holds(context, &check.condition, row).await? {
+                    return Err(violation::check_option(context.env, &rules.table, &check.view, row));
+                }
+            }
         }
+        Ok(())
     }
-    Ok(())
-}
 
-/// The same for the existing row of ON CONFLICT DO UPDATE, before any expression of the statement sees it.
-pub async fn must_pass_existing(context: &mut Context<'_>, rules: &WriteRules, row: &Row) -> Result<()> {
-    for check in &rules.policies {
-        if check.event == PolicyEvent::Conflict && first_failing(context, &check.condition, vec![row]).await?.is_some()
-        {
-            return Err(refused(&rules.table, check));
+    /// Fails with 42501 unless the policies for an event allow a row.
+    pub async fn must_pass(
+        &mut self,
+        context: &mut Context<'_>,
+        rules: &WriteRules,
+        event: PolicyEvent,
+        row: &[Value],
+    ) -> Result<()> {
+        for check in &rules.policies {
+            if check.event == event && !self.holds(context, &check.condition, row).await? {
+                return Err(refused(&rules.table, check));
+            }
         }
+        Ok(())
     }
-    Ok(())
+
+    async fn holds(&mut self, context: &mut Context<'_>, condition: &ViewCondition, row: &[Value]) -> Result<bool> {
+        let node = match condition {
+            ViewCondition::Plain(condition) => return context.holds(condition, row).await,
+            ViewCondition::Planned(node) => node,
+            ViewCondition::Bound(_) => return Err(Error::internal("the condition on a written row was not planned")),
+        };
+        let address = std::ptr::from_ref(node).addr();
+        let place = self.trees.iter().position(|(known, _)| *known == address).unwrap_or(self.trees.len());
+        if place == self.trees.len() {
+            self.trees.push((address, context.program.plan.room.provide(|| Tree::new(node))?));
+        }
+        context.env.outer.push(row.to_vec());
+        let found = subquery_value(context, &ApplyKind::Exists, &self.trees[place].1, row).await;
+        context.env.outer.pop();
+        Ok(found?.is_true())
+    }
 }
 
 fn refused(table: &Table, check: &PolicyCheck) -> Error {
@@ -54,31 +73,4 @@ fn refused(table: &Table, check: &PolicyCheck) -> Error {
     let using = if check.event.is_about_new_row() { "" } else { " (USING expression)" };
     let message = format!("{row} row violates row-level security policy{name}{using} for table \"{}\"", table.name);
     Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)
-}
-
-async fn first_failing<'r>(
-    context: &mut Context<'_>,
-    condition: &ViewCondition,
-    rows: Vec<&'r Row>,
-) -> Result<Option<&'r Row>> {
-    let tree = match condition {
-        ViewCondition::Planned(node) => Some(context.program.plan.room.provide(|| Tree::new(node))?),
-        ViewCondition::Plain(_) | ViewCondition::Bound(_) => None,
-    };
-    for row in rows {
-        let holds = match (condition, &tree) {
-            (ViewCondition::Plain(condition), _) => context.holds(condition, row).await?,
-            (_, Some(tree)) => {
-                context.env.outer.push(row.clone());
-                let found = subquery_value(context, &ApplyKind::Exists, tree, row).await;
-                context.env.outer.pop();
-                found?.is_true()
-            }
-            (_, None) => return Err(Error::internal("the condition on a written row was not planned")),
-        };
-        if !holds {
-            return Ok(Some(row));
-        }
-    }
-    Ok(None)
 }

@@ -1,99 +1,175 @@
-//! ON CONFLICT. DO UPDATE decides row by row, since a row may meet one that the statement has just written; the keys for these
-//! decisions are read and locked ahead, many at a time.
+//! ON CONFLICT: a step between admitting rows and storing them. DO UPDATE decides row by row, since a row may meet one that the
+//! statement has just written; the keys for these decisions are read and locked ahead, many at a time.
 
 use super::super::keys::UniqueKey;
 use super::super::memory::HASHED;
 use super::super::run::Context;
-use super::layout::TableLayout;
+use super::partition::{self, Routed};
+use super::store::Store;
 use super::unique::{depend_on, find_keys, read_keys, waits};
-use super::writer::{Change, TableWriter};
+use super::writer::{Change, TableWriter, postponed};
 use super::{Row, foreign_key};
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::dml::ConflictUpdate;
+use quorate_planner::plan::security::PolicyEvent;
 use quorate_planner::plan::{CteId, OnConflict};
 use quorate_txn::api::{LockMode, LockWait};
 use quorate_types::error::{Error, Result, SqlState};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 /// Rows of DO UPDATE whose keys are read at a time.
 const READ_AHEAD: usize = 256;
 
-/// Writes a batch of new rows as the clause says, and leaves in `changes` those that were written.
+/// As [`TableWriter::apply`], for new rows that are written as the clause says. `touched` has the keys of the rows that the
+/// statement has written.
 pub async fn apply(
     context: &mut Context<'_>,
     writer: &mut TableWriter<'_>,
     clause: &OnConflict,
-    changes: &mut Vec<Change>,
+    changes: &mut [Change],
     touched: &mut BTreeSet<Vec<u8>>,
 ) -> Result<()> {
-    if writer.rules.has_triggers_before() {
-        // The statement gives one row at a time.
-        let mut kept = Vec::with_capacity(changes.len());
-        for mut change in std::mem::take(changes) {
-            if writer.before_row(context, &mut change).await? {
-                kept.push(change);
+    writer.is_upsert = true;
+    // A trigger sees the outcome of the rows before its own.
+    let (step, since) = (if writer.rules.has_triggers_before() { 1 } else { changes.len() }, context.txn.snapshot());
+    while writer.first < changes.len() {
+        let (first, mut end, mut refusal) = (writer.first, writer.first, None);
+        while end < first + step && refusal.is_none() {
+            match writer.admit(context, changes, end, since).await {
+                Ok(()) => end += 1,
+                Err(error) => refusal = Some(postponed(error)?),
             }
         }
-        *changes = kept;
-    }
-    writer.prepare(context, changes)?;
-    let rules = writer.rules;
-    if !rules.policies.is_empty() {
-        // A row that is not written must not learn of a conflict either.
-        Box::pin(super::check_option::must_pass(context, rules, changes)).await?;
-    }
-    let (layout, proposed) = (writer.layout.clone(), std::mem::take(changes));
-    let Some(update) = &clause.update else {
-        *changes = without_conflicts(context, &layout, clause, proposed).await?;
-        return writer.write(context, changes).await;
-    };
-    let (count, mut proposed) = (proposed.len(), proposed.into_iter());
-    for place in 0..count {
-        if place % READ_AHEAD == 0 && proposed.len() > 1 {
-            let next = &proposed.as_slice()[..proposed.len().min(READ_AHEAD)];
-            boxed(|| read_ahead(context, writer, clause, update.lock, next)).await?;
+        match &clause.update {
+            None => do_nothing(context, writer, clause, &mut changes[..end]).await?,
+            Some(update) => do_update(context, writer, (clause, update), &mut changes[..end], touched).await?,
         }
-        let Some(row) = proposed.next().map(Change::into_row) else { break };
-        let mut change = match existing_row(context, &layout, clause, update, &row).await? {
-            None => [Change::Insert(row)],
-            Some(old) => {
-                if !rules.policies.is_empty() {
-                    Box::pin(super::check_option::must_pass_existing(context, rules, &old)).await?;
-                }
-                if let Some((named, leaf)) = writer.named.filter(|(named, _)| !named.policies.is_empty()) {
-                    let row = super::partition::from_leaf(leaf, &named.table, old.clone());
-                    Box::pin(super::check_option::must_pass_existing(context, named, &row)).await?;
-                }
-                let Some(new) = updated(context, &layout, update, (&old, row), touched).await? else { continue };
-                let mut change = [Change::Update { old, new }];
-                if !writer.before_row(context, &mut change[0]).await? {
-                    continue;
-                }
-                writer.prepare(context, &mut change)?;
-                change
-            }
-        };
-        writer.write(context, &mut change).await?;
-        touch(context, touched, layout.primary.row_key(change[0].row()))?;
-        changes.extend(change);
+        refusal.map_or(Ok(()), Err)?;
     }
     Ok(())
 }
 
-/// Reads the keys that writing `proposed` rows one by one will ask for, with the same locks, so that the transaction knows them.
+/// The admitted row at `at` with the place of its partition. `routed` has the copies from `first` on, if there are partitions.
+fn admitted<'c>(changes: &'c [Change], (routed, first): (&'c [Routed], usize), at: usize) -> (usize, &'c Row) {
+    routed.get(at - first).map_or((0, changes[at].row()), |copy| (copy.leaf, copy.change.row()))
+}
+
+/// Writes those of the admitted rows whose keys are free. They move to the front, and the others count as skipped.
+async fn do_nothing(
+    context: &mut Context<'_>,
+    writer: &mut TableWriter<'_>,
+    clause: &OnConflict,
+    changes: &mut [Change],
+) -> Result<()> {
+    let (first, mut keys, mut owners) = (writer.first, Vec::new(), Vec::new());
+    for at in first..changes.len() {
+        let (leaf, row) = admitted(changes, (&writer.routed, first), at);
+        for (_, key) in arbiter_keys(partition::store(&writer.layout, writer.rules, leaf), clause, row) {
+            keys.push(key);
+            owners.push(at);
+        }
+    }
+    let present = free_or_not(context, &keys).await?;
+    // Rows are taken in order; a row that conflicts with an earlier one of the statement is left out too.
+    let (mut taken, mut own, mut end) = (BTreeSet::new(), 0..0, first);
+    for at in first..changes.len() {
+        own = own.end..own.end + owners[own.end..].iter().take_while(|owner| **owner == at).count();
+        if own.clone().any(|key| present[key] || taken.contains(&keys[key])) {
+            continue;
+        }
+        taken.extend(&keys[own.clone()]);
+        changes.swap(end, at);
+        if !writer.routed.is_empty() {
+            writer.routed.swap(end - first, at - first);
+            writer.routed[end - first].origin = end;
+        }
+        end += 1;
+    }
+    writer.routed.truncate(end - first);
+    writer.flush(context, changes, end).await?;
+    writer.skipped.extend(end..changes.len());
+    writer.first = changes.len();
+    Ok(())
+}
+
+/// Writes each admitted row, or an update of the row that is in its way.
+async fn do_update(
+    context: &mut Context<'_>,
+    writer: &mut TableWriter<'_>,
+    (clause, update): (&OnConflict, &ConflictUpdate),
+    changes: &mut [Change],
+    touched: &mut BTreeSet<Vec<u8>>,
+) -> Result<()> {
+    let (layout, rules, first) = (writer.layout.clone(), writer.rules, writer.first);
+    let mut copies = std::mem::take(&mut writer.routed).into_iter();
+    for at in first..changes.len() {
+        if (at - first) % READ_AHEAD == 0 && changes.len() - at > 1 {
+            let rows = (&*changes, copies.as_slice(), at..changes.len().min(at + READ_AHEAD));
+            boxed(|| read_ahead(context, writer, (clause, update.lock), rows)).await?;
+        }
+        let (leaf, proposed) = admitted(changes, (copies.as_slice(), at), at);
+        let store = partition::store(&layout, rules, leaf);
+        let (existing, copy) = (existing_row(context, store, clause, update, proposed).await?, copies.next());
+        if let Some((key, mut old)) = existing {
+            let since = context.txn.snapshot();
+            if let Some(leaf) = store.leaf {
+                old = partition::row_above(&layout.table, &leaf.places, old);
+            }
+            if !rules.policies.is_empty() {
+                boxed(|| writer.conditions.must_pass(context, rules, PolicyEvent::Conflict, &old)).await?;
+            }
+            let Some(new) = updated(context, update, (&key, &old, changes[at].row()), touched).await? else {
+                writer.skip(context, changes, at).await?;
+                continue;
+            };
+            changes[at] = Change::Update { old, new };
+            writer.admit(context, changes, at, since).await?;
+        } else {
+            writer.routed.extend(copy);
+        }
+        if writer.first == at {
+            let key = store.layout.primary.row_key(admitted(changes, (&writer.routed, at), at).1);
+            touch(context, touched, key)?;
+            writer.flush(context, changes, at + 1).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Reads the keys that writing admitted rows one by one will ask for, with the same locks, so that the transaction knows them.
 async fn read_ahead(
     context: &mut Context<'_>,
     writer: &TableWriter<'_>,
-    clause: &OnConflict,
-    row_lock: LockMode,
-    proposed: &[Change],
+    (clause, row_lock): (&OnConflict, LockMode),
+    (changes, routed, places): (&[Change], &[Routed], Range<usize>),
 ) -> Result<()> {
-    let (layout, links) = (&writer.layout, &writer.rules.foreign_keys);
-    context.txn.expect_reads(2 * proposed.len() * (1 + layout.secondary.len() + links.len()));
+    let (mut partitions, first) = (BTreeMap::<usize, Vec<&Row>>::new(), places.start);
+    for at in places {
+        let (leaf, row) = admitted(changes, (routed, first), at);
+        partitions.entry(leaf).or_default().push(row);
+    }
+    let keys_of = |store: Store<'_>| 1 + store.layout.secondary.len() + store.rules.foreign_keys.len();
+    let store = |leaf: &usize| partition::store(&writer.layout, writer.rules, *leaf);
+    let count: usize = partitions.iter().map(|(leaf, rows)| rows.len() * keys_of(store(leaf))).sum();
+    context.txn.expect_reads(2 * count);
+    for (leaf, rows) in &partitions {
+        read_keys_ahead(context, store(leaf), (clause, row_lock), rows).await?;
+    }
+    Ok(())
+}
+
+async fn read_keys_ahead(
+    context: &mut Context<'_>,
+    store: Store<'_>,
+    (clause, row_lock): (&OnConflict, LockMode),
+    proposed: &[&Row],
+) -> Result<()> {
+    let layout = store.layout;
     let (mut rows, mut keys, mut arbiters) = (Vec::new(), Vec::new(), Vec::new());
     for index in layout.indexes().filter(|index| layout.checks_keys(*index)) {
-        let is_arbiter = clause.arbiters.as_ref().is_none_or(|ids| ids.contains(&layout.descriptor(index).id));
-        let unique = proposed.iter().filter_map(|change| layout.index(index).unique_key(change.row()));
+        let is_arbiter = is_arbiter(store, clause, index);
+        let unique = proposed.iter().filter_map(|row| layout.index(index).unique_key(row));
         for UniqueKey { key, .. } in unique.filter(|key| !key.is_prefix) {
             if is_arbiter && index.is_none() {
                 rows.push(key);
@@ -112,54 +188,24 @@ async fn read_ahead(
     rows.sort_unstable();
     rows.dedup();
     context.txn.read_ahead(&rows, Some((row_lock, LockWait::Wait))).await?;
-    for link in links.iter() {
+    for link in &store.rules.foreign_keys {
         foreign_key::read_parents_ahead(context, link, proposed).await?;
     }
     Ok(())
 }
 
-/// The keys of a prepared row in the arbiters, each with the place of its index.
-fn arbiter_keys(layout: &TableLayout, clause: &OnConflict, row: &Row) -> Vec<(Option<usize>, UniqueKey)> {
-    let arbiters = layout
-        .indexes()
-        .filter(|index| clause.arbiters.as_ref().is_none_or(|ids| ids.contains(&layout.descriptor(*index).id)));
-    let checked = arbiters.filter(|index| layout.checks_keys(*index));
-    checked.filter_map(|index| Some((index, layout.index(index).unique_key(row)?))).collect()
+/// Whether the clause means conflicts in the index at this place; in a partition, that is its part of an index that is named.
+fn is_arbiter(store: Store<'_>, clause: &OnConflict, index: Option<usize>) -> bool {
+    let (Some(named), own) = (&clause.arbiters, store.layout.descriptor(index).id) else { return true };
+    let Some(leaf) = store.leaf else { return named.contains(&own) };
+    leaf.indexes.iter().any(|(whole, part)| *part == own && named.contains(whole))
 }
 
-/// DO NOTHING: the rows whose keys (of the arbiter) are free.
-async fn without_conflicts(
-    context: &mut Context<'_>,
-    layout: &TableLayout,
-    on_conflict: &OnConflict,
-    rows: Vec<Change>,
-) -> Result<Vec<Change>> {
-    let mut keys = Vec::with_capacity(rows.len());
-    let mut owners = Vec::with_capacity(rows.len());
-    for (place, row) in rows.iter().enumerate() {
-        for (_, key) in arbiter_keys(layout, on_conflict, row.row()) {
-            keys.push(key);
-            owners.push(place);
-        }
-    }
-    let present = free_or_not(context, &keys).await?;
-    let mut conflicting = vec![false; rows.len()];
-    for (place, present) in owners.iter().zip(present) {
-        conflicting[*place] |= present;
-    }
-    // Rows are taken in order; a row that conflicts with an earlier one of the statement is left out too.
-    let mut taken: BTreeSet<&UniqueKey> = BTreeSet::new();
-    let mut start = 0;
-    for (place, conflicting) in conflicting.iter_mut().enumerate() {
-        let end = start + owners[start..].iter().take_while(|owner| **owner == place).count();
-        let own = &keys[start..end];
-        *conflicting |= own.iter().any(|key| taken.contains(key));
-        if !*conflicting {
-            taken.extend(own);
-        }
-        start = end;
-    }
-    Ok(rows.into_iter().zip(conflicting).filter(|(_, conflicting)| !conflicting).map(|(row, _)| row).collect())
+/// The keys of an admitted row in the arbiters, each with the place of its index.
+fn arbiter_keys(store: Store<'_>, clause: &OnConflict, row: &Row) -> Vec<(Option<usize>, UniqueKey)> {
+    let layout = store.layout;
+    let arbiters = layout.indexes().filter(|index| layout.checks_keys(*index) && is_arbiter(store, clause, *index));
+    arbiters.filter_map(|index| Some((index, layout.index(index).unique_key(row)?))).collect()
 }
 
 /// Whether each key is there. Only those that are free are locked, if any: a row that is there stays as it is, and others may
@@ -180,13 +226,11 @@ async fn free_or_not(context: &mut Context<'_>, keys: &[UniqueKey]) -> Result<Ve
 /// DO UPDATE: the new row for an existing one that is in the way of `proposed`, unless WHERE leaves it alone.
 async fn updated(
     context: &mut Context<'_>,
-    layout: &TableLayout,
     update: &ConflictUpdate,
-    (existing, proposed): (&Row, Row),
+    (row_key, existing, proposed): (&[u8], &Row, &Row),
     touched: &BTreeSet<Vec<u8>>,
 ) -> Result<Option<Row>> {
-    let row_key = layout.primary.row_key(existing);
-    if touched.contains(&row_key) {
+    if touched.contains(row_key) {
         return Err(Error::new(
             SqlState::CARDINALITY_VIOLATION,
             "ON CONFLICT DO UPDATE command cannot affect row a second time",
@@ -195,8 +239,7 @@ async fn updated(
             "Ensure that no rows proposed for insertion within the same command have duplicate constrained values.",
         ));
     }
-    let mut both = existing.clone();
-    both.extend(proposed);
+    let both = [existing.as_slice(), &proposed[..existing.len()]].concat();
     let read = match (&update.query, &update.filter) {
         (Some((cte, _)), _) => queried(context, *cte, both).await?,
         (None, Some(filter)) => context.holds(filter, &both).await?.then_some(both),
@@ -204,12 +247,12 @@ async fn updated(
     };
     let Some(read) = read else {
         // No write makes sure that the row stays as it is.
-        depend_on(context.txn, &row_key);
+        depend_on(context.txn, row_key);
         return Ok(None);
     };
     let mut new = existing.clone();
     for (place, expr) in &update.set {
-        new[*place] = context.evaluate(std::slice::from_ref(expr), &read).await?.pop().unwrap_or_default();
+        new[*place] = context.value(expr, &read).await?;
     }
     Ok(Some(new))
 }
@@ -218,9 +261,7 @@ async fn updated(
 async fn queried(context: &mut Context<'_>, cte: CteId, both: Row) -> Result<Option<Row>> {
     let tree = context.program.ctes.get(cte.0).ok_or_else(|| Error::internal("DO UPDATE has lost its query"))?;
     context.env.outer.push(both);
-    context.txn.read_frozen(context.env.frozen.as_ref());
     let rows = context.collect(tree).await;
-    context.txn.read_frozen(None);
     context.env.outer.pop();
     Ok(rows?.pop())
 }
@@ -231,15 +272,16 @@ fn touch(context: &mut Context<'_>, touched: &mut BTreeSet<Vec<u8>>, key: Vec<u8
     if touched.insert(key) { context.env.memory.grow(bytes) } else { Ok(()) }
 }
 
-/// The row in the way of `row`, locked.
+/// The row in the way of `row`, locked, with its key.
 async fn existing_row(
     context: &mut Context<'_>,
-    layout: &TableLayout,
+    store: Store<'_>,
     clause: &OnConflict,
     update: &ConflictUpdate,
     row: &Row,
-) -> Result<Option<Row>> {
-    for (index, key) in arbiter_keys(layout, clause, row) {
+) -> Result<Option<(Vec<u8>, Row)>> {
+    let layout = store.layout;
+    for (index, key) in arbiter_keys(store, clause, row) {
         let row_key = match index {
             None => key.key,
             Some(_) => {
@@ -251,7 +293,7 @@ async fn existing_row(
         };
         let found = context.txn.get(&row_key, Some((update.lock, LockWait::Wait))).await?;
         if let Some(value) = found {
-            return layout.decode(&value).map(Some);
+            return Ok(Some((row_key, layout.decode(&value)?)));
         }
     }
     Ok(None)

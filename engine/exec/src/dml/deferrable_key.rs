@@ -7,7 +7,7 @@
 use super::super::Env;
 use super::super::keys::IndexLayout;
 use super::super::run::Context;
-use super::events::{Cause, Check, check_later};
+use super::events::{Cause, Check, Turn, Work, queue};
 use super::layout::TableLayout;
 use super::unique::{first_entries, waits};
 use super::writer::Change;
@@ -30,21 +30,23 @@ pub(super) async fn entries_written(
     let places: Vec<usize> = entries.columns.iter().map(|column| column.place).collect();
     let all_wait = context.env.events.has_room(changes.len()) && context.env.facts.deferred.has_room(changes.len());
     let mut keys = Vec::new();
-    for row in changes.iter().filter(|change| !change.keeps(&places)).filter_map(Change::after) {
+    for (at, change) in changes.iter().enumerate() {
+        let Some(row) = change.after().filter(|_| !change.keeps(&places)) else { continue };
         let values: Row = places.iter().map(|place| row[*place].clone()).collect();
         if index.nulls_equal || !values.iter().any(Value::is_null) {
-            keys.push(values);
+            keys.push((at, values));
         }
     }
     let queued = if all_wait {
         vec![true; keys.len()]
     } else {
-        let prefixes = keys.iter().map(|values| entries.prefix_key(values)).collect();
+        let prefixes = keys.iter().map(|(_, values)| entries.prefix_key(values)).collect();
         are_duplicates(context.txn, prefixes).await?
     };
-    for (values, _) in keys.into_iter().zip(queued).filter(|(_, is_queued)| *is_queued) {
+    for ((at, values), _) in keys.into_iter().zip(queued).filter(|(_, is_queued)| *is_queued) {
         let (table, constraint, deferral) = (layout.table.id, index.id.0, index.deferral);
-        check_later(context.env, Check { table, constraint, deferral, values, cause: Cause::Entry })?;
+        let check = Check { table, constraint, deferral, values, cause: Cause::Entry };
+        queue(context.env, at, Turn::Key, Work::Check(check))?;
     }
     Ok(())
 }

@@ -1,13 +1,13 @@
-//! The checks that wait for the end of a transaction, and the settings of SET CONSTRAINTS.
+//! The checks and triggers that wait for the end of a transaction, and the settings of SET CONSTRAINTS.
 //!
 //! Both are logs that only grow, so a savepoint is a pair of lengths. SET CONSTRAINTS ... IMMEDIATE removes no check: it
 //! settles those before it, and they are open again if it is rolled back.
 //!
-//! Invariant: a statement adds its checks as its last step, and takes back those of its routines if it fails.
+//! Invariant: a statement adds its events as its last step, or after a checkpoint that it returns to if it fails.
 
 use super::super::Env;
 use super::super::memory::{LISTED, MemoryCharge};
-use super::events::{Cause, Check, verify};
+use super::events::{Cause, Check, Work, all_hold, verify};
 use parking_lot::Mutex;
 use quorate_planner::catalog::{CatalogView, Deferral, SchemaId, SearchPath, Table};
 use quorate_txn::Transaction;
@@ -26,7 +26,7 @@ pub struct Deferred {
 
 #[derive(Debug, Default)]
 struct Log {
-    checks: Vec<Arc<Check>>,
+    checks: Vec<Arc<Work>>,
     settings: Vec<Setting>,
     memory: Option<MemoryCharge>,
 }
@@ -54,7 +54,7 @@ impl Log {
     }
 
     /// The checks that no SET CONSTRAINTS has settled, the newest first.
-    fn open(&self) -> impl Iterator<Item = &Arc<Check>> {
+    fn open(&self) -> impl Iterator<Item = &Arc<Work>> {
         let settling = || self.settings.iter().rev().filter(|setting| !setting.deferred);
         let first = settling().find(|setting| setting.constraints.is_none()).map_or(0, |setting| setting.checks);
         let (mut settings, mut settled) = (settling().peekable(), BTreeSet::<u32>::new());
@@ -62,7 +62,7 @@ impl Log {
             while let Some(setting) = settings.next_if(|setting| setting.checks > at) {
                 settled.extend(setting.constraints.iter().flatten());
             }
-            (!settled.contains(&check.constraint)).then_some(check)
+            check.constraint().is_some_and(|(id, _)| !settled.contains(&id)).then_some(check)
         })
     }
 }
@@ -131,25 +131,30 @@ impl Deferred {
             if checks.is_empty() {
                 return Ok(());
             }
-            let oldest_first: Vec<&Check> = checks.iter().rev().map(Arc::as_ref).collect();
-            verify(txn, env, &oldest_first).await?;
-            for check in oldest_first {
-                if let (Cause::Trigger(firing), [old, new]) = (&check.cause, check.values.as_slice())
-                    && env.facts.catalog.trigger(check.constraint).is_some()
-                {
-                    firing.fire_deferred((&mut *txn, &state.client), env, [old.clone(), new.clone()]).await?;
+            // Only if a key is broken now does it matter which triggers fire before its check.
+            let all = Vec::from_iter(checks.iter().rev().filter_map(|work| work.as_check()));
+            let (are_held, mut due) = (all_hold(txn, env, &all).await?, Vec::new());
+            for work in checks.iter().rev() {
+                match &**work {
+                    Work::Check(check) if !are_held => due.push(check),
+                    Work::Trigger(queued) => {
+                        verify(txn, env, &std::mem::take(&mut due)).await?;
+                        queued.fire_deferred((&mut *txn, &state.client), env).await?;
+                    }
+                    _ => {}
                 }
             }
+            verify(txn, env, &due).await?;
         }
     }
 
     /// The open checks behind the first `done`, which then counts all.
-    fn open(&self, constraints: Option<&[u32]>, done: &mut usize) -> Vec<Arc<Check>> {
+    fn open(&self, constraints: Option<&[u32]>, done: &mut usize) -> Vec<Arc<Work>> {
         let log = self.log.lock();
         let new = log.checks.len() - std::mem::replace(done, log.checks.len());
         log.open()
             .take(new)
-            .filter(|check| constraints.is_none_or(|ids| ids.contains(&check.constraint)))
+            .filter(|check| constraints.is_none_or(|ids| check.constraint().is_some_and(|(id, _)| ids.contains(&id))))
             .cloned()
             .collect()
     }
@@ -169,22 +174,26 @@ impl Deferred {
         self.log.lock().checks.len() + keys <= MANY_WAITING
     }
 
-    pub(super) fn add(env: &Env, checks: Vec<Check>) -> Result<()> {
+    pub(super) fn add(env: &Env, checks: Vec<Work>) -> Result<()> {
         let mut log = env.facts.deferred.log.lock();
-        checks.iter().try_for_each(|check| log.memory(env).charge(&check.values, check.overhead()))?;
+        checks.iter().map(Work::size).try_for_each(|(values, overhead)| log.memory(env).charge(values, overhead))?;
         log.checks.extend(checks.into_iter().map(Arc::new));
         Ok(())
     }
 
     /// Fails if writes to the table have left checks of foreign keys: their values are in its present types.
     pub(crate) fn refuse_change(&self, catalog: &CatalogView, table: &Table, statement: &str) -> Result<()> {
-        let is_of_table = |check: &Arc<Check>| match check.cause {
-            Cause::Child(_) | Cause::Trigger(_) => check.table == table.id,
-            Cause::Parent => catalog.table(check.table).is_some_and(|child| {
-                child.foreign_keys.iter().any(|key| key.id == check.constraint && key.parent == table.id)
-            }),
+        let is_of_table = |work: &Arc<Work>| match &**work {
+            Work::Trigger(queued) => queued.table() == table.id,
+            Work::Check(check @ Check { cause: Cause::Child(_), .. }) => check.table == table.id,
+            Work::Check(check @ Check { cause: Cause::Parent, .. }) => {
+                catalog.table(check.table).is_some_and(|child| {
+                    let is_parent = |id| id == table.id || catalog.ancestors(table).any(|above| above.id == id);
+                    child.foreign_keys.iter().any(|key| key.id == check.constraint && is_parent(key.parent))
+                })
+            }
             // A statement that rewrites the index checks all its keys.
-            Cause::Entry => false,
+            Work::Check(Check { cause: Cause::Entry, .. }) | Work::Cascade(_) => false,
         };
         if !self.log.lock().open().any(is_of_table) {
             return Ok(());
@@ -232,7 +241,7 @@ fn constraints_named(catalog: &CatalogView, schema: SchemaId, name: &str) -> Vec
             let parts = Vec::from_iter(parts);
             whole.extend(parts.iter().map(|it| it.id));
             found.extend(parts.iter().map(|it| (it.id.0, it.deferral)));
-            let inherited = below.foreign_keys.iter().filter(|it| it.name == name);
+            let inherited = below.foreign_keys.iter().filter(|it| catalog.is_part_of_key((below, it), table, name));
             found.extend(inherited.map(|it| (it.id, it.deferral)));
         }
         let triggers = table.triggers.iter().filter_map(|it| Some((&it.name, it.id, it.deferral?)));

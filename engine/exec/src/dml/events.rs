@@ -1,25 +1,28 @@
 //! The queue of events: work that written rows leave for the end of their statement.
 //!
 //! ```text
-//!   1  cascades   children follow their parents; they are written like all rows, and may queue more
-//!   2  checks     keys at which a constraint may be broken are looked at, now that nothing changes any more
-//!   3  triggers   AFTER triggers fire (`trigger.rs`)
-//!   4  deferred   the checks of deferred constraints go on waiting, with the transaction (`deferred.rs`)
+//!   DELETE of two parents    row 1: cascade, check, AFTER ROW │ row 2: the same │ AFTER STATEMENT │ the children's events │ ...
 //! ```
+//! Events are taken from the front, and those of the rows that a cascade writes join at the back, as in PostgreSQL. Only triggers
+//! can tell the order, so between two of them the cascades go first, in batches, and then the checks, all at once. The events of
+//! deferred constraints go on waiting with the transaction (`deferred.rs`).
+//!
 //! A check names a constraint and a key, not a row: whatever has happened to the rows since, it asks whether the constraint
-//! holds for that key now.
+//! holds for that key now. A later write queues checks of its own, so one that passes early need not be made again.
 
 use super::super::Env;
 use super::super::memory::LISTED;
 use super::super::run::Context;
 use super::cascade::{self, Cascade};
 use super::deferred::Deferred;
-use super::{Row, deferrable_key, foreign_key, trigger};
+use super::trigger::{Queued, Statements};
+use super::{Row, deferrable_key, foreign_key};
 use quorate_net::runtime::boxed;
 use quorate_planner::catalog::{Deferral, IndexId, TableId};
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_txn::Transaction;
-use quorate_types::error::Result;
+use quorate_types::Value;
+use quorate_types::error::{Result, SqlState};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Keys of one constraint that are looked up at a time.
@@ -28,20 +31,50 @@ const CHECKED_AT_ONCE: usize = 2_048;
 /// The events of one statement.
 #[derive(Default)]
 pub struct Events {
-    pub(super) cascades: VecDeque<Cascade>,
-    checks: Vec<Check>,
-    pub(super) triggers: trigger::Pending,
+    pub(super) queue: VecDeque<Event>,
+    /// Those of deferred constraints, until the transaction takes them.
+    later: Vec<Work>,
+    /// The number of checks that were queued.
+    checks: usize,
+    /// The searches for children so far, and the one whose rows are being written; 0 is the statement itself.
+    pub(super) searches: u64,
+    pub(super) source: u64,
+    pub(super) statements: Statements,
 }
 
-impl Events {
-    /// Whether so many keys may wait without being looked at first.
-    pub(super) fn has_room(&self, keys: usize) -> bool {
-        self.checks.len() + keys <= CHECKED_AT_ONCE
-    }
+pub(super) struct Event {
+    /// The place of its row in their batch, and its own among the events of that row.
+    order: (usize, Half, Turn),
+    pub work: Work,
+}
+
+/// The part of a change that an event belongs to. A row that moves to another partition has all three.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Half {
+    Leaves,
+    Arrives,
+    Whole,
+}
+
+/// The order of the events of one row. In PostgreSQL constraints are triggers, and all fire in the order of their names.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Turn {
+    EarlyTrigger,
+    Key,
+    Parent,
+    Child,
+    Trigger,
+}
+
+#[derive(Debug)]
+pub(super) enum Work {
+    Check(Check),
+    Cascade(Cascade),
+    Trigger(Queued),
 }
 
 /// A key at which a constraint may be broken.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(super) struct Check {
     /// The table that has the constraint.
     pub table: TableId,
@@ -54,7 +87,7 @@ pub(super) struct Check {
 }
 
 /// The write that made a check necessary.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(super) enum Cause {
     /// The row with this primary key refers to the key.
     Child(Vec<u8>),
@@ -62,52 +95,145 @@ pub(super) enum Cause {
     Parent,
     /// A row has got the key in a deferrable unique index.
     Entry,
-    /// A deferred trigger is to fire; the values are the old and the new row.
-    Trigger(trigger::Firing),
 }
 
 impl Check {
     pub fn of_link(link: &ForeignKeyLink, values: Row, cause: Cause) -> Check {
         Check { table: link.child.id, constraint: link.key.id, deferral: link.key.deferral, values, cause }
     }
+}
 
-    /// Bytes that it takes besides its values.
-    pub fn overhead(&self) -> usize {
-        let row_key = if let Cause::Child(key) = &self.cause { key.len() } else { 0 };
-        size_of::<Check>() + LISTED + row_key
+impl Work {
+    /// The constraint by which it may be deferred.
+    pub fn constraint(&self) -> Option<(u32, Deferral)> {
+        match self {
+            Work::Check(check) => Some((check.constraint, check.deferral)),
+            Work::Cascade(_) => None,
+            Work::Trigger(queued) => queued.constraint(),
+        }
+    }
+
+    pub fn as_check(&self) -> Option<&Check> {
+        if let Work::Check(check) = self { Some(check) } else { None }
+    }
+
+    /// The values that it keeps, and the bytes that it takes besides.
+    pub fn size(&self) -> (&[Value], usize) {
+        let (values, more): (&[Value], usize) = match self {
+            Work::Check(Check { values, cause: Cause::Child(key), .. }) => (values, key.len()),
+            Work::Check(check) => (&check.values, 0),
+            Work::Cascade(cascade) => cascade.size(),
+            Work::Trigger(queued) => queued.size(),
+        };
+        (values, size_of::<Event>() + LISTED + more)
     }
 }
 
-/// Queues a check.
-pub(super) fn check_later(env: &mut Env, check: Check) -> Result<()> {
-    env.memory.charge(&check.values, check.overhead())?;
-    env.events.checks.push(check);
+impl Events {
+    pub(super) fn len(&self) -> usize {
+        self.queue.len()
+    }
+
+    /// Whether so many keys may wait without being looked at first.
+    pub(super) fn has_room(&self, keys: usize) -> bool {
+        self.checks + keys <= CHECKED_AT_ONCE
+    }
+
+    /// Gives the events from `first` on, which number the rows of a partition, the places of these rows in the whole batch.
+    pub(super) fn renumber(&mut self, first: usize, origin: impl Fn(usize) -> (usize, Half)) {
+        for Event { order, .. } in self.queue.range_mut(first..) {
+            (order.0, order.1) = origin(order.0);
+        }
+    }
+
+    /// Ends a batch, whose events begin at `first`: sorts them by row, and sets aside those that are deferred.
+    pub(super) fn put_in_order(&mut self, first: usize, deferred: &Deferred) {
+        let waits = |event: &Event| event.work.constraint().is_some_and(|(id, deferral)| deferred.defers(id, deferral));
+        if self.queue.range(first..).is_sorted_by_key(|event| event.order) && !self.queue.range(first..).any(waits) {
+            return;
+        }
+        let mut batch = Vec::from_iter(self.queue.drain(first..));
+        batch.sort_by_key(|event| event.order);
+        for event in batch {
+            if waits(&event) { self.later.push(event.work) } else { self.queue.push_back(event) }
+        }
+    }
+}
+
+/// Queues an event of the row at this place of its batch.
+pub(super) fn queue(env: &mut Env, row: usize, turn: Turn, work: Work) -> Result<()> {
+    let (values, overhead) = work.size();
+    env.memory.charge(values, overhead)?;
+    env.events.checks += usize::from(work.as_check().is_some());
+    env.events.queue.push_back(Event { order: (row, Half::Whole, turn), work });
     Ok(())
 }
 
 /// Ends a statement that has written rows: runs its events.
 pub async fn finish_statement(context: &mut Context<'_>) -> Result<()> {
-    let program = context.program;
-    if let Some(triggers) = super::triggers_of(&program.plan.body) {
-        // A COPY of no rows has not begun.
-        boxed(|| trigger::begin(context, triggers, triggers.events)).await?;
+    if !context.env.events.queue.is_empty() {
+        boxed(|| run_queue(context)).await?;
     }
-    while let Some(cascade) = context.env.events.cascades.pop_front() {
-        boxed(|| cascade::run(context, cascade)).await?;
+    if context.env.events.later.is_empty() { Ok(()) } else { hand_over(context.env) }
+}
+
+async fn run_queue(context: &mut Context<'_>) -> Result<()> {
+    let (mut due, mut looks_ahead) = (Vec::new(), true);
+    while let Some(event) = context.env.events.queue.pop_front() {
+        match event.work {
+            Work::Check(check) => due.push(check),
+            Work::Cascade(first) => boxed(|| cascade::run(context, first)).await?,
+            Work::Trigger(queued) if context.env.events.statements.is_replaced(&queued) => {}
+            Work::Trigger(queued) => {
+                if !due.is_empty() {
+                    boxed(|| check_before_trigger(context, std::mem::take(&mut due), &mut looks_ahead)).await?;
+                }
+                // The trigger's statements leave their deferred events behind these. A failure takes back all.
+                context.env.before_call()?;
+                hand_over(context.env)?;
+                boxed(|| queued.fire(context)).await?;
+            }
+        }
     }
-    let checks = std::mem::take(&mut context.env.events.checks);
-    if checks.is_empty() && context.env.events.triggers.is_empty() {
+    verify(context.txn, context.env, &Vec::from_iter(&due)).await
+}
+
+fn hand_over(env: &mut Env) -> Result<()> {
+    let later = std::mem::take(&mut env.events.later);
+    Deferred::add(env, later)
+}
+
+/// Makes the checks that are due, and all later ones with them for as long as that succeeds.
+async fn check_before_trigger(context: &mut Context<'_>, due: Vec<Check>, looks_ahead: &mut bool) -> Result<()> {
+    if *looks_ahead {
+        let mut queue = std::mem::take(&mut context.env.events.queue);
+        let all = Vec::from_iter(due.iter().chain(queue.iter().filter_map(|event| event.work.as_check())));
+        *looks_ahead = all_hold(context.txn, context.env, &all).await?;
+        queue.retain(|event| !*looks_ahead || event.work.as_check().is_none());
+        context.env.events.queue = queue;
+    }
+    let due = Vec::from_iter(&due);
+    if *looks_ahead || all_hold(context.txn, context.env, &due).await? {
         return Ok(());
     }
-    let deferred = &context.env.facts.deferred;
-    let (later, now): (Vec<Check>, Vec<Check>) =
-        checks.into_iter().partition(|check| deferred.defers(check.constraint, check.deferral));
-    let now = Vec::from_iter(&now);
-    boxed(|| verify(context.txn, context.env, &now)).await?;
-    if !context.env.events.triggers.is_empty() {
-        boxed(|| trigger::finish(context)).await?;
+    // A key is broken only if it is still so after all cascades. The triggers among them keep their order.
+    let mut passed = VecDeque::new();
+    while let Some(event) = context.env.events.queue.pop_front() {
+        match event.work {
+            Work::Cascade(first) => cascade::run(context, first).await?,
+            _ => passed.push_back(event),
+        }
     }
-    Deferred::add(context.env, later)
+    context.env.events.queue = passed;
+    verify(context.txn, context.env, &due).await
+}
+
+/// As [`verify`], with false for a broken constraint.
+pub(super) async fn all_hold(txn: &mut Transaction, env: &mut Env, checks: &[&Check]) -> Result<bool> {
+    match verify(txn, env, checks).await {
+        Err(error) if error.is(SqlState::FOREIGN_KEY_VIOLATION) || error.is(SqlState::UNIQUE_VIOLATION) => Ok(false),
+        other => other.map(|()| true),
+    }
 }
 
 /// Fails if a constraint is broken at one of the keys. Constraints take turns in the order of their first checks.

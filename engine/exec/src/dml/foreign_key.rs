@@ -16,21 +16,25 @@ use super::super::keys::IndexLayout;
 use super::super::memory::LISTED;
 use super::super::operator::table;
 use super::super::run::Context;
-use super::events::{Cause, Check, check_later};
+use super::events::{Cause, Check, Turn, Work, queue};
 use super::layout::TableLayout;
 use super::unique::depend_on;
 use super::writer::Change;
 use super::{Row, violation};
 use bytes::Bytes;
+use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_storage::Span;
 use quorate_txn::{Columns, Isolation, LockMode, LockWait, Scan, Transaction};
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Value, cast, interrupt};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Entries of a page of children at most, and the keys whose children are looked for at a time.
 const PAGE: usize = 1_024;
+
+/// A foreign key, with the catalog that has the partitions of its parent.
+pub type Parent<'p> = (&'p CatalogView, &'p ForeignKeyLink);
 
 /// The values of a row at some places, unless one is NULL.
 pub(super) fn key_at(row: &[Value], places: &[usize]) -> Option<Row> {
@@ -51,8 +55,10 @@ pub(super) async fn children_written(
     link: &ForeignKeyLink,
     changes: &[Change],
 ) -> Result<()> {
-    let rows = changes.iter().filter(|change| !change.keeps(&link.child_columns)).filter_map(Change::after);
-    let (rows, mut keys): (Vec<&Row>, Vec<Row>) = rows.filter_map(|row| Some((row, key_of_child(link, row)?))).unzip();
+    let new_key = |(at, change): (usize, &Change)| {
+        Some((at, key_of_child(link, change.after().filter(|_| !change.keeps(&link.child_columns))?)?))
+    };
+    let (rows, mut keys): (Vec<usize>, Vec<Row>) = changes.iter().enumerate().filter_map(new_key).unzip();
     let deferred = &context.env.facts.deferred;
     let waiting = if deferred.defers(link.key.id, link.key.deferral)
         && deferred.has_room(keys.len())
@@ -63,21 +69,18 @@ pub(super) async fn children_written(
         without_parent(context.txn, context.env, link, &keys).await?
     };
     for at in waiting {
-        let (values, cause) = (std::mem::take(&mut keys[at]), Cause::Child(layout.primary.row_key(rows[at])));
-        check_later(context.env, Check::of_link(link, values, cause))?;
+        let cause = Cause::Child(layout.primary.row_key(changes[rows[at]].row()));
+        let check = Check::of_link(link, std::mem::take(&mut keys[at]), cause);
+        queue(context.env, rows[at], Turn::Child, Work::Check(check))?;
     }
     Ok(())
 }
 
 /// Reads the parents of rows that are about to be written one by one, so that the transaction knows them.
-pub(super) async fn read_parents_ahead(
-    context: &mut Context<'_>,
-    link: &ForeignKeyLink,
-    rows: &[Change],
-) -> Result<()> {
+pub(super) async fn read_parents_ahead(context: &mut Context<'_>, link: &ForeignKeyLink, rows: &[&Row]) -> Result<()> {
     // A conversion may fail, which must not happen for a row that is never written.
     if !link.converts && !context.env.facts.deferred.defers(link.key.id, link.key.deferral) {
-        let keys: Vec<Row> = rows.iter().filter_map(|change| key_of_child(link, change.row())).collect();
+        let keys: Vec<Row> = rows.iter().filter_map(|row| key_of_child(link, row)).collect();
         without_parent(context.txn, context.env, link, &keys).await?;
     }
     Ok(())
@@ -85,9 +88,35 @@ pub(super) async fn read_parents_ahead(
 
 /// Fails if one of these rows has no parent.
 pub async fn check_children(context: &mut Context<'_>, link: &ForeignKeyLink, rows: &[Row]) -> Result<()> {
-    let keys: Vec<Row> = rows.iter().filter_map(|row| key_of_child(link, row)).collect();
-    match without_parent(context.txn, context.env, link, &keys).await?.first() {
-        Some(at) => Err(violation::no_parent(context.env, link, &keys[*at])),
+    let catalog = context.env.facts.catalog.clone();
+    check_children_in(context, (&catalog, link), rows).await
+}
+
+/// As [`check_children`], where the parent has the partitions that it has in this catalog.
+pub async fn check_children_in(context: &mut Context<'_>, parent: Parent<'_>, rows: &[Row]) -> Result<()> {
+    let keys: Vec<Row> = rows.iter().filter_map(|row| key_of_child(parent.1, row)).collect();
+    match without_parent_in(context.txn, context.env, parent, &keys).await?.first() {
+        Some(at) => Err(violation::no_parent(context.env, parent.1, &keys[*at])),
+        None => Ok(()),
+    }
+}
+
+/// Fails if one of these rows has a parent before a partition is taken away, and none after. A key that is NOT VALID may have others
+/// without one.
+pub async fn check_parents_stay(
+    context: &mut Context<'_>,
+    [before, after]: [Parent<'_>; 2],
+    rows: &[Row],
+) -> Result<()> {
+    let keys: Vec<Row> = rows.iter().filter_map(|row| key_at(row, &after.1.child_columns)).collect();
+    let missing = without_parent_in(context.txn, context.env, after, &keys).await?;
+    let mut seen = BTreeSet::new();
+    let keys: Vec<Row> = missing.into_iter().map(|at| &keys[at]).filter(|key| seen.insert(*key)).cloned().collect();
+    let earlier = without_parent_in(context.txn, context.env, before, &keys).await?;
+    match (0..keys.len()).find(|at| earlier.binary_search(at).is_err()) {
+        Some(at) => {
+            Err(violation::still_referenced(context.env, before.1, &as_parent(context.env, before.1, &keys[at])?))
+        }
         None => Ok(()),
     }
 }
@@ -157,14 +186,29 @@ async fn without_parent(
     if link.parent.partitioning.is_none() {
         return without_parent_here(txn, env, link, keys).await;
     }
-    let (mut missing, mut partitions) = (Vec::new(), std::collections::BTreeMap::new());
+    let catalog = env.facts.catalog.clone();
+    Box::pin(without_parent_in(txn, env, (&catalog, link), keys)).await
+}
+
+/// As [`without_parent`], partition by partition.
+async fn without_parent_in(
+    txn: &mut Transaction,
+    env: &mut Env,
+    (catalog, link): Parent<'_>,
+    keys: &[Row],
+) -> Result<Vec<usize>> {
+    if link.parent.partitioning.is_none() && !keys.is_empty() {
+        return without_parent_here(txn, env, link, keys).await;
+    }
+    let (mut missing, mut partitions) = (Vec::new(), BTreeMap::new());
     for (at, key) in keys.iter().enumerate() {
-        match super::partition::parent_of_key(env, link, &as_parent(env, link, key)?) {
+        match super::partition::parent_of_key(catalog, link, &as_parent(env, link, key)?) {
             Some(table) => partitions.entry(table.id).or_insert_with(|| (table, Vec::new())).1.push(at),
             None => missing.push(at),
         }
     }
     for (table, places) in partitions.into_values() {
+        crate::catalog::enter_partition(txn, env, &table, quorate_txn::Reliance::Lock).await?;
         let (link, own): (_, Vec<Row>) =
             (link.to_partition(&table)?, places.iter().map(|at| keys[*at].clone()).collect());
         missing.extend(Box::pin(without_parent_here(txn, env, &link, &own)).await?.into_iter().map(|at| places[at]));
@@ -173,7 +217,7 @@ async fn without_parent(
     Ok(missing)
 }
 
-/// The same for a parent that stores rows itself.
+/// As [`without_parent`], for a parent that stores rows itself.
 async fn without_parent_here(
     txn: &mut Transaction,
     env: &mut Env,

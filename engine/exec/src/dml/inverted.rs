@@ -84,9 +84,9 @@ pub(super) async fn write(txn: &mut Transaction, layout: &TableLayout, place: us
                 }
             })?;
             interrupt::turn(8 + batch.count() - before).await?;
-            super::writer::flush(txn, &mut batch, super::writer::BATCH_BYTES).await?;
+            super::store::flush(txn, &mut batch, super::store::BATCH_BYTES).await?;
         }
-        super::writer::flush(txn, &mut batch, 0).await?;
+        super::store::flush(txn, &mut batch, 0).await?;
     }
     Ok(())
 }

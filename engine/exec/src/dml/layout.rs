@@ -4,7 +4,7 @@ use super::super::keys::IndexLayout;
 use super::Row;
 use crate::Env;
 use quorate_planner::catalog::{Index, Table};
-use quorate_planner::plan::BoundIndex;
+use quorate_planner::plan::{BoundIndex, WriteRules};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row;
@@ -66,12 +66,21 @@ impl TableLayout {
 
     /// Appends to a row the values of the predicates and expressions of the indexes. All keys are made of such rows.
     pub fn compute(&self, env: &mut Env, indexes: &[BoundIndex], row: &mut Row) -> Result<()> {
+        self.append_computed(env, indexes, row, false)
+    }
+
+    /// As [`TableLayout::compute`], for a row that is being written. Keys that may be new need EXECUTE.
+    pub(super) fn compute_new(&self, env: &mut Env, rules: &WriteRules, row: &mut Row) -> Result<()> {
+        self.append_computed(env, &rules.indexes, row, rules.has_new_keys)
+    }
+
+    fn append_computed(&self, env: &mut Env, indexes: &[BoundIndex], row: &mut Row, is_new: bool) -> Result<()> {
         if self.computed == 0 {
             return Ok(());
         }
         // An entry is found again by computing it again, perhaps in a session that writes numbers differently.
         let style = std::mem::take(&mut env.types.style);
-        let done = env.without_execute(|env| indexes.iter().try_for_each(|index| append_values(env, index, row)));
+        let done = env.execute_if(is_new, || indexes.iter().try_for_each(|index| append_values(env, index, row)));
         env.types.style = style;
         done?;
         let is_whole = row.len() == self.table.columns.len() + self.computed;

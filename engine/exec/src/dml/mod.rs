@@ -1,13 +1,12 @@
 //! INSERT, UPDATE, DELETE, MERGE: rows to keys and values, with every constraint held.
 //!
 //! ```text
-//!   statement ─► changes of rows ─► TableWriter ─► the transaction's buffer: rows and index entries
+//!   statement ─► changes of rows ─► TableWriter ─► Store ─► the transaction's buffer: rows and index entries
 //!                      ▲                 │
-//!                      └─── cascades ─ events ─► checks of constraints, at the end of the statement
+//!                      └─── cascades ─ events ─► checks of constraints and AFTER triggers, at the end of the statement
 //! ```
-//! * Rows go in batches, one index after the other. UPDATE and DELETE read their whole source first where their writes could disturb
-//!   it (`changed_rows.rs`); INSERT does if it reads what it writes.
-//! * Triggers fire before each row is written and after the events (`trigger.rs`).
+//! * Every row meets the same steps in the same order (`writer.rs`), and leaves its events in one queue (`events.rs`).
+//! * Rows go in batches, one index after the other (`store.rs`). The source reads the statement's snapshot (`changed_rows.rs`).
 //! * Reads that a constraint depends on are validated at commit at every isolation level: by the write of the same key, or as promises.
 //!
 //! Invariant: an error leaves the session to undo the statement's writes; nothing is undone here.
@@ -27,6 +26,7 @@ mod layout;
 mod merge;
 mod partition;
 mod parts;
+mod store;
 mod trigger;
 mod unique;
 mod update;
@@ -35,12 +35,11 @@ mod writer;
 
 pub use deferred::{Deferred, DeferredMark};
 pub use events::{Events, finish_statement};
-pub use foreign_key::{check_children, check_parents};
+pub use foreign_key::{check_children, check_children_in, check_parents, check_parents_stay};
 pub use insert::Inserter;
 pub use inverted::key_prefix;
 pub use layout::TableLayout;
 pub use partition::belongs;
-pub use parts::PartProgram;
 pub use trigger::fire_statement;
 pub use unique::{are_new, find_keys};
 pub use violation::duplicated_key;
@@ -64,10 +63,11 @@ pub async fn run(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>)> {
 
 async fn change_rows(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>)> {
     let program = context.program;
-    if let Some(triggers) = triggers_of(&program.plan.body) {
+    let triggers = triggers_of(&program.plan.body);
+    if let Some(triggers) = triggers {
         Box::pin(trigger::begin(context, triggers, triggers.events)).await?;
     }
-    match &program.plan.body {
+    let done = match &program.plan.body {
         PlanBody::Merge(merge) => Box::pin(merge::run(context, merge)).await,
         PlanBody::Insert(insert) => insert::run(context, insert).await,
         PlanBody::Update(update) => update::run(context, update).await,
@@ -78,7 +78,27 @@ async fn change_rows(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>
         }
         PlanBody::Nothing => Ok((0, None)),
         _ => Err(Error::internal("this statement changes no rows")),
+    };
+    if let (Some(triggers), Ok(_)) = (triggers, &done) {
+        Box::pin(trigger::end(context, triggers, triggers.events)).await?;
     }
+    done
+}
+
+/// Begins a COPY FROM, unless it has begun. Its rows go through an [`Inserter`].
+pub async fn begin_copy(context: &mut Context<'_>) -> Result<()> {
+    match triggers_of(&context.program.plan.body) {
+        Some(triggers) => Box::pin(trigger::begin(context, triggers, triggers.events)).await,
+        None => Ok(()),
+    }
+}
+
+/// Ends a COPY FROM.
+pub async fn finish_copy(context: &mut Context<'_>) -> Result<()> {
+    if let Some(triggers) = triggers_of(&context.program.plan.body) {
+        Box::pin(trigger::end(context, triggers, triggers.events)).await?;
+    }
+    finish_statement(context).await.inspect_err(|_| crate::routine::abandon(context.env))
 }
 
 /// The triggers of the table that a statement names.

@@ -1,36 +1,81 @@
-//! Writes to a partitioned table: each row goes to the writer of the partition that its key leads to.
+//! The way of a row to its partition, and its columns there.
 //!
-//! ```text
-//!   changes in the columns of the named table ─► route ─► in the columns of each partition ─► its TableWriter
-//!                    ▲                                                                             │
-//!                    └── policies, check options, foreign keys that point here ◄── the rows as written
-//! ```
-//! An update whose new key leads elsewhere is a deletion in one partition and an insertion in another.
+//! A partition is known by its place in [`Routing::leaves`]. A table without partitions is its own only one, at place 0.
 
 use super::super::program::Program;
-use super::super::run::Context;
+use super::events::Half;
 use super::layout::TableLayout;
-use super::writer::{Change, TableWriter};
-use super::{Row, cascade, check_option, conflict, violation};
+use super::store::Store;
+use super::writer::Change;
+use super::{Row, violation};
 use crate::Env;
-use quorate_planner::catalog::{Table, TableId};
-use quorate_planner::plan::dml::ConflictUpdate;
+use quorate_planner::catalog::{CatalogView, Table, TableId};
 use quorate_planner::plan::partition::{Leaf, Route, Routing, Split};
-use quorate_planner::plan::{Expr, ForeignKeyLink, OnConflict, PlanBody};
+use quorate_planner::plan::{ForeignKeyLink, PlanBody, WriteRules};
+use quorate_types::Value;
 use quorate_types::error::{Error, Result};
-use quorate_types::{Value, interrupt};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
-/// The layouts of the partitions of a table, by their places in its [`Routing`]; each is made when it is first written.
+/// The layouts of the partitions of a table, by their places; each is made when it is first written.
 #[derive(Debug, Default)]
-pub struct LeafLayouts(OnceLock<Vec<OnceLock<Arc<TableLayout>>>>);
+pub struct LeafLayouts(OnceLock<Vec<OnceLock<Box<TableLayout>>>>);
 
-impl LeafLayouts {
-    fn get(&self, routing: &Routing, leaf: usize) -> Arc<TableLayout> {
-        let all = self.0.get_or_init(|| routing.leaves.iter().map(|_| OnceLock::new()).collect());
-        all[leaf].get_or_init(|| Arc::new(TableLayout::new(routing.leaves[leaf].rules.table.clone()))).clone()
+/// A change in the columns of a partition.
+pub(super) struct Routed {
+    pub leaf: usize,
+    /// The place of the change that it is a copy of.
+    pub origin: usize,
+    pub half: Half,
+    pub change: Change,
+}
+
+/// The partition at a place, of the table that has this layout and these rules.
+pub(super) fn store<'s>(layout: &'s TableLayout, rules: &'s WriteRules, place: usize) -> Store<'s> {
+    let Some(routing) = &rules.routing else { return Store { layout, rules, leaf: None } };
+    let (all, leaf) = (layout.leaves.0.get_or_init(|| vec_of_locks(routing.leaves.len())), &routing.leaves[place]);
+    let layout = all[place].get_or_init(|| Box::new(TableLayout::new(leaf.rules.table.clone())));
+    Store { layout, rules: &leaf.rules, leaf: Some(leaf) }
+}
+
+fn vec_of_locks<T>(count: usize) -> Vec<OnceLock<T>> {
+    std::iter::repeat_with(OnceLock::new).take(count).collect()
+}
+
+/// The partition of the old row of a change, or else of the new one.
+pub(super) fn route(env: &Env, rules: &WriteRules, change: &Change) -> Result<usize> {
+    match (&rules.routing, change) {
+        (None, _) => Ok(0),
+        (Some(routing), Change::Insert(new)) => leaf_of(env, routing, new),
+        (Some(routing), Change::Update { old, .. } | Change::Delete(old)) => leaf_of_stored(env, routing, old),
     }
+}
+
+/// The partition of the new row of an update, whose old row is in `source`.
+pub(super) fn route_again(
+    env: &Env,
+    (rules, source): (&WriteRules, Store<'_>),
+    new: &[Value],
+    is_upsert: bool,
+) -> Result<usize> {
+    if is_upsert && !source.holds(env, &row_in(source.leaf, new))? {
+        let error = Error::unsupported("invalid ON UPDATE specification", "Move the row with an UPDATE.");
+        return Err(
+            error.with_detail("The result tuple would appear in a different partition than the original tuple.")
+        );
+    }
+    rules.routing.as_ref().map_or(Ok(0), |routing| leaf_of(env, routing, new))
+}
+
+/// To a foreign key that points to a table between the statement's and `source`, a move would be a deletion, even within that table.
+pub(super) fn refuse_move(env: &Env, rules: &WriteRules, source: Store<'_>) -> Result<()> {
+    let mut between = source.rules.above.iter().take_while(|split| split.table.id != rules.table.id);
+    let referred = between.find(|split| !split.table.referenced_by.is_empty());
+    let Some(Split { table, .. }) = referred.filter(|_| !env.settings.derived().is_replica) else { return Ok(()) };
+    let message = "cannot move tuple across partitions when a non-root ancestor of the source partition is directly \
+        referenced in a foreign key";
+    let hint = format!("Consider defining the foreign key on table \"{}\".", rules.table.name);
+    Err(Error::unsupported(message, hint).with_detail(format!("A foreign key points to ancestor \"{}\".", table.name)))
 }
 
 /// The place of the partition that stores a row.
@@ -48,6 +93,11 @@ fn leaf_of(env: &Env, routing: &Routing, row: &[Value]) -> Result<usize> {
     }
 }
 
+/// As [`leaf_of`], for a row that exists. It must be found whatever was revoked since it was written.
+fn leaf_of_stored(env: &Env, routing: &Routing, row: &[Value]) -> Result<usize> {
+    env.execute_if(false, || leaf_of(env, routing, row))
+}
+
 /// Whether the tables `above` a partition lead a row to it.
 pub fn belongs(env: &Env, mut partition: TableId, above: &[Split], row: &[Value]) -> Result<bool> {
     for split in above {
@@ -59,15 +109,31 @@ pub fn belongs(env: &Env, mut partition: TableId, above: &[Split], row: &[Value]
     Ok(true)
 }
 
-/// A row of the named table in the columns of a partition.
-fn into_leaf(leaf: &Leaf, row: &[Value]) -> Row {
+/// A row of the named table in the columns of a partition, or of the table itself.
+pub(super) fn row_in(leaf: Option<&Leaf>, row: &[Value]) -> Row {
+    let Some(leaf) = leaf else { return row.to_vec() };
     leaf.places.iter().map(|place| place.map_or(Value::Null, |place| row[place].clone())).collect()
 }
 
-/// A row of a partition in the columns of the named table.
-pub(super) fn from_leaf(leaf: &Leaf, table: &Table, row: Row) -> Row {
+/// A change of the named table as one of a partition. A row that `arrives` from another is inserted, with a new row id.
+pub(super) fn change_in(leaf: &Leaf, change: &Change, arrives: bool) -> Change {
+    let own = |row: &Row| row_in(Some(leaf), row);
+    match change {
+        Change::Update { old, new } if !arrives => Change::Update { old: own(old), new: own(new) },
+        Change::Delete(old) => Change::Delete(own(old)),
+        Change::Insert(new) | Change::Update { new, .. } => {
+            let mut row = own(new);
+            let columns = leaf.rules.table.columns.iter().zip(&mut row);
+            columns.filter(|(column, _)| column.hidden).for_each(|(_, rowid)| *rowid = Value::Null);
+            Change::Insert(row)
+        }
+    }
+}
+
+/// A row of a partition in the columns of `table`, which has the partition's at `places`.
+pub(super) fn row_above(table: &Table, places: &[Option<usize>], row: Row) -> Row {
     let mut out = vec![Value::Null; table.columns.len()];
-    for (place, value) in leaf.places.iter().zip(row) {
+    for (place, value) in places.iter().zip(row) {
         if let Some(place) = place {
             out[*place] = value;
         }
@@ -75,212 +141,41 @@ pub(super) fn from_leaf(leaf: &Leaf, table: &Table, row: Row) -> Row {
     out
 }
 
+/// Gives the new row of a change the values that [`Store::complete`] has put into its copy.
+pub(super) fn copy_completed(store: Store<'_>, copy: &[Value], change: &mut Change) {
+    let (Some(leaf), Change::Insert(new) | Change::Update { new, .. }) = (store.leaf, change) else { return };
+    for own in store.rules.generated.iter().map(|(place, _)| *place).chain(store.layout.rowid) {
+        if let Some(place) = leaf.places[own] {
+            new[place] = copy[own].clone();
+        }
+    }
+}
+
+/// The changes of each partition, in order, with their origins.
+pub(super) fn batches(routed: Vec<Routed>) -> impl Iterator<Item = (usize, Vec<Change>, Vec<(usize, Half)>)> {
+    let mut batches = BTreeMap::<usize, (Vec<Change>, Vec<(usize, Half)>)>::new();
+    for Routed { leaf, origin, half, change } in routed {
+        batches.entry(leaf).or_default().extend([(change, (origin, half))]);
+    }
+    batches.into_iter().map(|(leaf, (changes, origins))| (leaf, changes, origins))
+}
+
 /// The key under which a row of the table that a program changes is stored.
 pub(super) fn row_key(env: &Env, program: &Program, layout: &TableLayout, row: &[Value]) -> Result<Vec<u8>> {
-    let routing = match &program.plan.body {
-        PlanBody::Update(update) => update.rules.routing.as_deref(),
-        PlanBody::Delete(delete) => delete.rules.routing.as_deref(),
-        PlanBody::Merge(merge) => merge.rules.routing.as_deref(),
-        _ => None,
+    let rules = match &program.plan.body {
+        PlanBody::Update(update) => &update.rules,
+        PlanBody::Delete(delete) => &delete.rules,
+        PlanBody::Merge(merge) => &merge.rules,
+        _ => return Ok(layout.primary.row_key(row)),
     };
-    let Some(routing) = routing else { return Ok(layout.primary.row_key(row)) };
-    let leaf = leaf_of(env, routing, row)?;
-    Ok(layout.leaves.get(routing, leaf).primary.row_key(&into_leaf(&routing.leaves[leaf], row)))
-}
-
-/// The changes of one partition, each with the place of the change that it comes from.
-type Batch = (Vec<Change>, Vec<usize>);
-
-/// As [`TableWriter::apply`].
-pub(super) async fn apply(
-    context: &mut Context<'_>,
-    writer: &mut TableWriter<'_>,
-    routing: &Routing,
-    changes: &mut [Change],
-) -> Result<()> {
-    let has_updates = changes.iter().any(|change| matches!(change, Change::Update { .. }));
-    if has_updates && routing.leaves.iter().any(|leaf| leaf.rules.has_triggers_before()) {
-        for (place, change) in changes.iter_mut().enumerate() {
-            writer.place = place;
-            if !Box::pin(write_after_triggers(context, writer.layout.clone(), routing, change)).await? {
-                writer.skipped.push(place);
-            }
-        }
-    } else {
-        write_batches(context, writer, routing, changes).await?;
-    }
-    Box::pin(writer.fill_transition_tables(context, changes)).await?;
-    finish(context, writer, changes).await
-}
-
-/// Writes one change; false if a trigger skips it. The BEFORE UPDATE triggers of the old partition fire first, since they may
-/// decide the new one.
-async fn write_after_triggers(
-    context: &mut Context<'_>,
-    layout: Arc<TableLayout>,
-    routing: &Routing,
-    change: &mut Change,
-) -> Result<bool> {
-    let writer_of = |place: usize| TableWriter::new(layout.leaves.get(routing, place), &routing.leaves[place].rules);
-    if let Change::Update { old, new } = change {
-        let place = leaf_of(context.env, routing, old)?;
-        let (leaf, mut below) = (&routing.leaves[place], writer_of(place));
-        let mut own = Change::Update { old: into_leaf(leaf, old), new: into_leaf(leaf, new) };
-        if !below.before_row(context, &mut own).await? {
-            return Ok(false);
-        }
-        *new = from_leaf(leaf, &layout.table, own.row().clone());
-        if leaf_of(context.env, routing, new)? == place {
-            below.apply_plainly(context, std::slice::from_mut(&mut own)).await?;
-            *new = from_leaf(leaf, &layout.table, own.into_row());
-            return Ok(true);
-        }
-    }
-    for (place, mut own) in routed(context.env, routing, change)?.into_iter().flatten() {
-        let mut below = writer_of(place);
-        Box::pin(below.apply_here(context, std::slice::from_mut(&mut own))).await?;
-        if !below.skipped.is_empty() {
-            return Ok(false);
-        }
-        if let (Change::Insert(row) | Change::Update { new: row, .. }, Some(_)) = (&mut *change, own.after()) {
-            *row = from_leaf(&routing.leaves[place], &layout.table, own.into_row());
-        }
-    }
-    Ok(true)
-}
-
-async fn write_batches(
-    context: &mut Context<'_>,
-    writer: &mut TableWriter<'_>,
-    routing: &Routing,
-    changes: &mut [Change],
-) -> Result<()> {
-    let mut batches = BTreeMap::<usize, Batch>::new();
-    for (place, change) in changes.iter().enumerate() {
-        interrupt::turn(1).await?;
-        writer.place = place;
-        for (leaf, own) in routed(context.env, routing, change)?.into_iter().flatten() {
-            let (changes, origins) = batches.entry(leaf).or_default();
-            changes.push(own);
-            origins.push(place);
-        }
-    }
-    for (place, (mut own, origins)) in batches {
-        let leaf = &routing.leaves[place];
-        let mut below = TableWriter::new(writer.layout.leaves.get(routing, place), &leaf.rules);
-        let written = below.apply_here(context, &mut own).await;
-        writer.place = origins.get(below.place).copied().unwrap_or_default();
-        written?;
-        writer.skipped.extend(below.skipped.iter().map(|place| origins[*place]));
-        for (written, origin) in own.into_iter().zip(origins) {
-            if let (Change::Insert(row) | Change::Update { new: row, .. }, Some(_)) =
-                (&mut changes[origin], written.after())
-            {
-                *row = from_leaf(leaf, &writer.layout.table, written.into_row());
-            }
-        }
-    }
-    writer.skipped.sort_unstable();
-    Ok(())
-}
-
-/// The one or two changes of partitions that a change of the named table is.
-fn routed(env: &Env, routing: &Routing, change: &Change) -> Result<[Option<(usize, Change)>; 2]> {
-    let place = |row: &Row| leaf_of(env, routing, row).map(|leaf| (leaf, into_leaf(&routing.leaves[leaf], row)));
-    Ok(match (change.before().map(place).transpose()?, change.after().map(place).transpose()?) {
-        (Some((from, old)), Some((to, new))) if from == to => [Some((to, Change::Update { old, new })), None],
-        (old, new) => {
-            let insert = |(leaf, mut row): (usize, Row)| {
-                let columns = routing.leaves[leaf].rules.table.columns.iter();
-                columns.zip(&mut row).filter(|(column, _)| column.hidden).for_each(|(_, rowid)| *rowid = Value::Null);
-                (leaf, Change::Insert(row))
-            };
-            [old.map(|(leaf, row)| (leaf, Change::Delete(row))), new.map(insert)]
-        }
-    })
-}
-
-/// The rules of the named table itself, for rows that its partitions have written.
-async fn finish(context: &mut Context<'_>, writer: &TableWriter<'_>, changes: &[Change]) -> Result<()> {
-    let rules = writer.rules;
-    check_option::must_pass(context, rules, changes).await?;
-    for check in &rules.check_options {
-        check_option::must_hold(context, &rules.table, check, changes).await?;
-    }
-    if context.env.settings.derived().is_replica {
-        return Ok(());
-    }
-    cascade::parents_written(context.env, rules.table.id, &rules.referenced_by, changes)
-}
-
-/// As [`conflict::apply`]. Rows keep their order, so each run of rows for one partition is a batch, unless it has
-/// BEFORE triggers.
-pub(super) async fn upsert(
-    context: &mut Context<'_>,
-    writer: &mut TableWriter<'_>,
-    (routing, clause): (&Routing, &OnConflict),
-    changes: &mut Vec<Change>,
-    touched: &mut BTreeSet<Vec<u8>>,
-) -> Result<()> {
-    let rules = writer.rules;
-    check_option::must_pass(context, rules, changes).await?;
-    let mut runs: Vec<(usize, Vec<Change>)> = Vec::new();
-    for change in std::mem::take(changes) {
-        let leaf = leaf_of(context.env, routing, change.row())?;
-        let own = Change::Insert(into_leaf(&routing.leaves[leaf], change.row()));
-        match runs.last_mut() {
-            Some((last, run)) if *last == leaf && !routing.leaves[leaf].rules.has_triggers_before() => run.push(own),
-            _ => runs.push((leaf, vec![own])),
-        }
-    }
-    for (place, mut run) in runs {
-        let leaf = &routing.leaves[place];
-        let mut below = TableWriter::new(writer.layout.leaves.get(routing, place), &leaf.rules);
-        below.named = Some((rules, leaf));
-        let clause = clause_of(leaf, &rules.table, clause)?;
-        Box::pin(conflict::apply(context, &mut below, &clause, &mut run, touched)).await?;
-        let above = |row| from_leaf(leaf, &rules.table, row);
-        changes.extend(run.into_iter().map(|change| match change {
-            Change::Update { old, new } => Change::Update { old: above(old), new: above(new) },
-            other => Change::Insert(above(other.into_row())),
-        }));
-    }
-    finish(context, writer, changes).await
-}
-
-/// ON CONFLICT over the columns and indexes of a partition.
-fn clause_of(leaf: &Leaf, table: &Table, clause: &OnConflict) -> Result<OnConflict> {
-    let parts = |arbiters: &Vec<_>| {
-        leaf.indexes.iter().filter(|(above, _)| arbiters.contains(above)).map(|(_, own)| *own).collect()
-    };
-    let arbiters = clause.arbiters.as_ref().map(parts);
-    let Some(update) = &clause.update else { return Ok(OnConflict { arbiters, update: None }) };
-    let (width, own_width) = (table.columns.len(), leaf.places.len());
-    let own = |place: usize| leaf.places.iter().position(|above| *above == Some(place)).unwrap_or(place);
-    if update.query.is_some() && (width != own_width || (0..width).any(|place| own(place) != place)) {
-        let message = "a subquery in DO UPDATE is not supported for a partition with columns in another order";
-        return Err(Error::unsupported(message, "Insert into the partition itself."));
-    }
-    let moved = |expr: &Expr| {
-        let mut expr = expr.clone();
-        expr.transform(&mut |part| {
-            if let (Expr::Column { slot, .. }, None) = (part, &update.query) {
-                *slot = own(*slot % width) + *slot / width * own_width;
-            }
-        });
-        expr
-    };
-    let set = update.set.iter().map(|(place, value)| (own(*place), moved(value))).collect();
-    let filter = update.filter.as_ref().map(moved);
-    Ok(OnConflict {
-        arbiters,
-        update: Some(ConflictUpdate { set, filter, query: update.query.clone(), lock: update.lock }),
-    })
+    let Some(routing) = &rules.routing else { return Ok(layout.primary.row_key(row)) };
+    let store = store(layout, rules, leaf_of_stored(env, routing, row)?);
+    Ok(store.layout.primary.row_key(&row_in(store.leaf, row)))
 }
 
 /// The partition that would have the row with this key, for a foreign key to a partitioned table. A unique key has all columns of
 /// the partition keys.
-pub(super) fn parent_of_key(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Option<Arc<Table>> {
+pub(super) fn parent_of_key(catalog: &CatalogView, link: &ForeignKeyLink, key: &[Value]) -> Option<Arc<Table>> {
     let mut table = &link.parent;
     while let Some(partitioning) = &table.partitioning {
         let value = |column| {
@@ -288,7 +183,7 @@ pub(super) fn parent_of_key(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> 
             Some(key[link.parent_columns.iter().position(|own| *own == place)?].clone())
         };
         let values: Row = partitioning.keys.iter().map(|key| value(key.column)).collect::<Option<_>>()?;
-        table = env.facts.catalog.table(partitioning.table_for(&values)?)?;
+        table = catalog.table(partitioning.table_for(&values)?)?;
     }
     Some(table.clone())
 }

@@ -1,30 +1,36 @@
 //! Triggers.
 //!
 //! ```text
-//!   BEFORE STATEMENT ─► for each row: BEFORE ROW or INSTEAD OF ─► write ─► queue
-//!                    ─► cascades and checks ─► AFTER ROW ─► AFTER STATEMENT          deferred ones: at the commit
+//!   BEFORE STATEMENT ─► for each row: BEFORE ROW or INSTEAD OF ─► write ─► AFTER ROW is queued ─► AFTER STATEMENT is queued
 //! ```
 //! A BEFORE ROW trigger must see the rows before its own. Most only compute, so rows stay in their batch until a trigger is about
 //! to look at a table: it pauses, the batch is written, and it goes on.
+//!
+//! A cascade is a statement too, but all that make one kind of change to one table count as one: BEFORE STATEMENT fires for the
+//! first, and AFTER STATEMENT behind the last. Once a trigger has seen their transition tables, the next one begins anew.
 
 use super::super::memory::LISTED;
 use super::super::routine::{Authority, Host, Invocation, as_owner};
 use super::super::{Context, Env, Row};
-use super::events::{Cause, Check, check_later};
+use super::events::{Turn, Work, queue};
+use super::partition::row_in;
+use super::store::Store;
 use super::writer::{Change, TableWriter};
-use quorate_planner::catalog::RoleId;
 use quorate_planner::catalog::trigger::{Events, Timing, Trigger};
+use quorate_planner::catalog::{Deferral, RoleId, TableId};
 use quorate_planner::plan::Triggers;
 use quorate_txn::{Client, LockMode, LockWait, Transaction};
-use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::error::{Error, Result};
 use quorate_types::{Array, Type, Value, interrupt};
-use std::collections::VecDeque;
-use std::ops::Range;
+use std::collections::BTreeMap;
 use std::sync::Arc;
+
+/// The name by which PostgreSQL sorts the checks and actions of foreign keys among the triggers of a row.
+const OF_FOREIGN_KEYS: &str = "RI_ConstraintTrigger";
 
 /// One trigger for one event.
 #[derive(Clone, Debug)]
-pub(super) struct Firing {
+struct Firing {
     triggers: Arc<Triggers>,
     place: usize,
     event: Events,
@@ -32,29 +38,48 @@ pub(super) struct Firing {
     issuer: (Authority, RoleId),
 }
 
-/// The triggers that wait for the end of a statement.
+/// An AFTER trigger whose WHEN has held.
+#[derive(Debug)]
+pub(super) struct Queued {
+    firing: Firing,
+    /// The old and the new row.
+    rows: [Value; 2],
+    /// Its place in [`Statements`], and how often that had ended by then.
+    statement: (usize, u64),
+}
+
+/// The changes that a statement and its cascades make to tables with triggers.
 #[derive(Default)]
-pub(super) struct Pending {
-    /// Each with the old and the new row.
-    rows: VecDeque<(Firing, [Value; 2])>,
-    changes: Vec<Changed>,
+pub(super) struct Statements {
+    all: Vec<Statement>,
+    /// The places of those that may get more rows, by table and event.
+    open: BTreeMap<(TableId, u8), usize>,
 }
 
-/// One kind of change that a statement makes to one table.
-struct Changed {
-    triggers: Arc<Triggers>,
-    event: Events,
+/// One kind of change to one table.
+struct Statement {
     /// The old and the new rows, if a trigger has transition tables.
-    tables: Option<[Vec<Value>; 2]>,
+    rows: Option<[Vec<Value>; 2]>,
+    /// These rows as arrays, once a trigger has asked for them.
+    tables: Option<[Value; 2]>,
+    ends: u64,
 }
 
-impl Pending {
-    pub(super) fn is_empty(&self) -> bool {
-        self.changes.is_empty()
+impl Statements {
+    /// Whether this is a statement trigger that has been queued again since.
+    pub(super) fn is_replaced(&self, queued: &Queued) -> bool {
+        !queued.firing.trigger().for_each_row && self.all[queued.statement.0].ends != queued.statement.1
     }
 
-    fn place_of(&self, triggers: &Triggers, event: Events) -> Option<usize> {
-        self.changes.iter().position(|known| known.triggers.table.id == triggers.table.id && known.event == event)
+    /// The transition tables, if the trigger has any. They take no more rows then.
+    fn tables_for(&mut self, queued: &Queued) -> Option<[Value; 2]> {
+        let (firing, statement) = (&queued.firing, &mut self.all[queued.statement.0]);
+        firing.triggers.list[firing.place].call.tables.first()?;
+        if let Some(rows) = statement.rows.take() {
+            statement.tables = Some(rows.map(|rows| Value::Array(Arc::new(Array::new(Type::Record, rows)))));
+            self.open.remove(&(firing.triggers.table.id, firing.event.0));
+        }
+        statement.tables.clone()
     }
 }
 
@@ -118,23 +143,8 @@ impl Firing {
         Ok(Invocation::new(env, &self.triggers.list[self.place].call, variables)?.with_tables(tables))
     }
 
-    /// Fires a deferred trigger. Its role is that of its statement if a SECURITY DEFINER routine has begun or ended since.
-    pub(super) async fn fire_deferred(
-        &self,
-        host: (&mut Transaction, &Client),
-        env: &mut Env,
-        rows: [Value; 2],
-    ) -> Result<()> {
-        env.nesting.authority.refuse_restricted("fire deferred trigger")?;
-        if [self.issuer.0, env.nesting.authority] == [Authority::Session; 2] {
-            return self.fire(host, env, rows, None).await;
-        }
-        let env = &mut *as_owner(env, Some(self.issuer.1), Authority::Definer)?;
-        self.fire(host, env, rows, None).await
-    }
-
     /// Fires a trigger whose result does not count.
-    pub(super) async fn fire(
+    async fn fire(
         &self,
         (txn, client): (&mut Transaction, &Client),
         env: &mut Env,
@@ -145,37 +155,98 @@ impl Firing {
     }
 }
 
-/// Fires the statement triggers of one timing.
+impl Queued {
+    pub(super) fn table(&self) -> TableId {
+        self.firing.triggers.table.id
+    }
+
+    /// Its id and timing, if it is a constraint trigger.
+    pub(super) fn constraint(&self) -> Option<(u32, Deferral)> {
+        Some((self.firing.trigger().id, self.firing.trigger().deferral?))
+    }
+
+    /// As [`Work::size`].
+    pub(super) fn size(&self) -> (&[Value], usize) {
+        (&self.rows, 0)
+    }
+
+    pub(super) async fn fire(self, context: &mut Context<'_>) -> Result<()> {
+        let tables = context.env.events.statements.tables_for(&self);
+        self.firing.fire((&mut *context.txn, context.client), context.env, self.rows, tables.as_ref()).await
+    }
+
+    /// Fires it after its statement, unless it was dropped. Its role is that of the statement if a SECURITY DEFINER routine has
+    /// begun or ended since.
+    pub(super) async fn fire_deferred(&self, host: (&mut Transaction, &Client), env: &mut Env) -> Result<()> {
+        let (firing, rows) = (&self.firing, self.rows.clone());
+        if env.facts.catalog.trigger(firing.trigger().id).is_none() {
+            return Ok(());
+        }
+        env.nesting.authority.refuse_restricted("fire deferred trigger")?;
+        if [firing.issuer.0, env.nesting.authority] == [Authority::Session; 2] {
+            return firing.fire(host, env, rows, None).await;
+        }
+        let env = &mut *as_owner(env, Some(firing.issuer.1), Authority::Definer)?;
+        firing.fire(host, env, rows, None).await
+    }
+}
+
+/// Fires the statement triggers of one timing at once.
 pub async fn fire_statement(
     context: &mut Context<'_>,
     triggers: &Arc<Triggers>,
     (timing, event): (Timing, Events),
-    tables: Option<&[Value; 2]>,
 ) -> Result<()> {
     for firing in Firing::all(context.env, triggers, event, timing, false) {
         if firing.applies(context, &Default::default()).await? {
-            firing.fire((&mut *context.txn, context.client), context.env, Default::default(), tables).await?;
+            firing.fire((&mut *context.txn, context.client), context.env, Default::default(), None).await?;
         }
     }
     Ok(())
 }
 
-/// Begins those of these kinds of changes that the statement has not made to the table yet.
+/// Begins these kinds of changes to a table.
 pub(super) async fn begin(context: &mut Context<'_>, triggers: &Arc<Triggers>, events: Events) -> Result<()> {
     for event in [Events::INSERT, Events::UPDATE, Events::DELETE] {
-        if !events.has(event) || context.env.events.triggers.place_of(triggers, event).is_some() {
-            continue;
+        if events.has(event) {
+            begin_one(context, triggers, event).await?;
         }
-        let has_tables =
-            triggers.list.iter().any(|bound| bound.trigger.events.has(event) && !bound.call.tables.is_empty());
-        let changed = Changed { triggers: triggers.clone(), event, tables: has_tables.then(Default::default) };
-        context.env.events.triggers.changes.push(changed);
-        fire_statement(context, triggers, (Timing::Before, event), None).await?;
     }
     Ok(())
 }
 
-fn event_of(change: &Change) -> Events {
+/// Begins one kind of change unless it is under way; its place in [`Statements`].
+async fn begin_one(context: &mut Context<'_>, triggers: &Arc<Triggers>, event: Events) -> Result<usize> {
+    let Statements { all, open } = &mut context.env.events.statements;
+    let place = *open.entry((triggers.table.id, event.0)).or_insert(all.len());
+    if place == all.len() {
+        let has_tables = triggers.list.iter().any(|it| it.trigger.events.has(event) && !it.call.tables.is_empty());
+        all.push(Statement { rows: has_tables.then(Default::default), tables: None, ends: 0 });
+        fire_statement(context, triggers, (Timing::Before, event)).await?;
+    }
+    Ok(place)
+}
+
+/// Ends these kinds of changes, the last first: their AFTER STATEMENT triggers go to the back of the queue.
+pub(super) async fn end(context: &mut Context<'_>, triggers: &Arc<Triggers>, events: Events) -> Result<()> {
+    for event in [Events::DELETE, Events::UPDATE, Events::INSERT] {
+        if !events.has(event) {
+            continue;
+        }
+        let place = begin_one(context, triggers, event).await?;
+        context.env.events.statements.all[place].ends += 1;
+        let statement = (place, context.env.events.statements.all[place].ends);
+        for firing in Firing::all(context.env, triggers, event, Timing::After, false) {
+            if firing.applies(context, &Default::default()).await? {
+                let queued = Queued { firing, rows: Default::default(), statement };
+                queue(context.env, 0, Turn::Trigger, Work::Trigger(queued))?;
+            }
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn event_of(change: &Change) -> Events {
     match change {
         Change::Insert(_) => Events::INSERT,
         Change::Update { .. } => Events::UPDATE,
@@ -183,36 +254,43 @@ fn event_of(change: &Change) -> Events {
     }
 }
 
-/// The old and the new row of a change as values, without the hidden column.
-fn rows_of(triggers: &Triggers, change: &Change) -> [Value; 2] {
-    let width = triggers.table.visible_columns().count();
-    [change.before(), change.after()].map(|row| row.map_or(Value::Null, |row| Value::Record(row[..width].into())))
+/// A row as a trigger of the table sees it, without the hidden column.
+fn record(triggers: &Triggers, row: Option<&Row>) -> Value {
+    row.map_or(Value::Null, |row| Value::Record(row[..triggers.table.visible_columns().count()].into()))
 }
 
-/// Queues the AFTER ROW triggers of rows that were written.
+/// Adds rows that were written to the transition tables, and queues their AFTER ROW triggers.
 pub(super) async fn rows_written(
     context: &mut Context<'_>,
     triggers: &Arc<Triggers>,
     changes: &[Change],
 ) -> Result<()> {
+    let mut end = 0;
     for changes in changes.chunk_by(|one, other| event_of(one) == event_of(other)) {
-        let event = event_of(&changes[0]);
-        begin(context, triggers, event).await?;
+        let (event, first) = (event_of(&changes[0]), end);
+        end += changes.len();
+        let place = begin_one(context, triggers, event).await?;
         let firings = Firing::all(context.env, triggers, event, Timing::After, true);
-        let place = context.env.events.triggers.place_of(triggers, event).unwrap_or_default();
-        if firings.is_empty() && context.env.events.triggers.changes[place].tables.is_none() {
+        if firings.is_empty() && context.env.events.statements.all[place].rows.is_none() {
             continue;
         }
-        for change in changes {
+        for (at, change) in (first..).zip(changes) {
             interrupt::turn(8).await?;
-            let rows = rows_of(triggers, change);
-            context.env.memory.charge(&rows, (1 + firings.len()) * 2 * LISTED)?;
-            for (table, row) in context.env.events.triggers.changes[place].tables.iter_mut().flatten().zip(&rows) {
-                table.extend((!row.is_null()).then(|| row.clone()));
+            let rows = [record(triggers, change.before()), record(triggers, change.after())];
+            if let Some(tables) = &mut context.env.events.statements.all[place].rows {
+                context.env.memory.charge(&rows, 2 * LISTED)?;
+                tables
+                    .iter_mut()
+                    .zip(&rows)
+                    .for_each(|(table, row)| table.extend((!row.is_null()).then(|| row.clone())));
             }
             for firing in &firings {
                 if firing.applies(context, &rows).await? {
-                    queue(context.env, firing.clone(), rows.clone())?;
+                    queue_row(
+                        context.env,
+                        at,
+                        Queued { firing: firing.clone(), rows: rows.clone(), statement: (place, 0) },
+                    )?;
                 }
             }
         }
@@ -220,178 +298,100 @@ pub(super) async fn rows_written(
     Ok(())
 }
 
-fn queue(env: &mut Env, firing: Firing, rows: [Value; 2]) -> Result<()> {
-    let (table, constraint, deferral) =
-        (firing.triggers.table.id, firing.trigger().id, firing.trigger().deferral.unwrap_or_default());
-    if env.facts.deferred.defers(constraint, deferral) {
+fn queue_row(env: &mut Env, row: usize, queued: Queued) -> Result<()> {
+    if queued.constraint().is_some_and(|(id, deferral)| env.facts.deferred.defers(id, deferral)) {
         env.nesting.authority.refuse_restricted("fire deferred trigger")?;
-        return check_later(
-            env,
-            Check { table, constraint, deferral, values: rows.into(), cause: Cause::Trigger(firing) },
-        );
     }
-    env.events.triggers.rows.push_back((firing, rows));
-    Ok(())
-}
-
-/// Fires the AFTER triggers of a statement.
-pub(super) async fn finish(context: &mut Context<'_>) -> Result<()> {
-    let mut pending = std::mem::take(&mut context.env.events.triggers);
-    let as_array = |rows: Vec<Value>| Value::Array(Arc::new(Array::new(Type::Record, rows)));
-    let tables: Vec<Option<[Value; 2]>> =
-        pending.changes.iter_mut().map(|it| it.tables.take().map(|rows| rows.map(as_array))).collect();
-    while let Some((firing, rows)) = pending.rows.pop_front() {
-        let own = pending.place_of(&firing.triggers, firing.event).and_then(|place| tables[place].as_ref());
-        firing.fire((&mut *context.txn, context.client), context.env, rows, own).await?;
-    }
-    // Of the changes to one table, PostgreSQL ends first what it began last.
-    for group in pending.changes.chunk_by(|one, other| one.triggers.table.id == other.triggers.table.id) {
-        for Changed { triggers, event, .. } in group.iter().rev() {
-            let own = pending.place_of(triggers, *event).and_then(|place| tables[place].as_ref());
-            fire_statement(context, triggers, (Timing::After, *event), own).await?;
-        }
-    }
-    Ok(())
+    let is_early = queued.firing.trigger().name.as_str() < OF_FOREIGN_KEYS;
+    queue(env, row, if is_early { Turn::EarlyTrigger } else { Turn::Trigger }, Work::Trigger(queued))
 }
 
 impl TableWriter<'_> {
-    /// Whether code runs between reading a row and writing it.
-    pub(super) fn is_reentrant(&self, context: &Context<'_>) -> bool {
-        self.rules.has_triggers_before() || context.env.nesting.calls.may_write()
-    }
-
-    /// Takes out of a list, which has an item for each change of the last batch, those of the changes that triggers skipped.
-    pub(super) fn drop_skipped<T>(&self, items: &mut Vec<T>) {
-        if !self.skipped.is_empty() {
-            let mut places = 0..;
-            items.retain(|_| places.next().is_some_and(|place| self.skipped.binary_search(&place).is_err()));
-        }
-    }
-
-    /// Shows the rows that went to partitions to the statement triggers of the table above them.
-    pub(super) async fn fill_transition_tables(&self, context: &mut Context<'_>, changes: &[Change]) -> Result<()> {
-        let Some(triggers) = &self.rules.triggers else { return Ok(()) };
-        for at in (0..changes.len()).filter(|at| self.skipped.binary_search(at).is_err()) {
-            rows_written(context, triggers, &changes[at..=at]).await?;
-        }
-        Ok(())
-    }
-
-    /// As `apply`, for a statement with triggers or with functions that write.
-    pub(super) async fn apply_with_triggers(
+    /// Fires the BEFORE ROW or INSTEAD OF triggers of one table for the change at `at`, which they may alter; false if it is to be
+    /// skipped. The changes that wait are written if a trigger may look at them.
+    pub(super) async fn before_row(
         &mut self,
         context: &mut Context<'_>,
+        store: Store<'_>,
+        event: Events,
         changes: &mut [Change],
-    ) -> Result<()> {
-        self.skipped.clear();
-        let mut first = 0;
-        for at in 0..changes.len() {
-            if !self.fire_before(context, changes, &mut first, at).await? {
-                self.write_part(context, changes, first..at).await?;
-                self.skipped.push(at);
-                first = at + 1;
-            }
-        }
-        let rest = first..changes.len();
-        self.write_part(context, changes, rest).await
-    }
-
-    /// Fires the BEFORE ROW triggers of one change, which may alter it; false if it is to be skipped.
-    pub(super) async fn before_row(&mut self, context: &mut Context<'_>, change: &mut Change) -> Result<bool> {
-        if !self.is_reentrant(context) {
-            return Ok(true);
-        }
-        let changes = std::slice::from_mut(change);
-        let goes_on = Box::pin(self.fire_before(context, changes, &mut 0, 0)).await?;
-        if goes_on {
-            Box::pin(self.must_be_unchanged(context, changes)).await?;
-        }
-        Ok(goes_on)
-    }
-
-    /// The same for the change at `at`. Those from `first` on are not written yet, and are if a trigger may look at them.
-    async fn fire_before(
-        &mut self,
-        context: &mut Context<'_>,
-        changes: &mut [Change],
-        first: &mut usize,
         at: usize,
     ) -> Result<bool> {
-        let Some(triggers) = self.rules.triggers.clone() else { return Ok(true) };
-        let (event, is_view) = (event_of(&changes[at]), triggers.table.view.is_some());
-        begin(context, &triggers, event).await?;
-        let firings =
-            Firing::all(context.env, &triggers, event, if is_view { Timing::Instead } else { Timing::Before }, true);
-        for firing in firings {
-            self.place = at;
+        let Some(triggers) = store.rules.triggers.as_ref().filter(|it| it.precede_rows()) else { return Ok(true) };
+        let timing = if triggers.table.view.is_some() { Timing::Instead } else { Timing::Before };
+        for firing in Firing::all(context.env, triggers, event, timing, true) {
             if triggers.list[firing.place].condition.as_ref().is_some_and(|it| it.calls_routine()) {
-                self.write_part(context, changes, std::mem::replace(first, at)..at).await?;
+                self.flush(context, changes, at).await?;
             }
-            let rows = rows_of(&triggers, &changes[at]);
+            let seen = |row: Option<&Row>| match (row, store.leaf) {
+                (Some(row), Some(leaf)) => record(triggers, Some(&row_in(Some(leaf), row))),
+                _ => record(triggers, row),
+            };
+            let old = seen(changes[at].before().filter(|_| event != Events::INSERT));
+            let rows = [old, seen(changes[at].after().filter(|_| event != Events::DELETE))];
             if !firing.applies(context, &rows).await? {
                 continue;
             }
-            let (mut invocation, mut result) = (firing.invocation(context.env, rows, None)?, None);
-            if *first < at {
-                result = invocation
-                    .compute(Host { txn: Some(&mut *context.txn), client: context.client }, context.env)
-                    .await?;
+            let invocation = firing.invocation(context.env, rows, None)?;
+            let Value::Record(values) = self.call_before(context, invocation, changes, at).await? else {
+                return Ok(false);
+            };
+            if event == Events::INSERT && triggers.table.triggers.iter().all(|own| own.id != firing.trigger().id) {
+                refuse_other_partition(context.env, store, &firing, &values)?;
             }
-            if result.is_none() {
-                self.write_part(context, changes, std::mem::replace(first, at)..at).await?;
-                result = Some(
-                    invocation.run(Host { txn: Some(&mut *context.txn), client: context.client }, context.env).await?,
-                );
+            if let (Change::Insert(new) | Change::Update { new, .. }, false) =
+                (&mut changes[at], event == Events::DELETE)
+            {
+                for (own, value) in values.iter().enumerate() {
+                    new[store.leaf.and_then(|leaf| leaf.places[own]).unwrap_or(own)].clone_from(value);
+                }
             }
-            let Some(Value::Record(values)) = result else { return Ok(false) };
-            if let Change::Insert(new) | Change::Update { new, .. } = &mut changes[at] {
-                new.iter_mut().zip(values.iter()).for_each(|(own, value)| own.clone_from(value));
-            }
+        }
+        if let (Change::Update { old, new }, true) = (&changes[at], event == Events::UPDATE) {
+            lock_changed_key(context, store, old, new).await?;
         }
         Ok(true)
     }
 
-    async fn write_part(
+    async fn call_before(
         &mut self,
         context: &mut Context<'_>,
+        mut invocation: Invocation,
         changes: &mut [Change],
-        part: Range<usize>,
-    ) -> Result<()> {
-        if part.is_empty() || self.layout.table.plain_view().is_some() {
-            return Ok(());
+        at: usize,
+    ) -> Result<Value> {
+        if self.has_admitted(at) {
+            let host = Host { txn: Some(&mut *context.txn), client: context.client };
+            if let Some(result) = invocation.compute(host, context.env).await? {
+                return Ok(result);
+            }
+            self.flush(context, changes, at).await?;
         }
-        let (first, changes) = (part.start, &mut changes[part]);
-        self.must_be_unchanged(context, changes).await?;
-        let written = Box::pin(self.apply_plainly(context, changes)).await;
-        self.place += first;
-        written
+        invocation.run(Host { txn: Some(&mut *context.txn), client: context.client }, context.env).await
     }
+}
 
-    /// The old rows were read before the code ran that may have changed them; their index entries are found by them. A trigger
-    /// that changes a key also needs a stronger lock than its statement took.
-    async fn must_be_unchanged(&mut self, context: &mut Context<'_>, changes: &[Change]) -> Result<()> {
-        let (layout, table) = (&self.layout, &self.layout.table);
-        let may_differ = context.env.effects.get_mut().nested.written.contains(&table.id);
-        let keys: Vec<usize> = match self.rules.triggers.is_some() && !table.referenced_by.is_empty() {
-            true => {
-                table.all_indexes().filter(|index| index.unique).flat_map(|index| table.key_places(index)).collect()
-            }
-            false => Vec::new(),
-        };
-        for change in changes {
-            let changes_key = matches!(change, Change::Update { .. }) && !change.keeps(&keys);
-            let Some(old) = change.before().filter(|_| may_differ || changes_key) else { continue };
-            let lock = changes_key.then_some((LockMode::Update, LockWait::Wait));
-            let stored = context.txn.get(&layout.primary.row_key(old), lock).await?;
-            if stored.map(|value| layout.decode(&value)).transpose()?.as_ref() != Some(old) {
-                let verb = if change.after().is_some() { "updated" } else { "deleted" };
-                let message =
-                    format!("tuple to be {verb} was already modified by an operation triggered by the current command");
-                let hint =
-                    "Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.";
-                return Err(Error::new(SqlState::TRIGGERED_DATA_CHANGE_VIOLATION, message).with_hint(hint));
-            }
-        }
-        Ok(())
+/// A trigger of a partitioned table fires when the partition of a new row has been chosen.
+fn refuse_other_partition(env: &Env, store: Store<'_>, firing: &Firing, row: &[Value]) -> Result<()> {
+    if store.leaf.is_none() || store.holds(env, row)? {
+        return Ok(());
     }
+    let message = "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported";
+    let (trigger, table) = (&firing.trigger().name, &store.layout.table.name);
+    let detail = format!("Before executing trigger \"{trigger}\", the row was to be in partition \"{table}\".");
+    Err(Error::unsupported(message, "Compute the key in the statement, or in a default.").with_detail(detail))
+}
+
+/// A trigger that changes a key which may have children needs a stronger lock than its statement took.
+async fn lock_changed_key(context: &mut Context<'_>, store: Store<'_>, old: &Row, new: &Row) -> Result<()> {
+    let table = &store.layout.table;
+    if table.referenced_by.is_empty() && store.rules.above.iter().all(|split| split.table.referenced_by.is_empty()) {
+        return Ok(());
+    }
+    let (old, new) = (row_in(store.leaf, old), row_in(store.leaf, new));
+    let keys = table.all_indexes().filter(|index| index.unique).flat_map(|index| table.key_places(index));
+    if Vec::from_iter(keys).iter().any(|place| old[*place] != new[*place]) {
+        context.txn.get(&store.layout.primary.row_key(&old), Some((LockMode::Update, LockWait::Wait))).await?;
+    }
+    Ok(())
 }

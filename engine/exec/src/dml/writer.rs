@@ -1,27 +1,30 @@
-//! `TableWriter`: the one way in which statements and foreign keys change the rows of a table.
+//! `TableWriter`: the one order of steps for every row, whichever statement or foreign key writes it.
 //!
 //! ```text
-//!   new rows     row id ─► generated columns ─► types, NOT NULL, CHECK ─► values of index expressions
-//!   all rows     old entries go ─► unique keys must be free ─► rows and new entries ─► events
+//!   admit, row by row   route ─► BEFORE ROW or INSTEAD OF ─► route again ─► generated columns ─► policies ─► NOT NULL, CHECK
+//!                       ON CONFLICT (`conflict.rs`) leaves the row out, or admits an update in its place
+//!   flush, in batches   keys and rows (`store.rs`) ─► check options ─► transition tables ─► events, in the order of the rows
 //! ```
-//! A batch is written one index after the other. Its unique keys are checked when all its old ones are gone, so rows of one
-//! batch may exchange keys.
+//! A plain table has nothing to route, and a view nothing to store. Admitted rows wait for their batch until code is about to run
+//! that may look at them.
+//!
+//! Invariant: the caller's changes stay in the columns of the table that it names; a partition gets copies.
 
-use super::super::keys::UniqueKey;
 use super::super::run::Context;
-use super::layout::{Pair, TableLayout, spare_pair};
-use super::unique::{MANY, are_free, read_key, read_keys, waits};
-use super::{Row, cascade, deferrable_key, foreign_key, violation};
+use super::changed_rows::changed_by_trigger;
+use super::check_option::Conditions;
+use super::events::Half;
+use super::layout::TableLayout;
+use super::partition::{self, Routed};
+use super::store::Store;
+use super::{Row, cascade, trigger};
 use quorate_net::runtime::boxed;
+use quorate_planner::catalog::trigger::Events;
+use quorate_planner::plan::security::PolicyEvent;
 use quorate_planner::plan::{ForeignKeyAction, WriteRules};
-use quorate_txn::{Transaction, WriteBatch};
-use quorate_types::error::Result;
-use quorate_types::{Value, interrupt, row};
-use std::collections::BTreeSet;
+use quorate_txn::Snapshot;
+use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
-
-/// Size at which a batch of writes is handed to the transaction.
-pub(super) const BATCH_BYTES: usize = 1 << 20;
 
 /// A change of one row. Rows have one value for each column of the table; old ones are locked.
 #[derive(Debug)]
@@ -61,7 +64,7 @@ impl Change {
     }
 
     /// Cuts the values off that indexes have computed.
-    fn truncate(&mut self, width: usize) {
+    pub(super) fn truncate(&mut self, width: usize) {
         match self {
             Change::Insert(row) | Change::Delete(row) => row.truncate(width),
             Change::Update { old, new } => [old, new].into_iter().for_each(|row| row.truncate(width)),
@@ -74,15 +77,7 @@ impl Change {
     }
 }
 
-/// A unique key that a change gives to its row.
-#[derive(Clone, Copy)]
-struct Claim {
-    change: usize,
-    /// `None` is the primary index.
-    index: Option<usize>,
-}
-
-/// Writes changes of one table.
+/// Writes changes of one table or view.
 pub struct TableWriter<'r> {
     pub(super) layout: Arc<TableLayout>,
     pub(super) rules: &'r WriteRules,
@@ -90,278 +85,240 @@ pub struct TableWriter<'r> {
     actions: &'r Arc<[ForeignKeyAction]>,
     /// The change of the last batch that is to blame for an error.
     pub(super) place: usize,
-    /// The changes of the last batch that triggers have skipped, in order.
+    /// The changes of the last batch that were left out, in order.
     pub(super) skipped: Vec<usize>,
-    /// For a partition under ON CONFLICT: the rules of the table that the statement names, and the partition's place in it.
-    pub(super) named: Option<(&'r WriteRules, &'r quorate_planner::plan::partition::Leaf)>,
+    /// The first change that is admitted and not written.
+    pub(super) first: usize,
+    /// The copies of those changes for partitions.
+    pub(super) routed: Vec<Routed>,
+    /// The updates are those of ON CONFLICT.
+    pub(super) is_upsert: bool,
+    pub(super) conditions: Conditions,
 }
 
 impl<'r> TableWriter<'r> {
     /// A writer for the table that a statement names.
     pub fn new(layout: Arc<TableLayout>, rules: &'r WriteRules) -> TableWriter<'r> {
-        TableWriter { layout, rules, actions: &rules.referenced_by, place: 0, skipped: Vec::new(), named: None }
+        TableWriter {
+            layout,
+            rules,
+            actions: &rules.referenced_by,
+            place: 0,
+            skipped: Vec::new(),
+            first: 0,
+            routed: Vec::new(),
+            is_upsert: false,
+            conditions: Conditions::default(),
+        }
     }
 
-    /// A writer for rows that follow their parents.
-    pub(super) fn following(
-        layout: Arc<TableLayout>,
-        rules: &'r WriteRules,
-        actions: &'r Arc<[ForeignKeyAction]>,
-    ) -> TableWriter<'r> {
-        TableWriter { layout, rules, actions, place: 0, skipped: Vec::new(), named: None }
+    /// The writer as a part of the statement that has these actions.
+    pub(super) fn within(self, actions: &'r Arc<[ForeignKeyAction]>) -> TableWriter<'r> {
+        TableWriter { actions, ..self }
     }
 
     /// Checks and writes a batch in which no row occurs twice. Afterwards it holds the rows as they were written. The
     /// statement must end with [`finish_statement`](super::finish_statement).
     pub async fn apply(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
-        let rules = self.rules;
-        match &rules.routing {
-            Some(routing) => {
-                self.skipped.clear();
-                Box::pin(super::partition::apply(context, self, routing, changes)).await
+        self.skipped.clear();
+        self.first = 0;
+        let (since, mut end, mut refusal) = (context.txn.snapshot(), 0, None);
+        while end < changes.len() && refusal.is_none() {
+            match self.admit(context, changes, end, since).await {
+                Ok(()) => end += 1,
+                Err(error) => refusal = Some(postponed(error)?),
             }
-            None => self.apply_here(context, changes).await,
+        }
+        self.flush(context, changes, end).await?;
+        let Some(refusal) = refusal else { return Ok(()) };
+        self.place = end;
+        Err(refusal)
+    }
+
+    /// Takes out of a list, which has an item for each change of the last batch, those of the changes that were left out.
+    pub(super) fn drop_skipped<T>(&self, items: &mut Vec<T>) {
+        if !self.skipped.is_empty() {
+            let mut places = 0..;
+            items.retain(|_| places.next().is_some_and(|place| self.skipped.binary_search(&place).is_err()));
         }
     }
 
-    /// The same for a table that stores rows itself.
-    pub(super) async fn apply_here(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
-        if self.is_reentrant(context) {
-            return boxed(|| self.apply_with_triggers(context, changes)).await;
+    /// Takes the change at `at` through the steps before it is stored. Its old row was read at `since`.
+    pub(super) async fn admit(
+        &mut self,
+        context: &mut Context<'_>,
+        changes: &mut [Change],
+        at: usize,
+        since: Snapshot,
+    ) -> Result<()> {
+        self.place = at;
+        let (layout, rules) = (self.layout.clone(), self.rules);
+        let from = partition::route(context.env, rules, &changes[at])?;
+        let mut store = partition::store(&layout, rules, from);
+        if !rules.policies.is_empty() && changes[at].before().is_some() {
+            let old = changes[at].before().map_or(&[][..], Vec::as_slice);
+            let event = if changes[at].after().is_some() { PolicyEvent::MergeUpdate } else { PolicyEvent::MergeDelete };
+            boxed(|| self.conditions.must_pass(context, rules, event, old)).await?;
         }
-        self.apply_plainly(context, changes).await
-    }
-
-    /// The same once the BEFORE triggers have fired.
-    pub(super) async fn apply_plainly(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
-        self.prepare(context, changes)?;
-        self.write(context, changes).await
-    }
-
-    /// Completes the new rows, and checks the constraints that a row holds by itself.
-    pub(super) fn prepare(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
-        for (place, change) in changes.iter_mut().enumerate() {
-            let (Change::Insert(row) | Change::Update { new: row, .. }) = change else { continue };
-            self.place = place;
-            if let Some(rowid) = self.layout.rowid.filter(|rowid| row[*rowid].is_null()) {
-                let facts = &context.env.facts;
-                row[rowid] = Value::Int8(facts.sequences.rowid(&facts.runtime));
+        if store.rules.triggers.is_some() {
+            let event = trigger::event_of(&changes[at]);
+            if !boxed(|| self.before_row(context, store, event, changes, at)).await? {
+                return boxed(|| self.skip(context, changes, at)).await;
             }
-            for (place, value) in &self.rules.generated {
-                row[*place] = context.env.without_execute(|env| env.eval(value, row))?;
-            }
-            self.check(context, row)?;
-            self.layout.compute(context.env, &self.rules.indexes, row)?;
-        }
-        Ok(())
-    }
-
-    fn check(&self, context: &Context<'_>, row: &[Value]) -> Result<()> {
-        let table = &self.layout.table;
-        for (column, value) in table.columns.iter().zip(row) {
-            if value.is_null() && !column.nullable {
-                return Err(violation::not_null(context.env, table, &column.name, row));
-            }
-            if !row::is_readable_as(value, &column.ty) {
-                return Err(violation::wrong_type(context.env, table, column, value));
+            if layout.table.plain_view().is_some() {
+                return Ok(());
             }
         }
-        if !super::partition::belongs(context.env, table.id, &self.rules.above, row)? {
-            return Err(violation::partition(context.env, table, row));
+        let mut to = from;
+        if let (Change::Update { new, .. }, false) = (&changes[at], store.rules.above.is_empty()) {
+            to = partition::route_again(context.env, (rules, store), new, self.is_upsert)?;
         }
-        for check in &self.rules.checks {
-            if context.env.eval(&check.condition, row)?.as_bool() == Some(false) {
-                return Err(violation::check(context.env, table, &check.name, row));
+        if to != from {
+            let source = std::mem::replace(&mut store, partition::store(&layout, rules, to));
+            if !boxed(|| self.leave(context, (from, source, store), changes, at, since)).await? {
+                return Ok(());
             }
         }
-        Ok(())
-    }
-
-    /// The CHECK constraints that call routines.
-    async fn check_waiting(&mut self, context: &mut Context<'_>, changes: &[Change]) -> Result<()> {
-        for (place, row) in changes.iter().enumerate().filter_map(|(place, change)| Some((place, change.after()?))) {
-            self.place = place;
-            for check in &self.rules.waiting_checks {
-                if context.evaluate(std::slice::from_ref(&check.condition), row).await?[0].as_bool() == Some(false) {
-                    return Err(violation::check(context.env, &self.layout.table, &check.name, row));
+        let mut copy = store.leaf.map(|leaf| partition::change_in(leaf, &changes[at], to != from));
+        if let Change::Insert(row) | Change::Update { new: row, .. } = copy.as_mut().unwrap_or(&mut changes[at]) {
+            store.complete(context.env, row)?;
+            if let Some(copy) = &copy {
+                partition::copy_completed(store, copy.row(), &mut changes[at]);
+            }
+            if !rules.policies.is_empty() {
+                let event = if changes[at].before().is_some() { PolicyEvent::Update } else { PolicyEvent::Insert };
+                boxed(|| self.conditions.must_pass(context, rules, event, changes[at].row())).await?;
+            }
+            store.check_columns(context.env, copy.as_ref().unwrap_or(&changes[at]).row())?;
+            for check in &store.rules.checks {
+                if context.env.nesting.calls.may_write() && !self.is_upsert && check.condition.calls_routine() {
+                    boxed(|| self.flush(context, changes, at)).await?;
+                }
+                let row = copy.as_ref().unwrap_or(&changes[at]).row();
+                if context.value(&check.condition, row).await?.as_bool() == Some(false) {
+                    return Err(super::violation::check(context.env, &store.layout.table, &check.name, row));
                 }
             }
         }
+        let own = copy.as_mut().unwrap_or(&mut changes[at]);
+        if context.txn.snapshot() != since {
+            must_be_unchanged(context, store, own, since)?;
+        }
+        if let (Change::Insert(row) | Change::Update { new: row, .. }, false) = (own, store.rules.indexes.is_empty()) {
+            store.layout.compute_new(context.env, store.rules, row)?;
+        }
+        if let Some(change) = copy {
+            let half = if to == from { Half::Whole } else { Half::Arrives };
+            self.routed.push(Routed { leaf: to, origin: at, half, change });
+        }
         Ok(())
     }
 
-    /// Writes changes that are prepared.
-    pub(super) async fn write(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
-        if !self.rules.waiting_checks.is_empty() {
-            boxed(|| self.check_waiting(context, changes)).await?;
+    /// A row that moves is deleted in one partition and inserted in another, with the triggers of both. This takes it as far as
+    /// the insertion's; false if one of them has ended its way.
+    async fn leave(
+        &mut self,
+        context: &mut Context<'_>,
+        (leaf, source, target): (usize, Store<'_>, Store<'_>),
+        changes: &mut [Change],
+        at: usize,
+        since: Snapshot,
+    ) -> Result<bool> {
+        partition::refuse_move(context.env, self.rules, source)?;
+        if !self.before_row(context, source, Events::DELETE, changes, at).await? {
+            return self.skip(context, changes, at).await.map(|()| false);
         }
-        if !self.rules.policies.is_empty() {
-            Box::pin(super::check_option::must_pass(context, self.rules, changes)).await?;
+        let old = changes[at].before().map_or(&[][..], Vec::as_slice);
+        let change = Change::Delete(partition::row_in(source.leaf, old));
+        must_be_unchanged(context, source, &change, since)?;
+        self.routed.push(Routed { leaf, origin: at, half: Half::Leaves, change });
+        if self.before_row(context, target, Events::INSERT, changes, at).await? {
+            return Ok(true);
         }
-        for change in changes.iter_mut() {
-            if let Change::Update { old, .. } | Change::Delete(old) = change {
-                self.layout.compute(context.env, &self.rules.indexes, old)?;
-            }
+        // The row is gone and does not count, as in PostgreSQL.
+        if let Change::Update { old, .. } = &mut changes[at] {
+            changes[at] = Change::Delete(std::mem::take(old));
         }
-        let claims = self.remove_old(context.txn, changes).await?;
-        let taken = match &claims[..] {
-            [] => None,
-            [(claim, key)] if !key.is_prefix => read_key(context.txn, &key.key).await?.map(|_| *claim),
-            _ => boxed(|| first_taken(context.txn, claims)).await?,
-        };
-        if let Some(Claim { change, index }) = taken {
-            self.place = change;
-            let key = self.layout.index(index).values(changes[change].row());
-            return Err(violation::unique(context.env, &self.layout.table, self.layout.descriptor(index), &key));
-        }
-        for check in &self.rules.check_options {
-            Box::pin(super::check_option::must_hold(context, &self.layout.table, check, changes)).await?;
-        }
-        self.add_new(context.txn, changes).await?;
-        context.env.facts.job.wrote(changes.len());
-        context.env.facts.state.activity.wrote(self.layout.table.id.0, changes);
-        if context.env.settings.derived().refreshes_statistics {
-            context.env.facts.state.statistics.wrote(&self.layout.table, changes);
-        }
-        if !self.rules.indexes.is_empty() {
-            changes.iter_mut().for_each(|change| change.truncate(self.layout.table.columns.len()));
-        }
-        self.queue_events(context, changes).await
+        self.flush(context, changes, at + 1).await?;
+        self.skipped.push(at);
+        Ok(false)
     }
 
-    async fn queue_events(&self, context: &mut Context<'_>, changes: &[Change]) -> Result<()> {
-        if context.env.nesting.depth > 0 && changes.iter().any(|change| change.before().is_some()) {
-            context.env.effects.get_mut().nested.written.insert(self.layout.table.id);
-        }
-        if let Some(triggers) = &self.rules.triggers {
-            boxed(|| super::trigger::rows_written(context, triggers, changes)).await?;
-        }
-        for place in 0..self.layout.secondary.len() {
-            if self.layout.secondary[place].deferrable {
-                boxed(|| deferrable_key::entries_written(context, &self.layout, place, changes)).await?;
-            }
-        }
-        if context.env.settings.derived().is_replica {
+    /// Leaves out the change at `at`, so that those which wait stay next to each other.
+    pub(super) async fn skip(&mut self, context: &mut Context<'_>, changes: &mut [Change], at: usize) -> Result<()> {
+        self.flush(context, changes, at).await?;
+        self.skipped.push(at);
+        self.first = at + 1;
+        Ok(())
+    }
+
+    /// Whether changes wait, when the one at `at` is being admitted.
+    pub(super) fn has_admitted(&self, at: usize) -> bool {
+        self.first < at || !self.routed.is_empty()
+    }
+
+    /// Writes the admitted changes before `end`, and queues their events.
+    pub(super) async fn flush(&mut self, context: &mut Context<'_>, changes: &mut [Change], end: usize) -> Result<()> {
+        if !self.has_admitted(end) {
             return Ok(());
         }
-        for link in &self.rules.foreign_keys {
-            foreign_key::children_written(context, &self.layout, link, changes).await?;
-        }
-        cascade::parents_written(context.env, self.layout.table.id, self.actions, changes)
-    }
-
-    /// Deletes the entries that no longer belong to their rows; returns the new unique keys that have to be looked up.
-    async fn remove_old(&self, txn: &mut Transaction, changes: &[Change]) -> Result<Vec<(Claim, UniqueKey)>> {
-        let layout = &self.layout;
-        let (mut writes, mut claims) = (Writes::of(changes), Vec::new());
-        let (mut before, mut after) = (Pair::default(), Pair::default());
-        for index in layout.indexes() {
-            let (first, is_checked) = (claims.len(), layout.checks_keys(index));
-            for (place, change) in changes.iter().enumerate() {
-                if let Some(old) = change.before() {
-                    interrupt::turn(8).await?;
-                    if change.after().is_some_and(|new| layout.has_same_keys(index, old, new)) {
-                        continue;
-                    }
-                    if layout.set_keys(&mut before, index, old) {
-                        let has_entry = change.after().is_some_and(|new| layout.set_keys(&mut after, index, new));
-                        if has_entry && before.0 == after.0 {
-                            continue;
-                        }
-                        if writes.push(txn, &before.0, None) {
-                            writes.flush(txn).await?;
-                        }
-                    }
-                }
-                let key = change.after().filter(|_| is_checked).and_then(|new| layout.index(index).unique_key(new));
-                claims.extend(key.map(|key| (Claim { change: place, index }, key)));
-            }
-            writes.flush(txn).await?;
-            if claims.len() - first >= MANY && !waits(txn) {
-                let keys: Vec<&UniqueKey> = claims[first..].iter().map(|(_, key)| key).collect();
-                if boxed(|| are_free(txn, &keys)).await? {
-                    claims.truncate(first);
-                }
+        let (rules, first, queued) = (self.rules, std::mem::replace(&mut self.first, end), context.env.events.len());
+        let changes = &mut changes[first..end];
+        if rules.routing.is_some() {
+            boxed(|| self.store_routed(context, first)).await?;
+        } else if self.layout.table.plain_view().is_none() {
+            let (store, mut blamed) = (Store { layout: &self.layout, rules, leaf: None }, 0);
+            if let Err(error) = store.write(context, changes, &mut blamed).await {
+                self.place = first + blamed;
+                return Err(error);
             }
         }
-        Ok(claims)
+        if !rules.check_options.is_empty() {
+            boxed(|| self.conditions.must_show(context, rules, changes)).await?;
+        }
+        if let Some(triggers) = &rules.triggers {
+            boxed(|| trigger::rows_written(context, triggers, changes)).await?;
+        }
+        if !self.actions.is_empty() {
+            cascade::parents_written(context.env, self.actions, (rules.table.id, None), changes)?;
+        }
+        if context.env.events.len() > queued {
+            context.env.events.put_in_order(queued, &context.env.facts.deferred);
+        }
+        Ok(())
     }
 
-    /// Writes the new rows, and those of their entries that are not there yet.
-    async fn add_new(&self, txn: &mut Transaction, changes: &[Change]) -> Result<()> {
-        let layout = &self.layout;
-        let (mut writes, mut before, mut after) = (Writes::of(changes), Pair::default(), spare_pair());
-        for index in layout.indexes() {
-            if let Some(place) = index.filter(|_| layout.index(index).is_inverted()) {
-                boxed(|| super::inverted::write(txn, layout, place, changes)).await?;
-                continue;
+    /// Writes the copies for partitions, one partition after the other. `first` is the place of the first of their changes.
+    async fn store_routed(&mut self, context: &mut Context<'_>, first: usize) -> Result<()> {
+        for (leaf, mut changes, origins) in partition::batches(std::mem::take(&mut self.routed)) {
+            let (store, queued, mut blamed) =
+                (partition::store(&self.layout, self.rules, leaf), context.env.events.len(), 0);
+            if let Err(error) = store.write(context, &mut changes, &mut blamed).await {
+                self.place = origins[blamed].0;
+                return Err(error);
             }
-            for change in changes {
-                let Some(new) = change.after() else { continue };
-                interrupt::turn(8).await?;
-                let old = change.before().filter(|_| index.is_some());
-                if old.is_some_and(|old| layout.has_same_keys(index, old, new))
-                    || !layout.set_pair(&mut after, index, new)
-                {
-                    continue;
-                }
-                let is_there = old.is_some_and(|old| layout.set_keys(&mut before, index, old)) && before == after;
-                if !is_there && writes.push(txn, &after.0, Some(&after.1)) {
-                    writes.flush(txn).await?;
-                }
+            if let Some(triggers) = &store.rules.triggers {
+                trigger::rows_written(context, triggers, &changes).await?;
             }
-            writes.flush(txn).await?;
+            let keys = store.leaf.map(|leaf| leaf.referring.as_slice());
+            cascade::parents_written(context.env, self.actions, (store.rules.table.id, keys), &changes)?;
+            context.env.events.renumber(queued, |row| (origins[row].0 - first, origins[row].1));
         }
         Ok(())
     }
 }
 
-/// Writes on their way into the transaction: those of a single row go there at once, others as a batch.
-struct Writes {
-    batch: Option<WriteBatch>,
-    is_pending: bool,
+/// The refusal of a row is postponed until the rows before it are written, since their errors come first. Other errors are not.
+pub(super) fn postponed(error: Error) -> Result<Error> {
+    let is_refusal = |state: SqlState| state.as_str().starts_with("23") || state == SqlState::INSUFFICIENT_PRIVILEGE;
+    if error.sqlstate().is_some_and(is_refusal) { Ok(error) } else { Err(error) }
 }
 
-impl Writes {
-    fn of(changes: &[Change]) -> Writes {
-        Writes { batch: (changes.len() > 1).then(WriteBatch::default), is_pending: false }
+/// Fails if code has changed the old row of a change since it was read: its index entries are found by its values.
+fn must_be_unchanged(context: &Context<'_>, store: Store<'_>, change: &Change, since: Snapshot) -> Result<()> {
+    let Some(old) = change.before() else { return Ok(()) };
+    if context.txn.written_since(&store.layout.primary.row_key(old), since)?.is_none() {
+        return Ok(());
     }
-
-    /// Returns whether it is time to flush.
-    fn push(&mut self, txn: &mut Transaction, key: &[u8], value: Option<&[u8]>) -> bool {
-        self.is_pending = true;
-        match &mut self.batch {
-            Some(batch) => batch.push(key, value),
-            None => txn.write(key, value),
-        }
-        self.batch.as_ref().is_some_and(|batch| batch.size() > BATCH_BYTES)
-    }
-
-    async fn flush(&mut self, txn: &mut Transaction) -> Result<()> {
-        if !std::mem::take(&mut self.is_pending) {
-            return Ok(());
-        }
-        match &mut self.batch {
-            Some(batch) => flush(txn, batch, 0).await,
-            None => Ok(txn.make_room().await?),
-        }
-    }
-}
-
-/// Hands the batch to the transaction if it has more than `kept` bytes.
-pub(super) async fn flush(txn: &mut Transaction, batch: &mut WriteBatch, kept: usize) -> Result<()> {
-    if batch.size() > kept {
-        txn.write_all(batch).await?;
-    }
-    Ok(())
-}
-
-/// The first claim, in the order of the rows, whose key is in the table or belongs to an earlier row.
-async fn first_taken(txn: &mut Transaction, mut claims: Vec<(Claim, UniqueKey)>) -> Result<Option<Claim>> {
-    claims.sort_by_key(|(claim, _)| claim.change);
-    let (claims, keys): (Vec<Claim>, Vec<UniqueKey>) = claims.into_iter().unzip();
-    let present = read_keys(txn, &keys).await?;
-    let (mut seen, several) = (BTreeSet::new(), keys.len() > 1);
-    let taken = keys.iter().zip(present).position(|(key, present)| present.is_some() || several && !seen.insert(key));
-    Ok(taken.and_then(|at| claims.into_iter().nth(at)))
+    Err(changed_by_trigger(if change.after().is_some() { "updated" } else { "deleted" }))
 }

@@ -32,6 +32,10 @@ pub fn call(function: PrivilegeFn, call: &Call<'_>) -> Result<Value> {
         F::AclDefault => Ok(default_access(call)),
         F::AclExplode => explode(call),
         F::MakeAclItem => make_item(call),
+        F::MayExecute => {
+            let mut functions = call.args.iter().filter_map(|oid| u32::try_from(oid.as_i64()?).ok());
+            functions.try_for_each(|id| call.env.may_call(id)).map(|()| Value::Bool(true))
+        }
     }
 }
 

@@ -129,7 +129,9 @@ impl Undo {
                 };
                 let context = &mut *as_owner(context, target.owner, Authority::Restricted)?;
                 for row in changes.iter().filter_map(Change::after) {
-                    target.rules.domains.iter().try_for_each(|check| context.env.eval(check, row).map(drop))?;
+                    for check in &target.rules.domains {
+                        context.value(check, row).await?;
+                    }
                 }
                 TableWriter::new(target.layout.clone(), &target.rules.rules).apply(context, &mut changes).await?;
                 rest = &rest[count..];

@@ -62,6 +62,15 @@ impl Machine<'_, '_> {
         Ok(value)
     }
 
+    /// Gives the parameters of type `record` the fields of their arguments.
+    pub(super) fn type_records(&mut self) {
+        for (slot, given) in self.instance.call.parameters.iter().enumerate() {
+            if matches!(self.frame.types.get(slot), Some(Type::Record)) && is_row(given) {
+                self.frame.types[slot] = row_type_of(&self.env.params[slot], given);
+            }
+        }
+    }
+
     pub(super) fn set_found(&mut self, found: bool) {
         if let Some(slot) = self.instance.code.found {
             self.env.params[slot] = Value::Bool(found);
@@ -110,7 +119,9 @@ impl Machine<'_, '_> {
         let mut values = if let Value::Record(values) = &self.env.params[slot] { values.to_vec() } else { Vec::new() };
         values.resize(fields_of(&self.frame.types[slot]).len(), Value::Null);
         values[at] = self.converted(value, from, ty)?;
-        Ok(Value::Record(values.into()))
+        let (row, declared) = (Value::Record(values.into()), &self.frame.types[slot]);
+        // A domain over the row type has constraints on the whole.
+        if declared == declared.base() { Ok(row) } else { self.converted(row, declared, declared) }
     }
 
     /// The declared type of a target.

@@ -11,7 +11,7 @@
 //! Invariant: restricted code stays restricted in all that it calls, and leaves the session as it found it.
 
 use super::nesting::{derive, follow};
-use crate::settings::Settings;
+use crate::settings::{Settings, split_names};
 use crate::{Context, Env, Facts};
 use quorate_planner::catalog::{Actor, RoleId, SearchPath, quote_ident};
 use quorate_planner::plan::needs::may_execute;
@@ -91,18 +91,18 @@ impl Env {
 
     /// Fails unless the current role may call a routine. This holds for every expression, with or without a plan around it.
     pub(crate) fn may_call(&self, routine: u32) -> Result<()> {
-        if self.facts.actor.superuser || self.nesting.skips_execute {
+        if self.facts.actor.superuser || self.nesting.skips_execute.get() {
             return Ok(());
         }
         may_execute(&self.facts.rights, &self.facts.actor, routine)
     }
 
-    /// Computes index keys or generated columns without asking for EXECUTE. Old rows must be found and restored whatever was
-    /// revoked since, so the statements that compute new values ask for the right beforehand.
-    pub(crate) fn without_execute<T>(&mut self, compute: impl FnOnce(&Env) -> T) -> T {
-        let outer = std::mem::replace(&mut self.nesting.skips_execute, true);
-        let computed = compute(self);
-        self.nesting.skips_execute = outer;
+    /// Computes keys or generated columns, and asks for EXECUTE only if the values may be new: old rows must be found and restored
+    /// whatever was revoked since.
+    pub(crate) fn execute_if<T>(&self, is_new: bool, compute: impl FnOnce() -> T) -> T {
+        let outer = self.nesting.skips_execute.replace(!is_new);
+        let computed = compute();
+        self.nesting.skips_execute.set(outer);
         computed
     }
 }
@@ -182,15 +182,22 @@ pub fn as_owner<H: HasEnv>(holder: &mut H, owner: Option<RoleId>, mode: Mode) ->
 fn with_trusted_path(env: &Env, owner: RoleId) -> Result<Option<Arc<Settings>>> {
     let (facts, database) = (&env.facts, env.facts.database_id);
     let actor = Actor::new(&facts.rights, database, owner);
-    let mut names = facts.rights.usable_schemas(&actor, database, &env.settings.derived().search_path);
-    names.retain(|name| facts.catalog.schema_named(database, name).is_some());
-    let known = names.len();
-    names.retain(|name| facts.rights.trusts_schema(owner, database, name));
-    if names.len() == known && facts.catalog.temporary_schema(&facts.search_path).is_none() {
+    let trusted = |path: &[String]| {
+        let mut names = facts.rights.usable_schemas(&actor, database, path);
+        names.retain(|name| facts.catalog.schema_named(database, name).is_some());
+        let known = names.len();
+        names.retain(|name| facts.rights.trusts_schema(owner, database, name));
+        (names.len() == known, Vec::from_iter(names.iter().map(|name| quote_ident(name))).join(", "))
+    };
+    // RESET in the owner's code returns to the default, which the caller has chosen too.
+    let (is_whole, path) = trusted(&env.settings.derived().search_path);
+    let (is_default_whole, default) = trusted(&split_names(env.settings.default_of("search_path")?));
+    if is_whole && is_default_whole && facts.catalog.temporary_schema(&facts.search_path).is_none() {
         return Ok(None);
     }
-    let (mut settings, names) = (Settings::clone(&env.settings), names.iter().map(|name| quote_ident(name)));
-    settings.set("search_path", &Vec::from_iter(names).join(", "), true, true)?;
+    let mut settings = Settings::clone(&env.settings);
+    settings.set_default("search_path", &default)?;
+    settings.set("search_path", &path, true, true)?;
     Ok(Some(Arc::new(settings)))
 }
 

@@ -60,7 +60,7 @@ impl Invocation {
         let mut env = caller.inner(args);
         env.nesting.depth += 1;
         env.nesting.triggers += u32::from(routine.result == TRIGGER);
-        (env.nesting.calls, env.nesting.skips_execute) = (Calls::Volatile, false);
+        (env.nesting.calls, env.nesting.skips_execute) = (Calls::Volatile, false.into());
         if routine.is_definer {
             let owner = env.facts.rights.owner(ObjectClass::Function, routine.id);
             env.nesting.authority = env.authority_of(owner, Authority::Definer)?;
@@ -106,17 +106,14 @@ impl Invocation {
     }
 
     async fn resume(&mut self, mut host: Host<'_>, caller: &mut Env, may_pause: bool) -> Result<Option<Value>> {
-        // A volatile function sees the newest writes, whichever the statement around it sees.
-        let frozen = host.txn.as_ref().and_then(|txn| txn.frozen());
-        if let (Some(txn), Some(_), Volatility::Volatile) = (&mut host.txn, &frozen, self.call.routine.volatility) {
-            txn.read_frozen(None);
-        }
+        let before = host.txn.as_deref().map(Transaction::snapshot);
+        self.env.snapshot = caller.snapshot.or(before).filter(|_| self.call.routine.volatility != Volatility::Volatile);
         caller.exchange(&mut self.env);
         let own = Host { txn: host.txn.as_deref_mut(), client: host.client };
         let result = self.run_with_settings(own, may_pause).await;
         caller.exchange(&mut self.env);
-        if let (Some(txn), Some(_)) = (&mut host.txn, &frozen) {
-            txn.read_frozen(frozen.as_ref());
+        if let (Some(txn), Some(before)) = (&host.txn, before) {
+            caller.nesting.add_inner_writes(before.position()..txn.snapshot().position());
         }
         let result = result?;
         nesting::follow(caller).map(|()| result)

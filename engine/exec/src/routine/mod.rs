@@ -7,7 +7,7 @@
 //!   nesting     what a call inherits, and what it hands back: settings, notices, a changed catalog
 //!   commit      COMMIT and ROLLBACK in a procedure        integer     the fast path of loops
 //!   variables   their values and memory                   array_edit  assignments that change an array in place
-//!   authority   the role that code runs as
+//!   authority   the role that code runs as                in_use      definitions that cannot change under a statement
 //! ```
 //! A call gets an `Env` of its own, whose parameters are its variables. An expression without subqueries is evaluated over
 //! these directly; any other SQL is a `Run`.
@@ -22,6 +22,7 @@ mod awaited;
 mod check;
 mod commit;
 mod cursor;
+mod in_use;
 mod instance;
 mod integer;
 mod invocation;
@@ -34,7 +35,7 @@ mod statement;
 mod variables;
 
 pub use authority::{AsOwner, Authority, HasEnv, as_owner};
-pub use awaited::{call_detached, holds, values};
+pub use awaited::{call_detached, value, values};
 pub use check::check_body;
 pub use instance::Routines;
 pub use invocation::{Host, Invocation};

@@ -4,20 +4,21 @@
 //! catalog travel in it; each level [follows](follow) them when it goes on, and the session adopts them at the end.
 
 use super::authority::Authority;
+use super::in_use::refuse_in_use;
 use crate::dml::DeferredMark;
 use crate::settings::Settings;
 use crate::{CatalogChange, Env, Facts, Outcome, Run};
-use quorate_planner::catalog::acl::Rights;
 use quorate_planner::catalog::{Actor, CatalogNames, CatalogView, SchemaId, SearchPath, TableId};
-use quorate_planner::plan::{Ddl, Need, Plan, PlanBody};
+use quorate_planner::plan::{Need, Plan, PlanBody};
 use quorate_txn::{Client, Transaction};
 use quorate_types::Value;
-use quorate_types::error::{Error, Result, SqlState};
-use std::collections::BTreeSet;
+use quorate_types::error::Result;
+use std::cell::Cell;
+use std::ops::Range;
 use std::sync::Arc;
 
 /// The routines that the expressions of a plan call.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Calls {
     #[default]
     None,
@@ -25,24 +26,22 @@ pub enum Calls {
     Stable,
     /// Some that may write.
     Volatile,
-    /// The same, in a plan that reads tables.
-    BesideScans,
 }
 
 impl Calls {
     pub fn of(plan: &Plan) -> Calls {
         let call = |need: &Need| if let Need::Call { is_volatile } = need { Some(*is_volatile) } else { None };
-        let reads = |need: &Need| matches!(need, Need::Rows { rights, .. } if rights.has(Rights::SELECT));
         match plan.needs.iter().filter_map(call).max() {
+            // DDL and CHECK evaluate expressions of the catalog that are not part of their plans.
+            None if matches!(plan.body, PlanBody::Ddl(_) | PlanBody::Nothing) => Calls::Stable,
             None => Calls::None,
             Some(false) => Calls::Stable,
-            Some(true) if plan.needs.iter().any(reads) => Calls::BesideScans,
             Some(true) => Calls::Volatile,
         }
     }
 
     pub fn may_write(self) -> bool {
-        self >= Calls::Volatile
+        self == Calls::Volatile
     }
 }
 
@@ -62,9 +61,9 @@ pub struct Nesting {
     /// The authority and role of its statement, while a step of that runs as an owner.
     pub(super) issuer: Option<(Authority, Arc<Actor>)>,
     /// The routines that it calls itself need no EXECUTE.
-    pub(super) skips_execute: bool,
-    /// A statement around it is still reading.
-    pub(super) is_beside_scan: bool,
+    pub(super) skips_execute: Cell<bool>,
+    /// Of a statement: the positions of the transaction's writes that its functions and triggers have made, ascending.
+    inner_writes: Vec<Range<u64>>,
     /// Values of parts of the expression under evaluation, by the addresses of the parts.
     pub(super) awaited: Vec<(usize, Value)>,
     /// Of the outermost statement, the state before its first call.
@@ -77,6 +76,26 @@ impl Nesting {
     pub fn value_of(&self, part: &quorate_planner::plan::Expr) -> Option<&Value> {
         let address = std::ptr::from_ref(part).addr();
         self.awaited.iter().find(|(known, _)| *known == address).map(|(_, value)| value)
+    }
+
+    /// Notes the writes of a call that has returned.
+    pub(super) fn add_inner_writes(&mut self, positions: Range<u64>) {
+        match self.inner_writes.last_mut() {
+            _ if positions.is_empty() || self.plan.is_none() => {}
+            Some(last) if last.end == positions.start => last.end = positions.end,
+            _ => self.inner_writes.push(positions),
+        }
+    }
+
+    /// Whether a function or trigger of this statement has written anything.
+    pub fn has_inner_writes(&self) -> bool {
+        !self.inner_writes.is_empty()
+    }
+
+    /// Whether one of them has made the write at a position.
+    pub fn is_inner_write(&self, position: u64) -> bool {
+        let later = self.inner_writes.partition_point(|positions| positions.end <= position);
+        self.inner_writes.get(later).is_some_and(|positions| positions.contains(&position))
     }
 
     /// Whether this is the outermost statement, and it has called a routine.
@@ -98,8 +117,6 @@ pub struct Nested {
     pub closed: Option<TableId>,
     /// A lock was granted, or time was waited, since the transaction chose what it reads.
     pub(crate) is_behind: bool,
-    /// The tables of which rows were changed or deleted.
-    pub(crate) written: BTreeSet<TableId>,
     /// The size of the notices that were raised.
     pub(crate) notice_bytes: usize,
 }
@@ -133,13 +150,16 @@ impl Env {
     pub(super) fn inner(&self, params: Vec<Value>) -> Env {
         let mut inner =
             Env::new(params, self.types.clone(), self.statement_time, self.facts.clone(), self.settings.clone());
-        let Nesting { calls, triggers, depth, is_detached, authority, skips_execute, is_beside_scan, .. } =
-            self.nesting;
-        let is_query = || self.nesting.plan.as_ref().is_some_and(|plan| matches!(plan.body, PlanBody::Query(_)));
-        let is_beside_scan = is_beside_scan || self.frozen.is_some() || calls == Calls::Stable && is_query();
-        inner.nesting =
-            Nesting { triggers, depth, is_detached, authority, skips_execute, is_beside_scan, ..Nesting::default() };
+        let Nesting { triggers, depth, is_detached, authority, .. } = self.nesting;
+        let skips_execute = self.nesting.skips_execute.clone();
+        inner.nesting = Nesting { triggers, depth, is_detached, authority, skips_execute, ..Nesting::default() };
+        inner.snapshot = self.snapshot;
         inner
+    }
+
+    /// Whether each row must reach the statement before a volatile function is called for the next one.
+    pub(crate) fn calls_row_by_row(&self) -> bool {
+        self.row_by_row && self.nesting.calls.may_write()
     }
 
     /// Passes control to an `Env` inside this one, or takes it back.
@@ -176,29 +196,6 @@ pub(super) fn follow(env: &mut Env) -> Result<()> {
         env.follow_role(&before);
     }
     derive(env, catalog);
-    Ok(())
-}
-
-/// A plan under way goes on with the definitions that it was made for.
-fn refuse_in_use(plan: &Plan, old: &CatalogView, new: &CatalogView) -> Result<()> {
-    match &plan.body {
-        PlanBody::Ddl(ddl) if matches!(**ddl, Ddl::Truncate { .. }) => return Ok(()),
-        PlanBody::Ddl(_) => {
-            let message = format!("a function that changes definitions cannot be called by {}", plan.tag);
-            return Err(Error::unsupported(message, "Call it in a statement of its own."));
-        }
-        _ => {}
-    }
-    for before in crate::catalog::relied_ids(plan).into_iter().filter_map(|id| old.table(TableId(id))) {
-        let is_same = new.table(before.id).is_some_and(|after| {
-            after.columns == before.columns && after.primary == before.primary && after.indexes == before.indexes
-        });
-        if !is_same {
-            let message =
-                format!("cannot change \"{}\" because it is being used by active queries in this session", before.name);
-            return Err(Error::new(SqlState::OBJECT_IN_USE, message));
-        }
-    }
     Ok(())
 }
 

@@ -101,6 +101,9 @@ impl Machine<'_, '_> {
         if std::mem::replace(&mut self.frame.variables.has_begun, true) {
             return Ok(());
         }
+        if self.frame.next == 0 {
+            self.type_records();
+        }
         let count = self.instance.code.variables.len();
         self.env.memory.grow(count * LIGHT / 2)?;
         // A procedure that goes on after COMMIT has values of its own.

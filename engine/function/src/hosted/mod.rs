@@ -6,7 +6,7 @@ pub(crate) mod session;
 
 pub use catalog::CatalogFn;
 pub use catalog::PARTITION_OF;
-pub use privilege::PrivilegeFn;
+pub use privilege::{MAY_EXECUTE, PrivilegeFn};
 pub use session::SessionFn;
 
 use crate::{Body, Builtin, Volatility};

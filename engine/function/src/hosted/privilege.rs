@@ -22,7 +22,11 @@ pub enum PrivilegeFn {
     AclDefault,
     MakeAclItem,
     AclExplode,
+    MayExecute,
 }
+
+/// True, or an error unless the current role may call all these functions. It guards the stored expressions that have inlined them.
+pub static MAY_EXECUTE: Builtin = privilege("may_execute(oid...) -> bool", Stable, F::MayExecute);
 
 pub(crate) static BUILTINS: &[Builtin] = &[
     privilege("has_table_privilege(any, any, text?) -> bool", Stable, F::HasTablePrivilege),

@@ -6,19 +6,31 @@ use super::scope::{ident, name_parts, name_span};
 use super::{Binder, Bound};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::names::parse_qualified;
-use crate::catalog::stored::Used;
 use crate::catalog::{Actor, ColumnId, Relation, SchemaId, Table, system};
 use crate::parser::{Access, GrantedOn, RoleSpec};
 use crate::plan::ddl::AlterAction;
 use crate::plan::logical::{ColId, Rel};
 use crate::plan::partition::PartitionDdl;
-use crate::plan::{Ddl, Need, Needs, RoutineChange};
+use crate::plan::{Ddl, Expr, Need, Needs, RoutineChange};
+use quorate_function::hosted::MAY_EXECUTE;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use sqlparser::ast;
 
 /// The objects that rights are granted on.
 type Objects = Vec<(ObjectClass, u32)>;
+
+/// The way in which an expression of the catalog asks for EXECUTE on its functions, which may have been inlined.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Execute {
+    /// It asks whenever it is evaluated, for the role that is current then. So it can be bound anywhere.
+    #[default]
+    Guarded,
+    /// It is part of a statement, which asks beforehand. The optimizer sees it bare.
+    Needed,
+    /// It is not evaluated, or only over rows that exist.
+    Skipped,
+}
 
 /// What a statement needs.
 impl Binder<'_> {
@@ -27,28 +39,35 @@ impl Binder<'_> {
         match need.executed() {
             _ if !self.of_catalog => self.needs.borrow_mut().add(need),
             None if need.used_schema().is_some() && !self.is_stored() => self.needs.borrow_mut().add(need),
-            Some(function) if !self.security.skips_calls => self.needs.borrow_mut().add(Need::StoredCall(function)),
-            _ => {}
+            None => {}
+            Some(function) => match self.security.execute {
+                Execute::Guarded => self.security.guarded_calls.borrow_mut().extend([function]),
+                Execute::Needed => self.needs.borrow_mut().add(Need::StoredCall(function)),
+                Execute::Skipped => {}
+            },
         }
+    }
+
+    /// Binds one expression of the catalog, behind a test of EXECUTE unless the statement makes that.
+    pub(super) fn guarding_calls(&mut self, bind: impl FnOnce(&mut Self) -> Result<Expr>) -> Result<Expr> {
+        let outer = self.security.guarded_calls.take();
+        let bound = bind(self);
+        let (functions, bound) = (self.security.guarded_calls.replace(outer), bound?);
+        if functions.is_empty() {
+            return Ok(bound);
+        }
+        let args = functions.into_iter().map(|id| Expr::literal(Value::Oid(id), Type::Oid)).collect();
+        let (guard, ty) = (Expr::Call { function: &MAY_EXECUTE, args, ty: Type::Bool }, bound.declared_ty().clone());
+        Ok(Expr::Case { branches: vec![(guard, bound)], otherwise: None, ty })
     }
 
     /// Binds expressions of the catalog. Their functions need EXECUTE only if the statement evaluates them for the current role.
     pub(super) fn evaluated_if<T>(&mut self, is_evaluated: bool, bind: impl FnOnce(&mut Self) -> T) -> T {
-        let outer = self.security.skips_calls;
-        self.security.skips_calls |= !is_evaluated;
+        let outer = self.security.execute;
+        self.security.execute = if is_evaluated { outer } else { Execute::Skipped };
         let bound = bind(self);
-        self.security.skips_calls = outer;
+        self.security.execute = outer;
         bound
-    }
-
-    /// The statement evaluates the key of a partitioned table, which is bound apart from it.
-    pub(super) fn need_partition_key(&self, table: &Table) {
-        let keys = table.partitioning.iter().flat_map(|partitioning| &partitioning.keys);
-        for used in keys.filter_map(|key| key.expression.as_ref()).flat_map(|text| text.uses()) {
-            if let (Used::Routine(function), false) = (used, self.security.skips_calls) {
-                self.needs.borrow_mut().add(Need::StoredCall(function));
-            }
-        }
     }
 
     /// Whether the body of a function names a schema that not every role may use. Stored SQL asks for no USAGE, so the routines
@@ -60,7 +79,7 @@ impl Binder<'_> {
 
     /// Ends the needs of a statement. The expressions that are bound from here on only serve the optimizer.
     pub(super) fn end_needs(&mut self, bound: &Bound) {
-        self.security.skips_calls = true;
+        self.security.execute = Execute::Skipped;
         match bound {
             Bound::Ddl(ddl, _) if let Ddl::Refresh { table, .. } = &**ddl => {
                 self.needs.get_mut().give_to_owner(table.id)

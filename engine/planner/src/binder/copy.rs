@@ -20,7 +20,7 @@ impl Binder<'_> {
         format: &CopyFormat,
     ) -> Result<Bound> {
         self.tag = "COPY";
-        let table = self.table_named(name)?;
+        let table = self.copied_table(name)?;
         let places = self.copy_columns(&table, columns)?;
         self.secure_copy(&table)?;
         self.need_columns(&table, Rights::INSERT, &places);

@@ -26,11 +26,13 @@ pub fn bind_undo_rules(catalog: &CatalogView, table: &Arc<Table>) -> Result<Undo
     let path = SearchPath::new(database, Vec::new());
     let context = BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: None };
     let mut binder = Binder::new(context);
-    let mut rules = binder.own_rules(table, Writes { inserts: true, updates: &[], deletes: true })?;
-    rules.triggers = None;
+    let mut rules = binder.own_rules(table, Writes { inserts: true, updates: &[], deletes: true }, false)?;
+    // The rows have had their generated values and keys before.
+    (rules.triggers, rules.generates, rules.has_new_keys) = (None, false, false);
     let checked = |mut link: ForeignKeyLink| {
         (link.key.on_delete, link.key.on_update) = (ForeignKeyRule::NoAction, ForeignKeyRule::NoAction);
-        ForeignKeyAction { link, defaults: Vec::new(), domains: Vec::new(), rules: None }
+        let whole = link.key.id;
+        ForeignKeyAction::of(link, whole)
     };
     rules.referenced_by = binder.enforced_to(table, None)?.into_iter().map(checked).collect();
     let mut domains = Vec::new();

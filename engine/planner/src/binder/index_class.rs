@@ -18,7 +18,8 @@ pub fn fit_indexes(catalog: &CatalogView, table: &mut Table) -> Result<()> {
     let path = SearchPath::new(database, Vec::new());
     let context = BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: None };
     let (mut binder, mut indexes) = (Binder::new(context), table.indexes.clone());
-    indexes.iter_mut().try_for_each(|index| binder.fit_keys(table, index, Span::empty()))?;
+    let fit = |binder: &mut Binder<'_>| indexes.iter_mut().try_for_each(|it| binder.fit_keys(table, it, Span::empty()));
+    binder.evaluated_if(false, fit)?;
     table.indexes = indexes;
     Ok(())
 }

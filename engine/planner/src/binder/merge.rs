@@ -47,11 +47,14 @@ impl Binder<'_> {
         if given.is_empty() {
             return self.fail(SqlState::SYNTAX_ERROR, "MERGE needs a WHEN clause".into(), span);
         }
-        let (table, alias, columns, own) = self.merge_target(table)?;
+        let named = table;
+        let (table, alias, columns, own) = self.merge_target(named)?;
         let (source, of_source) = self.factor(source, None)?;
         self.unique_aliases(&own, &of_source, span)?;
         let both = own.join(of_source.clone());
         let on = self.in_scope("JOIN conditions", &both, |binder| binder.merge_condition(on, "JOIN/ON"))?;
+        // A partitioned table has no rows of its own that could match.
+        let on = if super::partition::is_only(named, &table) { Expr::And(vec![Expr::bool(false), on]) } else { on };
         let key = table.primary.columns.first().and_then(|key| table.place(key.column));
         let key = key.ok_or_else(|| Error::internal("a table without a key"))?;
         let mut clauses = Clauses {
@@ -215,7 +218,8 @@ impl Binder<'_> {
                 MergeAction::Nothing => {}
             }
         }
-        let mode = if deletes || table.has_key_among(&updates) { LockMode::Update } else { LockMode::NoKeyUpdate };
+        let mode =
+            if deletes || self.locks_keys_at_once(&table, &updates) { LockMode::Update } else { LockMode::NoKeyUpdate };
         let lock = (deletes || !updates.is_empty()).then_some(Lock { mode, wait: LockWait::Wait, must_hold: false });
         let first = columns.first().map(|col| col.id);
         let target = Box::new(Rel::Table { table: table.clone(), columns: columns.clone(), alias, lock });

@@ -74,6 +74,24 @@ impl Binder<'_> {
         }
     }
 
+    /// Checks the domains of the fields that `steps` lead through, in a row that [`Binder::with_part`] has made.
+    pub(super) fn check_fields(&mut self, row: &mut Expr, steps: &[AccessExpr]) -> Result<()> {
+        let (Expr::Row { fields, ty: Type::Row(row) }, [AccessExpr::Dot(ast::Expr::Identifier(name)), rest @ ..]) =
+            (row, steps)
+        else {
+            return Ok(());
+        };
+        let name = self.attribute_named(name);
+        let Some((field, (_, ty))) = fields.iter_mut().zip(&row.fields).find(|(_, (known, _))| *known == name) else {
+            return Ok(());
+        };
+        self.check_fields(field, rest)?;
+        if ty != ty.base() {
+            *field = self.checked(field.clone(), ty)?;
+        }
+        Ok(())
+    }
+
     fn with_field(
         &mut self,
         old: Expr,

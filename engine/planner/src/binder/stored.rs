@@ -153,15 +153,15 @@ impl<'a> Binder<'a> {
     }
 
     /// Runs `bind` on the tree of an expression of the catalog. `table` is the one that keeps it.
-    pub(super) fn with_stored<T>(
+    pub(super) fn with_stored(
         &mut self,
         table: Option<&Table>,
         stored: &Stored,
-        bind: impl FnOnce(&mut Self, &ast::Expr) -> Result<T>,
-    ) -> Result<T> {
+        bind: impl FnOnce(&mut Self, &ast::Expr) -> Result<Expr>,
+    ) -> Result<Expr> {
         let text = stored.current(self.context.catalog, table);
         let tree = parse_expr(text.written())?;
-        self.apart(Names::of(&text), |binder| bind(binder, &tree))
+        self.apart(Names::of(&text), |binder| binder.guarding_calls(|binder| bind(binder, &tree)))
     }
 
     /// Binds an expression of the catalog, with the places of the columns of `table` as slots.

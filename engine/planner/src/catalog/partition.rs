@@ -12,9 +12,9 @@
 
 use super::codec::tagged;
 use super::depend::uses_of_sql;
-use super::{CatalogView, ColumnId, Dependency, Index, Object, Reference, Stored, Table, TableId, Tie};
+use super::{CatalogView, ColumnId, Dependency, ForeignKey, Index, Object, Reference, Stored, Table, TableId, Tie};
 use crate::parser::PartitionStrategy;
-use quorate_function::partition::hash_of_key;
+use quorate_function::partition::{hash_of_key, hash_of_spellings};
 use quorate_types::error::Result;
 use quorate_types::{Type, Value, row};
 use std::collections::BTreeSet;
@@ -27,11 +27,14 @@ tagged! { enum PartitionStrategy { 0 Range, 1 List, 2 Hash } }
 pub struct Partitioning {
     pub strategy: PartitionStrategy,
     pub keys: Vec<PartitionKey>,
+    /// Rows are routed as their keys compare. Before cluster version 5, bounds lacked the shapes of arrays, and the hash of a
+    /// `citext` was that of its spelling.
+    pub is_exact: bool,
     /// Versions of a table share its partitions.
     partitions: Vec<Arc<Partition>>,
     listed: Listed,
 }
-tagged! { struct Partitioning { 1 strategy, 2 keys, 3 partitions } without listed }
+tagged! { struct Partitioning { 1 strategy, 2 keys, 3 partitions, 4 is_exact } without listed }
 
 /// The values of all lists in order, each with the place of its partition. They are sorted on first use.
 #[derive(Clone, Debug, Default)]
@@ -89,10 +92,10 @@ pub struct Datum {
 tagged! { struct Datum { 1 key, 2 row } }
 
 impl Datum {
-    /// A value, which may be NULL.
-    pub fn new(value: &Value) -> Datum {
+    /// A value, which may be NULL, in a bound of this partitioning.
+    pub fn new(value: &Value, partitioning: &Partitioning) -> Datum {
         let mut datum = Datum { key: Vec::new(), row: Vec::new() };
-        row::encode_key(&mut datum.key, value, false);
+        row::encode_key_with(&mut datum.key, value, false, partitioning.is_exact);
         row::encode_row([(1, value), (2, &Value::Bool(true))], &mut datum.row);
         datum
     }
@@ -158,12 +161,12 @@ impl PartitionBound {
 impl Partitioning {
     /// A key without partitions.
     pub fn new(strategy: PartitionStrategy, keys: Vec<PartitionKey>) -> Partitioning {
-        Partitioning { strategy, keys, partitions: Vec::new(), listed: Listed::default() }
+        Partitioning { strategy, keys, is_exact: false, partitions: Vec::new(), listed: Listed::default() }
     }
 
     /// A partitioning with this strategy and key over `partitions`, which must be sorted.
     pub(super) fn with_partitions(&self, partitions: Vec<Arc<Partition>>) -> Partitioning {
-        Partitioning { partitions, ..Partitioning::new(self.strategy, self.keys.clone()) }
+        Partitioning { partitions, is_exact: self.is_exact, ..Partitioning::new(self.strategy, self.keys.clone()) }
     }
 
     /// A copy with the partitions for which `stays` holds.
@@ -210,7 +213,7 @@ impl Partitioning {
     pub fn route(&self, key: &[Value]) -> Option<usize> {
         let bounded = &self.partitions[..self.partitions.len() - usize::from(self.default_partition().is_some())];
         let mut wanted = Vec::new();
-        key.iter().for_each(|value| row::encode_key(&mut wanted, value, false));
+        key.iter().for_each(|value| row::encode_key_with(&mut wanted, value, false, self.is_exact));
         let found = match self.strategy {
             PartitionStrategy::List => {
                 let listed = self.listed.0.get_or_init(|| self.sorted_lists());
@@ -225,9 +228,19 @@ impl Partitioning {
                     .filter(|it| matches!(&it.bound, PartitionBound::Range(from, _) if reaches(from)))
                     .map(|_| at)
             }
-            PartitionStrategy::Hash => place_of_hash(bounded, hash_of_key(key)),
+            PartitionStrategy::Hash if self.is_exact => place_of_hash(bounded, hash_of_key(key)),
+            PartitionStrategy::Hash => place_of_hash(bounded, hash_of_spellings(key)),
         };
         found.or((bounded.len() < self.partitions.len()).then_some(bounded.len()))
+    }
+
+    /// Whether a row's partition follows from comparisons of its key. If not, a query has to look in all.
+    pub fn follows_comparisons(&self) -> bool {
+        let is_blurred = |key: &PartitionKey| match self.strategy {
+            PartitionStrategy::Hash => key.ty.is_citext(),
+            PartitionStrategy::List | PartitionStrategy::Range => row::has_shapes(&key.ty),
+        };
+        self.is_exact || !self.keys.iter().any(is_blurred)
     }
 
     /// The partition that has the rows with this key.
@@ -341,8 +354,61 @@ impl CatalogView {
     /// The id of the parent's check or foreign key that a partition has under this name.
     pub fn inherited_constraint(&self, table: &Table, name: &str) -> Option<u32> {
         let parent = self.parent_of(table)?;
-        let check = parent.checks.iter().find(|check| check.name == name).map(|check| check.id);
-        check.or_else(|| parent.foreign_keys.iter().find(|key| key.name == name).map(|key| key.id))
+        match table.foreign_keys.iter().find(|key| key.name == name) {
+            Some(key) => self.key_above(table, key).map(|above| above.id),
+            None => parent.checks.iter().find(|check| check.name == name).map(|check| check.id),
+        }
+    }
+
+    /// The foreign key of the parent of a partition that one of its own repeats.
+    fn key_above(&self, table: &Table, key: &ForeignKey) -> Option<&ForeignKey> {
+        let mut pairs = table.inherited_keys(self.parent_of(table)?).into_iter();
+        pairs.find(|(_, own)| own.id == key.id).map(|(above, _)| above)
+    }
+
+    /// A foreign key of a table and those that it repeats, each with its table, upwards.
+    fn keys_above<'c>(&'c self, own: (&'c Table, &'c ForeignKey)) -> impl Iterator<Item = (&'c Table, &'c ForeignKey)> {
+        std::iter::successors(Some(own), |(table, key)| Some((&**self.parent_of(table)?, self.key_above(table, key)?)))
+    }
+
+    /// The topmost foreign key that one of a partition repeats, or else that key itself.
+    pub fn whole_key<'c>(&'c self, table: &'c Table, key: &'c ForeignKey) -> &'c ForeignKey {
+        self.keys_above((table, key)).last().map_or(key, |(_, whole)| whole)
+    }
+
+    /// Whether a foreign key of a partition repeats the one that has this name in a table above it.
+    pub fn is_part_of_key(&self, part: (&Table, &ForeignKey), table: &Table, name: &str) -> bool {
+        self.keys_above(part).any(|(above, key)| above.id == table.id && key.name == name)
+    }
+}
+
+impl Table {
+    /// The foreign keys of `parent` that this partition has, each with its own. A key that it had before it was attached keeps its
+    /// name, so pairs are found by their definitions, those with equal names first.
+    pub fn inherited_keys<'p, 'o>(&'o self, parent: &'p Table) -> Vec<(&'p ForeignKey, &'o ForeignKey)> {
+        let own = |columns: &[ColumnId]| Vec::from_iter(columns.iter().map(|column| self.same_column(parent, *column)));
+        let is_alike = |above: &ForeignKey, key: &ForeignKey| {
+            (key.parent, key.on_delete, key.on_update, key.match_full)
+                == (above.parent, above.on_delete, above.on_update, above.match_full)
+                && key.parent_columns == above.parent_columns
+                && key.columns == own(&above.columns)
+                && key.delete_sets == own(&above.delete_sets)
+        };
+        let mut pairs: Vec<(&ForeignKey, &ForeignKey)> = Vec::new();
+        // ALTER CONSTRAINT changes the timing of one table after the other.
+        for (by_name, by_timing) in [(true, false), (false, true)] {
+            for above in &parent.foreign_keys {
+                let fits = |key: &&ForeignKey| {
+                    (!by_name || key.name == above.name)
+                        && (!by_timing || key.deferral == above.deferral)
+                        && pairs.iter().all(|(taken, own)| taken.id != above.id && own.id != key.id)
+                        && is_alike(above, key)
+                };
+                let found = self.foreign_keys.iter().find(fits);
+                pairs.extend(found.map(|key| (above, key)));
+            }
+        }
+        pairs
     }
 }
 

@@ -37,8 +37,10 @@ pub enum Route {
 /// A partition that stores rows.
 #[derive(Debug)]
 pub struct Leaf {
-    /// Without the foreign keys that point to the statement's table: to those, a row that moves is updated.
     pub rules: WriteRules,
+    /// The ids of the foreign keys that point to it, or to a table between it and the statement's. To those, a row that moves is
+    /// deleted; to the others it is updated.
+    pub referring: Vec<u32>,
     /// For each of its columns, the place in the statement's table. Only a row id may have none.
     pub places: Vec<Option<usize>>,
     /// For each index of the statement's table, its part here.

@@ -13,6 +13,8 @@ pub struct WriteRules {
     pub table: Arc<Table>,
     /// Places of the generated columns, and their values over the new row.
     pub generated: Vec<(usize, Expr)>,
+    /// Generated columns may get new values. Otherwise they are computed again without EXECUTE.
+    pub generates: bool,
     /// The conditions of the views WITH CHECK OPTION that rows are written through.
     pub check_options: Vec<ViewCheck>,
     /// The policies that written rows must pass.
@@ -23,21 +25,24 @@ pub struct WriteRules {
     pub above: Vec<super::partition::Split>,
     /// CHECK constraints, over the new row.
     pub checks: Vec<TableCheck>,
-    /// Those that call routines, and so may have to wait.
-    pub waiting_checks: Vec<TableCheck>,
     pub triggers: Option<Arc<super::Triggers>>,
     /// Those of its indexes that have expressions or a predicate, all of them and in order.
     pub indexes: Vec<BoundIndex>,
+    /// These may get new keys. Otherwise they are computed again without EXECUTE.
+    pub has_new_keys: bool,
+    /// The statement assigns keys that children may refer to. It reads rows with the weaker lock, and takes the stronger one where
+    /// a key does change.
+    pub locks_changed_keys: bool,
     /// Foreign keys of the table whose columns may get new values.
     pub foreign_keys: Vec<ForeignKeyLink>,
     /// Foreign keys that point to keys which may be lost; if they make rows follow, then also those that point to these rows,
-    /// and so on.
+    /// and so on. Only the table that a statement names has the list, with the keys that point to its partitions.
     pub referenced_by: Arc<[ForeignKeyAction]>,
 }
 
 impl WriteRules {
     /// The triggers of the table and of the partitions that rows are routed to.
-    fn all_triggers(&self) -> impl Iterator<Item = &Arc<super::Triggers>> {
+    pub fn all_triggers(&self) -> impl Iterator<Item = &Arc<super::Triggers>> {
         let leaves = self.routing.iter().flat_map(|routing| &routing.leaves);
         self.triggers.iter().chain(leaves.filter_map(|leaf| leaf.rules.triggers.as_ref()))
     }
@@ -57,14 +62,16 @@ impl WriteRules {
         WriteRules {
             table,
             generated: Vec::new(),
+            generates: false,
             check_options: Vec::new(),
             policies: Vec::new(),
             routing: None,
             above: Vec::new(),
             checks: Vec::new(),
-            waiting_checks: Vec::new(),
             triggers: None,
             indexes: Vec::new(),
+            has_new_keys: false,
+            locks_changed_keys: false,
             foreign_keys: Vec::new(),
             referenced_by: Arc::new([]),
         }
@@ -103,12 +110,23 @@ pub struct BoundIndex {
 #[derive(Clone, Debug)]
 pub struct ForeignKeyAction {
     pub link: ForeignKeyLink,
+    /// The id of the key in the topmost table that has it. Rows follow through that table; the keys of its partitions only find them.
+    pub whole: u32,
+    /// A trigger may fire for the rows that follow, or for those that follow these.
+    pub fires_triggers: bool,
     /// The values of SET DEFAULT, in the order of the key's columns; empty unless the key has such a rule.
     pub defaults: Vec<Expr>,
     /// Places of the key's columns that have domains, and expressions over the new row that fail unless these allow its value.
     pub domains: Vec<(usize, Expr)>,
     /// The rules of the child, if its rows may follow. Their `referenced_by` is empty: the statement's has all.
     pub rules: Option<WriteRules>,
+}
+
+impl ForeignKeyAction {
+    /// An action that changes no rows.
+    pub fn of(link: ForeignKeyLink, whole: u32) -> ForeignKeyAction {
+        ForeignKeyAction { link, whole, fires_triggers: false, defaults: Vec::new(), domains: Vec::new(), rules: None }
+    }
 }
 
 /// A foreign key with its two tables, and the indexes that lead from one to the other.

@@ -1,17 +1,17 @@
 //! A table becomes a partition, or ceases to be one.
 
 use super::super::build::Rows;
-use super::super::constraint;
 use super::super::writer::Writer;
 use super::{indexes_mut, inherit};
 use crate::Env;
-use crate::dml::{TableLayout, belongs};
+use crate::dml::{TableLayout, belongs, check_parents_stay};
 use crate::function::shown_stored;
 use quorate_planner::binder::splits_above;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
     Column, Datum, IndexId, Object, Partition, PartitionBound, Partitioning, Table, TableId,
 };
+use quorate_planner::plan::ForeignKeyLink;
 use quorate_planner::plan::partition::{NewBound, NewDatum};
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
@@ -38,7 +38,7 @@ pub async fn attach(
     let partitioning = parent.partitioning.clone().ok_or_else(|| Error::internal("a table has lost its key"))?;
     refuse_place(writer, &parent, &child)?;
     refuse_columns(writer.context.env, &parent, &child, is_new)?;
-    let bound = computed(writer.context.env, bound)?;
+    let bound = computed(writer.context.env, &partitioning, bound)?;
     refuse_bound(writer, &partitioning, &child, &bound)?;
     enter(writer, &parent, &child, bound).await?;
     if let Some(leaf) = first_misplaced(writer, child.id).await? {
@@ -121,7 +121,7 @@ fn refuse_columns(env: &Env, parent: &Table, child: &Table, is_new: bool) -> Res
     }
 }
 
-fn computed(env: &Env, bound: &NewBound) -> Result<PartitionBound> {
+fn computed(env: &Env, parent: &Partitioning, bound: &NewBound) -> Result<PartitionBound> {
     let end = |datums: &[NewDatum]| {
         let datum = |datum: &NewDatum| match datum {
             NewDatum::Extreme { greatest } => Ok(Datum::extreme(*greatest)),
@@ -129,7 +129,7 @@ fn computed(env: &Env, bound: &NewBound) -> Result<PartitionBound> {
                 value if value.is_null() => {
                     Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, "cannot specify NULL in range bound"))
                 }
-                value => Ok(Datum::new(&value)),
+                value => Ok(Datum::new(&value, parent)),
             },
         };
         datums.iter().map(datum).collect::<Result<Vec<Datum>>>()
@@ -140,7 +140,13 @@ fn computed(env: &Env, bound: &NewBound) -> Result<PartitionBound> {
         NewBound::Range(from, to) => PartitionBound::Range(end(from)?, end(to)?),
         NewBound::List(exprs) => {
             let (values, mut seen) = (env.eval_all(exprs, &[])?, BTreeSet::new());
-            PartitionBound::List(values.iter().map(Datum::new).filter(|value| seen.insert(value.clone())).collect())
+            PartitionBound::List(
+                values
+                    .iter()
+                    .map(|value| Datum::new(value, parent))
+                    .filter(|value| seen.insert(value.clone()))
+                    .collect(),
+            )
         }
     })
 }
@@ -191,17 +197,21 @@ async fn first_misplaced(writer: &mut Writer<'_, '_>, id: TableId) -> Result<Opt
 
 /// DETACH PARTITION. The table keeps its indexes and constraints, as its own.
 pub async fn detach(writer: &mut Writer<'_, '_>, child: &Table) -> Result<()> {
-    let references = writer.view.references_above(child);
+    let (references, before) = (writer.view.references_above(child), writer.view.clone());
     leave_parent(writer, child).await?;
     let mut table = Table { partition_of: None, ..child.clone() };
     indexes_mut(&mut table).for_each(|index| index.parent = None);
     writer.put_table(table).await?;
+    let after = writer.view.clone();
     for reference in references {
         let referring = writer.table(reference.child)?;
-        for key in &referring.foreign_keys {
-            if key.id == reference.foreign_key && key.validated {
-                Box::pin(constraint::validate_foreign_key(writer, referring.id, key)).await?;
-            }
+        let Some(key) = referring.foreign_keys.iter().find(|key| key.id == reference.foreign_key) else { continue };
+        let (old, new) =
+            (ForeignKeyLink::of_child(&before, &referring, key)?, ForeignKeyLink::of_child(&after, &referring, key)?);
+        let layout = TableLayout::new(referring.clone());
+        let mut rows = Rows::new(writer, &layout);
+        while let Some(page) = rows.next(writer).await? {
+            Box::pin(check_parents_stay(writer.context, [(&before, &old), (&after, &new)], &page)).await?;
         }
     }
     Ok(())

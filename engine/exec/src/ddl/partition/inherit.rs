@@ -45,8 +45,9 @@ pub fn refuse_keys(table: &Table) -> Result<()> {
 
 /// Gives a partition and all tables below it the parts of their parents. Only a new one gets those of invalid indexes.
 pub async fn into_tree(writer: &mut Writer<'_, '_>, id: TableId, is_new: bool) -> Result<()> {
-    for table in writer.view.partition_tree(&writer.table(id)?) {
-        let Some(parent) = writer.view.parent_of(&table).cloned() else { continue };
+    let tree = writer.view.partition_tree(&writer.table(id)?);
+    for table in &tree {
+        let Some(parent) = writer.view.parent_of(table).cloned() else { continue };
         let indexes: Vec<&Index> = named_indexes(&parent).filter(|index| index.ready || is_new).collect();
         for index in indexes {
             Box::pin(inherit_index(writer, &parent, index, table.id)).await?;
@@ -55,6 +56,10 @@ pub async fn into_tree(writer: &mut Writer<'_, '_>, id: TableId, is_new: bool) -
         for check in &parent.checks {
             Box::pin(inherit_check(writer, &parent, check, table.id)).await?;
         }
+    }
+    // A foreign key may point to this very tree, whose tables all have their unique keys by now.
+    for table in &tree {
+        let Some(parent) = writer.view.parent_of(table).cloned() else { continue };
         for key in &parent.foreign_keys {
             Box::pin(inherit_foreign_key(writer, &parent, key, table.id)).await?;
         }
@@ -129,9 +134,19 @@ async fn inherit_foreign_key(
     id: TableId,
 ) -> Result<()> {
     let table = writer.table(id)?;
+    match table.inherited_keys(parent).into_iter().find(|(known, _)| known.id == above.id) {
+        Some((_, own)) if own.deferral != above.deferral => return Err(differs(&table, &own.name)),
+        Some((_, own)) if above.validated && !own.validated => {
+            return constraint::validate(writer, id, &own.name, None).await;
+        }
+        // Writing the descriptor makes its key depend on the parent's.
+        Some((_, own)) if own.name != above.name => return writer.put_table(Table::clone(&table)).await,
+        Some(_) => return Ok(()),
+        None => {}
+    }
     let own = |columns: &[ColumnId]| Vec::from_iter(columns.iter().map(|column| table.same_column(parent, *column)));
     let key = NewForeignKey {
-        name: above.name.clone(),
+        name: free_name(parent, above, &table),
         columns: own(&above.columns),
         parent: Some(writer.table(above.parent)?),
         parent_columns: above.parent_columns.clone(),
@@ -141,14 +156,18 @@ async fn inherit_foreign_key(
         deferral: above.deferral,
         match_full: above.match_full,
     };
-    if !has_name(&table, &key.name) {
-        return constraint::add_foreign_key(writer, id, &key, above.validated).await;
-    }
-    let is_same = |own: &ForeignKey| {
-        own.validated >= above.validated
-            && ForeignKey { id: 0, suspended: false, ..own.clone() } == key.descriptor(id, own.validated)
-    };
-    if table.foreign_keys.iter().any(is_same) { Ok(()) } else { Err(differs(&table, &key.name)) }
+    constraint::add_foreign_key(writer, id, &key, above.validated).await
+}
+
+/// The name of the parent's key, unless the partition uses it for another.
+fn free_name(parent: &Table, above: &ForeignKey, table: &Table) -> String {
+    let columns = Vec::from_iter(above.columns.iter().filter_map(|id| Some(parent.column(*id)?.name.as_str())));
+    let own = format!("{}_{}", table.name, columns.join("_"));
+    // Room for the ending in the 63 bytes of a name.
+    let own = &own[..own.floor_char_boundary(54)];
+    let numbered = (1..).map(|number: u32| format!("{own}_fkey{number}"));
+    let mut names = [above.name.clone(), format!("{own}_fkey")].into_iter().chain(numbered);
+    names.find(|name| !has_name(table, name)).unwrap_or_default()
 }
 
 /// ALTER INDEX ... ATTACH PARTITION. The partitioned index is valid once each partition has a valid part of it.

@@ -5,7 +5,7 @@
 
 use super::super::scope::ident;
 use super::super::{Binder, data_type};
-use crate::catalog::{ColumnId, Table};
+use crate::catalog::{CatalogView, ColumnId, Table};
 use crate::parser::TableAction;
 use crate::plan::Ddl;
 use crate::plan::ddl::AlterAction;
@@ -51,7 +51,7 @@ impl Binder<'_> {
         }
         let (mut steps, notices) = (vec![(table.clone(), actions)], self.notices.len());
         for below in tree.iter().skip(1).filter(|_| !only) {
-            let own = written.iter().filter_map(|action| for_partition(&table, action).transpose());
+            let own = written.iter().filter_map(|action| for_partition(catalog, (&table, below), action).transpose());
             let own = own.collect::<Result<Vec<_>>>()?;
             let parts = [catalog.schema_name(below.schema).unwrap_or_default(), below.name.as_str()];
             let name = ast::ObjectName::from(parts.map(|part| ast::Ident::with_quote('"', part)).to_vec());
@@ -135,15 +135,25 @@ fn refuse_only(action: &AlterAction) -> Result<()> {
     invalid(format!("{what} must be changed in the partitions too")).map_err(|it| it.with_hint("Leave ONLY out."))
 }
 
-/// The form of an action for the partitions of `table`, if they need one.
-fn for_partition(table: &Table, action: &TableAction) -> Result<Option<TableAction>> {
-    let is_inherited = |name: &ast::Ident| {
+/// The form of an action on `table` for one of the tables below it, if that needs one.
+fn for_partition(
+    catalog: &CatalogView,
+    (table, below): (&Table, &Table),
+    action: &TableAction,
+) -> Result<Option<TableAction>> {
+    // The name that a check or foreign key has there.
+    let own_name = |name: &ast::Ident| {
         let name = ident(name);
-        table.checks.iter().any(|check| check.name == name) || table.foreign_keys.iter().any(|key| key.name == name)
+        let key = below.foreign_keys.iter().find(|key| catalog.is_part_of_key((below, key), table, &name));
+        let check = table.checks.iter().find(|check| check.name == name);
+        key.map(|key| &key.name).or(check.map(|check| &check.name)).map(|name| ast::Ident::with_quote('"', name))
     };
     let recurses = match action {
         TableAction::DropExpression { column: _, if_exists: _ } => true,
-        TableAction::AlterConstraint { name, characteristics: _ } => is_inherited(name),
+        TableAction::AlterConstraint { name, characteristics } => {
+            let characteristics = *characteristics;
+            return Ok(own_name(name).map(|name| TableAction::AlterConstraint { name, characteristics }));
+        }
         TableAction::Sql(operation) => match &**operation {
             Op::AddColumn { column_keyword, if_not_exists, column_def, column_position: _ } => {
                 let (column_keyword, if_not_exists) = (*column_keyword, *if_not_exists);
@@ -155,8 +165,11 @@ fn for_partition(table: &Table, action: &TableAction) -> Result<Option<TableActi
                 true
             }
             Op::DropColumn { has_column_keyword: _, column_names: _, if_exists: _, drop_behavior: _ } => true,
-            Op::RenameConstraint { old_name: name, new_name: _ } | Op::ValidateConstraint { name } => {
-                is_inherited(name)
+            Op::RenameConstraint { old_name, new_name: _ } => {
+                own_name(old_name).is_some_and(|own| own.value == ident(old_name))
+            }
+            Op::ValidateConstraint { name } => {
+                return Ok(own_name(name).map(|name| TableAction::Sql(Box::new(Op::ValidateConstraint { name }))));
             }
             _ => false,
         },

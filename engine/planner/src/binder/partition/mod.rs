@@ -22,14 +22,18 @@ use crate::plan::{BoundIndex, CompareOp, Expr, Need, WriteRules};
 use quorate_function::hosted::PARTITION_OF;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value, interrupt};
-use sqlparser::ast::TableInheritance;
+use sqlparser::ast::{TableFactor, TableInheritance};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub(super) use alter::index_of_all;
 
 /// Runs `bind` outside of any statement, for SQL that the catalog keeps with a table.
-fn outside<T>(catalog: &CatalogView, table: &Table, bind: impl FnOnce(&mut Binder<'_>) -> Result<T>) -> Result<T> {
+pub(super) fn outside<T>(
+    catalog: &CatalogView,
+    table: &Table,
+    bind: impl FnOnce(&mut Binder<'_>) -> Result<T>,
+) -> Result<T> {
     let database = catalog.schema(table.schema).map_or(DatabaseId::default(), |schema| schema.database);
     let path = SearchPath::new(database, Vec::new());
     let context = BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: None };
@@ -43,11 +47,11 @@ pub fn bind_condition(catalog: &CatalogView, table: &Table, condition: &Stored) 
 
 /// The tables above a partition, its parent first, with their keys over its rows.
 pub fn splits_above(catalog: &CatalogView, table: &Table) -> Result<Vec<Split>> {
-    catalog.ancestors(table).map(|above| split(catalog, above, table)).collect()
+    catalog.ancestors(table).map(|above| split(catalog, above, table, true)).collect()
 }
 
-/// A partitioned table with its key over a row of `over`, which is in the same tree.
-fn split(catalog: &CatalogView, table: &Arc<Table>, over: &Table) -> Result<Split> {
+/// A partitioned table with its key over a row of `over`, which is in the same tree. Only the key of a row that is written needs EXECUTE.
+fn split(catalog: &CatalogView, table: &Arc<Table>, over: &Table, is_written: bool) -> Result<Split> {
     let broken = || Error::internal("a partition does not fit its parent");
     let partitioning = table.partitioning.clone().ok_or_else(broken)?;
     let mut keys = Vec::with_capacity(partitioning.keys.len());
@@ -57,7 +61,8 @@ fn split(catalog: &CatalogView, table: &Arc<Table>, over: &Table) -> Result<Spli
             Some(text) => {
                 let text = text.with_columns(&|id| over.same_column(table, id));
                 outside(catalog, over, |binder| {
-                    binder.stored_expr(Some(over), &text).and_then(|it| binder.decided(it))
+                    let key = binder.evaluated_if(is_written, |binder| binder.stored_expr(Some(over), &text))?;
+                    binder.decided(key)
                 })?
             }
         });
@@ -72,6 +77,27 @@ pub(super) fn only(rel: Rel, inheritance: Option<&TableInheritance>) -> Rel {
         true => Rel::Filter { input: Box::new(rel), predicate: Expr::bool(false) },
         false => rel,
     }
+}
+
+/// Whether an item of FROM, which names `table`, is ONLY of a partitioned table.
+pub(super) fn is_only(item: &TableFactor, table: &Table) -> bool {
+    let TableFactor::Table {
+        name: _,
+        alias: _,
+        args: _,
+        with_hints: _,
+        version: _,
+        with_ordinality: _,
+        partitions: _,
+        json_path: _,
+        sample: _,
+        index_directives: _,
+        inheritance: Some(TableInheritance::Only { parenthesized: _ }),
+    } = item
+    else {
+        return false;
+    };
+    table.partitioning.is_some()
 }
 
 impl Binder<'_> {
@@ -96,7 +122,10 @@ impl Binder<'_> {
             // No right is needed on a partition, but the plan relies on its descriptor.
             self.need(Need::Object { class: ObjectClass::Table, id: table.id.0, rights: Rights::NONE, any: false });
             if table.partitioning.is_some() {
-                splits.insert(table.id, Arc::new((split(catalog, &table, &table)?, catalog.partitions_of(&table))));
+                splits.insert(
+                    table.id,
+                    Arc::new((split(catalog, &table, &table, false)?, catalog.partitions_of(&table))),
+                );
             } else {
                 indexes.extend(self.bound_indexes(&table).unwrap_or_default());
             }
@@ -126,7 +155,7 @@ impl Binder<'_> {
 
     fn leaf_oid(&self, table: &Arc<Table>, over: &Table) -> Result<Expr> {
         let oid = |table: &Table| Expr::literal(Value::Oid(table.id.0), Type::Oid);
-        let args = [oid(table)].into_iter().chain(split(self.context.catalog, table, over)?.keys).collect();
+        let args = [oid(table)].into_iter().chain(split(self.context.catalog, table, over, false)?.keys).collect();
         let own = Expr::Call { function: &PARTITION_OF, args, ty: Type::Oid };
         let mut branches = Vec::new();
         for below in self.context.catalog.partitions_of(table).iter().filter(|below| below.partitioning.is_some()) {
@@ -161,7 +190,9 @@ impl Binder<'_> {
         let catalog = self.context.catalog;
         if table.partitioning.is_none() {
             let places = table.places_in(target);
-            leaves.push(Leaf { rules: self.leaf_rules(target, table, writes, &places)?, places, indexes });
+            let between = catalog.ancestors(table).take_while(|above| above.id != target.id);
+            let referring = between.chain([table]).flat_map(|it| &it.referenced_by).map(|it| it.foreign_key).collect();
+            leaves.push(Leaf { rules: self.leaf_rules(target, table, writes, &places)?, referring, places, indexes });
             return Ok(Route::Leaf(leaves.len() - 1));
         }
         let mut ways = Vec::new();
@@ -170,7 +201,7 @@ impl Binder<'_> {
             let parts = indexes.iter().filter_map(|(top, own)| Some((*top, part(*own)?))).collect();
             ways.push(self.route(target, &below, (writes, parts), leaves)?);
         }
-        Ok(Route::Split(split(catalog, table, target)?, ways))
+        Ok(Route::Split(split(catalog, table, target, true)?, ways))
     }
 
     fn leaf_rules(
@@ -187,19 +218,10 @@ impl Binder<'_> {
         }
         let is_set = |place: &usize| places[*place].is_some_and(|above| writes.updates.contains(&above));
         let updates: Vec<usize> = (0..places.len()).filter(is_set).collect();
-        let catalog = self.context.catalog;
         // An update may move the row.
         let moves = !updates.is_empty();
         let writes = Writes { inserts: writes.inserts || moves, updates: &updates, deletes: writes.deletes || moves };
-        let mut rules = self.own_rules(leaf, writes)?;
-        let between = catalog.ancestors(leaf).take_while(|above| above.id != target.id);
-        let own: Vec<u32> = between.chain([leaf]).flat_map(|it| &it.referenced_by).map(|it| it.foreign_key).collect();
-        if writes.deletes && !own.is_empty() {
-            let mut actions = self.actions(leaf, None)?;
-            actions.retain(|action| action.link.parent.id != leaf.id || own.contains(&action.link.key.id));
-            rules.referenced_by = actions.into();
-        }
-        Ok(rules)
+        self.own_rules(leaf, writes, false)
     }
 }
 

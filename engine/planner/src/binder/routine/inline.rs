@@ -76,6 +76,7 @@ impl Binder<'_> {
         let context = BindContext { path, sql: &sql.text, parameters: &types, literals: false, ..self.context };
         statement.room.provide(|| {
             let mut binder = Binder::new(context);
+            binder.security.execute = super::super::access::Execute::Needed;
             binder.enter_body(&variables);
             binder.expanded_routines = self.expanded_routines + 1;
             let value = only_value(&binder.statement(&statement).ok()?)?;

@@ -40,8 +40,10 @@ pub(super) struct Security {
     open: Vec<(TableId, Option<TableId>)>,
     /// The materialized view that the statement refreshes. Its owner stands for the current role.
     refreshed: Option<TableId>,
-    /// The expressions of the catalog that are being bound are not evaluated for the current role.
-    pub(super) skips_calls: bool,
+    /// The way in which the expressions of the catalog that are being bound ask for EXECUTE.
+    pub(super) execute: super::access::Execute,
+    /// The functions of the one that is being bound, if it is to ask for itself.
+    pub(super) guarded_calls: RefCell<BTreeSet<u32>>,
 }
 
 /// A statement that has its policies. Only this module makes one, and only one of these becomes a plan.

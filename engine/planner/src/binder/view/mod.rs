@@ -59,6 +59,8 @@ pub(super) struct Views {
     given_room: Room,
     /// The view that the statement changes rows through.
     written: Option<Rc<written::Written>>,
+    /// While that is being bound: the id of its first column, and the kind of change.
+    changing: Option<(ColId, Rights)>,
     /// The values of its columns that are no columns of the table.
     computed: BTreeMap<ColId, Expr>,
     /// The ids of the copies of its query, each with its distance from those of the original.
@@ -89,7 +91,7 @@ pub(super) fn with_room<'a, T>(
     let mut given = Room::default();
     loop {
         let mut binder = Binder::new(context);
-        binder.views.given_room = given;
+        (binder.views.given_room, binder.security.execute) = (given, super::access::Execute::Needed);
         let (bound, wanted) = own.plus(given).provide(|| bind(binder));
         if wanted <= given {
             return bound;

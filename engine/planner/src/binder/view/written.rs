@@ -181,7 +181,7 @@ pub fn updatable_columns(catalog: &CatalogView, path: &SearchPath, view: &Arc<Ta
     view.plain_view()?;
     let context = BindContext { catalog, path, sql: "", parameters: &[], literals: false, actor: None };
     with_room(context, Room::default(), |mut binder| {
-        let written = binder.written(view, Rights::DELETE).ok();
+        let written = binder.written(view, Rights::DELETE).ok().filter(|written| written.table.view.is_none());
         (written.map(|written| written.places().map(|place| place.is_some()).collect()), binder.views.most_room)
     })
 }
@@ -238,6 +238,26 @@ impl Binder<'_> {
         Ok(table)
     }
 
+    /// Whether a view that is met in FROM is the one whose triggers make the change that goes through the views above it. It then
+    /// stands for a table. FROM is bound first, so no column has been made on the way to it.
+    pub(in crate::binder) fn takes_change(&self, view: &Table) -> bool {
+        self.views.changing.is_some_and(|(first, right)| first == self.next_col && has_instead(view, right))
+    }
+
+    /// The table of COPY FROM, or a view whose triggers insert rows.
+    pub(in crate::binder) fn copied_table(&mut self, name: &ast::ObjectName) -> Result<Arc<Table>> {
+        let table = self.table_or_view(name)?;
+        if table.view.is_none() || has_instead(&table, Rights::INSERT) {
+            return Ok(table);
+        }
+        let error =
+            Error::new(SqlState::WRONG_OBJECT_TYPE, format!("cannot copy to {} \"{}\"", table.kind(), table.name));
+        Err(match table.plain_view() {
+            Some(_) => error.with_hint("To enable copying to a view, provide an INSTEAD OF INSERT trigger."),
+            None => error,
+        })
+    }
+
     /// Ends the statement that changes rows through a view.
     pub(in crate::binder) fn forget_written(&mut self) {
         self.views.written = None;
@@ -246,21 +266,14 @@ impl Binder<'_> {
     fn written(&mut self, view: &Arc<Table>, right: Rights) -> Result<Written> {
         let (first, known, outer) = (self.next_col, self.views.expanded.len(), self.needs.take());
         let ctes = self.cte_queries.len();
+        self.views.changing = Some((first, right));
         let query = self.expand(view);
+        self.views.changing = None;
         let reading = self.needs.replace(outer);
         let query = query?;
         // FROM is bound first, so the views on the way to the table begin where this one does.
         let levels = self.views.expanded[known..].iter().rev().filter(|level| level.made.start == first);
         let levels: Vec<Expanded> = levels.cloned().collect();
-        if let Some(level) = levels.iter().find(|level| has_instead(&level.view, right)) {
-            let message = format!(
-                "cannot {} view \"{}\" through the triggers of \"{}\"",
-                verb(right),
-                view.name,
-                level.view.name
-            );
-            return Err(Error::unsupported(message, "Give it INSTEAD OF triggers of its own."));
-        }
         if let Some((level, obstacle)) = levels.iter().find_map(|level| Some((level, level.obstacle?))) {
             return Err(not_updatable(&level.view, right, obstacle));
         }

@@ -1,0 +1,253 @@
+//! `Store`: a table that holds rows, and the steps that concern it alone.
+//!
+//! ```text
+//!   a new row    row id ─► generated columns  ···  types, NOT NULL, CHECK ─► values of index expressions
+//!   a batch      old entries go ─► unique keys must be free ─► rows and new entries ─► events
+//! ```
+//! A batch is written one index after the other. Its unique keys are checked when all its old ones are gone, so rows of one
+//! batch may exchange keys. Rows are in the columns of this table, which may be a partition of the statement's.
+
+use super::super::Env;
+use super::super::keys::UniqueKey;
+use super::super::run::Context;
+use super::layout::{Pair, TableLayout, spare_pair};
+use super::unique::{MANY, are_free, read_key, read_keys, waits};
+use super::writer::Change;
+use super::{Row, deferrable_key, foreign_key, partition, violation};
+use crate::catalog::enter_partition;
+use quorate_net::runtime::boxed;
+use quorate_planner::plan::WriteRules;
+use quorate_planner::plan::partition::Leaf;
+use quorate_txn::{LockMode, LockWait, Reliance, Transaction, WriteBatch};
+use quorate_types::error::Result;
+use quorate_types::{Value, interrupt, row};
+use std::collections::BTreeSet;
+
+/// Size at which a batch of writes is handed to the transaction.
+pub(super) const BATCH_BYTES: usize = 1 << 20;
+
+/// A unique key that a change gives to its row.
+#[derive(Clone, Copy)]
+struct Claim {
+    change: usize,
+    /// `None` is the primary index.
+    index: Option<usize>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Store<'r> {
+    pub layout: &'r TableLayout,
+    pub rules: &'r WriteRules,
+    /// Set for a partition of the statement's table.
+    pub leaf: Option<&'r Leaf>,
+}
+
+impl Store<'_> {
+    /// Gives a new row its id and its generated values.
+    pub fn complete(&self, env: &Env, row: &mut Row) -> Result<()> {
+        if let Some(rowid) = self.layout.rowid
+            && row[rowid].is_null()
+        {
+            row[rowid] = Value::Int8(env.facts.sequences.rowid(&env.facts.runtime));
+        }
+        for (place, value) in &self.rules.generated {
+            row[*place] = env.execute_if(self.rules.generates, || env.eval(value, row))?;
+        }
+        Ok(())
+    }
+
+    /// Checks the types and NOT NULL of a new row, and that it belongs to this partition.
+    pub fn check_columns(&self, env: &Env, row: &[Value]) -> Result<()> {
+        let table = &self.layout.table;
+        for (column, value) in table.columns.iter().zip(row) {
+            if value.is_null() && !column.nullable {
+                return Err(violation::not_null(env, table, &column.name, row));
+            }
+            if !row::is_readable_as(value, &column.ty) {
+                return Err(violation::wrong_type(env, table, column, value));
+            }
+        }
+        if self.holds(env, row)? { Ok(()) } else { Err(violation::partition(env, table, row)) }
+    }
+
+    /// Whether the tables above it, if any, lead a row here.
+    pub fn holds(&self, env: &Env, row: &[Value]) -> Result<bool> {
+        partition::belongs(env, self.layout.table.id, &self.rules.above, row)
+    }
+
+    /// Writes changes whose new rows are checked and have the values of their indexes, and queues their events. `place` is set to
+    /// the change that is to blame for an error.
+    pub async fn write(&self, context: &mut Context<'_>, changes: &mut [Change], place: &mut usize) -> Result<()> {
+        let (layout, rules) = (self.layout, self.rules);
+        if layout.table.partition_of.is_some() {
+            boxed(|| enter_partition(context.txn, context.env, &layout.table, Reliance::Write)).await?;
+        }
+        if rules.locks_changed_keys && context.txn.locks_to_write() {
+            boxed(|| self.lock_changed_keys(context.txn, changes)).await?;
+        }
+        if !rules.indexes.is_empty() {
+            for change in changes.iter_mut() {
+                if let Change::Update { old, .. } | Change::Delete(old) = change {
+                    layout.compute(context.env, &rules.indexes, old)?;
+                }
+            }
+        }
+        let claims = self.remove_old(context.txn, changes).await?;
+        let taken = match &claims[..] {
+            [] => None,
+            [(claim, key)] if !key.is_prefix => read_key(context.txn, &key.key).await?.map(|_| *claim),
+            _ => boxed(|| first_taken(context.txn, claims)).await?,
+        };
+        if let Some(Claim { change, index }) = taken {
+            *place = change;
+            let key = layout.index(index).values(changes[change].row());
+            return Err(violation::unique(context.env, &layout.table, layout.descriptor(index), &key));
+        }
+        self.add_new(context.txn, changes).await?;
+        context.env.facts.job.wrote(changes.len());
+        context.env.facts.state.activity.wrote(layout.table.id.0, changes);
+        let settings = context.env.settings.derived();
+        if settings.refreshes_statistics {
+            context.env.facts.state.statistics.wrote(&layout.table, changes);
+        }
+        let links = if settings.is_replica { &[] } else { rules.foreign_keys.as_slice() };
+        if !rules.indexes.is_empty() {
+            changes.iter_mut().for_each(|change| change.truncate(layout.table.columns.len()));
+        }
+        for place in 0..layout.secondary.len() {
+            if layout.secondary[place].deferrable {
+                boxed(|| deferrable_key::entries_written(context, layout, place, changes)).await?;
+            }
+        }
+        for link in links {
+            foreign_key::children_written(context, layout, link, changes).await?;
+        }
+        Ok(())
+    }
+
+    /// Takes the strongest lock on the rows that lose a key. Those that keep theirs do not wait for the writers of their children.
+    async fn lock_changed_keys(&self, txn: &mut Transaction, changes: &[Change]) -> Result<()> {
+        let table = &self.layout.table;
+        let unique = table.all_indexes().filter(|index| index.identifies_rows());
+        let places: Vec<usize> = unique.flat_map(|index| table.key_places(index)).collect();
+        let losing = changes.iter().filter(|change| !change.keeps(&places)).filter_map(Change::before);
+        let keys = losing.map(|old| self.layout.primary.row_key(old)).collect();
+        txn.get_many(keys, Some((LockMode::Update, LockWait::Wait))).await?;
+        Ok(())
+    }
+
+    /// Deletes the entries that no longer belong to their rows; returns the new unique keys that have to be looked up.
+    async fn remove_old(&self, txn: &mut Transaction, changes: &[Change]) -> Result<Vec<(Claim, UniqueKey)>> {
+        let layout = self.layout;
+        let (mut writes, mut claims) = (Writes::of(changes), Vec::new());
+        let (mut before, mut after) = (Pair::default(), Pair::default());
+        for index in layout.indexes() {
+            let (first, is_checked) = (claims.len(), layout.checks_keys(index));
+            for (place, change) in changes.iter().enumerate() {
+                if let Some(old) = change.before() {
+                    interrupt::turn(8).await?;
+                    if change.after().is_some_and(|new| layout.has_same_keys(index, old, new)) {
+                        continue;
+                    }
+                    if layout.set_keys(&mut before, index, old) {
+                        let has_entry = change.after().is_some_and(|new| layout.set_keys(&mut after, index, new));
+                        if has_entry && before.0 == after.0 {
+                            continue;
+                        }
+                        if writes.push(txn, &before.0, None) {
+                            writes.flush(txn).await?;
+                        }
+                    }
+                }
+                let key = change.after().filter(|_| is_checked).and_then(|new| layout.index(index).unique_key(new));
+                claims.extend(key.map(|key| (Claim { change: place, index }, key)));
+            }
+            writes.flush(txn).await?;
+            if claims.len() - first >= MANY && !waits(txn) {
+                let keys: Vec<&UniqueKey> = claims[first..].iter().map(|(_, key)| key).collect();
+                if boxed(|| are_free(txn, &keys)).await? {
+                    claims.truncate(first);
+                }
+            }
+        }
+        Ok(claims)
+    }
+
+    /// Writes the new rows, and those of their entries that are not there yet.
+    async fn add_new(&self, txn: &mut Transaction, changes: &[Change]) -> Result<()> {
+        let layout = self.layout;
+        let (mut writes, mut before, mut after) = (Writes::of(changes), Pair::default(), spare_pair());
+        for index in layout.indexes() {
+            if let Some(place) = index.filter(|_| layout.index(index).is_inverted()) {
+                boxed(|| super::inverted::write(txn, layout, place, changes)).await?;
+                continue;
+            }
+            for change in changes {
+                let Some(new) = change.after() else { continue };
+                interrupt::turn(8).await?;
+                let old = change.before().filter(|_| index.is_some());
+                if old.is_some_and(|old| layout.has_same_keys(index, old, new))
+                    || !layout.set_pair(&mut after, index, new)
+                {
+                    continue;
+                }
+                let is_there = old.is_some_and(|old| layout.set_keys(&mut before, index, old)) && before == after;
+                if !is_there && writes.push(txn, &after.0, Some(&after.1)) {
+                    writes.flush(txn).await?;
+                }
+            }
+            writes.flush(txn).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Writes on their way into the transaction: those of a single row go there at once, others as a batch.
+struct Writes {
+    batch: Option<WriteBatch>,
+    is_pending: bool,
+}
+
+impl Writes {
+    fn of(changes: &[Change]) -> Writes {
+        Writes { batch: (changes.len() > 1).then(WriteBatch::default), is_pending: false }
+    }
+
+    /// Returns whether it is time to flush.
+    fn push(&mut self, txn: &mut Transaction, key: &[u8], value: Option<&[u8]>) -> bool {
+        self.is_pending = true;
+        match &mut self.batch {
+            Some(batch) => batch.push(key, value),
+            None => txn.write(key, value),
+        }
+        self.batch.as_ref().is_some_and(|batch| batch.size() > BATCH_BYTES)
+    }
+
+    async fn flush(&mut self, txn: &mut Transaction) -> Result<()> {
+        if !std::mem::take(&mut self.is_pending) {
+            return Ok(());
+        }
+        match &mut self.batch {
+            Some(batch) => flush(txn, batch, 0).await,
+            None => Ok(txn.make_room().await?),
+        }
+    }
+}
+
+/// Hands the batch to the transaction if it has more than `kept` bytes.
+pub(super) async fn flush(txn: &mut Transaction, batch: &mut WriteBatch, kept: usize) -> Result<()> {
+    if batch.size() > kept {
+        txn.write_all(batch).await?;
+    }
+    Ok(())
+}
+
+/// The first claim, in the order of the rows, whose key is in the table or belongs to an earlier row.
+async fn first_taken(txn: &mut Transaction, mut claims: Vec<(Claim, UniqueKey)>) -> Result<Option<Claim>> {
+    claims.sort_by_key(|(claim, _)| claim.change);
+    let (claims, keys): (Vec<Claim>, Vec<UniqueKey>) = claims.into_iter().unzip();
+    let present = read_keys(txn, &keys).await?;
+    let (mut seen, several) = (BTreeSet::new(), keys.len() > 1);
+    let taken = keys.iter().zip(present).position(|(key, present)| present.is_some() || several && !seen.insert(key));
+    Ok(taken.and_then(|at| claims.into_iter().nth(at)))
+}

@@ -1,0 +1,117 @@
+//! A plan under way goes on with the definitions that it was made for, so a routine that it calls cannot change them.
+
+use quorate_planner::catalog::acl::Rights;
+use quorate_planner::catalog::{CatalogView, Table, TableId};
+use quorate_planner::plan::{Ddl, Need, Plan, PlanBody, WriteRules};
+use quorate_types::error::{Error, Result, SqlState};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// How much of a table a plan has taken for granted. Each includes those before it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Use {
+    /// Its keys and values.
+    Layout,
+    /// Its place in a tree of partitions.
+    Read,
+    /// Its constraints.
+    Written,
+}
+
+/// Fails with 55006 if the catalog has changed in a way that the plan would overlook.
+pub(super) fn refuse_in_use(plan: &Plan, old: &CatalogView, new: &CatalogView) -> Result<()> {
+    match &plan.body {
+        PlanBody::Ddl(ddl) if matches!(**ddl, Ddl::Truncate { .. }) => return Ok(()),
+        PlanBody::Ddl(_) => {
+            let message = format!("a function that changes definitions cannot be called by {}", plan.tag);
+            return Err(Error::unsupported(message, "Call it in a statement of its own."));
+        }
+        _ => {}
+    }
+    for (id, used) in uses(plan, old) {
+        let Some(before) = old.table(id) else { continue };
+        if !new.table(id).is_some_and(|after| serves(before, after, used) && keeps_bound(before, (old, new), used)) {
+            let message =
+                format!("cannot change \"{}\" because it is being used by active queries in this session", before.name);
+            return Err(Error::new(SqlState::OBJECT_IN_USE, message));
+        }
+    }
+    Ok(())
+}
+
+fn uses(plan: &Plan, catalog: &CatalogView) -> BTreeMap<TableId, Use> {
+    let mut uses =
+        BTreeMap::from_iter(crate::catalog::relied_ids(plan).into_iter().map(|id| (TableId(id), Use::Layout)));
+    let mut named = Vec::new();
+    for need in plan.needs.iter() {
+        if let Need::Rows { relation, rights, .. } = need {
+            named.push((TableId(*relation), if *rights == Rights::SELECT { Use::Read } else { Use::Written }));
+        }
+    }
+    each_rules(&plan.body, &mut |rules| {
+        let followed = rules.referenced_by.iter().filter_map(|action| action.rules.as_ref());
+        named.extend(followed.map(|rules| (rules.table.id, Use::Written)));
+    });
+    for (table, used) in named.into_iter().filter_map(|(id, used)| Some((catalog.table(id)?, used))) {
+        for below in catalog.partition_tree(table) {
+            uses.entry(below.id).and_modify(|known| *known = used.max(*known)).or_insert(used);
+        }
+    }
+    uses
+}
+
+fn each_rules(body: &PlanBody, visit: &mut dyn FnMut(&WriteRules)) {
+    match body {
+        PlanBody::Insert(insert) => visit(&insert.rules),
+        PlanBody::Update(update) => visit(&update.rules),
+        PlanBody::Delete(delete) => visit(&delete.rules),
+        PlanBody::Merge(merge) => visit(&merge.rules),
+        PlanBody::With(parts) => parts.iter().for_each(|part| each_rules(&part.plan.body, visit)),
+        _ => {}
+    }
+}
+
+/// Whether a plan that was made for one descriptor does right by another. A new field does not compile until it is decided here.
+fn serves(before: &Arc<Table>, after: &Arc<Table>, used: Use) -> bool {
+    let Table {
+        columns,
+        primary,
+        indexes,
+        partitioning,
+        partition_of,
+        checks,
+        foreign_keys,
+        // Names and bookkeeping.
+        id: _,
+        schema: _,
+        name: _,
+        next_column: _,
+        closed: _,
+        persistence: _,
+        links: _,
+        // These count from the next statement on.
+        referenced_by: _,
+        security: _,
+        view: _,
+        triggers: _,
+    } = &**after;
+    let has_layout = || (columns, primary, indexes) == (&before.columns, &before.primary, &before.indexes);
+    let has_place = || (partitioning, partition_of) == (&before.partitioning, &before.partition_of);
+    let has_no_new_constraint = || {
+        checks.iter().all(|check| before.checks.iter().any(|known| known.id == check.id))
+            && foreign_keys.iter().all(|key| before.foreign_keys.iter().any(|known| known.id == key.id))
+    };
+    Arc::ptr_eq(before, after)
+        || has_layout() && (used < Use::Read || has_place()) && (used < Use::Written || has_no_new_constraint())
+}
+
+/// Whether the same rows belong to a partition as before. A default partition loses some to each new one beside it.
+fn keeps_bound(table: &Arc<Table>, (old, new): (&CatalogView, &CatalogView), used: Use) -> bool {
+    let keeps = |(below, above): (&Arc<Table>, &Arc<Table>)| {
+        let is_default = above.partitioning.as_ref().is_some_and(|it| it.default_partition() == Some(below.id));
+        new.table(above.id).is_some_and(|now| {
+            now.partition_of == above.partition_of && (!is_default || now.partitioning == above.partitioning)
+        })
+    };
+    used < Use::Written || std::iter::once(table).chain(old.ancestors(table)).zip(old.ancestors(table)).all(keeps)
+}
