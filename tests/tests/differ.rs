@@ -1,4 +1,5 @@
 //! Random statements get the same answer in every way that Quorate can find it, and a way that is wrong is found.
+//! Stories with changes of the schema, roles and two sessions go as in PostgreSQL 15, which the test starts if it is installed.
 //!
 //! More seeds, and PostgreSQL: `cargo run -p quorate-tests --bin differ -- --help`.
 
@@ -9,10 +10,14 @@ use quorate::Database;
 use quorate_tests::differ::answer::Answer;
 use quorate_tests::differ::planning::{Planning, Statistics};
 use quorate_tests::differ::run::{Limits, Report};
+use quorate_tests::differ::scenario::coverage;
+use quorate_tests::differ::scenario::run::Run;
+use quorate_tests::differ::scenario::servers::{self, Addresses, Servers};
 use quorate_tests::differ::scene::Layout;
 use quorate_tests::differ::side::{Own, Side, WAYS};
 use quorate_tests::differ::stage::Stage;
 use quorate_tests::differ::tree::Text;
+use std::io::Write;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_way_gives_the_same_answer() {
@@ -78,4 +83,29 @@ async fn a_wrong_rule_is_found_and_its_case_is_small() {
             seed += 1;
         }
     }
+}
+
+/// Seeds of the stories. Each tenth is a tour of all changes.
+const STORIES: std::ops::Range<u64> = 0..12;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stories_go_as_in_postgresql() {
+    if servers::programs().is_none() {
+        assert!(std::env::var_os("DIFFER_NEEDS_POSTGRES").is_none(), "PostgreSQL 15 is not installed");
+        // The harness would swallow `eprintln!` in a test that passes.
+        writeln!(std::io::stderr(), "SKIPPED stories_go_as_in_postgresql: PostgreSQL 15 is not installed").unwrap();
+        return;
+    }
+    let addresses = Addresses { postgres: std::env::var("DIFFER_POSTGRES").ok(), ..Addresses::default() };
+    let servers = Servers::open(&addresses).await.unwrap();
+    let (grammar, report) = Default::default();
+    let mut run = Run { servers: &servers, grammar, replays: 0, excuses: true, verbose: false, report };
+    for seed in STORIES {
+        run.seed(seed).await.unwrap();
+    }
+    let report = run.report;
+    servers.close().await;
+    let scripts: String = report.differences.iter().map(|(_, _, script)| script.as_str()).collect();
+    assert!(scripts.is_empty(), "{scripts}{report}`differ stories --seeds N` shrinks a story");
+    assert_eq!(coverage::missing(&report.covered), [""; 0], "these kinds never succeeded\n{report}");
 }

@@ -141,7 +141,13 @@ fn chooses(sql: &str) -> bool {
 }
 
 impl Answer {
-    fn state(&self) -> Option<&str> {
+    /// Rows of one column.
+    pub fn lines(lines: impl IntoIterator<Item = String>) -> Answer {
+        Answer::Rows { columns: Vec::new(), rows: lines.into_iter().map(|line| vec![Some(line)]).collect() }
+    }
+
+    /// The SQLSTATE of an error.
+    pub fn state(&self) -> Option<&str> {
         match self {
             Answer::Failed { state, .. } => Some(state),
             _ => None,

@@ -23,6 +23,8 @@
 //! ```
 //!
 //! `tests/differ.rs` runs some seeds without PostgreSQL, and plants wrong rules that must be found.
+//!
+//! These statements meet a schema that stays as it is. [`scenario`] changes it between them, with roles and a second session.
 
 pub mod answer;
 mod correlation;
@@ -33,6 +35,7 @@ pub mod query;
 mod recursion;
 mod relation;
 pub mod run;
+pub mod scenario;
 pub mod scene;
 pub mod shrink;
 pub mod side;

@@ -1,0 +1,214 @@
+//! The checks of a story: all rows against PostgreSQL's, and the ways by which Quorate gives rows back.
+
+use super::connection::Connection;
+use super::databases::connect;
+use super::explained;
+use super::player::{Player, Stop};
+use super::step::{Check, begins};
+use crate::differ::answer::Answer;
+
+/// Conditions on `pg_class`. A partition is read through its root.
+pub(super) const TABLES: &str = "relkind IN ('r', 'p') AND NOT relispartition";
+const STORED: &str = "relkind IN ('r', 'p', 'm') AND NOT relispartition";
+const ALL: &str = "relkind IN ('r', 'p', 'm', 'v') AND NOT relispartition";
+pub(super) const LEAVES: &str = "relkind = 'r'";
+
+/// A relation of the story.
+pub(super) struct Relation {
+    /// With its schema.
+    pub name: String,
+    is_partitioned: bool,
+}
+
+/// The ID of Quorate's newest state.
+pub(super) async fn newest_id(quorate: &Connection) -> Result<String, String> {
+    Ok(quorate.column("SELECT quorate.wait_for_changes(0)").await?.concat())
+}
+
+/// All rows of some relations, each as a line with the names of its relation and columns.
+pub(super) async fn contents(connection: &Connection, relations: &[Relation]) -> Answer {
+    let mut lines = Vec::new();
+    for Relation { name, is_partitioned } in relations {
+        let place = if *is_partitioned { "tableoid::regclass AS partition, " } else { "" };
+        lines.extend(lines_of(name, connection.ask(&format!("SELECT {place}* FROM {name}")).await));
+    }
+    Answer::lines(lines)
+}
+
+fn lines_of(name: &str, answer: Answer) -> Vec<String> {
+    let Answer::Rows { columns, rows } = &answer else {
+        return vec![format!("{name}: ERROR {}", answer.state().unwrap_or_default())];
+    };
+    let line = |row: &Vec<Option<String>>| {
+        let fields =
+            columns.iter().zip(row).map(|(it, value)| format!(" {}={}", it.name, value.as_deref().unwrap_or("NULL")));
+        format!("{name}:{}", fields.collect::<String>())
+    };
+    rows.iter().map(line).collect()
+}
+
+impl Player<'_> {
+    pub async fn check(&mut self, check: Check, argument: &str) -> Result<(), Stop> {
+        let quorate = self.observer.quorate.clone();
+        match check {
+            Check::Rows => self.same_rows("rows of the tables", &quorate, STORED).await,
+            Check::Views => self.same_rows("rows of the views", &quorate, "relkind = 'v'").await,
+            Check::Consistency => self.consistency("result of CHECK TABLE", &quorate, STORED).await,
+            Check::Dump => self.dump().await,
+            Check::Backup => self.backup().await,
+            Check::Feed => self.feed().await,
+            Check::Undo => self.undo(argument).await,
+            Check::Undrop => self.undrop(argument).await.and(Err(Stop::Finished)),
+            Check::Reorder => self.reorder(argument).await,
+        }
+    }
+
+    /// The permanent relations of PostgreSQL's side that meet a condition.
+    pub async fn relations(&self, condition: &str) -> Result<Vec<Relation>, String> {
+        let query = format!(
+            "SELECT relnamespace::regnamespace || '.' || relname, relkind FROM pg_class \
+             WHERE oid >= 16384 AND relpersistence <> 't' AND {condition} ORDER BY 1"
+        );
+        let rows = self.observer.postgres.rows(&query).await?.into_iter();
+        let relation = |row: Vec<Option<String>>| {
+            Some(Relation { name: row.first()?.clone()?, is_partitioned: row.get(1)?.as_deref() == Some("p") })
+        };
+        Ok(rows.filter_map(relation).collect())
+    }
+
+    async fn same_rows(&mut self, subject: &'static str, actual: &Connection, condition: &str) -> Result<(), Stop> {
+        let relations = self.relations(condition).await?;
+        // PostgreSQL keeps the plans inside a function when an overload is added.
+        self.observer.postgres.rows("DISCARD PLANS").await?;
+        let (expected, actual) =
+            futures::join!(contents(&self.observer.postgres, &relations), contents(actual, &relations));
+        self.same(subject, expected, actual)
+    }
+
+    /// Runs a statement of Quorate that must succeed, and tells whether it has. Only an excused failure is no difference.
+    pub async fn must(
+        &mut self,
+        subject: &'static str,
+        quorate: &Connection,
+        sql: &str,
+    ) -> Result<Option<Answer>, Stop> {
+        let answer = quorate.ask(sql).await;
+        if answer.state().is_some() {
+            return self.same(subject, Answer::Done(0), answer).map(|()| None);
+        }
+        self.record.succeeded.push(sql.to_owned());
+        Ok(Some(answer))
+    }
+
+    async fn consistency(&mut self, subject: &'static str, quorate: &Connection, condition: &str) -> Result<(), Stop> {
+        let mut failures = Vec::new();
+        for Relation { name, .. } in self.relations(&format!("{condition} AND relispopulated")).await? {
+            if let Some(answer) = self.must(subject, quorate, &format!("CHECK TABLE {name}")).await? {
+                failures.extend(lines_of(&name, answer).into_iter().filter(|line| !line.contains(" status=ok ")));
+            }
+        }
+        self.same(subject, Answer::lines([]), Answer::lines(failures))
+    }
+
+    async fn backup(&mut self) -> Result<(), Stop> {
+        let (prefix, quorate) = (self.prefix, self.observer.quorate.clone());
+        let folder = self.servers.backups.as_ref().map(tempfile::tempdir_in).transpose();
+        let folder = folder.map_err(|error| format!("a directory for the backup: {error}"))?;
+        let source = match &folder {
+            Some(folder) => {
+                let store = crate::differ::tree::quoted(&folder.path().to_string_lossy());
+                self.must("backup", &quorate, &format!("BACKUP DATABASE {prefix}story INTO {store}")).await?;
+                format!("FROM {store}")
+            }
+            None => format!("AS OF SYSTEM TIME {}", newest_id(&quorate).await?),
+        };
+        let restore = format!("RESTORE DATABASE {prefix}story {source} AS {prefix}restored");
+        if self.must("restore of the database", &quorate, &restore).await?.is_none() {
+            return Ok(());
+        }
+        let restored = connect(&self.servers.quorate[0], prefix, "restored").await?;
+        self.same_rows("rows of the restored database", &restored, ALL).await?;
+        self.consistency("result of CHECK TABLE in the restored database", &restored, STORED).await?;
+        self.copy_tables(&restored).await?;
+        quorate.rows(&format!("DROP DATABASE {prefix}restored WITH (FORCE)")).await?;
+        Ok(())
+    }
+
+    /// Restores each table from the history, beside itself.
+    async fn copy_tables(&mut self, quorate: &Connection) -> Result<(), Stop> {
+        let id = newest_id(quorate).await?;
+        for (number, Relation { name, .. }) in self.relations(TABLES).await?.iter().enumerate() {
+            let copy = format!("{}.copy{number}", name.split('.').next().unwrap_or_default());
+            let restore = format!("RESTORE TABLE {name} AS OF SYSTEM TIME {id} AS copy{number}");
+            if self.must("restore of a table", quorate, &restore).await?.is_some() {
+                let rows = async |table| Answer::lines(lines_of(name, quorate.ask(&format!("TABLE {table}")).await));
+                self.same("rows of a restored table", rows(name).await, rows(&copy).await)?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn undo(&mut self, sql: &str) -> Result<(), Stop> {
+        let quorate = self.observer.quorate.clone();
+        let last_commit = async || quorate.column("SELECT quorate.last_commit_id()").await;
+        let before = last_commit().await?;
+        if quorate.ask(sql).await.state().is_none() && last_commit().await? != before {
+            self.must("answer of UNDO", &quorate, "UNDO LAST TRANSACTION").await?;
+        }
+        self.same_rows("rows after UNDO", &quorate, STORED).await
+    }
+
+    /// PostgreSQL keeps its tables while the statements `meanwhile` run. If they succeed there too, it has the rows that must
+    /// come back. Quorate may refuse to bring a table back after a change, but never brings back rows that break a rule.
+    async fn undrop(&mut self, meanwhile: &str) -> Result<(), Stop> {
+        let quorate = self.observer.quorate.clone();
+        let tables: Vec<String> = self.relations(TABLES).await?.into_iter().map(|table| table.name).collect();
+        if tables.is_empty() {
+            return Ok(());
+        }
+        let routines = async || quorate.column("SELECT count(*) FROM pg_proc WHERE oid >= 16384").await;
+        let before = routines().await?;
+        self.must("answer of DROP TABLE", &quorate, &format!("DROP TABLE {} CASCADE", tables.join(", "))).await?;
+        let has_changed = !meanwhile.is_empty() && quorate.ask(meanwhile).await.state().is_none();
+        let is_comparable = !has_changed || self.observer.postgres.ask(meanwhile).await.state().is_none();
+        if has_changed {
+            self.record.succeeded.push(format!("{}{meanwhile}", explained::WHILE_DROPPED));
+        }
+        let may_refuse = has_changed || routines().await? != before;
+        let mut returned = TABLES.to_owned();
+        for table in &tables {
+            let sql = format!("UNDROP TABLE {table}");
+            match quorate.ask(&sql).await {
+                done if done.state().is_none() => self.record.succeeded.push(sql),
+                refused => {
+                    returned.push_str(&format!(" AND oid <> '{table}'::regclass"));
+                    match refused.state() {
+                        Some(state) if may_refuse && begins(state, &["55", "23", "0A"]) => {
+                            self.count(explained::CHANGED_WHILE_DROPPED)
+                        }
+                        _ => self.same("answer of UNDROP", Answer::Done(0), refused)?,
+                    }
+                }
+            }
+        }
+        if is_comparable {
+            self.same_rows("rows after UNDROP", &quorate, &returned).await?;
+        }
+        self.consistency("result of CHECK TABLE after UNDROP", &quorate, &returned).await
+    }
+
+    async fn reorder(&mut self, order: &str) -> Result<(), Stop> {
+        for Relation { name, .. } in self.relations(LEAVES).await? {
+            let schema = name.split('.').next().unwrap_or_default();
+            let sql = format!(
+                "CREATE INDEX sorted ON {name} ({order}); CLUSTER {name} USING sorted; DROP INDEX {schema}.sorted"
+            );
+            // A table that cannot be sorted keeps its order, which can only leave a difference unexplained.
+            self.observer.postgres.ask(&sql).await;
+        }
+        for pair in &self.sessions {
+            pair.postgres.rows("SET enable_indexscan = off; SET enable_indexonlyscan = off").await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,228 @@
+//! A session on either server, and what it replies.
+//!
+//! It speaks the simple protocol by itself: `tokio_postgres` hides command tags and the state of the transaction, and loses its
+//! connection when a COPY is refused.
+
+use crate::differ::answer::{Answer, Column, Row};
+use bytes::{Bytes, BytesMut};
+use futures::FutureExt;
+use futures::future::{BoxFuture, Shared};
+use postgres_protocol::authentication::sasl::{ChannelBinding, SCRAM_SHA_256, ScramSha256};
+use postgres_protocol::message::backend::{DataRowBody, ErrorFields, Message};
+use postgres_protocol::message::frontend;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::sync::Mutex;
+use tokio_postgres::Config;
+use tokio_postgres::config::Host;
+use tokio_postgres::fallible_iterator::FallibleIterator;
+
+/// The column that sequences fill. Their values have other gaps on each side, so only its NULLs are compared.
+const SERIAL: &str = "serial_number";
+
+/// Types from this OID on are made by users or extensions, and have other OIDs on each side.
+const FIRST_USER_OID: u32 = 10_000;
+
+/// Longest wait for a message. A COMMIT has no `statement_timeout`.
+const SILENCE: Duration = Duration::from_secs(120);
+
+/// All that a server says to a statement.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Reply {
+    pub answer: Answer,
+    /// The command tag, and the state of the transaction afterwards.
+    pub tag: String,
+    /// The notices that the story's routines have raised, if the statement has succeeded.
+    pub log: Vec<String>,
+    /// Whether the error was raised inside a routine.
+    pub is_nested: bool,
+}
+
+/// A statement that has been sent.
+pub(super) type Running = Shared<BoxFuture<'static, Reply>>;
+
+#[derive(Clone)]
+pub(super) struct Connection {
+    /// Held for one statement.
+    socket: Arc<Mutex<Socket>>,
+    /// Stands for `role_` in the names of roles, which all databases of a server share.
+    roles: String,
+    pub pid: String,
+}
+
+/// The host and port of an address.
+pub(super) fn place(config: &Config) -> Result<(&str, u16), String> {
+    let Some(Host::Tcp(host)) = config.get_hosts().first() else { return Err("an address names no host".to_owned()) };
+    Ok((host, config.get_ports().first().copied().unwrap_or(5432)))
+}
+
+impl Connection {
+    /// Connects; `prefix` begins the names of the story's roles on the server.
+    pub async fn open(config: &Config, prefix: &str) -> Result<Connection, String> {
+        let (host, port) = place(config)?;
+        let socket = Socket::open((host, port), config).await;
+        let socket = socket.map_err(|error| format!("connecting to {host}:{port}: {error}"))?;
+        let (socket, roles) = (Arc::new(Mutex::new(socket)), format!("{prefix}role_"));
+        let mut connection = Connection { socket, roles, pid: String::new() };
+        connection.pid = connection.column("SELECT pg_backend_pid()").await?.concat();
+        Ok(connection)
+    }
+
+    /// Sends a statement, which runs on while its reply is not awaited.
+    pub fn start(&self, sql: &str) -> Running {
+        let (connection, sql) = (self.clone(), sql.to_owned());
+        let running = async move { connection.reply(&sql).await }.boxed().shared();
+        tokio::spawn(running.clone());
+        running
+    }
+
+    pub async fn ask(&self, sql: &str) -> Answer {
+        self.reply(sql).await.answer
+    }
+
+    /// The rows of a statement that must succeed.
+    pub async fn rows(&self, sql: &str) -> Result<Vec<Row>, String> {
+        match self.ask(sql).await {
+            Answer::Rows { rows, .. } => Ok(rows),
+            Answer::Done(_) => Ok(Vec::new()),
+            failed => Err(format!("{}: {failed}", sql.lines().next().unwrap_or_default())),
+        }
+    }
+
+    /// The first column of a query that must succeed.
+    pub async fn column(&self, sql: &str) -> Result<Vec<String>, String> {
+        Ok(self.rows(sql).await?.into_iter().filter_map(|row| row.into_iter().next().flatten()).collect())
+    }
+
+    async fn reply(&self, sql: &str) -> Reply {
+        let mut reply = Reply { answer: Answer::Done(0), tag: String::new(), log: Vec::new(), is_nested: false };
+        if let Err(error) = self.socket.lock().await.query(&sql.replace("role_", &self.roles), &mut reply).await {
+            reply.answer = Answer::Failed { state: "-".to_owned(), message: error.to_string() };
+        }
+        match &mut reply.answer {
+            Answer::Failed { message, .. } => {
+                *message = message.replace(&self.roles, "role_");
+                // Each side meets the error after other rows.
+                reply.log.clear();
+            }
+            plan if sql.starts_with("EXPLAIN") => *plan = Answer::Done(0),
+            _ => {}
+        }
+        reply
+    }
+}
+
+struct Socket {
+    stream: TcpStream,
+    input: BytesMut,
+    output: BytesMut,
+}
+
+impl Socket {
+    async fn open(place: (&str, u16), config: &Config) -> io::Result<Socket> {
+        let stream = TcpStream::connect(place).await?;
+        stream.set_nodelay(true)?;
+        let mut socket = Socket { stream, input: BytesMut::new(), output: BytesMut::new() };
+        let names = [("user", config.get_user()), ("database", config.get_dbname())];
+        frontend::startup_message(names.map(|(key, name)| (key, name.unwrap_or("postgres"))), &mut socket.output)?;
+        let mut scram = ScramSha256::new(config.get_password().unwrap_or_default(), ChannelBinding::unsupported());
+        loop {
+            match socket.next().await? {
+                Message::AuthenticationSasl(_) => {
+                    frontend::sasl_initial_response(SCRAM_SHA_256, scram.message(), &mut socket.output)?;
+                }
+                Message::AuthenticationSaslContinue(body) => {
+                    scram.update(body.data())?;
+                    frontend::sasl_response(scram.message(), &mut socket.output)?;
+                }
+                Message::AuthenticationSaslFinal(body) => scram.finish(body.data())?,
+                Message::AuthenticationOk | Message::ParameterStatus(_) | Message::BackendKeyData(_) => {}
+                Message::NoticeResponse(_) => {}
+                Message::ReadyForQuery(_) => return Ok(socket),
+                Message::ErrorResponse(body) => return Err(io::Error::other(field(body.fields(), b'M')?)),
+                _ => return Err(io::Error::other("the server asks for another login than trust or SCRAM")),
+            }
+        }
+    }
+
+    /// Sends what is written, and reads a message.
+    async fn next(&mut self) -> io::Result<Message> {
+        self.stream.write_all_buf(&mut self.output).await?;
+        loop {
+            if let Some(message) = Message::parse(&mut self.input)? {
+                return Ok(message);
+            }
+            self.input.reserve(8 << 10);
+            let Ok(read) = tokio::time::timeout(SILENCE, self.stream.read_buf(&mut self.input)).await else {
+                // A late reply must not be taken for that of the next statement.
+                self.stream.shutdown().await?;
+                return Err(io::ErrorKind::TimedOut.into());
+            };
+            if read? == 0 {
+                return Err(io::ErrorKind::UnexpectedEof.into());
+            }
+        }
+    }
+
+    async fn query(&mut self, text: &str, reply: &mut Reply) -> io::Result<()> {
+        let (sql, data) = text.split_once('\n').filter(|_| text.starts_with("COPY")).unwrap_or((text, ""));
+        frontend::query(sql, &mut self.output)?;
+        loop {
+            match (self.next().await?, &mut reply.answer) {
+                (Message::RowDescription(body), answer) => {
+                    let ty = |oid| if oid < FIRST_USER_OID { oid } else { 0 };
+                    let columns =
+                        body.fields().map(|it| Ok(Column { name: it.name().to_owned(), ty: ty(it.type_oid()) }));
+                    *answer = Answer::Rows { columns: columns.collect()?, rows: Vec::new() };
+                }
+                (Message::DataRow(body), Answer::Rows { columns, rows }) => rows.push(row(&body, columns)?),
+                (Message::CopyOutResponse(_), answer) => *answer = Answer::lines([]),
+                (Message::CopyData(body), Answer::Rows { rows, .. }) => {
+                    rows.extend(String::from_utf8_lossy(body.data()).lines().map(|line| vec![Some(line.to_owned())]));
+                }
+                (Message::CopyInResponse(_), _) => {
+                    frontend::CopyData::new(Bytes::from(format!("{data}\n")))?.write(&mut self.output);
+                    frontend::copy_done(&mut self.output);
+                }
+                (Message::CommandComplete(body), answer) => {
+                    body.tag()?.clone_into(&mut reply.tag);
+                    if let Answer::Done(count) = answer {
+                        *count = reply.tag.rsplit(' ').next().and_then(|last| last.parse().ok()).unwrap_or(0);
+                    }
+                }
+                (Message::NoticeResponse(body), _) => {
+                    reply.log.extend(field(body.fields(), b'M')?.strip_prefix("log ").map(str::to_owned));
+                }
+                (Message::ErrorResponse(body), answer) => {
+                    *answer =
+                        Answer::Failed { state: field(body.fields(), b'C')?, message: field(body.fields(), b'M')? };
+                    reply.is_nested = field(body.fields(), b'W')?.contains("function");
+                    reply.tag.clear();
+                }
+                (Message::ReadyForQuery(body), _) => {
+                    reply.tag = format!("{}, then state {}", reply.tag, char::from(body.status()));
+                    return Ok(());
+                }
+                _ => {}
+            }
+        }
+    }
+}
+
+fn row(body: &DataRowBody, columns: &[Column]) -> io::Result<Row> {
+    let places: Vec<_> = body.ranges().collect()?;
+    let text = |column: &Column, place: std::ops::Range<usize>| match column.name == SERIAL {
+        true => "a number".to_owned(),
+        false => String::from_utf8_lossy(&body.buffer()[place]).into_owned(),
+    };
+    Ok(columns.iter().zip(places).map(|(column, place)| place.map(|place| text(column, place))).collect())
+}
+
+/// One field of an error or a notice; empty if it is missing.
+fn field(mut fields: ErrorFields<'_>, tag: u8) -> io::Result<String> {
+    let found = fields.find(|field| Ok(field.type_() == tag))?;
+    Ok(found.map(|field| String::from_utf8_lossy(field.value_bytes()).into_owned()).unwrap_or_default())
+}

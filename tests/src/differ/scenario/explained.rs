@@ -1,0 +1,135 @@
+//! The differences that are none, and the known faults. Each has a name under which the report counts it.
+
+use super::connection::Reply;
+use super::coverage::has_form;
+use super::difference::Difference;
+use super::grammar::Rules;
+use super::step::begins;
+use crate::differ::answer::Answer;
+
+pub(super) const DEADLOCK: &str = "a deadlock, of which either session may be the victim";
+pub(super) const ORDER_OF_ROWS: &str =
+    "PostgreSQL itself answers differently when its rows are stored in another order";
+pub(super) const ORDER_OF_SESSIONS: &str =
+    "PostgreSQL answers as Quorate does if the statement that waited runs before or after the other transaction";
+pub(super) const CHANGED_WHILE_DROPPED: &str = "UNDROP is refused after a type has changed or a routine has gone";
+pub(super) const OLD_NAME_AS_ALIAS: &str = "stored SQL keeps the old name of a renamed relation as its alias";
+
+/// The subject of a difference that is only in columns of enums and composite types.
+pub(super) const FEED_OF_USER_TYPES: &str = "replay of the feed, in columns of user-defined types";
+
+/// Marks the statements that ran between DROP TABLE and UNDROP.
+pub(super) const WHILE_DROPPED: &str = "/* while dropped */ ";
+
+/// A statement and the transactions around it.
+pub(super) struct Situation<'a> {
+    pub sql: &'a str,
+    /// The statements of its session since both sessions were last outside of transactions.
+    pub own: Vec<&'a str>,
+    /// Those of the other session.
+    pub other: Vec<&'a str>,
+    pub refusals: &'a Rules,
+}
+
+impl Situation<'_> {
+    fn has_level(&self, level: &str) -> bool {
+        !self.other.is_empty() && self.own.iter().any(|sql| sql.contains(level))
+    }
+
+    fn has_one_snapshot(&self) -> bool {
+        self.has_level("REPEATABLE READ") || self.has_level("SERIALIZABLE")
+    }
+
+    /// The reason that `refusals.txt` gives for an error of one side.
+    fn listed(&self, side: &str, answer: &Answer) -> Option<String> {
+        let Answer::Failed { state, message } = answer else { return None };
+        self.refusals.iter().find_map(|(reason, lines)| {
+            let mut lines = lines.iter().filter_map(|(_, line)| line.strip_prefix(&format!("{side} {state} ")));
+            lines.find_map(|line| {
+                let (part, form) = line.split_once(" | ").unwrap_or((line, ""));
+                (message.contains(part) && has_form(self.sql, form)).then(|| format!("{reason} ({part})"))
+            })
+        })
+    }
+}
+
+/// Why Quorate may fail where PostgreSQL need not be asked.
+pub(super) fn refusal(situation: &Situation<'_>, actual: &Answer) -> Option<String> {
+    if actual.state() == Some("40001") && situation.has_one_snapshot() {
+        return Some("40001 above READ COMMITTED, beside another transaction".to_owned());
+    }
+    // Indexes, partitions, materialized views and temporary tables come and go without ending other transactions.
+    let redefines = |sql: &&str| has_form(sql, "ALTER TABLE % ADD COLUMN") || sql.starts_with("TRUNCATE");
+    if actual.state() == Some("40001") && situation.other.iter().any(redefines) {
+        return Some("40001 beside ADD COLUMN or TRUNCATE of a table in use".to_owned());
+    }
+    situation.listed("Quorate", actual)
+}
+
+/// Why the answers to a statement may differ.
+pub(super) fn replies(situation: &Situation<'_>, expected: &Reply, actual: &Reply) -> Option<String> {
+    let sql = situation.sql;
+    let has_one_row = sql.starts_with("INSERT") && sql.contains(" VALUES ") && !sql.contains("), (");
+    let finds_key =
+        actual.answer.state() == Some("23505") || sql.contains(" ON CONFLICT ") && actual.answer == Answer::Done(0);
+    let reason = match (expected.answer.state(), actual.answer.state()) {
+        (Some("57014"), _) | (_, Some("57014")) if situation.other.is_empty() => "too slow for the tester's time-out",
+        (Some("40P01"), _) | (_, Some("40P01")) if !situation.other.is_empty() => DEADLOCK,
+        (Some("40001"), _)
+            if situation.has_one_snapshot() && !sql.starts_with("UPDATE") && !sql.starts_with("DELETE") =>
+        {
+            "PostgreSQL answers 40001 above READ COMMITTED where Quorate keeps to the snapshot"
+        }
+        (None, _) if situation.has_one_snapshot() && sql.starts_with("INSERT") && finds_key => {
+            "above READ COMMITTED, a key that is in the snapshot stays taken"
+        }
+        _ if is_of_a_row(expected) && is_of_a_row(actual) && !has_one_row => {
+            "several rows of a statement are wrong, and each side names another"
+        }
+        (Some(_), Some(_)) => {
+            return situation.listed("Both", &actual.answer).or_else(|| situation.listed("PostgreSQL", &expected.answer));
+        }
+        _ => return situation.listed("PostgreSQL", &expected.answer),
+    };
+    Some(reason.to_owned())
+}
+
+/// Whether an error comes from a row's values, constraints, policies or triggers.
+fn is_of_a_row(reply: &Reply) -> bool {
+    let Answer::Failed { state, message } = &reply.answer else { return false };
+    let is_in_routine = reply.is_nested && !begins(state, &["XX", "0A", "40"]);
+    is_in_routine || begins(state, &["22", "23", "21000", "27000", "44000"]) || message.contains("row-level security")
+}
+
+/// Whether a difference is a fault of this name, given the statements that have succeeded.
+type Fits = fn(&Difference, &[String]) -> bool;
+
+/// The open faults of RESTORE, UNDROP and the feed. Remove an entry with its fault.
+const FAULTS_OF_RECOVERY: &[(&str, Fits)] = &[
+    ("known fault: feed-misses-type-change", |difference, story| {
+        difference.subject == FEED_OF_USER_TYPES && story.iter().any(|sql| changes_values_of_type(sql))
+    }),
+    ("known fault: returned-rows-shift-fields", |difference, story| {
+        difference.subject.ends_with("after UNDROP") && while_dropped(story, "%DROP ATTRIBUTE%ADD ATTRIBUTE")
+    }),
+    ("known fault: returned-rows-break-domain", |difference, story| {
+        let is_stricter =
+            while_dropped(story, "%ALTER DOMAIN % ADD CHECK") || while_dropped(story, "%ALTER DOMAIN % SET NOT NULL");
+        difference.subject == "result of CHECK TABLE after UNDROP" && is_stricter
+    }),
+    ("known fault: restore-table-enum-index", |difference, _| {
+        difference.subject == "restore of a table" && difference.actual.state() == Some("42846")
+    }),
+];
+
+fn while_dropped(story: &[String], form: &str) -> bool {
+    story.iter().filter_map(|sql| sql.strip_prefix(WHILE_DROPPED)).any(|sql| has_form(sql, form))
+}
+
+fn changes_values_of_type(sql: &str) -> bool {
+    sql.contains("ALTER TYPE") && (sql.contains(" RENAME VALUE ") || sql.contains(" ATTRIBUTE "))
+}
+
+pub(super) fn fault_of_recovery(difference: &Difference, story: &[String]) -> Option<&'static str> {
+    FAULTS_OF_RECOVERY.iter().find(|(_, fits)| fits(difference, story)).map(|(name, _)| *name)
+}

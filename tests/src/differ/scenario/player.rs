@@ -1,0 +1,321 @@
+//! Plays the steps of one story on both sides, in databases of its own, and compares the replies.
+//!
+//! Quorate gets each statement first, so that PostgreSQL can leave out one that Quorate refuses. A statement that waits for
+//! the other session's transaction is compared when that has ended; until then, the steps of its session are passed over.
+
+use super::connection::{Connection, Reply, Running};
+use super::databases::connect;
+use super::difference::Difference;
+use super::explained::{self, Situation};
+use super::grammar::Grammar;
+use super::servers::Servers;
+use super::step::{Step, begins, is_open_after};
+use crate::differ::answer::{Answer, Row};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// Puts a transaction into the state after an error.
+const FAILURE: &str = "SELECT 1 / 0";
+
+/// Time between two questions whether a statement waits for a lock.
+const POLL: Duration = Duration::from_millis(10);
+
+/// Questions after which a statement of Quorate counts as waiting: not every wait of a schema change shows a blocker.
+const PATIENCE: usize = 150;
+
+/// The reason for which a story ends early.
+pub(super) enum Stop {
+    Differs(Box<Difference>),
+    /// The sides are in different states for a reason that is explained.
+    Explained(String),
+    /// A check has left the sides in different states on purpose.
+    Finished,
+    /// A statement of the tester itself has failed.
+    Broken(String),
+}
+
+impl From<String> for Stop {
+    fn from(message: String) -> Stop {
+        Stop::Broken(message)
+    }
+}
+
+/// A session on each side.
+#[derive(Clone)]
+pub(super) struct Pair {
+    pub postgres: Connection,
+    pub quorate: Connection,
+}
+
+/// A statement that waits on at least one side.
+struct Waiting {
+    session: usize,
+    sql: String,
+    expected: Running,
+    actual: Running,
+}
+
+/// The record of a story, for explanations and the report.
+#[derive(Default)]
+pub(super) struct Record {
+    /// The statements that have succeeded.
+    pub succeeded: Vec<String>,
+    /// Statements that have failed alike on both sides.
+    pub failed: u64,
+    /// Explained differences, by name.
+    pub explained: BTreeMap<String, u64>,
+    /// PostgreSQL's side of the last comparison of each statement and subject.
+    pub expected: BTreeMap<(String, &'static str), Answer>,
+    /// The place of the last step that has waited in PostgreSQL, and of the step that let it go on.
+    pub last_wait: Option<(usize, usize)>,
+}
+
+pub(super) struct Player<'a> {
+    pub servers: &'a Servers,
+    grammar: &'a Grammar,
+    /// Begins the name of each database and role that the story makes.
+    pub prefix: &'a str,
+    /// Sessions that are never in a transaction, and keep their role and settings.
+    pub observer: Pair,
+    pub sessions: [Pair; 2],
+    /// An ID of Quorate from before the first step.
+    pub first_id: String,
+    pub record: Record,
+    /// Whether the known faults of recovery count as explained.
+    pub excuses: bool,
+    open: [bool; 2],
+    waiting: Option<Waiting>,
+    /// The statements since both sessions were last outside of transactions, with their sessions.
+    overlap: Vec<(usize, String)>,
+    played: usize,
+}
+
+impl<'a> Player<'a> {
+    /// Opens the sessions in the database `{prefix}story`, each on another node if there are several.
+    pub async fn open(
+        servers: &'a Servers,
+        grammar: &'a Grammar,
+        prefix: &'a str,
+        excuses: bool,
+    ) -> Result<Player<'a>, String> {
+        let pair = async |number: usize| {
+            let postgres = connect(&servers.postgres, prefix, "story").await?;
+            let quorate = connect(&servers.quorate[number % servers.quorate.len()], prefix, "story").await?;
+            postgres.rows("SET statement_timeout = '20s'; SET jit = off").await?;
+            quorate.rows("SET statement_timeout = '60s'; SET column_batch_rows = 3").await?;
+            // A release without this setting reads pages of 256 rows, so some tables of the rules have more.
+            match quorate.ask("SET scan_page_rows = 3").await {
+                refused if refused.state().is_some_and(|state| state != "42704") => Err(refused.to_string()),
+                _ => Ok(Pair { postgres, quorate }),
+            }
+        };
+        let (first, second, observer) = futures::try_join!(pair(0), pair(1), pair(2))?;
+        let first_id = super::checks::newest_id(&observer.quorate).await?;
+        let (record, open, waiting, overlap) = Default::default();
+        let (sessions, played) = ([first, second], 0);
+        Ok(Player {
+            servers,
+            grammar,
+            prefix,
+            observer,
+            sessions,
+            first_id,
+            record,
+            excuses,
+            open,
+            waiting,
+            overlap,
+            played,
+        })
+    }
+
+    /// Whether both sessions are outside of transactions.
+    pub fn is_idle(&self) -> bool {
+        self.open == [false; 2] && self.waiting.is_none()
+    }
+
+    /// The rows of a query of PostgreSQL's catalog, as the first session sees it if that can be asked without effect.
+    pub async fn facts(&self, query: &str) -> Result<Option<Vec<Row>>, String> {
+        if self.waiting.is_some() || self.open[1] {
+            return Ok(None);
+        }
+        match self.sessions[0].postgres.ask(query).await {
+            Answer::Rows { rows, .. } => Ok(Some(rows)),
+            failed if failed.state() == Some("25P02") => Ok(None),
+            failed => Err(format!("the facts: {failed}")),
+        }
+    }
+
+    pub async fn play(&mut self, step: &Step) -> Result<(), Stop> {
+        self.played += 1;
+        match step {
+            Step::Both(session, sql) => {
+                self.statement(*session, sql).await?;
+                self.resume().await
+            }
+            _ if !self.is_idle() => Ok(()),
+            Step::Own(sql) => self.own(sql).await,
+            Step::Check(check, argument) => self.check(*check, argument).await,
+        }
+    }
+
+    /// Cancels a statement that still waits, and ends the transactions, whose locks would hold up the removal of the story.
+    pub async fn close(self) -> Result<Record, String> {
+        if let Some(Waiting { session, expected, actual, .. }) = self.waiting {
+            let (observer, pair) = (&self.observer, &self.sessions[session]);
+            for (observer, waiting) in [(&observer.postgres, &pair.postgres), (&observer.quorate, &pair.quorate)] {
+                observer.rows(&format!("SELECT pg_cancel_backend({})", waiting.pid)).await?;
+            }
+            futures::join!(expected, actual);
+        }
+        for (pair, _) in self.sessions.iter().zip(self.open).filter(|(_, is_open)| *is_open) {
+            futures::join!(pair.postgres.ask("ROLLBACK"), pair.quorate.ask("ROLLBACK"));
+        }
+        Ok(self.record)
+    }
+
+    async fn statement(&mut self, session: usize, sql: &str) -> Result<(), Stop> {
+        if self.waiting.as_ref().is_some_and(|waiting| waiting.session == session) {
+            return Ok(());
+        }
+        if self.is_idle() {
+            self.overlap.clear();
+        }
+        self.overlap.push((session, sql.to_owned()));
+        let (pair, may_wait) = (self.sessions[session].clone(), self.open[1 - session] || self.waiting.is_some());
+        self.open[session] = is_open_after(self.open[session], sql);
+        let actual = pair.quorate.start(sql);
+        let quorate_waits = may_wait && waits(&self.observer.quorate, &pair.quorate, &actual, PATIENCE).await?;
+        if !quorate_waits
+            && let Some(name) = explained::refusal(&self.situation(session, sql), &actual.clone().await.answer)
+        {
+            self.count(&name);
+            // PostgreSQL's transaction fails or ends as Quorate's has.
+            pair.postgres.ask(if self.open[session] { FAILURE } else { "ROLLBACK" }).await;
+            return Ok(());
+        }
+        let expected = pair.postgres.start(sql);
+        let postgres_waits = may_wait && waits(&self.observer.postgres, &pair.postgres, &expected, usize::MAX).await?;
+        if !postgres_waits
+            && !(quorate_waits && waits(&self.observer.quorate, &pair.quorate, &actual, usize::MAX).await?)
+        {
+            return self.compare(session, sql, expected.await, actual.await).await;
+        }
+        if self.waiting.is_some() {
+            return Err(Stop::Explained(explained::DEADLOCK.to_owned()));
+        }
+        self.waiting = Some(Waiting { session, sql: sql.to_owned(), expected, actual });
+        self.record.last_wait = Some((self.played - 1, usize::MAX));
+        let waiting = |waits: bool| Answer::lines([if waits { "waits" } else { "goes on" }.to_owned()]);
+        self.agree(sql, "waiting", waiting(postgres_waits), waiting(true))
+    }
+
+    /// Compares the statement that waits, once the other session's transaction has ended.
+    async fn resume(&mut self) -> Result<(), Stop> {
+        let Some(waiting) = self.waiting.take_if(|waiting| !self.open[1 - waiting.session]) else { return Ok(()) };
+        self.record.last_wait = self.record.last_wait.map(|(start, _)| (start, self.played - 1));
+        let (expected, actual) = futures::join!(waiting.expected, waiting.actual);
+        let refusal = explained::refusal(&self.situation(waiting.session, &waiting.sql), &actual.answer);
+        match refusal.filter(|_| expected.answer.state().is_none()) {
+            Some(name) => Err(Stop::Explained(name)),
+            None => self.compare(waiting.session, &waiting.sql, expected, actual).await,
+        }
+    }
+
+    async fn compare(&mut self, session: usize, sql: &str, expected: Reply, actual: Reply) -> Result<(), Stop> {
+        let failures = (expected.answer.state().is_some(), actual.answer.state().is_some());
+        if expected.answer.difference(&actual.answer, &[]).is_some()
+            && let Some(name) = explained::replies(&self.situation(session, sql), &expected, &actual)
+        {
+            match failures {
+                (true, true) => {}
+                (true, false) if self.open[session] => drop(self.sessions[session].quorate.ask(FAILURE).await),
+                _ => return Err(Stop::Explained(name)),
+            }
+            self.count(&name);
+            return Ok(());
+        }
+        self.agree(sql, "answer", expected.answer, actual.answer)?;
+        self.agree(sql, "command tag", Answer::lines([expected.tag]), Answer::lines([actual.tag]))?;
+        if failures.0 {
+            self.record.failed += 1;
+        } else {
+            self.record.succeeded.push(sql.to_owned());
+        }
+        self.agree(sql, "log of triggers", comparable_log(sql, &expected.log), comparable_log(sql, &actual.log))
+    }
+
+    /// Runs a statement that PostgreSQL lacks. It may be refused, but not with an internal error.
+    async fn own(&mut self, sql: &str) -> Result<(), Stop> {
+        match self.sessions[0].quorate.ask(sql).await {
+            failed if failed.state().is_some_and(|state| begins(state, &["XX", "-"])) => {
+                return self.same("answer", Answer::Done(0), failed);
+            }
+            Answer::Failed { .. } => {}
+            _ => self.record.succeeded.push(sql.to_owned()),
+        }
+        Ok(())
+    }
+
+    /// Ends the story if the two answers of a check differ.
+    pub fn same(&mut self, subject: &'static str, expected: Answer, actual: Answer) -> Result<(), Stop> {
+        self.agree("", subject, expected, actual)
+    }
+
+    fn agree(&mut self, sql: &str, subject: &'static str, expected: Answer, actual: Answer) -> Result<(), Stop> {
+        self.record.expected.insert((sql.to_owned(), subject), expected.clone());
+        if expected.difference(&actual, &[]).is_none() {
+            return Ok(());
+        }
+        let difference = Difference { subject, sql: sql.to_owned(), expected, actual };
+        if self.excuses
+            && let Some(name) = explained::fault_of_recovery(&difference, &self.record.succeeded)
+        {
+            self.count(name);
+            return Ok(());
+        }
+        Err(Stop::Differs(Box::new(difference)))
+    }
+
+    pub fn count(&mut self, explanation: &str) {
+        *self.record.explained.entry(explanation.to_owned()).or_default() += 1;
+    }
+
+    fn situation<'s>(&'s self, session: usize, sql: &'s str) -> Situation<'s> {
+        let of = |session| self.overlap.iter().filter(|it| it.0 == session).map(|it| it.1.as_str()).collect();
+        Situation { sql, own: of(session), other: of(1 - session), refusals: &self.grammar.refusals }
+    }
+}
+
+/// Whether a statement waits for a lock, or has not ended after so many questions.
+async fn waits(
+    observer: &Connection,
+    session: &Connection,
+    running: &Running,
+    patience: usize,
+) -> Result<bool, String> {
+    let query = format!("SELECT 1 WHERE cardinality(pg_blocking_pids({})) > 0", session.pid);
+    // A single sighting may be of a lock that is just being released.
+    let mut sightings = 0;
+    for _ in 0..patience {
+        if tokio::time::timeout(POLL, running.clone()).await.is_ok() {
+            return Ok(false);
+        }
+        sightings = if observer.rows(&query).await?.is_empty() { 0 } else { sightings + 1 };
+        if sightings == 3 {
+            break;
+        }
+    }
+    Ok(true)
+}
+
+/// The notices of a statement, as far as SQL decides them.
+///
+/// A notice is `DEPTH event [saw VALUE]`. INSERT and COPY take their rows in a known order, so the place of their own triggers'
+/// notices counts, and what these saw. In other statements and in nested triggers, only the events count.
+fn comparable_log(sql: &str, log: &[String]) -> Answer {
+    let is_ordered = begins(sql, &["INSERT", "COPY"]);
+    let (ordered, others): (Vec<_>, Vec<_>) = log.iter().partition(|line| is_ordered && line.starts_with("1 "));
+    let ordered = ordered.iter().enumerate().map(|(at, line)| format!("#{at:03}: {line}"));
+    Answer::lines(ordered.chain(others.iter().filter_map(|line| line.split(" saw ").next().map(str::to_owned))))
+}

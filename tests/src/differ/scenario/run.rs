@@ -1,0 +1,268 @@
+//! From a seed to its story, from a difference to the shortest script that shows it, and the report of a run.
+
+use super::author::Author;
+use super::coverage;
+use super::databases::in_fresh_databases;
+use super::difference::Difference;
+use super::explained::{ORDER_OF_ROWS, ORDER_OF_SESSIONS};
+use super::grammar::Grammar;
+use super::player::{Player, Record, Stop};
+use super::servers::Servers;
+use super::step::{Check, Step, begins, is_open_after};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+/// Statements after which the catalog is as before, so that the author need not ask again.
+const KEEP_CATALOG: &[&str] =
+    &["SELECT", "INSERT", "UPDATE", "DELETE", "MERGE", "WITH", "COPY", "CALL", "BEGIN", "EXECUTE", "FETCH", "GRANT"];
+
+/// Statements after which the rows of the tables are not compared. The next comparison would show a change.
+const KEEP_ROWS: &[&str] =
+    &["SET", "RESET", "GRANT", "CREATE", "DISCARD", "PREPARE", "DEALLOCATE", "TABLE", "ALTER DEFAULT"];
+
+/// Plays stories and keeps their report.
+pub struct Run<'a> {
+    pub servers: &'a Servers,
+    pub grammar: Grammar,
+    /// Replays that the shrinking of one difference may take.
+    pub replays: usize,
+    /// Whether the known faults of recovery count as explained.
+    pub excuses: bool,
+    /// Whether each step is printed.
+    pub verbose: bool,
+    pub report: Report,
+}
+
+/// The outcome of all stories so far.
+#[derive(Debug, Default)]
+pub struct Report {
+    pub stories: u64,
+    /// Stories that were played to their end.
+    pub finished: u64,
+    /// Statements that have succeeded on both sides, and those that have failed alike.
+    pub statements: (u64, u64),
+    /// Explained differences, by name.
+    pub explained: BTreeMap<String, u64>,
+    /// Unexplained differences: the name of the story, an outline, and the script.
+    pub differences: Vec<(String, String, String)>,
+    /// The forms of [`coverage`] that have succeeded.
+    pub covered: BTreeSet<&'static str>,
+}
+
+/// The steps that were played, and how they ended.
+struct Outcome {
+    steps: Vec<Step>,
+    stop: Option<Stop>,
+    record: Record,
+}
+
+impl Outcome {
+    fn difference(&self) -> Option<&Difference> {
+        if let Some(Stop::Differs(difference)) = &self.stop { Some(difference) } else { None }
+    }
+}
+
+impl Run<'_> {
+    /// Plays the story of a seed.
+    ///
+    /// # Errors
+    /// A server is gone, or refuses a statement of the tester itself.
+    pub async fn seed(&mut self, seed: u64) -> Result<(), String> {
+        let mut author = Author::new(&self.grammar, seed);
+        let outcome = self.play(async |player, steps| self.write(&mut author, player, steps).await).await?;
+        self.judge(format!("seed {seed}"), outcome).await
+    }
+
+    /// Plays the steps of a script.
+    ///
+    /// # Errors
+    /// As for [`Run::seed`].
+    pub async fn script(&mut self, name: &str, steps: &[Step]) -> Result<(), String> {
+        let outcome = self.replay(steps).await?;
+        self.judge(name.to_owned(), outcome).await
+    }
+
+    async fn write(&self, author: &mut Author, player: &mut Player<'_>, steps: &mut Vec<Step>) -> Result<(), Stop> {
+        while let Some(step) = author.step() {
+            steps.push(step.clone());
+            let before = player.record.succeeded.len();
+            let played = player.play(&step).await;
+            if self.verbose {
+                let sql = if let Step::Both(_, sql) = &step { sql.clone() } else { String::new() };
+                let answer = player.record.expected.get(&(sql, "answer")).filter(|it| it.state().is_some());
+                println!("{step}{}", answer.map(|it| format!(" -- {it}")).unwrap_or_default());
+            }
+            played?;
+            let Step::Both(_, sql) = &step else { continue };
+            let has_succeeded = player.record.succeeded.len() > before;
+            if (has_succeeded || sql == "COMMIT")
+                && !begins(sql, KEEP_CATALOG)
+                && let Some(facts) = player.facts(&self.grammar.facts).await?
+            {
+                author.learn(&facts);
+            }
+            if player.is_idle() && !begins(sql, KEEP_ROWS) {
+                steps.push(Step::rows());
+                player.play(&Step::rows()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn play(
+        &self,
+        story: impl AsyncFnOnce(&mut Player<'_>, &mut Vec<Step>) -> Result<(), Stop>,
+    ) -> Result<Outcome, String> {
+        in_fresh_databases(self.servers, async |prefix| {
+            let mut player = Player::open(self.servers, &self.grammar, prefix, self.excuses).await?;
+            let mut steps = Vec::new();
+            let stop = story(&mut player, &mut steps).await.err();
+            Ok(Outcome { steps, stop, record: player.close().await? })
+        })
+        .await
+    }
+
+    async fn replay(&self, script: &[Step]) -> Result<Outcome, String> {
+        self.play(async |player, steps| {
+            for step in script {
+                steps.push(step.clone());
+                player.play(step).await?;
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    async fn judge(&mut self, name: String, outcome: Outcome) -> Result<(), String> {
+        self.report.add(&outcome.record);
+        let explanation = match &outcome.stop {
+            None | Some(Stop::Finished) => {
+                self.report.finished += 1;
+                None
+            }
+            Some(Stop::Explained(explanation)) => Some(explanation.clone()),
+            Some(Stop::Broken(message)) => return Err(format!("{name}: {message}")),
+            Some(Stop::Differs(_)) => self.investigate(name, outcome).await?.map(str::to_owned),
+        };
+        if let Some(explanation) = explanation {
+            *self.report.explained.entry(explanation).or_default() += 1;
+        }
+        Ok(())
+    }
+
+    /// Explains a difference, or shrinks and reports it.
+    async fn investigate(&mut self, name: String, outcome: Outcome) -> Result<Option<&'static str>, String> {
+        let Some(outline) = outcome.difference().map(Difference::outline) else { return Ok(None) };
+        // Replays need only the check that has failed. Without the others, a story that differs only now and then may pass.
+        let last = outcome.steps.len() - 1;
+        let needed =
+            outcome.steps.iter().enumerate().filter(|(at, step)| *at == last || !matches!(step, Step::Check(..)));
+        let steps: Vec<Step> = needed.map(|(_, step)| step.clone()).collect();
+        let found = match self.differs(&steps, &outline).await? {
+            Some(again) => match self.second_opinion(&again).await? {
+                Some(explanation) => return Ok(Some(explanation)),
+                None => self.shrink(again, &outline).await?,
+            },
+            None => outcome,
+        };
+        let lines: String = found.steps.iter().map(|step| format!("{step}\n")).collect();
+        let script = format!("-- {name}\n{lines}{}", found.difference().map(ToString::to_string).unwrap_or_default());
+        self.report.differences.push((name, outline, script));
+        Ok(None)
+    }
+
+    async fn differs(&self, steps: &[Step], outline: &str) -> Result<Option<Outcome>, String> {
+        let outcome = self.replay(steps).await?;
+        Ok(outcome.difference().is_some_and(|it| it.outline() == outline).then_some(outcome))
+    }
+
+    /// Drops runs of steps, first long ones, for as long as the difference stays. The last step shows it, and is kept.
+    async fn shrink(&self, mut found: Outcome, outline: &str) -> Result<Outcome, String> {
+        let mut length = found.steps.len().div_ceil(4);
+        let mut end = found.steps.len() - 1;
+        for _ in 0..self.replays {
+            if end == 0 {
+                if length == 1 {
+                    break;
+                }
+                (length, end) = (length.div_ceil(3), found.steps.len() - 1);
+            }
+            // From the end: a step can go only after those that use its objects.
+            let start = end.saturating_sub(length);
+            if let Some(smaller) = self.differs(&[&found.steps[..start], &found.steps[end..]].concat(), outline).await?
+            {
+                found = smaller;
+            }
+            end = start.min(found.steps.len() - 1);
+        }
+        Ok(found)
+    }
+
+    /// Asks PostgreSQL whether SQL leaves the outcome open: it plays the story again in other ways that are as right.
+    async fn second_opinion(&self, found: &Outcome) -> Result<Option<&'static str>, String> {
+        let (Some(difference), steps) = (found.difference(), &found.steps) else { return Ok(None) };
+        if !matches!(steps.last(), Some(Step::Both(..) | Step::Check(Check::Rows, _))) {
+            return Ok(None);
+        }
+        let start = last_idle(steps);
+        let key = (difference.sql.clone(), difference.subject);
+        let answer = async |steps: &[Step]| Ok::<_, String>(self.replay(steps).await?.record.expected.remove(&key));
+        if let Some((waiting, end)) = found.record.last_wait.filter(|(at, _)| *at >= start) {
+            let (mut earlier, mut later) = (steps.clone(), steps.clone());
+            earlier[start..=waiting].rotate_right(1);
+            later[waiting..=end.min(steps.len() - 1)].rotate_left(1);
+            for steps in [earlier, later] {
+                if answer(&steps).await?.is_some_and(|answer| answer.difference(&difference.actual, &[]).is_none()) {
+                    return Ok(Some(ORDER_OF_SESSIONS));
+                }
+            }
+        }
+        for order in ["id", "id DESC"] {
+            let mut sorted = steps.clone();
+            sorted.insert(start, Step::Check(Check::Reorder, order.to_owned()));
+            if answer(&sorted).await?.is_some_and(|answer| answer.difference(&difference.expected, &[]).is_some()) {
+                return Ok(Some(ORDER_OF_ROWS));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// The place of the last statement that begins outside of all transactions.
+fn last_idle(steps: &[Step]) -> usize {
+    let (mut open, mut last) = ([false; 2], 0);
+    for (at, step) in steps.iter().enumerate() {
+        if let Step::Both(session, sql) = step {
+            last = if open == [false; 2] { at } else { last };
+            open[*session] = is_open_after(open[*session], sql);
+        }
+    }
+    last
+}
+
+impl Report {
+    fn add(&mut self, record: &Record) {
+        self.stories += 1;
+        self.statements.0 += record.succeeded.len() as u64;
+        self.statements.1 += record.failed;
+        for (name, count) in &record.explained {
+            *self.explained.entry(name.clone()).or_default() += count;
+        }
+        self.covered.extend(coverage::forms_of(&record.succeeded));
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (succeeded, failed) = self.statements;
+        writeln!(f, "{} stories, {} of them to their end", self.stories, self.finished)?;
+        writeln!(f, "{succeeded} statements succeeded, and {failed} failed alike on both sides")?;
+        for (name, count) in &self.explained {
+            writeln!(f, "{count:>7} explained: {name}")?;
+        }
+        for (name, outline, _) in &self.differences {
+            writeln!(f, "UNEXPLAINED {name}, {outline}")?;
+        }
+        writeln!(f, "{} unexplained differences", self.differences.len())
+    }
+}
