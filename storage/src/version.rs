@@ -11,7 +11,7 @@
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
 //!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
-//!   5         after 0.3.0           ResolvedNames, DerivedLinks
+//!   5         after 0.3.0           ResolvedNames, DerivedLinks, Reliance, ExactKeys
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
@@ -75,6 +75,10 @@ pub enum Feature {
     ResolvedNames,
     /// Tables whose stored descriptors do not list their partitions and the foreign keys that point to them.
     DerivedLinks,
+    /// Refreshes that say how a definition was used, the gates that schema changes close, and the keys that note new users of objects.
+    Reliance,
+    /// Keys that tell arrays apart by their shapes, and hash partitions that ignore the spelling of a `citext`.
+    ExactKeys,
 }
 
 impl Feature {
@@ -97,7 +101,7 @@ impl Feature {
             | Feature::Sleep
             | Feature::Merges
             | Feature::Monitoring => 4,
-            Feature::ResolvedNames | Feature::DerivedLinks => 5,
+            Feature::ResolvedNames | Feature::DerivedLinks | Feature::Reliance | Feature::ExactKeys => 5,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Sessions on different nodes, step by step under virtual time: advisory and table locks, rights, sequences.
+//! Sessions on different nodes, step by step under virtual time: advisory and table locks, schema changes, rights, sequences.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
@@ -197,4 +197,100 @@ fn statements_over_many_rows_make_few_requests_to_other_nodes() {
             assert!((1..=most).contains(&requests), "{sql}: {lines:#?}");
         }
     });
+}
+
+const READ_COMMITTED: &str = "BEGIN ISOLATION LEVEL READ COMMITTED";
+const PARTITIONS: &str = "CREATE TABLE p (n int) PARTITION BY LIST (n); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1); \
+                          CREATE TABLE p2 PARTITION OF p FOR VALUES IN (2); CREATE TABLE rest PARTITION OF p DEFAULT";
+
+#[test]
+fn a_schema_change_waits_for_the_writers_of_other_nodes() {
+    let play = async |_: &Arc<World>, mut changer: Session, mut writer: Session| {
+        let mut codes = Vec::new();
+        for (change, row) in [
+            ("CREATE INDEX ON t (n)".to_owned(), 1),
+            ("ALTER TABLE t ADD CHECK (n <> 2)".to_owned(), 2),
+            (format!("{READ_COMMITTED}; CREATE UNIQUE INDEX ON t (n); ALTER TABLE t ALTER n TYPE bigint; COMMIT"), 3),
+        ] {
+            writer.run(&format!("{READ_COMMITTED}; INSERT INTO t (n) VALUES ({row})")).await;
+            let commit = async {
+                sleep(Duration::from_secs(1)).await;
+                writer.code("COMMIT").await
+            };
+            let (changed, committed) = tokio::join!(changer.code(&change), commit);
+            let found = changer.number(&format!("SELECT count(*) FROM t WHERE n = {row}")).await;
+            codes.push(format!("{changed}/{committed}/{found}"));
+        }
+        codes.join(" ")
+    };
+    assert_eq!(
+        ["change-awaits-nobody", ""].map(|bug| scene(bug, play)),
+        ["/40001/0 /40001/0 /40001/0", "//1 23514//1 //1"]
+    );
+}
+
+#[test]
+fn a_statement_that_reaches_a_partition_after_its_change_begins_anew() {
+    let play = async |world: &Arc<World>, mut changer: Session, mut slow: Session| {
+        changer.run(PARTITIONS).await;
+        let mut quick = Session::on(world, 2).await;
+        slow.run(&format!("{READ_COMMITTED}; UPDATE t SET n = 1")).await;
+        let change = async {
+            sleep(Duration::from_secs(1)).await;
+            changer.run("CREATE INDEX ON p1 (n)").await;
+            quick.run(&format!("{READ_COMMITTED}; INSERT INTO p VALUES (1); COMMIT")).await;
+        };
+        tokio::join!(slow.run("INSERT INTO p SELECT 1 FROM pg_sleep(5)"), change);
+        (slow.code("COMMIT").await, changer.number("SELECT count(*) FROM p1 WHERE n = 1").await)
+    };
+    let ends = ["opened-gate-unchecked", ""].map(|bug| scene(bug, play));
+    assert_eq!(ends, [("40001".to_owned(), 1), (String::new(), 2)]);
+}
+
+#[test]
+fn writers_rely_on_their_own_partitions_alone() {
+    let play = async |_: &Arc<World>, mut changer: Session, mut writer: Session| {
+        changer.run(PARTITIONS).await;
+        let mut codes = Vec::new();
+        for (row, change) in [
+            (1, "TRUNCATE p2; CREATE TABLE p3 PARTITION OF p FOR VALUES IN (3); ALTER TABLE p DETACH PARTITION p3"),
+            (2, "ALTER TABLE p2 ADD CHECK (n <> 2)"),
+            (4, "CREATE TABLE p4 PARTITION OF p FOR VALUES IN (4)"),
+        ] {
+            writer.run(&format!("BEGIN; INSERT INTO p VALUES ({row})")).await;
+            changer.run(change).await;
+            codes.push(writer.code("COMMIT").await);
+        }
+        codes
+    };
+    assert_eq!(scene("", play), ["", "40001", "40001"]);
+    assert_eq!(scene("partition-unrelied", play), ["", "", ""]);
+    assert_eq!(scene("default-partition-untold", play), ["", "40001", ""]);
+}
+
+#[test]
+fn a_drop_notices_the_users_that_are_newer_than_its_catalog() {
+    let play = async |_: &Arc<World>, mut dropper: Session, mut creator: Session| {
+        dropper.run("CREATE TYPE tone AS ENUM ('low')").await;
+        dropper.run("BEGIN; SELECT * FROM t").await;
+        creator.run("CREATE TABLE song (tone tone)").await;
+        dropper.code("DROP TYPE tone; COMMIT").await
+    };
+    assert_eq!(["new-user-unnoted", ""].map(|bug| scene(bug, play)), ["", "40001"]);
+}
+
+#[test]
+fn a_statement_that_waits_past_a_new_index_does_not_miss_it() {
+    let play = async |_: &Arc<World>, mut changer: Session, mut writer: Session| {
+        changer.run(PARTITIONS).await;
+        changer.run("BEGIN; UPDATE t SET n = 1").await;
+        writer.run("BEGIN; SELECT * FROM p2").await;
+        let change = async {
+            sleep(Duration::from_secs(1)).await;
+            changer.run("CREATE INDEX ON p1 (n); COMMIT").await;
+        };
+        tokio::join!(writer.run("INSERT INTO p SELECT n FROM t FOR UPDATE; COMMIT"), change);
+        changer.number("SELECT count(*) FROM p1 WHERE n = 1").await
+    };
+    assert_eq!(["late-reliance-unchecked", ""].map(|bug| scene(bug, play)), [0, 1]);
 }

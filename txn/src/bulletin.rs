@@ -24,6 +24,8 @@ pub(crate) enum Post {
     Catalog(TxnId),
     /// Bytes for the node's [`Listener`].
     Word(Vec<u8>),
+    /// As `Close`, for transactions at READ COMMITTED alone. Known since `Feature::Reliance`.
+    Change(Gate),
 }
 
 /// Takes the words that [`Client::tell_all`] sends. It must not block.
@@ -53,6 +55,7 @@ impl Bulletin {
     pub fn read(&self, post: &Post) -> Vec<Attempt> {
         match post {
             Post::Close(gate) => return self.gates.close(*gate),
+            Post::Change(gate) => return self.gates.close_for_change(*gate),
             Post::Catalog(id) => drop(self.catalog.fetch_max(id.0, Ordering::Relaxed)),
             Post::Word(word) => self.listener.get().into_iter().for_each(|listener| listener.hear(word)),
         }

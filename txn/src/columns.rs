@@ -18,6 +18,10 @@ pub type Columns = Option<Arc<[u32]>>;
 
 /// Instead of a column, which are numbered from 1: whether a definition means the same to transactions that have used it.
 pub const DEFINITION: u32 = 0;
+/// Behind [`DEFINITION`]: whether it means the same to a transaction that has only locked rows. Known since `Feature::Reliance`.
+pub const LOCKED: u32 = 1;
+/// As [`LOCKED`], for a transaction that has written rows.
+pub const WRITTEN: u32 = 2;
 
 /// Compares values that the map does not understand.
 pub trait Compare: Send + Sync {
@@ -39,7 +43,7 @@ pub struct ReadSpan {
 impl ReadSpan {
     /// Whether only the meaning of definitions was read: that of the catalog, which lies in a range of its own.
     pub fn is_of_definition(&self) -> bool {
-        self.columns.as_deref() == Some(&[DEFINITION])
+        matches!(self.columns.as_deref(), Some([DEFINITION, ..]))
     }
 
     /// Where the oldest of `reads` was read; `read_id` is the S that they are sent with.

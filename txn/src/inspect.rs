@@ -7,7 +7,7 @@ use crate::api::{LockMode, RecordKey, RegisterState};
 use crate::jobs::{Job, JobStatus};
 pub use crate::redact::shown_statement;
 use crate::trace::CommitPath;
-use crate::transaction::{Gate, Passed};
+use crate::transaction::{Gate, Isolation, Passed};
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
@@ -106,6 +106,7 @@ struct Working {
     /// Session and statement, as far as they were told.
     at: Option<Arc<Job>>,
     passed: Passed,
+    isolation: Isolation,
 }
 
 impl Open {
@@ -115,10 +116,11 @@ impl Open {
     }
 
     /// A transaction begins with this attempt.
-    pub fn begins(&self, first: Attempt) {
-        self.transactions
-            .lock()
-            .insert((first.birth, first.counter), Working { attempt: first, at: None, passed: Passed::new() });
+    pub fn begins(&self, first: Attempt, isolation: Isolation) {
+        self.transactions.lock().insert(
+            (first.birth, first.counter),
+            Working { attempt: first, at: None, passed: Passed::new(), isolation },
+        );
     }
 
     /// It goes on as this attempt.
@@ -140,10 +142,13 @@ impl Open {
         pass(&mut self.transactions.lock().get_mut(&(first.birth, first.counter))?.passed)
     }
 
-    /// The attempts of the transactions whose gates are `wanted`.
-    pub fn passed(&self, wanted: impl Fn(&Passed) -> bool) -> Vec<Attempt> {
+    /// The attempts of the transactions whose gates and isolation are `wanted`.
+    pub fn passed(&self, wanted: impl Fn(&Passed, Isolation) -> bool) -> Vec<Attempt> {
         let all = self.transactions.lock();
-        all.values().filter(|working| wanted(&working.passed)).map(|working| working.attempt).collect()
+        all.values()
+            .filter(|working| wanted(&working.passed, working.isolation))
+            .map(|working| working.attempt)
+            .collect()
     }
 
     /// It has ended.

@@ -53,14 +53,14 @@ use async_recursion::async_recursion as boxed;
 
 pub use api::{LockMode, LockWait};
 pub use bulletin::Listener;
-pub use columns::{Columns, Compare, DEFINITION, ReadSpan};
+pub use columns::{Columns, Compare, DEFINITION, LOCKED, ReadSpan, WRITTEN};
 pub use error::{Error, RetryReason};
 pub use ids::{Attempt, Ballot, StartId, TxnId};
 pub use token::{CommitToken, TokenError, TxnStatus};
 pub use trace::{CommitPath, CommitTrace, Reason};
-pub use transaction::{Claim, Gate, Keeper, Scope, Sharing};
+pub use transaction::{Claim, Gate, Keeper, Reliance, Relied, Scope, Sharing};
 pub use transaction::{
-    Client, CommitProtocol, Committed, Detach, Finish, First, Frozen, Isolation, Mark, Page, Progress, Scan, Setup,
-    Transaction, TxnOptions, WriteBatch,
+    Client, CommitProtocol, Committed, Detach, Finish, First, Isolation, Mark, Page, Progress, Reader, Scan, Setup,
+    Snapshot, Transaction, TxnOptions, WriteBatch,
 };
 pub use usage::Usage;

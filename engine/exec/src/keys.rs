@@ -36,6 +36,8 @@ pub struct KeyColumn {
     pub nulls_first: bool,
     /// Strings are stored as their sort keys in this collation.
     pub language: Option<Collation>,
+    /// See [`Index::has_shapes`].
+    pub has_shapes: bool,
 }
 
 impl KeyColumn {
@@ -44,8 +46,8 @@ impl KeyColumn {
     fn encode(&self, key: &mut Vec<u8>, value: &Value) {
         let inverted = if value.is_null() { self.nulls_first } else { self.descending };
         match self.language {
-            Some(collation) => row::encode_key(key, &collation.key(value), inverted),
-            None => row::encode_key(key, value, inverted),
+            Some(collation) => row::encode_key_with(key, &collation.key(value), inverted, self.has_shapes),
+            None => row::encode_key_with(key, value, inverted, self.has_shapes),
         }
     }
 }
@@ -62,6 +64,7 @@ fn key_columns(table: &Table, index: &Index, computed: usize) -> Vec<KeyColumn> 
             descending: key.descending,
             nulls_first: key.nulls_first(),
             language: key.language(),
+            has_shapes: index.has_shapes,
         })
     };
     index.columns.iter().filter_map(column).collect()
@@ -339,6 +342,7 @@ fn covering(scan: &Scan, layout: &IndexLayout) -> Option<Vec<KeyPart>> {
         descending: false,
         nulls_first: false,
         language: None,
+        has_shapes: false,
     });
     let columns = layout.columns.iter().cloned().chain(key_columns(table, &table.primary, 0)).chain(included);
     let mut wanted: Vec<Option<usize>> = scan.columns.iter().copied().map(Some).collect();

@@ -25,6 +25,15 @@ pub fn hash_of_key(values: &[Value]) -> u64 {
     })
 }
 
+/// As [`hash_of_key`], for tables from before cluster version 5: there a `citext` counts with its spelling.
+pub fn hash_of_spellings(values: &[Value]) -> u64 {
+    let spelled = |value: &Value| match value {
+        Value::Bpchar(text) => Value::text(text.trim_end_matches(' ')),
+        other => other.clone(),
+    };
+    hash_of_key(&values.iter().map(spelled).collect::<Vec<_>>())
+}
+
 fn hash_of(value: &Value) -> u64 {
     match value {
         Value::Bool(value) => of_integer(i64::from(*value)),
@@ -38,7 +47,8 @@ fn hash_of(value: &Value) -> u64 {
         Value::Float8(value) => of_float(*value),
         Value::Numeric(value) => of_decimal(&value.to_string()),
         Value::Text(_) => lookup3(value.as_str().unwrap_or_default().as_bytes()),
-        Value::Bpchar(_) => lookup3(value.as_str().unwrap_or_default().trim_end_matches(' ').as_bytes()),
+        // A `citext` begins with its lower case, up to a NUL.
+        Value::Bpchar(text) => lookup3(text.split_once('\0').map_or(text.trim_end_matches(' '), |it| it.0).as_bytes()),
         Value::Bytea(bytes) => lookup3(bytes),
         Value::Uuid(bytes) => lookup3(bytes),
         other => {

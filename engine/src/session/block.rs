@@ -163,8 +163,9 @@ impl Session {
             }
             block.unguarded.drain(..).for_each(|rows| txn.must_stay_valid(rows, &None));
             // Its S may have moved over a change of the catalog.
-            if !block.overlay && block.view.as_ref().is_none_or(|view| view.version() != txn.catalog_id().0) {
-                block.view = Some(self.gateway.catalog.at(txn).await?);
+            if block.view.as_ref().is_none_or(|view| view.version() != txn.catalog_id().0) {
+                let newer = self.gateway.catalog.at(txn).await?;
+                block.follow_catalog(newer);
             }
             return self.follow_rights(now).await;
         }

@@ -5,10 +5,11 @@
 
 use super::Session;
 use crate::error::{Error, SqlState};
+use quorate_exec::catalog::store::descriptor_key;
 use quorate_exec::open_abandoned;
 use quorate_net::Backoff;
 use quorate_planner::catalog::TableId;
-use quorate_txn::Error as TxnError;
+use quorate_txn::{Error as TxnError, Isolation, LockMode, LockWait};
 use std::time::Duration;
 
 /// Pauses between two looks at the table.
@@ -39,12 +40,23 @@ impl Session {
             }
             if waited >= look {
                 open_abandoned(&self.gateway.client, table).await?;
+                self.await_descriptor(table).await?;
                 look = waited + PATIENCE;
             }
             runtime.sleep(pause.step()).await;
             pause = pause.after(1);
         }
         self.advance().await
+    }
+
+    /// The change may be waiting for this transaction at another table. A wait for its lock shows that to the deadlock detector.
+    async fn await_descriptor(&mut self, table: TableId) -> Result<(), Error> {
+        let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
+        let Some(txn) = txn.filter(|txn| txn.isolation() == Isolation::ReadCommitted) else { return Ok(()) };
+        let mark = txn.mark();
+        let granted = txn.get(&descriptor_key(table.0), Some((LockMode::Share, LockWait::Wait))).await;
+        txn.unlock_since(mark).await;
+        Ok(granted.map(drop)?)
     }
 
     async fn advance(&mut self) -> Result<(), Error> {

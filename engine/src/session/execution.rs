@@ -9,7 +9,7 @@
 
 use super::cancel::unless_stopped;
 use super::copy_out::CopyOut;
-use super::prepared::{Planned, Prepared, refuse_writes, writes};
+use super::prepared::{Planned, Prepared};
 use super::{ColumnDesc, CommandTag, CopyFormat, CopyIn, Declared, Fetch, Row, Session};
 use crate::error::{Error, SqlState};
 use crate::sql::types::Value;
@@ -292,7 +292,7 @@ impl Session {
                     if planned.closed.is_none()
                         && let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut())
                     {
-                        txn.rely_on(&planned.relied);
+                        txn.uses(&planned.relied);
                     }
                     let attempted = self.guarded(&planned, params).await;
                     attempted.map(|attempted| (planned, attempted))
@@ -400,8 +400,8 @@ impl Session {
             return Err(Box::pin(self.wait_for_table(table)).await);
         }
         if self.is_read_only() {
-            refuse_writes(&planned.program)?;
-        } else if writes(plan).is_some() {
+            planned.program.refuse_writes()?;
+        } else if let PlanBody::Ddl(_) = plan.body {
             self.read_ahead().await;
         }
         self.note_temporary(plan);
@@ -421,7 +421,7 @@ impl Session {
             | PlanBody::LockTables { .. }
             | PlanBody::Declare(_) => Box::pin(self.run_special(planned, params)).await,
             PlanBody::CopyFrom(_) => {
-                let env = self.env(params.to_vec())?;
+                let env = self.env_with_snapshot(params.to_vec())?;
                 Ok(Attempted::CopyIn(Box::new(Run::new(planned.program.clone(), env))))
             }
             _ => self.run_rows(planned, params).await,

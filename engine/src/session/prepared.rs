@@ -22,10 +22,9 @@ use quorate_exec::{Program, SessionLists};
 use quorate_planner::binder::BindContext;
 use quorate_planner::catalog::{Basis, CatalogView, SearchPath, TableId};
 use quorate_planner::parser::{Fingerprint, Statement, StatementKind};
-use quorate_planner::plan::{OutputColumn, Plan, PlanBody};
+use quorate_planner::plan::{OutputColumn, Plan};
 use quorate_planner::{compile, optimizer};
-use quorate_storage::Span;
-use quorate_txn::{Gate, Isolation, LockMode};
+use quorate_txn::{Gate, Isolation};
 use quorate_types::{Type, Value, stable};
 use std::sync::{Arc, Weak};
 
@@ -74,7 +73,7 @@ pub(super) struct Planned {
     pub columns: Option<Arc<[ColumnDesc]>>,
     pub declared: Declared,
     /// What of the catalog it was made from.
-    pub relied: Arc<[Span]>,
+    pub relied: Arc<[quorate_txn::Relied]>,
     /// The gates of its tables, which LOCK TABLE may close.
     pub gates: Arc<[Gate]>,
     /// Whether it reads `pg_cursors` or `pg_prepared_statements`.
@@ -500,37 +499,5 @@ fn same_columns(left: Option<&[ColumnDesc]>, right: Option<&[ColumnDesc]>) -> bo
         (Some(left), Some(right)) => left.len() == right.len() && left.iter().zip(right).all(same),
         (None, None) => true,
         _ => false,
-    }
-}
-
-/// Fails if a read-only transaction may not run `program`.
-pub(super) fn refuse_writes(program: &Program) -> Result<(), Error> {
-    let locks = || match program.lock()? {
-        LockMode::Update => Some("SELECT FOR UPDATE"),
-        LockMode::NoKeyUpdate => Some("SELECT FOR NO KEY UPDATE"),
-        LockMode::Share => Some("SELECT FOR SHARE"),
-        LockMode::KeyShare => Some("SELECT FOR KEY SHARE"),
-    };
-    match writes(&program.plan).or_else(locks) {
-        None => Ok(()),
-        Some(verb) => Err(Error::new(
-            SqlState::READ_ONLY_SQL_TRANSACTION,
-            format!("cannot execute {verb} in a read-only transaction"),
-        )),
-    }
-}
-
-/// What a plan that writes is called in errors; `None` if it only reads.
-pub(super) fn writes(plan: &Plan) -> Option<&'static str> {
-    match &plan.body {
-        PlanBody::Insert(_) => Some("INSERT"),
-        PlanBody::Update(_) => Some("UPDATE"),
-        PlanBody::Delete(_) => Some("DELETE"),
-        PlanBody::Merge(_) => Some("MERGE"),
-        PlanBody::With(parts) => parts.iter().find_map(|part| writes(&part.plan)),
-        PlanBody::Ddl(_) => Some(plan.tag),
-        PlanBody::CopyFrom(_) => Some("COPY FROM"),
-        PlanBody::Explain { options, plan } if options.analyze => writes(plan),
-        _ => None,
     }
 }

@@ -54,9 +54,21 @@ impl Block {
         self.merge_rights();
     }
 
+    /// Goes on with a newer catalog, and makes the transaction's own changes to that.
+    pub(super) fn follow_catalog(&mut self, newer: Arc<CatalogView>) {
+        self.view = Some(match (self.base.as_mut().filter(|_| self.overlay), &self.view) {
+            (Some(base), Some(view)) => {
+                let merged = newer.with_changes(base, view);
+                *base = newer;
+                Arc::new(merged)
+            }
+            _ => newer,
+        });
+    }
+
     /// Whether each statement sees the newest catalog anyway.
     fn follows_catalog(&self) -> bool {
-        self.isolation == Isolation::ReadCommitted && self.as_of.is_none() && !self.overlay
+        self.isolation == Isolation::ReadCommitted && self.as_of.is_none()
     }
 }
 
@@ -127,7 +139,7 @@ impl Session {
         let Some(block) = &mut self.block else { return };
         block.changes_rights = true;
         if let Some(txn) = &mut block.txn {
-            txn.rely_on(&Arc::from([descriptor_key(role), record_key(role)].map(|key| Span::point(&key))));
+            txn.rely_on(&[descriptor_key(role), record_key(role)].map(|key| Span::point(&key)));
         }
     }
 }

@@ -21,6 +21,8 @@ pub(super) struct Savepoint {
     first: bool,
     /// The catalog, if it held changes of this transaction; otherwise it is that of the transaction's S, which may move.
     changed: Option<Arc<CatalogView>>,
+    /// The catalog to which these changes were made.
+    base: Option<Arc<CatalogView>>,
     settings: Arc<Settings>,
     /// What SET TRANSACTION changes after it lasts until the savepoint is released or gone back to.
     read_only: bool,
@@ -46,6 +48,7 @@ impl Session {
                 claims: self.state.keeper.mark(),
                 first: block.statements == 0,
                 changed: block.view.clone().filter(|_| block.overlay),
+                base: block.base.clone(),
                 settings,
                 read_only: block.read_only,
                 _memory: memory,
@@ -80,6 +83,7 @@ impl Session {
         let savepoint = &block.savepoints[place];
         let (first, mark, settings) = (savepoint.first, savepoint.mark, savepoint.settings.clone());
         let changed = savepoint.changed.clone();
+        block.base.clone_from(&savepoint.base);
         block.read_only = savepoint.read_only;
         self.deferred.rollback_to(savepoint.deferred);
         self.state.channels.rollback_to(savepoint.listens);

@@ -144,6 +144,15 @@ impl Array {
         Ok(Array { element: element.into(), dimensions: self.dimensions.clone(), values })
     }
 
+    /// As [`Array::map`], for values that are not kept and so not charged.
+    pub(crate) fn with_values(&self, element: impl Into<stable::Type>, change: impl FnMut(&Value) -> Value) -> Array {
+        Array {
+            element: element.into(),
+            dimensions: self.dimensions.clone(),
+            values: self.values.iter().map(change).collect(),
+        }
+    }
+
     /// Appends the text form.
     pub fn write(&self, ctx: &TypeContext, out: &mut String) {
         self.write_as(&self.element.as_type(), ctx, out);

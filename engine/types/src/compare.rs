@@ -153,6 +153,7 @@ fn compare_arrays(a: &Array, b: &Array) -> Ordering {
     let by_element = a.values().iter().cmp(b.values().iter());
     by_element
         .then_with(|| a.dimensions().len().cmp(&b.dimensions().len()))
+        .then_with(|| a.dimensions().iter().map(|it| it.length).cmp(b.dimensions().iter().map(|it| it.length)))
         .then_with(|| a.dimensions().cmp(b.dimensions()))
 }
 

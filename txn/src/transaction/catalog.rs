@@ -6,22 +6,45 @@
 //!               a newer one                                    the spans must be unchanged at the commit ID: a refresh
 //!   new S       the same, up to that S; the next statement is planned with the catalog of then
 //! ```
-//! So a change ends the transactions that have used what it changed, and no others. A transaction that changes the catalog
-//! always checks, as other changes may have come first. A vote of three-phase commit names the spans among what was read,
-//! so that recovery asks the same.
+//! So a change ends the transactions that have used what it changed, and no others; a [`Reliance`] says how much of a definition
+//! was used. A transaction that changes the catalog always checks, as other changes may have come first. A vote of three-phase
+//! commit names the spans among what was read, so that recovery asks the same.
+//!
+//! At READ COMMITTED, a statement that is over no longer relies on what it has only read, and one that was undone on nothing.
 
 use super::handle::Transaction;
+use super::options::Isolation;
 use crate::error::{Error, Result, RetryReason};
 use crate::oracle::{CommitIds, Reading};
-use crate::{Columns, DEFINITION, ReadSpan, TxnId};
+use crate::{Columns, DEFINITION, LOCKED, ReadSpan, TxnId, WRITTEN};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
 use smallvec::SmallVec;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Lists of spans that are kept as they came; more are merged into a set.
 const MOST_LISTS: usize = 32;
+
+/// The use that a statement makes of a definition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Reliance {
+    /// Rows are read by it.
+    Read,
+    /// Rows are locked by it, or must stay as they are.
+    Lock,
+    /// Rows are written by it.
+    Write,
+    /// Other definitions are derived from it: in a transaction that changes the catalog, any change of it counts.
+    Whole,
+}
+
+/// A part of the catalog, with its use.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Relied {
+    pub span: Span,
+    pub reliance: Reliance,
+}
 
 /// The catalog of a transaction.
 #[derive(Debug)]
@@ -30,46 +53,78 @@ pub(super) struct Catalog {
     pub id: TxnId,
     /// An S at which the transaction has looked, and up to which all that it relies on holds.
     pub seen: TxnId,
-    relied: SmallVec<[Arc<[Span]>; 2]>,
-    /// Most transactions have none, and pay nothing for it.
-    merged: Option<BTreeSet<Span>>,
+    lists: SmallVec<[Arc<[Relied]>; 2]>,
+    /// The position of the first of `lists` among all that the transaction has had.
+    first: usize,
+    /// One bit for each of `lists` whose reads still count.
+    reading: u64,
+    /// The entries of earlier lists, each with the first position that it had. Most transactions have none, and pay nothing for it.
+    merged: Option<BTreeMap<Relied, usize>>,
 }
 
 impl Catalog {
     pub fn of(reading: Reading) -> Catalog {
-        Catalog { id: reading.catalog_id, seen: reading.read_id, relied: SmallVec::new(), merged: None }
+        let (id, seen) = (reading.catalog_id, reading.read_id);
+        Catalog { id, seen, lists: SmallVec::new(), first: 0, reading: 0, merged: None }
     }
 
     /// Nothing of what was planned before counts any more.
     pub fn forget(&mut self) {
-        self.relied.clear();
-        self.merged = None;
+        self.undo(0);
     }
 
-    fn rely_on(&mut self, spans: &Arc<[Span]>) {
-        if spans.is_empty() || self.relied.iter().any(|known| Arc::ptr_eq(known, spans)) {
+    /// The position of the next list.
+    pub fn mark(&self) -> usize {
+        self.first + self.lists.len()
+    }
+
+    /// Forgets the lists from this position on.
+    pub fn undo(&mut self, mark: usize) {
+        self.first = self.first.min(mark);
+        self.lists.truncate(mark - self.first);
+        if let Some(merged) = &mut self.merged {
+            merged.retain(|_, position| *position < mark);
+        }
+    }
+
+    /// READ COMMITTED: a statement is over.
+    fn forget_reads(&mut self) {
+        self.reading = 0;
+        if let Some(merged) = &mut self.merged {
+            merged.retain(|relied, _| relied.reliance != Reliance::Read);
+        }
+    }
+
+    fn add(&mut self, list: &Arc<[Relied]>) {
+        if list.is_empty() {
             return;
         }
-        self.relied.push(Arc::clone(spans));
-        if self.relied.len() > MOST_LISTS {
-            for spans in self.relied.drain(..) {
-                self.merged.get_or_insert_default().extend(spans.iter().cloned());
+        if let Some(place) = self.lists.iter().position(|known| Arc::ptr_eq(known, list)) {
+            self.reading |= 1 << place;
+            return;
+        }
+        self.reading |= 1 << self.lists.len();
+        self.lists.push(Arc::clone(list));
+        if self.lists.len() > MOST_LISTS {
+            let mut merged = self.merged.take().unwrap_or_default();
+            for (position, relied) in self.listed() {
+                merged.entry(relied.clone()).or_insert(position);
             }
+            (self.first, self.merged) = (self.mark(), Some(merged));
+            self.lists.clear();
         }
     }
 
-    fn distinct(&self) -> impl Iterator<Item = &Span> {
-        let all = self.relied.iter().flat_map(|spans| spans.iter());
-        all.chain(self.merged.iter().flatten()).collect::<BTreeSet<&Span>>().into_iter()
+    /// The entries of `lists` that count, with their positions.
+    fn listed(&self) -> impl Iterator<Item = (usize, &Relied)> {
+        self.lists.iter().enumerate().flat_map(move |(place, list)| {
+            let counts = move |it: &&Relied| it.reliance != Reliance::Read || self.reading >> place & 1 == 1;
+            list.iter().filter(counts).map(move |relied| (self.first + place, relied))
+        })
     }
 
-    /// Its dependencies on the catalog, as reads of a definition's meaning or of its whole value.
-    pub fn reads(&self, columns: &Columns) -> Vec<ReadSpan> {
-        if planted("catalog-unchecked") {
-            return Vec::new();
-        }
-        let read = |span: &Span| ReadSpan { span: span.clone(), columns: columns.clone(), since: Some(self.seen) };
-        self.distinct().map(read).collect()
+    fn all(&self) -> impl Iterator<Item = &Relied> {
+        self.listed().map(|(_, relied)| relied).chain(self.merged.iter().flat_map(BTreeMap::keys))
     }
 }
 
@@ -81,8 +136,13 @@ impl Transaction {
 
     /// Records that the following statements were planned from these spans of the catalog: if they change, the transaction
     /// cannot commit.
-    pub fn rely_on(&mut self, spans: &Arc<[Span]>) {
-        self.catalog.rely_on(spans);
+    pub fn rely_on(&mut self, spans: &[Span]) {
+        self.catalog.add(&spans.iter().map(|span| Relied { span: span.clone(), reliance: Reliance::Whole }).collect());
+    }
+
+    /// As [`Transaction::rely_on`], where only those changes count that matter to a use.
+    pub fn uses(&mut self, list: &Arc<[Relied]>) {
+        self.catalog.add(list);
     }
 
     /// A transaction that reads the catalog as this one has to see it. What it reads is no read of this one.
@@ -90,28 +150,71 @@ impl Transaction {
         self.client.begin_beside(Reading { read_id: self.catalog.seen, catalog_id: self.catalog.id })
     }
 
-    /// What it relies on, as reads. A transaction that writes definitions depends on them as a whole.
+    /// All that its commit relies on, as reads.
     pub(super) fn relied(&self) -> Vec<ReadSpan> {
-        let compares = !self.changes_catalog && self.client.version().has(Feature::Definitions);
-        self.catalog.reads(&compares.then(|| [DEFINITION].into()))
+        self.relied_with(self.options.isolation != Isolation::ReadCommitted)
+    }
+
+    fn relied_with(&self, reads: bool) -> Vec<ReadSpan> {
+        let version = self.client.version();
+        let (compares, tells_uses) = (version.has(Feature::Definitions), version.has(Feature::Reliance));
+        let columns = |reliance| -> Option<&[u32]> {
+            match reliance {
+                _ if !compares => None,
+                Reliance::Whole if self.changes_catalog => None,
+                Reliance::Lock if tells_uses => Some(&[DEFINITION, LOCKED]),
+                Reliance::Write if tells_uses => Some(&[DEFINITION, WRITTEN]),
+                _ => Some(&[DEFINITION]),
+            }
+        };
+        let counted = self.catalog.all().filter(|it| reads || it.reliance != Reliance::Read);
+        let counted = counted.filter(|_| !planted("catalog-unchecked"));
+        let distinct: BTreeSet<(&Span, Option<&[u32]>)> = counted.map(|it| (&it.span, columns(it.reliance))).collect();
+        let (mut all, since) = (Vec::<ReadSpan>::new(), Some(self.catalog.seen));
+        for (span, columns) in distinct {
+            // The strictest comparison of a span comes first.
+            let is_stricter = |last: &ReadSpan| last.columns.as_ref().is_none_or(|columns| columns.len() == 1);
+            if !all.last().is_some_and(|last| last.span == *span && is_stricter(last)) {
+                let columns: Columns = columns.map(Arc::from);
+                all.push(ReadSpan { span: span.clone(), columns, since });
+            }
+        }
+        all
     }
 
     /// Whether what it relies on holds at `to`, of which the oracle said that this is the newest change.
     async fn catalog_holds(&self, newest: TxnId, to: TxnId) -> Result<bool> {
-        if newest <= self.catalog.id {
-            return Ok(true);
-        }
-        let reads = self.relied();
-        if reads.is_empty() {
-            return Ok(true);
-        }
-        self.client.coordinator().refresh(self.meta(), reads, self.catalog.seen, to, false).await
+        Ok(newest <= self.catalog.id || self.are_unchanged(self.relied(), to).await?)
     }
 
-    /// S moves: what it relies on has to hold there.
+    /// As [`Transaction::catalog_holds`], with all that the running statement reads.
+    pub(super) async fn statement_holds(&self, newest: TxnId, to: TxnId) -> Result<bool> {
+        Ok(newest <= self.catalog.id || self.are_unchanged(self.relied_with(true), to).await?)
+    }
+
+    #[crate::boxed]
+    async fn are_unchanged(&self, reads: Vec<ReadSpan>, to: TxnId) -> Result<bool> {
+        Ok(reads.is_empty()
+            || self.client.coordinator().refresh(self.meta(), reads, self.catalog.seen, to, false).await?)
+    }
+
+    /// Whether others have written to any of these spans since S.
+    ///
+    /// # Errors
+    /// [`Error::Unavailable`].
+    #[crate::boxed]
+    pub async fn is_behind_in(&self, spans: Vec<Span>) -> Result<bool> {
+        let reads = spans.into_iter().map(|span| ReadSpan { span, columns: None, since: Some(self.read_id) });
+        let now = self.client.oracle().read_id().await?.read_id;
+        Ok(!self.client.coordinator().refresh(self.meta(), reads.collect(), self.read_id, now, false).await?)
+    }
+
+    /// S moves: what it relies on has to hold there. At READ COMMITTED that happens between two statements.
     pub(super) async fn move_catalog(&mut self, to: Reading) -> Result<()> {
-        // A transaction that changes the catalog keeps its own version, which is compared when it commits.
-        if self.changes_catalog {
+        if self.options.isolation == Isolation::ReadCommitted {
+            self.catalog.forget_reads();
+        } else if self.changes_catalog {
+            // It keeps its own version, which is compared when it commits.
             return Ok(());
         }
         if !self.catalog_holds(to.catalog_id, to.read_id).await? {

@@ -355,7 +355,7 @@ impl Client {
 
     fn begin_reading(&self, options: TxnOptions, reading: Reading, watch: Option<Box<Watch>>) -> Transaction {
         let attempt = self.next_attempt(reading.read_id);
-        self.shared.open.begins(attempt);
+        self.shared.open.begins(attempt, options.isolation);
         let start = options.start.unwrap_or(StartId { read_id: reading.read_id, first: attempt });
         Transaction::new(self.clone(), options, attempt, start, reading, watch)
     }

@@ -8,7 +8,7 @@ use super::memory::Used;
 use super::named::Named;
 use super::observer::Watch;
 use super::options::{CommitProtocol, First, Isolation, Mark, TxnOptions};
-use super::overlay::Overlay;
+use super::overlay::{NEWEST, Overlay};
 use super::progress::Progress;
 use super::reads::{MOST_BYTES, MOST_SPANS, ReadSet};
 use super::speculation::Speculated;
@@ -53,6 +53,8 @@ pub struct Transaction {
     pub(super) start: StartId,
     pub(super) read_id: TxnId,
     pub(super) catalog: Catalog,
+    /// The newest change of the catalog as of an S that a statement inside another has moved to.
+    pub(super) newer_catalog: TxnId,
     pub(super) changes_catalog: bool,
     /// A commit ID that was drawn when the transaction began, or while it waited for a lock; until it is used.
     pub(super) drawn: Option<CommitIds>,
@@ -61,8 +63,8 @@ pub struct Transaction {
     pub(super) lock_timeout: Option<Duration>,
     pub(super) protocol: CommitProtocol,
     pub(super) overlay: Overlay,
-    /// The earlier overlay that reads see instead.
-    pub(super) frozen: Option<super::Frozen>,
+    /// Reads see the writes before this position.
+    pub(super) sees: u64,
     /// Memory that the overlay takes.
     pub(super) memory: Used,
     /// Rows that came from their ranges.
@@ -88,6 +90,8 @@ pub struct Transaction {
     progress: OnceLock<Arc<Progress>>,
     /// Requests for locks up to now.
     pub(super) lock_requests: u32,
+    /// Those that were made before S was chosen (READ COMMITTED only).
+    pub(super) locks_at_read_id: u32,
     /// Whether rows were locked to keep others out, not only to be written.
     pub(super) keeps_out: bool,
     /// The attempt that asked for these locks, or lays intents in pieces; the node counts it among those that do. Locks
@@ -118,13 +122,14 @@ impl Transaction {
             start,
             read_id: reading.read_id,
             catalog: Catalog::of(reading),
+            newer_catalog: reading.catalog_id,
             changes_catalog: false,
             drawn: None,
             catalog_assumed: false,
             lock_timeout: None,
             protocol: CommitProtocol::Auto,
             overlay: Overlay::default(),
-            frozen: None,
+            sees: NEWEST,
             known: Known::default(),
             gaps: Gaps::default(),
             requests: Default::default(),
@@ -137,6 +142,7 @@ impl Transaction {
             private: Vec::new(),
             progress: OnceLock::new(),
             lock_requests: 0,
+            locks_at_read_id: 0,
             keeps_out: false,
             locker: None,
             named: Named::default(),
@@ -293,9 +299,11 @@ impl Transaction {
         spans
     }
 
-    /// The promises of the statement that is over are checked against the S that it had. When there are too many, all are
-    /// brought to the new one, and kept as one set, which is bounded.
-    async fn keep_promises(&mut self, before: TxnId) -> Result<()> {
+    /// READ COMMITTED: goes on at a new S. The promises so far are checked against the S that they had. When there are too many,
+    /// all are brought to the new one, and kept as one set, which is bounded.
+    pub(super) async fn move_read_id(&mut self, to: TxnId) -> Result<()> {
+        let before = std::mem::replace(&mut self.read_id, to);
+        self.locks_at_read_id = self.lock_requests;
         if !self.promised.is_empty() {
             self.promised_before.push((before, std::mem::take(&mut self.promised)));
         }
@@ -327,7 +335,7 @@ impl Transaction {
     /// A position in the buffered writes: of a statement or savepoint.
     pub fn mark(&self) -> Mark {
         let promises = self.promised_before.len() + usize::from(!self.promised.is_empty());
-        Mark { writes: self.overlay.mark(), promises, locks: self.lock_requests }
+        Mark { writes: self.overlay.mark(), promises, locks: self.lock_requests, relied: self.catalog.mark() }
     }
 
     /// Gives back what was locked since `mark`: after [`Transaction::rollback_to`], if no statement goes on that needs it.
@@ -372,10 +380,12 @@ impl Transaction {
 
     /// Undoes the writes since `mark`, and nothing need stay valid for them; locks and read set stay.
     pub fn rollback_to(&mut self, mark: Mark) {
-        self.frozen = None;
         let before = self.overlay.writes();
         self.overlay.undo(mark.writes);
         self.reads.undo(mark.writes);
+        if self.options.isolation == Isolation::ReadCommitted {
+            self.catalog.undo(mark.relied);
+        }
         self.memory.undo(before, self.overlay.writes(), self.overlay.spilled.resident());
         // Otherwise the statement of the mark still runs.
         if self.promised_before.len() >= mark.promises {
@@ -400,8 +410,7 @@ impl Transaction {
                 self.catalog.forget();
             }
             self.move_catalog(reading).await?;
-            let before = std::mem::replace(&mut self.read_id, reading.read_id);
-            self.keep_promises(before).await?;
+            self.move_read_id(reading.read_id).await?;
         }
         Ok(())
     }

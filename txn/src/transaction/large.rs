@@ -59,6 +59,11 @@ impl Transaction {
         }
     }
 
+    /// Whether [`Transaction::mark_private`] was told of `key`.
+    pub fn is_private(&self, key: &[u8]) -> bool {
+        self.private_from(key).first().is_some_and(|span| span.contains(key))
+    }
+
     fn private_from(&self, key: &[u8]) -> &[Span] {
         &self.private[self.private.partition_point(|span| span.end.as_slice() <= key)..]
     }
@@ -82,7 +87,7 @@ impl Transaction {
     pub(super) fn goes_in_place(&self, key: &[u8]) -> bool {
         self.large_writes
             && self.speculated.as_ref().is_none_or(|speculated| speculated.key != key)
-            && (!self.changes_catalog || self.private_from(key).first().is_some_and(|span| span.contains(key)))
+            && (!self.changes_catalog || self.is_private(key))
     }
 
     /// Splits the ranges that the writes would make too large: they cannot be split while the commit is under way.

@@ -18,7 +18,7 @@
 //!   snapshot         those that must stay valid             nothing newer than S (the first committer wins)
 //!   READ COMMITTED   those that must stay valid             nothing newer than the S of the statement that wrote
 //! ```
-//! Reads may be told to ignore the newest writes (`frozen`).
+//! A statement reads the state in which it began (`statement`).
 //!
 //! A long scan may be filtered and aggregated by the leaseholders (`reduce`). Many short ones share their requests (`scan_many`).
 //!
@@ -43,7 +43,6 @@ mod client;
 mod commit;
 mod cut;
 mod detached;
-mod frozen;
 mod gaps;
 mod handle;
 mod journal;
@@ -63,11 +62,12 @@ mod scan_many;
 mod snapshot;
 mod speculation;
 mod spilled;
+mod statement;
 
 pub use batch::WriteBatch;
+pub use catalog::{Reliance, Relied};
 pub use client::{Client, Setup, WRITE_MEMORY};
 pub use detached::{Detach, Finish};
-pub use frozen::Frozen;
 pub use handle::Transaction;
 pub use named::{Claim, Gate, Keeper, Scope, Sharing};
 pub(crate) use named::{Gates, Links, Passed};
@@ -76,6 +76,7 @@ pub use options::{CommitProtocol, Committed, First, Isolation, Mark, Page, Scan,
 pub use progress::Progress;
 pub use reduce::{Reduced, ReducedScan};
 pub use scan_many::Requests;
+pub use statement::{Reader, Snapshot};
 
 #[cfg(test)]
 mod tests;

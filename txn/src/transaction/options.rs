@@ -99,6 +99,8 @@ pub struct Mark {
     pub(super) promises: usize,
     /// How many requests for locks there had been.
     pub(super) locks: u32,
+    /// How many lists of definitions it had relied on.
+    pub(super) relied: usize,
 }
 
 /// How a transaction was committed.

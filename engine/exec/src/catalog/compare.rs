@@ -1,8 +1,9 @@
 //! Comparisons for the transaction layer: whether two rows agree in some columns, and whether plans made for one definition
 //! stay valid under another.
 
-use quorate_planner::catalog::{Descriptor, Table};
-use quorate_txn::{Compare, DEFINITION};
+use super::gates::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
+use quorate_planner::catalog::{Descriptor, Index, Table};
+use quorate_txn::{Compare, DEFINITION, LOCKED, WRITTEN};
 use quorate_types::row::RowCompare;
 
 /// Compares rows and definitions.
@@ -11,11 +12,14 @@ pub struct ValueCompare;
 
 impl Compare for ValueCompare {
     fn same(&self, one: &[u8], other: &[u8], columns: &[u32]) -> bool {
-        if *columns != [DEFINITION] {
-            return RowCompare.same(one, other, columns);
-        }
+        let serves = match columns {
+            [DEFINITION, LOCKED] => serves_locks_of,
+            [DEFINITION, WRITTEN] => serves_writes_of,
+            [DEFINITION, ..] => serves_plans_of,
+            _ => return RowCompare.same(one, other, columns),
+        };
         match (Descriptor::from_bytes(one), Descriptor::from_bytes(other)) {
-            (Ok(Descriptor::Table(before)), Ok(Descriptor::Table(after))) => serves_plans_of(&before, &after),
+            (Ok(Descriptor::Table(before)), Ok(Descriptor::Table(after))) => serves(&before, &after),
             (Ok(Descriptor::Sequence(before)), Ok(Descriptor::Sequence(after))) => before.counter() == after.counter(),
             // A plan needs only that these exist.
             (Ok(Descriptor::Database(_) | Descriptor::Schema(_)), Ok(_)) => true,
@@ -31,6 +35,42 @@ fn serves_plans_of(before: &Table, now: &Table) -> bool {
     // A plan made for a closed table only reads it.
     let is_open = before.closed || !now.closed;
     is_open && plain(before) == plain(now)
+}
+
+/// Whether rows that were written for `before` are right for `now`. Those of a partitioned table rely on their own partitions too.
+fn serves_writes_of(before: &Table, now: &Table) -> bool {
+    let mut before = before.clone();
+    let needed = |index: &&Index| now.index(index.id).is_some() || guards_rows(&before, index);
+    before.indexes = before.indexes.iter().filter(needed).cloned().collect();
+    if before.links.partition_changes == now.links.partition_changes {
+        return serves_plans_of(&before, now);
+    }
+    serves_plans_of(&before.without_partition_changes(), &now.clone().without_partition_changes())
+}
+
+/// Whether the rows that were locked or looked for under `before` are under the same keys, and mean the same.
+fn serves_locks_of(before: &Table, now: &Table) -> bool {
+    let mut keys = before.indexes.iter().filter(|index| guards_rows(before, index));
+    let (old, new) = (plain(before), plain(now));
+    (before.partition_of, before.primary.id) == (now.partition_of, now.primary.id)
+        && keys.all(|index| now.index(index.id).is_some())
+        && old.columns.iter().all(|column| new.column(column.id).is_some_and(|kept| kept.ty == column.ty))
+}
+
+/// Whether a constraint may have been checked in an index. Any other can go without harm to those that have written its entries.
+fn guards_rows(table: &Table, index: &Index) -> bool {
+    let finds_children = || table.foreign_keys.iter().any(|key| index.begins_with(&key.columns));
+    index.deferral.is_deferrable() || index.ready && (index.unique || finds_children())
+}
+
+/// The lowest gate whose transactions cannot commit after a change of a table, or after its end.
+pub(crate) fn gate_of_change(before: &Table, after: Option<&Table>) -> Option<u8> {
+    match after {
+        Some(after) if serves_locks_of(before, after) => {
+            (!serves_writes_of(&before.without_lists(), &after.without_lists())).then_some(GATE_OF_WRITES)
+        }
+        _ => Some(GATE_OF_ROW_LOCKS),
+    }
 }
 
 fn plain(before: &Table) -> Table {
@@ -85,5 +125,14 @@ mod tests {
         assert!(!same(|table| table.closed = true));
         assert!(!same(|table| table.indexes.clear()));
         assert!(!same(|table| table.columns[0].ty = Type::Int8));
+        let gate = |change: fn(&mut Table)| {
+            let mut changed = table.clone();
+            change(&mut changed);
+            gate_of_change(&table, Some(&changed))
+        };
+        assert_eq!(gate(|table| table.indexes.clear()), None);
+        assert_eq!(gate(|table| table.indexes[0].id = IndexId(3)), Some(GATE_OF_WRITES));
+        assert_eq!(gate(|table| table.links.bound_changes += 1), Some(GATE_OF_WRITES));
+        assert_eq!(gate(|table| table.primary.id = IndexId(3)), Some(GATE_OF_ROW_LOCKS));
     }
 }

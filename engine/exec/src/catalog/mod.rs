@@ -15,4 +15,5 @@ pub use gates::{GATE_OF_READS, GATE_OF_ROW_LOCKS, GATE_OF_WRITES, gates};
 pub use relied::{closed_table, relied_spans};
 pub use table_lock::{Locked, lock_tables};
 
-pub(crate) use relied::relied_ids;
+pub(crate) use compare::gate_of_change;
+pub(crate) use relied::{enter_partition, must_be_current, relied_ids};

@@ -1,28 +1,109 @@
-//! Which objects of the catalog a plan was made from: a transaction that has run it cannot commit once others have changed one of
-//! them. They are those that the statement names, and those that foreign keys lead to.
+//! The objects of the catalog that a plan was made from, each with the use that is made of it: a transaction that has run the plan
+//! cannot commit once others have changed what this use depends on (`compare`).
 //!
-//! It may write to them only while they are open ([`Table::closed`]).
+//! ```text
+//!   read     the objects that the statement names
+//!   lock     tables under FOR UPDATE and its kin, and those that foreign keys lead to
+//!   write    the table that is changed, the tables above it, and those whose rows follow
+//!   whole    the objects that a schema change names
+//! ```
+//! A partition that is reached through its parent counts from the moment that rows in it are locked or written
+//! ([`enter_partition`]), so the upkeep of one partition does not concern the writers of another.
+//!
+//! A plan may write to tables only while they are open ([`Table::closed`]).
 //!
 //! What system tables show is not among them, as in PostgreSQL, whose SERIALIZABLE does not watch the catalog either.
 
+use super::gates::gate;
+use crate::Env;
 use crate::catalog::store::descriptor_key;
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Table, TableId};
+use quorate_planner::plan::partition::Route;
 use quorate_planner::plan::{Need, Plan, PlanBody, WriteRules};
 use quorate_storage::Span;
+use quorate_storage::mutation::planted;
+use quorate_txn::{Gate, LockWait, Reliance, Relied, Transaction};
+use quorate_types::error::Result;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+/// Objects by their ids.
+pub(super) type Uses = BTreeSet<(u32, Reliance)>;
+
 /// The descriptors of the objects that a plan relies on.
-pub fn relied_spans(plan: &Plan) -> Arc<[Span]> {
-    relied_ids(plan).into_iter().map(|id| Span::point(&descriptor_key(id))).collect()
+pub fn relied_spans(plan: &Plan) -> Arc<[Relied]> {
+    uses(plan).into_iter().map(relied).collect()
 }
 
+fn relied((id, reliance): (u32, Reliance)) -> Relied {
+    Relied { span: Span::point(&descriptor_key(id)), reliance }
+}
+
+/// The objects that a plan may use, whichever rows it meets.
 pub(crate) fn relied_ids(plan: &Plan) -> BTreeSet<u32> {
-    let mut ids = BTreeSet::new();
-    ids.extend(plan.needs.iter().filter_map(named));
-    add_body(&mut ids, &plan.body);
+    let mut ids: BTreeSet<u32> = uses(plan).into_iter().map(|(id, _)| id).collect();
+    each_target(&plan.body, &mut |rules, _| {
+        let mut all = Uses::new();
+        add_rules(&mut all, rules, Some(Reliance::Write));
+        ids.extend(all.into_iter().map(|(id, _)| id));
+    });
     ids
+}
+
+pub(super) fn uses(plan: &Plan) -> Uses {
+    let mut uses = Uses::new();
+    for need in plan.needs.iter() {
+        let Some(id) = named(need) else { continue };
+        let rights = if let Need::Rows { rights, .. } = need { Some(*rights) } else { None };
+        let changes = rights.map(|rights| rights.without(Rights::SELECT)).filter(|rest| !rest.is_none());
+        let reliance = match (&plan.body, changes) {
+            (PlanBody::Ddl(_), _) if rights != Some(Rights::SELECT) => Reliance::Whole,
+            (PlanBody::Query(_) | PlanBody::Declare(_), Some(_)) => Reliance::Lock,
+            (_, Some(_)) => Reliance::Write,
+            (_, None) => Reliance::Read,
+        };
+        uses.insert((id, reliance));
+        if rights != Some(Rights::INSERT) {
+            uses.insert((id, Reliance::Read));
+        }
+    }
+    if let PlanBody::LockTables { tables, .. } = &plan.body {
+        uses.extend(tables.iter().map(|table| (table.0, Reliance::Read)));
+    }
+    each_target(&plan.body, &mut |rules, partitions| add_rules(&mut uses, rules, partitions));
+    uses
+}
+
+/// Relies on a partition and on the tables above it, and passes their gates, before rows in it are locked or written.
+///
+/// # Errors
+/// As [`Transaction::pass`] and [`must_be_current`].
+pub(crate) async fn enter_partition(
+    txn: &mut Transaction,
+    env: &mut Env,
+    table: &Table,
+    reliance: Reliance,
+) -> Result<()> {
+    must_be_current(txn, env)?;
+    let ids = std::iter::once(table.id).chain(env.facts.catalog.ancestors(table).map(|above| above.id));
+    let uses: Vec<(u32, Reliance)> = ids.map(|id| (id.0, reliance)).collect();
+    let gates: Vec<Gate> = uses.iter().map(gate).collect();
+    if !planted("partition-unrelied") {
+        txn.uses(&uses.into_iter().map(relied).collect());
+    }
+    if !txn.passes_at_once(&gates) {
+        // Rows that the holder of a lock has changed meanwhile are noticed when they are locked or written.
+        txn.pass(&gates, LockWait::Wait).await?;
+    }
+    Ok(())
+}
+
+/// Reliance counts from the transaction's present catalog. So a statement that comes to rely on more while it runs begins anew if
+/// a wait has moved the transaction past the catalog that it was planned with.
+pub(crate) fn must_be_current(txn: &Transaction, env: &Env) -> Result<()> {
+    let is_current = txn.catalog_id().0 == env.facts.catalog.version() || planted("late-reliance-unchecked");
+    if is_current { Ok(()) } else { Err(quorate_txn::Error::RestartStatement.into()) }
 }
 
 /// A closed table that the plan writes to.
@@ -62,20 +143,22 @@ fn named(need: &Need) -> Option<u32> {
     }
 }
 
-fn add_body(ids: &mut BTreeSet<u32>, body: &PlanBody) {
+/// Visits the rules of each table that a statement changes, with the use that it makes of all its partitions from the start.
+fn each_target(body: &PlanBody, visit: &mut dyn FnMut(&WriteRules, Option<Reliance>)) {
     match body {
-        PlanBody::Insert(insert) => add_rules(ids, &insert.rules),
-        PlanBody::CopyFrom(copy) => add_rules(ids, &copy.insert.rules),
-        PlanBody::Update(update) => add_rules(ids, &update.rules),
-        PlanBody::Delete(delete) => add_rules(ids, &delete.rules),
-        PlanBody::Merge(merge) => add_rules(ids, &merge.rules),
-        PlanBody::With(parts) => parts.iter().for_each(|part| add_body(ids, &part.plan.body)),
-        PlanBody::Explain { plan, .. } => add_body(ids, &plan.body),
-        PlanBody::Declare(cursor) => add_body(ids, &cursor.plan.body),
-        PlanBody::LockTables { tables, .. } => ids.extend(tables.iter().map(|table| table.0)),
+        PlanBody::Insert(insert) => visit(&insert.rules, None),
+        // It cannot begin anew when it finds a partition changed.
+        PlanBody::CopyFrom(copy) => visit(&copy.insert.rules, Some(Reliance::Write)),
+        PlanBody::Update(update) => visit(&update.rules, Some(Reliance::Read)),
+        PlanBody::Delete(delete) => visit(&delete.rules, Some(Reliance::Read)),
+        PlanBody::Merge(merge) => visit(&merge.rules, Some(Reliance::Read)),
+        PlanBody::With(parts) => parts.iter().for_each(|part| each_target(&part.plan.body, visit)),
+        PlanBody::Explain { plan, .. } => each_target(&plan.body, visit),
+        PlanBody::Declare(cursor) => each_target(&cursor.plan.body, visit),
         PlanBody::Query(_)
         | PlanBody::Ddl(_)
         | PlanBody::CopyTo(_)
+        | PlanBody::LockTables { .. }
         | PlanBody::ShowRanges { .. }
         | PlanBody::ShowNodes
         | PlanBody::Analyze(_)
@@ -84,12 +167,28 @@ fn add_body(ids: &mut BTreeSet<u32>, body: &PlanBody) {
     }
 }
 
-fn add_rules(ids: &mut BTreeSet<u32>, rules: &WriteRules) {
-    ids.extend(written(rules).map(|table| table.id.0));
-    ids.extend(rules.foreign_keys.iter().map(|link| link.parent.id.0));
-    ids.extend(rules.above.iter().map(|split| split.table.id.0));
-    rules.routing.iter().flat_map(|routing| &routing.leaves).for_each(|leaf| add_rules(ids, &leaf.rules));
-    for following in rules.referenced_by.iter().filter_map(|action| action.rules.as_ref()) {
-        add_rules(ids, following);
+fn add_rules(uses: &mut Uses, rules: &WriteRules, partitions: Option<Reliance>) {
+    let written = std::iter::once(&rules.table).chain(rules.above.iter().map(|split| &split.table));
+    uses.extend(written.map(|table| (table.id.0, Reliance::Write)));
+    add_keys(uses, rules);
+    let Some(routing) = &rules.routing else { return };
+    routing.leaves.iter().for_each(|leaf| add_keys(uses, &leaf.rules));
+    let Some(reliance) = partitions else { return };
+    uses.extend(routing.leaves.iter().map(|leaf| (leaf.rules.table.id.0, reliance)));
+    let mut routes = vec![&routing.root];
+    while let Some(route) = routes.pop() {
+        if let Route::Split(split, ways) = route {
+            uses.insert((split.table.id.0, reliance));
+            routes.extend(ways);
+        }
+    }
+}
+
+/// Foreign keys lock the rows that they check, and their actions write.
+fn add_keys(uses: &mut Uses, rules: &WriteRules) {
+    uses.extend(rules.foreign_keys.iter().map(|link| (link.parent.id.0, Reliance::Lock)));
+    for action in rules.referenced_by.iter() {
+        uses.extend([Reliance::Read, Reliance::Lock].map(|reliance| (action.link.child.id.0, reliance)));
+        action.rules.iter().for_each(|following| add_rules(uses, following, None));
     }
 }

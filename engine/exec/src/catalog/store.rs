@@ -10,6 +10,7 @@
 //!   03 'c' 'e' id (4, BE) column (4, BE)        comment on an object (column 0) or a column; earlier releases pass it over
 //!   03 'c' 'f' id (4, BE)                       record beside a descriptor (see `role`); earlier releases pass it over
 //!   03 'c' 'n' kind parent (4, BE) name         id of the object of that name (4, BE); so that names are unique
+//!   03 'c' 'u' id (4, BE)                       empty; written whenever a definition begins to use the object
 //! ```
 //! What changes without a change of the catalog comes first: the reads of a large transaction are merged into wide spans,
 //! from its first catalog key to its last row, and must not meet the counters that it moved itself.
@@ -53,6 +54,11 @@ pub fn comment_key(id: u32, column: u32) -> Vec<u8> {
 /// The key of the record beside a descriptor.
 pub fn record_key(id: u32) -> Vec<u8> {
     key(RECORD, id)
+}
+
+/// The key by which a change of an object notices that it has got a new user.
+pub fn users_key(id: u32) -> Vec<u8> {
+    key(b'u', id)
 }
 
 /// The key of the state of a sequence.
@@ -165,8 +171,10 @@ pub fn names_of(descriptor: &Descriptor) -> Vec<(NameKind, u32, String)> {
 pub fn encode(client: &Client, descriptor: &Descriptor) -> Result<Vec<u8>> {
     let mut limited = None;
     // A node that has yet to hear of the version may be rewriting what another has written under it.
-    if client.version().required() < Feature::ResolvedNames.since() {
-        limited.insert(descriptor.clone()).limit_to_version_4();
+    if client.version().required() < Feature::ResolvedNames.since()
+        && !limited.insert(descriptor.clone()).limit_to_version_4()
+    {
+        return Err(needs_version(descriptor, Feature::ExactKeys));
     }
     let descriptor = limited.as_ref().unwrap_or(descriptor);
     if client.version().has(Feature::TaggedDescriptors) {
@@ -175,10 +183,11 @@ pub fn encode(client: &Client, descriptor: &Descriptor) -> Result<Vec<u8>> {
             other => other.to_bytes(),
         };
     }
-    descriptor.to_format1().ok_or_else(|| {
-        let (noun, name, version) =
-            (descriptor.noun(), descriptor.name().shown().to_owned(), Feature::TaggedDescriptors.since());
-        let message = format!("this definition of {noun} \"{name}\" needs cluster version {version}");
-        Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first.")
-    })
+    descriptor.to_format1().ok_or_else(|| needs_version(descriptor, Feature::TaggedDescriptors))
+}
+
+fn needs_version(descriptor: &Descriptor, feature: Feature) -> Error {
+    let (noun, name, version) = (descriptor.noun(), descriptor.name().shown().to_owned(), feature.since());
+    let message = format!("this definition of {noun} \"{name}\" needs cluster version {version}");
+    Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first.")
 }

@@ -86,6 +86,7 @@ impl Locked {
             }
         }
         txn.hold_definition(&descriptor_key(table.0), wait).await?;
+        txn.goes_before_changes(table.0);
         Ok(())
     }
 }

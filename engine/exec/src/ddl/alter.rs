@@ -390,6 +390,11 @@ async fn convert_rows(
     for (column, ty) in types {
         column_mut(&mut table, *column)?.ty = ty.clone();
     }
+    let mut texts = convert.texts.clone();
+    for text in Vec::from_iter(texts.iter_mut().flat_map(|(_, texts)| texts)) {
+        *text = definition::settled(writer, text).await?;
+    }
+    table.replace_texts(&texts);
     // Every row is written anew, with all its values.
     table.columns.iter_mut().for_each(|column| column.missing = MissingValue::default());
     quorate_planner::binder::fit_indexes(&writer.view, &mut table)?;

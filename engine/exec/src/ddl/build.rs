@@ -15,7 +15,7 @@ use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::stored::Used;
 use quorate_planner::catalog::{CatalogView, Index, IndexId, Table};
 use quorate_planner::plan::BoundIndex;
-use quorate_storage::Span;
+use quorate_storage::{Feature, Span};
 use quorate_txn::{Isolation, Scan, Transaction, TxnId, WriteBatch};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
@@ -149,9 +149,9 @@ pub async fn renew_index_ids(writer: &mut Writer<'_, '_>, table: &mut Table) -> 
         // It has no entries, and its partitions name its indexes by their ids.
         return Ok(());
     }
-    table.primary.id = IndexId(writer.id().await?);
-    for place in 0..table.indexes.len() {
-        table.indexes[place].id = IndexId(writer.id().await?);
+    let has_shapes = writer.context.client.version().has(Feature::ExactKeys);
+    for index in std::iter::once(&mut table.primary).chain(&mut table.indexes) {
+        (index.id, index.has_shapes) = (IndexId(writer.id().await?), index.has_shapes || has_shapes);
     }
     Ok(())
 }

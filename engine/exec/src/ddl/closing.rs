@@ -3,7 +3,7 @@
 //! ```text
 //!   1  a small table     as it is; what others write meanwhile makes the commit fail, and the statement begins anew
 //!   2  otherwise         the table is closed, by a transaction of its own. Writes planned before that cannot commit
-//!                        any more; later ones wait (`session::closed`)
+//!                        any more, unless they are waited for (`lull`); later ones wait (`session::closed`)
 //!   3                    the statement begins anew, takes the lock of the descriptor, and has the rows for itself. What it
 //!                        writes of the table opens it
 //! ```
@@ -14,6 +14,7 @@
 
 use super::super::run::Context;
 use super::apart::change_table;
+use super::lull;
 use crate::catalog::store::descriptor_key;
 use quorate_planner::catalog::{CatalogView, Column, Descriptor, Table, TableId};
 use quorate_planner::plan::ddl::AlterAction;
@@ -32,7 +33,11 @@ pub fn looks_through(ddl: &Ddl, catalog: &CatalogView, client: &Client) -> Vec<A
     if let Ddl::Partition(change) = ddl {
         return super::partition::scanned(change, catalog, client);
     }
-    let Ddl::AlterTable { table, actions } = ddl else { return Vec::new() };
+    let (table, actions) = match ddl {
+        Ddl::AlterTable { table, actions } => (table, actions),
+        Ddl::CreateIndex { table, .. } => return vec![table.clone()],
+        _ => return Vec::new(),
+    };
     if !actions.iter().any(|action| needs_rows(action, table, client)) {
         return Vec::new();
     }
@@ -80,11 +85,18 @@ pub fn needs_rows(action: &AlterAction, table: &Table, client: &Client) -> bool 
 ///
 /// # Errors
 /// 40001 once they are closed: the statement has to begin anew, to see the last rows.
-pub async fn keep_out(context: &mut Context<'_>, tables: &[Arc<Table>]) -> Result<()> {
+pub async fn keep_out(context: &mut Context<'_>, tables: &[Arc<Table>], ddl: &Ddl) -> Result<()> {
     let Some(first) = tables.first() else { return Ok(()) };
-    if !first.closed && is_quick(context, first).await? {
-        return Ok(());
+    // An index that is not built online has been found quick.
+    if matches!(ddl, Ddl::CreateIndex { .. }) || !first.closed && is_quick(context, first).await? {
+        let validates = |action: &AlterAction| matches!(action, AlterAction::Validate { .. });
+        if matches!(ddl, Ddl::AlterTable { actions, .. } if actions.iter().all(validates)) {
+            // Open transactions check the constraint themselves.
+            return Ok(());
+        }
+        return lull::before_scan(context, tables, ddl).await;
     }
+    lull::close_all(context, tables, ddl).await?;
     if tables.iter().any(|table| !table.closed) {
         for table in tables.iter().filter(|table| !table.closed) {
             close(context.client, table.id, LockWait::Wait, true).await?;

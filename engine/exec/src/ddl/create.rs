@@ -85,10 +85,10 @@ pub async fn make_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Re
 async fn add_copied(writer: &mut Writer<'_, '_>, table: &mut Table, copied: &Copied) -> Result<()> {
     if let Some(primary) = &copied.primary {
         table.columns.retain(|column| !column.hidden);
-        table.primary = Index { id: table.primary.id, ..primary.clone() };
+        table.primary = Index { id: table.primary.id, ..for_cluster(writer.context.client, primary) };
     }
     for index in &copied.indexes {
-        table.indexes.push(Index { id: IndexId(writer.id().await?), ..index.clone() });
+        table.indexes.push(Index { id: IndexId(writer.id().await?), ..for_cluster(writer.context.client, index) });
     }
     for (on, comment) in &copied.comments {
         let place = match on {
@@ -136,9 +136,10 @@ pub async fn new_index(writer: &mut Writer<'_, '_>, index: &NewIndex) -> Result<
     Ok(index)
 }
 
-/// The index without operator classes and bytewise collations, if the cluster has nodes of 0.2.0: those accept them, and cannot keep them.
+/// An index that is to be built, with the newest keys that all nodes make. It lacks operator classes and bytewise collations if the
+/// cluster has nodes of 0.2.0: those accept them, and cannot keep them.
 pub fn for_cluster(client: &Client, index: &NewIndex) -> NewIndex {
-    let mut index = index.clone();
+    let mut index = Index { has_shapes: client.version().has(Feature::ExactKeys), ..index.clone() };
     if !client.version().has(Feature::TaggedDescriptors) {
         for key in index.columns.iter_mut().filter(|key| key.language().is_none()) {
             (key.class, key.collation, key.collate) = (0, 0, false);
@@ -173,7 +174,8 @@ pub async fn fill(writer: &mut Writer<'_, '_>, id: TableId) -> Result<u64> {
     let rules = WriteRules { indexes: bind_indexes(&writer.view, &table)?, ..WriteRules::of_plain(table.clone()) };
     let (mut table_writer, mut count) = (TableWriter::new(Arc::new(TableLayout::new(table.clone())), &rules), 0);
     let mut operator = Operator::new(&tree);
-    while let Some(mut rows) = writer.context.pull(&mut operator).await? {
+    writer.context.env.snapshot = Some(writer.context.txn.snapshot());
+    while let Some(mut rows) = operator.next(writer.context).await? {
         for row in &mut rows {
             row.resize(table.columns.len(), quorate_types::Value::Null);
         }
@@ -181,6 +183,7 @@ pub async fn fill(writer: &mut Writer<'_, '_>, id: TableId) -> Result<u64> {
         let mut changes: Vec<Change> = rows.into_iter().map(Change::Insert).collect();
         table_writer.apply(writer.context, &mut changes).await?;
     }
+    writer.context.env.snapshot = None;
     Ok(count)
 }
 

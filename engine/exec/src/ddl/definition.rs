@@ -38,6 +38,7 @@ pub fn for_cluster(client: &Client, mut stored: Stored) -> Stored {
 /// A partition key as it is kept.
 pub async fn settled_key(writer: &mut Writer<'_, '_>, partitioning: &Partitioning) -> Result<Arc<Partitioning>> {
     let mut kept = partitioning.clone();
+    kept.is_exact = writer.context.client.version().has(Feature::ExactKeys);
     for text in kept.keys.iter_mut().filter_map(|key| key.expression.as_mut()).collect::<Vec<_>>() {
         *text = settled(writer, text).await?;
     }

@@ -1,17 +1,25 @@
-//! CREATE INDEX CONCURRENTLY: finding a moment at which no open transaction has written to the table.
+//! Waiting for the open transactions that a schema change would keep from committing.
 //!
-//! Such a transaction has kept no entries for the new index, and could not commit once the index is there. So the statement
-//! closes the table's gate of writes and waits for those inside. New writers wait behind the gate, so it opens again after a
-//! short time, and tries later with more patience.
-//!
-//! Invariant: the wait only spares transactions a 40001. The index is right without it, also if a node does not answer.
+//! ```text
+//!   any change                   waits for those at READ COMMITTED, and holds new ones off until it ends: before it reads rows,
+//!                                and before it writes a descriptor that they would not survive (`catalog::compare`)
+//!   CREATE INDEX CONCURRENTLY    waits for the writers of all levels. New ones wait behind the gate, so it opens again after a
+//!                                short time, and tries later with more patience
+//! ```
+//! Invariant: the wait only spares transactions a 40001. The change is right without it, also if a node does not answer.
 
 use super::super::run::Context;
-use crate::catalog::GATE_OF_WRITES;
-use quorate_planner::catalog::TableId;
+use crate::catalog::store::descriptor_key;
+use crate::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
+use quorate_planner::catalog::{Table, TableId};
+use quorate_planner::plan::Ddl;
+use quorate_planner::plan::ddl::AlterAction;
+use quorate_planner::plan::partition::PartitionDdl;
 use quorate_storage::Feature;
-use quorate_txn::{Error as TxnError, Gate, LockWait, Sharing};
+use quorate_txn::{Error as TxnError, Gate, Isolation, LockMode, LockWait, Sharing};
 use quorate_types::error::Result;
+use quorate_types::row::TableKey;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// How long the first try holds new writers back, and the longest that a later one does.
@@ -20,7 +28,84 @@ const MOST_PATIENCE: Duration = Duration::from_secs(1);
 /// The gate stays open so many times as long as it was closed.
 const OPEN_SHARE: u32 = 4;
 
-/// Runs `step` while the table has no writers.
+/// Whether other sessions can have rows of a table in their transactions.
+pub fn is_shared(context: &Context<'_>, table: &Table) -> bool {
+    context.env.facts.search_path.temporary != Some(table.schema)
+        && !context.txn.is_private(&TableKey::prefix(table.id.0, table.primary.id.0))
+}
+
+/// See [`quorate_txn::Transaction::close_for_change`].
+pub async fn close(context: &mut Context<'_>, table: TableId, level: u8) -> Result<Option<bool>> {
+    Ok(context.txn.close_for_change(Gate { object: table.0, level }).await?)
+}
+
+/// Closes the gates of the tables whose rows a statement is about to read. Returns those that were open, and whether
+/// any had transactions inside.
+pub async fn close_all<'t>(
+    context: &mut Context<'_>,
+    tables: &'t [Arc<Table>],
+    ddl: &'t Ddl,
+) -> Result<(Vec<&'t Table>, bool)> {
+    let ((parent, level), mut closed, mut has_waited) = (reach_of(ddl), Vec::new(), false);
+    // Statements pass the gate of a partitioned table before those of its partitions.
+    for table in parent.filter(|_| !tables.is_empty()).into_iter().chain(tables) {
+        if is_shared(context, table)
+            && let Some(waited) = close(context, table.id, level).await?
+        {
+            closed.push(&**table);
+            has_waited |= waited;
+        }
+    }
+    Ok((closed, has_waited))
+}
+
+/// As [`close_all`], and lets the statement see the rows that were committed until then.
+pub async fn before_scan(context: &mut Context<'_>, tables: &[Arc<Table>], ddl: &Ddl) -> Result<()> {
+    let (closed, has_waited) = close_all(context, tables, ddl).await?;
+    let txn = &mut *context.txn;
+    if txn.isolation() == Isolation::ReadCommitted {
+        if closed.is_empty() {
+            return Ok(());
+        }
+        // The holders of these locks pass the gates.
+        let descriptors = closed.iter().map(|table| descriptor_key(table.id.0)).collect();
+        txn.get_many(descriptors, Some((LockMode::Update, LockWait::Wait))).await?;
+        let rows = closed.iter().map(|table| TableKey::span(table.id.0, table.primary.id.0));
+        if txn.is_behind_in(rows.collect()).await? {
+            return Err(TxnError::RestartStatement.into());
+        }
+    } else if has_waited && context.env.nesting.depth == 0 {
+        txn.changes_catalog();
+        txn.catch_up().await?;
+    }
+    Ok(())
+}
+
+/// The partitioned table that a statement changes, and the lowest gate that it may need. It closes that one at once: a transaction
+/// that has locked a row and comes to write it would otherwise wait for the statement, which then waits for that transaction.
+fn reach_of(ddl: &Ddl) -> (Option<&Arc<Table>>, u8) {
+    let level = |actions: &[AlterAction]| {
+        use AlterAction::{AddCheck, AddColumn, AddForeignKey, AddUnique, SetDefault, SetNullable, Validate};
+        let only_adds = |action: &AlterAction| {
+            matches!(action, AddCheck { .. } | AddColumn { .. } | AddForeignKey { .. } | AddUnique(_))
+                || matches!(action, SetDefault { .. } | SetNullable { .. } | Validate { .. })
+        };
+        if actions.iter().all(only_adds) { GATE_OF_WRITES } else { GATE_OF_ROW_LOCKS }
+    };
+    match ddl {
+        Ddl::AlterTable { actions, .. } => (None, level(actions)),
+        Ddl::Partition(change) => match &**change {
+            PartitionDdl::Alter { steps, .. } if let Some((table, actions)) = steps.first() => {
+                (Some(table), level(actions))
+            }
+            PartitionDdl::Index { table, .. } => (Some(table), GATE_OF_WRITES),
+            _ => (None, GATE_OF_WRITES),
+        },
+        _ => (None, GATE_OF_WRITES),
+    }
+}
+
+/// Runs `step` while/// Runs `step` while the table has no writers.
 pub async fn without_writers(
     context: &mut Context<'_>,
     table: TableId,

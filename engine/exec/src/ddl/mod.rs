@@ -4,7 +4,7 @@
 //!   statement ─► Writer: descriptors changed in the transaction and in a copy of the view (the session's overlay)
 //!                  └► data: built under new index ids, which no query reads before the commit
 //! ```
-//! Others may write to the table meanwhile: see `closing` and `online`.
+//! Others may write to the table meanwhile: see `closing` and `online`, and `lull` for those that are waited for.
 //!
 //! Data of a statement outside a block are written in chunks, each in a transaction of its own; the statement's transaction
 //! has read the whole table, so that its commit fails if another transaction wrote to it meanwhile. Inside a block the data
@@ -53,6 +53,7 @@ use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{CatalogView, RoleId, SchemaId};
 use quorate_planner::parser::Access;
 use quorate_planner::plan::Ddl;
+use quorate_txn::Isolation;
 use quorate_types::error::{Error, Result};
 use std::sync::Arc;
 use writer::Writer;
@@ -110,6 +111,8 @@ async fn fill_view(ddl_context: &mut DdlContext<'_>, ddl: &Ddl, owner: Option<Ro
 async fn run_plainly(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
     if ddl_context.in_block {
         key_change::refuse_with_open_checks(ddl_context.context.env, ddl)?;
+        let tables = closing::looks_through(ddl, &ddl_context.context.env.facts.catalog, ddl_context.context.client);
+        lull::before_scan(&mut ddl_context.context, &tables, ddl).await?;
         return change(ddl_context, ddl).await;
     }
     change_alone(ddl_context, ddl).await.map_err(apart::without_locks)
@@ -125,7 +128,7 @@ async fn change_alone(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cat
         return Ok(CatalogChange::default());
     }
     let tables = closing::looks_through(ddl, &ddl_context.context.env.facts.catalog, ddl_context.context.client);
-    closing::keep_out(&mut ddl_context.context, &tables).await?;
+    closing::keep_out(&mut ddl_context.context, &tables, ddl).await?;
     let changed = change(ddl_context, ddl).await;
     if changed.as_ref().is_err_and(|error| !error.is_retryable()) {
         for table in tables.iter().filter(|table| table.closed) {
@@ -217,7 +220,11 @@ async fn change_in(
         Ddl::SetOwner { class, id, owner } => owner::set(&mut writer, (*class, *id), owner).await?,
     }
     user_type::refresh_users(&mut writer, &view).await?;
-    Ok(CatalogChange { temporary: writer.temporary, view: writer.finish(), rows, splits })
+    if writer.has_waited && ddl_context.in_block && writer.context.txn.isolation() == Isolation::ReadCommitted {
+        // The rows that it has checked may be outdated. Outside a block, the commit notices that and the statement is run again.
+        return Err(quorate_txn::Error::RestartStatement.into());
+    }
+    Ok(CatalogChange { temporary: writer.temporary, view: writer.finish().await?, rows, splits })
 }
 
 /// Statements about roles and rights.

@@ -6,8 +6,8 @@
 //!      smaller, down to one row that is locked
 //!   3  the index is ready
 //! ```
-//! A write planned without the index cannot commit after step 1, so CONCURRENTLY waits for such writes first (`lull`).
-//! So every row has its entry after step 2: a batch wrote it
+//! A write planned without the index cannot commit after step 1, so the statement waits for such writes first (`lull`): with
+//! CONCURRENTLY for all, otherwise for those at READ COMMITTED. So every row has its entry after step 2: a batch wrote it
 //! for an old row, the writer for a changed one.
 //!
 //! The keys of a unique index are looked up only after a batch has failed, as in `build`.
@@ -21,7 +21,7 @@ use super::super::run::Context;
 use super::super::{Env, Row};
 use super::apart::change_table;
 use super::build::{LOOKUPS, compute, not_unique, write_unread};
-use crate::catalog::store;
+use crate::catalog::{GATE_OF_WRITES, store};
 use quorate_net::runtime::Runtime;
 use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::definition::for_all;
@@ -68,7 +68,11 @@ pub async fn create_index(
     if is_new && concurrently {
         super::lull::without_writers(context, table.id, announce(client, table, &index)).await?;
     } else if is_new {
+        let mark = facts.state.keeper.mark();
+        super::lull::close(context, table.id, GATE_OF_WRITES).await?;
         announce(client, table, &index).await?;
+        facts.state.keeper.give_up_since(mark);
+        facts.state.keeper.settle().await;
     }
     let columns = Some(index.used_columns().into_iter().map(|column| column.0).collect());
     let empty_at = is_new.then(|| context.txn.read_id());

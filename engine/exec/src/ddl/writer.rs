@@ -4,9 +4,10 @@ use super::super::run::Context;
 use super::super::sequence::{self, SequenceState};
 use super::grant::default_letter;
 use crate::Env;
-use crate::catalog::stamp;
 use crate::catalog::store::{self, NameKind};
+use crate::catalog::{gate_of_change, stamp};
 use crate::routine::{AsOwner, Authority, HasEnv, as_owner};
+use bytes::Bytes;
 use quorate_planner::catalog::acl::{Acl, ObjectClass};
 use quorate_planner::catalog::rights::record_id;
 use quorate_planner::catalog::{
@@ -15,7 +16,7 @@ use quorate_planner::catalog::{
 };
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
-use quorate_txn::{LockMode, LockWait, TxnId};
+use quorate_txn::{Error as TxnError, LockMode, LockWait, RetryReason, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
 use quorate_types::row::TableKey;
@@ -41,9 +42,13 @@ pub struct Writer<'w, 'a> {
     pub temporary: Option<SchemaId>,
     /// Whether tables are stored without their lists (see [`Links`]). It is decided once, since both ends must agree.
     pub derives_lists: bool,
+    /// It has waited for other transactions, whose rows the statement does not see.
+    pub has_waited: bool,
     changed: bool,
     /// The descriptors that this statement has locked and written.
     written: BTreeSet<u32>,
+    /// The descriptors that its definitions have begun to use.
+    used: BTreeSet<u32>,
     ids: std::ops::Range<u32>,
 }
 
@@ -63,15 +68,27 @@ impl<'w, 'a> Writer<'w, 'a> {
             owner: None,
             began,
             temporary: None,
+            has_waited: false,
             changed: false,
+            used: BTreeSet::new(),
             written: BTreeSet::new(),
             ids: 0..0,
         }
     }
 
-    /// The view, if it changed.
-    pub fn finish(self) -> Option<Arc<CatalogView>> {
-        self.changed.then_some(self.view)
+    /// Ends the statement. Returns the view, if it changed.
+    pub async fn finish(mut self) -> Result<Option<Arc<CatalogView>>> {
+        // Only now, since two statements that shared a lock and then changed the object would wait for each other.
+        let used: Vec<u32> = self.used.difference(&self.written).copied().collect();
+        let used = Vec::from_iter(used.into_iter().filter(|id| self.view.descriptor(*id).is_some()));
+        if !used.is_empty() {
+            self.lock_keys(used.iter().map(|id| store::descriptor_key(*id)).collect(), LockMode::Share).await?;
+        }
+        used.iter().chain(&self.written).for_each(|id| self.context.txn.goes_before_changes(*id));
+        for id in used.into_iter().filter(|_| !planted("new-user-unnoted")) {
+            self.context.txn.put_any(store::users_key(id), Vec::new());
+        }
+        Ok(self.changed.then_some(self.view))
     }
 
     /// The ids of the descriptors that the statement has written, but for those that are the types that they were `before`. A table
@@ -115,7 +132,7 @@ impl<'w, 'a> Writer<'w, 'a> {
     pub async fn put_ownership(&mut self, class: ObjectClass, id: u32, ownership: Ownership) -> Result<()> {
         interrupt::turn(WRITE_STEPS).await?;
         let place = record_id(class, id);
-        self.lock_key(store::record_key(place)).await?;
+        self.lock_keys(vec![store::record_key(place)], LockMode::Update).await?;
         self.put_record(place, Record::Object(ownership))
     }
 
@@ -181,18 +198,37 @@ impl<'w, 'a> Writer<'w, 'a> {
             .ok_or_else(|| Error::new(SqlState::UNDEFINED_TABLE, format!("relation with OID {id} does not exist")))
     }
 
-    /// Keeps an object that a definition uses from being dropped or changed by a concurrent transaction: its descriptor is
-    /// written again, which that transaction's commit notices.
+    /// Keeps an object that a definition uses from being dropped or changed by a concurrent transaction. Many may do so at once;
+    /// beside older nodes the descriptor is written again, since those notice nothing else.
     pub async fn rely_on(&mut self, object: u32) -> Result<()> {
-        match self.view.holder(object).filter(|holder| !self.written.contains(&holder.id())) {
-            Some(holder) => self.store(&holder.to_descriptor()).await,
-            None => Ok(()),
+        let Some(holder) = self.view.holder(object).filter(|holder| !self.written.contains(&holder.id())) else {
+            return Ok(());
+        };
+        if !self.context.client.version().has(Feature::Reliance) {
+            return self.store(&holder.to_descriptor()).await;
         }
+        self.used.insert(holder.id());
+        Ok(())
+    }
+
+    /// Waits for the transactions at READ COMMITTED that could not commit once a table is replaced by `after`, or is gone.
+    async fn await_users(&mut self, id: u32, after: Option<&Table>) -> Result<()> {
+        let Some(before) = self.view.table(TableId(id)).cloned() else { return Ok(()) };
+        if (after.is_some() || !self.view.is_temporary(before.schema))
+            && super::lull::is_shared(self.context, &before)
+            && let Some(level) = gate_of_change(&before, after)
+        {
+            self.has_waited |= super::lull::close(self.context, before.id, level).await? == Some(true);
+        }
+        Ok(())
     }
 
     /// Locks a descriptor and writes its row.
     async fn store(&mut self, descriptor: &Descriptor) -> Result<()> {
         let (id, bytes) = (descriptor.id(), store::encode(self.context.client, descriptor)?);
+        if let Descriptor::Table(table) = descriptor {
+            self.await_users(id, Some(table)).await?;
+        }
         if self.written.insert(id) {
             self.lock(id).await?;
         }
@@ -214,7 +250,7 @@ impl<'w, 'a> Writer<'w, 'a> {
     /// Nothing may come into a database or schema that is looked through.
     pub fn rely_on_names(&mut self, kind: NameKind, parent: u32) {
         let names = Span::prefix(&store::name_key(kind, parent, ""));
-        self.context.txn.rely_on(&Arc::from([names]));
+        self.context.txn.rely_on(&[names]);
     }
 
     /// The descriptor of this id as it is now.
@@ -360,7 +396,10 @@ impl<'w, 'a> Writer<'w, 'a> {
     /// Removes an object.
     pub async fn remove(&mut self, id: u32) -> Result<()> {
         let Some(before) = self.current(id) else { return Ok(()) };
-        self.lock(id).await?;
+        self.await_users(id, None).await?;
+        if self.lock(id).await? {
+            self.context.txn.delete(store::users_key(id));
+        }
         for (kind, parent, name) in store::names_of(&before) {
             self.context.txn.delete(store::name_key(kind, parent, &name));
         }
@@ -387,20 +426,31 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(())
     }
 
-    /// Waits for transactions that have locked the object (LOCK TABLE), or change it. The new descriptor derives from the
-    /// catalog that the statement read, so the old one must be unchanged since.
-    async fn lock(&mut self, id: u32) -> Result<()> {
-        let key = store::descriptor_key(id);
-        if !planted("descriptor-unrelied") {
-            self.context.txn.rely_on(&Arc::from([Span::point(&key)]));
+    /// Waits for transactions that have locked the object (LOCK TABLE), change it or begin to use it. Returns whether it has a key
+    /// of users.
+    async fn lock(&mut self, id: u32) -> Result<bool> {
+        let mut keys = vec![store::descriptor_key(id)];
+        // Another node may have heard of the version first.
+        if self.view.descriptor(id).is_some() && self.context.client.version().required() >= Feature::Reliance.since() {
+            keys.push(store::users_key(id));
         }
-        self.lock_key(key).await
+        Ok(self.lock_keys(keys, LockMode::Update).await?.get(1).is_some_and(Option::is_some))
     }
 
-    async fn lock_key(&mut self, key: Vec<u8>) -> Result<()> {
-        self.context.txn.must_stay_valid(Span::point(&key), &None);
-        self.context.txn.get(&key, Some((LockMode::Update, LockWait::Wait))).await?;
-        Ok(())
+    /// The statement derives its definitions from the catalog that it was planned with, so these keys must be unchanged since.
+    async fn lock_keys(&mut self, keys: Vec<Vec<u8>>, mode: LockMode) -> Result<Vec<Option<Bytes>>> {
+        let (version, txn) = (self.view.version(), &mut *self.context.txn);
+        if txn.catalog_id().0 != version {
+            // S has moved over a change that the view lacks.
+            return Err(TxnError::Retry(RetryReason::CatalogChanged).into());
+        }
+        // From here on a wait leaves the transaction with its version of the catalog.
+        txn.changes_catalog();
+        let spans: Vec<Span> = keys.iter().map(|key| Span::point(key)).collect();
+        if !planted("descriptor-unrelied") {
+            txn.rely_on(&spans);
+        }
+        Ok(txn.get_many(keys, Some((mode, LockWait::Wait))).await?)
     }
 
     /// Reads a key of the catalog in a way that a concurrent change of it is noticed at commit; whether it exists.

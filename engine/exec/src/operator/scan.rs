@@ -23,15 +23,16 @@ use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::inverted::Matches;
 use super::reduced::{Batch, Evaluation};
-use super::sort::{SORTED, sorted};
+use super::sort::{SORTED, key_values, sorted};
 use super::spans::read_spans;
 use super::{BATCH, some_rows};
+use crate::catalog::enter_partition;
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::fragment::Grouping;
-use quorate_planner::plan::{Lock, Scan};
+use quorate_planner::plan::{Expr, Lock, Scan};
 use quorate_storage::Span;
-use quorate_txn::{Columns, LockMode, LockWait};
+use quorate_txn::{Columns, Isolation, LockMode, LockWait, Reliance, Snapshot};
 use quorate_types::Value;
 use quorate_types::budget::Budget;
 use quorate_types::error::{Error, Result, SqlState};
@@ -58,6 +59,8 @@ pub struct ScanOperator {
     page: u64,
     /// Spans that are read at a time.
     width: usize,
+    /// Entries of a page that a filter with effects sees one by one.
+    unfiltered: std::vec::IntoIter<(Bytes, Bytes)>,
     /// Keys of rows that passed the filter and are to be locked.
     found: std::vec::IntoIter<Vec<u8>>,
     /// Rows that are wanted at first.
@@ -84,6 +87,7 @@ impl ScanOperator {
             left: None,
             page: FIRST_PAGE,
             width: BATCH,
+            unfiltered: Default::default(),
             found: Vec::new().into_iter(),
             first: None,
             returned: 0,
@@ -103,7 +107,7 @@ impl ScanOperator {
     pub fn is_exhausted(&self) -> bool {
         self.started
             && self.spans.is_empty()
-            && self.found.len() == 0
+            && self.found.len() + self.unfiltered.len() == 0
             && matches!(self.evaluation, Evaluation::Gateway(0))
     }
 
@@ -132,6 +136,8 @@ impl ScanOperator {
                 let most = self.at_once().map_or(usize::MAX, |most| most as usize);
                 let keys: Vec<_> = self.found.by_ref().take(most).collect();
                 lock_rows(scan, layout, &keys, context).await?
+            } else if let Some(pair) = self.unfiltered.next() {
+                boxed(|| self.rows_of(scan, layout, vec![pair], context)).await?
             } else if let (Some(skip), None) = (&scan.skip, &self.matches) {
                 let Some(span) = self.spans.pop_front() else { return Ok(None) };
                 boxed(|| self.skipping.read((scan, layout, skip), span, &mut self.spans, context)).await?
@@ -173,6 +179,9 @@ impl ScanOperator {
             }
             self.width = self.width.min(self.left.map_or(BATCH, |left| left as usize));
         }
+        if scan.lock.is_some() && scan.table.partition_of.is_some() {
+            boxed(|| enter_partition(context.txn, context.env, &scan.table, Reliance::Lock)).await?;
+        }
         if let Some(first) = &scan.first {
             self.first = context.env.look(first, &[])?.as_i64().map(|first| first.max(1) as u64);
         }
@@ -185,7 +194,12 @@ impl ScanOperator {
         let full =
             !scan.spans.is_empty() && scan.spans.iter().all(|span| span.equal.len() == layout.index.columns.len());
         let locks_first = scan.lock.is_some() && self.at_once().is_some() && !scan.is_point;
-        if full && layout.is_primary && scan.sort.is_empty() && !locks_first {
+        if full
+            && layout.is_primary
+            && scan.sort.is_empty()
+            && !locks_first
+            && (scan.is_point || !filters_row_by_row(scan, context))
+        {
             return self.get_points(scan, layout, context).await.map(Some);
         }
         let spans = elementwise(&scan.spans, context.env)?;
@@ -203,10 +217,16 @@ impl ScanOperator {
 
     async fn get_points(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<Vec<Row>> {
         let lock = lock_request(scan.lock);
+        // At the other levels, the lock of a missing row spares the transaction a conflict with its insertion.
+        let spares_missing = lock.is_some() && matches!(context.txn.isolation(), Isolation::ReadCommitted);
         let spans = elementwise(&scan.spans, context.env)?;
         if let [span] = &*spans {
             let Some(key) = point_key(&layout.index, span, context.env)? else { return Ok(Vec::new()) };
+            let mark = if spares_missing { Some(context.txn.mark()) } else { None };
             let value = context.get_row(&key, lock, &layout.used).await?;
+            if let (None, Some(mark)) = (&value, mark) {
+                context.txn.unlock_since(mark).await;
+            }
             context.count_entries(usize::from(value.is_some()));
             context.env.facts.state.activity.scanned(scan, 1, usize::from(value.is_some()));
             let Some(value) = value else { return Ok(Vec::new()) };
@@ -220,6 +240,10 @@ impl ScanOperator {
         keys.dedup();
         if scan.reverse {
             keys.reverse();
+        }
+        if spares_missing {
+            let mut found = context.reader().look_at_many(&keys, &layout.used).await?.into_iter();
+            keys.retain(|_| found.next().flatten().is_some());
         }
         let values = context.get_rows(&keys, lock, &layout.used).await?;
         context.count_entries(values.iter().flatten().count());
@@ -250,7 +274,7 @@ impl ScanOperator {
                     boxed(|| matches.page(quorate_txn::Scan { reverse: scan.reverse, ..request }, used, context))
                         .await?
                 }
-                None => context.txn.scan_columns(request, used).await?,
+                None => context.reader().scan_columns(request, used).await?,
             };
             if let Some(resume) = page.resume {
                 self.spans.push_front(resume);
@@ -258,8 +282,7 @@ impl ScanOperator {
             for (key, value) in stored_rows(scan, layout, page.pairs, false, context).await? {
                 let row = layout.decode_row(&value)?;
                 if passes(scan, &row, context).await? {
-                    let by = scan.sort.iter().map(|key| context.env.eval(&key.expr, &row));
-                    let by = by.collect::<Result<Vec<Value>>>()?;
+                    let by = key_values(&scan.sort, &row, context).await?;
                     memory.charge(&by, SORTED + key.len())?;
                     found.push((by, key.to_vec()));
                 }
@@ -280,7 +303,8 @@ impl ScanOperator {
             Some(most) if scan.filter.is_none() => most.min(MAX_PAGE),
             _ => self.page,
         };
-        let locks = locks_rows(scan, context);
+        let most = context.env.settings.derived().scan_page_rows as u64;
+        let (limit, locks) = (limit.min(most), locks_rows(scan, context));
         let lock = lock_request(scan.lock).filter(|_| in_scan && locks);
         let looks_only = lock.is_none() && skips_locked(scan);
         let request = quorate_txn::Scan { span, limit: Some(limit), reverse: scan.reverse, lock, looks_only };
@@ -293,7 +317,7 @@ impl ScanOperator {
             context.scan_page(request, used).await?
         } else {
             let is_limited = self.left.is_some() || self.page < FIRST_PAGE;
-            let entries = if is_limited { limit } else { MAX_PAGE };
+            let entries = if is_limited { limit } else { MAX_PAGE.min(most) };
             let (request, size) =
                 (quorate_txn::Scan { limit: Some(entries), ..request }, (&mut self.width, entries as usize));
             boxed(|| read_spans(request, &mut self.spans, size, used, context)).await?
@@ -308,15 +332,38 @@ impl ScanOperator {
         if let Some(resume) = page.resume {
             self.spans.push_front(resume);
         }
+        if filters_row_by_row(scan, context) {
+            self.unfiltered = page.pairs.into_iter();
+            return Ok(Vec::new());
+        }
         // The filter may call the routine that this scan is in, while the page waits decoded and as it came.
         let _page = if context.env.may_recurse() { Some(Budget::of(2 * bytes)?) } else { None };
         if !locks || scan.filter.is_none() {
             return read_entries(scan, layout, page.pairs, context).await;
         }
-        let rows = stored_rows(scan, layout, page.pairs, false, context).await?;
+        self.rows_of(scan, layout, page.pairs, context).await
+    }
+
+    /// The rows of entries that pass the filter. Those that must be locked first go to `found` instead.
+    async fn rows_of(
+        &mut self,
+        scan: &Scan,
+        layout: &ScanLayout,
+        pairs: Vec<(Bytes, Bytes)>,
+        context: &mut Context<'_>,
+    ) -> Result<Vec<Row>> {
+        if !locks_rows(scan, context) {
+            return read_entries(scan, layout, pairs, context).await;
+        }
+        let rows = stored_rows(scan, layout, pairs, false, context).await?;
         self.found = passing_keys(scan, layout, rows, context).await?.into_iter();
         Ok(Vec::new())
     }
+}
+
+/// Whether the filter must see what the statement has done with the rows before.
+fn filters_row_by_row(scan: &Scan, context: &Context<'_>) -> bool {
+    context.env.calls_row_by_row() && scan.filter.as_ref().is_some_and(Expr::has_effects)
 }
 
 async fn passes(scan: &Scan, row: &[Value], context: &mut Context<'_>) -> Result<bool> {
@@ -337,10 +384,36 @@ pub async fn take_row(
     if !passes(scan, &row, context).await? {
         return Ok(None);
     }
-    if let Some(lock) = scan.lock.filter(|lock| lock.must_hold) {
-        context.txn.must_be_held(key, &kept_columns(scan, lock.mode));
+    Ok(hold(scan, key, context)?.then_some(row))
+}
+
+/// As [`take_row`], of a row that passed the filter before it was locked. A volatile filter is not asked twice about the same row.
+async fn retake_row(
+    scan: &Scan,
+    layout: &ScanLayout,
+    (key, value): (&[u8], &[u8]),
+    context: &mut Context<'_>,
+) -> Result<Option<Row>> {
+    // Any other scan has noted its first read, so S has moved only where the row is the same.
+    let may_differ =
+        skips_locked(scan) && context.env.snapshot.map(Snapshot::read_id) != Some(context.reader().read_id());
+    if may_differ || !scan.filter.as_ref().is_some_and(Expr::is_volatile) {
+        return take_row(scan, layout, (key, value), context).await;
     }
-    Ok(Some(row))
+    hold(scan, key, context)?.then(|| layout.decode_row(value)).transpose()
+}
+
+/// Holds a row for FOR UPDATE and its kin. False if a later statement of the transaction has changed it: it is left out.
+fn hold(scan: &Scan, key: &[u8], context: &mut Context<'_>) -> Result<bool> {
+    let Some(lock @ Lock { must_hold: true, .. }) = scan.lock else { return Ok(true) };
+    if let Some(snapshot) = context.env.snapshot
+        && let Some(position) = context.txn.written_since(key, snapshot)?
+        && (context.program.target.is_none() || context.env.nesting.is_inner_write(position))
+    {
+        return Ok(false);
+    }
+    context.txn.must_be_held(key, &kept_columns(scan, lock.mode));
+    Ok(true)
 }
 
 /// What others may not change while the row is locked in this mode.
@@ -384,7 +457,8 @@ pub(super) async fn entry_rows(
     }
     let locks = locks_rows(scan, context);
     let mut stored = stored_pairs(scan, layout, pairs, locks && scan.filter.is_none(), context).await?;
-    if locks && scan.filter.is_some() {
+    let is_read_again = locks && scan.filter.is_some();
+    if is_read_again {
         let (mut places, mut keys) = (Vec::new(), Vec::new());
         for (place, pair) in stored.iter_mut().enumerate() {
             if let Some((key, value)) = pair.take()
@@ -394,13 +468,14 @@ pub(super) async fn entry_rows(
                 keys.push(key.to_vec());
             }
         }
-        let values = context.txn.get_many_columns(&keys, lock_request(scan.lock), &layout.used).await?;
+        let values = context.reader().get_many_columns(&keys, lock_request(scan.lock), &layout.used).await?;
         for ((place, key), value) in places.into_iter().zip(keys).zip(values) {
             stored[place] = value.map(|value| (Bytes::from(key), value));
         }
     }
     for pair in stored {
         rows.push(match pair {
+            Some((key, value)) if is_read_again => retake_row(scan, layout, (&key, &value), context).await?,
             Some((key, value)) => take_row(scan, layout, (&key, &value), context).await?,
             None => None,
         });
@@ -432,7 +507,7 @@ async fn stored_pairs(
     }
     let keys = pairs.iter().map(|(_, entry)| layout.row_key(entry)).collect::<Result<Vec<_>>>()?;
     let values = if !locks && skips_locked(scan) {
-        context.txn.look_at_many(&keys, &layout.used).await?
+        context.reader().look_at_many(&keys, &layout.used).await?
     } else {
         let lock = if locks { lock_request(scan.lock) } else { None };
         context.get_rows(&keys, lock, &layout.used).await?
@@ -466,11 +541,11 @@ pub(super) async fn lock_rows(
     keys: &[Vec<u8>],
     context: &mut Context<'_>,
 ) -> Result<Vec<Row>> {
-    let values = context.txn.get_many_columns(keys, lock_request(scan.lock), &layout.used).await?;
+    let values = context.reader().get_many_columns(keys, lock_request(scan.lock), &layout.used).await?;
     let mut rows = Vec::with_capacity(keys.len());
     for (key, value) in keys.iter().zip(values) {
         let Some(value) = value else { continue };
-        rows.extend(take_row(scan, layout, (key, &value), context).await?);
+        rows.extend(retake_row(scan, layout, (key, &value), context).await?);
     }
     Ok(rows)
 }

@@ -16,7 +16,6 @@ use quorate_planner::compile;
 use quorate_planner::parser::plpgsql::Purpose;
 use quorate_planner::parser::{self, Statement, StatementKind};
 use quorate_planner::plan::{Ddl, Expr, Need, Plan, PlanBody, explain};
-use quorate_storage::Span;
 use quorate_txn::{Client, Error as TxnError, Gate, LockWait, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{RowType, Type, Value};
@@ -57,7 +56,7 @@ pub(super) enum Work {
 
 pub(super) struct Compiled {
     pub program: Arc<Program>,
-    relied: Arc<[Span]>,
+    relied: Arc<[quorate_txn::Relied]>,
     gates: Arc<[Gate]>,
     closed: Option<TableId>,
     /// Its name in errors, if only a volatile routine may run it.
@@ -309,14 +308,17 @@ async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &Compiled) -> Res
     if env.facts.read_only {
         compiled.program.refuse_writes()?;
     }
+    if compiled.program.plan.writes().is_some() {
+        crate::catalog::must_be_current(txn, env)?;
+    }
     let effects = env.effects.get_mut();
     if compiled.closed.is_some() {
         effects.nested.closed = compiled.closed;
         return Err(TxnError::RestartStatement.into());
     }
-    txn.rely_on(&compiled.relied);
+    txn.uses(&compiled.relied);
     if txn.has_passed_catalog() {
-        if let PlanBody::Ddl(_) = compiled.program.plan.body {
+        if matches!(compiled.program.plan.body, PlanBody::Ddl(_)) && !txn.is_changing_catalog() {
             return Err(TxnError::RestartStatement.into());
         }
         txn.check_definitions().await?;

@@ -9,7 +9,7 @@ use super::unreadable;
 use crate::Row;
 use quorate_storage::codec;
 use quorate_types::error::Result;
-use quorate_types::row::{decode_row, encode_key, encode_row};
+use quorate_types::row::{decode_row, encode_key_with, encode_row};
 use quorate_types::{Array, Dimension, Text, Type, Value, stack};
 use std::sync::Arc;
 
@@ -166,20 +166,5 @@ fn take_value(bytes: &mut &[u8]) -> Result<Value> {
 
 /// Appends bytes that sort as [`Value::compare`] does. A NULL sorts last, and first when it is inverted.
 pub fn put_key(value: &Value, inverted: bool, out: &mut Vec<u8>) {
-    let (parts, shape) = match value {
-        Value::Array(array) => (array.values(), array.dimensions()),
-        Value::Record(fields) => (&fields[..], &[][..]),
-        plain => return encode_key(out, plain, inverted),
-    };
-    // Unlike the key of an index, this one tells arrays of the same elements apart by their bounds.
-    let start = out.len();
-    out.push(1);
-    stack::deeper(|| parts.iter().for_each(|part| put_key(part, false, out)));
-    out.extend([0, shape.len() as u8]);
-    for bound in shape.iter().flat_map(|one| [i64::from(one.length), i64::from(one.lower)]) {
-        encode_key(out, &Value::Int8(bound), false);
-    }
-    if inverted {
-        out[start..].iter_mut().for_each(|byte| *byte = !*byte);
-    }
+    encode_key_with(out, value, inverted, true);
 }

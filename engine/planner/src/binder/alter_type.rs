@@ -2,6 +2,8 @@
 
 use super::Binder;
 use super::scope::ident;
+use super::shown::ShownExpression;
+use super::stored::Names;
 use crate::catalog::{Column, ColumnId, Stored, Table};
 use crate::parser::SequenceClauses;
 use crate::plan::ddl::{AlterAction, Conversion};
@@ -54,8 +56,11 @@ impl Binder<'_> {
             }
         }
         let Some((name, ..)) = changes.first() else { return Err(Error::internal("no column gets another type")) };
+        let converted: Vec<ColumnId> = values.iter().map(|(id, _)| *id).collect();
+        let texts = self.texts_after(table, &after, &converted).map_err(|error| self.at(error, name.span))?;
+        after.replace_texts(&texts);
         let convert = self.constraints_after(&after, &places, name)?;
-        let convert = (!values.is_empty()).then_some(Conversion { values, ..convert });
+        let convert = (!values.is_empty()).then_some(Conversion { values, texts, ..convert });
         // A key of the table to itself is checked when both of its ends have their new values.
         for key in table.foreign_keys.iter().filter(|key| key.parent == table.id && key.validated && convert.is_some())
         {
@@ -64,6 +69,31 @@ impl Binder<'_> {
             }
         }
         Ok(std::iter::once(AlterAction::SetTypes { types, convert }).chain(following).collect())
+    }
+
+    /// The texts of the checks and indexes that read a converted column. As in PostgreSQL, they are written out with the types that
+    /// their constants and conversions have had, and bound again.
+    fn texts_after(&mut self, table: &Table, after: &Table, converted: &[ColumnId]) -> Result<Vec<(u32, Vec<Stored>)>> {
+        let checks = table.checks.iter().map(|check| (check.id, vec![&check.expression]));
+        let indexes = table.indexes.iter().map(|index| (index.id.0, index.texts().collect()));
+        let is_retyped = |id: &ColumnId| {
+            let types = table.column(*id).zip(after.column(*id));
+            converted.contains(id) && types.is_some_and(|(old, new)| !old.ty.same_base(&new.ty))
+        };
+        let reads = |text: &Stored| text.columns().iter().any(is_retyped);
+        let (catalog, path, mut all) = (self.context.catalog, self.context.path, Vec::new());
+        for (id, texts) in checks.chain(indexes).filter(|(_, texts)| texts.iter().any(|text| reads(text))) {
+            let mut own = Vec::with_capacity(texts.len());
+            for text in texts {
+                let text = &text.sql(catalog, Some(table));
+                let shown = ShownExpression { text, table: Some(table), target: None, pretty: false };
+                let bind =
+                    |binder: &mut Self, tree: &ast::Expr| binder.row_expr(after, tree, "expressions of the catalog");
+                own.push(self.resolved_expr(&shown.write(catalog, path, &self.types), Names::Path, &bind)?);
+            }
+            all.push((id, own));
+        }
+        Ok(all)
     }
 
     /// The default of a column with the type that it has had so far, if it is a string that `ty` would read in its own way.
@@ -114,7 +144,7 @@ impl Binder<'_> {
         let foreign_keys =
             foreign_keys.into_iter().filter(|check| check.key.validated && check.parent.id != after.id).collect();
         referenced_by.retain(|link| link.child.id != after.id);
-        Ok(Conversion { values: Vec::new(), checks, foreign_keys, referenced_by })
+        Ok(Conversion { values: Vec::new(), checks, foreign_keys, referenced_by, texts: Vec::new() })
     }
 
     /// How stored values become values of the new type; `None` if they stay as they are.

@@ -49,7 +49,8 @@ pub(super) fn foresee(table: &mut Table, action: &AlterAction) {
             change(table, column, &|column| column.set_default(default.clone()));
         }
         AlterAction::SetNullable { column, nullable } => change(table, column, &|column| column.nullable = *nullable),
-        AlterAction::SetTypes { types, convert: _ } => {
+        AlterAction::SetTypes { types, convert } => {
+            convert.iter().for_each(|convert| table.replace_texts(&convert.texts));
             for (column, ty) in types {
                 change(table, column, &|column| column.ty = ty.clone());
             }

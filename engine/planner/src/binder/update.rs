@@ -66,7 +66,7 @@ impl Binder<'_> {
         let (set, returning) = returning?;
         let changed: Vec<usize> = set.iter().map(|(place, _)| *place).collect();
         let Target { table, alias, cols, mut rel } = target;
-        if table.view.is_none() && !table.has_key_among(&changed) {
+        if table.view.is_none() && !self.locks_keys_at_once(&table, &changed) {
             // This mode does not conflict with locks on the key alone.
             let lock = Lock { mode: LockMode::NoKeyUpdate, wait: LockWait::Wait, must_hold: false };
             lock_tables(&mut rel, Some(&alias), lock);

@@ -262,13 +262,15 @@ pub struct Index {
     pub key_version: u32,
     /// In a partition, the index of the partitioned table that this one is a part of.
     pub parent: Option<IndexId>,
+    /// Its keys hold the dimensions and bounds of arrays. Those that were built before cluster version 5 hold the elements alone.
+    pub has_shapes: bool,
 }
 
 tagged! {
     struct Index {
         1 id, 2 name, 3 columns, 4 unique, 5 constraint, 6 ready, 7 nulls_equal,
         8 expressions, 9 predicate, 10 include, 11 deferral, 12 primary_key, 13 method, 40 key_version,
-        30 parent,
+        30 parent, 41 has_shapes,
     }
 }
 

@@ -26,8 +26,12 @@ pub struct Links {
     pub has_bounds_below: bool,
     /// The bound of a partition of such a table.
     pub bound: Option<Arc<PartitionBound>>,
+    /// Counts those revisions in which only the partitions changed. Writers of the other partitions do not mind them.
+    pub partition_changes: u64,
+    /// Counts the changes of the keys that belong to this partition: it was attached or detached, or is a default that gave some up.
+    pub bound_changes: u64,
 }
-tagged! { struct Links { 1 revision, 2 has_bounds_below, 3 bound } }
+tagged! { struct Links { 1 revision, 2 has_bounds_below, 3 bound, 4 partition_changes, 5 bound_changes } }
 
 impl Table {
     /// The table as it is stored.
@@ -48,8 +52,23 @@ impl Table {
         fn partitions(table: &Table) -> Option<&[Arc<Partition>]> {
             table.partitioning.as_ref().map(|partitioning| partitioning.partitions())
         }
-        let differs = self.referenced_by != before.referenced_by || partitions(self) != partitions(before);
-        self.links.revision = before.links.revision + u64::from(differs);
+        let (references, partitions) =
+            (self.referenced_by != before.referenced_by, partitions(self) != partitions(before));
+        let (links, old) = (&mut self.links, &before.links);
+        links.revision = old.revision + u64::from(references || partitions);
+        links.partition_changes = old.partition_changes + u64::from(partitions && !references);
+        let is_moved = self.partition_of != before.partition_of;
+        links.bound_changes = links.bound_changes.max(old.bound_changes) + u64::from(is_moved);
+    }
+
+    /// A stored table as it would be if no partition had ever come or gone.
+    pub fn without_partition_changes(mut self) -> Table {
+        self.referenced_by.retain(|reference| reference.suspended);
+        self.referenced_by.sort_by_key(|reference| reference.foreign_key);
+        self.partitioning = self.partitioning.map(|all| Arc::new(all.with_partitions(Vec::new())));
+        let revision = self.links.revision.saturating_sub(self.links.partition_changes);
+        self.links = Links { revision, has_bounds_below: false, partition_changes: 0, ..self.links };
+        self
     }
 }
 

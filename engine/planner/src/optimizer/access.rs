@@ -323,9 +323,9 @@ fn parts(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usiz
         }
         equal += 1;
     }
-    let mut bounds = 0;
+    let (mut bounds, is_blurred) = (0, |place: &usize| wish.computed.is_blurred(wish.columns, index, *place));
     if !wish.equal_only
-        && let Some((key, place)) = index.columns.get(equal).zip(places.get(equal))
+        && let Some((key, place)) = index.columns.get(equal).zip(places.get(equal).filter(|it| !is_blurred(it)))
     {
         bounds = bound_spans(served, wish.computed.ordered_place(key, *place), &mut spans, &mut used);
     }
@@ -345,6 +345,7 @@ fn parts(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usiz
             all * share.min(1.0) * if implied.is_empty() { usable.share } else { 1.0 }
         }
     };
+    used.retain(|at| !served[*at].as_ref().is_some_and(|(place, _)| places.contains(place) && is_blurred(place)));
     used.extend(implied);
     Parts { spans, used, equal, fixed, rows, seeks }
 }
@@ -552,14 +553,15 @@ fn first_behind(prefix: &str) -> Option<String> {
 fn provided_order(wish: &Wish<'_>, index: &Index, places: &[usize], free_from: usize) -> (Order, bool) {
     let id = |place: usize, nulls_flipped| wish.computed.order_id(wish.table, wish.columns, place, nulls_flipped);
     // The columns before `free_from` have one value: they fit any order. Several spans are read in the order of the index.
-    let keys = index.columns.iter().zip(places).map(|(key, place)| (key, wish.computed.ordered_place(key, *place)));
-    let mut keys: Vec<_> = keys.skip(free_from).collect();
+    let mut keys: Vec<_> = index.columns.iter().zip(places.to_vec()).skip(free_from).map(|key| (index, key)).collect();
     // Entries of equal keys of an index that is not unique are in the order of the primary key.
     if !index.is_always_unique() {
-        keys.extend(wish.table.primary.columns.iter().zip(wish.table.key_places(&wish.table.primary)));
+        let primary = &wish.table.primary;
+        keys.extend(primary.columns.iter().zip(wish.table.key_places(primary)).map(|key| (primary, key)));
     }
-    let forward: Order =
-        keys.into_iter().map_while(|(key, place)| Some((id(place, key.nulls_flipped)?, key.descending))).collect();
+    let keys = keys.into_iter().take_while(|(of, (_, place))| !wish.computed.is_blurred(wish.columns, of, *place));
+    let keys = keys.map(|(_, (key, place))| (key, wish.computed.ordered_place(key, place)));
+    let forward: Order = keys.map_while(|(key, place)| Some((id(place, key.nulls_flipped)?, key.descending))).collect();
     let fixed = places[..free_from].iter().flat_map(|place| [id(*place, false), id(*place, true)]).flatten();
     let fixed: Order = fixed.flat_map(|id| [(id, false), (id, true)]).collect();
     let wanted: Order = wish.order.iter().filter(|key| !fixed.contains(key)).copied().collect();

@@ -188,6 +188,13 @@ impl Computed {
         self.collated.iter().find(is_own).map_or(place, |known| known.2)
     }
 
+    /// Whether different values of the key at `place` may share their bytes in an index: those of arrays, in an old one. It then
+    /// finds more rows than an equality asks for, and has no order.
+    pub(super) fn is_blurred(&self, columns: &[Col], index: &Index, place: usize) -> bool {
+        let ty = columns.get(place).map(|col| &col.ty).or_else(|| self.keys.get(place - self.width).map(Expr::ty));
+        !index.has_shapes && ty.is_some_and(quorate_types::row::has_shapes)
+    }
+
     /// The place of an expression that is the key of an index.
     pub(super) fn place_of(&self, expr: &Expr) -> Option<usize> {
         if self.keys.is_empty() {

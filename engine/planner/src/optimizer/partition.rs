@@ -33,7 +33,8 @@ impl Planner {
             (below.order, below.limit) = (want.order.clone(), want.limit.clone().filter(|_| later.is_empty()));
         }
         let columns: Vec<Col> = source.columns.iter().filter(|col| below.columns.contains(&col.id)).cloned().collect();
-        let pruner = Pruner::new(split, &source.columns, if self.options.optimizer { &own[..] } else { &[] });
+        let prunes = self.options.optimizer && split.partitioning.follows_comparisons();
+        let pruner = Pruner::new(split, &source.columns, if prunes { &own[..] } else { &[] });
         let (mut inputs, mut are_ordered, mut rows) = (Vec::new(), true, 0.0);
         for (partition, listed) in partitions.iter().zip(split.partitioning.partitions()) {
             let gate = pruner.gate(&listed.bound)?;
@@ -116,6 +117,6 @@ fn direction(split: &Split, columns: &[Col], order: &Order) -> Option<bool> {
     let ([Expr::Column { slot, .. }], &(first, descending)) = (split.keys.as_slice(), order.first()?) else {
         return None;
     };
-    let is_ranges = split.partitioning.strategy == PartitionStrategy::Range;
+    let is_ranges = split.partitioning.strategy == PartitionStrategy::Range && split.partitioning.follows_comparisons();
     (is_ranges && split.partitioning.default_partition().is_none() && columns[*slot].id == first).then_some(descending)
 }

@@ -133,7 +133,9 @@ impl<'s> Pruner<'s> {
             (Test::Any(tests), _) => {
                 joined(tests.iter().map(|it| self.of_test(it, bound)).collect::<Result<_>>()?, true)
             }
-            (Test::IsNull, PartitionBound::List(values)) => Expr::bool(values.contains(&Datum::new(&Value::Null))),
+            (Test::IsNull, PartitionBound::List(values)) => {
+                Expr::bool(values.contains(&Datum::new(&Value::Null, &self.split.partitioning)))
+            }
             (Test::IsNull, PartitionBound::Range(..)) => Expr::bool(false),
             (Test::Compare { op, value, is_array, .. }, PartitionBound::List(values)) => {
                 let gates = values.iter().map(|datum| self.compared(datum, *op, value, *is_array));

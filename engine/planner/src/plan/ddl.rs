@@ -346,6 +346,19 @@ pub struct Conversion {
     pub foreign_keys: Vec<ForeignKeyLink>,
     /// Foreign keys that point to one of the columns: a value with children may not change.
     pub referenced_by: Vec<ForeignKeyLink>,
+    /// New texts for the checks and indexes with these ids, which read one of the columns. Their constants are not settled.
+    pub texts: Vec<(u32, Vec<Stored>)>,
+}
+
+impl Table {
+    /// Puts in the [`Conversion::texts`].
+    pub fn replace_texts(&mut self, all: &[(u32, Vec<Stored>)]) {
+        for (id, texts) in all {
+            let checks = self.checks.iter_mut().filter(|check| check.id == *id).map(|check| &mut check.expression);
+            let indexes = self.indexes.iter_mut().filter(|index| index.id.0 == *id).flat_map(|index| index.texts_mut());
+            checks.chain(indexes).zip(texts).for_each(|(old, new)| old.clone_from(new));
+        }
+    }
 }
 
 /// One action of ALTER TABLE.

@@ -118,7 +118,9 @@ impl Collation {
         let text = match value {
             Value::Text(text) => text.as_str(),
             Value::Bpchar(text) => significant(text),
-            Value::Array(array) => return Value::Record(array.values().iter().map(|value| self.key(value)).collect()),
+            Value::Array(array) => {
+                return Value::Array(array.with_values(crate::Type::Bytea, |it| self.key(it)).into());
+            }
             other => return other.clone(),
         };
         let mut key = Vec::with_capacity(2 * text.len() + 16);

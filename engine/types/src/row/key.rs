@@ -13,14 +13,16 @@
 //!  interval      c0, 16 bytes BE: length with months of 30 days, sign flipped
 //!  uuid          c1, 16 bytes
 //!  array, row    c2, columns, 00                 the shorter first if one begins with the other
+//!  shaped array  c2, columns, 01, then as integers: the number of dimensions, their lengths, their lower bounds
 //!  jsonb         c3, see `write_json`
 //! ```
-//! A descending column is the same with all its bits inverted.
+//! A descending column is the same with all its bits inverted. Keys of cluster versions up to 4 hold no shapes, so arrays with
+//! the same elements share one.
 
 use super::cursor::{Cursor, damaged};
 use super::key_number;
 use crate::error::Result;
-use crate::{Array, Interval, Json, Text, Type, Value};
+use crate::{Array, Dimension, Interval, Json, Text, Type, Value, stack};
 use std::sync::Arc;
 
 pub(super) const NULL: u8 = 0xfe;
@@ -38,18 +40,25 @@ const UUID: u8 = 0xc1;
 const LIST: u8 = 0xc2;
 const JSONB: u8 = 0xc3;
 const END: u8 = 0x00;
+const SHAPE: u8 = 0x01;
 
 const MAX_DEPTH: u8 = 8;
 
-/// Appends a column of a key.
+/// Appends a column of a key, without the shapes of arrays.
 #[inline]
 pub fn encode_key(out: &mut Vec<u8>, value: &Value, descending: bool) {
+    encode_key_with(out, value, descending, false);
+}
+
+/// Appends a column of a key. With `shapes`, values that differ have different keys.
+#[inline]
+pub fn encode_key_with(out: &mut Vec<u8>, value: &Value, descending: bool, shapes: bool) {
     let start = out.len();
     match value {
         Value::Int4(value) => put_int(i64::from(*value), out),
         Value::Int8(value) => put_int(*value, out),
         Value::Text(text) => put_bytes(TEXT, text.as_bytes(), out),
-        other => encode_other(out, other),
+        other => encode_other(out, other, shapes),
     }
     if descending {
         for byte in &mut out[start..] {
@@ -58,7 +67,7 @@ pub fn encode_key(out: &mut Vec<u8>, value: &Value, descending: bool) {
     }
 }
 
-fn encode_other(out: &mut Vec<u8>, value: &Value) {
+fn encode_other(out: &mut Vec<u8>, value: &Value, shapes: bool) {
     match value {
         Value::Null => out.push(NULL),
         Value::Bool(value) => put_int(i64::from(*value), out),
@@ -87,8 +96,8 @@ fn encode_other(out: &mut Vec<u8>, value: &Value) {
             out.push(UUID);
             out.extend_from_slice(uuid);
         }
-        Value::Array(array) => put_list(array.values(), out),
-        Value::Record(values) => put_list(values, out),
+        Value::Array(array) => put_list(array.values(), shapes.then(|| array.dimensions()), shapes, out),
+        Value::Record(values) => put_list(values, None, shapes, out),
         Value::Jsonb(json) => {
             out.push(JSONB);
             write_json(json, out);
@@ -121,12 +130,23 @@ fn put_bytes(tag: u8, bytes: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(&[0, 1]);
 }
 
-fn put_list(values: &[Value], out: &mut Vec<u8>) {
+fn put_list(values: &[Value], shape: Option<&[Dimension]>, shapes: bool, out: &mut Vec<u8>) {
     out.push(LIST);
-    for value in values {
-        encode_key(out, value, false);
+    stack::deeper(|| values.iter().for_each(|value| encode_key_with(out, value, false, shapes)));
+    let Some(shape) = shape else { return out.push(END) };
+    out.push(SHAPE);
+    put_int(shape.len() as i64, out);
+    shape.iter().for_each(|dimension| put_int(i64::from(dimension.length), out));
+    shape.iter().for_each(|dimension| put_int(i64::from(dimension.lower), out));
+}
+
+/// Whether values of the type may hold arrays, whose keys depend on `shapes`.
+pub fn has_shapes(ty: &Type) -> bool {
+    match ty.stored() {
+        Type::Array(_) | Type::Record => true,
+        Type::Row(row) => row.fields.iter().any(|(_, field)| has_shapes(field)),
+        _ => false,
     }
-    out.push(END);
 }
 
 /// Kind by rank (null, string, number, false, true, array, object), then the value; arrays and objects begin with their
@@ -345,14 +365,31 @@ fn list(cursor: &mut Cursor<'_>, ty: &Type, depth: u8) -> Result<Value> {
     expect(cursor, LIST)?;
     let element = ty.element().ok_or_else(damaged)?;
     let mut values = Vec::new();
-    while cursor.0.first() != Some(&END) {
+    while !matches!(cursor.0.first(), Some(&(END | SHAPE))) {
         if depth >= MAX_DEPTH {
             return Err(damaged());
         }
         values.push(decode(cursor, element, depth + 1)?);
     }
-    cursor.byte()?;
-    Ok(Value::Array(Arc::new(Array::new(element.clone(), values))))
+    let array = match shape(cursor)? {
+        Some(shape) => Array::with_dimensions(element.clone(), shape, values).map_err(|_| damaged())?,
+        None => Array::new(element.clone(), values),
+    };
+    Ok(Value::Array(Arc::new(array)))
+}
+
+/// Reads the end of a list, and the shape if one follows.
+fn shape(cursor: &mut Cursor<'_>) -> Result<Option<Vec<Dimension>>> {
+    if cursor.byte()? == END {
+        return Ok(None);
+    }
+    let count: u8 = narrow(int(cursor)?)?;
+    let lengths = (0..count).map(|_| narrow(int(cursor)?)).collect::<Result<Vec<u32>>>()?;
+    lengths
+        .into_iter()
+        .map(|length| Ok(Dimension { length, lower: narrow(int(cursor)?)? }))
+        .collect::<Result<_>>()
+        .map(Some)
 }
 
 fn json(cursor: &mut Cursor<'_>, depth: u8) -> Result<Json> {
@@ -391,13 +428,13 @@ fn skip(cursor: &mut Cursor<'_>, depth: u8) -> Result<()> {
         NULL => skip_fixed(cursor, 1)?,
         LIST => {
             cursor.byte()?;
-            while cursor.0.first() != Some(&END) {
+            while !matches!(cursor.0.first(), Some(&(END | SHAPE))) {
                 if depth >= MAX_DEPTH {
                     return Err(damaged());
                 }
                 skip(cursor, depth + 1)?;
             }
-            cursor.byte()?;
+            shape(cursor)?;
         }
         JSONB => {
             cursor.byte()?;

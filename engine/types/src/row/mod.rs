@@ -8,7 +8,7 @@
 //! A row carries the ids of its columns, so that adding or dropping a column touches no row, and its decoder skips what is
 //! not asked for.
 //!
-//! Invariant: equal values have equal keys; `a < b` exactly if `key(a) < key(b)`; no key of a column is a prefix of
+//! Invariant: equal values have equal keys; with shapes, `a < b` exactly if `key(a) < key(b)`; no key of a column is a prefix of
 //! another's, so that columns can be put together.
 //! Invariant: decoders accept any bytes, and answer damaged ones with SQLSTATE XX001.
 
@@ -23,7 +23,7 @@ mod table_key;
 pub use codec::{RowWriter, decode_row, encode_row, is_readable_as, same_columns};
 pub use compare::RowCompare;
 pub use field::{Field, locate_fields, locate_in_rows};
-pub use key::{decode_key, encode_key, is_exact_in_key, skip_key};
+pub use key::{decode_key, encode_key, encode_key_with, has_shapes, is_exact_in_key, skip_key};
 pub use table_key::TableKey;
 
 #[cfg(test)]

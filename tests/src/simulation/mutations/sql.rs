@@ -29,6 +29,36 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Seed { workload: "schema", seed: 36, within: Some(200) },
     },
     Mutation {
+        name: "change-awaits-nobody",
+        what: "a schema change does not wait for the writers at READ COMMITTED",
+        finder: Finder::Test("a_schema_change_waits_for_the_writers_of_other_nodes"),
+    },
+    Mutation {
+        name: "opened-gate-unchecked",
+        what: "a statement that was planned before a schema change passes the gate after it",
+        finder: Finder::Test("a_statement_that_reaches_a_partition_after_its_change_begins_anew"),
+    },
+    Mutation {
+        name: "partition-unrelied",
+        what: "rows that are written through a partitioned table miss a new constraint of their partition",
+        finder: Finder::Test("writers_rely_on_their_own_partitions_alone"),
+    },
+    Mutation {
+        name: "late-reliance-unchecked",
+        what: "a statement that has waited past a change of a partition writes to it by its old plan",
+        finder: Finder::Test("a_statement_that_waits_past_a_new_index_does_not_miss_it"),
+    },
+    Mutation {
+        name: "default-partition-untold",
+        what: "a row is committed to a default partition that has lost its key to a new one",
+        finder: Finder::Test("writers_rely_on_their_own_partitions_alone"),
+    },
+    Mutation {
+        name: "new-user-unnoted",
+        what: "a type is dropped although a new table uses it",
+        finder: Finder::Test("a_drop_notices_the_users_that_are_newer_than_its_catalog"),
+    },
+    Mutation {
         name: "statement-text-copied",
         what: "each statement allocates once more",
         finder: Finder::Test("a_planted_allocation_fails_the_comparison"),

@@ -8,8 +8,11 @@
 //! So opening takes no message: a mark that has outlived its lock costs one statement one request. A node that has just started has
 //! missed all marks, and takes every gate for marked until it has found that none is closed.
 //!
+//! A schema change closes a gate to READ COMMITTED alone: see `change`.
+//!
 //! Invariant: on a node that has answered, every transaction is either waited for or meets the mark.
 
+use super::change::{Change, Changes, Plan};
 use super::hold::Hold;
 use super::{Claim, Scope, Sharing, key};
 use crate::Attempt;
@@ -48,11 +51,11 @@ impl Gate {
         [&b"g"[..], &self.object.to_be_bytes(), &[self.level]].concat()
     }
 
-    fn is_among(self, passed: &[Gate]) -> bool {
+    pub(super) fn is_among(self, passed: &[Gate]) -> bool {
         passed.iter().any(|passed| passed.object == self.object && passed.level >= self.level)
     }
 
-    fn and_lower(self) -> impl Iterator<Item = Gate> {
+    pub(super) fn and_lower(self) -> impl Iterator<Item = Gate> {
         (0..=self.level).map(move |level| Gate { level, ..self })
     }
 }
@@ -60,13 +63,13 @@ impl Gate {
 /// The marks of a node.
 #[derive(Debug)]
 pub(crate) struct Gates {
-    open: Arc<Open>,
+    pub(super) open: Arc<Open>,
     /// Held for moments, before the mutex of `open`.
-    marks: Mutex<Marks>,
+    pub(super) marks: Mutex<Marks>,
 }
 
 #[derive(Debug, Default)]
-struct Marks {
+pub(super) struct Marks {
     /// Each with the number of its latest marking.
     marked: BTreeMap<Gate, u64>,
     markings: u64,
@@ -74,6 +77,21 @@ struct Marks {
     complete: bool,
     /// Until then, the gates that it has marked by itself.
     suspected: BTreeSet<Gate>,
+    pub changes: Changes,
+}
+
+/// The reason why a transaction cannot pass.
+enum Stop {
+    /// A lock has marked the gate, with this number.
+    Lock(Gate, u64),
+    /// A schema change has.
+    Change(Gate, Change),
+}
+
+/// The end of a wait for the transactions inside a gate.
+pub(super) struct Drained {
+    pub all_answered: bool,
+    pub has_waited: bool,
 }
 
 impl Marks {
@@ -91,18 +109,30 @@ impl Gates {
     /// Marks a gate, and returns the transactions inside.
     pub fn close(&self, gate: Gate) -> Vec<Attempt> {
         self.marks.lock().mark(gate);
-        self.open.passed(|passed| gate.is_among(passed))
+        self.open.passed(|passed, _| gate.is_among(passed))
     }
 
-    /// Lets a transaction pass all of `gates` or none; returns the mark that stops it. It has locked the names of `own`.
-    fn enter(&self, marks: &Marks, first: Attempt, gates: &[Gate], own: &[Gate]) -> Option<(Gate, u64)> {
+    /// Lets a transaction pass all of `gates` or none. It has locked the names of `own`.
+    fn enter(
+        &self,
+        marks: &Marks,
+        first: Attempt,
+        gates: &[Gate],
+        own: &[Gate],
+        plan: Option<Plan<'_>>,
+    ) -> Option<Stop> {
         self.open.passes(first, |passed| {
             if !marks.marked.is_empty() {
                 let all = gates.iter().flat_map(|gate| gate.and_lower());
                 let mut new = all.filter(|gate| !gate.is_among(passed) && !own.contains(gate));
-                if let Some(mark) = new.find_map(|gate| Some((gate, *marks.marked.get(&gate)?))) {
+                if let Some(mark) = new.find_map(|gate| Some(Stop::Lock(gate, *marks.marked.get(&gate)?))) {
                     return Some(mark);
                 }
+            }
+            if let Some(plan) = plan
+                && let Some((gate, change)) = marks.changes.first_in_the_way(plan, gates, passed)
+            {
+                return Some(Stop::Change(gate, change));
             }
             for gate in gates {
                 if !gate.is_among(passed) {
@@ -115,7 +145,7 @@ impl Gates {
 }
 
 impl Transaction {
-    fn gates(&self) -> &Gates {
+    pub(super) fn gates(&self) -> &Gates {
         &self.client.server().bulletin.gates
     }
 
@@ -123,30 +153,44 @@ impl Transaction {
     pub fn passes_at_once(&self, gates: &[Gate]) -> bool {
         let marks = self.gates().marks.lock();
         (marks.complete || !self.client.version().has(Feature::NamedLocks))
-            && self.gates().enter(&marks, self.first, gates, &[]).is_none()
+            && self.gates().enter(&marks, self.first, gates, &[], self.plan(self.catalog.id, &[])).is_none()
     }
 
     /// Passes the gates once they are open. Returns whether one was marked: then S may be older than what happened behind it.
     ///
     /// # Errors
-    /// [`Error::LockNotAvailable`] if `wait` says not to wait; otherwise as [`Transaction::claim`].
+    /// [`Error::LockNotAvailable`] if `wait` says not to wait; [`Error::RestartStatement`] if a schema change has outdated the
+    /// statement, which must have said what it relies on; otherwise as [`Transaction::claim`].
     #[crate::boxed]
     pub async fn pass(&self, gates: &[Gate], wait: LockWait) -> Result<bool> {
         self.complete_marks(gates).await?;
         let (mut own, mut turn, mut was_marked) = (Vec::new(), None::<Arc<Hold>>, false);
+        let (mut holds_in, mut changing) = (self.catalog.id, Vec::new());
         loop {
-            let stopped = self.gates().enter(&self.gates().marks.lock(), self.first, gates, &own);
+            let plan = self.plan(holds_in, &changing);
+            let stopped = self.gates().enter(&self.gates().marks.lock(), self.first, gates, &own, plan);
             if let Some(turn) = turn.take() {
                 turn.release().await;
             }
-            let Some((gate, marking)) = stopped else { return Ok(was_marked) };
+            let (gate, marking) = match stopped {
+                None => return Ok(was_marked),
+                Some(Stop::Lock(gate, marking)) => (gate, marking),
+                Some(Stop::Change(gate, _)) if self.ignores_change(gate) => {
+                    changing.push(gate);
+                    continue;
+                }
+                Some(Stop::Change(gate, change)) => {
+                    (holds_in, turn) = self.await_change(gate, change, wait).await?;
+                    continue;
+                }
+            };
             was_marked = true;
             if self.keeper()?.claims(&gate.name()) {
                 self.lock_name(gate.name(), Sharing::Exclusive, wait).await?;
                 own.push(gate);
                 continue;
             }
-            turn = Some(self.await_turn(gate, wait).await?);
+            turn = Some(self.await_turn(gate.name(), wait).await?);
             let mut marks = self.gates().marks.lock();
             if marks.marked.get(&gate) == Some(&marking) {
                 marks.marked.remove(&gate);
@@ -154,11 +198,11 @@ impl Transaction {
         }
     }
 
-    async fn await_turn(&self, gate: Gate, wait: LockWait) -> Result<Arc<Hold>> {
-        let hold = Hold::new(&self.client, key(b'l', &gate.name()), self.read_id);
+    pub(super) async fn await_turn(&self, name: Vec<u8>, wait: LockWait) -> Result<Arc<Hold>> {
+        let hold = Hold::new(&self.client, key(b'l', &name), self.read_id);
         let _waiting = self.link_with(self.keeper()?.clone(), Owner { attempt: hold.attempt, start: self.start });
         let granted = self.in_time(hold.lock(Sharing::Exclusive, wait, self.start, self.read_id)).await?;
-        if granted { Ok(hold) } else { Err(Error::LockNotAvailable { key: gate.name() }) }
+        if granted { Ok(hold) } else { Err(Error::LockNotAvailable { key: name }) }
     }
 
     /// Makes up for the marks that the node may have missed before it started.
@@ -197,17 +241,18 @@ impl Transaction {
     pub async fn close_gate(&self, gate: Gate, sharing: Sharing, wait: LockWait) -> Result<bool> {
         self.lock_name(ANY.to_vec(), Sharing::Shared, LockWait::Wait).await?;
         self.lock_name(gate.name(), sharing, wait).await?;
-        self.in_time(self.drain(gate, wait)).await
+        Ok(self.in_time(self.drain(gate, Post::Close, wait)).await?.all_answered)
     }
 
-    async fn drain(&self, gate: Gate, wait: LockWait) -> Result<bool> {
+    /// Posts a mark until no other transaction is inside.
+    pub(super) async fn drain(&self, gate: Gate, post: fn(Gate) -> Post, wait: LockWait) -> Result<Drained> {
         let waiting = self.link_with(self.keeper()?.clone(), Owner { attempt: self.attempt, start: self.start });
-        let mut pauses = PAUSES;
+        let (mut pauses, mut has_waited) = (PAUSES, false);
         loop {
-            let (mut inside, all_answered) = self.client.post(&Post::Close(gate)).await;
+            let (mut inside, all_answered) = self.client.post(&post(gate)).await;
             inside.retain(|other| *other != self.attempt);
             if inside.is_empty() {
-                return Ok(all_answered);
+                return Ok(Drained { all_answered, has_waited });
             }
             if wait != LockWait::Wait {
                 return Err(Error::LockNotAvailable { key: gate.name() });
@@ -215,6 +260,7 @@ impl Transaction {
             if let Some(circle) = waiting.waits_for(inside) {
                 return Err(Error::Retry(RetryReason::Deadlock { circle }));
             }
+            has_waited = true;
             pauses.wait(self.client.router().runtime()).await;
         }
     }

@@ -13,6 +13,7 @@
 //!
 //! Invariant: once a name has been granted to another session, its former holder commits nothing that the new one cannot see.
 
+mod change;
 mod gate;
 mod hold;
 mod keeper;
@@ -23,6 +24,7 @@ use crate::api::Holding;
 use quorate_storage::Span;
 use quorate_storage::keys::NAMED_PREFIX;
 use quorate_storage::mutation::planted;
+use std::collections::BTreeSet;
 
 pub use gate::Gate;
 pub(crate) use gate::{Gates, Passed};
@@ -35,6 +37,8 @@ pub(super) struct Named {
     keeper: Option<Keeper>,
     /// Locks that no claim has yet: those under which the row of a claim is written.
     holdings: Vec<(Span, Holding)>,
+    /// See `Transaction::goes_before_changes`.
+    locked_objects: Option<BTreeSet<u32>>,
 }
 
 impl Named {

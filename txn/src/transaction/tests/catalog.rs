@@ -4,14 +4,13 @@ use super::world::{World, key};
 use crate::{CommitProtocol, Error, Isolation, RetryReason, TxnOptions};
 use bytes::Bytes;
 use quorate_storage::Span;
-use std::sync::Arc;
 
 #[tokio::test(start_paused = true)]
 async fn a_catalog_change_ends_those_who_rely_on_what_it_changes_and_nobody_else() {
     let world = World::new(8, 1).await;
     let (a, b) = (key(0, "a"), key(1, "b"));
     let (changed, other) = (vec![0x03, 1], vec![0x03, 2]);
-    let relying_on = |key: &[u8]| Arc::from([Span::point(key)]);
+    let relying_on = |key: &[u8]| [Span::point(key)];
     let mut begun = Vec::new();
     for isolation in [Isolation::Serializable, Isolation::Snapshot, Isolation::ReadCommitted] {
         for protocol in [CommitProtocol::Auto, CommitProtocol::ThreePhase] {
@@ -60,13 +59,13 @@ async fn a_new_snapshot_shows_the_catalog_of_then() {
     };
     let options = TxnOptions { isolation: Isolation::ReadCommitted, ..TxnOptions::default() };
     let mut txn = world.clients[0].begin(options).await.unwrap();
-    txn.rely_on(&Arc::from([Span::point(&table)]));
+    txn.rely_on(&[Span::point(&table)]);
     let first = change("first").await;
     assert_eq!(txn.reading_catalog().get(&table, None).await.unwrap(), None);
     txn.restart_statement().await.unwrap();
     assert_eq!(txn.catalog_id(), first, "nothing was written for the old one");
     assert_eq!(txn.reading_catalog().get(&table, None).await.unwrap(), Some(Bytes::from_static(b"first")));
-    txn.rely_on(&Arc::from([Span::point(&table)]));
+    txn.rely_on(&[Span::point(&table)]);
     txn.put(key(0, "a"), b"1".to_vec());
     txn.restart_statement().await.unwrap();
     change("second").await;
@@ -80,10 +79,10 @@ async fn changes_of_the_catalog_that_rely_on_each_other_exclude_each_other() {
     let (schema, table) = (vec![0x03, 1], vec![0x03, 2]);
     let (mut drops, mut creates) = (world.begin().await, world.begin().await);
     drops.changes_catalog();
-    drops.rely_on(&Arc::from([Span::point(&table)]));
+    drops.rely_on(&[Span::point(&table)]);
     drops.delete(schema.clone());
     creates.changes_catalog();
-    creates.rely_on(&Arc::from([Span::point(&schema)]));
+    creates.rely_on(&[Span::point(&schema)]);
     creates.put(table.clone(), b"table".to_vec());
     creates.commit().await.unwrap();
     assert_eq!(drops.commit().await, Err(Error::Retry(RetryReason::ReadConflict)));

@@ -6,7 +6,6 @@ use crate::{CommitPath, CommitProtocol, Reason, TxnStatus};
 use bytes::Bytes;
 use quorate_storage::Span;
 use std::pin::pin;
-use std::sync::Arc;
 use std::time::Duration;
 
 async fn dies_after(
@@ -106,7 +105,7 @@ async fn recovery_commits_after_a_change_of_the_catalog_what_does_not_rely_on_it
         for polls in 1.. {
             let mut planned = world.begin().await;
             planned.set_commit_protocol(CommitProtocol::ThreePhase);
-            planned.rely_on(&Arc::from([Span::point(&relied)]));
+            planned.rely_on(&[Span::point(&relied)]);
             for range in 0..2 {
                 planned.put(key(range, "k"), b"new".to_vec());
             }

@@ -8,7 +8,6 @@ use crate::{
 };
 use bytes::Bytes;
 use quorate_storage::{RangeId, Span};
-use std::sync::Arc;
 use std::time::Duration;
 
 pub(super) async fn names(txn: &mut Transaction, mut scan: Scan) -> Vec<String> {
@@ -305,7 +304,7 @@ async fn a_first_lock_moves_s_to_what_it_was_granted_on() {
     let conflict = Error::Retry(RetryReason::ReadConflict);
     assert_eq!(txn.commit().await, Err(conflict), "it was not the newest");
 
-    let table: Arc<[Span]> = Arc::from([Span::point(&key(2, "table"))]);
+    let table = [Span::point(&key(2, "table"))];
     before.rely_on(&table);
     after.rely_on(&table);
     assert_eq!(before.get(&a, wait).await.unwrap(), Some(Bytes::from_static(b"1")));

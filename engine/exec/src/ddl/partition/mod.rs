@@ -14,6 +14,7 @@ use super::{alter, create};
 use quorate_planner::catalog::{CatalogView, Index, Table};
 use quorate_planner::plan::ddl::AlterAction;
 use quorate_planner::plan::partition::PartitionDdl;
+use quorate_storage::mutation::planted;
 use quorate_types::error::Result;
 use std::sync::Arc;
 
@@ -50,11 +51,26 @@ pub async fn run(writer: &mut Writer<'_, '_>, ddl: &PartitionDdl) -> Result<()> 
             }
         }
     }
+    if let PartitionDdl::Create { of: Some((parent, _)), .. } | PartitionDdl::Attach { parent, .. } = ddl {
+        narrow_default(writer, parent).await?;
+    }
     for table in scanned.iter().filter(|table| table.closed) {
         // Writing it opens it.
         writer.change(table.id.0, |_| ()).await?;
     }
     Ok(())
+}
+
+/// Tells the writers of a default partition that it has lost keys to a new one. They do not mind the change of the parent.
+async fn narrow_default(writer: &mut Writer<'_, '_>, parent: &Table) -> Result<()> {
+    let default = parent.partitioning.as_ref().and_then(|partitioning| partitioning.default_partition());
+    let Some(default) = default.filter(|_| !planted("default-partition-untold")) else { return Ok(()) };
+    if writer.table(parent.id)?.links.partition_changes == parent.links.partition_changes {
+        return Ok(());
+    }
+    let mut table = Table::clone(&*writer.table(default)?);
+    table.links.bound_changes += 1;
+    writer.put_table(table).await
 }
 
 /// The tables whose rows a statement looks at, all of them.

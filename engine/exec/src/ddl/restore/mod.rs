@@ -135,7 +135,7 @@ impl Restoration {
             object::renew_sequence(&mut writer, sequence, *state).await?;
         }
         user_type::refresh_users(&mut writer, &before).await?;
-        Ok(CatalogChange { view: writer.finish(), ..CatalogChange::default() })
+        Ok(CatalogChange { view: writer.finish().await?, ..CatalogChange::default() })
     }
 
     /// The catalog in which indexes are built. A role without attributes stands in for the missing owners there.

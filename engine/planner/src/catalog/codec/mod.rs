@@ -99,11 +99,25 @@ impl Descriptor {
     }
 
     /// Takes out all that nodes of cluster version 4 cannot read. Its SQL then misses the renames that it missed there.
-    pub fn limit_to_version_4(&mut self) {
+    /// Returns false if that is not possible, because rows have keys or partitions that these nodes would not find.
+    #[must_use]
+    pub fn limit_to_version_4(&mut self) -> bool {
         change_parts(self, &mut super::Stored::limit_to_version_4);
         if let Descriptor::Routine(routine) = self {
             routine.statements.clear();
         }
+        let Descriptor::Table(table) = self else { return true };
+        let (columns, mut is_possible) = (&table.columns, true);
+        for index in std::iter::once(&mut table.primary).chain(&mut table.indexes).filter(|index| index.has_shapes) {
+            let is_plain = |id| columns.iter().any(|it| it.id == id && !quorate_types::row::has_shapes(&it.ty));
+            is_possible &= index.method.is_inverted() || index.columns.iter().all(|key| is_plain(key.column));
+            index.has_shapes = false;
+        }
+        if let Some(partitioning) = table.partitioning.as_mut().filter(|it| it.is_exact).map(std::sync::Arc::make_mut) {
+            partitioning.is_exact = false;
+            is_possible &= partitioning.follows_comparisons();
+        }
+        is_possible
     }
 
     /// The bytes that 0.2.0 reads; `None` if the descriptor holds anything that 0.2.0 does not know.

@@ -30,18 +30,18 @@ impl CatalogView {
         })
     }
 
-    /// A copy with the changes of descriptors and rights that lead from `before` to `after`. An object that differs here from
+    /// A copy with the changes of descriptors, rights and comments that lead from `before` to `after`. An object that differs here from
     /// `before` stays as it is: the transaction that has changed an outdated state of it cannot commit.
     pub fn with_changes(&self, before: &CatalogView, after: &CatalogView) -> CatalogView {
         let mut merged = self.clone();
-        for (key, old, new) in before.descriptors.diff(&after.descriptors).map(sides) {
-            if self.descriptors.get(key) != old {
-                continue;
-            }
-            merged.remove(key.1);
-            if let Some(new) = new {
-                merged.put(new.to_descriptor());
-            }
+        let changes = before.descriptors.diff(&after.descriptors).map(sides);
+        let changes: Vec<_> = changes.filter(|(key, old, _)| self.descriptors.get(*key) == *old).collect();
+        // All names go before any comes, since objects may have exchanged them.
+        changes.iter().for_each(|((_, id), ..)| merged.remove(*id));
+        changes.iter().filter_map(|(.., new)| *new).for_each(|new| merged.put(new.to_descriptor()));
+        changes.iter().for_each(|((_, id), ..)| merged.link(*id));
+        for ((id, column), _, new) in before.comments.diff(&after.comments).map(sides) {
+            merged.set_comment(*id, *column, new.map(|text| &**text));
         }
         for (place, old, new) in before.ownerships.diff(&after.ownerships).map(sides) {
             match new {

@@ -89,7 +89,7 @@ impl World {
     }
 
     fn index(&mut self, index: NewIndex) -> Index {
-        Index { id: IndexId(self.id()), ..index }
+        Index { id: IndexId(self.id()), has_shapes: true, ..index }
     }
 
     fn create(&mut self, create: CreateTable) {

@@ -1,0 +1,143 @@
+//! Gates as a schema change closes them: to transactions at READ COMMITTED, whose clients do not run them again.
+//!
+//! ```text
+//!   change   share the name ─► mark the gate on all nodes ─► wait for the transactions inside ─► ... ─► commit ─► release the name
+//!   marked   wait for the name ─► note the catalog of now in the mark ─► pass, if the statement's plan holds in that catalog
+//! ```
+//! An opened mark stays, for the statements that were planned before the change and reach the gate after it.
+//!
+//! Invariant: these gates only spare transactions a 40001. What they rely on is checked all the same, so a mark may be missed or
+//! forgotten.
+
+use super::Sharing;
+use super::gate::{Gate, Gates};
+use super::hold::Hold;
+use crate::api::LockWait;
+use crate::bulletin::Post;
+use crate::error::{Error, Result};
+use crate::transaction::{Isolation, Transaction};
+use crate::{Attempt, TxnId};
+use quorate_storage::Feature;
+use quorate_storage::mutation::planted;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Marks that a node keeps; beyond that it forgets the older half. No statement comes to those of dropped tables.
+const MOST_MARKS: usize = 16_384;
+
+/// The mark of a schema change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Change {
+    number: u64,
+    /// The newest change of the catalog when the gate was found open again.
+    opened: Option<TxnId>,
+}
+
+/// The marks of schema changes on a node.
+#[derive(Debug, Default)]
+pub(super) struct Changes {
+    marked: BTreeMap<Gate, Change>,
+    markings: u64,
+}
+
+/// A statement at READ COMMITTED.
+#[derive(Clone, Copy)]
+pub(super) struct Plan<'a> {
+    /// The newest catalog in which its plan is known to hold.
+    holds_in: TxnId,
+    /// The gates whose changes are its own, or wait for it.
+    own: &'a [Gate],
+}
+
+impl Changes {
+    fn mark(&mut self, gate: Gate) {
+        self.markings += 1;
+        self.marked.insert(gate, Change { number: self.markings, opened: None });
+        if self.marked.len() > MOST_MARKS {
+            let oldest = self.markings - MOST_MARKS as u64 / 2;
+            self.marked.retain(|_, change| change.number > oldest);
+        }
+    }
+
+    /// The first mark that is closed, or newer than the plan.
+    pub fn first_in_the_way(&self, plan: Plan<'_>, gates: &[Gate], passed: &[Gate]) -> Option<(Gate, Change)> {
+        if self.marked.is_empty() {
+            return None;
+        }
+        let marks = gates.iter().flat_map(|gate| self.marked.range(Gate { level: 0, ..*gate }..=*gate));
+        marks.map(|(gate, change)| (*gate, *change)).find(|(gate, change)| {
+            let is_newer = |opened| opened > plan.holds_in && !planted("opened-gate-unchecked");
+            change.opened.is_none_or(is_newer) && !gate.is_among(passed) && !plan.own.contains(gate)
+        })
+    }
+}
+
+fn name_of(gate: Gate) -> Vec<u8> {
+    [&b"d"[..], &gate.object.to_be_bytes(), &[gate.level]].concat()
+}
+
+impl Gates {
+    /// Marks a gate, and returns the transactions at READ COMMITTED inside.
+    pub fn close_for_change(&self, gate: Gate) -> Vec<Attempt> {
+        self.marks.lock().changes.mark(gate);
+        self.open.passed(|passed, isolation| isolation == Isolation::ReadCommitted && gate.is_among(passed))
+    }
+}
+
+impl Transaction {
+    /// `None` if schema changes do not hold this transaction off.
+    pub(super) fn plan<'a>(&self, holds_in: TxnId, own: &'a [Gate]) -> Option<Plan<'a>> {
+        match self.options.isolation {
+            Isolation::ReadCommitted => Some(Plan { holds_in, own }),
+            _ => None,
+        }
+    }
+
+    /// Notes that the transaction locks the definition of an object. A change that has closed its gates waits for that lock next,
+    /// so it cannot be waited for.
+    pub fn goes_before_changes(&mut self, object: u32) {
+        self.named.locked_objects.get_or_insert_default().insert(object);
+    }
+
+    pub(super) fn ignores_change(&self, gate: Gate) -> bool {
+        self.is_changing(gate) || self.named.locked_objects.as_ref().is_some_and(|all| all.contains(&gate.object))
+    }
+
+    fn is_changing(&self, gate: Gate) -> bool {
+        self.keeper().is_ok_and(|keeper| keeper.claims(&name_of(gate)))
+    }
+
+    /// Waits until the change that has marked a gate is over. Returns the newest change of the catalog, in which the running
+    /// statement holds, and the lock that keeps the next change waiting until the gate is passed.
+    pub(super) async fn await_change(
+        &self,
+        gate: Gate,
+        change: Change,
+        wait: LockWait,
+    ) -> Result<(TxnId, Option<Arc<Hold>>)> {
+        let turn = if change.opened.is_none() { Some(self.await_turn(name_of(gate), wait).await?) } else { None };
+        let now = self.client.oracle().read_id().await?;
+        if let Some(known) = self.gates().marks.lock().changes.marked.get_mut(&gate).filter(|known| **known == change) {
+            known.opened.get_or_insert(now.catalog_id);
+        }
+        match self.statement_holds(now.catalog_id, now.read_id).await? {
+            true => Ok((now.catalog_id, turn)),
+            false => Err(Error::RestartStatement),
+        }
+    }
+
+    /// Closes a gate to other transactions at READ COMMITTED until this one ends, and waits for those inside. Returns whether there
+    /// were any; `None` if this transaction has closed it before, or cannot.
+    ///
+    /// # Errors
+    /// As [`Transaction::claim`].
+    #[crate::boxed]
+    pub async fn close_for_change(&self, gate: Gate) -> Result<Option<bool>> {
+        let is_possible = self.client.version().has(Feature::Reliance) && self.keeper().is_ok();
+        if !is_possible || gate.and_lower().any(|gate| self.is_changing(gate)) || planted("change-awaits-nobody") {
+            return Ok(None);
+        }
+        self.lock_name(name_of(gate), Sharing::Shared, LockWait::Wait).await?;
+        Ok(Some(self.in_time(self.drain(gate, Post::Change, LockWait::Wait)).await?.has_waited))
+    }
+}

@@ -1,0 +1,142 @@
+//! The snapshot of a statement: the state in which it began, whatever it and the statements inside it write.
+//!
+//! ```text
+//!   writes     0: a=1   1: b=2 │ 2: a=5   3: c=7 │ 4: b deleted
+//!                              outer             inner             two snapshots: positions among the writes
+//!   outer      a=1  b=2
+//!   inner      a=5  b=2  c=7
+//!   newest     a=5       c=7                                       any read outside of a `Reader`, such as that of a constraint
+//! ```
+//! At READ COMMITTED a snapshot also has its own S. A statement inside another may go on at a newer one, to see what the former
+//! holder of a lock has committed, while the scans around it stay at theirs. The rows that these have locked cannot differ
+//! between the two, and a transaction that has lost a lock does not commit.
+//!
+//! Invariant: a rollback reuses positions, so a snapshot that was taken after its mark is not used again.
+
+use super::handle::Transaction;
+use super::options::Isolation;
+use super::overlay::NEWEST;
+use crate::TxnId;
+use crate::error::{Error, Result};
+use quorate_storage::mutation::planted;
+use std::ops::{Deref, DerefMut};
+
+/// A moment in the life of a transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Snapshot {
+    writes: u64,
+    read_id: TxnId,
+}
+
+impl Snapshot {
+    /// The position of the first write that it does not see.
+    pub fn position(self) -> u64 {
+        self.writes
+    }
+
+    /// S at that moment.
+    pub fn read_id(self) -> TxnId {
+        self.read_id
+    }
+}
+
+/// A transaction whose reads see a snapshot. They are noted and locked like any others.
+pub struct Reader<'t> {
+    txn: &'t mut Transaction,
+    /// The transaction's own S, while it reads at an earlier one.
+    newest: Option<TxnId>,
+}
+
+impl Deref for Reader<'_> {
+    type Target = Transaction;
+
+    fn deref(&self) -> &Transaction {
+        self.txn
+    }
+}
+
+impl DerefMut for Reader<'_> {
+    fn deref_mut(&mut self) -> &mut Transaction {
+        self.txn
+    }
+}
+
+impl Drop for Reader<'_> {
+    fn drop(&mut self) {
+        self.txn.sees = NEWEST;
+        if let Some(newest) = self.newest {
+            self.txn.read_id = newest;
+        }
+    }
+}
+
+impl Transaction {
+    /// The state now.
+    pub fn snapshot(&self) -> Snapshot {
+        Snapshot { writes: self.overlay.mark(), read_id: self.read_id }
+    }
+
+    /// Reads at `snapshot`; without one, the newest state.
+    pub fn reader(&mut self, snapshot: Option<Snapshot>) -> Reader<'_> {
+        let mut newest = None;
+        if let Some(Snapshot { writes, read_id }) = snapshot {
+            self.sees = writes;
+            // At the other levels, S moves only where that changes nothing that was read.
+            if matches!(self.options.isolation, Isolation::ReadCommitted)
+                && read_id != self.read_id
+                && !planted("snapshot-follows-read-id")
+            {
+                newest = Some(std::mem::replace(&mut self.read_id, read_id));
+            }
+        }
+        Reader { txn: self, newest }
+    }
+
+    /// The position of the first write of `key` that `snapshot` does not see.
+    ///
+    /// # Errors
+    /// Those of the disk, for a large transaction.
+    pub fn written_since(&self, key: &[u8], snapshot: Snapshot) -> Result<Option<u64>> {
+        self.overlay.first_write(key, snapshot.writes)
+    }
+
+    /// Whether a statement inside another must call [`Transaction::catch_up_inside`], since rows were locked after S was chosen.
+    pub fn is_behind_locks(&self) -> bool {
+        matches!(self.options.isolation, Isolation::ReadCommitted)
+            && self.lock_requests != self.locks_at_read_id
+            && self.keeps_track()
+    }
+
+    /// As [`Transaction::catch_up`], for a statement inside another, and at READ COMMITTED too. There the catalog stays that of
+    /// the outermost statement, so each later one inside it calls [`Transaction::check_definitions`].
+    ///
+    /// # Errors
+    /// As [`Transaction::restart_statement`].
+    #[crate::boxed]
+    pub async fn catch_up_inside(&mut self) -> Result<()> {
+        if self.options.isolation != Isolation::ReadCommitted {
+            return self.catch_up().await;
+        }
+        let reading = self.client.oracle().read_id().await?;
+        self.newer_catalog = reading.catalog_id;
+        self.move_read_id(reading.read_id).await
+    }
+
+    /// Whether S has moved over a change of the catalog that the running statements were not planned with.
+    pub fn has_passed_catalog(&self) -> bool {
+        self.newer_catalog > self.catalog.id
+    }
+
+    /// Checks that such a change has left alone what they rely on.
+    ///
+    /// # Errors
+    /// [`Error::RestartStatement`] if it has not.
+    #[crate::boxed]
+    pub async fn check_definitions(&self) -> Result<()> {
+        if self.statement_holds(self.newer_catalog, self.read_id).await? {
+            Ok(())
+        } else {
+            Err(Error::RestartStatement)
+        }
+    }
+}
