@@ -94,8 +94,8 @@ pub struct Env {
     pub params: Vec<Value>,
     /// Values of subqueries that ran before the body, or the errors that reading them raises.
     pub init: Vec<Result<Value, (SqlState, String)>>,
-    /// The transaction's writes when the statement began, if it reads beside its own writes.
-    pub frozen: Option<quorate_txn::Frozen>,
+    /// The state that its queries and stable functions read. A volatile routine has none: each of its statements takes its own.
+    pub snapshot: Option<quorate_txn::Snapshot>,
     /// Rows of enclosing Applies, the nearest last.
     pub outer: Vec<Row>,
     /// The distinct outer values of the dependent join whose pass is running.
@@ -151,8 +151,6 @@ pub struct Effects {
     pub wanted_call: Option<ClusterCall>,
     /// Answers of the cluster to the calls of the row under evaluation, in order; how many of them this attempt took.
     pub answers: (Vec<Value>, usize),
-    /// `setval` to be done: sequence, value, and whether that value counts as taken.
-    pub set_sequence: Vec<(SequenceId, i64, bool)>,
     /// `pg_sleep`: microseconds to wait before going on.
     pub sleep: u64,
     /// Settings after `set_config`.
@@ -205,7 +203,7 @@ impl Env {
         Env {
             params,
             init: Vec::new(),
-            frozen: None,
+            snapshot: None,
             outer: Vec::new(),
             outer_values: Vec::new(),
             types,

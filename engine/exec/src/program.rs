@@ -4,17 +4,17 @@
 //! with the layout of keys and rows worked out.
 
 use super::column::Suitability;
-use super::dml::{PartProgram, TableLayout};
+use super::dml::TableLayout;
 use super::keys::ScanLayout;
 use super::routine::Calls;
 use quorate_planner::catalog::VirtualTable;
 use quorate_planner::plan::node::Memoize;
 use quorate_planner::plan::{
-    AggregateCall, ApplyKind, CteId, Delete, Expr, Insert, JoinKind, Node, NodeKind, Plan, PlanBody, Scan,
-    SetOperation, SortKey, TableFunction, Window, actual,
+    AggregateCall, ApplyKind, CteId, Delete, Expr, JoinKind, Node, NodeKind, Plan, PlanBody, Scan, SetOperation,
+    SortKey, TableFunction, Window, actual,
 };
 use quorate_txn::LockMode;
-use quorate_types::error::Result;
+use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::meter::{self, Footprint};
 use quorate_types::{Type, stack};
 use std::sync::Arc;
@@ -31,11 +31,9 @@ pub struct Program {
     /// Materialised WITH queries.
     pub ctes: Vec<Arc<Tree>>,
     /// The parts of a statement whose WITH queries change rows.
-    pub(crate) parts: Vec<PartProgram>,
+    pub(crate) parts: Vec<Program>,
     /// The table that is changed.
     pub target: Option<Arc<TableLayout>>,
-    /// The rows of an INSERT come from what it writes itself.
-    pub reads_own_writes: bool,
     pub(crate) calls: Calls,
     /// The memory of the plan and of its trees.
     pub footprint: Footprint,
@@ -183,10 +181,6 @@ impl Program {
         let init = plan.init.iter().map(|init| Ok((init.kind.clone(), Tree::new(&init.node)?)));
         let init = init.collect::<Result<_>>()?;
         let ctes = plan.ctes.iter().map(Tree::new).collect::<Result<Vec<_>>>()?;
-        let reads_own_writes = match &plan.body {
-            PlanBody::Insert(insert) => source.iter().chain(&ctes).any(|tree| tree.reads_writes_of(insert)),
-            _ => false,
-        };
         let target = match &plan.body {
             PlanBody::Insert(insert) => Some(&insert.table),
             PlanBody::Update(update) => Some(&update.table),
@@ -197,13 +191,35 @@ impl Program {
         };
         let target = target.map(|table| Arc::new(TableLayout::new(table.clone())));
         let parts = match &plan.body {
-            PlanBody::With(parts) => parts.iter().map(|part| PartProgram::new(part, &ctes)).collect::<Result<_>>()?,
+            PlanBody::With(parts) => {
+                let mut programs =
+                    parts.iter().map(|part| Program::new(part.plan.clone())).collect::<Result<Vec<_>>>()?;
+                programs.iter_mut().for_each(|part| part.ctes.clone_from(&ctes));
+                programs
+            }
             _ => Vec::new(),
         };
         // The trees are copies of the plan's nodes, which take as much again.
         meter::keep(meter::kept());
         let footprint = meter::retain()?;
-        Ok(Program { source, init, ctes, parts, target, reads_own_writes, calls, footprint, plan })
+        Ok(Program { source, init, ctes, parts, target, calls, footprint, plan })
+    }
+
+    /// Fails if a read-only transaction may not run it.
+    pub fn refuse_writes(&self) -> Result<()> {
+        let Some(verb) = self.plan.writes().or_else(|| self.locking_clause()) else { return Ok(()) };
+        let message = format!("cannot execute {verb} in a read-only transaction");
+        Err(Error::new(SqlState::READ_ONLY_SQL_TRANSACTION, message))
+    }
+
+    /// Its name in errors, if it locks the rows that it reads.
+    pub(crate) fn locking_clause(&self) -> Option<&'static str> {
+        Some(match self.lock()? {
+            LockMode::Update => "SELECT FOR UPDATE",
+            LockMode::NoKeyUpdate => "SELECT FOR NO KEY UPDATE",
+            LockMode::Share => "SELECT FOR SHARE",
+            LockMode::KeyShare => "SELECT FOR KEY SHARE",
+        })
     }
 
     /// The strongest lock that its reads take.
@@ -254,17 +270,6 @@ impl Tree {
             _ => None,
         };
         self.inputs.iter().filter_map(|input| stack::deeper(|| input.lock())).chain(own).max()
-    }
-
-    /// Whether it reads the table that `insert` writes. Cascades reach others only when all rows are read.
-    fn reads_writes_of(&self, insert: &Insert) -> bool {
-        let read = match &self.step {
-            Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => {
-                scan.table.id == insert.table.id || insert.rules.routing.is_some() && scan.table.partition_of.is_some()
-            }
-            _ => false,
-        };
-        read || self.inputs.iter().any(|input| stack::deeper(|| input.reads_writes_of(insert)))
     }
 }
 

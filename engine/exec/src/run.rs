@@ -9,10 +9,9 @@ use super::operator::{Operator, Spool};
 use super::program::Program;
 use super::routine::{self, Calls};
 use super::sequence;
-use super::word::Word;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{ApplyKind, Expr, PlanBody};
-use quorate_txn::{Client, Transaction};
+use quorate_txn::{Client, Reader, Transaction};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
@@ -33,53 +32,47 @@ pub struct Context<'a> {
 }
 
 impl Context<'_> {
-    /// Evaluates `exprs` over `row`, fetching values of sequences when they run out.
+    /// The transaction as the statement's snapshot shows it.
+    pub(crate) fn reader(&mut self) -> Reader<'_> {
+        self.txn.reader(self.env.snapshot)
+    }
+
+    /// Evaluates `exprs` over `row`, with all that they wait for: routines, sequences and the cluster.
     pub async fn evaluate(&mut self, exprs: &[Expr], row: &[Value]) -> Result<Row> {
         if self.env.nesting.calls != Calls::None && exprs.iter().any(Expr::calls_routine) {
             return routine::values(self, exprs, row).await;
         }
-        self.evaluate_now(exprs, row).await
-    }
-
-    /// The same once the routines in them have been called.
-    pub(crate) async fn evaluate_now(&mut self, exprs: &[Expr], row: &[Value]) -> Result<Row> {
-        interrupt::turn(1).await?;
-        loop {
-            match self.env.eval_all(exprs, row) {
-                Ok(values) => {
-                    self.settle().await?;
-                    return Ok(values);
-                }
-                Err(error) => self.provide(error).await?,
-            }
-        }
+        self.compute(|env| env.eval_all(exprs, row)).await
     }
 
     /// As [`Context::evaluate`], of one expression.
     pub async fn value(&mut self, expr: &Expr, row: &[Value]) -> Result<Value> {
         if self.env.nesting.calls != Calls::None && expr.calls_routine() {
-            return Ok(routine::values(self, std::slice::from_ref(expr), row).await?.pop().unwrap_or_default());
+            return routine::value(self, expr, row).await;
         }
-        interrupt::turn(1).await?;
-        loop {
-            match self.env.operands.around(|| self.env.eval(expr, row)) {
-                Ok(value) => return self.settle().await.map(|()| value),
-                Err(error) => self.provide(error).await?,
-            }
-        }
+        self.compute(|env| env.operands.around(|| env.eval(expr, row))).await
     }
 
     /// Whether `condition` holds for `row`.
     pub async fn holds(&mut self, condition: &Expr, row: &[Value]) -> Result<bool> {
         if self.env.nesting.calls != Calls::None && condition.calls_routine() {
-            return routine::holds(self, condition, row).await;
+            return Ok(routine::value(self, condition, row).await?.is_true());
         }
+        self.compute(|env| env.holds(condition, row)).await
+    }
+
+    /// Evaluates expressions whose routines have been called, and again whenever a function has had to wait.
+    pub(crate) async fn compute<T>(&mut self, evaluate: impl Fn(&Env) -> Result<T>) -> Result<T> {
         interrupt::turn(1).await?;
         loop {
-            match self.env.holds(condition, row) {
-                Ok(holds) => {
-                    self.env.effects.borrow_mut().forget_answers();
-                    return Ok(holds);
+            match evaluate(self.env) {
+                Ok(value) => {
+                    let effects = self.env.effects.get_mut();
+                    effects.forget_answers();
+                    if effects.sleep > 0 {
+                        boxed(|| self.sleep()).await?;
+                    }
+                    return Ok(value);
                 }
                 Err(error) => self.provide(error).await?,
             }
@@ -88,7 +81,7 @@ impl Context<'_> {
 
     /// If evaluation failed only because a sequence had no value at hand, or because the cluster must be asked, does
     /// that; otherwise passes the error on.
-    pub async fn provide(&mut self, error: Error) -> Result<()> {
+    async fn provide(&mut self, error: Error) -> Result<()> {
         let (sequence, call) = {
             let mut effects = self.env.effects.borrow_mut();
             // The row is evaluated again, and is given the same again.
@@ -111,40 +104,16 @@ impl Context<'_> {
         }
     }
 
-    /// Does what functions asked for beside their value.
-    async fn settle(&mut self) -> Result<()> {
-        let (sets, sleep) = {
-            let mut effects = self.env.effects.borrow_mut();
-            effects.forget_answers();
-            if effects.set_sequence.is_empty() && effects.sleep == 0 {
-                return Ok(());
-            }
-            (std::mem::take(&mut effects.set_sequence), std::mem::take(&mut effects.sleep))
-        };
+    /// Waits for the time that `pg_sleep` has asked for.
+    async fn sleep(&mut self) -> Result<()> {
+        let effects = self.env.effects.get_mut();
+        let time = std::time::Duration::from_micros(std::mem::take(&mut effects.sleep));
         if self.env.nesting.is_detached {
             return Err(Error::unsupported("a function that waits cannot be called here", "Use a trigger."));
         }
-        self.env.effects.get_mut().nested.is_behind |= sleep > 0;
-        for (id, value, called) in sets {
-            Box::pin(sequence::set(self.client, &self.env.facts, id, value, called)).await?;
-            Box::pin(Word::SequenceSet(sequence::counter_of(&self.env.facts, id)).tell(self.client)).await;
-        }
-        if sleep > 0 {
-            self.env.facts.runtime.sleep(std::time::Duration::from_micros(sleep)).await;
-        }
+        effects.nested.is_behind = true;
+        self.env.facts.runtime.sleep(time).await;
         Ok(())
-    }
-
-    /// The next rows of a statement's source, which does not see what the routines that it calls write.
-    pub(crate) async fn pull(&mut self, source: &mut Operator) -> Result<Option<Vec<Row>>> {
-        if self.env.nesting.calls != Calls::BesideScans {
-            return source.next(self).await;
-        }
-        let frozen = self.env.frozen.get_or_insert_with(|| self.txn.freeze()).clone();
-        self.txn.read_frozen(Some(&frozen));
-        let rows = source.next(self).await;
-        self.txn.read_frozen(None);
-        rows
     }
 
     /// An empty reservation of memory.
@@ -198,8 +167,12 @@ impl Run {
         &self.program
     }
 
-    /// What an operator of this run works with.
+    /// The context for work beside the run's operators.
     pub fn context<'a>(&'a mut self, txn: &'a mut Transaction, client: &'a Client) -> Context<'a> {
+        // DDL and CHECK evaluate expressions of the catalog that are no part of their plans.
+        if self.env.nesting.calls == Calls::None && self.program.target.is_none() {
+            self.env.nesting.calls = Calls::Stable;
+        }
         Context { txn, client, env: &mut self.env, ctes: &mut self.ctes, program: &self.program }
     }
 
@@ -240,6 +213,9 @@ impl Run {
         let mut context = Context { txn, client, env, ctes, program };
         if !*started {
             *started = true;
+            if context.env.snapshot.is_none() {
+                context.env.snapshot = Some(context.txn.snapshot());
+            }
             run_init(&mut context).await?;
             if let (PlanBody::Query(_) | PlanBody::CopyTo(_), Some(source)) = (&program.plan.body, &program.source) {
                 *operator = Some(Operator::new(source));
@@ -250,7 +226,7 @@ impl Run {
             }
         }
         let Some(operator) = operator else { return Ok(Outcome::Done) };
-        match context.pull(operator).await? {
+        match operator.next(&mut context).await? {
             Some(rows) => {
                 rows.iter().try_for_each(|row| super::operands::check_row(row))?;
                 *returned += rows.len() as u64;
@@ -310,7 +286,7 @@ pub async fn subquery_value(
         memory.charge_rows(&batch)?;
         rows.extend(batch);
     }
-    value_of_rows(context, kind, tree, rows, outer)
+    value_of_rows(context, kind, tree, rows, outer).await
 }
 
 /// The number of rows that decide the value of a subquery.
@@ -323,8 +299,8 @@ pub fn enough_rows(kind: &ApplyKind) -> usize {
 }
 
 /// The value of a subquery that has given `rows`; the left side of a quantified comparison is over `outer`.
-pub fn value_of_rows(
-    context: &Context<'_>,
+pub async fn value_of_rows(
+    context: &mut Context<'_>,
     kind: &ApplyKind,
     tree: &super::program::Tree,
     mut rows: Vec<Row>,
@@ -342,21 +318,15 @@ pub fn value_of_rows(
             let values: Vec<Value> = rows.into_iter().filter_map(|row| row.into_iter().next()).collect();
             quorate_function::aggregate::array_of_rows(&element, values)
         }
-        ApplyKind::Quantified { left, op, all } => quantified(context, left, *op, *all, &rows, outer),
+        ApplyKind::Quantified { left, op, all } => {
+            Ok(quantified(&boxed(|| context.evaluate(left, outer)).await?, *op, *all, &rows))
+        }
     }
 }
 
-/// `left op ANY (rows)` or ALL, with `left` over `row`.
-pub fn quantified(
-    context: &Context<'_>,
-    left: &[Expr],
-    op: quorate_planner::plan::CompareOp,
-    all: bool,
-    rows: &[Row],
-    row: &[Value],
-) -> Result<Value> {
-    let left = context.env.eval_all(left, row)?;
-    Ok(super::eval::quantify(rows.iter().map(|row| super::eval::compare_rows(op, &left, row)), all))
+/// `left op ANY (rows)` or ALL.
+pub fn quantified(left: &[Value], op: quorate_planner::plan::CompareOp, all: bool, rows: &[Row]) -> Value {
+    super::eval::quantify(rows.iter().map(|row| super::eval::compare_rows(op, left, row)), all)
 }
 
 /// The operators and events go first: trees that they share with the program are dropped with it, where there is the stack for them.

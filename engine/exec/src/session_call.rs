@@ -4,9 +4,9 @@
 
 use crate::monitor::Activity;
 use crate::statistics::SessionStatistics;
-use crate::{Context, Notice};
+use crate::{Context, Notice, Word, sequence};
 use futures::future::BoxFuture;
-use quorate_planner::catalog::DatabaseId;
+use quorate_planner::catalog::{DatabaseId, SequenceId};
 use quorate_storage::Feature;
 use quorate_txn::{Claim, Client, Keeper, LockWait, Scope, Sharing, TxnId};
 use quorate_types::Value;
@@ -100,6 +100,8 @@ pub enum SessionCall {
     Notify(String, String),
     /// `pg_export_snapshot()`
     ExportSnapshot,
+    /// `setval`: the sequence, the value, and whether that counts as taken.
+    SetSequence(SequenceId, i64, bool),
 }
 
 impl SessionCall {
@@ -136,6 +138,11 @@ impl SessionCall {
             }
             SessionCall::Notify(channel, payload) => {
                 crate::notify::send(context, channel, payload).await.map(|()| Value::text(""))
+            }
+            SessionCall::SetSequence(id, value, called) => {
+                sequence::set(context.client, &context.env.facts, *id, *value, *called).await?;
+                Word::SequenceSet(sequence::counter_of(&context.env.facts, *id)).tell(context.client).await;
+                Ok(Value::Int8(*value))
             }
             SessionCall::ExportSnapshot => {
                 context.txn.keep_snapshot();

@@ -1,7 +1,6 @@
 //! SHOW RANGES, SHOW NODES and EXPLAIN.
 
 use super::execution::Attempted;
-use super::prepared::refuse_writes;
 use super::{CommandTag, Row, Session};
 use crate::error::Error;
 use crate::sql::types::Value;
@@ -39,7 +38,7 @@ impl Session {
             let begin = self.gateway.runtime.now();
             let program = Arc::new(Program::new(plan.clone())?);
             if self.is_read_only() {
-                refuse_writes(&program)?;
+                program.refuse_writes()?;
             }
             let mut run = Run::new(program, self.env(params.to_vec())?);
             run.env_mut().begin_profile();

@@ -117,7 +117,7 @@ impl Session {
         let mut cursor = self.new_cursor(name, if *hold { Origin::ToHold } else { Origin::Declared }, sql)?;
         let program = Arc::new(Program::new(plan.clone())?);
         cursor.memory.charge(params, if program.footprint.is_charged() { 0 } else { program.footprint.bytes() })?;
-        let mut run = Run::new(program, self.env(params.to_vec())?);
+        let mut run = Run::new(program, self.env_with_snapshot(params.to_vec())?);
         run.env_mut().row_by_row = true;
         let stream = self.keep_stream(Box::new(run), None);
         let cursor = SqlCursor {

@@ -70,6 +70,13 @@ impl Session {
         Ok(env)
     }
 
+    /// As [`Session::env`], for a statement that reads its first row later, and must see the state of now.
+    pub(super) fn env_with_snapshot(&self, params: Vec<Value>) -> Result<Env, Error> {
+        let mut env = self.env(params)?;
+        env.snapshot = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(|txn| txn.snapshot());
+        Ok(env)
+    }
+
     /// The same for expressions that need no names of the catalog's objects.
     pub(super) fn env_without_names(&self, params: Vec<Value>) -> Result<Env, Error> {
         let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;

@@ -1,6 +1,6 @@
 //! Statements by name: PREPARE and the wire protocol's Parse share one set of names.
 
-use super::prepared::{Planned, writes};
+use super::prepared::Planned;
 use super::{Prepared, Session};
 use crate::error::{Error, SqlState};
 use quorate_exec::{ListedStatement, SessionLists, wall_to_pg};
@@ -60,7 +60,7 @@ impl Session {
 
     /// The cursors and statements that a plan may look at: in their views, or by WHERE CURRENT OF.
     pub(super) fn lists_for(&self, planned: &Planned) -> Option<Arc<SessionLists>> {
-        if !planned.reads_lists && (self.cursors.is_empty() || writes(&planned.program.plan).is_none()) {
+        if !planned.reads_lists && (self.cursors.is_empty() || planned.program.plan.writes().is_none()) {
             return None;
         }
         let listed = |(name, named): (&String, &NamedStatement)| ListedStatement {

@@ -2,14 +2,13 @@
 //!
 //! ```text
 //!   execute ─► first rows ─► fetch ─► fetch ───────────────────────► done
-//!                                       │ another statement is about to write, or to take a new snapshot
+//!                                       │ another statement is about to change definitions, or to move S
 //!                                       └─► all other rows, at once ─► fetch ─► done
 //! ```
-//! A statement sees the state in which it began, but a transaction has one S and one place for its writes. So what is left
-//! of a stream is read into memory before they change; a stream that is too large for that ends with an error. While a
-//! transaction only reads, nothing is.
+//! A stream has its own snapshot of the transaction's writes. Before DDL, and before the transaction catches up with other
+//! commits, what is left of it is read into memory; a stream that is too large for that ends with an error.
 //!
-//! Invariant: a stream reads nothing that a later statement has written, or that was committed after it began.
+//! Invariant: a stream reads nothing that a later statement has written.
 
 use super::cancel::unless_stopped;
 use super::{Execution, Row, Session};

@@ -78,12 +78,23 @@ impl Journal {
         self.slots[self.links[place].slot as usize].base
     }
 
-    /// The newest write of `key`.
-    pub fn get(&self, key: &[u8]) -> Option<WriteRef<'_>> {
+    /// The newest write of `key` among the first `count`.
+    pub fn get(&self, key: &[u8], count: u64) -> Option<WriteRef<'_>> {
+        self.newest(self.slot(key)?, count)
+    }
+
+    /// The place of the first write of `key` that is not among the first `count`.
+    pub fn first_after(&self, key: &[u8], count: u64) -> Option<u64> {
+        let newest = self.slots[self.slot(key)? as usize].newest;
+        let places = std::iter::successors(Some(newest), |place| self.links[*place as usize].replaced);
+        places.map(u64::from).take_while(|place| *place >= count).last()
+    }
+
+    fn slot(&self, key: &[u8]) -> Option<u32> {
         if self.is_empty() {
             return None;
         }
-        self.by_key.find(hash(key), |slot| self.key(*slot) == key).map(|slot| self.newest(*slot))
+        self.by_key.find(hash(key), |slot| self.key(*slot) == key).copied()
     }
 
     /// Adds a write; the base of an earlier write of the same key stays.
@@ -127,12 +138,12 @@ impl Journal {
         }
     }
 
-    /// The newest writes of the keys in `span`, ascending.
-    pub fn range(&self, span: &Span) -> Ordered<'_> {
-        let order = (!self.is_empty()).then(|| self.order());
+    /// The newest writes of the keys in `span` among the first `count`, ascending.
+    pub fn range(&self, span: &Span, count: u64) -> Ordered<'_> {
+        let order = (count > 0 && !self.is_empty()).then(|| self.order());
         let slots = order.as_deref().map_or(&[][..], Vec::as_slice);
         let [start, end] = [&span.start, &span.end].map(|key| self.place_in(slots, key));
-        Ordered { journal: self, order, places: start..end }
+        Ordered { journal: self, order, places: start..end, count }
     }
 
     /// Sorts the slots that are new since the last call, and merges them in from the back.
@@ -163,22 +174,13 @@ impl Journal {
         self.writes.get(self.slots[slot as usize].newest as usize).0
     }
 
-    fn newest(&self, slot: u32) -> WriteRef<'_> {
-        let Slot { newest, base, .. } = self.slots[slot as usize];
-        let (key, value) = self.writes.get(newest as usize);
-        WriteRef { key, value, base }
-    }
-}
-
-impl Clone for Journal {
-    fn clone(&self) -> Journal {
-        Journal {
-            writes: self.writes.clone(),
-            links: self.links.clone(),
-            slots: self.slots.clone(),
-            by_key: self.by_key.clone(),
-            order: Mutex::new(self.order.lock().clone()),
+    fn newest(&self, slot: u32, count: u64) -> Option<WriteRef<'_>> {
+        let Slot { mut newest, base, .. } = self.slots[slot as usize];
+        while newest as u64 >= count {
+            newest = self.links[newest as usize].replaced?;
         }
+        let (key, value) = self.writes.get(newest as usize);
+        Some(WriteRef { key, value, base })
     }
 }
 
@@ -187,11 +189,19 @@ pub(super) struct Ordered<'a> {
     journal: &'a Journal,
     order: Option<Arc<Vec<u32>>>,
     places: Range<usize>,
+    count: u64,
 }
 
 impl<'a> Ordered<'a> {
     fn at(&self, place: usize) -> Option<WriteRef<'a>> {
-        Some(self.journal.newest(self.order.as_ref()?[place]))
+        self.journal.newest(self.order.as_ref()?[place], self.count)
+    }
+
+    /// Leaves only so many keys at one end, whether their writes are among those that it shows or not.
+    pub fn near(mut self, keys: usize, reverse: bool) -> Ordered<'a> {
+        let (Range { start, end }, keys) = (self.places.clone(), keys.min(self.places.len()));
+        self.places = if reverse { end - keys..end } else { start..start + keys };
+        self
     }
 }
 
@@ -199,12 +209,22 @@ impl<'a> Iterator for Ordered<'a> {
     type Item = WriteRef<'a>;
 
     fn next(&mut self) -> Option<WriteRef<'a>> {
-        self.places.next().and_then(|place| self.at(place))
+        loop {
+            let place = self.places.next()?;
+            if let Some(write) = self.at(place) {
+                return Some(write);
+            }
+        }
     }
 }
 
 impl DoubleEndedIterator for Ordered<'_> {
     fn next_back(&mut self) -> Option<Self::Item> {
-        self.places.next_back().and_then(|place| self.at(place))
+        loop {
+            let place = self.places.next_back()?;
+            if let Some(write) = self.at(place) {
+                return Some(write);
+            }
+        }
     }
 }

@@ -8,7 +8,8 @@
 //! ```
 //! Of a large transaction, older writes lie in sorted blocks ([`super::spilled`]), and the journal begins where they end.
 //!
-//! Invariant: undoing to a mark restores exactly the writes that were there when the mark was taken.
+//! Invariant: undoing to a mark restores exactly the writes that were there when the mark was taken, and a read before a
+//! mark sees exactly these.
 
 use super::batch::WriteBatch;
 use super::journal::{Journal, Ordered};
@@ -17,13 +18,14 @@ use crate::api::{Base, Blob};
 use crate::error::Result;
 use bytes::Bytes;
 use quorate_storage::Span;
-use quorate_storage::sorted::directed;
 use std::cmp::Ordering;
 
 /// Own writes that one page of a scan shows at most, in bytes: what is stored may be little beside them.
 const PAGE_BYTES: usize = 1 << 20;
 /// Own writes beyond its limit among which a scan counts deletions.
 const LOOK_AHEAD: usize = 32;
+/// A position behind all writes.
+pub const NEWEST: u64 = u64::MAX;
 
 /// The write of one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,7 +45,7 @@ pub struct WriteRef<'a> {
 }
 
 /// Buffered writes by key, with an undo journal.
-#[derive(Clone, Debug, Default)]
+#[derive(Debug, Default)]
 pub struct Overlay {
     journal: Journal,
     pub(super) spilled: Spilled,
@@ -57,35 +59,54 @@ impl Overlay {
 
     /// The writes in `span`, ascending by key or descending.
     pub fn iter(&self, span: &Span, reverse: bool) -> Written<'_> {
-        let older = (!self.spilled.is_empty()).then(|| Box::new(self.spilled.cursor(span, reverse)));
-        Written { rest: self.journal.range(span), newer: None, older, order: Ordering::Equal, reverse }
+        self.iter_before(span, reverse, NEWEST)
     }
 
-    /// What was written last under `key`: a value, or that it is deleted.
+    /// As [`Overlay::iter`], of the writes before a position.
+    pub fn iter_before(&self, span: &Span, reverse: bool, before: u64) -> Written<'_> {
+        let older = (!self.spilled.is_empty()).then(|| Box::new(self.spilled.cursor(span, reverse, before)));
+        let rest = self.journal.range(span, self.in_journal(before));
+        Written { rest, newer: None, older, order: Ordering::Equal, reverse }
+    }
+
+    /// The last write of `key`: a value, or that it is deleted.
     ///
     /// # Errors
     /// Those of the disk, for a large transaction.
     pub fn get(&self, key: &[u8]) -> Result<Option<Option<Bytes>>> {
-        match self.journal.get(key) {
+        self.get_before(key, NEWEST)
+    }
+
+    /// As [`Overlay::get`], of the writes before a position.
+    pub fn get_before(&self, key: &[u8], before: u64) -> Result<Option<Option<Bytes>>> {
+        match self.journal.get(key, self.in_journal(before)) {
             Some(write) => Ok(Some(write.value.map(Bytes::copy_from_slice))),
             None if self.spilled.is_empty() => Ok(None),
-            None => Ok(self.spilled.get(key)?),
+            None => Ok(self.spilled.get(key, before)?),
         }
+    }
+
+    /// The position of the first write of `key` from a position on.
+    pub fn first_write(&self, key: &[u8], from: u64) -> Result<Option<u64>> {
+        let end = self.spilled.end();
+        let older = if from < end { self.spilled.first_write(key, from)? } else { None };
+        Ok(older.or_else(|| Some(end + self.journal.first_after(key, self.in_journal(from))?)))
+    }
+
+    /// The number of the journal's writes that may lie before a position.
+    fn in_journal(&self, position: u64) -> u64 {
+        position.saturating_sub(self.spilled.end())
     }
 
     /// Whether `key` is written; `false` also if the disk does not tell.
     pub fn has(&self, key: &[u8]) -> bool {
-        self.journal.get(key).is_some() || !self.spilled.is_empty() && matches!(self.spilled.get(key), Ok(Some(_)))
+        self.journal.get(key, NEWEST).is_some()
+            || !self.spilled.is_empty() && matches!(self.spilled.get(key, NEWEST), Ok(Some(_)))
     }
 
     /// Buffers a write; the base of an earlier write of the same key stays.
     pub fn write(&mut self, key: &[u8], value: Option<&[u8]>, base: Base) {
         self.journal.write(key, value, base);
-    }
-
-    /// The bytes of keys and values in the journal.
-    pub fn journal_bytes(&self) -> usize {
-        self.journal.writes().size()
     }
 
     /// The journal's length: a mark.
@@ -121,13 +142,14 @@ impl Overlay {
 
     /// The deletions in memory that a scan of `span` for `wanted` pairs meets first: it asks for so many stored pairs in addition.
     /// Writes further on are not looked at, so that a short scan costs little however much is written.
-    pub fn deletes_ahead(&self, span: &Span, reverse: bool, wanted: usize) -> usize {
-        let near = directed(self.journal.range(span), reverse).take(wanted.saturating_add(LOOK_AHEAD));
+    pub fn deletes_ahead(&self, span: &Span, reverse: bool, wanted: usize, before: u64) -> usize {
+        let near = self.journal.range(span, self.in_journal(before)).near(wanted.saturating_add(LOOK_AHEAD), reverse);
         near.filter(|write| write.value.is_none()).count()
     }
 
     /// The pairs that a scan of `span` sees when the ranges returned `stored` for it, in the order of the scan, and the part of the
-    /// span that they cover. Own writes are added until there are `limit` pairs or a page is full; stored pairs may exceed the limit.
+    /// span that they cover. Own writes before a position are added until there are `limit` pairs or a page is full; stored pairs may
+    /// exceed the limit.
     ///
     /// # Errors
     /// As [`Overlay::get`].
@@ -137,6 +159,7 @@ impl Overlay {
         reverse: bool,
         limit: usize,
         stored: Vec<(Blob, Blob)>,
+        before: u64,
     ) -> Result<(Vec<(Bytes, Bytes)>, Span)> {
         let stored = stored.into_iter().map(|(key, value)| (Bytes::from(key), Bytes::from(value)));
         if self.is_empty() {
@@ -144,7 +167,7 @@ impl Overlay {
         }
         let mut seen = Vec::with_capacity(stored.size_hint().0);
         let (mut stored, mut bytes) = (stored.peekable(), 0);
-        let mut written = self.iter(&span, reverse);
+        let mut written = self.iter_before(&span, reverse, before);
         while let Some(WriteRef { key, value, .. }) = written.advance()? {
             while let Some(pair) = stored.next_if(|(other, _)| (**other < *key) != reverse && **other != *key) {
                 seen.push(pair);
@@ -268,12 +291,17 @@ mod tests {
         (place, Arc::new(scratch))
     });
 
-    /// The overlay after these steps, and what it must show.
-    fn run(steps: Vec<Step>) -> (Overlay, Model) {
+    /// The position and the key of each write that is not undone.
+    type Log = Vec<(u64, Vec<u8>)>;
+
+    /// The overlay after these steps, and what it must show before each mark that is left and at the end.
+    fn run(steps: Vec<Step>) -> (Overlay, Vec<(u64, Model)>, Log) {
+        let mut log = Log::new();
         let (mut overlay, mut model, mut marks) = (Overlay::default(), Model::new(), Vec::new());
         for (at, step) in steps.into_iter().enumerate() {
             match step {
                 Step::Write(key, value) => {
+                    log.push((overlay.mark(), key.clone()));
                     let base = model.get(&key).map_or(at as u64, |(_, base)| *base);
                     overlay.write(&key, value.as_ref().map(std::slice::from_ref), Base::NotAfter(TxnId(at as u64)));
                     model.insert(key, (value, base));
@@ -288,6 +316,7 @@ mod tests {
                     marks.truncate(which % marks.len() + 1);
                     let (mark, then) = marks[marks.len() - 1].clone();
                     overlay.undo(mark);
+                    log.retain(|(position, _)| *position < mark);
                     model = then;
                 }
                 Step::Spill(to_disk) => {
@@ -297,6 +326,7 @@ mod tests {
                 Step::Batch(writes) => {
                     let mut batch = WriteBatch::default();
                     for (key, value) in writes {
+                        log.push((overlay.mark() + batch.count() as u64, key.clone()));
                         batch.push(&key, value.as_ref().map(std::slice::from_ref));
                         model.entry(key).or_insert((value, at as u64)).0 = value;
                     }
@@ -304,7 +334,8 @@ mod tests {
                 }
             }
         }
-        (overlay, model)
+        marks.push((NEWEST, model));
+        (overlay, marks, log)
     }
 
     proptest! {
@@ -316,15 +347,19 @@ mod tests {
             end in small_key(),
             reverse: bool,
             limit in 1usize..4,
+            which: usize,
         ) {
-            let (overlay, model) = run(steps);
+            let (overlay, mut marks, log) = run(steps);
+            let (before, model) = marks.swap_remove(which % marks.len());
             let span = Span::new(start, end);
-            prop_assert_eq!(overlay.is_empty(), model.is_empty());
-            prop_assert_eq!(overlay.writes() == [0, 0], model.is_empty());
-            for key in model.keys().chain(stored.keys()) {
+            prop_assert_eq!(overlay.is_empty(), log.is_empty());
+            prop_assert_eq!(overlay.writes() == [0, 0], log.is_empty());
+            for key in log.iter().map(|(_, key)| key).chain(stored.keys()) {
                 let written = model.get(key).map(|(value, _)| value.map(|value| Bytes::from(vec![value])));
-                prop_assert_eq!(overlay.has(key), written.is_some());
-                prop_assert_eq!(overlay.get(key).unwrap(), written);
+                let mut positions = log.iter().filter(|(_, other)| other == key).map(|(position, _)| *position);
+                prop_assert_eq!(overlay.has(key), positions.clone().next().is_some());
+                prop_assert_eq!(overlay.get_before(key, before).unwrap(), written);
+                prop_assert_eq!(overlay.first_write(key, before).unwrap(), positions.find(|at| *at >= before));
             }
             let mut written: Vec<_> = model
                 .iter()
@@ -356,12 +391,12 @@ mod tests {
                 pairs.reverse();
                 seen.reverse();
             }
-            prop_assert_eq!(overlay.iter(&span, reverse).collect::<Result<Vec<_>>>().unwrap(), written);
-            let (first, covered) = overlay.merge(span.clone(), reverse, limit, pairs.clone()).unwrap();
+            prop_assert_eq!(overlay.iter_before(&span, reverse, before).collect::<Result<Vec<_>>>().unwrap(), written);
+            let (first, covered) = overlay.merge(span.clone(), reverse, limit, pairs.clone(), before).unwrap();
             prop_assert!(first.len() >= limit || covered == span);
             prop_assert!(first.len() <= limit + pairs.len());
             prop_assert_eq!(first, Vec::from_iter(seen.iter().filter(|(key, _)| covered.contains(key)).cloned()));
-            prop_assert_eq!(overlay.merge(span.clone(), reverse, usize::MAX, pairs).unwrap(), (seen, span));
+            prop_assert_eq!(overlay.merge(span.clone(), reverse, usize::MAX, pairs, before).unwrap(), (seen, span));
         }
     }
 
@@ -376,9 +411,9 @@ mod tests {
         let keys = |(pairs, covered): (Vec<(Bytes, Bytes)>, Span)| -> (Vec<u8>, Span) {
             (pairs.iter().map(|(key, _)| key[0]).collect(), covered)
         };
-        let page = overlay.merge(Span::new([1], [9]), false, usize::MAX, stored([2, 3, 4, 8])).unwrap();
+        let page = overlay.merge(Span::new([1], [9]), false, usize::MAX, stored([2, 3, 4, 8]), NEWEST).unwrap();
         assert_eq!(keys(page), (vec![1, 2, 3], Span::new([1], [3, 0])));
-        let page = overlay.merge(Span::new([1], [9]), true, usize::MAX, stored([8, 4, 3, 2])).unwrap();
+        let page = overlay.merge(Span::new([1], [9]), true, usize::MAX, stored([8, 4, 3, 2]), NEWEST).unwrap();
         assert_eq!(keys(page), (vec![8, 7, 5], Span::new([5], [9])));
     }
 }

@@ -51,7 +51,7 @@ impl Transaction {
         check_key(key)?;
         self.make_room().await?;
         self.bound_reads();
-        if let Some(value) = self.visible().get(key)? {
+        if let Some(value) = self.overlay.get_before(key, self.sees)? {
             return Ok(value);
         }
         if let Some(value) = self.known(key, lock) {
@@ -168,7 +168,7 @@ impl Transaction {
         let mut missing = Vec::with_capacity(keys.len());
         for (at, key) in keys.iter().enumerate() {
             check_key(key)?;
-            if let Some(value) = self.visible().get(key)? {
+            if let Some(value) = self.overlay.get_before(key, self.sees)? {
                 values[at] = value;
             } else if let Some(value) = self.known(key, lock) {
                 if holds {
@@ -286,7 +286,7 @@ impl Transaction {
             let Some((covered, stored)) = self.scan_range(&rest, wanted, &scan, columns).await? else { continue };
             let count = stored.len();
             let (mut merged, covered) =
-                self.visible().merge(covered, scan.reverse, left.unwrap_or(usize::MAX), stored)?;
+                self.overlay.merge(covered, scan.reverse, left.unwrap_or(usize::MAX), stored, self.sees)?;
             passed += count.saturating_sub(merged.len());
             if !self.overlay.spilled.is_empty() {
                 hidden = 2 * count.saturating_sub(merged.len());
@@ -324,7 +324,8 @@ impl Transaction {
             if scan.reverse { router.locate_below(&rest.end).await? } else { router.locate(&rest.start).await? };
         let Some(part) = rest.intersect(&route.descriptor.span) else { return Ok(None) };
         let limit = left.map_or(0, |(left, further)| {
-            left.saturating_add(self.visible().deletes_ahead(&part, scan.reverse, left.saturating_add(further))) as u64
+            let deletes = self.overlay.deletes_ahead(&part, scan.reverse, left.saturating_add(further), self.sees);
+            left.saturating_add(deletes) as u64
         });
         let make = || vec![Read::Scan { span: part.clone(), limit, reverse: scan.reverse }];
         self.note_lock(route.descriptor.id, || part.clone(), scan.lock);

@@ -161,7 +161,7 @@ impl Transaction {
     }
 
     /// Takes the next piece of `scan`, whose program uses `columns`. Declines in a cluster of an older version, if the
-    /// transaction has written in the span, and if S has moved.
+    /// reader sees own writes in the span, and if S has moved.
     ///
     /// # Errors
     /// As [`Transaction::scan`].
@@ -194,7 +194,7 @@ impl Transaction {
     async fn next_piece(&self, scan: &mut ReducedScan) -> Option<Result<Piece>> {
         if !self.client.version().has(Feature::Reductions)
             || self.read_id != scan.meta.read_id
-            || self.overlay.iter(&scan.rest, false).next().is_some()
+            || self.overlay.iter_before(&scan.rest, false, self.sees).next().is_some()
         {
             return None;
         }

@@ -143,8 +143,9 @@ impl Transaction {
                 continue;
             }
             let left = scan.limit.map(|limit| limit - pages[at].pairs.len() as u64);
-            let deletes =
-                |left| self.visible().deletes_ahead(&span, scan.reverse, usize::try_from(left).unwrap_or(usize::MAX));
+            let deletes = |left| {
+                self.overlay.deletes_ahead(&span, scan.reverse, usize::try_from(left).unwrap_or(usize::MAX), self.sees)
+            };
             let limit = left.map_or(0, |left| left.saturating_add(deletes(left) as u64));
             let (_, parts) = by_range.entry(route.descriptor.id).or_insert_with(|| (route, Vec::new()));
             if parts.len() < SPANS_PER_REQUEST {
@@ -201,7 +202,8 @@ impl Transaction {
             self.note_span(&covered, &stored, part, columns);
         }
         let limit = part.limit.map_or(usize::MAX, |limit| usize::try_from(limit).unwrap_or(usize::MAX));
-        let (merged, covered) = self.visible().merge(covered, part.reverse, limit - page.pairs.len(), stored)?;
+        let (merged, covered) =
+            self.overlay.merge(covered, part.reverse, limit - page.pairs.len(), stored, self.sees)?;
         page.pairs.extend(merged);
         if page.pairs.len() > limit {
             page.pairs.truncate(limit);

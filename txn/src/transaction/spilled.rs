@@ -12,7 +12,7 @@
 //! Invariant: merging and writing to disk work on a copy, so a statement that is cancelled meanwhile loses nothing.
 
 use super::batch::{WriteBatch, common_prefix};
-use super::overlay::WriteRef;
+use super::overlay::{NEWEST, WriteRef};
 use crate::api::Base;
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -199,7 +199,7 @@ impl Spilled {
         let oldest = pieces(&runs).map(|piece| piece.oldest).min().unwrap_or(0);
         let file = self.file.clone().filter(|_| pieces(&runs).any(|piece| piece.resident() == 0));
         let (mut builder, mut pairs, mut versions) =
-            (BlockBuilder::default(), merged(&runs, &Span::all(), false), Vec::new());
+            (BlockBuilder::default(), merged(&runs, &Span::all(), false, NEWEST), Vec::new());
         let mut goes_on = pairs.advance()?;
         while goes_on {
             versions.clear();
@@ -228,31 +228,46 @@ impl Spilled {
         }
     }
 
-    /// What was written last under `key`: a value, or that it is deleted.
-    pub fn get(&self, key: &[u8]) -> Result<Option<Option<Bytes>>, Error> {
+    /// The last write of `key` before a position: a value, or that it is deleted.
+    pub fn get(&self, key: &[u8], before: u64) -> Result<Option<Option<Bytes>>, Error> {
+        let lists = self.lists(key, before)?;
+        let write = self.newest(key, lists.iter().map(Bytes::as_ref), before);
+        Ok(write.map(|write| write.value.map(Bytes::copy_from_slice)))
+    }
+
+    /// The position of the first write of `key` from a position on.
+    pub fn first_write(&self, key: &[u8], from: u64) -> Result<Option<u64>, Error> {
+        let lists = self.lists(key, NEWEST)?;
+        let versions =
+            lists.iter().map(Bytes::as_ref).flat_map(|mut list| std::iter::from_fn(move || Version::decode(&mut list)));
+        Ok(versions.map(|version| version.position).filter(|at| *at >= from && !self.is_undone(*at)).min())
+    }
+
+    /// The lists of the versions of `key`, in the blocks that may have any before a position.
+    fn lists(&self, key: &[u8], before: u64) -> Result<Vec<Bytes>, Error> {
         let mut lists = Vec::new();
         for piece in self.runs.iter().filter_map(|run| run.pieces.around(key)) {
-            if !matches!(&piece.place, Place::Disk(stored) if !stored.may_have(key)) {
+            if piece.oldest < before && !matches!(&piece.place, Place::Disk(stored) if !stored.may_have(key)) {
                 let block = piece.read()?;
                 lists.extend(block.find(key).map(|place| block.pair(place).1));
             }
         }
-        Ok(self.newest(key, lists.iter().map(Bytes::as_ref)).map(|write| write.value.map(Bytes::copy_from_slice)))
+        Ok(lists)
     }
 
-    /// The writes in `span`.
-    pub fn cursor(&self, span: &Span, reverse: bool) -> SpilledCursor<'_> {
-        SpilledCursor { spilled: self, keys: merged(&self.runs, span, reverse) }
+    /// The writes in `span` before a position.
+    pub fn cursor(&self, span: &Span, reverse: bool, before: u64) -> SpilledCursor<'_> {
+        SpilledCursor { spilled: self, keys: merged(&self.runs, span, reverse, before), before }
     }
 
-    /// The value of the newest version in `lists` that is not undone, with the base of the oldest.
+    /// Of the versions in `lists` that lie before a position and are not undone: the value of the newest, with the base of the oldest.
     #[inline]
-    fn newest<'a>(&self, key: &'a [u8], lists: impl Iterator<Item = &'a [u8]>) -> Option<WriteRef<'a>> {
+    fn newest<'a>(&self, key: &'a [u8], lists: impl Iterator<Item = &'a [u8]>, before: u64) -> Option<WriteRef<'a>> {
         let (mut write, mut positions) =
             (WriteRef { key, value: None, base: Base::Any }, Range { start: u64::MAX, end: 0 });
         for mut list in lists {
             while let Some(Version { position, base, value }) = Version::decode(&mut list) {
-                if self.is_undone(position) {
+                if position >= before || self.is_undone(position) {
                     continue;
                 }
                 if position < positions.start {
@@ -277,6 +292,7 @@ impl Spilled {
 pub(super) struct SpilledCursor<'a> {
     spilled: &'a Spilled,
     keys: Cursor<'a>,
+    before: u64,
 }
 
 impl SpilledCursor<'_> {
@@ -284,7 +300,7 @@ impl SpilledCursor<'_> {
     #[inline]
     pub fn advance(&mut self) -> Result<bool, Error> {
         while self.keys.advance()? {
-            if self.spilled.undone.is_empty() || self.current().is_some() {
+            if self.spilled.undone.is_empty() && self.before >= self.spilled.end || self.current().is_some() {
                 return Ok(true);
             }
         }
@@ -297,7 +313,7 @@ impl SpilledCursor<'_> {
 
     #[inline]
     pub fn current(&self) -> Option<WriteRef<'_>> {
-        self.spilled.newest(self.keys.key(), self.keys.values())
+        self.spilled.newest(self.keys.key(), self.keys.values(), self.before)
     }
 }
 
@@ -305,10 +321,10 @@ fn pieces(runs: &[Run]) -> impl Iterator<Item = &Arc<Piece>> {
     runs.iter().flat_map(|run| run.pieces.iter())
 }
 
-/// The keys of `span`, each with its versions of all runs.
-fn merged<'a>(runs: &'a [Run], span: &Span, reverse: bool) -> Cursor<'a> {
+/// The keys of `span`, each with its versions of all runs. Blocks with no write before a position are left out.
+fn merged<'a>(runs: &'a [Run], span: &Span, reverse: bool, before: u64) -> Cursor<'a> {
     let blocks = |pieces: &'a [Arc<Piece>]| -> Blocks<'a> {
-        Box::new(directed(pieces.iter(), reverse).map(|piece| piece.read()))
+        Box::new(directed(pieces.iter(), reverse).filter(move |piece| piece.oldest < before).map(|piece| piece.read()))
     };
     let overlapping = runs.iter().map(|run| run.pieces.overlapping(span)).filter(|pieces| !pieces.is_empty());
     Cursor::new(overlapping.map(blocks), span.clone(), reverse)
@@ -404,7 +420,7 @@ mod tests {
         late();
         assert_eq!(spilled.resident(), 0);
         for (round, key) in (0..4).flat_map(|round| (0..200).map(move |key| (round, key))) {
-            assert_eq!(spilled.get(&[round, key]).unwrap().flatten().unwrap()[0], round ^ key);
+            assert_eq!(spilled.get(&[round, key], NEWEST).unwrap().flatten().unwrap()[0], round ^ key);
         }
     }
 }

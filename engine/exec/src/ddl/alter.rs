@@ -2,7 +2,7 @@
 
 use super::super::dml::{TableLayout, check_children, check_parents};
 use super::super::sequence::SequenceState;
-use super::super::{Env, Row};
+use super::super::{Context, Row};
 use super::build::{self, Rows};
 use super::closing::is_constant;
 use super::writer::Writer;
@@ -407,12 +407,12 @@ async fn convert_rows(
     while let Some(page) = rows.next(writer).await? {
         let mut changes: Vec<(Row, Row)> = page.into_iter().map(|row| (row.clone(), row)).collect();
         // USING is the statement's own expression; generated columns and checks are the owner's.
-        convert_columns(writer.context.env, &table, &given, &mut changes)?;
-        let owner = writer.as_owner(ObjectClass::Table, id.0)?;
-        convert_columns(owner.context.env, &table, &generated, &mut changes)?;
+        convert_columns(writer.context, &table, &given, &mut changes).await?;
+        let mut owner = writer.as_owner(ObjectClass::Table, id.0)?;
+        convert_columns(owner.context, &table, &generated, &mut changes).await?;
         for (_, converted) in &changes {
             for check in &convert.checks {
-                constraint::must_hold(owner.context.env, &table, &check.name, &check.condition, converted)?;
+                constraint::must_hold(owner.context, &table, &check.name, &check.condition, converted).await?;
             }
         }
         std::mem::drop(owner);
@@ -429,10 +429,15 @@ async fn convert_rows(
 }
 
 /// Sets columns of each new row to values over its old row.
-fn convert_columns(env: &Env, table: &Table, values: &[(usize, &Expr)], changes: &mut [(Row, Row)]) -> Result<()> {
+async fn convert_columns(
+    context: &mut Context<'_>,
+    table: &Table,
+    values: &[(usize, &Expr)],
+    changes: &mut [(Row, Row)],
+) -> Result<()> {
     for (old, new) in changes {
         for (place, value) in values {
-            new[*place] = env.eval(value, old)?;
+            new[*place] = context.value(value, old).await?;
             if new[*place].is_null() && !table.columns[*place].nullable {
                 return Err(contains_null(table, &table.columns[*place].name));
             }

@@ -1,7 +1,7 @@
 //! Foreign keys and checks of tables that exist.
 
 use super::super::dml::{TableLayout, check_children_in};
-use super::super::{Env, Row};
+use super::super::{Context, Row};
 use super::build::Rows;
 use super::definition;
 use super::writer::Writer;
@@ -10,7 +10,6 @@ use quorate_planner::catalog::{ForeignKey, Reference, Table, TableId};
 use quorate_planner::plan::ddl::{NewCheck, NewForeignKey};
 use quorate_planner::plan::{Expr, ForeignKeyLink};
 use quorate_storage::Feature;
-use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
@@ -69,10 +68,7 @@ async fn validate_check(writer: &mut Writer<'_, '_>, table: TableId, name: &str,
     let mut rows = Rows::new(writer, &layout);
     while let Some(page) = rows.next(writer).await? {
         for row in &page {
-            // A routine in it may have to wait.
-            if writer.context.evaluate(std::slice::from_ref(condition), row).await? == [Value::Bool(false)] {
-                return Err(violated(&table, name));
-            }
+            must_hold(writer.context, &table, name, condition, row).await?;
         }
     }
     Ok(())
@@ -102,8 +98,14 @@ pub async fn validate(writer: &mut Writer<'_, '_>, id: TableId, name: &str, cond
 }
 
 /// Fails if a row that exists does not satisfy the condition of a CHECK constraint.
-pub fn must_hold(env: &Env, table: &Table, name: &str, condition: &Expr, row: &Row) -> Result<()> {
-    if env.eval(condition, row)?.as_bool() == Some(false) { Err(violated(table, name)) } else { Ok(()) }
+pub async fn must_hold(
+    context: &mut Context<'_>,
+    table: &Table,
+    name: &str,
+    condition: &Expr,
+    row: &Row,
+) -> Result<()> {
+    if context.value(condition, row).await?.as_bool() == Some(false) { Err(violated(table, name)) } else { Ok(()) }
 }
 
 fn violated(table: &Table, name: &str) -> Error {

@@ -111,7 +111,7 @@ async fn validate(writer: &mut Writer<'_, '_>, validation: &Validation) -> Resul
     let mut rows = Rows::new(writer, &layout);
     while let Some(page) = rows.next(writer).await? {
         for value in page.iter().map(|row| row.get(validation.place).unwrap_or(&Value::Null)) {
-            writer.context.env.check_value(value, &validation.rules).map_err(blamed)?;
+            writer.context.check_value(value, &validation.rules).await.map_err(blamed)?;
         }
     }
     Ok(())

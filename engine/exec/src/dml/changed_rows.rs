@@ -1,60 +1,118 @@
-//! The rows that an UPDATE or DELETE changes, each once.
+//! The source of INSERT, UPDATE, DELETE and MERGE, and the rule that a statement changes each row once.
 //!
-//! A plain scan of the table is taken page by page, if the statement's own writes cannot disturb it. Any other source is read to
-//! its end first: a join may give a row twice, a subquery must not see the writes, and a row must not be met again under a new key.
+//! The source reads the statement's snapshot, so each batch is written before the next is read. It may still give a row that has
+//! been changed since: a join gives one twice, or another part of WITH, a trigger or a function was first.
 
 use super::super::operator::Operator;
 use super::super::program::{Step, Tree};
 use super::super::run::Context;
 use super::{Row, layout};
-use quorate_planner::plan::{Scan, WriteRules};
-use quorate_types::error::{Error, Result};
-use std::collections::BTreeSet;
+use quorate_planner::catalog::Table;
+use quorate_planner::plan::WriteRules;
+use quorate_types::Value;
+use quorate_types::error::{Error, Result, SqlState};
+use std::collections::{BTreeSet, VecDeque};
 
-pub struct ChangedRows {
-    /// `None` after the last rows.
-    source: Option<Operator>,
-    pub in_pages: bool,
+/// The rows of a statement's source, in the batches in which they are written.
+pub struct Source {
+    operator: Operator,
+    /// Rows that are read, and wait for a later batch.
+    rest: VecDeque<Row>,
+    /// The most rows of a batch.
+    most: usize,
+    /// Nothing but the statement's own scan leads to a row, so none comes twice.
+    is_plain: bool,
+    /// Keys of the rows that were claimed in the current batch; `None` if it has only one.
+    claimed: Option<BTreeSet<Vec<u8>>>,
 }
 
-impl ChangedRows {
-    /// `may_page`: whether the statement can be carried out page by page while this scan goes on.
-    pub fn new(context: &Context<'_>, rules: &WriteRules, may_page: impl FnOnce(&Scan) -> bool) -> Result<ChangedRows> {
-        let source = context.program.source.as_ref().ok_or_else(|| Error::internal("a statement without source"))?;
-        let is_alone = !rules.has_triggers_before() && !context.env.nesting.calls.may_write();
-        Ok(ChangedRows {
-            source: Some(Operator::new(source)),
-            in_pages: is_alone && plain_scan(source).is_some_and(may_page),
-        })
+impl Source {
+    pub fn new(context: &mut Context<'_>) -> Result<Source> {
+        let Some(tree) = &context.program.source else { return Err(Error::internal("a statement without source")) };
+        let mut most = context.env.settings.derived().scan_page_rows;
+        // A volatile function sees the rows that were written before its own.
+        if context.env.nesting.calls.may_write() {
+            (context.env.row_by_row, most) = (true, 1);
+        }
+        let is_plain = context.ctes.is_empty() && is_plain_scan(tree);
+        Ok(Source { operator: Operator::new(tree), rest: VecDeque::new(), most, is_plain, claimed: None })
     }
 
-    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        let Some(source) = &mut self.source else { return Ok(None) };
-        if self.in_pages {
-            return source.next(context).await;
+    /// The next batch. `frees_keys` tells whether rows may take unique keys that others give up: these are checked when all old
+    /// ones of a batch are gone, so all rows are one batch then.
+    pub async fn next(
+        &mut self,
+        context: &mut Context<'_>,
+        frees_keys: impl FnOnce() -> bool,
+    ) -> Result<Option<Vec<Row>>> {
+        if !self.rest.is_empty() {
+            return Ok(Some(self.take()));
         }
-        let mut rows = source.collect(context).await?;
-        self.source = None;
-        // The rows of a view have no key.
-        if rows.len() > 1 && layout(context)?.table.view.is_none() {
-            let (layout, mut seen) = (layout(context)?, BTreeSet::new());
-            for row in std::mem::take(&mut rows) {
-                if seen.insert(super::partition::row_key(context.env, context.program, &layout, &row)?) {
-                    rows.push(row);
-                }
-            }
+        let Some(mut rows) = self.operator.next(context).await? else { return Ok(None) };
+        let may_go_on = rows.len() > self.most || !self.operator.is_exhausted();
+        if may_go_on && !context.env.nesting.calls.may_write() && frees_keys() {
+            rows.extend(Box::pin(self.operator.collect(context)).await?);
+        } else if rows.len() > self.most {
+            self.rest = rows.into();
+            return Ok(Some(self.take()));
         }
+        self.claimed = (rows.len() > 1).then(BTreeSet::new);
         Ok(Some(rows))
     }
+
+    fn take(&mut self) -> Vec<Row> {
+        self.claimed = Some(BTreeSet::new());
+        self.rest.drain(..self.most.min(self.rest.len())).collect()
+    }
+
+    /// Whether `old`, a row of the current batch, may be changed: false if the statement has done so already.
+    ///
+    /// # Errors
+    /// 27000 if a trigger or function of the statement has, whose change would be lost.
+    pub fn claim(&mut self, context: &Context<'_>, old: &[Value], verb: &str) -> Result<bool> {
+        let (nesting, Some(snapshot)) = (&context.env.nesting, context.env.snapshot) else { return Ok(true) };
+        if self.is_plain && !nesting.has_inner_writes() || self.claimed.is_none() && context.txn.snapshot() == snapshot
+        {
+            return Ok(true);
+        }
+        let layout = layout(context)?;
+        // The rows of a view have no key.
+        if layout.table.view.is_some() {
+            return Ok(true);
+        }
+        let key = super::partition::row_key(context.env, context.program, &layout, old)?;
+        match context.txn.written_since(&key, snapshot)? {
+            Some(position) if nesting.is_inner_write(position) => Err(changed_by_trigger(verb)),
+            Some(_) => Ok(false),
+            None => Ok(self.claimed.as_mut().is_none_or(|claimed| claimed.insert(key))),
+        }
+    }
 }
 
-/// The scan of a tree that reads nothing else.
-fn plain_scan(mut tree: &Tree) -> Option<&Scan> {
+/// The error for a row that cannot be "updated" or "deleted", since code that the statement has run was first.
+pub fn changed_by_trigger(verb: &str) -> Error {
+    let message = format!("tuple to be {verb} was already modified by an operation triggered by the current command");
+    Error::new(SqlState::TRIGGERED_DATA_CHANGE_VIOLATION, message)
+        .with_hint("Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.")
+}
+
+/// Whether setting the columns at these places may change a unique key, of the table or of one of its partitions.
+pub fn sets_key(table: &Table, rules: &WriteRules, places: impl Iterator<Item = usize>) -> bool {
+    let set: BTreeSet<&str> = places.map(|place| table.columns[place].name.as_str()).collect();
+    let leaves = rules.routing.iter().flat_map(|routing| &routing.leaves).map(|leaf| &*leaf.rules.table);
+    leaves.chain([table]).any(|table| {
+        let used = table.all_indexes().filter(|index| index.unique).flat_map(|index| index.used_columns());
+        let mut columns = used.filter_map(|id| table.place(id)).map(|place| &table.columns[place]);
+        columns.any(|column| column.generated || set.contains(column.name.as_str()))
+    })
+}
+
+/// Whether a tree reads one table and nothing else.
+fn is_plain_scan(mut tree: &Tree) -> bool {
     loop {
-        match &tree.step {
-            Step::Scan(scan, _) => return Some(scan),
-            Step::Filter(_) | Step::Gate(_) | Step::Project(_) => tree = tree.inputs.first()?,
-            _ => return None,
+        match (&tree.step, tree.inputs.first()) {
+            (Step::Filter(_) | Step::Gate(_) | Step::Project(_), Some(input)) => tree = input,
+            (step, _) => return matches!(step, Step::Scan(..)),
         }
     }
 }

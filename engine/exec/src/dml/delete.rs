@@ -1,7 +1,7 @@
-//! DELETE: removes the rows of its source, page by page where that is a plain scan.
+//! DELETE: removes the rows of its source.
 
 use super::super::run::Context;
-use super::changed_rows::ChangedRows;
+use super::changed_rows::Source;
 use super::writer::{Change, TableWriter};
 use super::{Row, layout, return_changed};
 use quorate_planner::plan::Delete;
@@ -10,11 +10,17 @@ use quorate_types::error::Result;
 /// Runs a DELETE.
 pub async fn run(context: &mut Context<'_>, delete: &Delete) -> Result<(u64, Option<Vec<Row>>)> {
     let mut writer = TableWriter::new(layout(context)?, &delete.rules);
-    let mut source = ChangedRows::new(context, &delete.rules, |_| true)?;
+    let mut source = Source::new(context)?;
     let (mut count, mut out) = (0, Vec::new());
-    while let Some(mut rows) = source.next(context).await? {
-        let mut extras: Vec<Row> = rows.iter_mut().map(|row| row.split_off(delete.table.columns.len())).collect();
-        let mut changes: Vec<Change> = rows.into_iter().map(Change::Delete).collect();
+    while let Some(rows) = source.next(context, || false).await? {
+        let (mut changes, mut extras) = (Vec::with_capacity(rows.len()), Vec::new());
+        for mut row in rows {
+            if source.claim(context, &row, "deleted")? {
+                let joined = row.split_off(delete.table.columns.len());
+                extras.extend(delete.returning.is_some().then_some(joined));
+                changes.push(Change::Delete(row));
+            }
+        }
         writer.apply(context, &mut changes).await?;
         writer.drop_skipped(&mut changes);
         writer.drop_skipped(&mut extras);

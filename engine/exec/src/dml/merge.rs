@@ -1,20 +1,39 @@
-//! MERGE: carries out the action that the source has chosen for each row, all in one batch.
+//! MERGE: carries out the action that the source has chosen for each row.
 
-use super::super::operator::Operator;
 use super::super::run::Context;
+use super::changed_rows::{Source, sets_key};
 use super::writer::{Change, TableWriter};
 use super::{Row, layout};
 use quorate_planner::plan::{Merge, MergeAction};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
-use std::collections::BTreeSet;
 
-/// Runs a MERGE. Its source is read to the end first, so that it sees none of the changes.
+/// Runs a MERGE.
 pub async fn run(context: &mut Context<'_>, merge: &Merge) -> Result<(u64, Option<Vec<Row>>)> {
-    let source = context.program.source.as_ref().ok_or_else(|| Error::internal("MERGE without source"))?;
-    let (layout, width) = (layout(context)?, merge.table.columns.len());
-    let (mut changes, mut changed) = (Vec::new(), BTreeSet::new());
-    for row in Operator::new(source).collect(context).await? {
+    let (mut source, mut count) = (Source::new(context)?, 0);
+    let mut writer = TableWriter::new(layout(context)?, &merge.rules);
+    while let Some(rows) = source.next(context, || frees_keys(merge)).await? {
+        let mut changes = changes(context, merge, &mut source, rows).await?;
+        writer.apply(context, &mut changes).await?;
+        writer.drop_skipped(&mut changes);
+        count += changes.len() as u64;
+    }
+    Ok((count, None))
+}
+
+/// Whether one of its rows may take a unique key that another gives up.
+fn frees_keys(merge: &Merge) -> bool {
+    merge.actions.iter().any(|action| match action {
+        MergeAction::Update(set) => sets_key(&merge.table, &merge.rules, set.iter().map(|(place, _)| *place)),
+        MergeAction::Delete => merge.actions.iter().any(|other| matches!(other, MergeAction::Insert(_))),
+        MergeAction::Insert(_) | MergeAction::Nothing => false,
+    })
+}
+
+/// The changes that a batch of the source asks for.
+async fn changes(context: &mut Context<'_>, merge: &Merge, source: &mut Source, rows: Vec<Row>) -> Result<Vec<Change>> {
+    let (width, mut changes) = (merge.table.columns.len(), Vec::with_capacity(rows.len()));
+    for row in rows {
         interrupt::turn(1).await?;
         let old = || row[..width].to_vec();
         let change = match row[width].as_i64().and_then(|place| merge.actions.get(place as usize)) {
@@ -27,15 +46,13 @@ pub async fn run(context: &mut Context<'_>, merge: &Merge) -> Result<(u64, Optio
                 Change::Update { old: old(), new }
             }
         };
-        let key = change.before().map(|old| super::partition::row_key(context.env, context.program, &layout, old));
-        if key.transpose()?.is_some_and(|key| !changed.insert(key)) {
+        if let Some(old) = change.before()
+            && !source.claim(context, old, "updated or deleted")?
+        {
             let error = Error::new(SqlState::CARDINALITY_VIOLATION, "MERGE command cannot affect row a second time");
             return Err(error.with_hint("Ensure that not more than one source row matches any one target row."));
         }
         changes.push(change);
     }
-    let mut writer = TableWriter::new(layout, &merge.rules);
-    writer.apply(context, &mut changes).await?;
-    writer.drop_skipped(&mut changes);
-    Ok((changes.len() as u64, None))
+    Ok(changes)
 }

@@ -65,7 +65,8 @@ impl Apply {
             let Some(batch) = self.subquery.next_outer(&mut self.input, context).await? else { return Ok(None) };
             self.rest = batch.into_iter();
         }
-        let mut batch: Vec<Row> = self.rest.by_ref().take(self.size.take()).collect();
+        let size = if context.env.calls_row_by_row() { 1 } else { self.size.take() };
+        let mut batch: Vec<Row> = self.rest.by_ref().take(size).collect();
         let mut reached = Vec::with_capacity(batch.len());
         for (place, row) in batch.iter().enumerate() {
             let is_reached = match guard {
@@ -82,7 +83,7 @@ impl Apply {
                 let mut outer = Vec::new();
                 reached.iter().take(self.subquery.at_once(reached.len())).for_each(|place| outer.push(&batch[*place]));
                 for (rows, row) in self.subquery.run(&outer, context).await?.into_iter().zip(&outer) {
-                    made.push(value_of_rows(context, kind, &tree.inputs[1], rows, row)?);
+                    made.push(value_of_rows(context, kind, &tree.inputs[1], rows, row).await?);
                 }
             } else {
                 made.push(self.shared_value(context, kind, &batch[first]).await?);
@@ -118,10 +119,10 @@ impl Apply {
         match (once, kind) {
             (Once::Value(value), _) => Ok(value.clone()),
             (Once::Rows(rows), ApplyKind::Quantified { left, op, all }) => {
-                quantified(context, left, *op, *all, rows, row)
+                Ok(quantified(&context.evaluate(left, row).await?, *op, *all, rows))
             }
             (Once::Members(members), ApplyKind::Quantified { left, all, .. }) => {
-                let values = context.env.eval_all(left, row)?;
+                let values = context.evaluate(left, row).await?;
                 Ok(truth(members.contains(&values).map(|found| found != *all)))
             }
             (Once::Rows(_) | Once::Members(_), _) => Ok(Value::Null),

@@ -1,6 +1,6 @@
 //! The reads of scans and look-ups, which a correlated subquery shares among many of its runs (`subquery.rs`).
 //!
-//! Outside of such a subquery they go straight to the transaction. Inside, a read that has not been answered yet is noted and
+//! Outside of such a subquery they go straight to the statement's reader. Inside, a read that has not been answered yet is noted and
 //! ends its run. When all runs have had their turn, the noted reads are sent together.
 
 use super::super::memory::{HASHED, LISTED};
@@ -157,7 +157,7 @@ impl Context<'_> {
         {
             return Ok(values.pop().flatten());
         }
-        Ok(self.txn.get_columns(key, lock, columns).await?)
+        Ok(self.reader().get_columns(key, lock, columns).await?)
     }
 
     /// As [`Transaction::get_many_columns`].
@@ -172,7 +172,7 @@ impl Context<'_> {
         {
             return Ok(values);
         }
-        Ok(self.txn.get_many_columns(keys, lock, columns).await?)
+        Ok(self.reader().get_many_columns(keys, lock, columns).await?)
     }
 
     /// As [`Transaction::scan_columns`].
@@ -181,7 +181,7 @@ impl Context<'_> {
             let scans = [scan];
             return Ok(boxed(|| self.scan_pages(&scans, columns)).await?.pop().unwrap_or_default());
         }
-        Ok(self.txn.scan_columns(scan, columns).await?)
+        Ok(self.reader().scan_columns(scan, columns).await?)
     }
 
     /// As [`Transaction::scan_many`].
@@ -191,6 +191,6 @@ impl Context<'_> {
         {
             return Ok(pages);
         }
-        Ok(self.txn.scan_many(scans, columns).await?)
+        Ok(self.reader().scan_many(scans, columns).await?)
     }
 }

@@ -13,7 +13,6 @@ use quorate_net::runtime::boxed;
 use quorate_planner::plan::{Expr, JoinKind};
 use quorate_types::Value;
 use quorate_types::error::Result;
-use quorate_types::interrupt;
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
@@ -98,7 +97,7 @@ impl HashJoin {
         let mut out = Vec::new();
         while out.len() < BATCH {
             if let Some(row) = self.rows.next() {
-                let key = context.env.eval_all(left_keys, &row)?;
+                let key = context.evaluate(left_keys, &row).await?;
                 let any = hashed.pair_all(&pairing, (&row, &key), &mut self.marks, &mut out, context).await?;
                 pairing.finish(row, &any, &mut out);
             } else if !out.is_empty() {
@@ -181,7 +180,7 @@ impl HashJoin {
             let Expr::Column { slot, .. } = right_key else { continue };
             let mut values = Vec::with_capacity(count);
             for row in self.ahead.iter().flatten() {
-                values.push(context.env.eval(left, row)?);
+                values.push(context.value(left, row).await?);
             }
             right.ask_for(*slot, &values);
         }
@@ -242,9 +241,8 @@ async fn hash(
     let mut fits = true;
     while fits && let Some(batch) = right.next(context).await? {
         for row in batch {
-            interrupt::turn(1).await?;
             if fits {
-                let key = context.env.eval_all(keys, &row)?;
+                let key = context.evaluate(keys, &row).await?;
                 memory.charge(key.iter().chain(&row), HASHED + LISTED)?;
                 if !key.iter().any(Value::is_null) {
                     places.entry(key).or_default().push(rows.len());

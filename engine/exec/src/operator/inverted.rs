@@ -185,7 +185,7 @@ impl Matches {
     async fn read(&mut self, place: usize, span: Span, limit: u64, context: &mut Context<'_>) -> Result<()> {
         let request =
             quorate_txn::Scan { limit: Some(limit), looks_only: self.looks_only, ..quorate_txn::Scan::all(span) };
-        let Page { pairs, resume } = context.txn.scan(request).await?;
+        let Page { pairs, resume } = context.reader().scan(request).await?;
         context.env.facts.job.read(pairs.len());
         let list = &mut self.lists[place];
         list.unread = resume;
@@ -295,7 +295,7 @@ impl Matches {
             false => Span { start: [&last[..], &[0]].concat(), end: span.end.clone() },
         });
         let values = match request.looks_only {
-            true => context.txn.look_at_many(&keys, used).await?,
+            true => context.reader().look_at_many(&keys, used).await?,
             false => context.get_rows(&keys, request.lock, used).await?,
         };
         // The statement itself may have deleted a row since its entry was read.

@@ -93,7 +93,7 @@ impl Leaf {
             }
             out.push(row);
             self.place += 1;
-            if context.env.row_by_row && context.env.nesting.calls.may_write() {
+            if context.env.calls_row_by_row() {
                 break;
             }
         }

@@ -108,7 +108,7 @@ impl Lookup {
                 };
                 self.spent.left_rows += batch.len();
                 for row in batch {
-                    let key = lookup_key(scan, &layout.index, &row, context)?;
+                    let key = lookup_key(scan, &layout.index, &row, context).await?;
                     self.pending.push_back((row, key));
                 }
             } else if self.begun.is_none() {
@@ -185,9 +185,14 @@ async fn join_first(
 }
 
 /// The key made from a left row; `None` if a value is NULL.
-fn lookup_key(scan: &Scan, index: &IndexLayout, row: &[Value], context: &Context<'_>) -> Result<Option<Vec<u8>>> {
+async fn lookup_key(
+    scan: &Scan,
+    index: &IndexLayout,
+    row: &[Value],
+    context: &mut Context<'_>,
+) -> Result<Option<Vec<u8>>> {
     let Some(span) = scan.spans.first() else { return Ok(None) };
-    let values = context.env.eval_all(&span.equal, row)?;
+    let values = context.evaluate(&span.equal, row).await?;
     Ok((!values.iter().any(Value::is_null)).then(|| index.prefix_key(&values)))
 }
 

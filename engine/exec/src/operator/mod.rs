@@ -177,7 +177,7 @@ impl Operator {
     }
 
     /// Whether the end is known without asking, which spares a point statement a second round through its operators.
-    fn is_exhausted(&self) -> bool {
+    pub fn is_exhausted(&self) -> bool {
         match &self.state {
             State::Scan(scan) => scan.is_exhausted(),
             State::Leaf(leaf) => leaf.is_exhausted(),

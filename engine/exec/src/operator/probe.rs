@@ -9,7 +9,6 @@ use super::{BATCH, Operator, some_rows};
 use quorate_planner::plan::Expr;
 use quorate_types::Value;
 use quorate_types::error::Result;
-use quorate_types::interrupt;
 use std::sync::Arc;
 
 /// Larger relations are not kept.
@@ -41,7 +40,7 @@ impl Probe {
         let tree = self.tree.clone();
         let Step::Probe(keys, values) = &tree.step else { return Ok(None) };
         if let Source::New = self.source {
-            let wanted = context.env.eval_all(values, &[])?;
+            let wanted = context.evaluate(values, &[]).await?;
             let is_null = wanted.iter().any(Value::is_null);
             self.source = if is_null { Source::Done } else { self.begin(keys, wanted, context).await? };
         }
@@ -83,8 +82,7 @@ async fn by_key(mut input: Operator, keys: &[Expr], context: &mut Context<'_>) -
     let mut memory = context.reserve("a subquery");
     while let Some(batch) = input.next(context).await? {
         for row in batch {
-            interrupt::turn(1).await?;
-            let key = context.env.eval_all(keys, &row)?;
+            let key = context.evaluate(keys, &row).await?;
             if memory.charge(key.iter().chain(&row), HASHED + LISTED).is_err() {
                 return Ok(None);
             }
@@ -107,8 +105,7 @@ async fn matching(
     while let Some(batch) = input.next(context).await? {
         let mut rows = Vec::new();
         for row in batch {
-            interrupt::turn(1).await?;
-            if context.env.eval_all(keys, &row)?.as_slice() == wanted {
+            if context.evaluate(keys, &row).await?.as_slice() == wanted {
                 rows.push(row);
             }
         }

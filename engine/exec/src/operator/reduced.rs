@@ -85,7 +85,7 @@ impl Evaluation {
                 of(grouping).or_else(|| if grouping.is_some() && *read >= LONG { of(None) } else { None })
             });
             if let Some((program, aggregates)) = program {
-                let pieces = Box::new(context.txn.reduce(span.clone(), program).await?);
+                let pieces = Box::new(context.reader().reduce(span.clone(), program).await?);
                 spans.pop_front();
                 *self = Evaluation::Leaseholders { pieces, aggregates };
             } else if *read >= LONG {
@@ -134,7 +134,7 @@ pub async fn next_piece(
     context: &mut Context<'_>,
 ) -> Result<Reduced> {
     let used = if layout.is_primary { &layout.used } else { &None };
-    let next = context.txn.next_reduced(pieces, used).await?;
+    let next = context.reader().next_reduced(pieces, used).await?;
     context.env.facts.job.scans(matches!(next, Reduced::Piece { .. }).then(|| pieces.ranges()));
     if let Reduced::Piece { pairs, .. } = next {
         context.env.facts.job.read(pairs as usize);

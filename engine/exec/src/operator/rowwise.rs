@@ -2,6 +2,7 @@
 
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
+use super::sort::key_values;
 use super::{Operator, compare_keys, some_rows};
 
 use quorate_planner::plan::{Expr, SortKey};
@@ -156,8 +157,9 @@ impl Limit {
         let (skip, left) = match &mut self.window {
             Some((skip, left)) => (skip, left),
             none => {
-                let skip = count(offset.as_ref(), "OFFSET", context)?.unwrap_or(0);
-                let (skip, left) = none.insert((skip, count(limit.as_ref(), "LIMIT", context)?.unwrap_or(u64::MAX)));
+                let skip = count(offset.as_ref(), "OFFSET", context).await?.unwrap_or(0);
+                let (skip, left) =
+                    none.insert((skip, count(limit.as_ref(), "LIMIT", context).await?.unwrap_or(u64::MAX)));
                 self.input.expect(usize::try_from(skip.saturating_add(*left)).unwrap_or(usize::MAX));
                 (skip, left)
             }
@@ -170,8 +172,8 @@ impl Limit {
             let rest = batch.split_off(batch.len().min(usize::try_from(*left).unwrap_or(usize::MAX)));
             *left -= batch.len() as u64;
             if let (0, Some(row), false) = (*left, batch.last(), ties.is_empty()) {
-                self.last = Some(keys(ties, row, context)?);
-                take_ties(ties, &mut self.last, rest, &mut batch, context)?;
+                self.last = Some(key_values(ties, row, context).await?);
+                take_ties(ties, &mut self.last, rest, &mut batch, context).await?;
             }
             if let Some(rows) = some_rows(batch) {
                 return Ok(Some(rows));
@@ -181,27 +183,23 @@ impl Limit {
         if self.last.is_some()
             && let Some(batch) = self.input.next(context).await?
         {
-            take_ties(ties, &mut self.last, batch, &mut more, context)?;
+            take_ties(ties, &mut self.last, batch, &mut more, context).await?;
         }
         Ok(some_rows(more))
     }
 }
 
-fn keys(ties: &[SortKey], row: &Row, context: &Context<'_>) -> Result<Vec<Value>> {
-    ties.iter().map(|key| context.env.eval(&key.expr, row)).collect()
-}
-
 /// Takes the first of `rows` as far as they equal the last row within the limit; after the first other one, there are none.
-fn take_ties(
+async fn take_ties(
     ties: &[SortKey],
     last: &mut Option<Vec<Value>>,
     rows: Vec<Row>,
     out: &mut Vec<Row>,
-    context: &Context<'_>,
+    context: &mut Context<'_>,
 ) -> Result<()> {
     for row in rows {
         let is_tie = match last {
-            Some(last) => compare_keys(ties, last, &keys(ties, &row, context)?).is_eq(),
+            Some(last) => compare_keys(ties, last, &key_values(ties, &row, context).await?).is_eq(),
             None => false,
         };
         if !is_tie {
@@ -214,9 +212,13 @@ fn take_ties(
 }
 
 /// The number of LIMIT or OFFSET; NULL is none.
-fn count(expr: Option<&Expr>, clause: &str, context: &Context<'_>) -> Result<Option<u64>> {
+async fn count(expr: Option<&Expr>, clause: &str, context: &mut Context<'_>) -> Result<Option<u64>> {
     let Some(expr) = expr else { return Ok(None) };
-    let Some(number) = context.env.look(expr, &[])?.as_i64() else { return Ok(None) };
+    let value = match expr {
+        Expr::Literal { value, .. } => value.as_i64(),
+        computed => context.value(computed, &[]).await?.as_i64(),
+    };
+    let Some(number) = value else { return Ok(None) };
     u64::try_from(number).map(Some).map_err(|_| {
         let code = match clause {
             "LIMIT" => SqlState::INVALID_ROW_COUNT_IN_LIMIT_CLAUSE,

@@ -20,17 +20,18 @@
 
 use super::super::keys::{ScanLayout, elementwise, point_key, scan_spans};
 use super::super::program::{Step, Tree};
+use super::super::routine::Calls;
 use super::super::{Context, Row};
 use super::inverted::Matches;
 use super::reduced::{Batch, Evaluation};
 use super::sort::{SORTED, key_values, sorted};
-use super::spans::read_spans;
+use super::spans::{read_spans, with_calls_made};
 use super::{BATCH, some_rows};
 use crate::catalog::enter_partition;
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::fragment::Grouping;
-use quorate_planner::plan::{Expr, Lock, Scan};
+use quorate_planner::plan::{Expr, IndexSpan, Lock, Scan};
 use quorate_storage::Span;
 use quorate_txn::{Columns, Isolation, LockMode, LockWait, Reliance, Snapshot};
 use quorate_types::Value;
@@ -193,6 +194,11 @@ impl ScanOperator {
         }
         let full =
             !scan.spans.is_empty() && scan.spans.iter().all(|span| span.equal.len() == layout.index.columns.len());
+        let called = match context.env.nesting.calls {
+            Calls::None => None,
+            _ => boxed(|| with_calls_made(&scan.spans, context)).await?,
+        };
+        let spans = elementwise(called.as_ref().unwrap_or(&scan.spans), context.env)?;
         let locks_first = scan.lock.is_some() && self.at_once().is_some() && !scan.is_point;
         if full
             && layout.is_primary
@@ -200,9 +206,8 @@ impl ScanOperator {
             && !locks_first
             && (scan.is_point || !filters_row_by_row(scan, context))
         {
-            return self.get_points(scan, layout, context).await.map(Some);
+            return self.get_points(scan, layout, &spans, context).await.map(Some);
         }
-        let spans = elementwise(&scan.spans, context.env)?;
         self.spans = scan_spans(&layout.index, &spans, scan.reverse, context.env)?.into();
         context.env.facts.state.activity.scanned(scan, self.spans.len(), 0);
         if scan.search.is_some() {
@@ -215,12 +220,17 @@ impl ScanOperator {
         Ok(None)
     }
 
-    async fn get_points(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<Vec<Row>> {
+    async fn get_points(
+        &mut self,
+        scan: &Scan,
+        layout: &ScanLayout,
+        spans: &[IndexSpan],
+        context: &mut Context<'_>,
+    ) -> Result<Vec<Row>> {
         let lock = lock_request(scan.lock);
         // At the other levels, the lock of a missing row spares the transaction a conflict with its insertion.
         let spares_missing = lock.is_some() && matches!(context.txn.isolation(), Isolation::ReadCommitted);
-        let spans = elementwise(&scan.spans, context.env)?;
-        if let [span] = &*spans {
+        if let [span] = spans {
             let Some(key) = point_key(&layout.index, span, context.env)? else { return Ok(Vec::new()) };
             let mark = if spares_missing { Some(context.txn.mark()) } else { None };
             let value = context.get_row(&key, lock, &layout.used).await?;
@@ -233,7 +243,7 @@ impl ScanOperator {
             return Ok(take_row(scan, layout, (&key, &value), context).await?.into_iter().collect());
         }
         let mut keys = Vec::with_capacity(spans.len());
-        for span in spans.iter() {
+        for span in spans {
             keys.extend(point_key(&layout.index, span, context.env)?);
         }
         keys.sort();

@@ -102,7 +102,7 @@ impl Set {
                 return Ok(None);
             };
             match (&tree.step, rule) {
-                (Step::Distinct(Some(on)), _) => self.first_of_each(on, &mut batch, context)?,
+                (Step::Distinct(Some(on)), _) => self.first_of_each(on, &mut batch, context).await?,
                 (_, Some(rule)) => batch = self.passing(rule, batch, context)?,
                 _ => {}
             }
@@ -206,10 +206,10 @@ impl Set {
     }
 
     /// DISTINCT ON: the input is sorted by the expressions.
-    fn first_of_each(&mut self, on: &[Expr], batch: &mut Vec<Row>, context: &Context<'_>) -> Result<()> {
+    async fn first_of_each(&mut self, on: &[Expr], batch: &mut Vec<Row>, context: &mut Context<'_>) -> Result<()> {
         let mut kept = Vec::new();
         for row in batch.drain(..) {
-            let values = context.env.eval_all(on, &row)?;
+            let values = context.evaluate(on, &row).await?;
             if self.last.as_ref() != Some(&values) {
                 self.last = Some(values);
                 kept.push(row);

@@ -81,8 +81,7 @@ async fn sort(mut input: Operator, keys: &[SortKey], limit: usize, context: &mut
     while let Some(batch) = input.next(context).await? {
         let mut batch = batch.into_iter();
         while let Some(row) = batch.next() {
-            interrupt::turn(1).await?;
-            let values = key_values(keys, &row, context)?;
+            let values = key_values(keys, &row, context).await?;
             memory.charge(values.iter().chain(&row), SORTED)?;
             rows.push((values, row));
             if rows.len() > limit.saturating_mul(2) && (rows.len() > BATCH || memory.must_spill()) {
@@ -119,8 +118,7 @@ async fn on_disk(
     let mut next = Some(batch);
     while let Some(batch) = next {
         for row in batch {
-            interrupt::turn(1).await?;
-            sorter.push_ordered(keys, &key_values(keys, &row, context)?, &row)?;
+            sorter.push_ordered(keys, &key_values(keys, &row, context).await?, &row)?;
             sorter.make_room().await?;
         }
         next = input.next(context).await?;
@@ -128,8 +126,13 @@ async fn on_disk(
     sorter.finish().await
 }
 
-fn key_values(keys: &[SortKey], row: &[Value], context: &Context<'_>) -> Result<Vec<Value>> {
-    keys.iter().map(|key| context.env.eval(&key.expr, row)).collect()
+/// The values by which a row is sorted.
+pub(super) async fn key_values(keys: &[SortKey], row: &[Value], context: &mut Context<'_>) -> Result<Vec<Value>> {
+    let mut values = Vec::with_capacity(keys.len());
+    for key in keys {
+        values.push(context.value(&key.expr, row).await?);
+    }
+    Ok(values)
 }
 
 /// The list in the order of `keys`; what is equal stays as it was. Gives way in between, however long the list is.

@@ -7,7 +7,6 @@ use super::join::{Matched, Pairing};
 use quorate_planner::plan::{Expr, JoinKind};
 use quorate_types::Value;
 use quorate_types::error::Result;
-use quorate_types::interrupt;
 
 const PURPOSE: &str = "a hash join";
 /// The place of the first right row, behind all left ones: those without a partner come out last.
@@ -32,8 +31,7 @@ impl Side {
     pub async fn push(&mut self, rows: Vec<Row>, keys: &[Expr], context: &mut Context<'_>) -> Result<()> {
         let apart = [Value::Null, Value::Bool(self.next_place >= RIGHT_PLACES)];
         for row in rows {
-            interrupt::turn(1).await?;
-            let values = context.env.eval_all(keys, &row)?;
+            let values = context.evaluate(keys, &row).await?;
             let key = if values.iter().any(Value::is_null) { &apart[..] } else { &values[..] };
             self.sorter.push(&[key], self.next_place, &[&row[..]])?;
             self.sorter.make_room().await?;

@@ -1,11 +1,12 @@
 //! Many short spans of one scan, as of `IN` on an index, read with one request for each range.
 //!
-//! A page takes the spans in their order up to the first one that is cut short. The answers behind that are dropped, since
-//! the transaction may write before the next page; the next batch is sized by what this one has used.
+//! A page takes the spans in their order up to the first one that is cut short. The answers behind that are dropped;
+//! the next batch is sized by what this one has used.
 
 use super::super::Context;
 use super::BATCH;
 use super::batching::is_unanswered;
+use quorate_planner::plan::{Bound, Expr, IndexSpan};
 use quorate_storage::Span;
 use quorate_txn::{Columns, Page, Scan};
 use quorate_types::error::Result;
@@ -36,4 +37,27 @@ pub async fn read_spans(
     let has_room = taken == scans.len() && whole.resume.is_none() && whole.pairs.len() < entries;
     *width = if has_room { (taken * 4).min(BATCH) } else { taken };
     Ok(whole)
+}
+
+/// The spans with the values of those bounds that call routines; `None` if none does.
+pub async fn with_calls_made(spans: &[IndexSpan], context: &mut Context<'_>) -> Result<Option<Vec<IndexSpan>>> {
+    let calls = |span: &IndexSpan| {
+        span.equal.iter().chain(span.lower.value()).chain(span.upper.value()).any(Expr::calls_routine)
+    };
+    if !spans.iter().any(calls) {
+        return Ok(None);
+    }
+    let mut spans = spans.to_vec();
+    for IndexSpan { equal, lower, upper, .. } in &mut spans {
+        let mut values = Vec::from_iter(equal);
+        for bound in [lower, upper] {
+            if let Bound::Inclusive(value) | Bound::Exclusive(value) = bound {
+                values.push(value);
+            }
+        }
+        for value in values {
+            *value = Expr::literal(context.value(value, &[]).await?, value.ty().clone());
+        }
+    }
+    Ok(Some(spans))
 }

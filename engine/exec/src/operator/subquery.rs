@@ -139,7 +139,7 @@ impl Subquery {
                 at += 1;
             }
             let Some(batching) = context.env.batching.as_mut().filter(|_| results.contains(&None)) else { break };
-            if !batching.send(context.txn).await? {
+            if !batching.send(&mut context.txn.reader(context.env.snapshot)).await? {
                 results.truncate(results.len().div_ceil(4));
                 self.width = results.len();
             }

@@ -54,12 +54,8 @@ pub fn values<'a>(context: &'a mut Context<'_>, exprs: &'a [Expr], row: &'a [Val
     })
 }
 
-/// Whether `condition` holds for `row`.
-pub fn holds<'a>(context: &'a mut Context<'_>, condition: &'a Expr, row: &'a [Value]) -> BoxFuture<'a, Result<bool>> {
-    Box::pin(async move { Ok(value(context, condition, row).await?.is_true()) })
-}
-
-fn value<'a>(context: &'a mut Context<'_>, expr: &'a Expr, row: &'a [Value]) -> Deeper<'a, Result<Value>> {
+/// The value of `expr` over `row`.
+pub fn value<'a>(context: &'a mut Context<'_>, expr: &'a Expr, row: &'a [Value]) -> Deeper<'a, Result<Value>> {
     deeper(move || async move {
         if is_walked(expr) && expr.calls_routine() {
             return walk(context, expr, row).await;
@@ -84,10 +80,7 @@ fn value<'a>(context: &'a mut Context<'_>, expr: &'a Expr, row: &'a [Value]) -> 
             }
         }
         if result.is_ok() {
-            result = context
-                .evaluate_now(std::slice::from_ref(expr), row)
-                .await
-                .map(|mut row| row.pop().unwrap_or_default());
+            result = context.compute(|env| env.operands.around(|| env.eval(expr, row))).await;
         }
         context.env.nesting.awaited.truncate(known);
         result
@@ -96,7 +89,16 @@ fn value<'a>(context: &'a mut Context<'_>, expr: &'a Expr, row: &'a [Value]) -> 
 
 fn is_walked(expr: &Expr) -> bool {
     use Expr as E;
-    matches!(expr, E::Routine { .. } | E::And(_) | E::Or(_) | E::Case { .. } | E::Coalesce { .. } | E::Share { .. })
+    matches!(
+        expr,
+        E::Routine { .. }
+            | E::And(_)
+            | E::Or(_)
+            | E::Case { .. }
+            | E::Coalesce { .. }
+            | E::Share { .. }
+            | E::Checked { .. }
+    )
 }
 
 /// The outermost parts below `expr` that are walked and call a routine.
@@ -161,6 +163,10 @@ async fn walk(context: &mut Context<'_>, expr: &Expr, row: &[Value]) -> Result<V
             let result = value(context, body, row).await;
             context.env.shared.get_mut().pop();
             result
+        }
+        Expr::Checked { input, rules, .. } => {
+            let found = value(context, input, row).await?;
+            context.check_value(&found, rules).await.map(|()| found)
         }
         _ => Err(quorate_types::error::Error::internal("this expression is not walked")),
     }

@@ -45,7 +45,7 @@ fn check_statements(env: &Env, instance: &Instance) -> Result<()> {
             planned => planned?,
         };
         let is_ddl = matches!(&planned.work, super::statement::Work::Program(it) if matches!(it.program.plan.body, PlanBody::Ddl(_)));
-        if is_ddl || planned.writes() == Some("SET") {
+        if is_ddl || planned.changes() == Some("SET") {
             // The statements behind it may depend on it.
             return Ok(());
         }

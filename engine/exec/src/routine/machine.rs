@@ -308,15 +308,13 @@ impl Machine<'_, '_> {
         savepoint.checkpoint.restore(&env.facts);
         let effects = env.effects.get_mut();
         (effects.nested.settings, effects.nested.catalog, effects.nested.temporary) = savepoint.changed;
-        effects.settings = None;
+        (effects.settings, effects.wanted_call, effects.wanted_sequence) = (None, None, None);
         effects.forget_answers();
         env.shared.get_mut().clear();
         if let (Some(txn), Some(mark)) = (&mut self.host.txn, savepoint.mark) {
             env.facts.state.keeper.give_up_since(savepoint.claims);
-            let frozen = txn.frozen();
             txn.rollback_to(mark);
             txn.unlock_since(mark).await;
-            txn.read_frozen(frozen.as_ref());
         }
         nesting::follow(env)
     }

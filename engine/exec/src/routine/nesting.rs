@@ -32,8 +32,6 @@ impl Calls {
     pub fn of(plan: &Plan) -> Calls {
         let call = |need: &Need| if let Need::Call { is_volatile } = need { Some(*is_volatile) } else { None };
         match plan.needs.iter().filter_map(call).max() {
-            // DDL and CHECK evaluate expressions of the catalog that are not part of their plans.
-            None if matches!(plan.body, PlanBody::Ddl(_) | PlanBody::Nothing) => Calls::Stable,
             None => Calls::None,
             Some(false) => Calls::Stable,
             Some(true) => Calls::Volatile,

@@ -3,7 +3,7 @@
 use super::assign::{fields_of, is_row};
 use super::check::check_result;
 use super::machine::Machine;
-use super::nesting;
+use super::nesting::{self, Calls};
 use super::statement::{self, Done, Planned, Work};
 use crate::kept::Kept;
 use crate::{Context, Env, Facts, Row};
@@ -115,8 +115,15 @@ impl Machine<'_, '_> {
             return self.env.eval_all(exprs, &[]);
         };
         let (client, program) = (self.host.client, &*compiled.program);
+        let own = self.env.snapshot;
+        if own.is_none() && program.calls != Calls::None {
+            statement::catch_up(txn, self.env).await?;
+            self.env.snapshot = Some(txn.snapshot());
+        }
         let mut context = Context { txn, client, env: self.env, ctes: &mut Vec::new(), program };
-        let values = context.evaluate(exprs, &[]).await?;
+        let values = context.evaluate(exprs, &[]).await;
+        self.env.snapshot = own;
+        let values = values?;
         nesting::follow(self.env).map(|()| values)
     }
 
@@ -136,7 +143,8 @@ impl Machine<'_, '_> {
 
     async fn execute(&mut self, planned: &Planned, params: Vec<Value>, most: usize) -> Result<Done> {
         self.may_go_on()?;
-        if let Some(verb) = planned.writes().filter(|_| self.instance.call.routine.volatility != Volatility::Volatile) {
+        if let Some(verb) = planned.changes().filter(|_| self.instance.call.routine.volatility != Volatility::Volatile)
+        {
             return Err(Error::unsupported(
                 format!("{verb} is not allowed in a non-volatile function"),
                 "Declare it VOLATILE.",
@@ -217,7 +225,7 @@ impl Machine<'_, '_> {
         let (planned, mut done) = self.query(source, most).await?;
         let (is_static, tag) = (matches!(source, Source::Static(_)), counted_tag(&planned));
         self.frame.row_count =
-            if tag.is_some() || planned.row.is_none() && planned.writes().is_some() { done.count } else { 0 };
+            if tag.is_some() || planned.row.is_none() && planned.changes().is_some() { done.count } else { 0 };
         if is_static && tag.is_some() || matches!(usage, Usage::Append) {
             self.set_found(done.count > 0);
         }

@@ -65,6 +65,8 @@ pub struct Derived {
     pub operator_memory: usize,
     /// `column_batch_rows`; 0 runs everything in rows.
     pub column_batch_rows: usize,
+    /// `scan_page_rows`; the greatest number if it is 0.
+    pub scan_page_rows: usize,
     /// Bytes that the session may spill.
     pub temp_file_limit: Option<usize>,
     /// `txn_token`
@@ -139,6 +141,7 @@ impl Settings {
                 refuses_policies: false,
                 operator_memory: 0,
                 column_batch_rows: crate::column::BATCH_ROWS,
+                scan_page_rows: usize::MAX,
                 temp_file_limit: None,
                 txn_token: false,
                 search_path: vec!["$user".into(), "public".into()],
@@ -329,6 +332,9 @@ impl Settings {
             "row_security" => self.derived.refuses_policies = value == "off",
             "session_replication_role" => self.derived.is_replica = value == "replica",
             "column_batch_rows" => self.derived.column_batch_rows = value.parse().unwrap_or(0),
+            "scan_page_rows" => {
+                self.derived.scan_page_rows = value.parse().ok().filter(|rows| *rows > 0).unwrap_or(usize::MAX)
+            }
             "operator_memory" => self.derived.operator_memory = bytes(&value).unwrap_or(0),
             "temp_file_limit" => self.derived.temp_file_limit = bytes(&value),
             "txn_token" => self.derived.txn_token = value == "on",

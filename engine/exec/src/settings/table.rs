@@ -403,6 +403,12 @@ pub const DEFINITIONS: &[Definition] = &[
     real("recursive_worktable_factor", "10", (0.001, 1e6), "Sets the expected size of recursive queries."),
     define("role", "none", Kind::Role, "Sets the current role."),
     define("row_security", "on", Kind::Bool, "Off: a statement that policies would affect fails instead."),
+    int(
+        "scan_page_rows",
+        "0",
+        (0, MAX),
+        "Unless it is 0, scans read and statements change at most so many rows at a time.",
+    ),
     define("search_path", "\"$user\", public", Kind::Text, "Sets the schema search order for unqualified names."),
     real("seq_page_cost", "1", (0.0, f64::MAX), "Sets the cost of a sequentially fetched page."),
     report("server_encoding", "UTF8", Kind::Fixed, "Shows the server (database) character set encoding."),

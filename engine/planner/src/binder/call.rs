@@ -241,7 +241,10 @@ impl Binder<'_> {
             let message = format!("aggregate functions are not allowed in {clause}");
             return self.fail(SqlState::GROUPING_ERROR, message, span);
         };
-        if let Some((col, _)) = aggregates.iter().find(|(_, known)| *known == bound) {
+        // Each call has its own volatile arguments, but a sort key means the column that it repeats.
+        let is_own =
+            bound.args.iter().any(Expr::has_effects) && matches!(self.levels[home].clause, "SELECT" | "HAVING");
+        if let Some((col, _)) = aggregates.iter().find(|(_, known)| !is_own && *known == bound) {
             return Ok(col.expr());
         }
         let col = self.new_col(Derivation::of(&bound.args).carried_by(&bound.ty));

@@ -74,6 +74,7 @@ impl Binder<'_> {
                 span,
             );
         }
+        let bound = if bound.has_effects() { self.subquery_of(bound) } else { bound };
         if !by_value {
             return self.assign(bound, ty, offset);
         }

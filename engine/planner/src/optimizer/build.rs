@@ -78,6 +78,8 @@ pub(super) struct Planner {
     /// How often each is named.
     pub(super) cte_uses: Vec<usize>,
     pub(super) cte_nodes: Vec<Option<Node>>,
+    /// The relation that is being rewritten may run more than once.
+    pub(super) is_repeated: bool,
     pub(super) estimator: Estimator,
     pub(super) fired: RuleSet,
     /// While a filter is planned of whose rows only the first are read: the rows that it will see.
@@ -102,6 +104,7 @@ impl Planner {
             cte_rewritten: BTreeSet::new(),
             cte_uses: Vec::new(),
             cte_nodes,
+            is_repeated: false,
             estimator: Estimator::default(),
             fired: RuleSet::default(),
             rows_filtered: None,
@@ -282,7 +285,14 @@ impl Planner {
                 self.filter(built, conjuncts)
             }
             Rel::Function { function, args, ordinality, columns } => {
-                let (arguments, args) = self.lifted_without_input(args)?;
+                let (arguments, mut args) = self.lifted_without_input(args)?;
+                // As in PostgreSQL, a function that reads no outer row is called once, however often its rows are read.
+                let is_outer = |arg: &Expr| arg.any(&mut |part| matches!(part, Expr::Outer { .. }));
+                if !self.outer.is_empty() && !args.iter().any(is_outer) {
+                    for arg in args.iter_mut().filter(|arg| arg.has_effects()) {
+                        *arg = self.init_value(arg.clone());
+                    }
+                }
                 let kind = NodeKind::FunctionScan { function, args, ordinality };
                 let rows = if matches!(function, TableFunction::Scalar { .. }) { 1.0 } else { cost::FUNCTION_ROWS };
                 let built = match arguments {

@@ -48,10 +48,15 @@ impl Planner {
             return expr.children_mut(&mut |child| self.take_constants(child));
         }
         self.fire(Rule::ConstantsOnce);
-        let ty = expr.declared_ty().clone();
-        let value = std::mem::replace(expr, Expr::Init { index: self.init.len(), ty: ty.clone() });
+        *expr = self.init_value(std::mem::replace(expr, Expr::bool(true)));
+    }
+
+    /// The value of an expression that reads no row, computed by a new init plan.
+    pub(super) fn init_value(&mut self, value: Expr) -> Expr {
+        let ty = value.declared_ty().clone();
         let node = Node { kind: NodeKind::Values { rows: vec![vec![value]] }, types: vec![ty.clone()], rows: 1.0 };
-        self.init.push(InitPlan { kind: ApplyKind::Scalar, node, ty });
+        self.init.push(InitPlan { kind: ApplyKind::Scalar, node, ty: ty.clone() });
+        Expr::Init { index: self.init.len() - 1, ty }
     }
 }
 

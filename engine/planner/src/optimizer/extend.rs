@@ -3,7 +3,7 @@
 use super::build::{Built, Planner, Want, has_subquery};
 use super::cost;
 use super::limit::first_rows;
-use crate::plan::logical::{Col, ColId, Rel, columns_of};
+use crate::plan::logical::{Col, ColId, Rel, columns_of, subqueries_of};
 use crate::plan::{Expr, Node, NodeKind, TableFunction};
 use quorate_types::error::Result;
 use quorate_types::meter;
@@ -26,7 +26,7 @@ impl Planner {
         }
         let used = Want::columns(want.columns.clone()).and_exprs(&here).columns;
         // A volatile expression runs even if its value is not read.
-        let is_needed = |(col, expr): &(Col, Expr)| used.contains(&col.id) || expr.has_effects();
+        let is_needed = |(col, expr): &(Col, Expr)| used.contains(&col.id) || has_effects(expr);
         let columns: Vec<(Col, Expr)> = columns.into_iter().filter(is_needed).collect();
         let mut below = Want {
             columns: used.iter().filter(|id| !own.contains(id)).copied().collect(),
@@ -114,6 +114,13 @@ impl Planner {
         let kind = NodeKind::ProjectSet { input: Box::new(built.node), functions: slotted };
         self.filter(Built { node: Node { kind, types, rows }, layout, order: built.order }, here)
     }
+}
+
+/// As [`Expr::has_effects`], with its subqueries.
+fn has_effects(expr: &Expr) -> bool {
+    let mut found = expr.has_effects();
+    subqueries_of(expr, &mut |subquery| found = found || subquery.query.rel.has_effects());
+    found
 }
 
 /// The column that a computed column is a copy of; the column itself if it is none.

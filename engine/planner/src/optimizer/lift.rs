@@ -159,12 +159,6 @@ impl Planner {
             SubqueryKind::Array => ApplyKind::Array,
             SubqueryKind::Quantified { mut left, op, all } => {
                 left.iter_mut().try_for_each(|expr| self.lift_under(expr, guard, rows.as_deref_mut()))?;
-                // An Apply cannot wait for a routine.
-                if let Some(built) = rows.as_deref_mut() {
-                    left.iter_mut()
-                        .filter(|expr| expr.calls_routine())
-                        .try_for_each(|expr| self.make_column(expr, guard, built))?;
-                }
                 let layout = rows.as_deref().map_or(&[][..], |built| &built.layout);
                 ApplyKind::Quantified { left: self.all_slots(left, layout)?, op, all }
             }

@@ -29,6 +29,7 @@ impl Planner {
     ) -> Result<Built> {
         let is_fence = limit.is_none() && offset.is_none();
         let (limit, offset) = (self.lifted_without_columns(limit)?, self.lifted_without_columns(offset)?);
+        let (offset, limit) = (offset.map(|count| self.count_once(count)), limit.map(|count| self.count_once(count)));
         let most = match is_fence {
             true => want.limit.clone().filter(|_| conjuncts.is_empty() && want.order.is_empty()),
             // Rows that equal the last one are not known before.
@@ -73,6 +74,20 @@ impl Planner {
         let built = Built { node: Node { kind, types, rows }, layout: built.layout, order: built.order };
         self.filter(built, conjuncts)
     }
+
+    /// A count that only the limit itself could compute becomes an init plan, so that scans and sorts below can use it too. In a
+    /// subquery that runs for each row it stays.
+    fn count_once(&mut self, count: Expr) -> Expr {
+        if is_repeatable(&count) || !self.outer.is_empty() {
+            return count;
+        }
+        self.init_value(count)
+    }
+}
+
+/// Whether any operator may compute a count for itself.
+fn is_repeatable(count: &Expr) -> bool {
+    !count.is_volatile() && !count.calls_routine()
 }
 
 /// Puts LIMIT and OFFSET between the index that `node` reads and the fetch of its rows, if there is nothing but projections.
@@ -137,12 +152,12 @@ pub(super) fn first_rows(mut built: Built, want: &Want, rows: Option<f64>) -> Bu
 
 /// The rows that LIMIT and OFFSET together read at most.
 fn most(limit: &Option<Expr>, offset: &Option<Expr>) -> Option<Expr> {
-    let limit = limit.clone()?;
+    let limit = limit.clone().filter(is_repeatable)?;
     let Some(offset) = offset.clone() else { return Some(limit) };
     let number = |number: i64| Expr::literal(Value::Int8(number), Type::Int8);
     match (limit.as_literal().and_then(Value::as_i64), offset.as_literal().and_then(Value::as_i64)) {
         (Some(limit), Some(offset)) => Some(number(limit.saturating_add(offset.max(0)))),
-        _ if offset.is_volatile() => None,
+        _ if !is_repeatable(&offset) => None,
         // Their sum, or the greatest bigint if that is less; LEAST leaves out a limit that is NULL.
         _ => {
             let binary =

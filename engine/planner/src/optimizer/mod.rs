@@ -135,7 +135,7 @@ impl Planner {
                     && let Some(query) = self.cte_queries[cte.0].take()
                 {
                     self.outer.push(outside);
-                    self.cte_nodes[cte.0] = Some(self.plan(query)?);
+                    self.cte_nodes[cte.0] = Some(self.repeated_if(true, |planner| planner.plan(query))?);
                     self.outer.pop();
                 }
                 self.plan_check_options(&mut insert.rules)?;

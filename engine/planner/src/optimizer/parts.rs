@@ -1,21 +1,29 @@
 //! Statements whose WITH queries change rows.
 //!
-//! As in PostgreSQL, the changes whose rows are read come before the main statement, and the others after it, the last first.
+//! As in PostgreSQL, a change whose rows are read comes before its reader, and the others after the main statement, the last first.
 
 use super::build::Planner;
 use crate::plan::bound::Bound;
+use crate::plan::logical::{Query, Rel};
 use crate::plan::{CteId, Needs, Part, Plan};
 use quorate_types::error::Result;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 impl Planner {
     pub(super) fn parts(&mut self, main: Bound, changes: Vec<(usize, Bound)>) -> Result<Vec<Part>> {
         changes.iter().for_each(|(index, _)| self.cte_queries[*index] = None);
-        let changes = changes.into_iter().map(|(index, bound)| (Some(CteId(index)), bound));
-        let (read, unread): (Vec<_>, Vec<_>) =
-            changes.partition(|(cte, _)| cte.is_some_and(|cte| self.cte_uses[cte.0] > 0));
-        let mut parts = Vec::with_capacity(read.len() + 1 + unread.len());
-        for (cte, bound) in read.into_iter().chain([(None, main)]).chain(unread.into_iter().rev()) {
+        let (mut waiting, mut seen): (BTreeMap<usize, Bound>, _) = (changes.into_iter().collect(), BTreeSet::new());
+        let (mut ordered, mut next) = (Vec::with_capacity(waiting.len() + 1), Some((None, main)));
+        while let Some((cte, bound)) = next {
+            // A change reads only those that were bound before it.
+            let read = self.ctes_read(&bound, &waiting, &mut seen);
+            ordered.extend(read.into_iter().filter_map(|index| Some((Some(CteId(index)), waiting.remove(&index)?))));
+            ordered.push((cte, bound));
+            next = waiting.pop_last().map(|(index, bound)| (Some(CteId(index)), bound));
+        }
+        let mut parts = Vec::with_capacity(ordered.len());
+        for (cte, bound) in ordered {
             let plan = Plan {
                 wants_values: false,
                 choices: Arc::default(),
@@ -33,4 +41,33 @@ impl Planner {
         }
         Ok(parts)
     }
+
+    /// The WITH queries that a part reads, itself or through others, but for those that were `seen` before.
+    fn ctes_read(&self, part: &Bound, changes: &BTreeMap<usize, Bound>, seen: &mut BTreeSet<usize>) -> BTreeSet<usize> {
+        let (mut read, mut named) = (BTreeSet::new(), Vec::new());
+        add_named_by(part, &mut named);
+        while let Some(index) = named.pop() {
+            if seen.insert(index) {
+                read.insert(index);
+                changes.get(&index).into_iter().for_each(|change| add_named_by(change, &mut named));
+                self.cte_queries[index].iter().for_each(|query| add_named(query, &mut named));
+            }
+        }
+        read
+    }
+}
+
+fn add_named_by(part: &Bound, named: &mut Vec<usize>) {
+    part.queries(&mut |query| add_named(query, named));
+    if let Bound::Insert(insert, _) = part {
+        named.extend(insert.on_conflict.as_ref().and_then(|it| Some(it.update.as_ref()?.query.as_ref()?.0.0)));
+    }
+}
+
+fn add_named(query: &Query, named: &mut Vec<usize>) {
+    query.rel.walk(&mut |rel| {
+        if let Rel::Cte { index, .. } = rel {
+            named.push(*index);
+        }
+    });
 }

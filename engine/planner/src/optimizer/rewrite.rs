@@ -1,8 +1,9 @@
 //! Rewrites of logical trees that make better plans possible.
 //!
-//! * A WITH query that is used once becomes part of the query (unless rows are changed by calls in it).
+//! * A WITH query that is used once becomes part of the query (unless it must run once, in a place that runs often).
 //! * A condition `EXISTS (...)` or `x IN (SELECT ...)` becomes a semi join, `NOT EXISTS` an anti join, when the
 //!   subquery's references to the outside are conditions of its own WHERE. So does `NOT IN`, if neither side has NULLs.
+//!   A volatile expression that belongs to each outer row keeps the subquery as it is.
 //! * LEFT JOIN becomes INNER where a condition above fails for rows without partner.
 
 use super::build::Planner;
@@ -94,16 +95,20 @@ impl Planner {
                     call.args.iter_mut().chain(&mut call.filter).for_each(|expr| self.replace_expr(expr));
                 }
             }
-            Rel::Join { left, right, on, .. } => {
+            Rel::Join { left, right, on, lateral, .. } => {
                 self.replace(left);
-                self.replace(right);
+                self.repeated_if(*lateral, |planner| planner.replace(right));
                 self.replace_expr(on);
                 fold_condition(on);
                 *on = self.with_derived(std::mem::replace(on, Expr::bool(true)));
             }
-            Rel::SetOp { left, right, .. } | Rel::Recursive { start: left, step: right, .. } => {
+            Rel::SetOp { left, right, .. } => {
                 self.replace(&mut left.rel);
                 self.replace(&mut right.rel);
+            }
+            Rel::Recursive { start, step, .. } => {
+                self.replace(&mut start.rel);
+                self.repeated_if(true, |planner| planner.replace(&mut step.rel));
             }
             Rel::Values { rows, .. } => {
                 rows.iter_mut().flatten().for_each(|expr| self.replace_expr(expr));
@@ -159,6 +164,15 @@ impl Planner {
         }
     }
 
+    /// Rewrites a part of the query that, if `is_repeated`, runs for each row or round of the part around it.
+    pub(super) fn repeated_if<T>(&mut self, is_repeated: bool, rewrite: impl FnOnce(&mut Planner) -> T) -> T {
+        let before = self.is_repeated;
+        self.is_repeated |= is_repeated;
+        let rewritten = rewrite(self);
+        self.is_repeated = before;
+        rewritten
+    }
+
     fn replace(&mut self, rel: &mut Rel) {
         let taken = std::mem::replace(rel, nothing());
         *rel = self.rewritten(taken);
@@ -167,8 +181,8 @@ impl Planner {
     fn replace_expr(&mut self, expr: &mut Expr) {
         expr.transform(&mut |part| {
             if let Expr::Subquery(subquery) = part {
-                let taken = std::mem::replace(&mut subquery.query.rel, nothing());
-                subquery.query.rel = self.rewritten(taken);
+                let is_correlated = !self.cte_uses.is_empty() && !subquery.query.free().is_empty();
+                self.repeated_if(is_correlated, |planner| planner.replace(&mut subquery.query.rel));
                 if let SubqueryKind::Quantified { left, .. } = &mut subquery.kind {
                     left.iter_mut().for_each(|left| self.replace_expr(left));
                 }
@@ -185,12 +199,14 @@ impl Planner {
     /// A WITH query used once stands where it is used.
     fn inlined(&mut self, index: usize, name: String, columns: Vec<Col>) -> Rel {
         let once = self.cte_uses.get(index) == Some(&1);
+        let may_move =
+            |query: &Option<Query>| self.options.optimizer && !(self.is_repeated && query.iter().any(runs_once));
         let taken = match self.cte_queries.get_mut(index) {
-            Some(query) if once && (self.options.optimizer || is_correlated(query)) => query.take(),
+            Some(query) if once && (may_move(query) || is_correlated(query)) => query.take(),
             _ => None,
         };
         let Some(query) = taken else {
-            // Used more than once: rewritten where it stands, at the first use.
+            // Its rows are kept: it is rewritten where it stands, at the first use.
             if self.cte_rewritten.insert(index)
                 && let Some(mut query) = self.cte_queries.get_mut(index).and_then(Option::take)
             {
@@ -223,6 +239,13 @@ impl Planner {
 fn renamed(query: Query, columns: Vec<Col>) -> Rel {
     let columns = columns.into_iter().zip(query.columns).map(|(col, from)| (col, from.expr())).collect();
     Rel::Extend { input: Box::new(query.rel), columns }
+}
+
+/// Whether a WITH query is MATERIALIZED, volatile, or locks rows.
+fn runs_once(query: &Query) -> bool {
+    let mut found = matches!(query.rel, Rel::Limit { limit: None, offset: None, .. });
+    query.rel.walk(&mut |rel| found |= matches!(rel, Rel::Table { lock: Some(_), .. }));
+    found
 }
 
 fn is_correlated(query: &Option<Query>) -> bool {
@@ -325,8 +348,13 @@ fn restore(kind: SubqueryKind, query: Query, ty: Type) -> Expr {
 /// The right side and condition of a semi or anti join, if all references to the outside are in the top conditions.
 fn join_of(query: Query, mut on: Vec<Expr>, kind: JoinKind) -> Result<SemiJoin, Query> {
     // A join would read all rows of an EXISTS that is the same for every outer row; the first decides it.
-    let is_constant = on.is_empty() && query.free().is_empty();
-    if is_constant || !is_joinable(&query) || on.iter().any(super::build::has_subquery) {
+    let is_correlated = !query.free().is_empty();
+    let has_effects = on.iter().any(Expr::has_effects) || is_correlated && query.rel.has_effects();
+    if on.is_empty() && !is_correlated
+        || has_effects
+        || !is_joinable(&query)
+        || on.iter().any(super::build::has_subquery)
+    {
         return Err(query);
     }
     let (rel, pulled) = pull_conditions(query.rel);

@@ -17,6 +17,22 @@ pub enum ValueRule {
     Field(usize, Vec<ValueRule>),
 }
 
+impl ValueRule {
+    /// The condition of a CHECK.
+    pub fn condition(&self) -> Option<&Expr> {
+        if let ValueRule::Check { condition, .. } = self { Some(condition) } else { None }
+    }
+
+    /// As [`Expr::calls_routine`].
+    pub(super) fn calls_routine(&self) -> bool {
+        match self {
+            ValueRule::NotNull(_) => false,
+            ValueRule::Check { condition, .. } => condition.calls_routine(),
+            ValueRule::Elements(rules) | ValueRule::Field(_, rules) => rules.iter().any(ValueRule::calls_routine),
+        }
+    }
+}
+
 /// CREATE or ALTER of a type.
 #[derive(Clone, Debug)]
 pub struct TypeChange {

@@ -355,13 +355,23 @@ impl Rel {
 
     /// Whether a function is called here or below whose value may be another one each time.
     pub fn is_volatile(&self) -> bool {
+        self.any_expr(Expr::is_volatile)
+    }
+
+    /// As [`Expr::has_effects`], of any expression here, below, or in a subquery.
+    pub fn has_effects(&self) -> bool {
+        self.any_expr(Expr::has_effects)
+    }
+
+    fn any_expr(&self, test: fn(&Expr) -> bool) -> bool {
         let mut found = false;
-        self.own_exprs(&mut |expr| {
-            found = found
-                || expr.is_volatile()
-                || expr.any(&mut |part| matches!(part, Expr::Subquery(subquery) if subquery.query.rel.is_volatile()));
-        });
-        self.inputs(&mut |input| found = found || input.is_volatile());
+        let mut look = |expr: &Expr| {
+            found = found || test(expr);
+            subqueries_of(expr, &mut |subquery| {
+                found |= matches!(&subquery.kind, SubqueryKind::Quantified { left, .. } if left.iter().any(test));
+            });
+        };
+        self.walk(&mut |rel| rel.own_exprs(&mut look));
         found
     }
 

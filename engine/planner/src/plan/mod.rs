@@ -98,6 +98,23 @@ pub struct Plan {
     pub choices: Arc<choices::Choices>,
 }
 
+impl Plan {
+    /// Its name in errors, if it changes rows or definitions.
+    pub fn writes(&self) -> Option<&'static str> {
+        match &self.body {
+            PlanBody::Insert(_) => Some("INSERT"),
+            PlanBody::Update(_) => Some("UPDATE"),
+            PlanBody::Delete(_) => Some("DELETE"),
+            PlanBody::Merge(_) => Some("MERGE"),
+            PlanBody::With(parts) => parts.iter().find_map(|part| part.plan.writes()),
+            PlanBody::Ddl(_) => Some(self.tag),
+            PlanBody::CopyFrom(_) => Some("COPY FROM"),
+            PlanBody::Explain { options, plan } if options.analyze => plan.writes(),
+            _ => None,
+        }
+    }
+}
+
 impl Drop for Plan {
     fn drop(&mut self) {
         let body = std::mem::replace(&mut self.body, PlanBody::Nothing);

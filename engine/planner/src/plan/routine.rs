@@ -76,9 +76,12 @@ impl Expr {
         self.is_volatile() && self.volatility() == Volatility::Volatile
     }
 
-    /// Whether any part is the call of a routine, which may have to wait. Subqueries are not entered.
+    /// Whether any part, or a domain that it checks, calls a routine, which may have to wait. Subqueries are not entered.
     pub fn calls_routine(&self) -> bool {
-        self.any(&mut |part| matches!(part, Expr::Routine { .. }))
+        self.any(&mut |part| match part {
+            Expr::Checked { rules, .. } => rules.iter().any(super::ValueRule::calls_routine),
+            part => matches!(part, Expr::Routine { .. }),
+        })
     }
 }
 

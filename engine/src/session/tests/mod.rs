@@ -25,6 +25,7 @@ mod jobs;
 mod large;
 #[cfg(feature = "icu")]
 mod locale;
+mod locking_routines;
 mod locks;
 mod memory;
 mod monitor;

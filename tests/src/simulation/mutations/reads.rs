@@ -73,4 +73,9 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "keys that were absent at an earlier S are taken for absent at the new one",
         finder: Finder::Test("a_gap_that_is_kept_is_noticed"),
     },
+    Mutation {
+        name: "snapshot-follows-read-id",
+        what: "a scan at READ COMMITTED goes on at the S that a statement inside it has moved to",
+        finder: Finder::Test("a_snapshot_that_follows_the_read_id_is_noticed"),
+    },
 ];

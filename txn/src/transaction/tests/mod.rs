@@ -20,5 +20,6 @@ mod recovery_table;
 mod single;
 mod sizes;
 mod slow;
+mod statements;
 mod token;
 mod world;

@@ -115,7 +115,7 @@ impl ColumnScan {
         match &self.program {
             Some(program) => {
                 context.remark(tree, "Leaseholders Ran", &program.summary);
-                self.pieces = Some(context.txn.reduce(span, program.bytes.clone()).await?);
+                self.pieces = Some(context.reader().reduce(span, program.bytes.clone()).await?);
             }
             None => self.rows.evaluate_by(Evaluation::Gateway(0), Some(span)),
         }

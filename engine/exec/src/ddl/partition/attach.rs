@@ -3,9 +3,9 @@
 use super::super::build::Rows;
 use super::super::writer::Writer;
 use super::{indexes_mut, inherit};
-use crate::Env;
 use crate::dml::{TableLayout, belongs, check_parents_stay};
 use crate::function::shown_stored;
+use crate::{Context, Env};
 use quorate_planner::binder::splits_above;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
@@ -38,7 +38,7 @@ pub async fn attach(
     let partitioning = parent.partitioning.clone().ok_or_else(|| Error::internal("a table has lost its key"))?;
     refuse_place(writer, &parent, &child)?;
     refuse_columns(writer.context.env, &parent, &child, is_new)?;
-    let bound = computed(writer.context.env, &partitioning, bound)?;
+    let bound = computed(writer.context, &partitioning, bound).await?;
     refuse_bound(writer, &partitioning, &child, &bound)?;
     enter(writer, &parent, &child, bound).await?;
     if let Some(leaf) = first_misplaced(writer, child.id).await? {
@@ -121,25 +121,31 @@ fn refuse_columns(env: &Env, parent: &Table, child: &Table, is_new: bool) -> Res
     }
 }
 
-fn computed(env: &Env, parent: &Partitioning, bound: &NewBound) -> Result<PartitionBound> {
-    let end = |datums: &[NewDatum]| {
-        let datum = |datum: &NewDatum| match datum {
-            NewDatum::Extreme { greatest } => Ok(Datum::extreme(*greatest)),
-            NewDatum::Value(expr) => match env.eval(expr, &[])? {
+async fn range_end(context: &mut Context<'_>, parent: &Partitioning, datums: &[NewDatum]) -> Result<Vec<Datum>> {
+    let mut end = Vec::with_capacity(datums.len());
+    for datum in datums {
+        end.push(match datum {
+            NewDatum::Extreme { greatest } => Datum::extreme(*greatest),
+            NewDatum::Value(expr) => match context.value(expr, &[]).await? {
                 value if value.is_null() => {
-                    Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, "cannot specify NULL in range bound"))
+                    return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, "cannot specify NULL in range bound"));
                 }
-                value => Ok(Datum::new(&value, parent)),
+                value => Datum::new(&value, parent),
             },
-        };
-        datums.iter().map(datum).collect::<Result<Vec<Datum>>>()
-    };
+        });
+    }
+    Ok(end)
+}
+
+async fn computed(context: &mut Context<'_>, parent: &Partitioning, bound: &NewBound) -> Result<PartitionBound> {
     Ok(match bound {
         NewBound::Default => PartitionBound::Default,
         NewBound::Hash { modulus, remainder } => PartitionBound::Hash { modulus: *modulus, remainder: *remainder },
-        NewBound::Range(from, to) => PartitionBound::Range(end(from)?, end(to)?),
+        NewBound::Range(from, to) => {
+            PartitionBound::Range(range_end(context, parent, from).await?, range_end(context, parent, to).await?)
+        }
         NewBound::List(exprs) => {
-            let (values, mut seen) = (env.eval_all(exprs, &[])?, BTreeSet::new());
+            let (values, mut seen) = (context.evaluate(exprs, &[]).await?, BTreeSet::new());
             PartitionBound::List(
                 values
                     .iter()

@@ -313,6 +313,11 @@ impl Binder<'_> {
         if !is_condition || !value.calls_routine() || value.volatility() == Volatility::Volatile || value.any(varies) {
             return value;
         }
+        self.subquery_of(value)
+    }
+
+    /// `(SELECT value)`, which runs once if it reads no row.
+    pub(in crate::binder) fn subquery_of(&mut self, value: Expr) -> Expr {
         let (ty, col) = (value.declared_ty().clone(), self.new_col(value.declared_ty().clone()));
         let query =
             Query { rel: Rel::Values { rows: vec![vec![value]], columns: vec![col.clone()] }, columns: vec![col] };

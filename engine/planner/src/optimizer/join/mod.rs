@@ -106,9 +106,8 @@ impl Planner {
         let right_set = right.visible();
         let moves = self.options.optimizer && kind != JoinKind::Full;
         // Above: what reads the left side only may go there, unless left rows are made up (FULL).
-        let (down, above): (Vec<Expr>, Vec<Expr>) = conjuncts
-            .into_iter()
-            .partition(|conjunct| kind != JoinKind::Full && columns_of(conjunct).is_disjoint(&right_set));
+        let (down, above): (Vec<Expr>, Vec<Expr>) =
+            conjuncts.into_iter().partition(|conjunct| kind != JoinKind::Full && belongs_to_left(conjunct, &right_set));
         // In the condition: what reads the right side only restricts it, unless right rows must show (FULL).
         let (mut right_own, on): (Vec<Expr>, Vec<Expr>) = conjuncts_of(on).into_iter().partition(|conjunct| {
             let used = columns_of(conjunct);
@@ -167,7 +166,7 @@ impl Planner {
     ) -> Result<Built> {
         let right_set = right.visible();
         let (down, above): (Vec<Expr>, Vec<Expr>) =
-            conjuncts.into_iter().partition(|conjunct| columns_of(conjunct).is_disjoint(&right_set));
+            conjuncts.into_iter().partition(|conjunct| belongs_to_left(conjunct, &right_set));
         // A subquery in ON sees the row of the right side where that is made, as it sees the left row.
         let (inside, on): (Vec<Expr>, Vec<Expr>) = conjuncts_of(on).into_iter().partition(has_subquery);
         let right = match inside.is_empty() {
@@ -203,6 +202,12 @@ impl Planner {
         let built = self.nested(left, right, kind, on, rows.max(1.0), depends)?;
         self.filter(built, above)
     }
+}
+
+/// Whether a condition above a join may be tested on its left rows. A volatile one that reads no column is meant for each joined row.
+fn belongs_to_left(conjunct: &Expr, right: &BTreeSet<ColId>) -> bool {
+    let read = columns_of(conjunct);
+    read.is_disjoint(right) && !(read.is_empty() && conjunct.has_effects())
 }
 
 /// Whether a condition above a LEFT join fails for the rows without partner.

@@ -1,0 +1,48 @@
+//! At READ COMMITTED, a volatile routine that has waited for a row sees the work of its holder.
+
+use super::{answer, connect, node, run_all};
+use std::time::Duration;
+
+const SETUP: [&str; 6] = [
+    "CREATE TABLE shop (id int PRIMARY KEY); CREATE TABLE bill (number int); CREATE TABLE basket (id int PRIMARY KEY)",
+    "INSERT INTO shop VALUES (1)",
+    "CREATE FUNCTION last(int) RETURNS int LANGUAGE plpgsql STABLE AS 'BEGIN RETURN (SELECT max(number) FROM bill); END'",
+    "CREATE FUNCTION next(i int) RETURNS int LANGUAGE plpgsql AS 'BEGIN PERFORM FROM shop FOR UPDATE; RETURN last(i) + 1; END'",
+    "CREATE FUNCTION fill() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.number := next(0); RETURN NEW; END'",
+    "CREATE TRIGGER fill BEFORE INSERT ON bill FOR EACH ROW WHEN (NEW.number IS NULL) EXECUTE FUNCTION fill()",
+];
+
+/// Statements, and their rows. The holder commits bill 11 and a third basket, which the statements themselves must not see.
+const CASES: [(&str, &str); 3] = [
+    ("SELECT next(0) AS n", "12\n"),
+    ("SELECT next(id) || ' after ' || last(id) AS n FROM basket", "12 after 10\n12 after 10\n"),
+    ("INSERT INTO bill SELECT NULL FROM basket RETURNING number AS n", "12\n13\n"),
+];
+
+#[tokio::test]
+async fn a_routine_catches_up_after_a_lock_and_its_statement_does_not() {
+    let node = node().await;
+    let mut holder = connect(node.gateway(), "postgres").await.unwrap();
+    let mut other = connect(node.gateway(), "postgres").await.unwrap();
+    run_all(&mut holder, &SETUP).await;
+    run_all(&mut other, &["SET default_transaction_isolation = 'read committed'", "SET scan_page_rows = 1"]).await;
+    for (sql, rows) in CASES {
+        let reset =
+            "DELETE FROM bill; DELETE FROM basket; INSERT INTO bill VALUES (10); INSERT INTO basket VALUES (1), (2)";
+        let work = "SELECT FROM shop FOR UPDATE; INSERT INTO bill VALUES (11); INSERT INTO basket VALUES (3)";
+        run_all(&mut holder, &[reset, "BEGIN", work]).await;
+        let mut watcher = connect(node.gateway(), "postgres").await.unwrap();
+        let commit = async {
+            while answer(&mut watcher, "SELECT FROM pg_locks WHERE NOT granted").await.ends_with("SELECT 0\n") {
+                tokio::time::sleep(Duration::from_millis(5)).await;
+            }
+            run_all(&mut holder, &["COMMIT"]).await;
+        };
+        let (answered, ()) = tokio::join!(answer(&mut other, sql), commit);
+        assert!(
+            answered.starts_with(&format!("n\n{rows}")) && answered.lines().count() == rows.lines().count() + 2,
+            "{answered}"
+        );
+    }
+    node.shutdown().await.unwrap();
+}
