@@ -42,6 +42,15 @@ pub(super) struct Locked {
     pub grant: Option<Grant>,
 }
 
+/// Reads at an earlier S that must stay valid.
+#[derive(Debug)]
+pub(super) struct Promised {
+    since: TxnId,
+    reads: ReadSet,
+    /// The spans and the bytes of these reads and of all before them.
+    total: (usize, usize),
+}
+
 /// One attempt of a transaction. Dropping it without commit rolls it back.
 #[derive(Debug, quorate_derive::SendSync)]
 pub struct Transaction {
@@ -77,8 +86,8 @@ pub struct Transaction {
     pub(super) reads: ReadSet,
     /// What must stay valid below SERIALIZABLE, as read at S.
     pub(super) promised: ReadSet,
-    /// The same of earlier statements, each with the S that it had (READ COMMITTED only).
-    pub(super) promised_before: Vec<(TxnId, ReadSet)>,
+    /// The same of earlier statements (READ COMMITTED only).
+    pub(super) promised_before: Vec<Promised>,
     /// Whether anything was read at S, at any level.
     pub(super) has_read: bool,
     /// Ranges that may hold volatile locks of the transaction.
@@ -292,7 +301,7 @@ impl Transaction {
     /// What must stay valid below SERIALIZABLE, each with the S that it was read at.
     pub(super) fn promised_spans(&self) -> Vec<ReadSpan> {
         let mut spans = self.promised.spans(|_| false);
-        for (since, reads) in &self.promised_before {
+        for Promised { since, reads, .. } in &self.promised_before {
             let before = reads.spans(|_| false).into_iter();
             spans.extend(before.map(|read| ReadSpan { since: Some(*since), ..read }));
         }
@@ -304,12 +313,14 @@ impl Transaction {
     pub(super) async fn move_read_id(&mut self, to: TxnId) -> Result<()> {
         let before = std::mem::replace(&mut self.read_id, to);
         self.locks_at_read_id = self.lock_requests;
-        if !self.promised.is_empty() {
-            self.promised_before.push((before, std::mem::take(&mut self.promised)));
+        if self.promised.is_empty() {
+            return Ok(());
         }
-        let all =
-            |count: fn(&ReadSet) -> usize| self.promised_before.iter().map(|(_, reads)| count(reads)).sum::<usize>();
-        if all(ReadSet::len) > MOST_SPANS || all(ReadSet::bytes) > MOST_BYTES {
+        let reads = std::mem::take(&mut self.promised);
+        let (spans, bytes) = self.promised_before.last().map_or((0, 0), |earlier| earlier.total);
+        let total = (spans + reads.len(), bytes + reads.bytes());
+        self.promised_before.push(Promised { since: before, reads, total });
+        if total.0 > MOST_SPANS || total.1 > MOST_BYTES {
             let (spans, at) = (self.promised_spans(), self.read_id);
             if !self.client.coordinator().refresh(self.meta(), spans.clone(), at, at, false).await? {
                 return Err(Error::Retry(RetryReason::ReadConflict));
@@ -317,7 +328,7 @@ impl Transaction {
             let mut all = ReadSet::default();
             spans.into_iter().for_each(|read| all.add_span(read.span, &read.columns));
             all.bound(|_| false, 0);
-            self.promised_before = vec![(at, all)];
+            self.promised_before = vec![Promised { since: at, total: (all.len(), all.bytes()), reads: all }];
         }
         Ok(())
     }

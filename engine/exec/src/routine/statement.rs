@@ -3,7 +3,8 @@
 use super::instance::Validity;
 use super::invocation::Host;
 use super::nesting::{self, Calls};
-use crate::catalog::{closed_table, gates, lock_tables, relied_spans};
+use crate::catalog::store::descriptor_key;
+use crate::catalog::{closed_table, gates, lock_tables, relied_ids, relied_spans};
 use crate::notify::Listen;
 use crate::settings::{Settings, joined};
 use crate::statistics::Evaluator;
@@ -253,6 +254,9 @@ pub(super) async fn run(
         admit(txn, env, compiled).await?;
     }
     let mut run = Run::new(compiled.program.clone(), env.inner(params));
+    if txn.is_changing_catalog() && is_redefined(txn, env, &compiled.program.plan)? {
+        run.env_mut().snapshot = None;
+    }
     env.exchange(run.env_mut());
     let result = match &compiled.program.plan.body {
         PlanBody::Ddl(ddl) => boxed(|| define(&mut run, txn, host.client, ddl, &mut done)).await,
@@ -264,6 +268,17 @@ pub(super) async fn run(
     env.exchange(run.env_mut());
     result?;
     nesting::follow(env).map(|()| done)
+}
+
+/// Whether a table of a stable function's plan has been altered since its snapshot, which lacks the entries of new indexes.
+fn is_redefined(txn: &Transaction, env: &Env, plan: &Plan) -> Result<bool> {
+    let Some(snapshot) = env.snapshot.filter(|snapshot| *snapshot != txn.snapshot()) else { return Ok(false) };
+    for id in relied_ids(plan) {
+        if txn.written_since(&descriptor_key(id), snapshot)?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 async fn run_unplanned(host: &mut Host<'_>, env: &mut Env, work: &Work) -> Result<()> {

@@ -227,6 +227,17 @@ part | total
 SELECT 1
 ROLLBACK
 
+-- A stable function finds its rows through an index that is younger than its statement.
+BEGIN; CREATE FUNCTION add_index() RETURNS int LANGUAGE plpgsql AS 'BEGIN CREATE INDEX ON share (fund, part); RETURN 1; END';
+SELECT total(add_index()); ROLLBACK
+----
+BEGIN
+CREATE FUNCTION
+total
+8
+SELECT 1
+ROLLBACK
+
 -- Cursors, with writes of later statements and of their functions.
 BEGIN; DECLARE c CURSOR FOR SELECT part, total(fund), total_now(fund) FROM share WHERE id < 6 ORDER BY id; SELECT raise_all(); FETCH 1 c;
 SAVEPOINT s; DELETE FROM share WHERE id > 1; FETCH 2 c; ROLLBACK TO s; FETCH ALL c; ROLLBACK
