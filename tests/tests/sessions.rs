@@ -294,3 +294,18 @@ fn a_statement_that_waits_past_a_new_index_does_not_miss_it() {
     };
     assert_eq!(["late-reliance-unchecked", ""].map(|bug| scene(bug, play)), [0, 1]);
 }
+
+#[test]
+fn a_writer_that_has_waited_for_a_new_type_reads_its_literals_anew() {
+    scene("", async |_, mut changer, mut writer| {
+        changer.run("BEGIN; ALTER TABLE t ALTER n TYPE text").await;
+        writer.run(READ_COMMITTED).await;
+        let commit = async {
+            sleep(Duration::from_secs(1)).await;
+            changer.run("COMMIT").await;
+        };
+        tokio::join!(writer.run("INSERT INTO t (n) VALUES ('050')"), commit);
+        writer.run("COMMIT").await;
+        assert_eq!(changer.number("SELECT count(*) FROM t WHERE n = '050'").await, 1);
+    });
+}

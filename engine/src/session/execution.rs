@@ -299,6 +299,7 @@ impl Session {
                 }
                 Err(error) => Err(error),
             },
+            Err(error) if prepared.has_outdated_literals(&error) => return Err(Failed { error, again: false }),
             Err(error) => Err(error),
         };
         let (planned, mut attempted) = match result {

@@ -488,8 +488,20 @@ impl Session {
 
 /// Drivers know it by its routine, and prepare the statement again.
 fn replanned() -> Error {
-    Error::new(SqlState::FEATURE_NOT_SUPPORTED, "cached plan must not change result type")
-        .with_routine("RevalidateCachedQuery")
+    Error::new(SqlState::FEATURE_NOT_SUPPORTED, REPLANNED).with_routine("RevalidateCachedQuery")
+}
+
+const REPLANNED: &str = "cached plan must not change result type";
+
+impl Prepared {
+    /// Whether an error says that the literals of a text have other types by now. Its client has prepared nothing, so the text is
+    /// planned again as it was written.
+    pub(super) fn has_outdated_literals(&self, error: &Error) -> bool {
+        self.literals
+            && self.explains.is_none()
+            && error.is(SqlState::FEATURE_NOT_SUPPORTED)
+            && error.message() == REPLANNED
+    }
 }
 
 /// Whether clients would take one result for the other: values under other names are another result.

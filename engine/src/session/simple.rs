@@ -45,8 +45,13 @@ impl Session {
                 sink.token(&token).await?;
             }
             // A value that does not fit is planned as it was written, so that its error has a place.
-            let execution = Box::pin(self.execute_planned(&prepared, values, ExecuteMode::Autocommit)).await?;
-            return self.send(execution, sink).await;
+            match Box::pin(self.execute_planned(&prepared, values, ExecuteMode::Autocommit)).await {
+                Ok(execution) => return self.send(execution, sink).await,
+                Err(error) if prepared.has_outdated_literals(&error) => {
+                    self.end_left_statement().await?;
+                }
+                Err(error) => return Err(error),
+            }
         }
         let statements = match self.parse(sql) {
             Ok(statements) => statements,

@@ -2,7 +2,7 @@
 //! stay valid under another.
 
 use super::gates::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
-use quorate_planner::catalog::{Descriptor, Index, Table};
+use quorate_planner::catalog::{Descriptor, Index, Table, UserType};
 use quorate_txn::{Compare, DEFINITION, LOCKED, WRITTEN};
 use quorate_types::row::RowCompare;
 
@@ -21,6 +21,9 @@ impl Compare for ValueCompare {
         match (Descriptor::from_bytes(one), Descriptor::from_bytes(other)) {
             (Ok(Descriptor::Table(before)), Ok(Descriptor::Table(after))) => serves(&before, &after),
             (Ok(Descriptor::Sequence(before)), Ok(Descriptor::Sequence(after))) => before.counter() == after.counter(),
+            (Ok(Descriptor::Type(before)), Ok(Descriptor::Type(after))) if columns == [DEFINITION, WRITTEN] => {
+                admits_values_of(&before, &after)
+            }
             // A plan needs only that these exist.
             (Ok(Descriptor::Database(_) | Descriptor::Schema(_)), Ok(_)) => true,
             (Ok(before), Ok(after)) => before == after,
@@ -63,14 +66,18 @@ fn guards_rows(table: &Table, index: &Index) -> bool {
     index.deferral.is_deferrable() || index.ready && (index.unique || finds_children())
 }
 
-/// The lowest gate whose transactions cannot commit after a change of a table, or after its end.
-pub(crate) fn gate_of_change(before: &Table, after: Option<&Table>) -> Option<u8> {
-    match after {
-        Some(after) if serves_locks_of(before, after) => {
-            (!serves_writes_of(&before.without_lists(), &after.without_lists())).then_some(GATE_OF_WRITES)
-        }
-        _ => Some(GATE_OF_ROW_LOCKS),
+/// Whether a type has no constraint now that values were not checked against under `before`.
+pub(crate) fn admits_values_of(before: &UserType, now: &UserType) -> bool {
+    (before.not_null || !now.not_null)
+        && now.checks.iter().all(|check| before.checks.iter().any(|it| it.id == check.id))
+}
+
+/// The lowest gate whose transactions cannot commit after a change of a table.
+pub(crate) fn gate_of_change(before: &Table, after: &Table) -> Option<u8> {
+    if !serves_locks_of(before, after) {
+        return Some(GATE_OF_ROW_LOCKS);
     }
+    (!serves_writes_of(&before.without_lists(), &after.without_lists())).then_some(GATE_OF_WRITES)
 }
 
 fn plain(before: &Table) -> Table {
@@ -128,7 +135,7 @@ mod tests {
         let gate = |change: fn(&mut Table)| {
             let mut changed = table.clone();
             change(&mut changed);
-            gate_of_change(&table, Some(&changed))
+            gate_of_change(&table, &changed)
         };
         assert_eq!(gate(|table| table.indexes.clear()), None);
         assert_eq!(gate(|table| table.indexes[0].id = IndexId(3)), Some(GATE_OF_WRITES));

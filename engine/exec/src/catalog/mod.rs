@@ -15,5 +15,5 @@ pub use gates::{GATE_OF_READS, GATE_OF_ROW_LOCKS, GATE_OF_WRITES, gates};
 pub use relied::{closed_table, relied_spans};
 pub use table_lock::{Locked, lock_tables};
 
-pub(crate) use compare::gate_of_change;
+pub(crate) use compare::{admits_values_of, gate_of_change};
 pub(crate) use relied::{enter_partition, must_be_current, relied_ids};

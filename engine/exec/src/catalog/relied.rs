@@ -4,7 +4,7 @@
 //! ```text
 //!   read     the objects that the statement names
 //!   lock     tables under FOR UPDATE and its kin, and those that foreign keys lead to
-//!   write    the table that is changed, the tables above it, and those whose rows follow
+//!   write    the table that is changed, the tables above it, those whose rows follow, and the domains of new values
 //!   whole    the objects that a schema change names
 //! ```
 //! A partition that is reached through its parent counts from the moment that rows in it are locked or written
@@ -45,7 +45,7 @@ pub(crate) fn relied_ids(plan: &Plan) -> BTreeSet<u32> {
     let mut ids: BTreeSet<u32> = uses(plan).into_iter().map(|(id, _)| id).collect();
     each_target(&plan.body, &mut |rules, _| {
         let mut all = Uses::new();
-        add_rules(&mut all, rules, Some(Reliance::Write));
+        add_rules(&mut all, rules, true);
         ids.extend(all.into_iter().map(|(id, _)| id));
     });
     ids
@@ -55,13 +55,21 @@ pub(super) fn uses(plan: &Plan) -> Uses {
     let mut uses = Uses::new();
     for need in plan.needs.iter() {
         let Some(id) = named(need) else { continue };
-        let rights = if let Need::Rows { rights, .. } = need { Some(*rights) } else { None };
-        let changes = rights.map(|rights| rights.without(Rights::SELECT)).filter(|rest| !rest.is_none());
-        let reliance = match (&plan.body, changes) {
-            (PlanBody::Ddl(_), _) if rights != Some(Rights::SELECT) => Reliance::Whole,
-            (PlanBody::Query(_) | PlanBody::Declare(_), Some(_)) => Reliance::Lock,
-            (_, Some(_)) => Reliance::Write,
-            (_, None) => Reliance::Read,
+        let rights = match need {
+            Need::Rows { rights, .. } => Some(*rights),
+            // The partitions of a table that is read, and the source of LIKE.
+            Need::Object { class: ObjectClass::Table, rights, .. } if rights.without(Rights::SELECT).is_none() => {
+                Some(Rights::SELECT)
+            }
+            _ => None,
+        };
+        let changes = rights.is_some_and(|rights| !rights.without(Rights::SELECT).is_none());
+        let is_type = matches!(need, Need::Object { class: ObjectClass::Type, .. });
+        let reliance = match &plan.body {
+            PlanBody::Ddl(_) if rights != Some(Rights::SELECT) => Reliance::Whole,
+            PlanBody::Query(_) | PlanBody::Declare(_) if changes => Reliance::Lock,
+            _ if changes || is_type && plan.writes().is_some() => Reliance::Write,
+            _ => Reliance::Read,
         };
         uses.insert((id, reliance));
         if rights != Some(Rights::INSERT) {
@@ -71,7 +79,7 @@ pub(super) fn uses(plan: &Plan) -> Uses {
     if let PlanBody::LockTables { tables, .. } = &plan.body {
         uses.extend(tables.iter().map(|table| (table.0, Reliance::Read)));
     }
-    each_target(&plan.body, &mut |rules, partitions| add_rules(&mut uses, rules, partitions));
+    each_target(&plan.body, &mut |rules, with_partitions| add_rules(&mut uses, rules, with_partitions));
     uses
 }
 
@@ -143,15 +151,15 @@ fn named(need: &Need) -> Option<u32> {
     }
 }
 
-/// Visits the rules of each table that a statement changes, with the use that it makes of all its partitions from the start.
-fn each_target(body: &PlanBody, visit: &mut dyn FnMut(&WriteRules, Option<Reliance>)) {
+/// Visits the rules of each table that a statement changes, and says whether it relies on all partitions from the start.
+fn each_target(body: &PlanBody, visit: &mut dyn FnMut(&WriteRules, bool)) {
     match body {
-        PlanBody::Insert(insert) => visit(&insert.rules, None),
+        PlanBody::Insert(insert) => visit(&insert.rules, false),
         // It cannot begin anew when it finds a partition changed.
-        PlanBody::CopyFrom(copy) => visit(&copy.insert.rules, Some(Reliance::Write)),
-        PlanBody::Update(update) => visit(&update.rules, Some(Reliance::Read)),
-        PlanBody::Delete(delete) => visit(&delete.rules, Some(Reliance::Read)),
-        PlanBody::Merge(merge) => visit(&merge.rules, Some(Reliance::Read)),
+        PlanBody::CopyFrom(copy) => visit(&copy.insert.rules, true),
+        PlanBody::Update(update) => visit(&update.rules, false),
+        PlanBody::Delete(delete) => visit(&delete.rules, false),
+        PlanBody::Merge(merge) => visit(&merge.rules, false),
         PlanBody::With(parts) => parts.iter().for_each(|part| each_target(&part.plan.body, visit)),
         PlanBody::Explain { plan, .. } => each_target(&plan.body, visit),
         PlanBody::Declare(cursor) => each_target(&cursor.plan.body, visit),
@@ -167,18 +175,20 @@ fn each_target(body: &PlanBody, visit: &mut dyn FnMut(&WriteRules, Option<Relian
     }
 }
 
-fn add_rules(uses: &mut Uses, rules: &WriteRules, partitions: Option<Reliance>) {
+fn add_rules(uses: &mut Uses, rules: &WriteRules, with_partitions: bool) {
     let written = std::iter::once(&rules.table).chain(rules.above.iter().map(|split| &split.table));
     uses.extend(written.map(|table| (table.id.0, Reliance::Write)));
     add_keys(uses, rules);
     let Some(routing) = &rules.routing else { return };
     routing.leaves.iter().for_each(|leaf| add_keys(uses, &leaf.rules));
-    let Some(reliance) = partitions else { return };
-    uses.extend(routing.leaves.iter().map(|leaf| (leaf.rules.table.id.0, reliance)));
+    if !with_partitions {
+        return;
+    }
+    uses.extend(routing.leaves.iter().map(|leaf| (leaf.rules.table.id.0, Reliance::Write)));
     let mut routes = vec![&routing.root];
     while let Some(route) = routes.pop() {
         if let Route::Split(split, ways) = route {
-            uses.insert((split.table.id.0, reliance));
+            uses.insert((split.table.id.0, Reliance::Write));
             routes.extend(ways);
         }
     }
@@ -189,6 +199,6 @@ fn add_keys(uses: &mut Uses, rules: &WriteRules) {
     uses.extend(rules.foreign_keys.iter().map(|link| (link.parent.id.0, Reliance::Lock)));
     for action in rules.referenced_by.iter() {
         uses.extend([Reliance::Read, Reliance::Lock].map(|reliance| (action.link.child.id.0, reliance)));
-        action.rules.iter().for_each(|following| add_rules(uses, following, None));
+        action.rules.iter().for_each(|following| add_rules(uses, following, false));
     }
 }

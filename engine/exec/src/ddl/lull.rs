@@ -35,8 +35,8 @@ pub fn is_shared(context: &Context<'_>, table: &Table) -> bool {
 }
 
 /// See [`quorate_txn::Transaction::close_for_change`].
-pub async fn close(context: &mut Context<'_>, table: TableId, level: u8) -> Result<Option<bool>> {
-    Ok(context.txn.close_for_change(Gate { object: table.0, level }).await?)
+pub async fn close(context: &mut Context<'_>, object: u32, level: u8) -> Result<Option<bool>> {
+    Ok(context.txn.close_for_change(Gate { object, level }).await?)
 }
 
 /// Closes the gates of the tables whose rows a statement is about to read. Returns those that were open, and whether
@@ -50,7 +50,7 @@ pub async fn close_all<'t>(
     // Statements pass the gate of a partitioned table before those of its partitions.
     for table in parent.filter(|_| !tables.is_empty()).into_iter().chain(tables) {
         if is_shared(context, table)
-            && let Some(waited) = close(context, table.id, level).await?
+            && let Some(waited) = close(context, table.id.0, level).await?
         {
             closed.push(&**table);
             has_waited |= waited;
@@ -105,7 +105,7 @@ fn reach_of(ddl: &Ddl) -> (Option<&Arc<Table>>, u8) {
     }
 }
 
-/// Runs `step` while/// Runs `step` while the table has no writers.
+/// Runs `step` while the table has no writers.
 pub async fn without_writers(
     context: &mut Context<'_>,
     table: TableId,

@@ -109,6 +109,11 @@ async fn fill_view(ddl_context: &mut DdlContext<'_>, ddl: &Ddl, owner: Option<Ro
 }
 
 async fn run_plainly(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
+    if let Ddl::Type(change) = ddl {
+        let catalog = &ddl_context.context.env.facts.catalog;
+        let tables = Vec::from_iter(change.validate.iter().filter_map(|it| catalog.table(it.table)).cloned());
+        lull::before_scan(&mut ddl_context.context, &tables, ddl).await?;
+    }
     if ddl_context.in_block {
         key_change::refuse_with_open_checks(ddl_context.context.env, ddl)?;
         let tables = closing::looks_through(ddl, &ddl_context.context.env.facts.catalog, ddl_context.context.client);

@@ -69,7 +69,7 @@ pub async fn create_index(
         super::lull::without_writers(context, table.id, announce(client, table, &index)).await?;
     } else if is_new {
         let mark = facts.state.keeper.mark();
-        super::lull::close(context, table.id, GATE_OF_WRITES).await?;
+        super::lull::close(context, table.id.0, GATE_OF_WRITES).await?;
         announce(client, table, &index).await?;
         facts.state.keeper.give_up_since(mark);
         facts.state.keeper.settle().await;

@@ -3,9 +3,10 @@
 use super::super::run::Context;
 use super::super::sequence::{self, SequenceState};
 use super::grant::default_letter;
+use super::lull;
 use crate::Env;
 use crate::catalog::store::{self, NameKind};
-use crate::catalog::{gate_of_change, stamp};
+use crate::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES, admits_values_of, gate_of_change, stamp};
 use crate::routine::{AsOwner, Authority, HasEnv, as_owner};
 use bytes::Bytes;
 use quorate_planner::catalog::acl::{Acl, ObjectClass};
@@ -211,14 +212,18 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(())
     }
 
-    /// Waits for the transactions at READ COMMITTED that could not commit once a table is replaced by `after`, or is gone.
-    async fn await_users(&mut self, id: u32, after: Option<&Table>) -> Result<()> {
-        let Some(before) = self.view.table(TableId(id)).cloned() else { return Ok(()) };
-        if (after.is_some() || !self.view.is_temporary(before.schema))
-            && super::lull::is_shared(self.context, &before)
-            && let Some(level) = gate_of_change(&before, after)
-        {
-            self.has_waited |= super::lull::close(self.context, before.id, level).await? == Some(true);
+    /// Waits for the transactions at READ COMMITTED that could not commit once an object is replaced by `after`, or is gone.
+    async fn await_users(&mut self, id: u32, after: Option<&Descriptor>) -> Result<()> {
+        let level = match (self.view.descriptor(id), after) {
+            (Some(Shared::Table(before)), _) if !lull::is_shared(self.context, before) => None,
+            (Some(Shared::Table(before)), Some(Descriptor::Table(after))) => gate_of_change(before, after),
+            (Some(Shared::Table(before)), None) if !self.view.is_temporary(before.schema) => Some(GATE_OF_ROW_LOCKS),
+            (Some(Shared::Type(before)), Some(Descriptor::Type(after))) if admits_values_of(before, after) => None,
+            (Some(Shared::Type(_)), _) => Some(GATE_OF_WRITES),
+            _ => None,
+        };
+        if let Some(level) = level {
+            self.has_waited |= lull::close(self.context, id, level).await? == Some(true);
         }
         Ok(())
     }
@@ -226,9 +231,7 @@ impl<'w, 'a> Writer<'w, 'a> {
     /// Locks a descriptor and writes its row.
     async fn store(&mut self, descriptor: &Descriptor) -> Result<()> {
         let (id, bytes) = (descriptor.id(), store::encode(self.context.client, descriptor)?);
-        if let Descriptor::Table(table) = descriptor {
-            self.await_users(id, Some(table)).await?;
-        }
+        self.await_users(id, Some(descriptor)).await?;
         if self.written.insert(id) {
             self.lock(id).await?;
         }

@@ -69,6 +69,8 @@ impl Binder<'_> {
         primary_key: bool,
     ) -> Result<AlterAction> {
         let ast::ConstraintUsingIndex { name, index_name, characteristics } = constraint;
+        let what = "ADD CONSTRAINT ... USING INDEX on a partitioned table";
+        self.refuse(table.partitioning.is_some(), what, "Add the constraint with its columns.", index_name.span)?;
         let index = self.adoptable(table, index_name)?;
         if primary_key && table.primary_key().is_some() {
             let message = format!("multiple primary keys for table \"{}\" are not allowed", table.name);
