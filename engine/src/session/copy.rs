@@ -208,7 +208,7 @@ impl Session {
         let txn = copy.txn(&mut self.block, self.serial)?;
         let source = program.source.clone().ok_or_else(|| Error::internal("COPY without a source"))?;
         quorate_exec::begin_copy(&mut copy.run.context(txn, &self.gateway.client)).await?;
-        let count = copy.pending.len().min(BATCH);
+        let count = copy.pending.len().min(if Inserter::takes_single_rows(&program) { 1 } else { BATCH });
         let mut inputs: Vec<Input> = copy.pending.drain(..count).collect();
         // The line of each row: WHERE may leave some out.
         let (mut rows, mut origins) = (Vec::with_capacity(count), Vec::with_capacity(count));

@@ -104,6 +104,21 @@ const OWN_WRITES: &[Workload] = &[
     in_trigger!("limit through an index", "SELECT other FROM t ORDER BY n DESC LIMIT 1"),
     in_trigger!("exists in a trigger", "SELECT 1 WHERE EXISTS (SELECT FROM t WHERE id > 0)"),
     workload(
+        "cascades and checks between triggers, without an index",
+        50,
+        &["
+        CREATE TABLE p (id int PRIMARY KEY);
+        CREATE TABLE c (id int PRIMARY KEY, p int REFERENCES p ON DELETE CASCADE);
+        CREATE TABLE other (p int REFERENCES p);
+        CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN OLD; END';
+        CREATE TRIGGER f AFTER DELETE ON p FOR EACH ROW EXECUTE FUNCTION f();
+        CREATE TRIGGER f BEFORE DELETE ON c FOR EACH ROW EXECUTE FUNCTION f();
+        INSERT INTO p SELECT generate_series(0, {n});
+        INSERT INTO c SELECT id, id FROM p;
+        INSERT INTO other SELECT 0 FROM p"],
+        &["DELETE FROM p WHERE id > 0"],
+    ),
+    workload(
         "limit over a load",
         300,
         &[NUMBERED],

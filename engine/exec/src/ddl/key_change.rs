@@ -7,6 +7,7 @@ use quorate_planner::catalog::trigger::Firing;
 use quorate_planner::catalog::{Index, TableId};
 use quorate_planner::plan::Ddl;
 use quorate_planner::plan::ddl::KeyChange;
+use quorate_planner::plan::partition::PartitionDdl;
 use quorate_types::error::{Error, Result, SqlState};
 
 /// Carries out one action.
@@ -68,6 +69,18 @@ pub fn refuse_with_open_checks(env: &Env, ddl: &Ddl) -> Result<()> {
         Ddl::AlterTable { table, .. } => ("ALTER TABLE", std::slice::from_ref(table)),
         Ddl::CreateIndex { table, .. } => ("CREATE INDEX", std::slice::from_ref(table)),
         Ddl::Truncate { tables, .. } => ("TRUNCATE", tables.as_slice()),
+        Ddl::Partition(change) if env.facts.deferred.has_checks() => {
+            let (statement, table) = match &**change {
+                PartitionDdl::Alter { steps, .. } if let Some((table, _)) = steps.first() => ("ALTER TABLE", table),
+                PartitionDdl::Index { table, .. } => ("CREATE INDEX", table),
+                _ => return Ok(()),
+            };
+            let (catalog, deferred) = (&env.facts.catalog, &env.facts.deferred);
+            return catalog
+                .partition_tree(table)
+                .iter()
+                .try_for_each(|it| deferred.refuse_change(catalog, it, statement));
+        }
         _ => return Ok(()),
     };
     tables.iter().try_for_each(|table| env.facts.deferred.refuse_change(&env.facts.catalog, table, statement))

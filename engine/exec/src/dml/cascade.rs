@@ -159,9 +159,12 @@ pub(super) async fn run(context: &mut Context<'_>, mut first: Cascade) -> Result
     } else {
         context
     };
+    // Its stable functions see the changed parents.
+    let outer = context.env.snapshot.replace(context.txn.snapshot());
     context.env.nesting.triggers += 1;
     let changed = change_children(context, (&actions, action, rules), batch).await;
     context.env.nesting.triggers -= 1;
+    context.env.snapshot = outer;
     changed
 }
 
@@ -208,13 +211,16 @@ async fn search_ahead(context: &mut Context<'_>, first: &mut Cascade) -> Result<
     found
 }
 
-/// Finds those families anew of which a child has been written since it was found. A child that has joined one checks its own key.
+/// Finds those families anew of which a child has been written since it was found.
 async fn search_again(context: &mut Context<'_>, batch: &mut [Cascade]) -> Result<()> {
     let (now, mut stale) = (context.txn.snapshot(), Vec::new());
     for cascade in batch {
         let Some(family) = cascade.family.as_ref().filter(|family| family.found_at != now) else { continue };
         // At a newer S, the lock no longer tells of the changes of others.
         let mut is_stale = family.found_at.read_id() != now.read_id() && !family.children.is_empty();
+        // While its key is deferred, a child may join a family whose parent is gone.
+        let key = &cascade.action().link.key;
+        is_stale |= context.env.facts.deferred.defers(key.id, key.deferral);
         for (key, _) in &family.children {
             interrupt::turn(1).await?;
             is_stale = is_stale || context.txn.written_since(key, family.found_at)?.is_some();

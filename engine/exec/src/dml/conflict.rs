@@ -230,7 +230,9 @@ async fn updated(
     (row_key, existing, proposed): (&[u8], &Row, &Row),
     touched: &BTreeSet<Vec<u8>>,
 ) -> Result<Option<Row>> {
-    if touched.contains(row_key) {
+    // An earlier part of WITH belongs to the statement too; its triggers and functions do not.
+    let written = context.env.snapshot.map(|start| context.txn.written_since(row_key, start)).transpose()?.flatten();
+    if touched.contains(row_key) || written.is_some_and(|position| !context.env.nesting.is_inner_write(position)) {
         return Err(Error::new(
             SqlState::CARDINALITY_VIOLATION,
             "ON CONFLICT DO UPDATE command cannot affect row a second time",

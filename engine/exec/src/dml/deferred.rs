@@ -28,7 +28,42 @@ pub struct Deferred {
 struct Log {
     checks: Vec<Arc<Work>>,
     settings: Vec<Setting>,
+    /// The places of the triggers that a [`Round`] has taken. One of them may run SET CONSTRAINTS, which leaves these alone.
+    taken: BTreeSet<usize>,
     memory: Option<MemoryCharge>,
+}
+
+/// The progress of one commit or SET CONSTRAINTS ... IMMEDIATE through the log.
+struct Round {
+    deferred: Arc<Deferred>,
+    /// The number of entries that it has looked at.
+    done: usize,
+    taken: Vec<usize>,
+}
+
+impl Round {
+    /// The open entries of some constraints, or of all, that were added since the last call, the newest first.
+    fn next(&mut self, constraints: Option<&[u32]>) -> Vec<Arc<Work>> {
+        let (mut log, known) = (self.deferred.log.lock(), self.taken.len());
+        let (done, mut found) = (std::mem::replace(&mut self.done, log.checks.len()), Vec::new());
+        for (at, work) in log.open(done).filter(|(at, _)| !log.taken.contains(at)) {
+            if constraints.is_none_or(|ids| work.constraint().is_some_and(|(id, _)| ids.contains(&id))) {
+                self.taken.extend(work.as_check().is_none().then_some(at));
+                found.push(work.clone());
+            }
+        }
+        log.taken.extend(&self.taken[known..]);
+        found
+    }
+}
+
+impl Drop for Round {
+    fn drop(&mut self) {
+        let mut log = self.deferred.log.lock();
+        for at in &self.taken {
+            log.taken.remove(at);
+        }
+    }
 }
 
 /// One SET CONSTRAINTS.
@@ -53,16 +88,16 @@ impl Log {
         self.memory.get_or_insert_with(|| env.facts.memory.reserve("the checks of deferred constraints"))
     }
 
-    /// The checks that no SET CONSTRAINTS has settled, the newest first.
-    fn open(&self) -> impl Iterator<Item = &Arc<Work>> {
+    /// The entries from place `from` on that no SET CONSTRAINTS has settled, with their places, the newest first.
+    fn open(&self, from: usize) -> impl Iterator<Item = (usize, &Arc<Work>)> {
         let settling = || self.settings.iter().rev().filter(|setting| !setting.deferred);
         let first = settling().find(|setting| setting.constraints.is_none()).map_or(0, |setting| setting.checks);
         let (mut settings, mut settled) = (settling().peekable(), BTreeSet::<u32>::new());
-        self.checks.iter().enumerate().skip(first).rev().filter_map(move |(at, check)| {
+        self.checks.iter().enumerate().skip(first.max(from)).rev().filter_map(move |(at, check)| {
             while let Some(setting) = settings.next_if(|setting| setting.checks > at) {
                 settled.extend(setting.constraints.iter().flatten());
             }
-            check.constraint().is_some_and(|(id, _)| !settled.contains(&id)).then_some(check)
+            check.constraint().is_some_and(|(id, _)| !settled.contains(&id)).then_some((at, check))
         })
     }
 }
@@ -71,7 +106,7 @@ impl Deferred {
     /// Whether a commit has anything to check.
     pub fn has_checks(&self) -> bool {
         let log = self.log.lock();
-        !log.checks.is_empty() && log.open().next().is_some()
+        !log.checks.is_empty() && log.open(0).next().is_some()
     }
 
     /// The position for a savepoint.
@@ -125,9 +160,10 @@ impl Deferred {
 
     /// Deferred triggers may leave more checks, which the next round takes.
     async fn verify_in_rounds(txn: &mut Transaction, env: &mut Env, constraints: Option<&[u32]>) -> Result<()> {
-        let (state, mut done) = (env.facts.state.clone(), 0);
+        let state = env.facts.state.clone();
+        let mut round = Round { deferred: env.facts.deferred.clone(), done: 0, taken: Vec::new() };
         loop {
-            let checks = env.facts.deferred.open(constraints, &mut done);
+            let checks = round.next(constraints);
             if checks.is_empty() {
                 return Ok(());
             }
@@ -146,17 +182,6 @@ impl Deferred {
             }
             verify(txn, env, &due).await?;
         }
-    }
-
-    /// The open checks behind the first `done`, which then counts all.
-    fn open(&self, constraints: Option<&[u32]>, done: &mut usize) -> Vec<Arc<Work>> {
-        let log = self.log.lock();
-        let new = log.checks.len() - std::mem::replace(done, log.checks.len());
-        log.open()
-            .take(new)
-            .filter(|check| constraints.is_none_or(|ids| check.constraint().is_some_and(|(id, _)| ids.contains(&id))))
-            .cloned()
-            .collect()
     }
 
     /// Whether the checks of a constraint wait for the end of the transaction.
@@ -195,7 +220,7 @@ impl Deferred {
             // A statement that rewrites the index checks all its keys.
             Work::Check(Check { cause: Cause::Entry, .. }) | Work::Cascade(_) => false,
         };
-        if !self.log.lock().open().any(is_of_table) {
+        if !self.log.lock().open(0).any(|(_, work)| is_of_table(work)) {
             return Ok(());
         }
         let message = format!("cannot {statement} \"{}\" because it has pending trigger events", table.name);

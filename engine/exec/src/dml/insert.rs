@@ -40,6 +40,11 @@ impl Inserter {
         Inserter { layout, count: 0, place: 0, returned: Vec::new(), touched: BTreeSet::new() }
     }
 
+    /// Whether each row must be inserted before the next is computed: a volatile function sees the rows before its own.
+    pub fn takes_single_rows(program: &crate::Program) -> bool {
+        program.calls.may_write()
+    }
+
     /// Inserts a batch.
     pub async fn insert(&mut self, context: &mut Context<'_>, insert: &Insert, rows: Vec<Row>) -> Result<()> {
         let mut writer = TableWriter::new(self.layout.clone(), &insert.rules);

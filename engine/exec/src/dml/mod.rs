@@ -87,6 +87,7 @@ async fn change_rows(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>
 
 /// Begins a COPY FROM, unless it has begun. Its rows go through an [`Inserter`].
 pub async fn begin_copy(context: &mut Context<'_>) -> Result<()> {
+    context.env.snapshot.get_or_insert(context.txn.snapshot());
     match triggers_of(&context.program.plan.body) {
         Some(triggers) => Box::pin(trigger::begin(context, triggers, triggers.events)).await,
         None => Ok(()),

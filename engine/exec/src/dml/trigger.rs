@@ -373,7 +373,7 @@ impl TableWriter<'_> {
 
 /// A trigger of a partitioned table fires when the partition of a new row has been chosen.
 fn refuse_other_partition(env: &Env, store: Store<'_>, firing: &Firing, row: &[Value]) -> Result<()> {
-    if store.leaf.is_none() || store.holds(env, row)? {
+    if store.holds(env, row)? {
         return Ok(());
     }
     let message = "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported";

@@ -126,12 +126,12 @@ impl<'r> TableWriter<'r> {
         while end < changes.len() && refusal.is_none() {
             match self.admit(context, changes, end, since).await {
                 Ok(()) => end += 1,
-                Err(error) => refusal = Some(postponed(error)?),
+                Err(error) => refusal = Some((self.place, postponed(error)?)),
             }
         }
         self.flush(context, changes, end).await?;
-        let Some(refusal) = refusal else { return Ok(()) };
-        self.place = end;
+        let Some((place, refusal)) = refusal else { return Ok(()) };
+        self.place = place;
         Err(refusal)
     }
 

@@ -91,7 +91,9 @@ impl Binder<'_> {
             AlterAction::DropConstraint { name, .. } if is_inherited(name) || is_part(name) => {
                 invalid(format!("cannot drop inherited constraint \"{name}\" of relation \"{}\"", table.name))
             }
-            AlterAction::RenameConstraint { from, .. } if is_inherited(from) => {
+            AlterAction::RenameConstraint { from, .. }
+                if is_inherited(from) && table.checks.iter().any(|check| check.name == *from) =>
+            {
                 invalid(format!("cannot rename inherited constraint \"{from}\""))
             }
             _ => Ok(()),
