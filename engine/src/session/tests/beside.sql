@@ -112,7 +112,7 @@ ERROR 40001: could not serialize access because a table was changed
 DETAIL: Reason: a table that this transaction has used was changed.
 HINT: The transaction might succeed if retried. An application that cannot retry may wait for locks instead: ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.
 
--- READ COMMITTED learns of it with its next statement.
+-- READ COMMITTED sees a change with its next statement, and is waited for once it has written.
 a:
 BEGIN ISOLATION LEVEL READ COMMITTED;
 SELECT * FROM account WHERE id = 1;
@@ -137,16 +137,10 @@ SELECT 1
 UPDATE 1
 
 b:
-ALTER TABLE account ADD CONSTRAINT low CHECK (balance < 1000);
+SET LOCAL lock_timeout = '300ms'; ALTER TABLE account ADD CONSTRAINT low CHECK (balance < 1000);
 ----
-ALTER TABLE
-
-a:
-SELECT 1;
-----
-ERROR 40001: could not serialize access because a table was changed
-DETAIL: Reason: a table that this transaction has used was changed.
-HINT: The transaction might succeed if retried. An application that cannot retry may wait for locks instead: ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.
+SET
+ERROR 55P03: canceling statement due to lock timeout
 
 a:
 ROLLBACK;

@@ -5,7 +5,7 @@ CREATE TABLE
 INSERT 0 1
 
 b:
-BEGIN ISOLATION LEVEL READ COMMITTED; INSERT INTO u VALUES (2, 1)
+BEGIN ISOLATION LEVEL REPEATABLE READ; INSERT INTO u VALUES (2, 1)
 ----
 BEGIN
 INSERT 0 1
@@ -16,15 +16,11 @@ CREATE UNIQUE INDEX ix ON u (n)
 CREATE INDEX
 
 b:
-SELECT 1
+COMMIT
 ----
 ERROR 40001: could not serialize access because a table was changed
 DETAIL: Reason: a table that this transaction has used was changed.
 HINT: The transaction might succeed if retried. An application that cannot retry may wait for locks instead: ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.
-
-ROLLBACK
-----
-ROLLBACK
 
 BEGIN ISOLATION LEVEL READ COMMITTED; SELECT * FROM u
 ----
