@@ -28,6 +28,8 @@ pub(super) struct Situation<'a> {
     pub own: Vec<&'a str>,
     /// Those of the other session.
     pub other: Vec<&'a str>,
+    /// The statements of the story that have succeeded.
+    pub story: &'a [String],
     pub refusals: &'a Rules,
 }
 
@@ -38,6 +40,12 @@ impl Situation<'_> {
 
     fn has_one_snapshot(&self) -> bool {
         self.has_level("REPEATABLE READ") || self.has_level("SERIALIZABLE")
+    }
+
+    /// Whether the action of one foreign key may mend the rows that another refers to.
+    fn has_action_and_other_key(&self) -> bool {
+        let keys: Vec<&String> = self.story.iter().filter(|sql| has_form(sql, "ALTER TABLE % REFERENCES ")).collect();
+        keys.len() > 1 && keys.iter().any(|sql| sql.contains(" CASCADE") || sql.contains(" SET "))
     }
 
     /// The reason that `refusals.txt` gives for an error of one side.
@@ -58,12 +66,21 @@ pub(super) fn refusal(situation: &Situation<'_>, actual: &Answer) -> Option<Stri
     if actual.state() == Some("40001") && situation.has_one_snapshot() {
         return Some("40001 above READ COMMITTED, beside another transaction".to_owned());
     }
-    // Indexes, partitions, materialized views and temporary tables come and go without ending other transactions.
-    let redefines = |sql: &&str| has_form(sql, "ALTER TABLE % ADD COLUMN") || sql.starts_with("TRUNCATE");
-    if actual.state() == Some("40001") && situation.other.iter().any(redefines) {
-        return Some("40001 beside ADD COLUMN or TRUNCATE of a table in use".to_owned());
-    }
     situation.listed("Quorate", actual)
+}
+
+/// Why Quorate may wait where PostgreSQL has answered.
+pub(super) fn wait(situation: &Situation<'_>, expected: &Reply) -> Option<&'static str> {
+    let sql = situation.sql;
+    let misses_its_row = sql.contains(" WHERE id = ") && expected.tag.contains(" 0,");
+    let calls_routine = has_form(sql, "SELECT %f%(");
+    let other_has = |word: &str| situation.other.iter().any(|sql| sql.contains(word));
+    if (misses_its_row || calls_routine) && other_has("INSERT") {
+        return Some("a statement that asks for a row by its key waits for the transaction that inserts it");
+    }
+    let keeps_keys = other_has("REPEATABLE READ") || other_has("SERIALIZABLE");
+    (keeps_keys && (misses_its_row || sql.starts_with("INSERT")))
+        .then_some("above READ COMMITTED, the key of a missing row is locked")
 }
 
 /// Why the answers to a statement may differ.
@@ -83,11 +100,16 @@ pub(super) fn replies(situation: &Situation<'_>, expected: &Reply, actual: &Repl
         (None, _) if situation.has_one_snapshot() && sql.starts_with("INSERT") && finds_key => {
             "above READ COMMITTED, a key that is in the snapshot stays taken"
         }
+        (Some("23503"), None) if situation.has_action_and_other_key() && !begins(sql, &["ALTER", "COMMIT"]) => {
+            "a foreign key is checked after all cascades of its statement, and holds then"
+        }
         _ if is_of_a_row(expected) && is_of_a_row(actual) && !has_one_row => {
             "several rows of a statement are wrong, and each side names another"
         }
         (Some(_), Some(_)) => {
-            return situation.listed("Both", &actual.answer).or_else(|| situation.listed("PostgreSQL", &expected.answer));
+            return situation
+                .listed("Both", &actual.answer)
+                .or_else(|| situation.listed("PostgreSQL", &expected.answer));
         }
         _ => return situation.listed("PostgreSQL", &expected.answer),
     };

@@ -9,7 +9,7 @@ use super::difference::Difference;
 use super::explained::{self, Situation};
 use super::grammar::Grammar;
 use super::servers::Servers;
-use super::step::{Step, begins, is_open_after};
+use super::step::{Check, Step, begins, is_open_after};
 use crate::differ::answer::{Answer, Row};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -204,10 +204,15 @@ impl<'a> Player<'a> {
         if self.waiting.is_some() {
             return Err(Stop::Explained(explained::DEADLOCK.to_owned()));
         }
-        self.waiting = Some(Waiting { session, sql: sql.to_owned(), expected, actual });
+        self.waiting = Some(Waiting { session, sql: sql.to_owned(), expected: expected.clone(), actual });
         self.record.last_wait = Some((self.played - 1, usize::MAX));
-        let waiting = |waits: bool| Answer::lines([if waits { "waits" } else { "goes on" }.to_owned()]);
-        self.agree(sql, "waiting", waiting(postgres_waits), waiting(true))
+        if postgres_waits {
+            return Ok(());
+        }
+        match explained::wait(&self.situation(session, sql), &expected.await) {
+            Some(name) => Err(Stop::Explained(name.to_owned())),
+            None => self.agree(sql, "waiting", Answer::lines(["goes on".into()]), Answer::lines(["waits".into()])),
+        }
     }
 
     /// Compares the statement that waits, once the other session's transaction has ended.
@@ -215,22 +220,30 @@ impl<'a> Player<'a> {
         let Some(waiting) = self.waiting.take_if(|waiting| !self.open[1 - waiting.session]) else { return Ok(()) };
         self.record.last_wait = self.record.last_wait.map(|(start, _)| (start, self.played - 1));
         let (expected, actual) = futures::join!(waiting.expected, waiting.actual);
-        let refusal = explained::refusal(&self.situation(waiting.session, &waiting.sql), &actual.answer);
-        match refusal.filter(|_| expected.answer.state().is_none()) {
-            Some(name) => Err(Stop::Explained(name)),
-            None => self.compare(waiting.session, &waiting.sql, expected, actual).await,
-        }
+        self.compare(waiting.session, &waiting.sql, expected, actual).await
     }
 
     async fn compare(&mut self, session: usize, sql: &str, expected: Reply, actual: Reply) -> Result<(), Stop> {
         let failures = (expected.answer.state().is_some(), actual.answer.state().is_some());
+        let situation = self.situation(session, sql);
+        // After a wait, a refusal comes too late to keep PostgreSQL from running the statement.
+        let explanation = || {
+            explained::refusal(&situation, &actual.answer)
+                .or_else(|| explained::replies(&situation, &expected, &actual))
+        };
         if expected.answer.difference(&actual.answer, &[]).is_some()
-            && let Some(name) = explained::replies(&self.situation(session, sql), &expected, &actual)
+            && let Some(name) = explanation()
         {
             match failures {
                 (true, true) => {}
                 (true, false) if self.open[session] => drop(self.sessions[session].quorate.ask(FAILURE).await),
-                _ => return Err(Stop::Explained(name)),
+                _ => {
+                    // The rows cannot be compared any more, but they must still meet their constraints.
+                    if self.is_idle() && !sql.starts_with("ALTER") {
+                        self.check(Check::Consistency, "").await?;
+                    }
+                    return Err(Stop::Explained(name));
+                }
             }
             self.count(&name);
             return Ok(());
@@ -283,7 +296,13 @@ impl<'a> Player<'a> {
 
     fn situation<'s>(&'s self, session: usize, sql: &'s str) -> Situation<'s> {
         let of = |session| self.overlap.iter().filter(|it| it.0 == session).map(|it| it.1.as_str()).collect();
-        Situation { sql, own: of(session), other: of(1 - session), refusals: &self.grammar.refusals }
+        Situation {
+            sql,
+            own: of(session),
+            other: of(1 - session),
+            story: &self.record.succeeded,
+            refusals: &self.grammar.refusals,
+        }
     }
 }
 

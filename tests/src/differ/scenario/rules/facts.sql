@@ -1,6 +1,6 @@
 -- The objects that exist, as more rules: each row has the name of a rule and one of its templates.
 WITH rel AS (
-    SELECT oid, oid::regclass::text AS name, relkind, relispartition, relrowsecurity FROM pg_class
+    SELECT oid, oid::regclass::text AS name, relkind, relispartition FROM pg_class
     WHERE oid >= 16384 AND NOT pg_is_other_temp_schema(relnamespace)
 ), col AS (
     SELECT rel.oid, rel.name AS rel, relkind, attnum, attname::text AS name, format_type(atttypid, NULL) AS type,
@@ -28,7 +28,7 @@ WITH rel AS (
     SELECT 'relation', name FROM rel WHERE relkind IN ('r', 'p', 'v', 'm') AND NOT relispartition
     UNION ALL SELECT 'table', name FROM rel WHERE relkind IN ('r', 'p') AND NOT relispartition
     UNION ALL SELECT 'plain table', name FROM rel WHERE relkind = 'r' AND NOT relispartition
-    UNION ALL SELECT 'guarded table', name FROM rel WHERE relrowsecurity
+    UNION ALL SELECT 'unpartitioned ' || name, name FROM rel WHERE relkind = 'r'
     UNION ALL SELECT 'partition', name FROM rel WHERE relkind IN ('r', 'p') AND relispartition
     UNION ALL SELECT CASE relkind WHEN 'p' THEN 'partitioned table' WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view' END, name FROM rel
     UNION ALL SELECT 'sequence', name FROM rel WHERE relkind = 'S' AND name ~ '[0-9]$' AND name !~ '_seq'
