@@ -39,7 +39,7 @@ fn syntax_errors_name_the_word_and_its_place() {
 #[test]
 fn transactions() {
     let modes = |sql: &str| match one(sql) {
-        StatementKind::Begin(modes) => modes,
+        StatementKind::Begin { modes, tag: _ } => modes,
         other => panic!("{other:?}"),
     };
     assert_eq!(modes("BEGIN;"), TransactionModes::default());
