@@ -65,8 +65,8 @@ SET
 NOTICE: default as guest
 NOTICE: domain as guest
 NOTICE: generated as guest
-NOTICE: index as guest
 NOTICE: check as guest
+NOTICE: index as guest
 INSERT 0 1
 RESET
 
@@ -446,8 +446,8 @@ UNDO LAST TRANSACTION
 ----
 NOTICE: domain as tenant
 NOTICE: generated as tenant
-NOTICE: index as tenant
 NOTICE: check as tenant
+NOTICE: index as tenant
 UNDO 1
 
 -- CHECK TABLE and RESTORE pass no notices on, so this probe fails for any role but its owner.

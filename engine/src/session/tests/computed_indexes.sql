@@ -353,8 +353,8 @@ SELECT 4
 
 ALTER TABLE member ALTER address TYPE int USING 1
 ----
-ERROR 42883: function lower(integer) does not exist
-HINT: No function matches the given name and argument types. You might need to add explicit type casts.
+ERROR 23505: could not create unique index "member_mail"
+DETAIL: Key (lower(address::text))=(1) is duplicated.
 
 ALTER TABLE member DROP state, DROP data; SELECT indexname FROM pg_indexes WHERE tablename = 'member' ORDER BY 1
 ----
