@@ -86,7 +86,7 @@ async fn a_wrong_rule_is_found_and_its_case_is_small() {
 }
 
 /// Seeds of the stories. Each tenth is a tour of all changes.
-const STORIES: [u64; 8] = [0, 1, 2, 3, 5, 6, 8, 10];
+const STORIES: std::ops::Range<u64> = 0..11;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn stories_go_as_in_postgresql() {
