@@ -180,7 +180,7 @@ fn take_batch(env: &mut Env, first: Cascade) -> Vec<Cascade> {
                 continue;
             }
             Work::Cascade(ref next) => {
-                !next.has_action_of(&batch[0]) && !(next.action().fires_triggers && batch[0].action().fires_triggers)
+                !(next.has_action_of(&batch[0]) || next.action().fires_triggers && batch[0].action().fires_triggers)
             }
             Work::Check(_) => true,
             Work::Trigger(ref queued) => events.statements.is_replaced(queued),
