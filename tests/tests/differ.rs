@@ -1,7 +1,7 @@
 //! Random statements get the same answer in every way that Quorate can find it, and a way that is wrong is found.
 //! Stories with changes of the schema, roles and two sessions go as in PostgreSQL 15, which the test starts if it is installed.
 //!
-//! More seeds, and PostgreSQL: `cargo run -p quorate-tests --bin differ -- --help`.
+//! More seeds, and PostgreSQL: `target/release/differ --help`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 

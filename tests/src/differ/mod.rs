@@ -19,7 +19,7 @@
 //! A seed decides everything; a difference is printed with a script that reproduces it:
 //!
 //! ```text
-//! cargo run -p quorate-tests --bin differ -- --seeds 0..1000 --postgres "host=127.0.0.1 user=postgres dbname=differ"
+//! target/release/differ --seeds 0..1000 --postgres "host=127.0.0.1 user=postgres dbname=differ"
 //! ```
 //!
 //! `tests/differ.rs` runs some seeds without PostgreSQL, and plants wrong rules that must be found.

@@ -17,9 +17,9 @@
 //! it. The first difference ends a story. Steps are then dropped for as long as it stays, and the rest is printed:
 //!
 //! ```text
-//! cargo run --release -p quorate-tests --bin differ -- stories --duration 20m --nodes 3
-//! cargo run --release -p quorate-tests --bin differ -- stories --quorate "host=127.0.0.1 port=7432 user=root" --seeds 0..50
-//! cargo run --release -p quorate-tests --bin differ -- stories --script found.sql
+//! target/release/differ stories --duration 20m --nodes 3
+//! target/release/differ stories --quorate "host=127.0.0.1 port=7432 user=root" --seeds 0..50
+//! target/release/differ stories --script found.sql
 //! ```
 //!
 //! Invariant: on its servers, a run changes only databases and roles that it has made, and it drops them.
