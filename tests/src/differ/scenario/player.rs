@@ -196,8 +196,8 @@ impl<'a> Player<'a> {
         }
         let expected = pair.postgres.start(sql);
         let postgres_waits = may_wait && waits(&self.observer.postgres, &pair.postgres, &expected, usize::MAX).await?;
-        if !postgres_waits
-            && !(quorate_waits && waits(&self.observer.quorate, &pair.quorate, &actual, usize::MAX).await?)
+        if !(postgres_waits
+            || quorate_waits && waits(&self.observer.quorate, &pair.quorate, &actual, usize::MAX).await?)
         {
             return self.compare(session, sql, expected.await, actual.await).await;
         }
