@@ -212,7 +212,7 @@ impl Program {
         Err(Error::new(SqlState::READ_ONLY_SQL_TRANSACTION, message))
     }
 
-    /// Its name in errors, if it locks the rows that it reads.
+    /// The locking clause of the statement as errors name it; `None` if it locks no rows.
     pub(crate) fn locking_clause(&self) -> Option<&'static str> {
         Some(match self.lock()? {
             LockMode::Update => "SELECT FOR UPDATE",

@@ -159,7 +159,7 @@ pub(super) async fn run(context: &mut Context<'_>, mut first: Cascade) -> Result
     } else {
         context
     };
-    // Its stable functions see the changed parents.
+    // The cascade takes a new snapshot, so that stable functions see the changed parents.
     let outer = context.env.snapshot.replace(context.txn.snapshot());
     context.env.nesting.triggers += 1;
     let changed = change_children(context, (&actions, action, rules), batch).await;

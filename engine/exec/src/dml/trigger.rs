@@ -44,7 +44,7 @@ pub(super) struct Queued {
     firing: Firing,
     /// The old and the new row.
     rows: [Value; 2],
-    /// Its place in [`Statements`], and how often that had ended by then.
+    /// The index of the firing statement in [`Statements`], and the number of times that it had ended by then.
     statement: (usize, u64),
 }
 
@@ -160,7 +160,7 @@ impl Queued {
         self.firing.triggers.table.id
     }
 
-    /// Its id and timing, if it is a constraint trigger.
+    /// The id and deferral of a constraint trigger; `None` for other triggers.
     pub(super) fn constraint(&self) -> Option<(u32, Deferral)> {
         Some((self.firing.trigger().id, self.firing.trigger().deferral?))
     }

@@ -10,11 +10,11 @@ use std::sync::Arc;
 /// How much of a table a plan has taken for granted. Each includes those before it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Use {
-    /// Its keys and values.
+    /// The encoding of the table's keys and values.
     Layout,
-    /// Its place in a tree of partitions.
+    /// The table's place in a tree of partitions.
     Read,
-    /// Its constraints.
+    /// The table's constraints.
     Written,
 }
 

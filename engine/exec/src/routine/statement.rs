@@ -60,7 +60,7 @@ pub(super) struct Compiled {
     relied: Arc<[quorate_txn::Relied]>,
     gates: Arc<[Gate]>,
     closed: Option<TableId>,
-    /// Its name in errors, if only a volatile routine may run it.
+    /// The command as errors name it, if only a volatile routine may run it.
     changes: Option<&'static str>,
     has_tables: bool,
 }
