@@ -21,7 +21,7 @@ pub async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<(u64, Opt
     Ok((inserter.count, rows))
 }
 
-/// Inserts batches of rows. The statement must end with [`finish_statement`](super::finish_statement), or a COPY with
+/// Inserts batches of rows. The statement must end with `finish_statement`, or a COPY with
 /// [`finish_copy`](super::finish_copy).
 pub struct Inserter {
     layout: Arc<TableLayout>,
