@@ -41,10 +41,12 @@ impl Session {
         self.ensure_transaction().await?;
         let env = self.env(Vec::new())?;
         let constraints = Deferred::named(&env, names, deferred)?;
-        if !deferred && self.deferred.has_checks() {
-            self.check_deferred(constraints.as_deref()).await?;
+        Deferred::set(&env, constraints.as_deref(), deferred)?;
+        if deferred || !self.deferred.has_checks() {
+            return Ok(());
         }
-        Deferred::set(&env, constraints, deferred)
+        self.check_deferred(constraints.as_deref()).await?;
+        Deferred::settle(&env, constraints)
     }
 
     /// Runs the checks that wait, of some constraints or of all. At READ COMMITTED they see what is committed by now.

@@ -72,8 +72,8 @@ struct Setting {
     /// `None`: ALL.
     constraints: Option<Vec<u32>>,
     deferred: bool,
-    /// The number of checks before it.
-    checks: usize,
+    /// The number of checks that it has settled; `None` for DEFERRED, and until the checks have passed.
+    settled: Option<usize>,
 }
 
 /// A position in the logs.
@@ -88,14 +88,20 @@ impl Log {
         self.memory.get_or_insert_with(|| env.facts.memory.reserve("the checks of deferred constraints"))
     }
 
+    fn push(&mut self, env: &Env, setting: Setting) -> Result<()> {
+        self.memory(env).grow(2 * LISTED + setting.constraints.as_deref().map_or(0, size_of_val))?;
+        self.settings.push(setting);
+        Ok(())
+    }
+
     /// The entries from place `from` on that no SET CONSTRAINTS has settled, with their places, the newest first.
     fn open(&self, from: usize) -> impl Iterator<Item = (usize, &Arc<Work>)> {
-        let settling = || self.settings.iter().rev().filter(|setting| !setting.deferred);
-        let first = settling().find(|setting| setting.constraints.is_none()).map_or(0, |setting| setting.checks);
+        let settling = || self.settings.iter().rev().filter_map(|it| Some((&it.constraints, it.settled?)));
+        let first = settling().find(|(constraints, _)| constraints.is_none()).map_or(0, |(_, checks)| checks);
         let (mut settings, mut settled) = (settling().peekable(), BTreeSet::<u32>::new());
         self.checks.iter().enumerate().skip(first.max(from)).rev().filter_map(move |(at, check)| {
-            while let Some(setting) = settings.next_if(|setting| setting.checks > at) {
-                settled.extend(setting.constraints.iter().flatten());
+            while let Some((constraints, _)) = settings.next_if(|(_, checks)| *checks > at) {
+                settled.extend(constraints.iter().flatten());
             }
             check.constraint().is_some_and(|(id, _)| !settled.contains(&id)).then_some((at, check))
         })
@@ -126,7 +132,7 @@ impl Deferred {
     pub fn forget_checks(&self) {
         let mut log = self.log.lock();
         (log.checks, log.memory) = (Vec::new(), None);
-        log.settings.iter_mut().for_each(|setting| setting.checks = 0);
+        log.settings.iter_mut().for_each(|setting| setting.settled = None);
     }
 
     /// The transaction has ended.
@@ -143,13 +149,18 @@ impl Deferred {
         Ok((!names.is_empty()).then_some(ids))
     }
 
-    /// SET CONSTRAINTS; `None` is ALL. For IMMEDIATE, [`Deferred::verify`] must have succeeded.
-    pub fn set(env: &Env, constraints: Option<Vec<u32>>, deferred: bool) -> Result<()> {
+    /// SET CONSTRAINTS; `None` is ALL. For IMMEDIATE, [`Deferred::verify`] and [`Deferred::settle`] follow: the triggers that
+    /// fire there run under the new setting.
+    pub fn set(env: &Env, constraints: Option<&[u32]>, deferred: bool) -> Result<()> {
         let mut log = env.facts.deferred.log.lock();
-        log.memory(env).grow(2 * LISTED + constraints.as_deref().map_or(0, size_of_val))?;
-        let checks = log.checks.len();
-        log.settings.push(Setting { constraints, deferred, checks });
-        Ok(())
+        log.push(env, Setting { constraints: constraints.map(<[u32]>::to_vec), deferred, settled: None })
+    }
+
+    /// Notes that the checks of these constraints have passed.
+    pub fn settle(env: &Env, constraints: Option<Vec<u32>>) -> Result<()> {
+        let mut log = env.facts.deferred.log.lock();
+        let settled = Some(log.checks.len());
+        log.push(env, Setting { constraints, deferred: false, settled })
     }
 
     /// Runs the open checks of some constraints, or of all.

@@ -146,6 +146,7 @@ impl Machine<'_, '_> {
                     return Ok(None);
                 }
                 Err(error) => {
+                    boxed(|| super::statement::restart_if_outdated(&mut self.host, self.env, &error)).await?;
                     let is_old = matches!(step.op, Op::RaiseAgain) && self.frame.handled().is_some();
                     let error = if is_old { error } else { error.without_span().with_context(self.place_of(step)) };
                     boxed(|| self.catch(error)).await?;

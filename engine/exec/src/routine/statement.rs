@@ -290,11 +290,13 @@ async fn run_unplanned(host: &mut Host<'_>, env: &mut Env, work: &Work) -> Resul
         }
         Work::SetConstraints { names, deferred } => {
             let constraints = Deferred::named(env, names, *deferred)?;
-            if !deferred {
-                let txn = host.txn.as_deref_mut().ok_or_else(|| only_alone("SET CONSTRAINTS"))?;
-                Deferred::verify(txn, env, constraints.as_deref()).await?;
+            Deferred::set(env, constraints.as_deref(), *deferred)?;
+            if *deferred {
+                return Ok(());
             }
-            return Deferred::set(env, constraints, *deferred);
+            let txn = host.txn.as_deref_mut().ok_or_else(|| only_alone("SET CONSTRAINTS"))?;
+            Deferred::verify(txn, env, constraints.as_deref()).await?;
+            return Deferred::settle(env, constraints);
         }
         Work::Set { name, value, local } => env.setter().set(&mut settings, name, value.as_deref(), *local)?,
         _ => settings.reset_all(true)?,
@@ -316,6 +318,19 @@ pub(super) async fn catch_up(txn: &mut Transaction, env: &mut Env) -> Result<()>
         return Err(TxnError::RestartStatement.into());
     }
     Ok(())
+}
+
+/// Begins the outermost statement anew if `error` is about a name that the former holder of a row lock may have created.
+pub(super) async fn restart_if_outdated(host: &mut Host<'_>, env: &mut Env, error: &Error) -> Result<()> {
+    use SqlState as S;
+    let missing =
+        [S::UNDEFINED_TABLE, S::UNDEFINED_COLUMN, S::UNDEFINED_FUNCTION, S::UNDEFINED_OBJECT, S::INVALID_SCHEMA_NAME];
+    let Some(txn) = host.txn.as_deref_mut().filter(|_| env.snapshot.is_none()) else { return Ok(()) };
+    if !missing.into_iter().any(|state| error.is(state)) {
+        return Ok(());
+    }
+    catch_up(txn, env).await?;
+    if txn.has_passed_catalog() { Err(TxnError::RestartStatement.into()) } else { Ok(()) }
 }
 
 /// The checks before a statement that uses tables. After a wait the outermost statement begins anew.

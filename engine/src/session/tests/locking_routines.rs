@@ -1,6 +1,8 @@
 //! At READ COMMITTED, a volatile routine that has waited for a row sees the work of its holder.
 
 use super::{answer, connect, node, run_all};
+use crate::node::Node;
+use crate::session::Session;
 use std::time::Duration;
 
 const SETUP: [&str; 6] = [
@@ -19,6 +21,14 @@ const CASES: [(&str, &str); 3] = [
     ("INSERT INTO bill SELECT NULL FROM basket RETURNING number AS n", "12\n13\n"),
 ];
 
+async fn commit_when_waited_for(node: &Node, holder: &mut Session) {
+    let mut watcher = connect(node.gateway(), "postgres").await.unwrap();
+    while answer(&mut watcher, "SELECT FROM pg_locks WHERE NOT granted").await.ends_with("SELECT 0\n") {
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    run_all(holder, &["COMMIT"]).await;
+}
+
 #[tokio::test]
 async fn a_routine_catches_up_after_a_lock_and_its_statement_does_not() {
     let node = node().await;
@@ -31,18 +41,27 @@ async fn a_routine_catches_up_after_a_lock_and_its_statement_does_not() {
             "DELETE FROM bill; DELETE FROM basket; INSERT INTO bill VALUES (10); INSERT INTO basket VALUES (1), (2)";
         let work = "SELECT FROM shop FOR UPDATE; INSERT INTO bill VALUES (11); INSERT INTO basket VALUES (3)";
         run_all(&mut holder, &[reset, "BEGIN", work]).await;
-        let mut watcher = connect(node.gateway(), "postgres").await.unwrap();
-        let commit = async {
-            while answer(&mut watcher, "SELECT FROM pg_locks WHERE NOT granted").await.ends_with("SELECT 0\n") {
-                tokio::time::sleep(Duration::from_millis(5)).await;
-            }
-            run_all(&mut holder, &["COMMIT"]).await;
-        };
-        let (answered, ()) = tokio::join!(answer(&mut other, sql), commit);
+        let (answered, ()) = tokio::join!(answer(&mut other, sql), commit_when_waited_for(&node, &mut holder));
         assert!(
             answered.starts_with(&format!("n\n{rows}")) && answered.lines().count() == rows.lines().count() + 2,
             "{answered}"
         );
     }
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_routine_finds_the_table_that_the_holder_has_made() {
+    let node = node().await;
+    let mut holder = connect(node.gateway(), "postgres").await.unwrap();
+    let mut other = connect(node.gateway(), "postgres").await.unwrap();
+    let function = "CREATE FUNCTION total() RETURNS int LANGUAGE plpgsql AS 'BEGIN PERFORM FROM shop FOR UPDATE; \
+        RETURN (SELECT n FROM ledger); EXCEPTION WHEN undefined_table THEN RETURN 0; END'";
+    run_all(&mut holder, &[SETUP[0], SETUP[1], function]).await;
+    run_all(&mut other, &["SET default_transaction_isolation = 'read committed'"]).await;
+    assert_eq!(answer(&mut other, "SELECT total()").await, "total\n0\nSELECT 1\n");
+    run_all(&mut holder, &["BEGIN", "SELECT FROM shop FOR UPDATE; CREATE TABLE ledger AS SELECT 7 AS n"]).await;
+    let (answered, ()) = tokio::join!(answer(&mut other, "SELECT total()"), commit_when_waited_for(&node, &mut holder));
+    assert_eq!(answered, "total\n7\nSELECT 1\n");
     node.shutdown().await.unwrap();
 }

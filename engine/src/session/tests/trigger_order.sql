@@ -376,3 +376,36 @@ SET my.sql = 'CREATE TABLE remark (mon int REFERENCES visit)'; INSERT INTO visit
 ----
 SET
 INSERT 0 1
+
+-- The triggers that SET CONSTRAINTS fires run under its setting: their own events do not wait.
+CREATE TABLE relay (id int);
+CREATE TABLE relayed (id int, depth int);
+CREATE FUNCTION relay() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN
+  INSERT INTO relayed VALUES (NEW.id, pg_trigger_depth());
+  INSERT INTO relay SELECT NEW.id + 1 WHERE NEW.id % 2 = 1;
+  RETURN NULL;
+END$$;
+CREATE CONSTRAINT TRIGGER relay AFTER INSERT ON relay INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION relay()
+----
+CREATE TABLE
+CREATE TABLE
+CREATE FUNCTION
+CREATE TRIGGER
+
+BEGIN; INSERT INTO relay VALUES (1); SET CONSTRAINTS ALL IMMEDIATE; COMMIT;
+INSERT INTO relay VALUES (3)
+----
+BEGIN
+INSERT 0 1
+SET CONSTRAINTS
+COMMIT
+INSERT 0 1
+
+SELECT id, depth FROM relayed ORDER BY id
+----
+id | depth
+1 | 1
+2 | 2
+3 | 1
+4 | 1
+SELECT 4
