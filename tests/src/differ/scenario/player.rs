@@ -330,10 +330,11 @@ async fn waits(
 
 /// The notices of a statement, as far as SQL decides them.
 ///
-/// A notice is `DEPTH event [saw VALUE]`. INSERT and COPY take their rows in a known order, so the place of their own triggers'
-/// notices counts, and what these saw. In other statements and in nested triggers, only the events count.
+/// A notice is `DEPTH event [saw VALUE]`. INSERT takes its rows in a known order, so the place of its own triggers' notices
+/// counts, and what these saw. In other statements and in nested triggers, only the events count: PostgreSQL's COPY goes partition
+/// by partition.
 fn comparable_log(sql: &str, log: &[String]) -> Answer {
-    let is_ordered = begins(sql, &["INSERT", "COPY"]);
+    let is_ordered = sql.starts_with("INSERT");
     let (ordered, others): (Vec<_>, Vec<_>) = log.iter().partition(|line| is_ordered && line.starts_with("1 "));
     let ordered = ordered.iter().enumerate().map(|(at, line)| format!("#{at:03}: {line}"));
     Answer::lines(ordered.chain(others.iter().filter_map(|line| line.split(" saw ").next().map(str::to_owned))))
