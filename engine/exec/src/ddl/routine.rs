@@ -8,7 +8,7 @@ use crate::settings::{canonical, joined, unknown_setting};
 use crate::{Env, dml};
 use quorate_planner::binder::bind_triggers;
 use quorate_planner::catalog::routine::Routine;
-use quorate_planner::catalog::trigger::{Events, Timing};
+use quorate_planner::catalog::trigger::{Events, Timing, Trigger};
 use quorate_planner::catalog::{CatalogView, Descriptor, Table};
 use quorate_planner::plan::{Ddl, RoutineCall, RoutineChange};
 use quorate_types::error::{Error, Result, SqlState};
@@ -20,7 +20,8 @@ pub async fn apply(writer: &mut Writer<'_, '_>, change: &RoutineChange) -> Resul
             put(writer, Routine::clone(routine), settings, check.as_ref()).await
         }
         RoutineChange::Triggers(table, triggers) => {
-            let mut table = Table { triggers: triggers.clone(), ..Table::clone(&*writer.table(*table)?) };
+            let before = writer.table(*table)?;
+            let mut table = Table { triggers: triggers.clone(), ..Table::clone(&before) };
             for trigger in &mut table.triggers {
                 if trigger.id == 0 {
                     trigger.id = writer.id().await?;
@@ -29,7 +30,10 @@ pub async fn apply(writer: &mut Writer<'_, '_>, change: &RoutineChange) -> Resul
                     *condition = settled(writer, condition).await?;
                 }
             }
-            writer.put_table(table).await
+            writer.put_table(table).await?;
+            let level = |all: &[Trigger], name: &str| all.iter().find(|it| it.name == name).map(|it| it.for_each_row);
+            let is_new = |name: &str| level(triggers, name) != level(&before.triggers, name);
+            super::partition::refuse_equal_triggers(writer, before.id, is_new)
         }
     }
 }

@@ -339,6 +339,11 @@ impl CatalogView {
         self.partition_tree(table).into_iter().filter(|table| table.partitioning.is_none()).collect()
     }
 
+    /// Whether a table above this one has a row trigger of this name, which then fires here too.
+    pub fn inherits_trigger(&self, table: &Table, name: &str) -> bool {
+        self.ancestors(table).flat_map(|above| &above.triggers).any(|it| it.for_each_row && it.name == name)
+    }
+
     /// The bound of a partition.
     pub fn bound_of(&self, table: &Table) -> Option<(&Partitioning, &PartitionBound)> {
         let partitioning = self.parent_of(table)?.partitioning.as_deref()?;

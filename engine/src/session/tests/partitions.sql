@@ -581,3 +581,32 @@ INSERT INTO seat VALUES (2, 1)
 ----
 ERROR 23505: duplicate key value violates unique constraint "seat_all_guest_key"
 DETAIL: Key (guest)=(1) already exists.
+
+-- A row trigger takes its name in all partitions; a statement trigger does not.
+CREATE TABLE tour (id int) PARTITION BY LIST (id); CREATE TABLE tour_1 PARTITION OF tour FOR VALUES IN (1); CREATE TABLE tour_2 (id int);
+CREATE TRIGGER above AFTER INSERT ON tour FOR EACH ROW EXECUTE FUNCTION tell(); CREATE TRIGGER above AFTER INSERT ON tour_2 EXECUTE FUNCTION tell();
+CREATE TRIGGER below AFTER INSERT ON tour_1 FOR EACH ROW EXECUTE FUNCTION tell(); CREATE TRIGGER below AFTER INSERT ON tour EXECUTE FUNCTION tell()
+----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TRIGGER
+CREATE TRIGGER
+CREATE TRIGGER
+CREATE TRIGGER
+
+CREATE TRIGGER above AFTER INSERT ON tour_1 FOR EACH ROW EXECUTE FUNCTION tell()
+----
+ERROR 42710: trigger "above" for relation "tour_1" already exists
+
+CREATE OR REPLACE TRIGGER below AFTER INSERT ON tour FOR EACH ROW EXECUTE FUNCTION tell()
+----
+ERROR 42710: trigger "below" for relation "tour_1" already exists
+
+ALTER TRIGGER below ON tour_1 RENAME TO above
+----
+ERROR 42710: trigger "above" for relation "tour_1" already exists
+
+ALTER TABLE tour ATTACH PARTITION tour_2 FOR VALUES IN (2)
+----
+ERROR 42710: trigger "above" for relation "tour_2" already exists

@@ -41,6 +41,7 @@ pub async fn attach(
     let bound = computed(writer.context, &partitioning, bound).await?;
     refuse_bound(writer, &partitioning, &child, &bound)?;
     enter(writer, &parent, &child, bound).await?;
+    inherit::refuse_equal_triggers(writer, child.id, |_| true)?;
     if let Some(leaf) = first_misplaced(writer, child.id).await? {
         let message = format!("partition constraint of relation \"{leaf}\" is violated by some row");
         return fail(SqlState::CHECK_VIOLATION, message);

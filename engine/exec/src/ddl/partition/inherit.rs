@@ -43,6 +43,19 @@ pub fn refuse_keys(table: &Table) -> Result<()> {
     Ok(())
 }
 
+/// A row trigger fires in all tables below its own, so they cannot have another of its name. Earlier releases allowed
+/// that, so only the names for which `is_new` holds are tested.
+pub fn refuse_equal_triggers(writer: &Writer<'_, '_>, id: TableId, is_new: impl Fn(&str) -> bool) -> Result<()> {
+    for table in writer.view.partition_tree(&writer.table(id)?) {
+        let mut names = table.triggers.iter().map(|trigger| trigger.name.as_str());
+        if let Some(name) = names.find(|name| is_new(name) && writer.view.inherits_trigger(&table, name)) {
+            let message = format!("trigger \"{name}\" for relation \"{}\" already exists", table.name);
+            return Err(Error::new(SqlState::DUPLICATE_OBJECT, message));
+        }
+    }
+    Ok(())
+}
+
 /// Gives a partition and all tables below it the parts of their parents. Only a new one gets those of invalid indexes.
 pub async fn into_tree(writer: &mut Writer<'_, '_>, id: TableId, is_new: bool) -> Result<()> {
     let tree = writer.view.partition_tree(&writer.table(id)?);

@@ -19,6 +19,7 @@ use quorate_types::error::Result;
 use std::sync::Arc;
 
 pub use attach::{leave_parent, refuse_inherited};
+pub use inherit::refuse_equal_triggers;
 
 /// Carries out a statement.
 pub async fn run(writer: &mut Writer<'_, '_>, ddl: &PartitionDdl) -> Result<()> {
