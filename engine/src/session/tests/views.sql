@@ -595,3 +595,17 @@ pg_get_viewdef
    FROM r,
     LATERAL unnest(ARRAY[r.n]) u(u);
 SELECT 1
+
+-- An INSERT cannot store the default of a computed column, also of a view further down.
+CREATE TABLE word (id int, spelling text); CREATE VIEW loud AS SELECT id, upper(spelling) AS shout FROM word;
+CREATE VIEW loud_id AS SELECT id FROM loud; ALTER VIEW loud ALTER shout SET DEFAULT 'HEY'
+----
+CREATE TABLE
+CREATE VIEW
+CREATE VIEW
+ALTER VIEW
+
+INSERT INTO loud_id VALUES (1)
+----
+ERROR 0A000: cannot insert into column "shout" of view "loud"
+DETAIL: View columns that are not columns of their base relation are not updatable.

@@ -126,6 +126,18 @@ impl Written {
         table
     }
 
+    /// Fails if a view has a default for a column that cannot be written, since an INSERT would drop that value.
+    fn refuse_lost_defaults(&self) -> Result<()> {
+        for level in &self.levels {
+            for ((_, own), col) in level.view.visible_columns().zip(&level.columns) {
+                if own.default.is_some() && self.place_of(col).is_none() {
+                    return Err(not_writable(&level.view, &own.name, self.right));
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// The query that gives the row outside of it if that meets a condition of one of the views.
     fn new_row_where(&self, predicate: Expr) -> Query {
         let value = |(slot, col): (usize, &Col)| Expr::Outer { depth: 1, slot, ty: col.ty.clone() };
@@ -143,11 +155,6 @@ impl Written {
     /// The id of the first column of the table.
     pub(super) fn first_column(&self) -> Option<ColId> {
         self.cols.first().map(|col| col.id)
-    }
-
-    /// The words for the statement in errors.
-    fn verb(&self) -> &'static str {
-        verb(self.right)
     }
 }
 
@@ -174,6 +181,12 @@ fn not_updatable(view: &Table, right: Rights, obstacle: &str) -> Error {
     Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
         .with_detail(format!("Views {obstacle} are not automatically updatable."))
         .with_hint("Change the tables below it.")
+}
+
+fn not_writable(view: &Table, column: &str, right: Rights) -> Error {
+    let message = format!("cannot {} column \"{column}\" of view \"{}\"", verb(right), view.name);
+    Error::new(SqlState::FEATURE_NOT_SUPPORTED, message)
+        .with_detail("View columns that are not columns of their base relation are not updatable.")
 }
 
 /// For each column of a view, whether it can be written; `None` if no rows can be changed through the view.
@@ -227,6 +240,9 @@ impl Binder<'_> {
             let written = self.written(&table, right)?;
             if right != Rights::DELETE && written.places().all(|place| place.is_none()) {
                 return Err(not_updatable(&table, right, "that have no updatable columns"));
+            }
+            if right == Rights::INSERT {
+                written.refuse_lost_defaults()?;
             }
             table = written.table.clone();
             self.views.written = Some(Rc::new(written));
@@ -375,10 +391,7 @@ impl Binder<'_> {
     pub(in crate::binder) fn place_below(&self, written: &Written, place: usize, span: Span) -> Result<usize> {
         written.places().nth(place).flatten().ok_or_else(|| {
             let view = &written.levels[0].view;
-            let message =
-                format!("cannot {} column \"{}\" of view \"{}\"", written.verb(), view.columns[place].name, view.name);
-            let detail = "View columns that are not columns of their base relation are not updatable.";
-            self.at(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message).with_detail(detail), span)
+            self.at(not_writable(view, &view.columns[place].name, written.right), span)
         })
     }
 
