@@ -43,6 +43,11 @@ fn view<'a>(call: &'a Call<'_>) -> &'a Arc<CatalogView> {
     &call.env.facts.catalog
 }
 
+/// Objects have the names of the statement's catalog, but roles and rights are today's, also in an older state.
+fn rights<'a>(call: &'a Call<'_>) -> &'a Arc<CatalogView> {
+    &call.env.facts.rights
+}
+
 /// Whose rights are meant: those of the first argument, or of the current role. `None`: an OID that is no role's.
 fn asked<'a>(call: &'a Call<'_>, given: bool) -> Result<Option<Cow<'a, Actor>>> {
     let facts = &call.env.facts;
@@ -54,12 +59,12 @@ fn asked<'a>(call: &'a Call<'_>, given: bool) -> Result<Option<Cow<'a, Actor>>> 
         Some(Value::Text(name)) => role_named(call, name.as_str())?,
         other => RoleId(other.and_then(Value::as_i64).and_then(|oid| u32::try_from(oid).ok()).unwrap_or_default()),
     };
-    let known = view(call).role(role).is_some();
-    Ok(known.then(|| Cow::Owned(Actor::new(view(call), facts.database_id, role))))
+    let known = rights(call).role(role).is_some();
+    Ok(known.then(|| Cow::Owned(Actor::new(rights(call), facts.database_id, role))))
 }
 
 fn role_named(call: &Call<'_>, name: &str) -> Result<RoleId> {
-    let found = view(call).role_named(name).map(|role| role.id);
+    let found = rights(call).role_named(name).map(|role| role.id);
     found.ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, format!("role \"{name}\" does not exist")))
 }
 
@@ -90,7 +95,7 @@ fn has_privilege(call: &Call<'_>, class: ObjectClass) -> Result<Value> {
     let wanted = wanted(call.text(call.args.len() - 1), class.all())?;
     let Some(actor) = asked(call, first == 1)? else { return Ok(Value::Null) };
     let Some(id) = object(call, class, first)? else { return Ok(Value::Null) };
-    let view = view(call);
+    let view = rights(call);
     let class = if class == ObjectClass::Column { ObjectClass::Table } else { class };
     let class = if class == ObjectClass::Table { class_of(view, id) } else { class };
     let (mut has, mut grantable) = (actor.rights_on(view, class, id), actor.grantable_on(view, class, id));
@@ -109,7 +114,7 @@ fn has_any_column_privilege(call: &Call<'_>) -> Result<Value> {
     let wanted = wanted(call.text(call.args.len() - 1), ObjectClass::Column.all())?;
     let Some(actor) = asked(call, first == 1)? else { return Ok(Value::Null) };
     let Some(id) = object(call, ObjectClass::Table, first)? else { return Ok(Value::Null) };
-    let view = view(call);
+    let view = rights(call);
     let has = actor.rights_on(view, class_of(view, id), id).and(actor.rights_on_any_column(view, id));
     Ok(is_any(&wanted, has, actor.grantable_on(view, class_of(view, id), id)))
 }
@@ -213,8 +218,8 @@ fn has_role(call: &Call<'_>) -> Result<Value> {
     let asks_admin = ["ADMIN", "GRANT"].iter().any(|option| upper.ends_with(&format!(" WITH {option} OPTION")));
     let kind = upper.split_whitespace().next().unwrap_or_default();
     match kind {
-        "MEMBER" | "USAGE" if asks_admin => Ok(Value::Bool(view(call).is_admin(actor.role, role, database))),
-        "MEMBER" if upper == kind => Ok(Value::Bool(view(call).is_member(actor.role, role, database))),
+        "MEMBER" | "USAGE" if asks_admin => Ok(Value::Bool(rights(call).is_admin(actor.role, role, database))),
+        "MEMBER" if upper == kind => Ok(Value::Bool(rights(call).is_member(actor.role, role, database))),
         "USAGE" if upper == kind => Ok(Value::Bool(actor.holds(role))),
         _ => {
             let message = format!("unrecognized privilege type: \"{word}\"");

@@ -516,3 +516,35 @@ SET
 unbound
 of the owner
 SELECT 1
+
+-- A policy that asks for a membership or a right gets the answer of today.
+RESET ROLE; RESET search_path; RESET check_function_bodies; CREATE ROLE crew; GRANT crew TO app;
+CREATE TABLE roster (id int); INSERT INTO roster VALUES (1), (2); GRANT SELECT, UPDATE ON roster TO app;
+ALTER TABLE roster ENABLE ROW LEVEL SECURITY;
+CREATE POLICY p ON roster USING (id = 1 AND pg_has_role('crew', 'member') OR id = 2 AND has_table_privilege('roster', 'update'))
+----
+RESET
+RESET
+RESET
+CREATE ROLE
+GRANT ROLE
+CREATE TABLE
+INSERT 0 2
+GRANT
+ALTER TABLE
+CREATE POLICY
+
+SELECT quorate.last_commit_id() \gset
+----
+
+REVOKE crew FROM app; REVOKE UPDATE ON roster FROM app; SET ROLE app
+----
+REVOKE ROLE
+REVOKE
+SET
+
+SELECT count(*) FROM roster AS OF SYSTEM TIME :id
+----
+count
+0
+SELECT 1
