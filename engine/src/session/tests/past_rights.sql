@@ -548,3 +548,67 @@ SELECT count(*) FROM roster AS OF SYSTEM TIME :id
 count
 0
 SELECT 1
+
+-- The views that a policy reads count too, also through a function, and so do the defaults of parameters.
+RESET ROLE; CREATE VIEW admitted AS SELECT 1 AS id; GRANT SELECT ON admitted TO app;
+CREATE FUNCTION is_admitted(wanted int) RETURNS bool LANGUAGE sql AS 'SELECT wanted IN (TABLE admitted)';
+CREATE FUNCTION is_open(answer bool DEFAULT true) RETURNS bool RETURN answer
+----
+RESET
+CREATE VIEW
+GRANT
+CREATE FUNCTION
+CREATE FUNCTION
+
+ALTER POLICY p ON roster USING (id IN (TABLE admitted))
+----
+ALTER POLICY
+
+SELECT quorate.last_commit_id() \gset
+----
+
+CREATE OR REPLACE VIEW admitted AS SELECT 2 AS id; SET ROLE app
+----
+CREATE VIEW
+SET
+
+SELECT * FROM roster AS OF SYSTEM TIME :id
+----
+ERROR 42501: row-level security of table "roster" has changed since the state that is read
+HINT: Read a later state, in a new transaction.
+
+RESET ROLE; ALTER POLICY p ON roster USING (is_admitted(id))
+----
+RESET
+ALTER POLICY
+
+SELECT quorate.last_commit_id() \gset
+----
+
+CREATE OR REPLACE VIEW admitted AS SELECT 3 AS id; SET ROLE app
+----
+CREATE VIEW
+SET
+
+SELECT * FROM roster AS OF SYSTEM TIME :id
+----
+ERROR 42501: row-level security of table "roster" has changed since the state that is read
+HINT: Read a later state, in a new transaction.
+
+RESET ROLE; ALTER POLICY p ON roster USING (is_open())
+----
+RESET
+ALTER POLICY
+
+SELECT quorate.last_commit_id() \gset
+----
+
+CREATE OR REPLACE FUNCTION is_open(answer bool DEFAULT false) RETURNS bool RETURN answer; SET ROLE app
+----
+CREATE FUNCTION
+SET
+
+SELECT * FROM roster AS OF SYSTEM TIME :id
+----
+ERROR 42501: row-level security of table "roster" has changed since the state that is read
+HINT: Read a later state, in a new transaction.

@@ -5,7 +5,7 @@
 //! | anything | the rights of today; those on a dropped object are its last |
 //! | a column was dropped, a view was redefined | also the rights of that time |
 //! | a view became `security_invoker` or `security_barrier`, or was replaced under an open transaction | also the reader's own rights below it |
-//! | the reader's policies or their functions have changed | a later state |
+//! | the reader's policies, or their functions and views, have changed | a later state |
 
 use super::{Need, Needs, reader};
 use crate::catalog::routine::Routine;
@@ -92,7 +92,7 @@ impl Versions<'_> {
     /// Fails if the plan has other policies than those that bind the reader now. Each table comes with the view whose owner reads it.
     fn check_policies(&self, old: (&Table, Option<TableId>), new: (&Table, Option<TableId>)) -> Result<()> {
         let Some(policies) = self.now.policies_for(&reader(self.now, new.1, self.actor), new.0) else { return Ok(()) };
-        let used = policies.iter().flat_map(|policy| policy.texts()).flat_map(routines_of);
+        let used = policies.iter().flat_map(|policy| policy.texts()).flat_map(ids_of);
         let planned = self.then.policies_for(&reader(self.then, old.1, self.actor), old.0);
         if planned.as_ref() == Some(&policies) && !self.has_changed(used.collect()) {
             return Ok(());
@@ -100,34 +100,53 @@ impl Versions<'_> {
         Err(outdated(SqlState::INSUFFICIENT_PRIVILEGE, format!("row-level security of table \"{}\"", new.0.name)))
     }
 
-    /// Whether one of these routines has changed, or one that they call. A body in a string calls all that it has the name of.
+    /// Whether a routine or view with one of these ids has changed, or one that it uses.
     fn has_changed(&self, mut waiting: Vec<u32>) -> bool {
         let mut seen = BTreeSet::new();
         while let Some(id) = waiting.pop() {
             if !seen.insert(id) {
                 continue;
             }
-            let Some((old, new)) = self.then.routine(id).zip(self.now.routine(id)) else { return true };
-            if !old.runs_like(new) {
-                return true;
-            }
-            waiting.extend(old.statements.iter().flat_map(routines_of));
-            if old.statements.is_empty() {
-                let (outline, database) = (Outline::of(&old.body), self.then.schema(old.schema).map(|it| it.database));
-                let calls = (0..outline.pieces.len()).filter(|at| outline.is(at + 1, "("));
-                let names: BTreeSet<String> = calls.filter_map(|at| outline.name(at)).collect();
-                let named = self.then.all::<Routine>().filter(|it| names.contains(&it.name));
-                waiting.extend(
-                    named.filter(|it| database.is_some_and(|own| self.then.is_in(it.schema, own))).map(|it| it.id),
-                );
+            if let Some(old) = query_of(self.then, id) {
+                if query_of(self.now, id) != Some(old) {
+                    return true;
+                }
+                waiting.extend(ids_of(old));
+            } else if let Some(old) = self.then.routine(id) {
+                if !self.now.routine(id).is_some_and(|new| old.runs_like(new) && old.parameters == new.parameters) {
+                    return true;
+                }
+                let defaults = old.parameters.iter().filter_map(|parameter| parameter.default.as_ref());
+                waiting.extend(old.statements.iter().chain(defaults).flat_map(ids_of));
+                if old.statements.is_empty() {
+                    waiting.extend(self.named_by(old));
+                }
             }
         }
         false
     }
+
+    /// A body in a string uses all routines and views of its database that it has the name of.
+    fn named_by(&self, routine: &Routine) -> Vec<u32> {
+        let Some(database) = self.then.schema(routine.schema).map(|it| it.database) else { return Vec::new() };
+        let outline = Outline::of(&routine.body);
+        let places = 0..outline.pieces.len();
+        let words: BTreeSet<String> = places.clone().filter_map(|at| outline.name(at)).collect();
+        let calls: BTreeSet<String> =
+            places.filter(|at| outline.is(at + 1, "(")).filter_map(|at| outline.name(at)).collect();
+        let routines = self.then.all::<Routine>().filter(|it| calls.contains(&it.name)).map(|it| (it.schema, it.id));
+        let views = self.then.tables().filter(|it| it.view.is_some() && words.contains(&it.name));
+        let named = routines.chain(views.map(|it| (it.schema, it.id.0)));
+        named.filter(|(schema, _)| self.then.is_in(*schema, database)).map(|(_, id)| id).collect()
+    }
 }
 
-fn routines_of(text: &Stored) -> impl Iterator<Item = u32> {
-    text.uses().into_iter().filter_map(|used| if let Used::Routine(id) = used { Some(id) } else { None })
+fn query_of(catalog: &CatalogView, view: u32) -> Option<&Stored> {
+    Some(&catalog.table(TableId(view))?.plain_view()?.query)
+}
+
+fn ids_of(text: &Stored) -> impl Iterator<Item = u32> {
+    text.uses().into_iter().map(Used::id)
 }
 
 fn outdated(state: SqlState, subject: String) -> Error {
