@@ -120,7 +120,7 @@ impl Binder<'_> {
     fn scope_columns(&self) -> BTreeSet<usize> {
         let Some(level) = self.levels.last() else { return BTreeSet::new() };
         let tables = level.scope.tables.iter().flat_map(|table| table.columns.iter());
-        let witnesses = level.scope.optional.iter().map(|(_, witness)| witness.id);
+        let witnesses = level.scope.optional.iter().map(|optional| optional.witness.id);
         tables.chain(&level.scope.columns).map(|column| column.col.id).chain(witnesses).collect()
     }
 

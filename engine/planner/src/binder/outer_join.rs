@@ -8,7 +8,7 @@
 
 use super::Binder;
 use super::from::Source;
-use super::scope::ScopeTable;
+use super::scope::{Optional, ScopeTable};
 use crate::plan::Expr;
 use crate::plan::logical::{Col, ColId, Rel};
 use crate::plan::walk::parts_mut;
@@ -19,13 +19,13 @@ impl Binder<'_> {
     /// Makes a source the optional side of an outer join.
     pub(super) fn optional_side(&mut self, (rel, mut scope): Source) -> Source {
         // In a chain of joins, the first tables are listed already.
-        let known = scope.optional.iter().zip(&scope.tables).take_while(|(it, table)| it.0 == table.alias).count();
+        let known = scope.optional.iter().zip(&scope.tables).take_while(|(it, table)| it.is_of(table)).count();
         let (rel, witness) = self.with_witness(rel);
         let inner = scope.optional.split_off(known);
         for table in &scope.tables[known..] {
             meter::step(inner.len() / 16);
-            let own = inner.iter().find(|(alias, _)| *alias == table.alias).cloned();
-            scope.optional.push(own.unwrap_or_else(|| (table.alias.clone(), witness.clone())));
+            let own = inner.iter().find(|it| it.is_of(table)).cloned();
+            scope.optional.push(own.unwrap_or_else(|| Optional::new(table, witness.clone())));
         }
         (rel, scope)
     }
@@ -49,8 +49,8 @@ impl Binder<'_> {
     pub(super) fn where_found(&self, table: &ScopeTable, value: Expr) -> Expr {
         let scopes = self.levels.iter().rev().map(|level| &level.scope);
         let mut own = scopes.filter(|scope| scope.tables.iter().any(|it| std::ptr::eq(it, table)));
-        let witness = own.next().and_then(|scope| scope.optional.iter().find(|(alias, _)| *alias == table.alias));
-        let Some((_, witness)) = witness else { return value };
+        let optional = own.next().and_then(|scope| scope.optional.iter().find(|it| it.is_of(table)));
+        let Some(Optional { witness, .. }) = optional else { return value };
         self.unread_markers.borrow_mut().remove(&witness.id);
         let (ty, is_missing) = (value.ty().clone(), Expr::IsNull { input: Box::new(witness.expr()), negated: false });
         Expr::Case { branches: vec![(is_missing, Expr::null(ty.clone()))], otherwise: Some(Box::new(value)), ty }

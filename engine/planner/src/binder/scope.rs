@@ -44,8 +44,26 @@ pub(super) struct Scope {
     /// Aliases of functions with one value a row, whose column has a name of its own: they mean that value, unless a column is
     /// called so.
     pub(super) values: Vec<(String, Col)>,
-    /// Aliases of tables that an outer join may leave out, each with a column that is NULL exactly then.
-    pub(super) optional: Vec<(String, Col)>,
+    pub(super) optional: Vec<Optional>,
+}
+
+/// A table that an outer join may leave out. Tables of two schemas may share an alias.
+#[derive(Clone, Debug)]
+pub(super) struct Optional {
+    schema: Option<String>,
+    alias: String,
+    /// NULL exactly if the table is left out.
+    pub(super) witness: Col,
+}
+
+impl Optional {
+    pub(super) fn new(table: &ScopeTable, witness: Col) -> Optional {
+        Optional { schema: table.schema.clone(), alias: table.alias.clone(), witness }
+    }
+
+    pub(super) fn is_of(&self, table: &ScopeTable) -> bool {
+        self.alias == table.alias && self.schema == table.schema
+    }
 }
 
 impl Scope {

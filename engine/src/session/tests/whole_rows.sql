@@ -184,3 +184,16 @@ ERROR 23514: value for domain age violates check constraint "age_check"
 SELECT jsonb_populate_recordset(NULL::person, '[{"age": -1}]')
 ----
 ERROR 23514: value for domain age violates check constraint "age_check"
+
+-- Tables of two schemas that share a name are found or missed apart.
+CREATE SCHEMA past; CREATE TABLE past.author (id int PRIMARY KEY); INSERT INTO past.author VALUES (2);
+SELECT public.author.id, public.author.tableoid::regclass AS own, to_json(past.author.*) AS old
+FROM public.author LEFT JOIN past.author USING (id) ORDER BY 1
+----
+CREATE SCHEMA
+CREATE TABLE
+INSERT 0 1
+id | own | old
+1 | author | NULL
+2 | author | {"id":2}
+SELECT 2
