@@ -151,3 +151,12 @@ title | ?column?
 Bee | NULL
 apple Zoo | t
 SELECT 2
+
+-- A variable that is declared with a collation keeps it.
+CREATE FUNCTION bytewise(a text) RETURNS bool LANGUAGE plpgsql AS $$ DECLARE b text COLLATE "C" := a; BEGIN RETURN b < 'B'; END $$;
+SELECT bytewise('a' COLLATE "en-x-icu")
+----
+CREATE FUNCTION
+bytewise
+f
+SELECT 1

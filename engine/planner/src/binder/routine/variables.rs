@@ -153,7 +153,7 @@ pub fn variable_types(call: &RoutineCall, code: &Code, context: BindContext<'_>)
                 found.ok_or_else(|| no_field(&code.variables[*slot].name, field))?
             }
         };
-        types.push(if ty.collation().is_some() { ty } else { of_call.carried_by(&ty) });
+        types.push(if variable.has_collation || ty.collation().is_some() { ty } else { of_call.carried_by(&ty) });
     }
     types.extend(call.tables.iter().map(|_| Type::array_of(call.result.clone())));
     Ok(types)

@@ -157,7 +157,8 @@ impl Reader<'_> {
     fn variable_declaration(&mut self, name: &str) -> Result<()> {
         let is_constant = self.eat("constant");
         let ty = self.variable_type(&[";", "collate", "not", "default", ":=", "="])?;
-        if self.eat("collate") && !["\"C\"", "\"POSIX\"", "\"default\""].iter().any(|bytewise| self.eat(bytewise)) {
+        let has_collation = self.eat("collate");
+        if has_collation && !["\"C\"", "\"POSIX\"", "\"default\""].iter().any(|bytewise| self.eat(bytewise)) {
             return Err(Error::unsupported(
                 "COLLATE of a variable is not supported",
                 "Put it where the variable is used.",
@@ -172,6 +173,7 @@ impl Reader<'_> {
         }
         let slot = self.code.add_variable(&mut self.scope, name, ty);
         (self.code.variables[slot].is_constant, self.code.variables[slot].not_null) = (is_constant, not_null);
+        self.code.variables[slot].has_collation = has_collation;
         self.emit(Op::Declare(slot, value));
         Ok(())
     }

@@ -80,6 +80,8 @@ pub struct Variable {
     pub ty: VariableType,
     pub is_constant: bool,
     pub not_null: bool,
+    /// It is declared with COLLATE, so it does not take the collation of the arguments.
+    pub has_collation: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -289,7 +291,13 @@ impl Code {
     }
 
     pub(super) fn add_variable(&mut self, scope: &mut Scope, name: &str, ty: VariableType) -> usize {
-        self.variables.push(Variable { name: name.to_owned(), ty, is_constant: false, not_null: false });
+        self.variables.push(Variable {
+            name: name.to_owned(),
+            ty,
+            is_constant: false,
+            not_null: false,
+            has_collation: false,
+        });
         self.add_name(scope, name, Some(self.variables.len() - 1));
         self.variables.len() - 1
     }
