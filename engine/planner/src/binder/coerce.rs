@@ -7,7 +7,7 @@
 use super::{Binder, scope::Level};
 use crate::plan::Expr;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{CastKind, Type, Value, can_cast, cast, common_type, is_binary_coercible};
+use quorate_types::{CastKind, IntervalFields, Type, Value, can_cast, cast, common_type, is_binary_coercible};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 
@@ -30,7 +30,10 @@ impl Binder<'_> {
     /// The same without the constraints of domains.
     pub(super) fn coerce_unchecked(&mut self, expr: Expr, to: &Type, kind: CastKind, span: Span) -> Result<Expr> {
         let expr = match expr {
-            Expr::Parameter { index, ty } => self.coerce_parameter(index, ty, to),
+            Expr::Parameter { index, ty } => {
+                self.needs_literals(ty == Type::Unknown && is_read_by_fields(to))?;
+                self.coerce_parameter(index, ty, to)
+            }
             Expr::Row { fields, ty }
                 if let Type::Row(row) = to
                     && to.is_composite()
@@ -184,6 +187,12 @@ pub(super) fn is_foldable(value: &Value, from: &Type, to: &Type) -> bool {
         _ if to.is_string() => !depends_on_style(from),
         _ => !(matches!(from, Type::Timestamptz(_) | Type::Json) || from.is_oid() && *from != Type::Oid),
     }
+}
+
+/// Whether the meaning of a text depends on the type's modifier, which a parameter lacks: as an `interval day`, `'5'`
+/// is five days.
+fn is_read_by_fields(ty: &Type) -> bool {
+    matches!(ty, Type::Interval(Some(fields)) if *fields != IntervalFields::digits_only(fields.digits()))
 }
 
 /// Whether the text of a value of the type depends on settings of the session.

@@ -98,3 +98,14 @@ CREATE DOMAIN
 filled
 a
 SELECT 1
+
+-- The fields of an interval type give a number its unit, also in a statement whose constants become parameters.
+CREATE TABLE loan (term interval day, grace interval minute to second)
+----
+CREATE TABLE
+
+INSERT INTO loan VALUES ('5', '1:30') RETURNING *, '5'::interval hour AS cast_to
+----
+term | grace | cast_to
+5 days | 00:01:30 | 05:00:00
+INSERT 0 1
