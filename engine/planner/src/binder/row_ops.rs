@@ -338,10 +338,13 @@ impl Binder<'_> {
 
 /// Whether all candidates can be compared with `left` in one type, which changes no result.
 fn has_one_comparison(left: &Type, candidates: &[Expr]) -> bool {
+    if *left == Type::Unknown {
+        return common_type(&Vec::from_iter(candidates.iter().map(|it| it.ty().clone())), "IN").is_ok();
+    }
     let mut types = candidates.iter().map(|candidate| super::operator::comparison_type(left, candidate.ty()));
     let is_exact = |ty: &Option<Type>| ty.as_ref().is_some_and(|ty| ty.is_integer() || matches!(ty, Type::Numeric(_)));
     let first = types.next().flatten();
-    *left == Type::Unknown || types.all(|ty| ty == first || is_exact(&ty) && is_exact(&first))
+    types.all(|ty| ty == first || is_exact(&ty) && is_exact(&first))
 }
 
 /// The matching that an operator of patterns means.

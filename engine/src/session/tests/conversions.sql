@@ -109,3 +109,10 @@ INSERT INTO loan VALUES ('5', '1:30') RETURNING *, '5'::interval hour AS cast_to
 term | grace | cast_to
 5 days | 00:01:30 | 05:00:00
 INSERT 0 1
+
+-- A string on the left of IN is read anew for each candidate, if these have no common type.
+SELECT id FROM dose WHERE '2' IN (id, name)
+----
+id
+2
+SELECT 1
