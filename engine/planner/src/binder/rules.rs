@@ -41,19 +41,22 @@ impl Binder<'_> {
     pub(super) fn own_rules(&mut self, table: &Arc<Table>, writes: Writes<'_>, is_named: bool) -> Result<WriteRules> {
         let mut rules = WriteRules::of_plain(table.clone());
         self.refuse_stale(table)?;
+        rules.triggers = self.triggers_of(table, writes, is_named)?;
+        let sets_all = writes.inserts || sets_any_column(&rules);
         let is_set = |column: &ColumnId| table.place(*column).is_some_and(|place| writes.updates.contains(&place));
         let mut computed = table.indexes.iter().filter(|index| index.is_computed());
-        rules.has_new_keys = writes.inserts || computed.any(|index| index.used_columns().iter().any(is_set));
+        rules.has_new_keys = sets_all || computed.any(|index| index.used_columns().iter().any(is_set));
         rules.indexes = self.evaluated_if(rules.has_new_keys, |binder| binder.bound_indexes(table))?;
-        rules.triggers = self.triggers_of(table, writes, is_named)?;
         rules.locks_changed_keys = self.is_referenced(table) && table.has_key_among(writes.updates);
         if writes.inserts || !writes.updates.is_empty() {
-            rules.generates = writes.inserts || writes.updates.iter().any(|place| table.columns[*place].generated);
-            rules.generated = self.evaluated_if(rules.generates, |binder| binder.generated_values(table))?;
+            rules.generates = sets_all || writes.updates.iter().any(|place| table.columns[*place].generated);
+            if rules.generates {
+                rules.generated = self.generated_values(table)?;
+            }
             rules.check_options = self.check_options(table)?;
             rules.checks = self.checks(table)?;
             rules.above = super::partition::splits_above(self.context.catalog, table)?;
-            let changed = (!writes.inserts && !sets_any_column(&rules)).then_some(writes.updates);
+            let changed = (!sets_all).then_some(writes.updates);
             rules.foreign_keys = self.links_from(table, changed)?;
             rules.foreign_keys.retain(|link| !link.key.suspended);
         }

@@ -13,7 +13,7 @@ pub struct WriteRules {
     pub table: Arc<Table>,
     /// Places of the generated columns, and their values over the new row.
     pub generated: Vec<(usize, Expr)>,
-    /// Generated columns may get new values. Otherwise they are computed again without EXECUTE.
+    /// Generated columns may get new values. Otherwise only UNDO computes them again, without EXECUTE.
     pub generates: bool,
     /// The conditions of the views WITH CHECK OPTION that rows are written through.
     pub check_options: Vec<ViewCheck>,

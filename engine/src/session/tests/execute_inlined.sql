@@ -140,3 +140,28 @@ UNDO 1
 UPDATE parent SET id = id + 10 WHERE id IN (1, 2, 3, 5, 6)
 ----
 UPDATE 5
+
+-- An update leaves a generated column alone unless its inputs may change, as they may under a BEFORE trigger.
+CREATE FUNCTION public.closed(i int) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT i + 100';
+REVOKE ALL ON FUNCTION closed FROM PUBLIC; SET ROLE keeper;
+CREATE FUNCTION wrapper(i int) RETURNS int IMMUTABLE RETURN i;
+CREATE TABLE kept (a int, b int, g int GENERATED ALWAYS AS (wrapper(a)) STORED); INSERT INTO kept VALUES (1, 1);
+CREATE OR REPLACE FUNCTION wrapper(i int) RETURNS int IMMUTABLE RETURN closed(i);
+UPDATE kept SET b = 2 RETURNING g;
+CREATE TRIGGER fire BEFORE UPDATE ON kept FOR EACH ROW EXECUTE FUNCTION fire()
+----
+CREATE FUNCTION
+REVOKE
+SET
+CREATE FUNCTION
+CREATE TABLE
+INSERT 0 1
+CREATE FUNCTION
+g
+1
+UPDATE 1
+CREATE TRIGGER
+
+UPDATE kept SET b = 3
+----
+ERROR 42501: permission denied for function closed
