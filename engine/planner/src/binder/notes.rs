@@ -36,6 +36,8 @@ pub(super) struct Notes {
     pub(super) sources: Vec<(Span, Source, Vec<(ColId, ColumnId)>)>,
     /// Names and stars, spelled out with their relations.
     pub(super) spelled: Vec<(Span, String)>,
+    /// The stars among the fields of rows: where their relations are named, and their columns spelled out.
+    pub(super) listed: Vec<(Span, String)>,
     /// The columns of functions in FROM that are called like attributes of their rows.
     pub(super) attributes: BTreeMap<ColId, (u32, ColumnId)>,
     /// Those functions, each with a span, whether that is of an alias or of its name, and the names of the columns.
@@ -300,6 +302,20 @@ impl Binder<'_> {
 }
 
 impl Notes {
+    /// The edits that make `ROW(t.a, t.b)` of `ROW(t.*)`, in order and each once.
+    pub(super) fn listed_stars(&self, outline: &Outline<'_>) -> Edits {
+        let edit = |(name, columns): &(Span, String)| {
+            let name = bytes_of(*name)?;
+            let dot = outline.at_byte(name.end);
+            let star = outline.pieces.get(dot + 1).filter(|_| outline.is(dot, ".") && outline.is(dot + 1, "*"))?;
+            Some((name.start..star.bytes.end, columns.clone()))
+        };
+        let mut edits: Edits = self.listed.iter().filter_map(edit).collect();
+        edits.sort_by_key(|(bytes, _)| bytes.start);
+        edits.dedup();
+        edits
+    }
+
     /// The text with `places` and with those that all kinds of texts have, after `edits` and those that these places need.
     pub(super) fn kept(&self, outline: &Outline<'_>, mut places: Vec<Place>, mut edits: Edits) -> Stored {
         places.extend(

@@ -114,7 +114,14 @@ impl<'a> Binder<'a> {
     /// The text of an expression with the meanings that its names have.
     pub(super) fn resolved_expr(&mut self, text: &str, names: Names, bind: BindTree<'_, 'a>) -> Result<Stored> {
         let tree = crate::parser::parse_expr(text).map_err(Error::without_span)?;
+        let is_new = matches!(names, Names::Path);
         let notes = self.noted(names, &mut |binder| bind(binder, &tree).map(drop))?;
+        let stars = notes.listed_stars(&crate::parser::Outline::of(text));
+        if is_new && !stars.is_empty() {
+            // Spelled out, a row keeps its fields when the table gets another column.
+            let spelled = Stored::bare(text).edited(stars);
+            return self.resolved_expr(spelled.written(), Names::Path, bind);
+        }
         Ok(self.kept_expression(text, &notes))
     }
 

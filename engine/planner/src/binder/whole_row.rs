@@ -43,6 +43,7 @@ impl Binder<'_> {
             return self.expr(star).map(|row| if let Expr::Row { fields, .. } = row { fields } else { vec![row] });
         };
         self.note(|notes| notes.rows.push(super::scope::name_span(name)));
+        self.see_listed(&table.columns, super::scope::name_span(name));
         let shown = table.columns.iter().filter(|column| !column.hidden);
         Ok(shown.inspect(|column| self.reads(column.col.id)).map(|column| column.col.expr()).collect())
     }

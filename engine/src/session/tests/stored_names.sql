@@ -319,3 +319,18 @@ TABLE moments
 a | b | c | d
 2020-01-01 00:00:00+00 | 2020-03-02 | 09:00:00+09 | +0-0 -1 +2:00:00
 SELECT 1
+
+-- A star among the fields of a row is spelled out, so that a check and a dump keep their meaning when a column is added.
+CREATE TABLE seat (place int, CONSTRAINT free CHECK (ROW(seat.*)::text <> '(1)')); ALTER TABLE seat ADD price int;
+SELECT pg_get_viewdef('rows_of') ~ 'pair.a, pair.b' AS is_spelled
+----
+CREATE TABLE
+ALTER TABLE
+is_spelled
+t
+SELECT 1
+
+INSERT INTO seat VALUES (1, 5)
+----
+ERROR 23514: new row for relation "seat" violates check constraint "free"
+DETAIL: Failing row contains (1, 5).

@@ -49,7 +49,9 @@ impl<'a> Binder<'a> {
         let mut text = sql.to_owned();
         if matches!(names, Names::Path) {
             let notes = self.noted(Names::Path, &mut |binder| bind(binder, sql))?;
-            let mut edits = column_lists(&Outline::of(sql), &notes);
+            let outline = Outline::of(sql);
+            let mut edits = column_lists(&outline, &notes);
+            edits.extend(notes.listed_stars(&outline));
             edits.extend(in_order(sql, notes.spelled));
             edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
             edits.dedup();
@@ -163,10 +165,18 @@ impl<'a> Binder<'a> {
         }
     }
 
-    /// Notes the columns that the `*` at `span` stands for, unless one of them has no name of its own.
+    /// Notes the columns that the `*` at `span` stands for.
     pub(in crate::binder) fn see_all(&self, columns: &[ScopeColumn], span: Span) {
-        let mut notes = self.notes.borrow_mut();
-        let Some(notes) = notes.as_mut() else { return };
+        self.note(|notes| notes.spelled.extend(self.spelled_all(columns).map(|names| (span, names.join(",\n    ")))));
+    }
+
+    /// The same for a star among the fields of a row. Only the name before it has a span.
+    pub(in crate::binder) fn see_listed(&self, columns: &[ScopeColumn], name: Span) {
+        self.note(|notes| notes.listed.extend(self.spelled_all(columns).map(|names| (name, names.join(", ")))));
+    }
+
+    /// The names of the columns that a star stands for, unless one of them has no name of its own.
+    fn spelled_all(&self, columns: &[ScopeColumn]) -> Option<Vec<String>> {
         let is_unique = |name: &str| {
             let all = self.levels.last().into_iter().flat_map(|level| &level.scope.columns);
             all.filter(|column| column.name == name && !column.hidden).count() == 1
@@ -176,8 +186,7 @@ impl<'a> Binder<'a> {
             self.with_relation(column.col.id, &column.name).or_else(bare)
         };
         let spelled: Option<Vec<String>> = columns.iter().filter(|column| !column.hidden).map(spell).collect();
-        let spelled = spelled.filter(|names| !names.is_empty());
-        notes.spelled.extend(spelled.map(|names| (span, names.join(",\n    "))));
+        spelled.filter(|names| !names.is_empty())
     }
 
     /// `relation.name`, if that means the column here.
