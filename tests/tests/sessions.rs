@@ -309,3 +309,16 @@ fn a_writer_that_has_waited_for_a_new_type_reads_its_literals_anew() {
         assert_eq!(changer.number("SELECT count(*) FROM t WHERE n = '050'").await, 1);
     });
 }
+
+#[test]
+fn unrelated_changes_of_the_catalog_commit_at_the_same_time() {
+    scene("", async |_, mut one, mut other| {
+        let work =
+            format!("{READ_COMMITTED}; CREATE TEMP TABLE x (n int) ON COMMIT DROP; INSERT INTO t (n) VALUES (1)");
+        for _ in 0..5 {
+            one.run(&work).await;
+            other.run(&work).await;
+            tokio::join!(other.run("COMMIT"), one.run("COMMIT"));
+        }
+    });
+}

@@ -14,6 +14,7 @@ use super::stream::Stream;
 use super::{CommandTag, Gateway, Notice, Session};
 use crate::error::{Error, SqlState};
 use parking_lot::Mutex;
+use quorate_exec::catalog::await_turn_to_stamp;
 use quorate_exec::settings::Settings;
 use quorate_exec::{pg_to_wall, wall_to_pg};
 use quorate_net::runtime::Instant;
@@ -323,6 +324,13 @@ impl Session {
         }
         if let Some(schema) = self.path.temporary {
             self.end_temporary_tables(schema).await?;
+        }
+        let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
+        if let Some(txn) = txn.filter(|txn| txn.is_changing_catalog() && txn.has_writes())
+            && let Err(error) = Box::pin(await_turn_to_stamp(txn)).await
+        {
+            self.abandon().await;
+            return Err(error);
         }
         let is_involved = self.state.channels.is_involved();
         let read_id = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(Transaction::read_id);

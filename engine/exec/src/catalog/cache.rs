@@ -20,7 +20,7 @@ use parking_lot::RwLock;
 use quorate_net::codec;
 use quorate_planner::catalog::{CatalogView, Descriptor, Entries, Record};
 use quorate_storage::{Feature, Span};
-use quorate_txn::{Client, Scan, Transaction};
+use quorate_txn::{Client, LockMode, LockWait, Scan, Transaction};
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -30,6 +30,8 @@ use std::sync::Arc;
 const BITS: u32 = 6;
 /// The number of a coarse stamp has this bit, which puts it behind all fine ones.
 const COARSE: u32 = 1 << 31;
+/// No stamp has this number. Its key is only locked, so nobody who waits for it finds a newer version there.
+const TURN: u32 = u32::MAX;
 /// With more separate runs of changed ids, one scan of everything is cheaper.
 const MOST_RUNS: usize = 64;
 const ALL: RangeInclusive<u32> = 0..=u32::MAX;
@@ -46,6 +48,17 @@ pub fn stamp(client: &Client, txn: &mut Transaction, id: u32) {
         txn.put_any(store::key(STAMP, number), value.clone());
     }
     txn.changes_catalog();
+}
+
+/// Before a commit that changes the catalog: waits until no other is under way. Of two commits over several ranges that meet at a
+/// stamp, one would be refused, however little their changes have in common.
+///
+/// # Errors
+/// As [`Transaction::get`].
+pub async fn await_turn_to_stamp(txn: &mut Transaction) -> Result<()> {
+    txn.set_lock_timeout(None);
+    txn.get(&store::key(STAMP, TURN), Some((LockMode::Update, LockWait::Wait))).await?;
+    Ok(())
 }
 
 /// Whether every change after this snapshot has left stamps.

@@ -9,7 +9,7 @@ mod relied;
 pub mod store;
 mod table_lock;
 
-pub use cache::{CatalogCache, stamp};
+pub use cache::{CatalogCache, await_turn_to_stamp, stamp};
 pub use compare::ValueCompare;
 pub use gates::{GATE_OF_READS, GATE_OF_ROW_LOCKS, GATE_OF_WRITES, gates};
 pub use relied::{closed_table, relied_spans};

@@ -1,8 +1,8 @@
 //! Changes of one table's descriptor in transactions of their own: steps of a statement that others have to see before it goes on.
 
 use super::writer::name_taken;
-use crate::catalog::stamp;
 use crate::catalog::store::{NameKind, descriptor_key, encode, name_key, names_of};
+use crate::catalog::{await_turn_to_stamp, stamp};
 use quorate_planner::catalog::{Descriptor, Table, TableId};
 use quorate_txn::{Client, Error as TxnError, LockMode, LockWait, RetryReason, Transaction, TxnOptions};
 use quorate_types::error::wants_restart;
@@ -75,5 +75,5 @@ async fn write(
     }
     txn.put(key, encode(client, &after)?);
     stamp(client, txn, id.0);
-    Ok(())
+    await_turn_to_stamp(txn).await
 }
