@@ -322,3 +322,33 @@ fn unrelated_changes_of_the_catalog_commit_at_the_same_time() {
         }
     });
 }
+
+/// Runs a change beside a writer at READ COMMITTED, which goes on a second later and commits. Returns the SQLSTATEs of both.
+async fn beside(changer: &mut Session, change: &str, writer: &mut Session, [first, last]: [&str; 2]) -> [String; 2] {
+    writer.run(&format!("{READ_COMMITTED}; {first}")).await;
+    let rest = async {
+        sleep(Duration::from_secs(1)).await;
+        writer.code(&format!("{last}; COMMIT")).await
+    };
+    let (changed, written) = tokio::join!(changer.code(change), rest);
+    [changed, written]
+}
+
+#[test]
+fn a_table_that_takes_the_name_of_another_misses_no_rows() {
+    scene("", async |world, mut changer, mut writer| {
+        let swap = format!(
+            "{READ_COMMITTED}; ALTER TABLE t RENAME TO old; CREATE TABLE t (n int); INSERT INTO t SELECT n FROM old"
+        );
+        let rows = ["INSERT INTO t (n) VALUES (1)", "INSERT INTO t (n) VALUES (2)"];
+        assert_eq!(beside(&mut changer, &swap, &mut writer, rows).await, ["", ""]);
+        let mut late = Session::on(world, 2).await;
+        late.run(READ_COMMITTED).await;
+        let commit = async {
+            sleep(Duration::from_secs(1)).await;
+            changer.run("COMMIT").await;
+        };
+        tokio::join!(late.run("INSERT INTO t (n) VALUES (4); COMMIT"), commit);
+        assert_eq!(changer.number("SELECT sum(n) FROM t").await, 7);
+    });
+}

@@ -216,7 +216,11 @@ impl<'w, 'a> Writer<'w, 'a> {
     async fn await_users(&mut self, id: u32, after: Option<&Descriptor>) -> Result<()> {
         let level = match (self.view.descriptor(id), after) {
             (Some(Shared::Table(before)), _) if !lull::is_shared(self.context, before) => None,
-            (Some(Shared::Table(before)), Some(Descriptor::Table(after))) => gate_of_change(before, after),
+            (Some(Shared::Table(before)), Some(Descriptor::Table(after))) => {
+                // Writers survive a new name, but their rows would be missed by a copy to the table that takes the old one.
+                let is_renamed = (before.schema, &before.name) != (after.schema, &after.name);
+                gate_of_change(before, after).or(is_renamed.then_some(GATE_OF_WRITES))
+            }
             (Some(Shared::Table(before)), None) if !self.view.is_temporary(before.schema) => Some(GATE_OF_ROW_LOCKS),
             (Some(Shared::Type(before)), Some(Descriptor::Type(after))) if admits_values_of(before, after) => None,
             (Some(Shared::Type(_)), _) => Some(GATE_OF_WRITES),
