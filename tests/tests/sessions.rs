@@ -352,3 +352,25 @@ fn a_table_that_takes_the_name_of_another_misses_no_rows() {
         assert_eq!(changer.number("SELECT sum(n) FROM t").await, 7);
     });
 }
+
+#[test]
+fn a_statement_that_leaves_a_definition_as_it_is_survives_its_changes() {
+    scene("", async |_, mut changer, mut writer| {
+        changer
+            .run("CREATE ROLE clerk; CREATE MATERIALIZED VIEW m AS SELECT id FROM t; CREATE UNIQUE INDEX i ON m (id)")
+            .await;
+        let refresh = "REFRESH MATERIALIZED VIEW CONCURRENTLY m";
+        for (first, change) in [
+            ("COMMENT ON TABLE t IS 'a'", "COMMENT ON TABLE t IS 'b'"),
+            ("COMMENT ON TABLE t IS 'c'", "CREATE INDEX ON t (n)"),
+            ("ALTER TABLE t OWNER TO clerk", "ALTER TABLE t ADD a int"),
+            ("GRANT SELECT ON t TO PUBLIC", "ALTER TABLE t ADD b int"),
+            ("CREATE INDEX IF NOT EXISTS i ON m (id)", "REFRESH MATERIALIZED VIEW m"),
+            (refresh, refresh),
+            (refresh, "REFRESH MATERIALIZED VIEW m"),
+        ] {
+            let codes = beside(&mut changer, change, &mut writer, [first, "INSERT INTO t (n) VALUES (1)"]).await;
+            assert_eq!(codes, ["", ""], "{first} beside {change}");
+        }
+    });
+}

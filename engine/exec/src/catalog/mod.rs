@@ -16,4 +16,4 @@ pub use relied::{closed_table, relied_spans};
 pub use table_lock::{Locked, lock_tables};
 
 pub(crate) use compare::{admits_values_of, gate_of_change};
-pub(crate) use relied::{enter_partition, must_be_current, relied_ids};
+pub(crate) use relied::{enter_partition, must_be_current, relied_ids, wholly_relied};

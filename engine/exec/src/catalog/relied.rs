@@ -20,7 +20,7 @@ use crate::catalog::store::descriptor_key;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Table, TableId};
 use quorate_planner::plan::partition::Route;
-use quorate_planner::plan::{Need, Plan, PlanBody, WriteRules};
+use quorate_planner::plan::{Ddl, Need, Plan, PlanBody, WriteRules};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_txn::{Gate, LockWait, Reliance, Relied, Transaction};
@@ -51,6 +51,11 @@ pub(crate) fn relied_ids(plan: &Plan) -> BTreeSet<u32> {
     ids
 }
 
+/// The objects of which any change counts.
+pub(crate) fn wholly_relied(plan: &Plan) -> Vec<u32> {
+    uses(plan).into_iter().filter(|(_, reliance)| *reliance == Reliance::Whole).map(|(id, _)| id).collect()
+}
+
 pub(super) fn uses(plan: &Plan) -> Uses {
     let mut uses = Uses::new();
     for need in plan.needs.iter() {
@@ -66,6 +71,7 @@ pub(super) fn uses(plan: &Plan) -> Uses {
         let changes = rights.is_some_and(|rights| !rights.without(Rights::SELECT).is_none());
         let is_type = matches!(need, Need::Object { class: ObjectClass::Type, .. });
         let reliance = match &plan.body {
+            PlanBody::Ddl(ddl) if matches!(**ddl, Ddl::Nothing) => Reliance::Read,
             PlanBody::Ddl(_) if rights != Some(Rights::SELECT) => Reliance::Whole,
             PlanBody::Query(_) | PlanBody::Declare(_) if changes => Reliance::Lock,
             _ if changes || is_type && plan.writes().is_some() => Reliance::Write,

@@ -50,9 +50,10 @@ use crate::routine::{Authority, HasEnv, as_owner};
 pub(crate) use build::compute_again;
 pub use closing::open_abandoned;
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{CatalogView, RoleId, SchemaId};
+use quorate_planner::catalog::{CatalogView, RoleId, SchemaId, Shared};
 use quorate_planner::parser::Access;
 use quorate_planner::plan::Ddl;
+use quorate_storage::Feature;
 use quorate_txn::Isolation;
 use quorate_types::error::{Error, Result};
 use std::sync::Arc;
@@ -205,7 +206,10 @@ async fn change_in(
         }
         Ddl::Partition(change) => Box::pin(partition::run(&mut writer, change)).await?,
         Ddl::AlterSequence(change) => object::alter_sequence(&mut writer, change).await?,
-        Ddl::Comment { object, column, text } => writer.set_comment(*object, *column, text.as_deref()),
+        Ddl::Comment { object, column, text } => {
+            writer.occupy(*object).await?;
+            writer.set_comment(*object, *column, text.as_deref());
+        }
         Ddl::CreateSequence { schema, name, options, owned_by } => {
             object::create_sequence(&mut writer, *schema, name, options, *owned_by).await?;
         }
@@ -225,11 +229,28 @@ async fn change_in(
         Ddl::SetOwner { class, id, owner } => owner::set(&mut writer, (*class, *id), owner).await?,
     }
     user_type::refresh_users(&mut writer, &view).await?;
-    if writer.has_waited && ddl_context.in_block && writer.context.txn.isolation() == Isolation::ReadCommitted {
-        // The rows that it has checked may be outdated. Outside a block, the commit notices that and the statement is run again.
-        return Err(quorate_txn::Error::RestartStatement.into());
+    if ddl_context.in_block && writer.context.txn.isolation() == Isolation::ReadCommitted {
+        if writer.has_waited {
+            // The rows that it has checked may be outdated. Outside a block, the commit notices that and the statement is run again.
+            return Err(quorate_txn::Error::RestartStatement.into());
+        }
+        keep_named(&mut writer).await?;
     }
     Ok(CatalogChange { temporary: writer.temporary, view: writer.finish().await?, rows, splits })
+}
+
+/// Makes the changes wait that would end the transaction: those of the objects that its statement names.
+async fn keep_named(writer: &mut Writer<'_, '_>) -> Result<()> {
+    let mut named = crate::catalog::wholly_relied(&writer.context.program.plan);
+    // Nearly every statement names a schema, and only a rename or a drop changes that.
+    named
+        .retain(|id| matches!(writer.view.holder(*id), Some(Shared::Table(_) | Shared::Sequence(_) | Shared::Type(_))));
+    if writer.context.client.version().has(Feature::Reliance) {
+        for id in named {
+            writer.rely_on(id).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Statements about roles and rights.

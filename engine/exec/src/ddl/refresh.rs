@@ -17,6 +17,7 @@ use std::sync::Arc;
 pub async fn refresh(writer: &mut Writer<'_, '_>, id: TableId, in_place: bool, with_data: bool) -> Result<()> {
     let before = writer.table(id)?;
     if in_place {
+        writer.occupy(id.0).await?;
         delete_rows(writer, before).await?;
     } else {
         let mut table = Table::clone(&before);
@@ -32,7 +33,7 @@ pub async fn refresh(writer: &mut Writer<'_, '_>, id: TableId, in_place: bool, w
     Ok(())
 }
 
-/// Of two refreshes in place only one commits: each has read all rows.
+/// Reads all rows, so of two refreshes that have not waited for each other only one commits.
 async fn delete_rows(writer: &mut Writer<'_, '_>, table: Arc<Table>) -> Result<()> {
     let layout = Arc::new(TableLayout::new(table.clone()));
     let rules = WriteRules { indexes: bind_indexes(&writer.view, &table)?, ..WriteRules::of_plain(table.clone()) };

@@ -212,6 +212,17 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(())
     }
 
+    /// Takes an object for a statement that leaves its descriptor as it is. Changes and other such statements wait until the
+    /// transaction ends, and then find a new key of users, so they begin anew.
+    pub async fn occupy(&mut self, object: u32) -> Result<()> {
+        let Some(id) = self.view.holder(object).map(|holder| holder.id()) else { return Ok(()) };
+        if self.context.client.version().has(Feature::Reliance) {
+            self.lock(id).await?;
+            self.used.insert(id);
+        }
+        Ok(())
+    }
+
     /// Waits for the transactions at READ COMMITTED that could not commit once an object is replaced by `after`, or is gone.
     async fn await_users(&mut self, id: u32, after: Option<&Descriptor>) -> Result<()> {
         let level = match (self.view.descriptor(id), after) {
