@@ -374,3 +374,14 @@ fn a_statement_that_leaves_a_definition_as_it_is_survives_its_changes() {
         }
     });
 }
+
+#[test]
+fn a_change_of_all_partitions_lets_a_writer_go_on_to_another() {
+    scene("", async |_, mut changer, mut writer| {
+        changer.run(PARTITIONS).await;
+        for change in ["TRUNCATE p", "DROP TABLE p"] {
+            let rows = ["INSERT INTO p VALUES (2)", "INSERT INTO p VALUES (1), (3)"];
+            assert_eq!(beside(&mut changer, change, &mut writer, rows).await, ["", ""], "{change}");
+        }
+    });
+}

@@ -5,7 +5,7 @@
 use super::writer::Writer;
 use super::{alter, constraint, object, role};
 use crate::Notice;
-use quorate_planner::catalog::{CatalogView, Dependency, NameKind, Object, Part, SequenceId, Shared, Tie};
+use quorate_planner::catalog::{CatalogView, Dependency, NameKind, Object, Part, SequenceId, Shared, TableId, Tie};
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -94,6 +94,11 @@ pub async fn drop_as(
         announce(writer, &cascaded);
     } else if !cascaded.is_empty() {
         return Err(still_needed(writer, what, &cascaded));
+    }
+    for object in objects.iter().filter(|object| object.part == Part::Whole) {
+        if writer.view.table(TableId(object.id)).is_some() {
+            writer.await_table(TableId(object.id)).await?;
+        }
     }
     remove(writer, &removal).await
 }

@@ -40,6 +40,7 @@ pub async fn truncate(
         }
     }
     for id in ids {
+        writer.await_table(id).await?;
         let mut table = writer.table(id)?.as_ref().clone();
         build::renew_index_ids(writer, &mut table).await?;
         writer.put_table(table).await?;

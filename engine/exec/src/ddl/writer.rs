@@ -243,6 +243,12 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(())
     }
 
+    /// Waits for all that write or lock rows of a table, before the statement comes to its partitions or dependents. They would
+    /// otherwise be held off there while the statement waits for them here.
+    pub async fn await_table(&mut self, id: TableId) -> Result<()> {
+        self.await_users(id.0, None).await
+    }
+
     /// Locks a descriptor and writes its row.
     async fn store(&mut self, descriptor: &Descriptor) -> Result<()> {
         let (id, bytes) = (descriptor.id(), store::encode(self.context.client, descriptor)?);
