@@ -385,3 +385,25 @@ fn a_change_of_all_partitions_lets_a_writer_go_on_to_another() {
         }
     });
 }
+
+#[test]
+fn a_detach_and_the_writers_of_foreign_keys_wait_for_each_other() {
+    scene("", async |_, mut changer, mut writer| {
+        let tables = "CREATE TABLE r (k int PRIMARY KEY) PARTITION BY LIST (k); CREATE TABLE r1 PARTITION OF r FOR VALUES IN (1); \
+                      CREATE TABLE r2 PARTITION OF r DEFAULT PARTITION BY LIST (k); CREATE TABLE r3 PARTITION OF r2 DEFAULT; \
+                      CREATE TABLE c (k int REFERENCES r); INSERT INTO r VALUES (1), (2)";
+        changer.run(tables).await;
+        let detach = format!("{READ_COMMITTED}; ALTER TABLE r DETACH PARTITION r2");
+        let rows = ["INSERT INTO c VALUES (1)", "INSERT INTO c VALUES (2)"];
+        assert_eq!(beside(&mut changer, &detach, &mut writer, rows).await, ["23503", ""]);
+        changer.run("ROLLBACK").await;
+        changer.run("DELETE FROM c").await;
+        changer.run(&detach).await;
+        writer.run(READ_COMMITTED).await;
+        let commit = async {
+            sleep(Duration::from_secs(1)).await;
+            changer.run("COMMIT").await;
+        };
+        tokio::join!(writer.run("INSERT INTO c VALUES (1); COMMIT"), commit);
+    });
+}

@@ -47,6 +47,16 @@ pub async fn close_all<'t>(
     ddl: &'t Ddl,
 ) -> Result<(Vec<&'t Table>, bool)> {
     let ((parent, level), mut closed, mut has_waited) = (reach_of(ddl), Vec::new(), false);
+    if let Ddl::Partition(change) = ddl
+        && let PartitionDdl::Detach { child } = &**change
+    {
+        // A writer may come from the partition to a table that refers to it, or the other way. Both pass the gate of the target.
+        let catalog = context.env.facts.catalog.clone();
+        let target = catalog.ancestors(child).filter(|above| !above.referenced_by.is_empty()).last().cloned();
+        if let Some(target) = target.filter(|target| is_shared(context, target)) {
+            has_waited = close(context, target.id.0, GATE_OF_ROW_LOCKS).await? == Some(true);
+        }
+    }
     // Statements pass the gate of a partitioned table before those of its partitions.
     for table in parent.filter(|_| !tables.is_empty()).into_iter().chain(tables) {
         if is_shared(context, table)

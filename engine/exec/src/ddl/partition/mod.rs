@@ -16,6 +16,7 @@ use quorate_planner::plan::ddl::AlterAction;
 use quorate_planner::plan::partition::PartitionDdl;
 use quorate_storage::mutation::planted;
 use quorate_types::error::Result;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub use attach::{leave_parent, refuse_inherited};
@@ -82,6 +83,12 @@ pub fn scanned(ddl: &PartitionDdl, catalog: &CatalogView, client: &quorate_txn::
     let tables: Vec<&Arc<Table>> = match ddl {
         PartitionDdl::Create { of, .. } => of.iter().filter_map(|(parent, _)| default(parent)).collect(),
         PartitionDdl::Attach { parent, child, .. } => [child].into_iter().chain(default(parent)).collect(),
+        PartitionDdl::Detach { child } => {
+            let referring: BTreeSet<_> = catalog.references_above(child).iter().map(|it| it.child).collect();
+            // The partitions of a table that refers to it have references of their own.
+            let tables = referring.into_iter().filter_map(|id| catalog.table(id));
+            tables.filter(|table| table.partitioning.is_none()).collect()
+        }
         PartitionDdl::Index { table, only: false, .. } => vec![table],
         PartitionDdl::Alter { steps, only: false } => {
             steps.iter().take(1).filter(|(table, actions)| needs_rows(table, actions)).map(|(table, _)| table).collect()
