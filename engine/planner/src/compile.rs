@@ -79,9 +79,9 @@ fn make_plan(
     }
     if let StatementKind::Declare { name, hold, scroll, statement } = &statement.kind {
         let mut bound = binder::bind(statement, context)?;
-        let keys = match &mut bound.bound {
+        let (keys, locks) = match &mut bound.bound {
             Bound::Query(query) => least.plus(bound.room).provide(|| binder::add_keys(query)),
-            _ => Vec::new(),
+            _ => (Vec::new(), false),
         };
         let plan = optimized(bound, least, options, values, knowledge)?;
         let (needs, room) = (plan.needs.clone(), plan.room);
@@ -90,7 +90,8 @@ fn make_plan(
         }
         let (wants_values, choices) = (plan.wants_values, plan.choices.clone());
         let (parameters, notices) = (plan.parameters.clone(), plan.notices.clone());
-        let cursor = DeclaredCursor { name: name.clone(), hold: *hold, scroll: *scroll, keys, plan: Arc::new(plan) };
+        let cursor =
+            DeclaredCursor { name: name.clone(), hold: *hold, scroll: *scroll, keys, locks, plan: Arc::new(plan) };
         let body = PlanBody::Declare(Box::new(cursor));
         let (init, ctes) = (Vec::new(), Vec::new());
         return Ok(Plan {

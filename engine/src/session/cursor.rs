@@ -14,7 +14,7 @@ use super::scroll::{Passed, Scroll};
 use super::{ColumnDesc, CommandTag, Prepared, Row, Session};
 use crate::error::{Error, SqlState};
 use parking_lot::Mutex;
-use quorate_exec::{ListedCursor, Program, Run, wall_to_pg};
+use quorate_exec::{ListedCursor, LockedRows, Program, Run, wall_to_pg};
 use quorate_planner::catalog::TableId;
 use quorate_planner::parser::Direction;
 use quorate_planner::plan::DeclaredCursor;
@@ -96,7 +96,7 @@ impl Session {
         Ok(SqlCursor {
             memory,
             progress: Mutex::new(Progress::Taken),
-            scroll: Scroll::new(self, Some(false)),
+            scroll: Scroll::new(self, Some(false), None),
             origin,
             columns: None,
             declared: None,
@@ -109,7 +109,7 @@ impl Session {
 
     /// Opens a cursor (DECLARE).
     pub(super) fn declare(&mut self, declare: &DeclaredCursor, sql: Arc<str>, params: &[Value]) -> Result<(), Error> {
-        let DeclaredCursor { name, hold, scroll, keys, plan } = declare;
+        let DeclaredCursor { name, hold, scroll, keys, locks: _, plan } = declare;
         if !hold && self.block.as_ref().is_none_or(|block| block.alone) {
             let text = "DECLARE CURSOR can only be used in transaction blocks";
             return Err(Error::new(SqlState::NO_ACTIVE_SQL_TRANSACTION, text));
@@ -119,10 +119,11 @@ impl Session {
         cursor.memory.charge(params, if program.footprint.is_charged() { 0 } else { program.footprint.bytes() })?;
         let mut run = Run::new(program, self.env_with_snapshot(params.to_vec())?);
         run.env_mut().row_by_row = true;
+        let locked = LockedRows::of(declare, &run);
         let stream = self.keep_stream(Box::new(run), None);
         let cursor = SqlCursor {
             progress: Mutex::new(Progress::Running(Box::new(Execution::of_stream(None, stream)))),
-            scroll: Scroll::new(self, *scroll),
+            scroll: Scroll::new(self, *scroll, locked),
             columns: plan.columns.as_deref().map(describe),
             declared: declared(plan.columns.as_deref()),
             keys: keys.clone(),

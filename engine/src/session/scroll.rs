@@ -11,7 +11,7 @@
 use super::execution::Execution;
 use super::{Row, Session};
 use crate::error::{Error, SqlState};
-use quorate_exec::MemoryCharge;
+use quorate_exec::{LockedRows, MemoryCharge};
 use quorate_planner::parser::Direction;
 
 /// Rows that are read at a time.
@@ -31,6 +31,7 @@ pub(super) struct Scroll {
     keeps: usize,
     position: usize,
     is_exhausted: bool,
+    locked: Option<LockedRows>,
 }
 
 /// The rows that one FETCH or MOVE has come over.
@@ -58,7 +59,7 @@ impl Passed {
 
 impl Scroll {
     /// `scroll`: whether DECLARE said SCROLL or NO SCROLL.
-    pub fn new(session: &Session, scroll: Option<bool>) -> Scroll {
+    pub fn new(session: &Session, scroll: Option<bool>, locked: Option<LockedRows>) -> Scroll {
         let keeps = scroll.map_or(FEW, |scroll| if scroll { usize::MAX } else { 0 });
         Scroll {
             kept: Vec::new(),
@@ -67,6 +68,7 @@ impl Scroll {
             keeps,
             position: 0,
             is_exhausted: false,
+            locked,
         }
     }
 
@@ -104,7 +106,13 @@ impl Scroll {
     async fn read_on(&mut self, session: &mut Session, source: &mut Execution, count: usize) -> Result<(), Error> {
         let fetch = session.fetch(source, count.min(BATCH)).await?;
         self.memory.charge_rows(&fetch.rows)?;
-        self.kept.extend(fetch.rows);
+        let txn = session.block.as_ref().and_then(|block| block.txn.as_ref());
+        for row in fetch.rows {
+            match (&self.locked, txn) {
+                (Some(locked), Some(txn)) if locked.are_changed(txn, &row)? => {}
+                _ => self.kept.push(row),
+            }
+        }
         self.is_exhausted = fetch.done;
         Ok(())
     }

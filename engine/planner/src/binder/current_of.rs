@@ -10,9 +10,9 @@ use quorate_types::{Type, Value};
 use sqlparser::ast;
 
 /// Appends to the columns of a cursor's query the keys of the tables whose rows it shows one by one. Returns these tables, each with
-/// the number of its key columns.
-pub fn add_keys(query: &mut Query) -> Vec<(TableId, usize)> {
-    let mut tables = Vec::new();
+/// the number of its key columns, and whether the query locks their rows.
+pub fn add_keys(query: &mut Query) -> (Vec<(TableId, usize)>, bool) {
+    let (mut tables, mut locks) = (Vec::new(), false);
     // Of a join, only the tables that it locks: as in PostgreSQL.
     let mut open = vec![(&query.rel, false)];
     while let Some((rel, is_joined)) = open.pop() {
@@ -20,6 +20,7 @@ pub fn add_keys(query: &mut Query) -> Vec<(TableId, usize)> {
             Rel::Table { table, columns, lock, .. } if !is_joined || lock.is_some() => {
                 query.columns.extend(key_columns(table, columns).cloned());
                 tables.push((table.id, table.primary.columns.len()));
+                locks |= lock.is_some();
             }
             Rel::Filter { input, .. }
             | Rel::Extend { input, .. }
@@ -31,7 +32,7 @@ pub fn add_keys(query: &mut Query) -> Vec<(TableId, usize)> {
             _ => {}
         }
     }
-    tables
+    (tables, locks)
 }
 
 fn key_columns<'c>(table: &'c Table, columns: &'c [Col]) -> impl Iterator<Item = &'c Col> {

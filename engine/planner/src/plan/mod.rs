@@ -194,6 +194,8 @@ pub struct DeclaredCursor {
     pub scroll: Option<bool>,
     /// The tables whose primary keys follow the columns in each row, with the width of each key.
     pub keys: Vec<(TableId, usize)>,
+    /// It locks the rows of these tables.
+    pub locks: bool,
     /// The query.
     pub plan: Arc<Plan>,
 }

@@ -274,6 +274,25 @@ id
 FETCH 2
 ROLLBACK
 
+-- The same for rows that it has locked already. A change that was undone does not count.
+BEGIN; DECLARE c CURSOR FOR SELECT id FROM share ORDER BY id FOR UPDATE; FETCH 1 c; SAVEPOINT s; UPDATE share SET part = 0; ROLLBACK TO s;
+UPDATE share SET part = 0 WHERE id = 2; DELETE FROM share WHERE id > 3; FETCH 2 c; ROLLBACK
+----
+BEGIN
+DECLARE CURSOR
+id
+1
+FETCH 1
+SAVEPOINT
+UPDATE 8
+ROLLBACK
+UPDATE 1
+DELETE 5
+id
+3
+FETCH 1
+ROLLBACK
+
 -- Triggers of each volatility.
 CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql STABLE AS 'BEGIN NEW.part := (SELECT count(*) FROM share); RETURN NEW; END';
 CREATE TRIGGER stamp BEFORE INSERT ON share FOR EACH ROW EXECUTE FUNCTION stamp()

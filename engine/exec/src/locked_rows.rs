@@ -1,0 +1,57 @@
+//! The rows of a cursor with FOR UPDATE or its kin, between their lock and their FETCH.
+//!
+//! A scan leaves out the rows that a later statement of its transaction has changed. It reads a page at a time, so the cursor
+//! asks again for each row that it hands out.
+
+use crate::keys::IndexLayout;
+use crate::run::Run;
+use quorate_planner::plan::DeclaredCursor;
+use quorate_txn::{Snapshot, Transaction};
+use quorate_types::Value;
+use quorate_types::error::Result;
+use std::ops::Range;
+
+/// Finds the stored rows that a row of a cursor was made of.
+#[derive(Debug)]
+pub struct LockedRows {
+    snapshot: Snapshot,
+    /// The places of a key in the cursor's rows, once for each table or partition that may store it.
+    keys: Vec<(Range<usize>, IndexLayout)>,
+}
+
+impl LockedRows {
+    /// `None` if the cursor locks nothing, or if its own routines may write: their changes leave no row out.
+    pub fn of(cursor: &DeclaredCursor, run: &Run) -> Option<LockedRows> {
+        let snapshot = run.env().snapshot.filter(|_| cursor.locks && !run.program().calls.may_write())?;
+        let catalog = &run.env().facts.catalog;
+        let (mut keys, mut start) = (Vec::new(), cursor.plan.columns.as_ref()?.len());
+        for (id, width) in &cursor.keys {
+            let table = catalog.table(*id)?;
+            for leaf in catalog.leaves_of(table) {
+                if leaf.has_primary_key() == table.has_primary_key() {
+                    keys.push((start..start + width, IndexLayout::new(&leaf, &leaf.primary)));
+                }
+            }
+            start += width;
+        }
+        Some(LockedRows { snapshot, keys })
+    }
+
+    /// Whether the transaction has changed one of them since DECLARE.
+    ///
+    /// # Errors
+    /// As [`Transaction::written_since`].
+    pub fn are_changed(&self, txn: &Transaction, row: &[Value]) -> Result<bool> {
+        if txn.snapshot().position() == self.snapshot.position() {
+            return Ok(false);
+        }
+        for (places, layout) in &self.keys {
+            if let Some(values) = row.get(places.clone())
+                && txn.written_since(&layout.prefix_key(values), self.snapshot)?.is_some()
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
