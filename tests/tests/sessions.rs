@@ -407,3 +407,15 @@ fn a_detach_and_the_writers_of_foreign_keys_wait_for_each_other() {
         tokio::join!(writer.run("INSERT INTO c VALUES (1); COMMIT"), commit);
     });
 }
+
+#[test]
+fn a_long_query_that_locks_its_rows_waits_for_the_last_of_them() {
+    scene("", async |_, mut locker, mut writer| {
+        locker.run("INSERT INTO t (n) SELECT 0 FROM generate_series(1, 1000)").await;
+        for query in ["SELECT * FROM t FOR UPDATE", "DECLARE c CURSOR FOR SELECT * FROM t FOR UPDATE; FETCH ALL c"] {
+            let (query, change) =
+                (format!("{READ_COMMITTED}; {query}; COMMIT"), "UPDATE t SET n = n + 1 WHERE id = 900");
+            assert_eq!(beside(&mut locker, &query, &mut writer, [change, "SELECT 1"]).await, ["", ""]);
+        }
+    });
+}

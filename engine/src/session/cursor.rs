@@ -108,7 +108,12 @@ impl Session {
     }
 
     /// Opens a cursor (DECLARE).
-    pub(super) fn declare(&mut self, declare: &DeclaredCursor, sql: Arc<str>, params: &[Value]) -> Result<(), Error> {
+    pub(super) async fn declare(
+        &mut self,
+        declare: &DeclaredCursor,
+        sql: Arc<str>,
+        params: &[Value],
+    ) -> Result<(), Error> {
         let DeclaredCursor { name, hold, scroll, keys, locks: _, plan } = declare;
         if !hold && self.block.as_ref().is_none_or(|block| block.alone) {
             let text = "DECLARE CURSOR can only be used in transaction blocks";
@@ -120,7 +125,7 @@ impl Session {
         let mut run = Run::new(program, self.env_with_snapshot(params.to_vec())?);
         run.env_mut().row_by_row = true;
         let locked = LockedRows::of(declare, &run);
-        let stream = self.keep_stream(Box::new(run), None);
+        let stream = self.keep_cursor(Box::new(run)).await?;
         let cursor = SqlCursor {
             progress: Mutex::new(Progress::Running(Box::new(Execution::of_stream(None, stream)))),
             scroll: Scroll::new(self, *scroll, locked),

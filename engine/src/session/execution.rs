@@ -443,6 +443,9 @@ impl Session {
                 return Ok(Attempted::Finished(tag_of(&run), rows));
             }
         }
+        if self.lock_ahead(&mut run, &mut rows).await? {
+            return Ok(Attempted::Finished(tag_of(&run), rows));
+        }
         Ok(Attempted::Streaming(Box::new(run), rows))
     }
 

@@ -15,6 +15,7 @@ use super::{Execution, Row, Session};
 use crate::error::{Error, SqlState};
 use parking_lot::Mutex;
 use quorate_exec::{Outcome, Run};
+use quorate_txn::Isolation;
 use std::time::Duration;
 
 /// A statement under way. Its transaction owns it, and ends it.
@@ -34,6 +35,33 @@ impl Session {
         self.streams += 1;
         self.put_stream(self.streams, Stream { run, left, ahead: Vec::new(), end: None });
         self.streams
+    }
+
+    /// As [`Session::keep_stream`], for a cursor that has not begun.
+    pub(super) async fn keep_cursor(&mut self, mut run: Box<Run>) -> Result<u64, Error> {
+        let mut ahead = Vec::new();
+        let end = self.lock_ahead(&mut run, &mut ahead).await?.then_some(Ok(()));
+        self.streams += 1;
+        self.put_stream(self.streams, Stream { run, left: None, ahead, end });
+        Ok(self.streams)
+    }
+
+    /// At READ COMMITTED a query begins anew when it comes to lock a row that others have changed, which it cannot once its client
+    /// has seen any. So it takes its locks first, as far as the rows fit in memory. Returns whether it has come to its end.
+    #[crate::boxed]
+    pub(super) async fn lock_ahead(&mut self, run: &mut Run, rows: &mut Vec<Row>) -> Result<bool, Error> {
+        let begins_anew = self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted);
+        if !begins_anew || run.program().lock().is_none() {
+            return Ok(false);
+        }
+        while let Outcome::Rows(more) = self.pull(run).await? {
+            let fits = run.env_mut().memory.charge_rows(&more).is_ok();
+            rows.extend(more);
+            if !fits {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// A stream, if its transaction is still open; [`Session::put_stream`] puts it back.
