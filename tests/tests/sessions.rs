@@ -419,3 +419,17 @@ fn a_long_query_that_locks_its_rows_waits_for_the_last_of_them() {
         }
     });
 }
+
+#[test]
+fn a_writer_that_has_undone_its_change_waits_for_that_of_another() {
+    scene("", async |_, mut changer, mut writer| {
+        writer.run(&format!("{READ_COMMITTED}; SAVEPOINT s; ALTER TABLE t ADD a int; ROLLBACK TO s")).await;
+        changer.run(&format!("{READ_COMMITTED}; CREATE INDEX ON t (n)")).await;
+        let commit = async {
+            sleep(Duration::from_secs(1)).await;
+            changer.run("COMMIT").await;
+        };
+        tokio::join!(writer.run("INSERT INTO t (n) VALUES (1)"), commit);
+        writer.run("COMMIT").await;
+    });
+}

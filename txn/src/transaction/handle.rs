@@ -356,6 +356,7 @@ impl Transaction {
         let Some(attempt) = self.locker.filter(|_| after < up_to && self.keeps_track()) else { return };
         self.known = Known::default();
         self.memory.unlock_after(after);
+        self.follows_changes_since(after);
         for (range, locked) in &self.locked {
             let (router, span) = (Arc::clone(self.client.router()), locked.span.clone());
             let since = async move { unlock(&router, span, || Request::UnlockSince { attempt, after, up_to }).await };

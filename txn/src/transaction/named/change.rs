@@ -96,11 +96,18 @@ impl Transaction {
     /// Notes that the transaction locks the definition of an object. A change that has closed its gates waits for that lock next,
     /// so it cannot be waited for.
     pub fn goes_before_changes(&mut self, object: u32) {
-        self.named.locked_objects.get_or_insert_default().insert(object);
+        self.named.locked_objects.get_or_insert_default().entry(object).or_insert(self.lock_requests);
+    }
+
+    /// The locks after this request are given back, so changes no longer wait for them.
+    pub(in crate::transaction) fn follows_changes_since(&mut self, request: u32) {
+        if let Some(objects) = &mut self.named.locked_objects {
+            objects.retain(|_, locked| *locked <= request);
+        }
     }
 
     pub(super) fn ignores_change(&self, gate: Gate) -> bool {
-        self.is_changing(gate) || self.named.locked_objects.as_ref().is_some_and(|all| all.contains(&gate.object))
+        self.is_changing(gate) || self.named.locked_objects.as_ref().is_some_and(|all| all.contains_key(&gate.object))
     }
 
     fn is_changing(&self, gate: Gate) -> bool {

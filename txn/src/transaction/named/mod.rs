@@ -24,7 +24,7 @@ use crate::api::Holding;
 use quorate_storage::Span;
 use quorate_storage::keys::NAMED_PREFIX;
 use quorate_storage::mutation::planted;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 pub use gate::Gate;
 pub(crate) use gate::{Gates, Passed};
@@ -37,8 +37,8 @@ pub(super) struct Named {
     keeper: Option<Keeper>,
     /// Locks that no claim has yet: those under which the row of a claim is written.
     holdings: Vec<(Span, Holding)>,
-    /// See `Transaction::goes_before_changes`.
-    locked_objects: Option<BTreeSet<u32>>,
+    /// See `Transaction::goes_before_changes`. Each has the number of the last request for a lock until then.
+    locked_objects: Option<BTreeMap<u32, u32>>,
 }
 
 impl Named {
