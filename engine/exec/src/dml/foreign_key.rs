@@ -200,21 +200,24 @@ async fn without_parent_in(
     if link.parent.partitioning.is_none() && !keys.is_empty() {
         return without_parent_here(txn, env, link, keys).await;
     }
-    let (mut missing, mut partitions) = (Vec::new(), BTreeMap::new());
+    // For each key, the number of partitions that may still have it.
+    let (mut chances, mut partitions) = (Vec::with_capacity(keys.len()), BTreeMap::new());
     for (at, key) in keys.iter().enumerate() {
-        match super::partition::parent_of_key(catalog, link, &as_parent(env, link, key)?) {
-            Some(table) => partitions.entry(table.id).or_insert_with(|| (table, Vec::new())).1.push(at),
-            None => missing.push(at),
+        let tables = super::partition::parents_of_key(catalog, link, &as_parent(env, link, key)?);
+        chances.push(tables.len());
+        for table in tables {
+            partitions.entry(table.id).or_insert_with(|| (table.clone(), Vec::new())).1.push(at);
         }
     }
     for (table, places) in partitions.into_values() {
         crate::catalog::enter_partition(txn, env, &table, quorate_txn::Reliance::Lock).await?;
         let (link, own): (_, Vec<Row>) =
             (link.to_partition(&table)?, places.iter().map(|at| keys[*at].clone()).collect());
-        missing.extend(Box::pin(without_parent_here(txn, env, &link, &own)).await?.into_iter().map(|at| places[at]));
+        for at in Box::pin(without_parent_here(txn, env, &link, &own)).await? {
+            chances[places[at]] -= 1;
+        }
     }
-    missing.sort_unstable();
-    Ok(missing)
+    Ok((0..keys.len()).filter(|at| chances[*at] == 0).collect())
 }
 
 /// As [`without_parent`], for a parent that stores rows itself.

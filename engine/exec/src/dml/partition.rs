@@ -173,17 +173,29 @@ pub(super) fn row_key(env: &Env, program: &Program, layout: &TableLayout, row: &
     Ok(store.layout.primary.row_key(&row_in(store.leaf, row)))
 }
 
-/// The partition that would have the row with this key, for a foreign key to a partitioned table. A unique key has all columns of
-/// the partition keys.
-pub(super) fn parent_of_key(catalog: &CatalogView, link: &ForeignKeyLink, key: &[Value]) -> Option<Arc<Table>> {
-    let mut table = &link.parent;
-    while let Some(partitioning) = &table.partitioning {
+/// The partitions that may have the row with this key, for a foreign key to a partitioned table: one at most, unless equal keys may
+/// be routed apart. A unique key has all columns of the partition keys.
+pub(super) fn parents_of_key<'c>(
+    catalog: &'c CatalogView,
+    link: &'c ForeignKeyLink,
+    key: &[Value],
+) -> Vec<&'c Arc<Table>> {
+    let (mut open, mut leaves) = (vec![&link.parent], Vec::new());
+    while let Some(table) = open.pop() {
+        let Some(partitioning) = &table.partitioning else {
+            leaves.push(table);
+            continue;
+        };
+        if !partitioning.follows_comparisons() {
+            open.extend(partitioning.partitions().iter().filter_map(|partition| catalog.table(partition.table)));
+            continue;
+        }
         let value = |column| {
             let place = link.parent.place(link.parent.same_column(table, column))?;
             Some(key[link.parent_columns.iter().position(|own| *own == place)?].clone())
         };
-        let values: Row = partitioning.keys.iter().map(|key| value(key.column)).collect::<Option<_>>()?;
-        table = catalog.table(partitioning.table_for(&values)?)?;
+        let values: Option<Row> = partitioning.keys.iter().map(|key| value(key.column)).collect();
+        open.extend(values.and_then(|values| catalog.table(partitioning.table_for(&values)?)));
     }
-    Some(table.clone())
+    leaves
 }
