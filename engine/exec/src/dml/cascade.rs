@@ -18,7 +18,7 @@ use super::{Row, partition, trigger, violation};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::trigger::Events;
 use quorate_planner::catalog::{ForeignKeyRule, TableId};
-use quorate_planner::plan::{ForeignKeyAction, ForeignKeyLink, WriteRules};
+use quorate_planner::plan::{ForeignKeyAction, ForeignKeyLink, WriteRules, is_identical};
 use quorate_txn::{LockMode, LockWait, Snapshot};
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Value, cast, interrupt};
@@ -106,7 +106,7 @@ pub(super) fn parents_written(
     let applies = |link: &ForeignKeyLink| link.parent.id == table && only.is_none_or(|ids| ids.contains(&link.key.id));
     for (place, action) in actions.iter().enumerate().filter(|(_, action)| applies(&action.link)) {
         let link = &action.link;
-        for (row, change) in changes.iter().enumerate().filter(|(_, change)| !change.keeps(&link.parent_columns)) {
+        for (row, change) in changes.iter().enumerate().filter(|(_, change)| loses_key(link, change)) {
             let Some(old) = change.before().and_then(|old| key_at(old, &link.parent_columns)) else { continue };
             let new = change.after().map(|new| link.parent_columns.iter().map(|place| new[*place].clone()).collect());
             let key = LostKey { old, new };
@@ -120,6 +120,16 @@ pub(super) fn parents_written(
         }
     }
     Ok(())
+}
+
+/// An action also follows a key that only changes its form, as from 1.0 to 1.00.
+fn loses_key(link: &ForeignKeyLink, change: &Change) -> bool {
+    match change {
+        Change::Update { old, new } if link.key.on_update != ForeignKeyRule::NoAction => {
+            !link.parent_columns.iter().all(|at| is_identical(&old[*at], &new[*at], &link.parent.columns[*at].ty))
+        }
+        _ => !change.keeps(&link.parent_columns),
+    }
 }
 
 /// A partitioned table has no rows to check; each of its partitions has the foreign key too.

@@ -2,7 +2,6 @@
 
 use super::Binder;
 use super::conflict::slots;
-use super::key::column_names;
 use super::scope::{Level, Scope, ident, name_span};
 use super::stored::Names;
 use crate::catalog::Stored;
@@ -187,10 +186,7 @@ impl Binder<'_> {
         let delete_sets = self.delete_sets(table, foreign_table, &columns)?;
         let name = match given.or(name.as_ref()) {
             Some(name) => ident(name),
-            None => {
-                let names = column_names(table, columns.iter().copied());
-                self.choose_constraint_name(table, Some(&names), "fkey", taken)
-            }
+            None => self.choose_foreign_key_name(table, &columns, taken),
         };
         taken.push(name.clone());
         Ok(NewForeignKey {

@@ -8,6 +8,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::meter;
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
+use std::cell::Cell;
 
 /// Longest name, in bytes.
 const MOST_NAME: usize = 63;
@@ -184,15 +185,29 @@ impl Binder<'_> {
         label: &str,
         taken: &[String],
     ) -> String {
-        let catalog = self.context.catalog;
+        numbered(&table.name, second, label, &|name| self.is_constraint_name(table, name, taken))
+    }
+
+    /// The same for a foreign key. PostgreSQL spends a name on each partition of an earlier key's parent, so it could not load a dump
+    /// that uses one of those.
+    pub(super) fn choose_foreign_key_name(&self, table: &Table, columns: &[ColumnId], taken: &[String]) -> String {
+        let (catalog, names) = (self.context.catalog, column_names(table, columns.iter().copied()));
+        let earlier = table.foreign_keys.iter().filter(|key| key.columns == columns);
+        let parents = earlier.filter_map(|key| catalog.table(key.parent));
+        let spent = Cell::new(parents.map(|parent| catalog.partition_tree(parent).len() - 1).sum::<usize>());
         let is_taken = |name: &str| {
-            meter::step(1 + taken.len() + table.checks.len() + table.foreign_keys.len());
-            taken.iter().any(|known| known == name)
-                || catalog.relation_in(table.schema, name).is_some()
-                || has_constraint(table, name)
-                || catalog.has_constraint(table.schema, name)
+            self.is_constraint_name(table, name, taken) || spent.replace(spent.get().saturating_sub(1)) > 0
         };
-        numbered(&table.name, second, label, &is_taken)
+        numbered(&table.name, Some(&names), "fkey", &is_taken)
+    }
+
+    fn is_constraint_name(&self, table: &Table, name: &str, taken: &[String]) -> bool {
+        let catalog = self.context.catalog;
+        meter::step(1 + taken.len() + table.checks.len() + table.foreign_keys.len());
+        taken.iter().any(|known| known == name)
+            || catalog.relation_in(table.schema, name).is_some()
+            || has_constraint(table, name)
+            || catalog.has_constraint(table.schema, name)
     }
 
     /// Fails if a relation of this name exists.

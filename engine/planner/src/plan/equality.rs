@@ -67,8 +67,8 @@ impl Expr {
     }
 }
 
-/// Equal, and written alike.
-fn is_identical(one: &Value, other: &Value, ty: &Type) -> bool {
+/// Whether two values of a type are equal, and written alike.
+pub fn is_identical(one: &Value, other: &Value, ty: &Type) -> bool {
     let text = |value: &Value| {
         let mut text = String::new();
         value.write_text(ty, &TypeContext::default(), &mut text);
@@ -76,7 +76,9 @@ fn is_identical(one: &Value, other: &Value, ty: &Type) -> bool {
     };
     match (one, other) {
         (Value::Null, _) | (_, Value::Null) => one.is_null() && other.is_null(),
-        (Value::Bool(_) | Value::Int2(_) | Value::Int4(_) | Value::Int8(_) | Value::Text(_), _) => one == other,
+        (Value::Bool(_) | Value::Int2(_) | Value::Int4(_) | Value::Int8(_) | Value::Text(_) | Value::Uuid(_), _) => {
+            one == other
+        }
         _ => one == other && text(one) == text(other),
     }
 }

@@ -52,6 +52,7 @@ pub mod window;
 pub use ddl::Ddl;
 pub use dml::{Delete, Insert, Merge, MergeAction, OnConflict, Part, TableCheck, Update};
 pub use domain::{TypeChange, Validation, ValueRule};
+pub use equality::is_identical;
 pub use expr::{AggregateCall, Expr, SortKey};
 pub use function::{
     AggregateFunction, ArrayMatch, CatalogFn, Function, PrivilegeFn, SessionFn, TableFunction, Volatility,

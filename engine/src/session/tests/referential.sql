@@ -165,3 +165,13 @@ CREATE TABLE wide (id bigint, small int REFERENCES small, FOREIGN KEY (id) REFER
 CREATE TABLE
 ERROR 23503: insert or update on table "wide" violates foreign key constraint "wide_id_fkey"
 DETAIL: Key (id)=(3000000000) is not present in table "small".
+
+-- A key that changes only its form is passed on too.
+CREATE TABLE rate (k numeric PRIMARY KEY); CREATE TABLE rated (k numeric REFERENCES rate ON UPDATE CASCADE);
+INSERT INTO rate VALUES (1.0); INSERT INTO rated VALUES (1.0); UPDATE rate SET k = 1.00; TABLE rated
+----
+
+-- Default names leave those free that PostgreSQL gives to the partitions of a parent when it loads a dump.
+CREATE TABLE cut (k int PRIMARY KEY) PARTITION BY LIST (k); CREATE TABLE cut1 PARTITION OF cut DEFAULT; CREATE TABLE twice (k int REFERENCES cut);
+ALTER TABLE twice ADD FOREIGN KEY (k) REFERENCES cut; SELECT conname FROM pg_constraint WHERE conrelid = 'twice'::regclass AND conparentid = 0 ORDER BY 1
+----
