@@ -36,7 +36,7 @@ pub(super) fn respell(tokens: &mut Vec<TokenWithSpan>) {
             tokens[window[2]].token = Token::make_word("*", Some('"'));
         }
     }
-    cast_rows(tokens);
+    enclose_rows(tokens);
     weak_locks(tokens);
     named_operators(tokens);
     super::targets::respell(tokens);
@@ -70,8 +70,10 @@ fn nameless_aliases(tokens: &mut [TokenWithSpan]) {
     }
 }
 
-/// A whole row before `::`, in parentheses.
-fn cast_rows(tokens: &mut Vec<TokenWithSpan>) {
+/// A whole row before `::`, IS or a comparison, in parentheses.
+fn enclose_rows(tokens: &mut Vec<TokenWithSpan>) {
+    use Token::{DoubleColon, Eq, Gt, GtEq, Lt, LtEq, Neq};
+    let goes_on = |next: &Token| matches!(next, DoubleColon | Eq | Neq | Lt | LtEq | Gt | GtEq) || is_word(next, "is");
     let places = places(tokens);
     let token = |at: usize| places.get(at).map(|place| &tokens[*place].token);
     let mut enclosed = Vec::new();
@@ -81,7 +83,7 @@ fn cast_rows(tokens: &mut Vec<TokenWithSpan>) {
         {
             first -= 2;
         }
-        if first < star && token(star + 1) == Some(&Token::DoubleColon) {
+        if first < star && token(star + 1).is_some_and(goes_on) {
             enclosed.push((places[first], places[star]));
         }
     }

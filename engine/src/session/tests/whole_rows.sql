@@ -197,3 +197,10 @@ id | own | old
 1 | author | NULL
 2 | author | {"id":2}
 SELECT 2
+
+-- A row with a star may begin an item of the select list, and so a condition of PL/pgSQL.
+CREATE TABLE noted (a int, b int); INSERT INTO noted VALUES (1, NULL);
+CREATE FUNCTION if_changed() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN IF OLD.* IS DISTINCT FROM NEW.* THEN RETURN NEW; END IF; RETURN NULL; END';
+CREATE TRIGGER if_changed BEFORE UPDATE ON noted FOR EACH ROW EXECUTE FUNCTION if_changed();
+UPDATE noted SET a = 1; UPDATE noted SET a = 2; SELECT x.* IS NULL AS empty, x.* = y.* AS same FROM noted x, noted y
+----
