@@ -129,6 +129,9 @@ impl Binder<'_> {
 
     /// A scalar function by name over bound arguments.
     pub(super) fn call(&mut self, name: &str, mut args: Vec<Expr>, span: Span) -> Result<Expr> {
+        // These return the type of their first argument, also if that is a domain.
+        let populated =
+            args.first().filter(|_| name.ends_with("_populate_record")).map(|row| row.declared_ty().clone());
         let Some(choice) = self.resolve_call(name, &mut args, span)? else {
             let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
             if let Some(cast) = self.cast_call(name, &args, span)? {
@@ -139,7 +142,8 @@ impl Binder<'_> {
             }
             return Err(self.no_function(name, &types, span));
         };
-        let (mut ty, chooses) = (choice.result, matches!(name, "greatest" | "least"));
+        let mut ty = populated.filter(|row| *row.base() == choice.result).unwrap_or(choice.result);
+        let chooses = matches!(name, "greatest" | "least");
         let of_strings = if chooses { self.collate_candidates(&mut args, &mut ty, span)? } else { None };
         self.checked_call(from_sort_key(Expr::Call { function: choice.function, args, ty }, of_strings))
     }

@@ -292,3 +292,11 @@ UPDATE 1
 id
 2
 SELECT 1
+
+-- A cast to the base type leaves the domain.
+CREATE VIEW plain_badge AS SELECT id::int FROM worn; SELECT pg_typeof(id), pg_get_viewdef('plain_badge') ~ 'integer' AS kept FROM plain_badge
+----
+
+CREATE TYPE from_to AS (low int, high int); CREATE DOMAIN ascending AS from_to CHECK ((VALUE).low < (VALUE).high);
+SELECT json_populate_record(NULL::ascending, '{"low": 2, "high": 1}')
+----
