@@ -6,7 +6,7 @@ use crate::Env;
 use quorate_planner::catalog::trigger::Firing;
 use quorate_planner::catalog::{Index, TableId};
 use quorate_planner::plan::Ddl;
-use quorate_planner::plan::ddl::KeyChange;
+use quorate_planner::plan::ddl::{AlterAction, KeyChange};
 use quorate_planner::plan::partition::PartitionDdl;
 use quorate_types::error::{Error, Result, SqlState};
 
@@ -65,12 +65,21 @@ pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, key: &Ind
 
 /// Fails if a statement would change a table whose rows still have deferred checks before them.
 pub fn refuse_with_open_checks(env: &Env, ddl: &Ddl) -> Result<()> {
+    let is_harmless = |action: &AlterAction| match action {
+        // A check names its index by an id, which REINDEX renews.
+        AlterAction::Reindex(index) => !index.deferral.is_deferrable(),
+        _ => matches!(action, AlterAction::RenameConstraint { .. }),
+    };
     let (statement, tables) = match ddl {
+        Ddl::AlterTable { actions, .. } if actions.iter().all(is_harmless) => return Ok(()),
         Ddl::AlterTable { table, .. } => ("ALTER TABLE", std::slice::from_ref(table)),
         Ddl::CreateIndex { table, .. } => ("CREATE INDEX", std::slice::from_ref(table)),
         Ddl::Truncate { tables, .. } => ("TRUNCATE", tables.as_slice()),
         Ddl::Partition(change) if env.facts.deferred.has_checks() => {
             let (statement, table) = match &**change {
+                PartitionDdl::Alter { steps, .. } if steps.iter().flat_map(|it| &it.1).all(is_harmless) => {
+                    return Ok(());
+                }
                 PartitionDdl::Alter { steps, .. } if let Some((table, _)) = steps.first() => ("ALTER TABLE", table),
                 PartitionDdl::Index { table, .. } => ("CREATE INDEX", table),
                 _ => return Ok(()),

@@ -336,8 +336,12 @@ impl TableWriter<'_> {
             let Value::Record(values) = self.call_before(context, invocation, changes, at).await? else {
                 return Ok(false);
             };
-            if event == Events::INSERT && triggers.table.triggers.iter().all(|own| own.id != firing.trigger().id) {
-                refuse_other_partition(context.env, store, &firing, &values)?;
+            if event == Events::INSERT
+                && triggers.table.triggers.iter().all(|own| own.id != firing.trigger().id)
+                && !store.holds(context.env, &values)?
+                && !matches!(seen(changes[at].after()), Value::Record(given) if given == values)
+            {
+                return Err(other_partition(store, &firing));
             }
             if let (Change::Insert(new) | Change::Update { new, .. }, false) =
                 (&mut changes[at], event == Events::DELETE)
@@ -372,14 +376,11 @@ impl TableWriter<'_> {
 }
 
 /// A trigger of a partitioned table fires when the partition of a new row has been chosen.
-fn refuse_other_partition(env: &Env, store: Store<'_>, firing: &Firing, row: &[Value]) -> Result<()> {
-    if store.holds(env, row)? {
-        return Ok(());
-    }
+fn other_partition(store: Store<'_>, firing: &Firing) -> Error {
     let message = "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported";
     let (trigger, table) = (&firing.trigger().name, &store.layout.table.name);
     let detail = format!("Before executing trigger \"{trigger}\", the row was to be in partition \"{table}\".");
-    Err(Error::unsupported(message, "Compute the key in the statement, or in a default.").with_detail(detail))
+    Error::unsupported(message, "Compute the key in the statement, or in a default.").with_detail(detail)
 }
 
 /// A trigger that changes a key which may have children needs a stronger lock than its statement took.

@@ -409,3 +409,17 @@ id | depth
 3 | 1
 4 | 1
 SELECT 4
+
+-- Deferred checks keep neither a rename nor REINDEX from running.
+CREATE TABLE late (id int PRIMARY KEY, up int REFERENCES late INITIALLY DEFERRED); CREATE INDEX ON late (up)
+----
+
+BEGIN; INSERT INTO late VALUES (1, 2); ALTER TABLE late RENAME CONSTRAINT late_up_fkey TO climbs;
+REINDEX TABLE late; COMMIT
+----
+
+-- A trigger that leaves a row as it is has not moved it.
+CREATE TABLE halves (k int) PARTITION BY LIST (k); CREATE TABLE half PARTITION OF halves FOR VALUES IN (1);
+CREATE FUNCTION as_it_is() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+CREATE TRIGGER as_it_is BEFORE INSERT ON halves FOR EACH ROW EXECUTE FUNCTION as_it_is(); INSERT INTO half VALUES (2)
+----
