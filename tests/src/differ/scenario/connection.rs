@@ -197,9 +197,10 @@ impl Socket {
                     reply.log.extend(field(body.fields(), b'M')?.strip_prefix("log ").map(str::to_owned));
                 }
                 (Message::ErrorResponse(body), answer) => {
-                    *answer =
-                        Answer::Failed { state: field(body.fields(), b'C')?, message: field(body.fields(), b'M')? };
-                    reply.is_nested = field(body.fields(), b'W')?.contains("function");
+                    let (mut message, context) = (field(body.fields(), b'M')?, field(body.fields(), b'W')?);
+                    message.extend(context.lines().map(|line| format!("; in {line}")));
+                    *answer = Answer::Failed { state: field(body.fields(), b'C')?, message };
+                    reply.is_nested = context.contains("function");
                     reply.tag.clear();
                 }
                 (Message::ReadyForQuery(body), _) => {

@@ -116,6 +116,16 @@ pub(super) fn replies(situation: &Situation<'_>, expected: &Reply, actual: &Repl
     Some(reason.to_owned())
 }
 
+/// The reason that `refusals.txt` gives for a difference that has its cause earlier in the story.
+pub(super) fn aftermath(refusals: &Rules, difference: &Difference, story: &[String]) -> Option<String> {
+    let (shown, story) = (format!("{difference}{}", difference.sql), story.join("\n"));
+    let fits = |line: &str| {
+        let forms = line.strip_prefix("Later ").and_then(|line| line.split_once(" | "));
+        forms.is_some_and(|(effect, cause)| has_form(&shown, effect) && has_form(&story, cause))
+    };
+    refusals.iter().find(|(_, lines)| lines.iter().any(|(_, line)| fits(line))).map(|(reason, _)| reason.clone())
+}
+
 /// Whether an error comes from a row's values, constraints, policies or triggers.
 fn is_of_a_row(reply: &Reply) -> bool {
     let Answer::Failed { state, message } = &reply.answer else { return false };

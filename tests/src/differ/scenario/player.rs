@@ -287,7 +287,10 @@ impl<'a> Player<'a> {
             self.count(name);
             return Ok(());
         }
-        Err(Stop::Differs(Box::new(difference)))
+        match explained::aftermath(&self.grammar.refusals, &difference, &self.record.succeeded) {
+            Some(name) => Err(Stop::Explained(name)),
+            None => Err(Stop::Differs(Box::new(difference))),
+        }
     }
 
     pub fn count(&mut self, explanation: &str) {
