@@ -37,6 +37,13 @@ pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, action
             }
             AlterAction::AddPrimaryKey(index) => super::key_change::add_primary_key(writer, id, index).await?,
             AlterAction::Keys(change) => super::key_change::apply(writer, id, change).await?,
+            AlterAction::Reindex(index) if table.partitioning.is_some() => {
+                // It has no entries, and the partitions name it by its id.
+                let mut table = Table::clone(&*writer.table(id)?);
+                let renewed = create::for_cluster(writer.context.client, index);
+                table.indexes.iter_mut().filter(|own| own.id == index.id).for_each(|own| own.clone_from(&renewed));
+                writer.put_table(table).await?;
+            }
             AlterAction::AddUnique(index) | AlterAction::Reindex(index) => {
                 create::create_index(writer, id, index).await?
             }

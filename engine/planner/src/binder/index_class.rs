@@ -6,11 +6,13 @@ use crate::catalog::{
     CatalogView, DatabaseId, Index, IndexColumn, IndexMethod, OperatorClass, Relation, SearchPath, Table,
 };
 use crate::plan::ddl::AlterAction;
+use crate::plan::partition::PartitionDdl;
 use crate::plan::{Ddl, Expr};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{Collation, Type, collation};
+use quorate_types::{Collation, Type, collation, interrupt};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
+use std::collections::BTreeSet;
 
 /// Gives the keys of a table's indexes the classes and collations that follow from new types of its columns.
 pub fn fit_indexes(catalog: &CatalogView, table: &mut Table) -> Result<()> {
@@ -119,11 +121,24 @@ impl Binder<'_> {
                 return self.fail(SqlState::WRONG_OBJECT_TYPE, message, name_span(name));
             }
         };
-        let mut actions = Vec::new();
-        for mut index in table.indexes.iter().filter(|index| only.is_none_or(|id| id == index.id)).cloned() {
-            self.fit_keys(&table, &mut index, name_span(name))?;
-            actions.push(AlterAction::Reindex(index));
+        // The named index, and its parts in the partitions so far.
+        let (mut named, mut steps) = (BTreeSet::from_iter(only), Vec::new());
+        for below in self.context.catalog.partition_tree(&table) {
+            interrupt::spend(1 + below.indexes.len())?;
+            let mut actions = Vec::new();
+            for index in &below.indexes {
+                if only.is_none() || named.contains(&index.id) || index.parent.is_some_and(|id| named.contains(&id)) {
+                    let mut index = index.clone();
+                    self.fit_keys(&below, &mut index, name_span(name))?;
+                    named.insert(index.id);
+                    actions.push(AlterAction::Reindex(index));
+                }
+            }
+            steps.push((below, actions));
         }
-        Ok(Ddl::AlterTable { table, actions })
+        Ok(match table.partitioning {
+            Some(_) => Ddl::Partition(Box::new(PartitionDdl::Alter { steps, only: false })),
+            None => Ddl::AlterTable { table, actions: steps.into_iter().flat_map(|(_, actions)| actions).collect() },
+        })
     }
 }

@@ -190,12 +190,14 @@ pub async fn attach_index(
     (table, own): &(Arc<Table>, IndexId),
 ) -> Result<()> {
     let (Some(above), Some(own)) = (parent.index(*above), table.index(*own)) else { return Ok(()) };
-    let refusal = match own.parent {
+    // REINDEX in 0.3.0 left the parts of a partitioned index with the id that it had before.
+    let attached = own.parent.filter(|id| parent.index(*id).is_some());
+    let refusal = match attached {
         _ if table.partition_of != Some(parent.id) => {
             Some((SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "It is not an index on any partition of the table."))
         }
         Some(known) if known == above.id => None,
-        _ if own.parent.is_some() || table.all_indexes().any(|other| other.parent == Some(above.id)) => {
+        _ if attached.is_some() || table.all_indexes().any(|other| other.parent == Some(above.id)) => {
             Some((SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "Another index is already attached."))
         }
         _ if !fits(writer, (&**parent, above), (&**table, own)) => {

@@ -91,7 +91,8 @@ pub fn scanned(ddl: &PartitionDdl, catalog: &CatalogView, client: &quorate_txn::
         }
         PartitionDdl::Index { table, only: false, .. } => vec![table],
         PartitionDdl::Alter { steps, only: false } => {
-            steps.iter().take(1).filter(|(table, actions)| needs_rows(table, actions)).map(|(table, _)| table).collect()
+            let reads = steps.iter().any(|(table, actions)| needs_rows(table, actions));
+            steps.first().filter(|_| reads).map(|(table, _)| table).into_iter().collect()
         }
         _ => Vec::new(),
     };
