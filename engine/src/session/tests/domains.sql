@@ -300,3 +300,8 @@ CREATE VIEW plain_badge AS SELECT id::int FROM worn; SELECT pg_typeof(id), pg_ge
 CREATE TYPE from_to AS (low int, high int); CREATE DOMAIN ascending AS from_to CHECK ((VALUE).low < (VALUE).high);
 SELECT json_populate_record(NULL::ascending, '{"low": 2, "high": 1}')
 ----
+
+-- DEFAULT NULL overrides the default of a domain, so a dump has to show it.
+CREATE DOMAIN five AS int DEFAULT 5; CREATE TABLE overridden (a five DEFAULT NULL, b int DEFAULT NULL);
+SELECT adnum, pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = 'overridden'::regclass
+----

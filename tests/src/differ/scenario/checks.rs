@@ -176,25 +176,37 @@ impl Player<'_> {
         }
         let may_refuse = has_changed || routines().await? != before;
         let mut returned = TABLES.to_owned();
-        for table in &tables {
-            let sql = format!("UNDROP TABLE {table}");
-            match quorate.ask(&sql).await {
-                done if done.state().is_none() => self.record.succeeded.push(sql),
-                refused => {
-                    returned.push_str(&format!(" AND oid <> '{table}'::regclass"));
-                    match refused.state() {
-                        Some(state) if may_refuse && begins(state, &["55", "23", "0A"]) => {
-                            self.count(explained::CHANGED_WHILE_DROPPED)
-                        }
-                        _ => self.same("answer of UNDROP", Answer::Done(0), refused)?,
-                    }
+        for (table, refused) in self.undrop_in_any_order(tables).await {
+            returned.push_str(&format!(" AND oid <> '{table}'::regclass"));
+            match refused.state() {
+                Some(state) if may_refuse && begins(state, &["55", "23", "0A"]) => {
+                    self.count(explained::CHANGED_WHILE_DROPPED)
                 }
+                _ => self.same("answer of UNDROP", Answer::Done(0), refused)?,
             }
         }
         if is_comparable {
             self.same_rows("rows after UNDROP", &quorate, &returned).await?;
         }
         self.consistency("result of CHECK TABLE after UNDROP", &quorate, &returned).await
+    }
+
+    /// Brings tables back for as long as any comes: a policy needs those that it reads. Returns the others, with their errors.
+    async fn undrop_in_any_order(&mut self, mut tables: Vec<String>) -> Vec<(String, Answer)> {
+        loop {
+            let mut left = Vec::new();
+            for table in &tables {
+                let sql = format!("UNDROP TABLE {table}");
+                match self.observer.quorate.ask(&sql).await {
+                    done if done.state().is_none() => self.record.succeeded.push(sql),
+                    refused => left.push((table.clone(), refused)),
+                }
+            }
+            if left.len() == tables.len() {
+                return left;
+            }
+            tables = left.into_iter().map(|(table, _)| table).collect();
+        }
     }
 
     async fn reorder(&mut self, order: &str) -> Result<(), Stop> {

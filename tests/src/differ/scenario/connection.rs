@@ -198,7 +198,8 @@ impl Socket {
                 }
                 (Message::ErrorResponse(body), answer) => {
                     let (mut message, context) = (field(body.fields(), b'M')?, field(body.fields(), b'W')?);
-                    message.extend(context.lines().map(|line| format!("; in {line}")));
+                    let query = field(body.fields(), b'q')?;
+                    message.extend(query.lines().chain(context.lines()).map(|line| format!("; in {line}")));
                     *answer = Answer::Failed { state: field(body.fields(), b'C')?, message };
                     reply.is_nested = context.contains("function");
                     reply.tag.clear();

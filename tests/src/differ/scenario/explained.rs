@@ -21,6 +21,9 @@ pub(super) const FEED_OF_USER_TYPES: &str = "replay of the feed, in columns of u
 /// Marks the statements that ran between DROP TABLE and UNDROP.
 pub(super) const WHILE_DROPPED: &str = "/* while dropped */ ";
 
+/// The statements that change definitions.
+const CHANGES: &[&str] = &["ALTER", "CREATE", "DROP", "TRUNCATE", "REINDEX", "REFRESH", "GRANT", "REVOKE", "COMMENT"];
+
 /// A statement and the transactions around it.
 pub(super) struct Situation<'a> {
     pub sql: &'a str,
@@ -78,6 +81,19 @@ pub(super) fn wait(situation: &Situation<'_>, expected: &Reply) -> Option<&'stat
     if (misses_its_row || calls_routine) && other_has("INSERT") {
         return Some("a statement that asks for a row by its key waits for the transaction that inserts it");
     }
+    if begins(sql, CHANGES) && expected.answer.state().is_some() {
+        return Some("a schema change waits for the writers before it finds that it is wrong");
+    }
+    if begins(sql, CHANGES) && situation.other.iter().any(|sql| begins(sql, CHANGES)) {
+        return Some("two changes of one definition wait for each other");
+    }
+    if other_has("LOCK TABLE")
+        && situation.story.iter().any(|sql| sql.contains("PARTITION ") || sql.contains("REFERENCES"))
+    {
+        return Some(
+            "a table lock holds up each statement that may reach the table through partitions or foreign keys",
+        );
+    }
     let keeps_keys = other_has("REPEATABLE READ") || other_has("SERIALIZABLE");
     (keeps_keys && (misses_its_row || sql.starts_with("INSERT")))
         .then_some("above READ COMMITTED, the key of a missing row is locked")
@@ -96,6 +112,9 @@ pub(super) fn replies(situation: &Situation<'_>, expected: &Reply, actual: &Repl
             if situation.has_one_snapshot() && !sql.starts_with("UPDATE") && !sql.starts_with("DELETE") =>
         {
             "PostgreSQL answers 40001 above READ COMMITTED where Quorate keeps to the snapshot"
+        }
+        (Some("40001"), None) if situation.has_level("SERIALIZABLE") => {
+            "at SERIALIZABLE, Quorate goes on while no value that it has read is changed"
         }
         (None, _) if situation.has_one_snapshot() && sql.starts_with("INSERT") && finds_key => {
             "above READ COMMITTED, a key that is in the snapshot stays taken"

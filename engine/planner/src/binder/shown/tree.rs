@@ -464,7 +464,13 @@ impl Binder<'_> {
             declared.split_once('.').map(|(extension, _)| self.context.catalog.qualifier(self.context.path, extension));
         let choice = functions::scalar(declared).and_then(|found| functions::choose(found, &types));
         let choice = choice.filter(|choice| choice.args.len() >= args.len()).ok_or_else(without_form)?;
-        let cast = |(shown, to): (Typed, &Option<Type>)| self.as_type(shown, to.as_ref().unwrap_or(&Type::Unknown));
+        let cast = |(shown, to): (Typed, &Option<Type>)| match (shown, to) {
+            // A parameter that takes any type gives a string none.
+            ((Tree::Constant { text, ty: Type::Unknown, .. }, _), None) => {
+                Tree::Word(format!("'{}'", text.replace('\'', "''")))
+            }
+            (shown, to) => self.as_type(shown, to.as_ref().unwrap_or(&Type::Unknown)),
+        };
         let args = args.into_iter().zip(&choice.args).map(cast).collect();
         Ok((Tree::Call { name: schema.unwrap_or_default() + &quote_ident(&name), args }, ty))
     }
