@@ -421,6 +421,17 @@ fn a_long_query_that_locks_its_rows_waits_for_the_last_of_them() {
 }
 
 #[test]
+fn a_cursor_that_skips_locked_rows_leaves_some_to_others() {
+    scene("", async |_, mut one, mut other| {
+        one.run("INSERT INTO t (n) SELECT 0 FROM generate_series(1, 1000)").await;
+        let jobs = "SELECT * FROM t FOR UPDATE SKIP LOCKED";
+        one.run(&format!("{READ_COMMITTED}; DECLARE c CURSOR FOR {jobs}; FETCH 1 c")).await;
+        other.run(READ_COMMITTED).await;
+        assert!(other.number(&format!("SELECT count(*) FROM ({jobs}) free")).await > 500);
+    });
+}
+
+#[test]
 fn a_writer_that_has_undone_its_change_waits_for_that_of_another() {
     scene("", async |_, mut changer, mut writer| {
         writer.run(&format!("{READ_COMMITTED}; SAVEPOINT s; ALTER TABLE t ADD a int; ROLLBACK TO s")).await;

@@ -13,7 +13,7 @@ use quorate_planner::plan::{
     AggregateCall, ApplyKind, CteId, Delete, Expr, JoinKind, Node, NodeKind, Plan, PlanBody, Scan, SetOperation,
     SortKey, TableFunction, Window, actual,
 };
-use quorate_txn::LockMode;
+use quorate_txn::{LockMode, LockWait};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::meter::{self, Footprint};
 use quorate_types::{Type, stack};
@@ -227,6 +227,11 @@ impl Program {
         let init = self.init.iter().map(|(_, tree)| tree);
         self.source.iter().chain(&self.ctes).chain(init).filter_map(|tree| tree.lock()).max()
     }
+
+    /// Whether it has SKIP LOCKED without LIMIT: then its client decides how many rows it takes from the others.
+    pub fn takes_free_rows(&self) -> bool {
+        self.source.as_ref().is_some_and(|tree| tree.takes_free_rows())
+    }
 }
 
 impl Drop for Program {
@@ -270,6 +275,16 @@ impl Tree {
             _ => None,
         };
         self.inputs.iter().filter_map(|input| stack::deeper(|| input.lock())).chain(own).max()
+    }
+
+    fn takes_free_rows(&self) -> bool {
+        let own = match &self.step {
+            Step::Limit(Some(_), ..) => return false,
+            Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock,
+            _ => None,
+        };
+        own.is_some_and(|lock| lock.wait == LockWait::SkipLocked)
+            || self.inputs.iter().any(|input| stack::deeper(|| input.takes_free_rows()))
     }
 }
 

@@ -51,7 +51,7 @@ impl Session {
     #[crate::boxed]
     pub(super) async fn lock_ahead(&mut self, run: &mut Run, rows: &mut Vec<Row>) -> Result<bool, Error> {
         let begins_anew = self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted);
-        if !begins_anew || run.program().lock().is_none() {
+        if !begins_anew || run.program().lock().is_none() || run.program().takes_free_rows() {
             return Ok(false);
         }
         while let Outcome::Rows(more) = self.pull(run).await? {
