@@ -55,7 +55,9 @@ impl Session {
             return Ok(false);
         }
         while let Outcome::Rows(more) = self.pull(run).await? {
-            let fits = run.env_mut().memory.charge_rows(&more).is_ok();
+            // An idle cursor must leave memory for the statements of others.
+            let memory = &mut run.env_mut().memory;
+            let fits = memory.charge_rows(&more).is_ok() && !memory.fills_cache();
             rows.extend(more);
             if !fits {
                 return Ok(false);
