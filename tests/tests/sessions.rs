@@ -354,6 +354,21 @@ fn a_table_that_takes_the_name_of_another_misses_no_rows() {
 }
 
 #[test]
+fn a_routine_that_has_waited_for_a_rename_looks_its_table_up_again() {
+    scene("", async |_, mut changer, mut writer| {
+        changer.run("CREATE FUNCTION note() RETURNS void LANGUAGE plpgsql AS 'BEGIN INSERT INTO t (n) VALUES (4); END'").await;
+        changer.run(&format!("{READ_COMMITTED}; ALTER TABLE t RENAME TO old; CREATE TABLE t (n int)")).await;
+        writer.run(READ_COMMITTED).await;
+        let commit = async {
+            sleep(Duration::from_secs(1)).await;
+            changer.run("COMMIT").await;
+        };
+        tokio::join!(writer.run("SELECT note(); COMMIT"), commit);
+        assert_eq!(changer.number("SELECT count(*) FROM t").await, 1);
+    });
+}
+
+#[test]
 fn a_statement_that_leaves_a_definition_as_it_is_survives_its_changes() {
     scene("", async |_, mut changer, mut writer| {
         changer

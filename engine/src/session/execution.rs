@@ -408,7 +408,7 @@ impl Session {
         self.note_temporary(plan);
         self.note_tables(&planned.gates);
         if let Some(block) = self.block.as_mut().filter(|block| !block.passes_at_once(&planned.gates)) {
-            Box::pin(block.pass(&self.gateway.client, &planned.gates)).await?;
+            Box::pin(block.pass(&planned.gates)).await?;
         }
         self.lists = self.lists_for(planned);
         for (sqlstate, message) in &plan.notices {

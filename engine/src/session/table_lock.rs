@@ -6,7 +6,7 @@ use crate::error::{Error, SqlState};
 use quorate_exec::catalog::lock_tables;
 use quorate_planner::catalog::TableId;
 use quorate_planner::parser::TableLock;
-use quorate_txn::{Client, Error as TxnError, Gate, Isolation, LockWait};
+use quorate_txn::{Error as TxnError, Gate, LockWait};
 
 impl Session {
     pub(super) async fn lock_tables(
@@ -40,17 +40,12 @@ impl Block {
     }
 
     /// Waits at the gates of a statement's tables. After a wait the statement begins anew, to see what was done meanwhile.
-    pub(super) async fn pass(&mut self, client: &Client, gates: &[Gate]) -> Result<(), Error> {
+    pub(super) async fn pass(&mut self, gates: &[Gate]) -> Result<(), Error> {
         let txn = self.txn.as_ref().ok_or(TxnError::Finished)?;
         if txn.pass(gates, LockWait::Wait).await? {
             self.note_grant();
             return Err(TxnError::RestartStatement.into());
         }
-        // The plan holds after the schema change that it has waited for, but its names may mean other tables by now.
-        if txn.isolation() == Isolation::ReadCommitted && client.oracle().read_id().await?.catalog_id > txn.catalog_id()
-        {
-            return Err(TxnError::RestartStatement.into());
-        }
-        Ok(())
+        Ok(txn.check_names().await?)
     }
 }

@@ -127,7 +127,20 @@ impl Transaction {
         self.newer_catalog > self.catalog.id
     }
 
-    /// Checks that such a change has left alone what they rely on.
+    /// After a wait at a gate. A plan may hold after the schema change that it has waited for, while its names mean other tables.
+    ///
+    /// # Errors
+    /// [`Error::RestartStatement`] at READ COMMITTED if the catalog has changed since the statement was planned.
+    #[crate::boxed]
+    pub async fn check_names(&self) -> Result<()> {
+        let follows = matches!(self.options.isolation, Isolation::ReadCommitted);
+        if follows && self.client.oracle().read_id().await?.catalog_id > self.catalog.id {
+            return Err(Error::RestartStatement);
+        }
+        Ok(())
+    }
+
+    /// Checks that a change that S has moved over has left alone what they rely on.
     ///
     /// # Errors
     /// [`Error::RestartStatement`] if it has not.

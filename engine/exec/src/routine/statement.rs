@@ -353,9 +353,12 @@ async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &Compiled) -> Res
         }
         txn.check_definitions().await?;
     }
-    if !txn.passes_at_once(&compiled.gates) && txn.pass(&compiled.gates, LockWait::Wait).await? {
-        effects.has_locked = true;
-        return Err(TxnError::RestartStatement.into());
+    if !txn.passes_at_once(&compiled.gates) {
+        if txn.pass(&compiled.gates, LockWait::Wait).await? {
+            effects.has_locked = true;
+            return Err(TxnError::RestartStatement.into());
+        }
+        txn.check_names().await?;
     }
     for (sqlstate, message) in &compiled.program.plan.notices {
         env.notice(crate::Notice { sqlstate: *sqlstate, ..crate::Notice::new(message.clone()) });
