@@ -9,6 +9,7 @@ use super::store::Store;
 use super::unique::{depend_on, find_keys, read_keys, waits};
 use super::writer::{Change, TableWriter, postponed};
 use super::{Row, foreign_key};
+use bytes::Bytes;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::dml::ConflictUpdate;
 use quorate_planner::plan::security::PolicyEvent;
@@ -70,12 +71,12 @@ async fn do_nothing(
             owners.push(at);
         }
     }
-    let present = free_or_not(context, &keys).await?;
+    let entries = entries_of(context, &keys).await?;
     // Rows are taken in order; a row that conflicts with an earlier one of the statement is left out too.
     let (mut taken, mut own, mut end) = (BTreeSet::new(), 0..0, first);
     for at in first..changes.len() {
         own = own.end..own.end + owners[own.end..].iter().take_while(|owner| **owner == at).count();
-        if own.clone().any(|key| present[key] || taken.contains(&keys[key])) {
+        if own.clone().any(|key| entries[key].is_some() || taken.contains(&keys[key])) {
             continue;
         }
         taken.extend(&keys[own.clone()]);
@@ -179,11 +180,16 @@ async fn read_keys_ahead(
             }
         }
     }
-    let key_lock = waits(context.txn).then_some((LockMode::NoKeyUpdate, LockWait::Wait));
-    for (entry, index) in context.txn.read_ahead(&keys, key_lock).await?.into_iter().zip(arbiters) {
-        if let (Some(entry), Some(_)) = (entry, index) {
-            rows.push(layout.index(index).row_key_of(&layout.primary.prefix, &entry)?);
+    let (entries, mut free) = (context.txn.read_ahead(&keys, None).await?, Vec::new());
+    for ((entry, index), key) in entries.into_iter().zip(arbiters).zip(keys) {
+        match (entry, index) {
+            (Some(entry), Some(_)) => rows.push(layout.index(index).row_key_of(&layout.primary.prefix, &entry)?),
+            (Some(_), None) => {}
+            (None, _) => free.push(key),
         }
+    }
+    if waits(context.txn) {
+        context.txn.read_ahead(&free, Some((LockMode::NoKeyUpdate, LockWait::Wait))).await?;
     }
     rows.sort_unstable();
     rows.dedup();
@@ -208,19 +214,19 @@ fn arbiter_keys(store: Store<'_>, clause: &OnConflict, row: &Row) -> Vec<(Option
     arbiters.filter_map(|index| Some((index, layout.index(index).unique_key(row)?))).collect()
 }
 
-/// Whether each key is there. Only those that are free are locked, if any: a row that is there stays as it is, and others may
-/// change it.
-async fn free_or_not(context: &mut Context<'_>, keys: &[UniqueKey]) -> Result<Vec<bool>> {
+/// The value of each key that is there. Only those that are free are locked, if any: the holder of a row must be able to take its
+/// key away while the statement passes over the row, or waits for it.
+async fn entries_of(context: &mut Context<'_>, keys: &[UniqueKey]) -> Result<Vec<Option<Bytes>>> {
     if !waits(context.txn) {
-        return Ok(read_keys(context.txn, keys).await?.iter().map(Option::is_some).collect());
+        return read_keys(context.txn, keys).await;
     }
-    let mut present: Vec<bool> = find_keys(context.txn, keys, None).await?.iter().map(Option::is_some).collect();
-    let free: Vec<usize> = (0..keys.len()).filter(|at| !present[*at]).collect();
+    let mut entries = find_keys(context.txn, keys, None).await?;
+    let free: Vec<usize> = (0..keys.len()).filter(|at| entries[*at].is_none()).collect();
     let wanted: Vec<UniqueKey> = free.iter().map(|at| keys[*at].clone()).collect();
     for (at, found) in free.into_iter().zip(read_keys(context.txn, &wanted).await?) {
-        present[at] = found.is_some();
+        entries[at] = found;
     }
-    Ok(present)
+    Ok(entries)
 }
 
 /// DO UPDATE: the new row for an existing one that is in the way of `proposed`, unless WHERE leaves it alone.
@@ -287,7 +293,7 @@ async fn existing_row(
         let row_key = match index {
             None => key.key,
             Some(_) => {
-                let Some(entry) = read_keys(context.txn, std::slice::from_ref(&key)).await?.pop().flatten() else {
+                let Some(entry) = entries_of(context, std::slice::from_ref(&key)).await?.pop().flatten() else {
                     continue;
                 };
                 layout.index(index).row_key_of(&layout.primary.prefix, &entry)?
