@@ -18,6 +18,10 @@ use sqlparser::ast;
 /// Domains whose constraints are bound inside each other.
 const MAX_CHECKED: usize = 100;
 
+pub(super) fn is_domain(ty: &Type) -> bool {
+    ty.uncollated() != ty.base()
+}
+
 impl Binder<'_> {
     /// A value of the base type of `ty` as one of `ty`, which is or contains a domain.
     pub(super) fn checked(&mut self, input: Expr, ty: &Type) -> Result<Expr> {

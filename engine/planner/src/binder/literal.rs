@@ -130,11 +130,6 @@ impl Binder<'_> {
             return self.coerce(text, &ty, CastKind::Explicit, expr.span());
         }
         let input = self.expr(expr)?;
-        let value = self.coerce(input, &ty, CastKind::Explicit, expr.span())?;
-        // A cast to its base type takes a value out of its domain.
-        Ok(match value.declared_ty().same_base(&ty) || *value.ty() != ty {
-            true => value,
-            false => Expr::Cast { input: Box::new(value), to: ty, kind: CastKind::Explicit },
-        })
+        self.coerce(input, &ty, CastKind::Explicit, expr.span())
     }
 }

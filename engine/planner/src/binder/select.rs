@@ -7,6 +7,7 @@
 
 use super::Binder;
 use super::column_name::name_of;
+use super::domain::is_domain;
 use super::grouping::Shown;
 use super::refuse::{SelectClauses, SortBy};
 use super::scope::{Level, ident, name_parts, name_span};
@@ -22,6 +23,14 @@ use sqlparser::tokenizer::Span;
 pub(super) struct Item {
     pub(super) expr: Expr,
     pub(super) name: String,
+    /// It is a cast of a domain to the base type, for which the expression needs no step.
+    leaves_domain: bool,
+}
+
+impl Item {
+    fn new(name: String, expr: Expr) -> Item {
+        Item { expr, name, leaves_domain: false }
+    }
 }
 
 /// The calls in the clauses of a SELECT that operators of their own compute.
@@ -157,7 +166,13 @@ impl Binder<'_> {
         rel = self.windowed(rel, windows)?;
         let is_distinct = matches!(clauses.distinct, Some(ast::Distinct::Distinct));
         let order = Order { keys, on, order_by, is_distinct, is_limited };
-        self.finish_select(rel, items, sets, order)
+        let leaving: Vec<usize> = (0..items.len()).filter(|at| items[*at].leaves_domain).collect();
+        let (mut query, names) = self.finish_select(rel, items, sets, order)?;
+        for at in leaving {
+            let ty = &mut query.columns[at].ty;
+            *ty = ty.collation().map_or_else(|| ty.base().clone(), |collation| ty.base().collated(collation));
+        }
+        Ok((query, names))
     }
 
     fn having(&mut self, having: Option<&ast::Expr>) -> Result<Option<Expr>> {
@@ -349,14 +364,14 @@ impl Binder<'_> {
                     let row = self.subscripts(root, &access_chain[..access_chain.len() - 1])?;
                     let star = access_chain.last().map_or(root.span(), Spanned::span);
                     let fields = self.all_fields(row, star, root.span())?;
-                    items.extend(fields.into_iter().map(|(name, expr)| Item { expr, name }));
+                    items.extend(fields.into_iter().map(|(name, expr)| Item::new(name, expr)));
                 }
                 SelectItem::UnnamedExpr(expr) => {
                     let name = name_of(expr).unwrap_or_else(|| "?column?".to_string());
-                    items.push(Item { expr: self.expr(expr)?, name });
+                    items.push(self.item(name, expr)?);
                 }
                 SelectItem::ExprWithAlias { expr, alias } => {
-                    items.push(Item { expr: self.expr(expr)?, name: ident(alias) });
+                    items.push(self.item(ident(alias), expr)?);
                 }
                 SelectItem::Wildcard(options) => {
                     self.refuse_wildcard(options)?;
@@ -376,6 +391,17 @@ impl Binder<'_> {
             meter::keep((items.len() - before) * 2 * size_of::<Item>());
         }
         Ok(items)
+    }
+
+    fn item(&mut self, name: String, written: &ast::Expr) -> Result<Item> {
+        let expr = self.expr(written)?;
+        let leaves_domain = match super::shown::strip(written) {
+            ast::Expr::Cast { data_type, .. } if is_domain(expr.declared_ty()) => {
+                !is_domain(&self.data_type(data_type)?)
+            }
+            _ => false,
+        };
+        Ok(Item { expr, name, leaves_domain })
     }
 
     fn refuse_wildcard(&self, options: &ast::WildcardAdditionalOptions) -> Result<()> {
@@ -406,7 +432,7 @@ impl Binder<'_> {
         self.see_all(&level.scope.columns, options.wildcard_token.0.span);
         let shown = level.scope.columns.iter().filter(|column| !column.hidden);
         let shown = shown.inspect(|column| self.reads(column.col.id));
-        items.extend(shown.map(|column| Item { expr: column.col.expr(), name: column.name.clone() }));
+        items.extend(shown.map(|column| Item::new(column.name.clone(), column.col.expr())));
         Ok(())
     }
 
@@ -417,7 +443,7 @@ impl Binder<'_> {
         items: &mut Vec<Item>,
     ) -> Result<()> {
         if let Some((_, fields)) = self.variable_fields(name)? {
-            items.extend(fields.into_iter().map(|(name, expr)| Item { expr, name }));
+            items.extend(fields.into_iter().map(|(name, expr)| Item::new(name, expr)));
             return Ok(());
         }
         let mut parts = name_parts(name)?;
@@ -429,7 +455,7 @@ impl Binder<'_> {
         self.see_all(&found.columns, name_span(name).union(&star));
         let shown = found.columns.iter().filter(|column| !column.hidden);
         let shown = shown.inspect(|column| self.reads(column.col.id));
-        items.extend(shown.map(|column| Item { expr: column.col.expr(), name: column.name.clone() }));
+        items.extend(shown.map(|column| Item::new(column.name.clone(), column.col.expr())));
         Ok(())
     }
 }

@@ -1,5 +1,6 @@
 //! From the tree of the parser to one that says the types of literals and the casts that operators and functions ask for.
 
+use super::super::domain::is_domain;
 use super::super::expr::symmetric_bound;
 use super::super::scope::ident;
 use super::super::{Binder, functions, operator};
@@ -250,8 +251,11 @@ impl Binder<'_> {
                 false => Ok((tree, ty)),
             };
         }
-        let input = self.shown(input)?;
-        Ok((self.cast_to(input, &ty), ty))
+        let (tree, from) = self.shown(input)?;
+        if from.same_base(&ty) && !is_domain(&ty) && is_domain(self.expr(input)?.declared_ty()) {
+            return Ok((cast(tree, &from, &ty, self.spelled(&ty)), ty));
+        }
+        Ok((self.cast_to((tree, from), &ty), ty))
     }
 
     fn shown_chain(&mut self, whole: &ast::Expr, own: &B, word: &'static str) -> Result<Typed> {

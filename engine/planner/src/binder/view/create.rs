@@ -118,7 +118,8 @@ impl Binder<'_> {
                 return Err(invalid(message).with_hint(hint));
             }
             let key = |ty: &Type| (ty.oid(), ty.typmod());
-            if key(&old.ty) != key(&new.ty) {
+            // In a view of 0.3.0, the cast of a domain to its base type has kept the domain.
+            if key(&old.ty) != key(&new.ty) && key(old.ty.base()) != key(&new.ty) {
                 let (name, old, new) = (&old.name, &old.ty, &new.ty);
                 return Err(invalid(format!("cannot change data type of view column \"{name}\" from {old} to {new}")));
             }
