@@ -356,7 +356,9 @@ fn a_table_that_takes_the_name_of_another_misses_no_rows() {
 #[test]
 fn a_routine_that_has_waited_for_a_rename_looks_its_table_up_again() {
     scene("", async |_, mut changer, mut writer| {
-        changer.run("CREATE FUNCTION note() RETURNS void LANGUAGE plpgsql AS 'BEGIN INSERT INTO t (n) VALUES (4); END'").await;
+        changer
+            .run("CREATE FUNCTION note() RETURNS void LANGUAGE plpgsql AS 'BEGIN INSERT INTO t (n) VALUES (4); END'")
+            .await;
         changer.run(&format!("{READ_COMMITTED}; ALTER TABLE t RENAME TO old; CREATE TABLE t (n int)")).await;
         writer.run(READ_COMMITTED).await;
         let commit = async {
@@ -376,7 +378,6 @@ fn a_statement_that_leaves_a_definition_as_it_is_survives_its_changes() {
             .await;
         let refresh = "REFRESH MATERIALIZED VIEW CONCURRENTLY m";
         for (first, change) in [
-            ("COMMENT ON TABLE t IS 'a'", "COMMENT ON TABLE t IS 'b'"),
             ("COMMENT ON TABLE t IS 'c'", "CREATE INDEX ON t (n)"),
             ("ALTER TABLE t OWNER TO clerk", "ALTER TABLE t ADD a int"),
             ("GRANT SELECT ON t TO PUBLIC", "ALTER TABLE t ADD b int"),
@@ -457,5 +458,18 @@ fn a_writer_that_has_undone_its_change_waits_for_that_of_another() {
         };
         tokio::join!(writer.run("INSERT INTO t (n) VALUES (1)"), commit);
         writer.run("COMMIT").await;
+    });
+}
+
+#[test]
+fn an_upsert_that_waits_for_a_row_lets_its_holder_take_the_key_away() {
+    scene("", async |_, mut upserter, mut writer| {
+        writer.run("CREATE UNIQUE INDEX ON t (n); INSERT INTO t (n) VALUES (1), (2), (3)").await;
+        for (change, rows) in [("UPDATE t SET n = 7 WHERE n = 1", "(1)"), ("DELETE FROM t WHERE n = 2", "(2), (3)")] {
+            let upsert = format!("INSERT INTO t (n) VALUES {rows} ON CONFLICT (n) DO UPDATE SET n = t.n + 10");
+            let upsert = format!("{READ_COMMITTED}; {upsert}; COMMIT");
+            assert_eq!(beside(&mut upserter, &upsert, &mut writer, [change, "SELECT 1"]).await, ["", ""], "{change}");
+        }
+        assert_eq!(writer.number("SELECT sum(n) FROM t").await, 7 + 1 + 2 + 13);
     });
 }

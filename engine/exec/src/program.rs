@@ -228,7 +228,7 @@ impl Program {
         self.source.iter().chain(&self.ctes).chain(init).filter_map(|tree| tree.lock()).max()
     }
 
-    /// Whether it has SKIP LOCKED without LIMIT: then its client decides how many rows it takes from the others.
+    /// Whether it has SKIP LOCKED or NOWAIT without LIMIT: then its client decides how many rows it takes from the others.
     pub fn takes_free_rows(&self) -> bool {
         self.source.as_ref().is_some_and(|tree| tree.takes_free_rows())
     }
@@ -283,7 +283,7 @@ impl Tree {
             Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock,
             _ => None,
         };
-        own.is_some_and(|lock| lock.wait == LockWait::SkipLocked)
+        own.is_some_and(|lock| lock.wait != LockWait::Wait)
             || self.inputs.iter().any(|input| stack::deeper(|| input.takes_free_rows()))
     }
 }

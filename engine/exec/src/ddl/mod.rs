@@ -206,10 +206,7 @@ async fn change_in(
         }
         Ddl::Partition(change) => Box::pin(partition::run(&mut writer, change)).await?,
         Ddl::AlterSequence(change) => object::alter_sequence(&mut writer, change).await?,
-        Ddl::Comment { object, column, text } => {
-            writer.occupy(*object).await?;
-            writer.set_comment(*object, *column, text.as_deref());
-        }
+        Ddl::Comment { object, column, text } => writer.set_comment(*object, *column, text.as_deref()),
         Ddl::CreateSequence { schema, name, options, owned_by } => {
             object::create_sequence(&mut writer, *schema, name, options, *owned_by).await?;
         }

@@ -17,7 +17,7 @@ use std::sync::Arc;
 pub async fn refresh(writer: &mut Writer<'_, '_>, id: TableId, in_place: bool, with_data: bool) -> Result<()> {
     let before = writer.table(id)?;
     if in_place {
-        writer.occupy(id.0).await?;
+        writer.occupy(id).await?;
         delete_rows(writer, before).await?;
     } else {
         let mut table = Table::clone(&before);

@@ -17,7 +17,7 @@ use quorate_planner::catalog::{
 };
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
-use quorate_txn::{Error as TxnError, LockMode, LockWait, RetryReason, TxnId};
+use quorate_txn::{Error as TxnError, Isolation, LockMode, LockWait, RetryReason, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
 use quorate_types::row::TableKey;
@@ -212,11 +212,11 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(())
     }
 
-    /// Takes an object for a statement that leaves its descriptor as it is. Changes and other such statements wait until the
-    /// transaction ends, and then find a new key of users, so they begin anew.
-    pub async fn occupy(&mut self, object: u32) -> Result<()> {
-        let Some(id) = self.view.holder(object).map(|holder| holder.id()) else { return Ok(()) };
-        if self.context.client.version().has(Feature::Reliance) {
+    /// At READ COMMITTED, takes a table for a statement that leaves its descriptor as it is. Changes and other such statements wait
+    /// until the transaction ends, and then find a new key of users, so they begin anew.
+    pub async fn occupy(&mut self, TableId(id): TableId) -> Result<()> {
+        let waits = self.context.txn.isolation() == Isolation::ReadCommitted;
+        if waits && self.context.client.version().has(Feature::Reliance) {
             self.lock(id).await?;
             self.used.insert(id);
         }
