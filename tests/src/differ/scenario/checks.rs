@@ -13,6 +13,11 @@ const STORED: &str = "relkind IN ('r', 'p', 'm') AND NOT relispartition";
 const ALL: &str = "relkind IN ('r', 'p', 'm', 'v') AND NOT relispartition";
 pub(super) const LEAVES: &str = "relkind = 'r'";
 
+/// Fails with 23503 if the rows break a valid foreign key, and else with another error, which leaves all as it was.
+const VALIDATE_KEYS: &str = "DO $$DECLARE again text; BEGIN FOR again IN \
+    SELECT format('ALTER TABLE %s ADD %s', conrelid::regclass, pg_get_constraintdef(oid)) FROM pg_constraint \
+    WHERE contype = 'f' AND convalidated AND conparentid = 0 LOOP EXECUTE again; END LOOP; RAISE 'all hold'; END$$";
+
 /// A relation of the story.
 pub(super) struct Relation {
     /// With its schema.
@@ -106,6 +111,10 @@ impl Player<'_> {
             if let Some(answer) = self.must(subject, quorate, &format!("CHECK TABLE {name}")).await? {
                 failures.extend(lines_of(&name, answer).into_iter().filter(|line| !line.contains(" status=ok ")));
             }
+        }
+        let are_orphans = !failures.is_empty() && failures.iter().all(|line| line.contains("has no parent"));
+        if are_orphans && self.observer.postgres.ask(VALIDATE_KEYS).await.state() == Some("23503") {
+            return Err(Stop::Explained(explained::UNDONE_ACTION.to_owned()));
         }
         self.same(subject, Answer::lines([]), Answer::lines(failures))
     }

@@ -13,6 +13,8 @@ pub(super) const ORDER_OF_ROWS: &str =
 pub(super) const ORDER_OF_SESSIONS: &str =
     "PostgreSQL answers as Quorate does if the statement that waited runs before or after the other transaction";
 pub(super) const CHANGED_WHILE_DROPPED: &str = "UNDROP is refused after a type has changed or a routine has gone";
+pub(super) const UNDONE_ACTION: &str =
+    "a trigger has undone a referential action, so PostgreSQL has rows without parent too";
 pub(super) const OLD_NAME_AS_ALIAS: &str = "stored SQL keeps the old name of a renamed relation as its alias";
 
 /// The subject of a difference that is only in columns of enums and composite types.
