@@ -296,12 +296,24 @@ SELECT 1
 -- A cast to the base type leaves the domain.
 CREATE VIEW plain_badge AS SELECT id::int FROM worn; SELECT pg_typeof(id), pg_get_viewdef('plain_badge') ~ 'integer' AS kept FROM plain_badge
 ----
+CREATE VIEW
+pg_typeof | kept
+integer | t
+SELECT 1
 
 CREATE TYPE from_to AS (low int, high int); CREATE DOMAIN ascending AS from_to CHECK ((VALUE).low < (VALUE).high);
 SELECT json_populate_record(NULL::ascending, '{"low": 2, "high": 1}')
 ----
+CREATE TYPE
+CREATE DOMAIN
+ERROR 23514: value for domain ascending violates check constraint "ascending_check"
 
 -- DEFAULT NULL overrides the default of a domain, so a dump has to show it.
 CREATE DOMAIN five AS int DEFAULT 5; CREATE TABLE overridden (a five DEFAULT NULL, b int DEFAULT NULL);
 SELECT adnum, pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = 'overridden'::regclass
 ----
+CREATE DOMAIN
+CREATE TABLE
+adnum | pg_get_expr
+1 | NULL::integer
+SELECT 1

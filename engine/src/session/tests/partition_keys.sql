@@ -408,8 +408,24 @@ DELETE 0
 CREATE TABLE again (k int, v int) PARTITION BY LIST (k); CREATE TABLE again1 PARTITION OF again DEFAULT PARTITION BY LIST (k);
 CREATE TABLE again2 PARTITION OF again1 DEFAULT; CREATE UNIQUE INDEX again_k ON again (k); INSERT INTO again VALUES (1, 1)
 ----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE INDEX
+INSERT 0 1
 
 REINDEX TABLE again; REINDEX INDEX again_k; REINDEX TABLE again1; REINDEX TABLE again2;
 INSERT INTO again VALUES (1, 2) ON CONFLICT (k) DO UPDATE SET v = excluded.v RETURNING *;
 SELECT inhrelid::regclass, inhparent::regclass FROM pg_inherits WHERE inhrelid::regclass::text LIKE 'again%idx' ORDER BY inhrelid::regclass::text
 ----
+REINDEX
+REINDEX
+REINDEX
+REINDEX
+k | v
+1 | 2
+INSERT 0 1
+inhrelid | inhparent
+again1_k_idx | again_k
+again2_k_idx | again1_k_idx
+SELECT 2

@@ -170,8 +170,24 @@ DETAIL: Key (id)=(3000000000) is not present in table "small".
 CREATE TABLE rate (k numeric PRIMARY KEY); CREATE TABLE rated (k numeric REFERENCES rate ON UPDATE CASCADE);
 INSERT INTO rate VALUES (1.0); INSERT INTO rated VALUES (1.0); UPDATE rate SET k = 1.00; TABLE rated
 ----
+CREATE TABLE
+CREATE TABLE
+INSERT 0 1
+INSERT 0 1
+UPDATE 1
+k
+1.00
+SELECT 1
 
 -- Default names leave those free that PostgreSQL gives to the partitions of a parent when it loads a dump.
 CREATE TABLE cut (k int PRIMARY KEY) PARTITION BY LIST (k); CREATE TABLE cut1 PARTITION OF cut DEFAULT; CREATE TABLE twice (k int REFERENCES cut);
 ALTER TABLE twice ADD FOREIGN KEY (k) REFERENCES cut; SELECT conname FROM pg_constraint WHERE conrelid = 'twice'::regclass AND conparentid = 0 ORDER BY 1
 ----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+ALTER TABLE
+conname
+twice_k_fkey
+twice_k_fkey2
+SELECT 2

@@ -413,13 +413,27 @@ SELECT 4
 -- Deferred checks keep neither a rename nor REINDEX from running.
 CREATE TABLE late (id int PRIMARY KEY, up int REFERENCES late INITIALLY DEFERRED); CREATE INDEX ON late (up)
 ----
+CREATE TABLE
+CREATE INDEX
 
 BEGIN; INSERT INTO late VALUES (1, 2); ALTER TABLE late RENAME CONSTRAINT late_up_fkey TO climbs;
 REINDEX TABLE late; COMMIT
 ----
+BEGIN
+INSERT 0 1
+ALTER TABLE
+REINDEX
+ERROR 23503: insert or update on table "late" violates foreign key constraint "climbs"
+DETAIL: Key (up)=(2) is not present in table "late".
 
 -- A trigger that leaves a row as it is has not moved it.
-CREATE TABLE halves (k int) PARTITION BY LIST (k); CREATE TABLE half PARTITION OF halves FOR VALUES IN (1);
+CREATE TABLE halves (k int) PARTITION BY LIST (k); CREATE TABLE one_half PARTITION OF halves FOR VALUES IN (1);
 CREATE FUNCTION as_it_is() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
-CREATE TRIGGER as_it_is BEFORE INSERT ON halves FOR EACH ROW EXECUTE FUNCTION as_it_is(); INSERT INTO half VALUES (2)
+CREATE TRIGGER as_it_is BEFORE INSERT ON halves FOR EACH ROW EXECUTE FUNCTION as_it_is(); INSERT INTO one_half VALUES (2)
 ----
+CREATE TABLE
+CREATE TABLE
+CREATE FUNCTION
+CREATE TRIGGER
+ERROR 23514: new row for relation "one_half" violates partition constraint
+DETAIL: Failing row contains (2).

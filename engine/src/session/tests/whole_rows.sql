@@ -204,3 +204,12 @@ CREATE FUNCTION if_changed() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN IF OLD.*
 CREATE TRIGGER if_changed BEFORE UPDATE ON noted FOR EACH ROW EXECUTE FUNCTION if_changed();
 UPDATE noted SET a = 1; UPDATE noted SET a = 2; SELECT x.* IS NULL AS empty, x.* = y.* AS same FROM noted x, noted y
 ----
+CREATE TABLE
+INSERT 0 1
+CREATE FUNCTION
+CREATE TRIGGER
+UPDATE 0
+UPDATE 1
+empty | same
+f | t
+SELECT 1
