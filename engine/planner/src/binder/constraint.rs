@@ -14,6 +14,7 @@ use crate::plan::dml::TableCheck;
 use crate::plan::rules::may_refer;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Reads an expression that the catalog keeps as text.
@@ -110,21 +111,17 @@ impl Binder<'_> {
         let ast::CheckConstraint { name, expr: tree, no_inherit: _, enforced } = check;
         self.refuse(*enforced == Some(false), "NOT ENFORCED", "Leave the constraint out.", tree.span())?;
         let (expression, condition) = self.store_condition(table, tree, "CHECK")?;
-        let mut places = Vec::new();
+        // An inlined function may have dropped its arguments from the condition.
+        let mut places = BTreeSet::from_iter(expression.columns().iter().filter_map(|id| table.place(*id)));
         condition.walk(&mut |part| {
-            if let Expr::Column { slot, .. } = part
-                && !places.contains(slot)
-            {
-                places.push(*slot);
+            if let Expr::Column { slot, .. } = part {
+                places.insert(*slot);
             }
         });
         let name = match given.or(name.as_ref()) {
             Some(name) => ident(name),
             None => {
-                let column = match places.as_slice() {
-                    [only] => Some(table.columns[*only].name.as_str()),
-                    _ => None,
-                };
+                let column = places.first().filter(|_| places.len() == 1).map(|at| table.columns[*at].name.as_str());
                 self.choose_constraint_name(table, column, "check", taken)
             }
         };

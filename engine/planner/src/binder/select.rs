@@ -396,7 +396,7 @@ impl Binder<'_> {
     fn item(&mut self, name: String, written: &ast::Expr) -> Result<Item> {
         let expr = self.expr(written)?;
         let leaves_domain = match super::shown::strip(written) {
-            ast::Expr::Cast { data_type, .. } if is_domain(expr.declared_ty()) => {
+            ast::Expr::Cast { kind: _, expr: _, data_type, format: _ } if is_domain(expr.declared_ty()) => {
                 !is_domain(&self.data_type(data_type)?)
             }
             _ => false,

@@ -179,3 +179,8 @@ INSERT INTO tree SELECT g, g + 1 FROM generate_series(2001, 4000) AS g
 ----
 ERROR 23503: insert or update on table "tree" violates foreign key constraint "tree_up_fkey"
 DETAIL: Key (up)=(4001) is not present in table "tree".
+
+-- The name of a check has the column that it names, also if no value is read.
+CREATE FUNCTION always(int) RETURNS bool IMMUTABLE RETURN true; CREATE TABLE unread (n int, CHECK (always(n)));
+SELECT conname FROM pg_constraint WHERE conrelid = 'unread'::regclass
+----
