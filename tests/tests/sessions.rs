@@ -473,3 +473,16 @@ fn an_upsert_that_waits_for_a_row_lets_its_holder_take_the_key_away() {
         assert_eq!(writer.number("SELECT sum(n) FROM t").await, 7 + 1 + 2 + 13);
     });
 }
+
+#[test]
+fn the_deletion_of_a_parent_minds_only_the_keys_of_the_children() {
+    scene("", async |_, mut other, mut deleter| {
+        let tables = "INSERT INTO t (n) VALUES (0), (0); CREATE TABLE c (k int REFERENCES t, v int); INSERT INTO c VALUES (1, 0)";
+        other.run(tables).await;
+        for (id, change, code) in [(2, "UPDATE c SET v = 1", ""), (3, "UPDATE c SET k = 3", "40001")] {
+            deleter.run(&format!("BEGIN ISOLATION LEVEL REPEATABLE READ; DELETE FROM t WHERE id = {id}")).await;
+            other.run(change).await;
+            assert_eq!(deleter.code("COMMIT").await, code);
+        }
+    });
+}

@@ -30,7 +30,7 @@ use std::sync::Arc;
 const BITS: u32 = 6;
 /// The number of a coarse stamp has this bit, which puts it behind all fine ones.
 const COARSE: u32 = 1 << 31;
-/// No stamp has this number. Its key is only locked, so nobody who waits for it finds a newer version there.
+/// No stamp has this number. Its key is only locked, so a transaction that waits for it finds no newer version.
 const TURN: u32 = u32::MAX;
 /// With more separate runs of changed ids, one scan of everything is cheaper.
 const MOST_RUNS: usize = 64;

@@ -312,7 +312,10 @@ pub(super) async fn find_children(
     }
     // The spans that are left, each with the places of its keys.
     let mut open: Vec<(Span, Vec<usize>)> = prefixes.into_iter().map(|(key, at)| (Span::prefix(&key), at)).collect();
-    open.iter().for_each(|(span, _)| txn.must_stay_valid(span.clone(), &None));
+    // Without an index of the key the spans have other rows too, whose other columns may change.
+    let columns = BTreeSet::from_iter(link.key.columns.iter().map(|column| column.0));
+    let used: Columns = link.child_index.is_none().then(|| columns.into_iter().collect());
+    open.iter().for_each(|(span, _)| txn.must_stay_valid(span.clone(), &used));
     let (mut found, lock) = (vec![Vec::<Row>::new(); keys.len()], lock_of_rows(txn));
     let mut limit = most.saturating_mul(16).min(PAGE);
     while !open.is_empty() {
