@@ -1,4 +1,4 @@
-//! Stored SQL of earlier cluster versions, after the cluster has come to the newest.
+//! Stored SQL and keys of earlier cluster versions, after the cluster has come to the newest.
 
 use super::start::start_release;
 use super::{Node, NodeOptions};
@@ -58,5 +58,27 @@ async fn calls_in_bare_text_are_built_in() {
     db.batch("CREATE FUNCTION lower(varchar) RETURNS text RETURN 'fine'; ALTER TABLE t RENAME a TO b").await.unwrap();
     let refused = db.batch("INSERT INTO t VALUES ('IT''''S')").await.unwrap_err();
     assert_eq!(refused.sqlstate(), Some(SqlState::CHECK_VIOLATION));
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn keys_of_version_4_are_found_and_renewed() {
+    let script = "CREATE EXTENSION citext; CREATE TABLE member (k citext PRIMARY KEY) PARTITION BY HASH (k);
+        CREATE TABLE even PARTITION OF member FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+        CREATE TABLE odd PARTITION OF member FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+        INSERT INTO member SELECT 'K' || n FROM generate_series(1, 20) n;
+        CREATE TABLE grid (k int, cells int[], UNIQUE (k, cells)) PARTITION BY LIST (k);
+        CREATE TABLE grids PARTITION OF grid DEFAULT; INSERT INTO grid VALUES (1, '{1,2,3,4}')";
+    let directory = tempfile::tempdir().unwrap();
+    let node = upgraded(directory.path(), 4, script).await;
+    let db = node.db();
+    let children = "CREATE TABLE post (k citext REFERENCES member); INSERT INTO post SELECT lower(k) FROM member";
+    db.batch(children).await.unwrap();
+    let refused = db.batch("INSERT INTO post VALUES ('k21')").await.unwrap_err();
+    assert_eq!(refused.sqlstate(), Some(SqlState::FOREIGN_KEY_VIOLATION));
+    let square = "INSERT INTO grid VALUES (1, '{{1,2},{3,4}}')";
+    assert_eq!(db.batch(square).await.unwrap_err().sqlstate(), Some(SqlState::UNIQUE_VIOLATION));
+    db.batch("REINDEX TABLE grid").await.unwrap();
+    db.batch(square).await.unwrap();
     node.shutdown().await.unwrap();
 }
