@@ -53,6 +53,14 @@ impl Situation<'_> {
         keys.len() > 1 && keys.iter().any(|sql| sql.contains(" CASCADE") || sql.contains(" SET "))
     }
 
+    /// Whether the session may have taken a key from a parent, while the other has written a table with a foreign key.
+    fn has_search_of_children(&self) -> bool {
+        let keys = self.story.iter().filter(|sql| has_form(sql, "ALTER TABLE % REFERENCES "));
+        let mut children = keys.filter_map(|sql| sql.split(' ').nth(2));
+        self.own.iter().any(|sql| sql.contains("DELETE") || sql.contains(" SET id = "))
+            && children.any(|table| self.other.iter().any(|sql| sql.contains(&format!(" {table} "))))
+    }
+
     /// The reason that `refusals.txt` gives for an error of one side.
     fn listed(&self, side: &str, answer: &Answer) -> Option<String> {
         let Answer::Failed { state, message } = answer else { return None };
@@ -66,10 +74,24 @@ impl Situation<'_> {
     }
 }
 
+/// Why neither side is given a statement.
+pub(super) fn omission(refusals: &Rules, sql: &str) -> Option<String> {
+    reason(refusals, "Neither ", |form| has_form(sql, form))
+}
+
+/// The reason of the first line of `refusals.txt` that has this beginning, and whose rest fits.
+fn reason(refusals: &Rules, kind: &str, fits: impl Fn(&str) -> bool) -> Option<String> {
+    let is_meant = |(_, line): &(u32, String)| line.strip_prefix(kind).is_some_and(&fits);
+    refusals.iter().find(|(_, lines)| lines.iter().any(is_meant)).map(|(reason, _)| reason.clone())
+}
+
 /// Why Quorate may fail where PostgreSQL need not be asked.
 pub(super) fn refusal(situation: &Situation<'_>, actual: &Answer) -> Option<String> {
     if actual.state() == Some("40001") && situation.has_one_snapshot() {
         return Some("40001 above READ COMMITTED, beside another transaction".to_owned());
+    }
+    if actual.state() == Some("40001") && situation.has_search_of_children() {
+        return Some("40001 after a search for children without an index, beside their writer".to_owned());
     }
     situation.listed("Quorate", actual)
 }
@@ -83,8 +105,8 @@ pub(super) fn wait(situation: &Situation<'_>, expected: &Reply) -> Option<&'stat
     if (misses_its_row || calls_routine) && other_has("INSERT") {
         return Some("a statement that asks for a row by its key waits for the transaction that inserts it");
     }
-    if begins(sql, CHANGES) && expected.answer.state().is_some() {
-        return Some("a schema change waits for the writers before it finds that it is wrong");
+    if expected.answer.state().is_some_and(|state| state == "23505" || begins(sql, CHANGES)) {
+        return Some("a schema change or a new key waits for its locks before it is refused");
     }
     if begins(sql, CHANGES) && situation.other.iter().any(|sql| begins(sql, CHANGES)) {
         return Some("two changes of one definition wait for each other");
@@ -115,6 +137,9 @@ pub(super) fn replies(situation: &Situation<'_>, expected: &Reply, actual: &Repl
         {
             "PostgreSQL answers 40001 above READ COMMITTED where Quorate keeps to the snapshot"
         }
+        (Some("23505"), None) if situation.has_one_snapshot() && sql.starts_with("INSERT") => {
+            "above READ COMMITTED, the key of a concurrent row is refused at COMMIT"
+        }
         (Some("40001"), None) if situation.has_level("SERIALIZABLE") => {
             "at SERIALIZABLE, Quorate goes on while no value that it has read is changed"
         }
@@ -140,11 +165,9 @@ pub(super) fn replies(situation: &Situation<'_>, expected: &Reply, actual: &Repl
 /// The reason that `refusals.txt` gives for a difference that has its cause earlier in the story.
 pub(super) fn aftermath(refusals: &Rules, difference: &Difference, story: &[String]) -> Option<String> {
     let (shown, story) = (format!("{difference}{}", difference.sql), story.join("\n"));
-    let fits = |line: &str| {
-        let forms = line.strip_prefix("Later ").and_then(|line| line.split_once(" | "));
-        forms.is_some_and(|(effect, cause)| has_form(&shown, effect) && has_form(&story, cause))
-    };
-    refusals.iter().find(|(_, lines)| lines.iter().any(|(_, line)| fits(line))).map(|(reason, _)| reason.clone())
+    reason(refusals, "Later ", |forms| {
+        forms.split_once(" | ").is_some_and(|(effect, cause)| has_form(&shown, effect) && has_form(&story, cause))
+    })
 }
 
 /// Whether an error comes from a row's values, constraints, policies or triggers.

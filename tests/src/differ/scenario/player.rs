@@ -178,6 +178,10 @@ impl<'a> Player<'a> {
         if self.waiting.as_ref().is_some_and(|waiting| waiting.session == session) {
             return Ok(());
         }
+        if let Some(name) = explained::omission(&self.grammar.refusals, sql) {
+            self.count(&name);
+            return Ok(());
+        }
         if self.is_idle() {
             self.overlap.clear();
         }
