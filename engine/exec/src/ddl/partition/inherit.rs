@@ -103,7 +103,9 @@ async fn inherit_index(writer: &mut Writer<'_, '_>, parent: &Table, above: &Inde
     if table.all_indexes().any(|index| index.parent == Some(above.id)) {
         return Ok(());
     }
-    let is_equal = |own: &&Index| own.parent.is_none() && own.ready && fits(writer, (parent, above), (&*table, *own));
+    // See `attach_index` for parents that do not exist.
+    let is_free = |own: &Index| own.parent.and_then(|id| parent.index(id)).is_none();
+    let is_equal = |own: &&Index| is_free(own) && own.ready && fits(writer, (parent, above), (&*table, *own));
     let equal = named_indexes(&table).find(is_equal).map(|index| index.id);
     if let Some(own) = equal {
         return set_parent(writer, &table, own, above.id).await;
