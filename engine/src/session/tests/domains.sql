@@ -317,3 +317,7 @@ CREATE TABLE
 adnum | pg_get_expr
 1 | NULL::integer
 SELECT 1
+
+CREATE VIEW badges AS SELECT id, ARRAY[id] AS list FROM worn; SELECT pg_get_viewdef('badges') ~ '::' AS has_cast;
+CREATE OR REPLACE VIEW badges AS SELECT -1 AS id, ARRAY[id] AS list FROM worn
+----

@@ -146,7 +146,9 @@ impl Binder<'_> {
             }
             E::Array(array) => {
                 let ty = self.expr(expr)?.ty().clone();
-                Ok((self.shown_array(&array.elem, &ty)?, ty))
+                // A cast to their own domain would check the elements again, and refuse the NULLs of an outer join.
+                let target = if ty.element().is_some_and(is_domain) { &Type::Unknown } else { &ty };
+                Ok((self.shown_array(&array.elem, target)?, ty))
             }
             E::CompoundFieldAccess { root, access_chain } => self.shown_subscripts(root, access_chain, expr),
             E::Function(function) => self.shown_call(function, expr),

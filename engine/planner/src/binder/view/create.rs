@@ -111,15 +111,14 @@ impl Binder<'_> {
         if columns.len() < known {
             return Err(invalid("cannot drop columns from view".to_owned()));
         }
-        for ((_, old), new) in table.visible_columns().zip(&columns) {
+        for (place, ((_, old), new)) in table.visible_columns().zip(&columns).enumerate() {
             if old.name != new.name {
                 let message = format!("cannot change name of view column \"{}\" to \"{}\"", old.name, new.name);
                 let hint = "Use ALTER VIEW ... RENAME COLUMN ... to change name of view column instead.";
                 return Err(invalid(message).with_hint(hint));
             }
             let key = |ty: &Type| (ty.oid(), ty.typmod());
-            // In a view of 0.3.0, the cast of a domain to its base type has kept the domain.
-            if key(&old.ty) != key(&new.ty) && key(old.ty.base()) != key(&new.ty) {
+            if key(&old.ty) != key(&new.ty) && self.type_today(table, place).is_none_or(|ty| key(&ty) != key(&new.ty)) {
                 let (name, old, new) = (&old.name, &old.ty, &new.ty);
                 return Err(invalid(format!("cannot change data type of view column \"{name}\" from {old} to {new}")));
             }
@@ -128,6 +127,14 @@ impl Binder<'_> {
             columns.into_iter().skip(known).map(|column| AlterAction::AddColumn { column, serial: None, fill: None });
         let actions = added.chain([AlterAction::SetView(Arc::new(view))]).collect();
         Ok(Ddl::AlterTable { table: table.clone(), actions })
+    }
+
+    /// The type that the query of a view gives a column. In 0.3.0, the cast of a domain to its base type kept the domain.
+    fn type_today(&mut self, view: &Arc<Table>, place: usize) -> Option<Type> {
+        let needs = self.needs.take();
+        let query = self.expand(view);
+        self.needs.replace(needs);
+        Some(query.ok()?.columns.get(place)?.ty.clone())
     }
 
     /// Sets options of a view. Those of a materialized view are storage hints.
