@@ -129,6 +129,7 @@ pub(super) fn replies(situation: &Situation<'_>, expected: &Reply, actual: &Repl
     let has_one_row = sql.starts_with("INSERT") && sql.contains(" VALUES ") && !sql.contains("), (");
     let finds_key =
         actual.answer.state() == Some("23505") || sql.contains(" ON CONFLICT ") && actual.answer == Answer::Done(0);
+    let other_inserts = situation.other.iter().any(|sql| sql.contains("INSERT"));
     let reason = match (expected.answer.state(), actual.answer.state()) {
         (Some("57014"), _) | (_, Some("57014")) if situation.other.is_empty() => "too slow for the tester's time-out",
         (Some("40P01"), _) | (_, Some("40P01")) if !situation.other.is_empty() => DEADLOCK,
@@ -137,7 +138,7 @@ pub(super) fn replies(situation: &Situation<'_>, expected: &Reply, actual: &Repl
         {
             "PostgreSQL answers 40001 above READ COMMITTED where Quorate keeps to the snapshot"
         }
-        (Some("23505"), None) if situation.has_one_snapshot() && sql.starts_with("INSERT") => {
+        (Some("23505"), None) if situation.has_one_snapshot() && sql.starts_with("INSERT") && other_inserts => {
             "above READ COMMITTED, the key of a concurrent row is refused at COMMIT"
         }
         (Some("40001"), None) if situation.has_level("SERIALIZABLE") => {
