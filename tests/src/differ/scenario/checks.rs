@@ -162,7 +162,12 @@ impl Player<'_> {
         let last_commit = async || quorate.column("SELECT quorate.last_commit_id()").await;
         let before = last_commit().await?;
         if quorate.ask(sql).await.state().is_none() && last_commit().await? != before {
-            self.must("answer of UNDO", &quorate, "UNDO LAST TRANSACTION").await?;
+            match quorate.ask("UNDO LAST TRANSACTION").await {
+                done if done.state().is_none() => self.record.succeeded.push("UNDO LAST TRANSACTION".to_owned()),
+                // Triggers may have taken the change back; the rows will tell.
+                Answer::Failed { message, .. } if message.contains("changed no rows") => {}
+                refused => self.same("answer of UNDO", Answer::Done(0), refused)?,
+            }
         }
         self.same_rows("rows after UNDO", &quorate, STORED).await
     }

@@ -47,10 +47,11 @@ impl Situation<'_> {
         self.has_level("REPEATABLE READ") || self.has_level("SERIALIZABLE")
     }
 
-    /// Whether the action of one foreign key may mend the rows that another refers to.
-    fn has_action_and_other_key(&self) -> bool {
+    /// Whether the action of a foreign key may mend the rows of another key, or those of another part of WITH.
+    fn has_mending_action(&self) -> bool {
         let keys: Vec<&String> = self.story.iter().filter(|sql| has_form(sql, "ALTER TABLE % REFERENCES ")).collect();
-        keys.len() > 1 && keys.iter().any(|sql| sql.contains(" CASCADE") || sql.contains(" SET "))
+        (keys.len() > 1 || self.sql.starts_with("WITH w AS (DELETE"))
+            && keys.iter().any(|sql| sql.contains(" CASCADE") || sql.contains(" SET "))
     }
 
     /// Whether the session may have taken a key from a parent, while the other has written a table with a foreign key.
@@ -147,7 +148,7 @@ pub(super) fn replies(situation: &Situation<'_>, expected: &Reply, actual: &Repl
         (None, _) if situation.has_one_snapshot() && sql.starts_with("INSERT") && finds_key => {
             "above READ COMMITTED, a key that is in the snapshot stays taken"
         }
-        (Some("23503"), None) if situation.has_action_and_other_key() && !begins(sql, &["ALTER", "COMMIT"]) => {
+        (Some("23503"), None) if situation.has_mending_action() && !begins(sql, &["ALTER", "COMMIT"]) => {
             "a foreign key is checked after all cascades of its statement, and holds then"
         }
         _ if is_of_a_row(expected) && is_of_a_row(actual) && !has_one_row => {
@@ -185,6 +186,12 @@ type Fits = fn(&Difference, &[String]) -> bool;
 const FAULTS_OF_RECOVERY: &[(&str, Fits)] = &[
     ("known fault: feed-misses-type-change", |difference, story| {
         difference.subject == FEED_OF_USER_TYPES && story.iter().any(|sql| changes_values_of_type(sql))
+    }),
+    ("known fault: feed-updates-key-of-other-spelling", |difference, story| {
+        let is_update = difference.actual.to_string().contains(" update {");
+        difference.subject == "order of the feed"
+            && is_update
+            && story.iter().any(|sql| has_form(sql, "CREATE TABLE % citext% PRIMARY KEY ("))
     }),
     ("known fault: returned-rows-shift-fields", |difference, story| {
         difference.subject.ends_with("after UNDROP") && while_dropped(story, "%DROP ATTRIBUTE%ADD ATTRIBUTE")
