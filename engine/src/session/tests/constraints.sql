@@ -184,3 +184,8 @@ DETAIL: Key (up)=(4001) is not present in table "tree".
 CREATE FUNCTION always(int) RETURNS bool IMMUTABLE RETURN true; CREATE TABLE unread (n int, CHECK (always(n)));
 SELECT conname FROM pg_constraint WHERE conrelid = 'unread'::regclass
 ----
+CREATE FUNCTION
+CREATE TABLE
+conname
+unread_n_check
+SELECT 1

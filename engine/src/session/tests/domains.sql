@@ -321,3 +321,8 @@ SELECT 1
 CREATE VIEW badges AS SELECT id, ARRAY[id] AS list FROM worn; SELECT pg_get_viewdef('badges') ~ '::' AS has_cast;
 CREATE OR REPLACE VIEW badges AS SELECT -1 AS id, ARRAY[id] AS list FROM worn
 ----
+CREATE VIEW
+has_cast
+f
+SELECT 1
+ERROR 42P16: cannot change data type of view column "id" from badge to integer
