@@ -30,7 +30,7 @@ impl Author {
         }
         let start = if seed.is_multiple_of(TOUR) { ">tour" } else { ">story" };
         let stack = vec![Frame { parts: vec![start.to_owned()], variables: Variables::new() }];
-        Author { expander: Expander { rules, facts: Rules::new(), rng, counter: 0 }, stack }
+        Author { expander: Expander { rules, facts: Rules::new(), rng, counter: 0, tries: 0 }, stack }
     }
 
     /// Replaces the facts by the rows of `facts.sql`.
@@ -48,6 +48,7 @@ impl Author {
         loop {
             let mut frame = self.stack.pop()?;
             let Some(part) = frame.parts.pop() else { continue };
+            self.expander.tries = 0;
             let text = match part.strip_prefix('>') {
                 Some(call) => self.call(call, frame),
                 None => {

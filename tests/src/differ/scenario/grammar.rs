@@ -8,6 +8,9 @@ use std::path::Path;
 /// Rules inside each other; an expansion that goes deeper fails.
 const MAX_DEPTH: usize = 16;
 
+/// Rules that one part of a story may try. Where a recursive rule finds no objects, the tries double with each level.
+const MAX_TRIES: u32 = 100_000;
+
 /// Templates with their weights, by the name of their rule.
 pub(super) type Rules = BTreeMap<String, Vec<(u32, String)>>;
 
@@ -75,6 +78,8 @@ pub(super) struct Expander {
     pub rng: StdRng,
     /// The last number that `{#}` gave.
     pub counter: u32,
+    /// The rules that were tried for the current part.
+    pub tries: u32,
 }
 
 impl Expander {
@@ -134,7 +139,8 @@ impl Expander {
             return Some(value.clone());
         }
         let (name, other_than) = name.split_once(" but ").map_or((name, None), |(name, other)| (name, Some(other)));
-        let templates = if depth < MAX_DEPTH { self.shuffled(name) } else { Vec::new() };
+        self.tries += 1;
+        let templates = if depth < MAX_DEPTH && self.tries < MAX_TRIES { self.shuffled(name) } else { Vec::new() };
         let mut texts = templates.iter().filter_map(|it| self.expand(it, &mut variables.clone(), depth + 1));
         texts.find(|text| Some(text.as_str()) != other_than)
     }
@@ -174,10 +180,17 @@ mod tests {
     fn a_template_takes_the_choices_that_exist() {
         let rules = "table:\n  t\ncolumn of t:\n  9* id\n  a\nkey:\n  9* {index of {T}}\n  {column of {T} but id}\n";
         let rules = parse(rules);
-        let mut expander = Expander { rules, facts: Rules::new(), rng: StdRng::seed_from_u64(0), counter: 0 };
+        let mut expander = Expander { rules, facts: Rules::new(), rng: StdRng::seed_from_u64(0), counter: 0, tries: 0 };
         let mut expand = |template| expander.expand(template, &mut Variables::new(), 0);
         assert_eq!(expand("{T={table}}.{key} {{view}|x || y} {3..3} n{#}").as_deref(), Some("t.a x || y 3 n1"));
         assert_eq!(expand("{T:={table}}{index of {T}}"), None);
+    }
+
+    #[test]
+    fn a_rule_that_never_ends_is_given_up() {
+        let rules = parse("deep:\n  a{deep}\n  b{deep}\n  c{deep}\n  d{deep}\n");
+        let mut expander = Expander { rules, facts: Rules::new(), rng: StdRng::seed_from_u64(0), counter: 0, tries: 0 };
+        assert_eq!(expander.expand("{deep}", &mut Variables::new(), 0), None);
     }
 
     /// A misspelled name would count as an object that never exists.
