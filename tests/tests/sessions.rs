@@ -318,8 +318,10 @@ fn unrelated_changes_of_the_catalog_commit_at_the_same_time() {
         for _ in 0..5 {
             one.run(&work).await;
             other.run(&work).await;
-            tokio::join!(other.run("COMMIT"), one.run("COMMIT"));
+            let (first, second) = tokio::join!(other.code("COMMIT"), one.code("COMMIT"));
+            assert_eq!([first, second], ["", ""]);
         }
+        assert_eq!(one.number("SELECT sum(n) FROM t").await, 10);
     });
 }
 
@@ -456,8 +458,15 @@ fn a_writer_that_has_undone_its_change_waits_for_that_of_another() {
             sleep(Duration::from_secs(1)).await;
             changer.run("COMMIT").await;
         };
-        tokio::join!(writer.run("INSERT INTO t (n) VALUES (1)"), commit);
-        writer.run("COMMIT").await;
+        let insert = async {
+            let start = tokio::time::Instant::now();
+            writer.run("INSERT INTO t (n) VALUES (1)").await;
+            start.elapsed()
+        };
+        let (waited, ()) = tokio::join!(insert, commit);
+        assert!(waited >= Duration::from_secs(1), "it went ahead of the change");
+        assert_eq!(writer.code("COMMIT").await, "");
+        assert_eq!(changer.number("SELECT count(*) FROM t WHERE n = 1").await, 1);
     });
 }
 
