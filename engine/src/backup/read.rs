@@ -9,8 +9,8 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures::StreamExt;
 use quorate_exec::catalog::image::{Image, counters_span, read_spans, saved_spans};
-use quorate_exec::cluster::backups::{Moment, reading};
-use quorate_exec::{IndexKey, RowSource, wall_to_pg};
+use quorate_exec::cluster::backups::Moment;
+use quorate_exec::{IndexKey, Notice, RowSource, wall_to_pg};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_txn::{Client, Scan, Transaction, TxnId};
@@ -21,7 +21,7 @@ use std::sync::Arc;
 use tokio_util::task::AbortOnDropHandle;
 
 /// Manifests that are read at once, and pieces that are read ahead.
-const MANIFESTS_AHEAD: usize = 8;
+pub(super) const MANIFESTS_AHEAD: usize = 8;
 const PIECES_AHEAD: usize = 2;
 /// Intervals that an error lists.
 const MOST_LISTED: usize = 5;
@@ -52,9 +52,8 @@ pub(crate) async fn id_of(client: &Client, moment: Moment) -> Result<TxnId> {
 /// The state of this cluster at an ID, which the job holds.
 pub(crate) async fn from_history(job: &Job, id: TxnId, time: Option<u64>) -> Result<State<'_>> {
     let mut txn = job.client.begin_as_of(id).await?;
-    let mut rows = read_spans(&mut txn, saved_spans()).await?;
-    rows.extend(read_spans(&mut reading(&job.client).await?, vec![counters_span()]).await?);
-    let (image, rows) = (Image::new(&rows, true)?, Box::new(History { job, txn, spans: Vec::new() }));
+    let rows = read_spans(&mut txn, saved_spans()).await?;
+    let (image, rows) = (Image::new(&rows, Some(id))?, Box::new(History { job, txn, spans: Vec::new() }));
     Ok(State { id: id.0, time, newest_id: id.0, image, settings: Vec::new(), rows })
 }
 
@@ -79,6 +78,10 @@ impl RowSource for History<'_> {
         Ok(Some(page.pairs.into_iter().map(|(key, value)| (key, Some(value))).collect()))
     }
 
+    fn has_only_rows(&self) -> bool {
+        true
+    }
+
     fn indexed(&mut self, done: usize, total: usize) {
         self.job.stage(done, total, "tables indexed");
     }
@@ -96,6 +99,7 @@ pub(crate) struct Wanted<'a> {
 /// The state in a store.
 #[crate::boxed]
 pub(crate) async fn from_store<'a>(job: &'a Job, archive: Arc<Archive>, wanted: Wanted<'a>) -> Result<State<'a>> {
+    job.watch(&archive);
     let chains = archive.chains().await?;
     let (source, chain, last) = choose(&archive, &chains, &wanted)?;
     let path = chain.path(last);
@@ -112,11 +116,14 @@ pub(crate) async fn from_store<'a>(job: &'a Job, archive: Arc<Archive>, wanted: 
             (id, time) = resolve(last, &manifest.marks, wanted.moment);
             (later, settings) = (manifest.counters, manifest.settings);
         }
-        for (key, _, value) in manifest.catalog.into_iter().filter(|(_, at, _)| *at <= id) {
+        for (key, at, value) in manifest.catalog {
             match value {
-                Some(value) => catalog.insert(key, value),
-                None => catalog.remove(&key),
-            };
+                Some(value) if at <= id => drop(catalog.insert(key, value)),
+                None if at <= id => drop(catalog.remove(&key)),
+                // The sequence may be gone at the end of the layer.
+                Some(state) if counters_span().contains(&key) => later.push((key, state)),
+                _ => {}
+            }
         }
         pieces.extend(manifest.pieces);
         done += 1;
@@ -125,10 +132,17 @@ pub(crate) async fn from_store<'a>(job: &'a Job, archive: Arc<Archive>, wanted: 
     drop(manifests);
     later.retain(|_| !planted("restore-counters-stale"));
     let rows: Vec<(Bytes, Bytes)> = catalog.into_iter().chain(later).map(|(key, it)| (key.into(), it.into())).collect();
-    let (image, newest_id) = (Image::new(&rows, false)?, chain.tip().map_or(id, |tip| tip.upto));
-    let (reading, indexes, last) = Default::default();
-    let rows =
-        Box::new(Pieces { job, archive, source: source.to_owned(), id, pieces, reading, indexes, last, total: 0 });
+    let (image, newest_id) = (Image::new(&rows, None)?, chain.tip().map_or(id, |tip| tip.upto));
+    let others = other_clusters(&chains, source, &wanted);
+    if !others.is_empty() && !image.has_tables() {
+        return Err(ambiguous(&archive, &chains, &format!("the newest, of source {source}, has no tables")));
+    } else if let Some((other, _)) = others.first() {
+        job.tell(Notice::new(format!(
+            "source {source} is restored; the store also has older backups of source {other}"
+        )));
+    }
+    let ((reading, indexes, last), is_base, source) = (Default::default(), last.is_base(), source.to_owned());
+    let rows = Box::new(Pieces { job, archive, source, id, is_base, pieces, reading, indexes, last, total: 0 });
     Ok(State { id, time, newest_id, image, settings, rows })
 }
 
@@ -156,11 +170,8 @@ fn find(chain: &Chain, moment: Option<Moment>) -> Option<Link> {
     chain.links.iter().filter(has).min_by_key(|link| (!chain.is_complete(link), link.after)).copied()
 }
 
-fn choose<'c>(
-    archive: &Archive,
-    chains: &'c [(String, Chain)],
-    wanted: &Wanted<'_>,
-) -> Result<(&'c str, &'c Chain, Link)> {
+/// The series that may have what a restore asks for.
+fn fitting<'c>(chains: &'c [(String, Chain)], wanted: &Wanted<'_>) -> Vec<&'c (String, Chain)> {
     let has_cluster = chains.iter().any(|(source, chain)| database_of(source).is_none() && !chain.links.is_empty());
     let fits = |source: &str| match (wanted.source, database_of(source), wanted.database) {
         (Some(named), ..) => named == source,
@@ -168,7 +179,31 @@ fn choose<'c>(
         (None, Some(own), Some(database)) => own == escaped(database),
         (None, Some(_), None) => !has_cluster,
     };
-    let fitting: Vec<_> = chains.iter().filter(|(source, _)| fits(source)).collect();
+    chains.iter().filter(|(source, _)| fits(source)).collect()
+}
+
+/// The last backups of the other clusters, if a restore has named neither a source nor a moment.
+fn other_clusters<'c>(chains: &'c [(String, Chain)], chosen: &str, wanted: &Wanted<'_>) -> Vec<(&'c str, Link)> {
+    let others = fitting(chains, wanted).into_iter().filter(|(source, _)| writer_of(source) != writer_of(chosen));
+    let tips = others.filter_map(|(source, chain)| Some((source.as_str(), chain.tip()?)));
+    tips.filter(|_| wanted.moment.is_none()).collect()
+}
+
+fn ambiguous(archive: &Archive, chains: &[(String, Chain)], reason: &str) -> Error {
+    let tips = chains.iter().filter_map(|(source, chain)| Some((source, chain.tip()?)));
+    let ends: Vec<String> = tips.map(|(source, tip)| format!("Source {source} ends at {}.", point(tip))).collect();
+    let message = format!("{} has backups from several sources, and {reason}", archive.url);
+    Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+        .with_detail(ends.join("\n"))
+        .with_hint("Choose one with --source, or in SQL with SOURCE 'name'.")
+}
+
+fn choose<'c>(
+    archive: &Archive,
+    chains: &'c [(String, Chain)],
+    wanted: &Wanted<'_>,
+) -> Result<(&'c str, &'c Chain, Link)> {
+    let fitting = fitting(chains, wanted);
     let found = fitting.iter().copied();
     let found: Vec<_> =
         found.filter_map(|(name, chain)| Some((name.as_str(), chain, find(chain, wanted.moment)?))).collect();
@@ -182,10 +217,12 @@ fn choose<'c>(
             || wanted.database.is_none() && database_of(other) != database_of(source)
     };
     if let Some((rival, ..)) = found.iter().find(|(other, _, last)| is_rival(other, last)) {
-        let message =
-            format!("{} has backups of that time from several sources, such as {source} and {rival}", archive.url);
-        return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
-            .with_hint("Choose one with --source, or in SQL with SOURCE 'name'."));
+        return Err(ambiguous(archive, chains, &format!("both {source} and {rival} have that time")));
+    }
+    // A cluster that was restored from a store goes on above its IDs. Any other is no successor, however new.
+    let first = chain.links.first().map_or(0, |first| first.upto);
+    if let Some((other, _)) = other_clusters(chains, source, wanted).iter().find(|(_, tip)| tip.upto >= first) {
+        return Err(ambiguous(archive, chains, &format!("the newest, {source}, does not go on from {other}")));
     }
     if !chain.is_complete(&link) {
         let gap = chain.gaps().into_iter().rfind(|gap| *gap < link.upto).unwrap_or(link.after);
@@ -214,7 +251,6 @@ fn not_covered(archive: &Archive, chains: &[&(String, Chain)], wanted: &Wanted<'
 fn intervals(chains: &[&(String, Chain)]) -> String {
     let mut runs: Vec<_> = chains.iter().flat_map(|(_, chain)| chain.runs()).collect();
     runs.sort_by_key(|run| std::cmp::Reverse(run.last.time));
-    let point = |link: Link| format!("{} (ID {})", shown_time(link.time), link.upto);
     let shown = runs.iter().take(MOST_LISTED).map(|run| match run.layers {
         0 => point(run.base),
         _ => format!("{} to {}", point(run.base), point(run.last)),
@@ -223,6 +259,10 @@ fn intervals(chains: &[&(String, Chain)]) -> String {
         none if none.is_empty() => "No backup there is complete.".to_owned(),
         some => format!("The newest that can be restored: {}.", some.join("; ")),
     }
+}
+
+fn point(link: Link) -> String {
+    format!("{} (ID {})", shown_time(link.time), link.upto)
 }
 
 fn shown_time(time: u64) -> String {
@@ -243,6 +283,7 @@ struct Pieces<'a> {
     archive: Arc<Archive>,
     source: String,
     id: u64,
+    is_base: bool,
     pieces: VecDeque<Piece>,
     reading: VecDeque<AbortOnDropHandle<Result<Versions>>>,
     indexes: BTreeSet<IndexKey>,
@@ -280,6 +321,10 @@ impl RowSource for Pieces<'_> {
         }
         self.job.report(|pulse| pulse.rows_written += writes.len() as u64);
         Ok(Some(writes))
+    }
+
+    fn has_only_rows(&self) -> bool {
+        self.is_base
     }
 
     fn indexed(&mut self, done: usize, total: usize) {

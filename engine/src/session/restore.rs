@@ -109,9 +109,7 @@ impl Session {
             // An ID then means one thing in all backups of the store.
             gateway.client.oracle().advance_to(TxnId(newest_id)).await?;
         }
-        let mut rows = 0;
-        job.report(|pulse| rows = pulse.rows_written);
-        let tables = restoration.table_count() as u64;
+        let (tables, rows) = (restoration.table_count() as u64, restoration.rows);
         Ok((restoration, Restored { id, time, tables, rows, settings }))
     }
 

@@ -7,7 +7,7 @@ use crate::sequence::SequenceState;
 use bytes::Bytes;
 use quorate_planner::catalog::{CatalogView, Descriptor, Entries, FIRST_USER_OID, Ownership, Record, Sequence};
 use quorate_storage::Span;
-use quorate_txn::{Scan, Transaction};
+use quorate_txn::{Scan, Transaction, TxnId};
 use quorate_types::error::Result;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -81,15 +81,15 @@ pub struct Image {
     pub(crate) next_id: u32,
     /// The changed rights on system objects, by the places of their records.
     pub(crate) system_records: Vec<(u32, Ownership)>,
-    /// It is the past of this cluster, so an id means the same object now.
-    pub(crate) is_own: bool,
-    /// The state of each counter at the moment, and perhaps a later one.
+    /// Its ID, if it is the past of this cluster, so that an id means the same object now.
+    pub(crate) past: Option<TxnId>,
+    /// The state of each counter at the moment, and perhaps later ones.
     counters: BTreeMap<u32, Vec<SequenceState>>,
 }
 
 impl Image {
-    /// The catalog of these saved rows. The key of a counter may come twice.
-    pub fn new(rows: &[(Bytes, Bytes)], is_own: bool) -> Result<Image> {
+    /// The catalog of these saved rows. The key of a counter may come several times.
+    pub fn new(rows: &[(Bytes, Bytes)], past: Option<TxnId>) -> Result<Image> {
         let (mut entries, mut next_id, mut system_records) = (Entries::default(), FIRST_USER_OID, Vec::new());
         let mut counters: BTreeMap<u32, Vec<SequenceState>> = BTreeMap::new();
         for (key, value) in rows {
@@ -113,7 +113,17 @@ impl Image {
             }
         }
         let catalog = Arc::new(CatalogView::default().updated(0, &[0..=u32::MAX], entries));
-        Ok(Image { catalog, next_id, system_records, is_own, counters })
+        Ok(Image { catalog, next_id, system_records, past, counters })
+    }
+
+    /// Whether any database has a table or a view.
+    pub fn has_tables(&self) -> bool {
+        self.catalog.tables().next().is_some()
+    }
+
+    /// Whether it is the past of this cluster.
+    pub(crate) fn is_own(&self) -> bool {
+        self.past.is_some()
     }
 
     /// The furthest state that is known of a sequence: a row can commit at a lower ID than the block that its value is from.

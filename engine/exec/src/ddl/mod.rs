@@ -31,6 +31,7 @@ mod owner;
 mod partition;
 pub mod password;
 mod policy;
+mod readmit;
 mod refresh;
 mod resolve;
 pub(crate) mod restore;

@@ -3,10 +3,12 @@
 use super::super::dml::TableLayout;
 use super::build::Rows;
 use super::definition::settled;
+use super::readmit::{Comparison, Origin};
 use super::writer::{Writer, name_taken};
 use quorate_planner::catalog::codec::{change_parts, parts_of};
 use quorate_planner::catalog::{CatalogView, ColumnId, Descriptor, NameKind, Object, Shared, Stored, Table, UserType};
 use quorate_planner::plan::{TypeChange, Validation};
+use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::named::Form;
 use quorate_types::{Type, Value};
@@ -34,6 +36,9 @@ pub async fn put(writer: &mut Writer<'_, '_>, change: &TypeChange) -> Result<()>
         (check.id, check.condition) = (writer.id().await?, settled(writer, &check.condition).await?);
     }
     refuse_used_attributes(writer, &after, change.is_rename)?;
+    if after.attributes().is_some() && writer.context.client.version().has(Feature::ResolvedNames) {
+        after.layout = layout_of(&writer.view, &after, change.is_rename);
+    }
     let id = after.id;
     writer.put(Descriptor::Type(after)).await?;
     // The constraint is code of the domain's owner, who must not gain the rights of those whose tables use it.
@@ -42,6 +47,13 @@ pub async fn put(writer: &mut Writer<'_, '_>, change: &TypeChange) -> Result<()>
         validate(writer, validation).await?;
     }
     Ok(())
+}
+
+/// [`UserType::layout`] of a composite type that is new or changed.
+fn layout_of(view: &CatalogView, after: &UserType, is_rename: bool) -> u64 {
+    let names = |known: &UserType| Vec::from_iter(known.attributes().into_iter().flatten().map(|it| it.0.clone()));
+    let keeps_places = is_rename || view.user_type(after.id).is_none_or(|old| names(after).starts_with(&names(old)));
+    (after.layout + u64::from(!keeps_places)).max(1)
 }
 
 /// An attribute that stored SQL uses keeps its type, and cannot be dropped.
@@ -128,15 +140,13 @@ pub async fn refresh_users(writer: &mut Writer<'_, '_>, before: &CatalogView) ->
         let view = writer.view.clone();
         let holders = view.users_of(Object::whole(id)).filter_map(|edge| view.holder(edge.user.id));
         for user in holders.map(|holder| holder.id()).collect::<BTreeSet<u32>>() {
-            let refreshed = match view.descriptor(user) {
-                Some(Shared::Table(table)) => refreshed_table(&view, table)?.map(Descriptor::Table),
-                Some(Shared::Type(known)) => refreshed_type(&view, known)?.map(Descriptor::Type),
-                _ => None,
-            };
-            if let Some(refreshed) = refreshed {
-                writer.put(refreshed).await?;
-                waiting.insert(user);
+            let Some(known) = view.descriptor(user) else { continue };
+            let Some(refreshed) = refreshed(&view, known)? else { continue };
+            if let (Descriptor::Table(new), Shared::Table(old)) = (&refreshed, known) {
+                refuse_changed_values(Comparison { then: before, now: &view, origin: Origin::Statement }, new, old)?;
             }
+            writer.put(refreshed).await?;
+            waiting.insert(user);
         }
     }
     Ok(())
@@ -152,53 +162,37 @@ fn refuse_shared_name(now: &CatalogView, before: &CatalogView, id: u32) -> Resul
     }
 }
 
+/// Fails if the type of a column or of a partition key has changed so that the stored values would mean something else.
+fn refuse_changed_values(comparison: Comparison<'_>, new: &Table, table: &Table) -> Result<()> {
+    let Some((ty, column)) = comparison.misread_type(new, table) else { return Ok(()) };
+    let (user, hint) = match column {
+        None => (format!("the key of \"{}\"", table.name), "The fields of a partition key can only be renamed."),
+        Some(column) => (
+            format!("column \"{}.{}\"", table.name, column.name),
+            "Fields can be renamed, and added unless the column is in an index.",
+        ),
+    };
+    Err(Error::unsupported(format!("cannot alter type {} in this way because {user} uses it", ty.sql_name()), hint))
+}
+
+/// A table or a type with today's types inside it; `None` if it has them.
+pub(super) fn refreshed(view: &CatalogView, descriptor: &Shared) -> Result<Option<Descriptor>> {
+    Ok(match descriptor {
+        Shared::Table(table) => refreshed_table(view, table)?.map(Descriptor::Table),
+        Shared::Type(known) => refreshed_type(view, known)?.map(Descriptor::Type),
+        _ => None,
+    })
+}
+
 /// The table with today's types; `None` if it has them.
 pub(super) fn refreshed_table(view: &CatalogView, table: &Table) -> Result<Option<Table>> {
     if parts_of::<Type>(table).into_iter().all(|ty| !ty.has_named() || view.current_type(ty) == *ty) {
         return Ok(None);
     }
-    let mut keys = table.partitioning.iter().flat_map(|partitioning| &partitioning.keys);
-    if let Some(key) = keys.find(|key| !reads_values_of(&view.current_type(&key.ty), &key.ty, false)) {
-        let message = format!(
-            "cannot alter type {} in this way because the key of \"{}\" uses it",
-            key.ty.sql_name(),
-            table.name
-        );
-        return Err(Error::unsupported(message, "The fields of a partition key can only be renamed."));
-    }
-    for column in table.columns.iter().filter(|column| column.ty.has_named()) {
-        let now = view.current_type(&column.ty);
-        if now == column.ty {
-            continue;
-        }
-        now.check_size()?;
-        // A key holds all fields of a composite value, whereas a row may lack the last ones.
-        let is_key = table.all_indexes().any(|index| index.columns.iter().any(|key| key.column == column.id));
-        if table.plain_view().is_none() && !reads_values_of(&now, &column.ty, !is_key) {
-            let (ty, column) = (column.ty.sql_name(), format!("{}.{}", table.name, column.name));
-            let message = format!("cannot alter type {ty} in this way because column \"{column}\" uses it");
-            return Err(Error::unsupported(
-                message,
-                "Fields can be renamed, and added unless the column is in an index.",
-            ));
-        }
-    }
     let mut changed = table.clone();
     change_parts(&mut changed, &mut |ty: &mut Type| *ty = view.current_type(ty));
+    changed.columns.iter().filter(|column| column.ty.has_named()).try_for_each(|column| column.ty.check_size())?;
     Ok(Some(changed))
-}
-
-/// Whether values that were stored as `old` are values of `new`.
-fn reads_values_of(new: &Type, old: &Type, may_grow: bool) -> bool {
-    match (new.base(), old.base()) {
-        (Type::Array(new), Type::Array(old)) => reads_values_of(new, old, may_grow),
-        (Type::Row(new), Type::Row(old)) => {
-            let (count, stored) = (new.fields.len(), old.fields.len());
-            (count == stored || may_grow && count > stored)
-                && new.fields.iter().zip(&old.fields).all(|(new, old)| reads_values_of(&new.1, &old.1, may_grow))
-        }
-        (new, old) => new.same_base(old) && new.typmod() == old.typmod(),
-    }
 }
 
 /// The domain or composite type with today's types inside it; `None` if it has them.

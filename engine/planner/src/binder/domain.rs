@@ -18,10 +18,6 @@ use sqlparser::ast;
 /// Domains whose constraints are bound inside each other.
 const MAX_CHECKED: usize = 100;
 
-pub(super) fn is_domain(ty: &Type) -> bool {
-    ty.uncollated() != ty.base()
-}
-
 impl Binder<'_> {
     /// A value of the base type of `ty` as one of `ty`, which is or contains a domain.
     pub(super) fn checked(&mut self, input: Expr, ty: &Type) -> Result<Expr> {
@@ -45,15 +41,21 @@ impl Binder<'_> {
 
     /// As [`Binder::checked`], without the constraints that are NOT VALID.
     pub(super) fn checked_as_stored(&mut self, input: Expr, ty: &Type) -> Result<Expr> {
-        let catalog = self.context.catalog;
-        let rules = rules_within(ty, &mut |oid| {
-            let mut rules = self.domain_rules(oid)?;
-            for check in catalog.user_type(oid).iter().flat_map(|it| &it.checks).filter(|it| !it.validated) {
-                rules.retain(|rule| !matches!(rule, ValueRule::Check { name, .. } if *name == check.name));
-            }
-            Ok(rules)
-        })?;
+        let rules = rules_within(ty, &mut |oid| self.validated_rules(oid))?;
         Ok(Expr::Checked { input: Box::new(input), rules: rules.into(), ty: ty.clone() })
+    }
+
+    /// The rules that one domain sets for the stored values of a type that is or contains it.
+    pub(super) fn stored_rules(&mut self, ty: &Type, domain: u32) -> Result<Vec<ValueRule>> {
+        rules_within(ty, &mut |oid| if oid == domain { self.validated_rules(oid) } else { Ok(Vec::new()) })
+    }
+
+    fn validated_rules(&mut self, oid: u32) -> Result<Vec<ValueRule>> {
+        let (catalog, mut rules) = (self.context.catalog, self.domain_rules(oid)?);
+        for check in catalog.user_type(oid).iter().flat_map(|it| &it.checks).filter(|it| !it.validated) {
+            rules.retain(|rule| !matches!(rule, ValueRule::Check { name, .. } if *name == check.name));
+        }
+        Ok(rules)
     }
 
     /// The constraints of the domain with this OID, without those of the domains below it.

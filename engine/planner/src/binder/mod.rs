@@ -125,7 +125,7 @@ pub use key::index_name;
 pub use partition::{bind_condition, splits_above};
 pub use resolve::resolve_again;
 pub use routine::{Variables, bind_in_routine, bind_triggers, body_text, resolve_body, rules_of, variable_types};
-pub use row_rules::bind_row_rules;
+pub use row_rules::{bind_domain_rules, bind_row_rules};
 pub use shown::ShownExpression;
 pub use view::{condition_text, updatable_columns, view_text};
 

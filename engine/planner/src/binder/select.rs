@@ -7,7 +7,6 @@
 
 use super::Binder;
 use super::column_name::name_of;
-use super::domain::is_domain;
 use super::grouping::Shown;
 use super::refuse::{SelectClauses, SortBy};
 use super::scope::{Level, ident, name_parts, name_span};
@@ -396,8 +395,8 @@ impl Binder<'_> {
     fn item(&mut self, name: String, written: &ast::Expr) -> Result<Item> {
         let expr = self.expr(written)?;
         let leaves_domain = match super::shown::strip(written) {
-            ast::Expr::Cast { kind: _, expr: _, data_type, format: _ } if is_domain(expr.declared_ty()) => {
-                !is_domain(&self.data_type(data_type)?)
+            ast::Expr::Cast { kind: _, expr: _, data_type, format: _ } if expr.declared_ty().is_domain() => {
+                !self.data_type(data_type)?.is_domain()
             }
             _ => false,
         };

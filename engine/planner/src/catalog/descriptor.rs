@@ -217,7 +217,7 @@ impl Column {
     /// The default that PostgreSQL's catalog shows: that of an identity column goes without saying, and so does NULL unless
     /// it is cast to a length or precision, or overrides the default of a domain.
     pub fn shown_default(&self) -> Option<&Stored> {
-        let is_plain = self.ty.typmod() < 0 && self.ty.uncollated() == self.ty.base();
+        let is_plain = self.ty.typmod() < 0 && !self.ty.is_domain();
         let is_implied = |text: &Stored| text.written().eq_ignore_ascii_case("null") && is_plain;
         self.default.as_ref().filter(|text| self.identity.is_none() && !is_implied(text))
     }

@@ -62,6 +62,13 @@ impl Extension {
         users.into_iter().map(|user| user.uses(Object::whole(self.id), Tie::Normal)).collect()
     }
 
+    /// Whether a table or view cannot be without it.
+    pub fn is_used_by(&self, table: &Table) -> bool {
+        let mut users = Vec::new();
+        self.users_in_table(table, &mut users);
+        !users.is_empty()
+    }
+
     fn users_in_table(&self, table: &Table, users: &mut Vec<Object>) {
         let id = table.id.0;
         users.extend(table.view.iter().filter(|view| self.is_named_in(&view.query)).map(|_| Object::whole(id)));

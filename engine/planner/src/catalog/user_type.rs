@@ -30,9 +30,12 @@ pub struct UserType {
     pub default: Option<Stored>,
     /// The CHECK constraints of a domain, by name.
     pub checks: Vec<DomainCheck>,
+    /// Rises whenever a composite type loses an attribute: under one number, a place means one attribute, whatever its name. It is
+    /// 0 for a type that was last changed before cluster version 5.
+    pub layout: u64,
 }
 
-tagged! { struct UserType { 1 id, 2 schema, 3 name, 4 ty, 5 not_null, 6 default, 7 checks } }
+tagged! { struct UserType { 1 id, 2 schema, 3 name, 4 ty, 5 not_null, 6 default, 7 checks, 8 layout } }
 
 /// A CHECK constraint of a domain.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,7 +57,8 @@ const COMPOSITE_CLASS: u32 = 0x2000_0000;
 impl UserType {
     /// A type without an id and without constraints.
     pub fn new(schema: SchemaId, name: String, ty: Type) -> UserType {
-        let mut new = UserType { id: 0, schema, name, ty, not_null: false, default: None, checks: Vec::new() };
+        let mut new =
+            UserType { id: 0, schema, name, ty, not_null: false, default: None, checks: Vec::new(), layout: 0 };
         new.stamp();
         new
     }
@@ -159,6 +163,7 @@ impl Described for UserType {
         if let (Part::Column(ColumnId(number)), Some(attributes)) = (part.part, self.attributes()) {
             let others = attributes.iter().zip(1..).filter(|(_, own)| *own != number);
             self.redefine(UserType::composite(others.map(|(attribute, _)| attribute.clone()).collect()));
+            self.layout += u64::from(self.layout > 0);
         }
     }
 

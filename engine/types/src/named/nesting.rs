@@ -23,6 +23,17 @@ impl Type {
         only.into_iter().chain(fields.iter().map(|(_, ty)| ty))
     }
 
+    /// Whether the type is a domain, with or without a collation of its own.
+    pub fn is_domain(&self) -> bool {
+        matches!(self.uncollated().form(), Some(Form::Domain(_)))
+    }
+
+    /// The OIDs of the domains that the type is or contains; one may come twice.
+    pub fn domains(&self) -> Vec<Oid> {
+        let own = matches!(self.form(), Some(Form::Domain(_))).then(|| self.oid());
+        self.parts().flat_map(Type::domains).chain(own).collect()
+    }
+
     /// Whether the type is or contains a domain.
     pub fn has_domain(&self) -> bool {
         matches!(self.form(), Some(Form::Domain(_))) || self.parts().any(Type::has_domain)

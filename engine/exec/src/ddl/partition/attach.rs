@@ -234,7 +234,9 @@ pub async fn leave_parent(writer: &mut Writer<'_, '_>, child: &Table) -> Result<
 /// The index of a partition goes only with the partitioned index that it is a part of.
 pub fn refuse_inherited(writer: &Writer<'_, '_>, object: Object, goes: impl Fn(u32) -> bool) -> Result<()> {
     let index = writer.view.table_of_constraint(object.id).and_then(|table| table.index(IndexId(object.id)));
-    let Some(parent) = index.and_then(|index| index.parent).filter(|parent| !goes(parent.0)) else { return Ok(()) };
+    // See `attach_index` for parents that do not exist.
+    let stays = |parent: &IndexId| !goes(parent.0) && writer.view.holder(parent.0).is_some();
+    let Some(parent) = index.and_then(|index| index.parent).filter(stays) else { return Ok(()) };
     let (own, above) = (writer.describe(object.id), writer.describe(parent.0));
     Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, format!("cannot drop {own} because {above} requires it"))
         .with_hint(format!("You can drop {above} instead.")))

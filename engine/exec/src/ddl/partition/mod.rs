@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub use attach::{leave_parent, refuse_inherited};
-pub use inherit::refuse_equal_triggers;
+pub use inherit::{after_change, refuse_equal_triggers};
 
 /// Carries out a statement.
 pub async fn run(writer: &mut Writer<'_, '_>, ddl: &PartitionDdl) -> Result<()> {

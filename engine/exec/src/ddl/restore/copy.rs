@@ -2,24 +2,27 @@
 //!
 //! An object keeps its id if this cluster has never given that out, so a restore into a new cluster keeps all OIDs.
 
-use super::select::{Choice, detach, holds_values};
-use super::{Restoration, withdrawn};
+use super::super::readmit::Comparison;
+use super::super::user_type::{refreshed, refreshed_table};
+use super::select::{Choice, detach, differs};
+use super::{Restoration, sequences, withdrawn};
 use crate::Notice;
 use crate::catalog::store;
 use crate::history::with_dropped;
 use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, PUBLIC};
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
+use quorate_planner::catalog::user_type::definer;
 use quorate_planner::catalog::{
     CatalogView, ColumnId, DatabaseId, DefaultAcl, Descriptor, FIRST_USER_OID, ForeignKey, Membership, Name, NameKind,
-    Ownership, POSTGRES_ROLE, Reference, Role, RoleId, RoleRecord, SchemaId, Shared, Stored, Table, View, id_within,
-    renumbered_oid,
+    Ownership, POSTGRES_ROLE, Reference, Role, RoleId, RoleRecord, SchemaId, Sequence, SequenceId, Shared, Stored,
+    Table, View, id_within, renumbered_oid,
 };
 use quorate_txn::Client;
 use quorate_types::error::{Error, Result};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The state of the copying. Descriptors have the ids of the image until `finish`.
+/// The state of the copying. Descriptors have the ids of the image until `copy_descriptors`.
 struct Copier<'a> {
     choice: Choice<'a>,
     /// The role that gets the objects whose owner is missing.
@@ -39,7 +42,7 @@ pub async fn plan(client: &Client, choice: Choice<'_>, caller: RoleId) -> Result
     let descriptors = choice.copied.iter().filter_map(|id| Some((*id, catalog.descriptor(*id)?.to_descriptor())));
     let descriptors = descriptors.collect();
     let (outward, ids, restoration) = Default::default();
-    let last = match choice.image.is_own {
+    let last = match choice.image.is_own() {
         true => Some(with_dropped(client, Arc::new(choice.target.clone()), catalog).await?),
         false => None,
     };
@@ -47,7 +50,10 @@ pub async fn plan(client: &Client, choice: Choice<'_>, caller: RoleId) -> Result
     copier.settle_tables()?;
     copier.rename();
     copier.number(client).await?;
-    copier.finish()
+    copier.copy_descriptors()?;
+    copier.resume_sequences(client).await?;
+    copier.admit_tables()?;
+    Ok(copier.finish())
 }
 
 impl Copier<'_> {
@@ -87,8 +93,14 @@ impl Copier<'_> {
         let Some(described @ Shared::Table(old)) = image.catalog.descriptor(key.parent.0) else { return Ok(None) };
         let shown = self.choice.root.as_ref().filter(|root| root.0 == child.id.0).map_or(&child.name, |root| &root.1);
         let shown = shown.clone();
+        let message = format!("foreign key \"{}\" of table \"{shown}\" was not restored", key.name);
+        if self.choice.is_aside {
+            let detail = Some(format!("A copy under another name does not follow the changes of \"{}\".", old.name));
+            self.restoration.notices.push(Notice { detail, ..Notice::new(message) });
+            return Ok(None);
+        }
         if let Some(Shared::Table(new)) = self.choice.look_for(described)?
-            && let Some(parent_columns) = columns_here(old, new, &key.parent_columns, image.is_own && old.id == new.id)
+            && let Some(parent_columns) = self.columns_here(old, new, &key.parent_columns)
         {
             self.choice.found.insert(old.id.0, new.id.0);
             if old.referenced_by.iter().any(|reference| reference.foreign_key == key.id) || child.partition_of.is_none()
@@ -98,9 +110,19 @@ impl Copier<'_> {
             self.restoration.warn_not_valid(&shown, &key.name);
             return Ok(Some(ForeignKey { parent_columns, validated: false, ..key }));
         }
-        let message = format!("foreign key \"{}\" of table \"{shown}\" was not restored", key.name);
         self.restoration.warn(message, format!("Table \"{}\" or its key is missing here.", old.name));
         Ok(None)
+    }
+
+    /// The columns of `new` that a foreign key to these columns of `old` can refer to.
+    fn columns_here(&self, old: &Table, new: &Table, columns: &[ColumnId]) -> Option<Vec<ColumnId>> {
+        let is_same = self.choice.image.is_own() && old.id == new.id;
+        let here = |id: &ColumnId| {
+            let old = old.column(*id)?;
+            let new = if is_same { new.column(*id)? } else { &new.columns[new.place_of_name(&old.name)?] };
+            self.choice.comparison().holds_values(&new.ty, &old.ty, false).then_some(new.id)
+        };
+        columns.iter().map(here).collect::<Option<Vec<_>>>().filter(|columns| new.unique_over(columns).is_some())
     }
 
     /// Gives the table or database its new name, and the objects that come with a table names that are free.
@@ -181,25 +203,14 @@ impl Copier<'_> {
         self.ids.get(&id).copied().unwrap_or(id)
     }
 
-    fn finish(mut self) -> Result<Restoration> {
+    fn copy_descriptors(&mut self) -> Result<()> {
         let (image, target) = (self.choice.image, self.choice.target);
         for (id, descriptor) in std::mem::take(&mut self.descriptors) {
             let mut copy = descriptor.renumbered(&mut |id| self.id(id))?;
-            match (&descriptor, &mut copy) {
-                (Descriptor::Table(old), Descriptor::Table(new))
-                    if old.plain_view().is_none() && old.partitioning.is_none() =>
-                {
-                    self.restoration.tables.insert((id, old.primary.id.0), new.clone());
-                }
-                (Descriptor::Sequence(old), Descriptor::Sequence(new)) => {
-                    self.restoration.counters.push((new.counter(), image.state_of(old)));
-                }
-                (Descriptor::Role(old), Descriptor::Role(new)) => {
-                    new.record = self.role_record(&old.record);
-                    // A listener that asks for passwords must not lock out the role that restores.
-                    new.verifier = new.verifier.take().or_else(|| target.role(new.id)?.verifier.clone());
-                }
-                _ => {}
+            if let (Descriptor::Role(old), Descriptor::Role(new)) = (&descriptor, &mut copy) {
+                new.record = self.role_record(&old.record);
+                // A listener that asks for passwords must not lock out the role that restores.
+                new.verifier = new.verifier.take().or_else(|| target.role(new.id)?.verifier.clone());
             }
             if let Some(class) = descriptor.class() {
                 let mut before = ownership_in(&image.catalog, class, id);
@@ -222,13 +233,66 @@ impl Copier<'_> {
                 self.restoration.descriptors.push(copy);
             }
         }
+        Ok(())
+    }
+
+    /// Gives the new sequences their states, and lets those that are here pass the values of the restored rows.
+    async fn resume_sequences(&mut self, client: &Client) -> Result<()> {
+        let (image, target) = (self.choice.image, self.choice.target);
+        for old in image.catalog.sequences() {
+            if self.choice.copied.contains(&old.id.0) {
+                let state = sequences::furthest(client, image, self.last.as_deref().unwrap_or(target), old).await?;
+                self.restoration.counters.push((SequenceId(self.id(old.counter().0)), state));
+            } else if let Some(new) = self.choice.found.get(&old.id.0).and_then(|id| target.get::<Sequence>(*id))
+                && !self.choice.is_aside
+            {
+                self.restoration.advance(client, (image, target), old, new).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives the copies the types as they are here, and notes the constraints of these that the rows have not met.
+    fn admit_tables(&mut self) -> Result<()> {
+        let (image, descriptors) = (self.choice.image, &mut self.restoration.descriptors);
+        let mut now = descriptors.iter().fold(self.choice.target.clone(), |view, it| view.with(it.clone()));
+        let originals: BTreeMap<u32, u32> = self.ids.iter().map(|(old, new)| (*new, *old)).collect();
+        let is_copy = |id: u32| originals.get(&id).is_some_and(|old| self.choice.copied.contains(old));
+        // A type that has changed changes those that contain it in the next round.
+        let mut has_changed = true;
+        while std::mem::take(&mut has_changed) {
+            for descriptor in descriptors.iter_mut() {
+                let Some(known) = now.descriptor(descriptor.id()).cloned() else { continue };
+                let Some(fresh) = refreshed(&now, &known)? else { continue };
+                (now, *descriptor, has_changed) = (now.with(fresh.clone()), fresh, true);
+            }
+        }
+        let comparison = Comparison { now: &now, ..self.choice.comparison() };
+        for old in self.choice.copied.iter().filter_map(|id| image.catalog.get::<Table>(*id)) {
+            let Some(new) = self.ids.get(&old.id.0).and_then(|id| now.get::<Table>(*id)) else { continue };
+            // 0.3.0 left some copies of types behind their definitions.
+            let settled = refreshed_table(&image.catalog, old)?;
+            if let Some((ty, _)) = comparison.misread_type(new, settled.as_ref().unwrap_or(old)) {
+                let used = definer(ty.oid()).and_then(|id| image.catalog.descriptor(id));
+                return Err(used.map_or_else(|| Error::internal("a built-in type has changed"), differs));
+            }
+            if old.plain_view().is_none() && old.partitioning.is_none() {
+                let recheck = comparison.recheck(new, old, is_copy);
+                self.restoration.tables.insert((old.id.0, old.primary.id.0), (Table::clone(new), recheck));
+            }
+        }
+        Ok(())
+    }
+
+    fn finish(mut self) -> Restoration {
+        let target = self.choice.target;
         self.link_parents();
         self.copy_comments();
         self.fill_databases();
         let is_relied = |it: &&Shared| !matches!(it, Shared::Role(_)) || self.restoration.changes(it.id());
         let found = self.choice.found.values().filter_map(|id| target.descriptor(*id));
         let relied = found.filter(is_relied).cloned().collect();
-        Ok(Restoration { relied, ..self.restoration })
+        Restoration { relied, ..self.restoration }
     }
 
     fn link_parents(&mut self) {
@@ -374,16 +438,6 @@ impl Restoration {
 fn ownership_in(catalog: &CatalogView, class: ObjectClass, id: u32) -> Ownership {
     let unrecorded = || Ownership::of(catalog.owner(class, id).unwrap_or(POSTGRES_ROLE));
     catalog.ownership(class, id).map_or_else(unrecorded, |known| known.as_ref().clone())
-}
-
-/// The columns of `new` that a foreign key to these columns of `old` can refer to.
-fn columns_here(old: &Table, new: &Table, columns: &[ColumnId], is_same: bool) -> Option<Vec<ColumnId>> {
-    let here = |id: &ColumnId| {
-        let old = old.column(*id)?;
-        let new = if is_same { new.column(*id)? } else { &new.columns[new.place_of_name(&old.name)?] };
-        holds_values(&new.ty, &old.ty, is_same).then_some(new.id)
-    };
-    columns.iter().map(here).collect::<Option<Vec<_>>>().filter(|columns| new.unique_over(columns).is_some())
 }
 
 fn cut(text: &str, bytes: usize) -> &str {

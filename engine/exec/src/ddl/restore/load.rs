@@ -2,8 +2,9 @@
 //! from the result. So memory does not depend on the number of layers in a backup.
 
 use super::super::build;
+use super::super::readmit::{Recheck, with_way_out};
 use super::super::writer::Writer;
-use super::{Restoration, RowSource};
+use super::{IndexKey, Restoration, RowSource};
 use crate::Context;
 use crate::dml::TableLayout;
 use crate::routine::{AsOwner, Authority, as_owner};
@@ -27,16 +28,21 @@ const INDEXED_BYTES: usize = 8 << 20;
 /// Attempts at a chunk whose outcome is unknown.
 const ATTEMPTS: u32 = 8;
 
-pub async fn load(context: &mut Context<'_>, restoration: &Restoration, source: &mut dyn RowSource) -> Result<()> {
-    replay(context.client, restoration, source).await?;
-    let indexed: Vec<&Table> = restoration.tables.values().filter(|table| !table.indexes.is_empty()).collect();
+/// Returns the number of rows.
+pub async fn load(context: &mut Context<'_>, restoration: &Restoration, source: &mut dyn RowSource) -> Result<u64> {
+    let mut counts = replay(context.client, restoration, source).await?;
+    let is_counted = source.has_only_rows();
+    let is_read = |(_, (table, recheck)): &(&IndexKey, &(Table, Recheck))| {
+        !table.indexes.is_empty() || !recheck.is_empty() || !is_counted
+    };
+    let read: Vec<_> = restoration.tables.iter().filter(is_read).collect();
     let planned = Arc::new(restoration.planned(&context.env.facts.catalog));
-    for (done, table) in indexed.iter().enumerate() {
-        source.indexed(done, indexed.len());
+    for (done, (key, (table, recheck))) in read.iter().enumerate() {
+        source.indexed(done, read.len());
         let context = &mut *as_table_owner(context, &planned, table)?;
-        build_indexes(&mut Writer::new(context, planned.clone(), false), table).await?;
+        counts.insert(**key, complete(&mut Writer::new(context, planned.clone(), false), table, recheck).await?);
     }
-    Ok(())
+    Ok(counts.values().sum())
 }
 
 /// Evaluates as the owner of a table of any database, with the table's schema and `public` as the search path. `catalog` may have
@@ -56,15 +62,22 @@ pub(crate) fn as_table_owner<'h, 'a>(
     as_owner(context, catalog.owner(ObjectClass::Table, table.id.0), Authority::Restricted)
 }
 
-async fn replay(client: &Client, restoration: &Restoration, source: &mut dyn RowSource) -> Result<()> {
-    let prefixes: BTreeMap<_, _> =
-        restoration.tables.iter().map(|(old, new)| (*old, TableKey::prefix(new.id.0, new.primary.id.0))).collect();
+/// Returns the number of writes into each table.
+async fn replay(
+    client: &Client,
+    restoration: &Restoration,
+    source: &mut dyn RowSource,
+) -> Result<BTreeMap<IndexKey, u64>> {
+    let tables = restoration.tables.iter();
+    let mut prefixes: BTreeMap<_, _> =
+        tables.map(|(old, (new, _))| (*old, (TableKey::prefix(new.id.0, new.primary.id.0), 0))).collect();
     source.want(&Vec::from_iter(prefixes.keys().copied()));
     let (mut batch, mut key, mut committing) = (WriteBatch::default(), Vec::new(), None);
     while let Some(writes) = source.next().await? {
         for (old, value) in &writes {
             let Some((table, index, columns)) = TableKey::parse(old) else { continue };
-            let Some(prefix) = prefixes.get(&(table, index)) else { continue };
+            let Some((prefix, count)) = prefixes.get_mut(&(table, index)) else { continue };
+            *count += 1;
             key.clone_from(prefix);
             key.extend_from_slice(columns);
             batch.push(&key, value.as_deref());
@@ -79,7 +92,8 @@ async fn replay(client: &Client, restoration: &Restoration, source: &mut dyn Row
         }
     }
     finish(committing).await?;
-    commit(client.clone(), batch).await
+    commit(client.clone(), batch).await?;
+    Ok(prefixes.into_iter().map(|(old, (_, count))| (old, count)).collect())
 }
 
 async fn finish(commit: Option<AbortOnDropHandle<Result<()>>>) -> Result<()> {
@@ -103,23 +117,27 @@ async fn commit(client: Client, batch: WriteBatch) -> Result<()> {
     }
 }
 
-async fn build_indexes(writer: &mut Writer<'_, '_>, table: &Table) -> Result<()> {
+/// Holds the loaded rows of a table against its newer constraints, builds its other indexes, and counts them.
+async fn complete(writer: &mut Writer<'_, '_>, table: &Table, recheck: &Recheck) -> Result<u64> {
     let layout = TableLayout::new(Arc::new(table.clone()));
     let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };
     let mut txn = writer.context.client.begin(options).await?;
-    let mut rest = Some(Span::prefix(&layout.primary.prefix));
+    let (mut rest, mut count) = (Some(Span::prefix(&layout.primary.prefix)), 0);
+    let needs_values = !table.indexes.is_empty() || !recheck.is_empty();
     while rest.is_some() {
         let (mut rows, mut bytes) = (Vec::new(), 0);
         while let Some(span) = rest.take_if(|_| rows.len() < INDEXED_ROWS && bytes < INDEXED_BYTES) {
             let page = txn.scan(Scan::all(span)).await?;
-            rest = page.resume;
-            for (_, value) in &page.pairs {
+            (rest, count) = (page.resume, count + page.pairs.len() as u64);
+            for (_, value) in page.pairs.iter().filter(|_| needs_values) {
                 interrupt::turn(8).await?;
                 bytes += value.len();
                 rows.push(layout.decode(value)?);
             }
         }
+        let hint = "Restore the whole database under another name, and copy the rows from there.";
+        recheck.run(writer, table, &rows).await.map_err(|error| with_way_out(error, table, hint.to_owned()))?;
         build::write_secondary(writer, &layout, rows).await?;
     }
-    Ok(())
+    Ok(count)
 }

@@ -5,7 +5,8 @@
 //!   copy.rs      their descriptors and rights under the ids of this cluster
 //!   withdrawn.rs the rights and policies of a copy from history, without the access that was withdrawn since
 //!   in_place.rs  a table that is still here keeps its definition, and gets the rows of the past
-//!   load.rs      rows and index entries, in small transactions, under ids that no descriptor has yet
+//!   sequences.rs the states from which sequences go on
+//!   load.rs      rows and index entries, in small transactions, under ids that no descriptor has yet; newer constraints
 //!   publish      one transaction writes all descriptors
 //! ```
 //! Only tables, sequences and roles have code of their own. Every other kind is copied through its tagged fields, its name and
@@ -18,8 +19,10 @@ mod copy;
 mod in_place;
 mod load;
 mod select;
+mod sequences;
 mod withdrawn;
 
+use super::readmit::Recheck;
 use super::writer::Writer;
 use super::{CatalogChange, object, user_type};
 use crate::catalog::image::Image;
@@ -54,6 +57,9 @@ pub trait RowSource: Send {
     /// The next writes in the order in which they apply, `None` as the value of a deletion; `None` at the end.
     async fn next(&mut self) -> Result<Option<Vec<(Bytes, Option<Bytes>)>>>;
 
+    /// Whether each key comes once, so that the writes are the rows.
+    fn has_only_rows(&self) -> bool;
+
     /// Reports that the secondary indexes of so many tables are built.
     fn indexed(&mut self, done: usize, total: usize);
 }
@@ -71,8 +77,10 @@ pub struct Restoration {
     counters: Vec<(SequenceId, SequenceState)>,
     /// Sequences that are here, and must count on from a later state.
     advanced: Vec<(Sequence, SequenceState)>,
-    /// For each primary index of the image, the table that gets its rows.
-    tables: BTreeMap<IndexKey, Table>,
+    /// For each primary index of the image, the table that gets its rows, and the constraints that they have yet to pass.
+    tables: BTreeMap<IndexKey, (Table, Recheck)>,
+    /// The rows that are loaded.
+    pub rows: u64,
     /// The descriptors of this cluster that it was planned for.
     relied: Vec<Shared>,
     /// Facts that the client is told once it is published.
@@ -90,11 +98,11 @@ impl Restoration {
     ) -> Result<Restoration> {
         let facts = context.env.facts.clone();
         let choice = select::Choice::of(image, &facts.catalog, facts.database_id, selection, schemas)?;
-        let restoration = match choice.replaced {
+        let mut restoration = match choice.replaced {
             Some(table) => in_place::plan(context.client, &choice, table).await?,
             None => copy::plan(context.client, choice, facts.actor.role).await?,
         };
-        load::load(context, &restoration, rows).await?;
+        restoration.rows = load::load(context, &restoration, rows).await?;
         Ok(restoration)
     }
 
@@ -114,6 +122,10 @@ impl Restoration {
         let relied: Arc<[Span]> = self.relied.iter().map(|it| Span::point(&store::descriptor_key(it.id()))).collect();
         context.txn.rely_on(&relied);
         let mut writer = Writer::new(context, before.clone(), false);
+        // A new constraint or partition that is under way has not seen these rows.
+        for known in self.relied.iter().filter(|known| matches!(known, Shared::Type(_) | Shared::Table(_))) {
+            writer.rely_on(known.id()).await?;
+        }
         for id in &self.removed {
             writer.remove(*id).await?;
         }

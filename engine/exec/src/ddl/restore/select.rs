@@ -3,14 +3,14 @@
 //! A table comes with all that would be dropped silently with it. An object that it uses is looked for by name, or by id in the
 //! cluster's own past, and is copied too if it is not there. Roles are copied only with a whole cluster.
 
+use super::super::readmit::{Comparison, Origin};
 use super::super::writer::name_taken;
 use crate::catalog::image::Image;
 use quorate_planner::catalog::{
     CatalogView, DatabaseId, Descriptor, FIRST_USER_OID, NameKind, Object, POSTGRES_DATABASE, PUBLIC_SCHEMA, Part,
-    Relation, SearchPath, Shared, Table, TableId, Tie, id_within,
+    Relation, SearchPath, Shared, Table, TableId, Tie, id_within, quote_ident,
 };
 use quorate_planner::parser::maintenance::{Selection, TableName};
-use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,6 +29,8 @@ pub struct Choice<'a> {
     pub needed: Vec<u32>,
     /// The table that is still here and gets its former rows.
     pub replaced: Option<TableId>,
+    /// A table is restored under another name, to be looked at. No live object must change for it, nor change it.
+    pub is_aside: bool,
     /// The descriptors of the image by their parent.
     children: BTreeMap<u32, Vec<u32>>,
     /// Pairs of a descriptor and an extension that it uses, which it does not state itself.
@@ -53,7 +55,7 @@ impl<'a> Choice<'a> {
         let extensions = edges.filter_map(|edge| Some((image.catalog.holder(edge.user.id)?.id(), edge.used.id)));
         let role_here = |name: &str| Some(target.role_named(name)?.id.0);
         let roles = image.catalog.roles().filter_map(|role| {
-            let same = (image.is_own && target.role(role.id).is_some()).then_some(role.id.0);
+            let same = (image.is_own() && target.role(role.id).is_some()).then_some(role.id.0);
             Some((role.id.0, same.or_else(|| role_here(&role.name))?))
         });
         let mut choice = Choice {
@@ -65,6 +67,7 @@ impl<'a> Choice<'a> {
             root: None,
             needed: Vec::new(),
             replaced: None,
+            is_aside: false,
             children,
             extensions: extensions.collect(),
         };
@@ -77,6 +80,12 @@ impl<'a> Choice<'a> {
             choice.resolve_all(choice.copied.iter().copied().collect())?;
         }
         Ok(choice)
+    }
+
+    /// The catalog of the image beside that of this cluster.
+    pub fn comparison(&self) -> Comparison<'a> {
+        let origin = if self.image.is_own() { Origin::Past } else { Origin::Foreign };
+        Comparison { then: &self.image.catalog, now: self.target, origin }
     }
 
     fn cluster(&mut self) -> Result<()> {
@@ -133,7 +142,7 @@ impl<'a> Choice<'a> {
     }
 
     fn when(&self) -> &'static str {
-        if self.image.is_own { "at that time" } else { "in the backup at that time" }
+        if self.image.is_own() { "at that time" } else { "in the backup at that time" }
     }
 
     fn table(
@@ -145,24 +154,30 @@ impl<'a> Choice<'a> {
     ) -> Result<()> {
         let from = match &name.database {
             Some(named) => self.source_database(named)?,
-            None if self.image.is_own => database,
+            None if self.image.is_own() => database,
             None => self.source_database(self.target.database(database).map_or("", |here| here.name.as_str()))?,
         };
         let path = SearchPath::new(from, schemas.to_vec());
-        let table = match self.image.catalog.resolve(&path, name.schema.as_deref(), &name.name) {
-            Some(Relation::Table(table)) if !self.image.catalog.is_temporary(table.schema) => table,
-            _ => {
-                let message = format!("table \"{}\" does not exist {}", name.name, self.when());
-                return Err(Error::new(SqlState::UNDEFINED_TABLE, message)
-                    .with_hint("Give the name that it had then, and an AS OF SYSTEM TIME at which it existed."));
-            }
+        let named_in = |catalog: &CatalogView| match catalog.resolve(&path, name.schema.as_deref(), &name.name) {
+            Some(Relation::Table(table)) if !catalog.is_temporary(table.schema) => Some(table.id),
+            _ => None,
+        };
+        let (image, now) = (self.image, named_in(self.target).filter(|_| self.image.is_own() && from == database));
+        let Some(table) = named_in(&image.catalog).or(now).and_then(|id| image.catalog.table(id)) else {
+            let message = format!("table \"{}\" does not exist {}", name.name, self.when());
+            return Err(Error::new(SqlState::UNDEFINED_TABLE, message)
+                .with_hint("Give the name that it had then, and an AS OF SYSTEM TIME at which it existed."));
         };
         self.found.insert(from.0, database.0);
         self.take(table.id.0);
-        if rename.is_none() && self.same_here(table.id.0).is_some() {
+        if let Some(here) = self.same_here(table.id.0).filter(|_| rename.is_none()) {
+            if now != Some(table.id) {
+                return Err(self.renamed(&name.name, here));
+            }
             self.replaced = Some(table.id);
             return Ok(());
         }
+        self.is_aside = rename.is_some_and(|rename| rename != table.name) || self.same_here(table.id.0).is_some();
         let new_name = rename.unwrap_or(&table.name);
         self.resolve_all(vec![table.id.0])?;
         let schema = self.found.get(&table.schema.0);
@@ -172,6 +187,15 @@ impl<'a> Choice<'a> {
         }
         self.root = Some((table.id.0, new_name.to_owned()));
         Ok(())
+    }
+
+    /// The error for a name that has passed from a table which is still here. Its rows are replaced only under today's name.
+    fn renamed(&self, name: &str, here: &Shared) -> Error {
+        let schema = here.schema().and_then(|schema| self.target.schema_name(schema)).unwrap_or_default();
+        let today = format!("{}.{}", quote_ident(schema), quote_ident(&here.name().text));
+        let message = format!("the table that was called \"{name}\" at that time is {today} now");
+        Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+            .with_hint("Restore a copy with AS. To replace the rows of that table, give the name that it has now.")
     }
 
     /// Copies an object with its contents and all that goes with it; returns the descriptors that this adds.
@@ -254,7 +278,7 @@ impl<'a> Choice<'a> {
 
     /// The object with this id, if the image is the cluster's own past and the object is still in the database that is restored into.
     fn same_here(&self, id: u32) -> Option<&'a Shared> {
-        let here = self.target.descriptor(id).filter(|_| self.image.is_own)?;
+        let here = self.target.descriptor(id).filter(|_| self.image.is_own())?;
         let mut ancestors = std::iter::successors(Some(here), |it| self.target.descriptor(it.name().parent));
         let database = ancestors.find(|it| matches!(it, Shared::Database(_)))?.id();
         (self.found.get(&database) == Some(&database)).then_some(here)
@@ -283,7 +307,7 @@ impl<'a> Choice<'a> {
 
     fn adopt(&mut self, used: &Shared, here: &Shared) -> Result<()> {
         if let (Shared::Type(old), Shared::Type(new)) = (used, here)
-            && !holds_values(&new.ty, &old.ty, self.image.is_own && old.id == new.id)
+            && !self.comparison().holds_values(&new.ty, &old.ty, true)
         {
             return Err(differs(used));
         }
@@ -305,11 +329,10 @@ impl<'a> Choice<'a> {
                 continue;
             };
             let Some(new) = self.found.get(&id).and_then(|id| self.target.get::<Table>(*id)) else { continue };
-            let is_same = self.image.is_own && old.id == new.id;
-            let agree = old
-                .column(column)
-                .zip(new.column(column))
-                .is_some_and(|(old, new)| (is_same || old.name == new.name) && holds_values(&new.ty, &old.ty, is_same));
+            let is_same = self.image.is_own() && old.id == new.id;
+            let agree = old.column(column).zip(new.column(column)).is_some_and(|(old, new)| {
+                (is_same || old.name == new.name) && self.comparison().holds_values(&new.ty, &old.ty, false)
+            });
             if !agree {
                 return Err(differs(used));
             }
@@ -328,26 +351,9 @@ fn is_temporary(descriptor: &Shared) -> bool {
     matches!(descriptor, Shared::Schema(schema) if schema.node.is_some())
 }
 
-fn differs(used: &Shared) -> Error {
+pub fn differs(used: &Shared) -> Error {
     let message = format!("{} \"{}\" is defined differently here", used.noun(), used.name().shown());
     Error::new(SqlState::DATATYPE_MISMATCH, message)
         .with_detail("An object that is restored uses it.")
         .with_hint("Restore the whole database under another name, and copy the rows from there.")
-}
-
-/// Whether the stored values of `old` mean the same in `new`. Labels of the same enum may have been renamed since.
-pub fn holds_values(new: &Type, old: &Type, is_same: bool) -> bool {
-    match (new.base(), old.base()) {
-        (Type::Array(new), Type::Array(old)) => holds_values(new, old, is_same),
-        (Type::Row(new), Type::Row(old)) => {
-            new.fields.len() == old.fields.len()
-                && new.fields.iter().zip(&old.fields).all(|(new, old)| holds_values(&new.1, &old.1, is_same))
-        }
-        (new, old) => match (new.labels(), old.labels()) {
-            (Some(new), Some(old)) => old.all().iter().all(|label| {
-                new.position(&label.value()).is_some_and(|place| is_same || new.all()[place].text == label.text)
-            }),
-            _ => new == old,
-        },
-    }
 }

@@ -1,6 +1,5 @@
 //! From the tree of the parser to one that says the types of literals and the casts that operators and functions ask for.
 
-use super::super::domain::is_domain;
 use super::super::expr::symmetric_bound;
 use super::super::scope::ident;
 use super::super::{Binder, functions, operator};
@@ -147,7 +146,7 @@ impl Binder<'_> {
             E::Array(array) => {
                 let ty = self.expr(expr)?.ty().clone();
                 // A cast to their own domain would check the elements again, and refuse the NULLs of an outer join.
-                let target = if ty.element().is_some_and(is_domain) { &Type::Unknown } else { &ty };
+                let target = if ty.element().is_some_and(Type::is_domain) { &Type::Unknown } else { &ty };
                 Ok((self.shown_array(&array.elem, target)?, ty))
             }
             E::CompoundFieldAccess { root, access_chain } => self.shown_subscripts(root, access_chain, expr),
@@ -254,7 +253,7 @@ impl Binder<'_> {
             };
         }
         let (tree, from) = self.shown(input)?;
-        if from.same_base(&ty) && !is_domain(&ty) && is_domain(self.expr(input)?.declared_ty()) {
+        if from.same_base(&ty) && !ty.is_domain() && self.expr(input)?.declared_ty().is_domain() {
             return Ok((cast(tree, &from, &ty, self.spelled(&ty)), ty));
         }
         Ok((self.cast_to((tree, from), &ty), ty))

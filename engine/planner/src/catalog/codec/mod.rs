@@ -103,8 +103,10 @@ impl Descriptor {
     #[must_use]
     pub fn limit_to_version_4(&mut self) -> bool {
         change_parts(self, &mut super::Stored::limit_to_version_4);
-        if let Descriptor::Routine(routine) = self {
-            routine.statements.clear();
+        match self {
+            Descriptor::Routine(routine) => routine.statements.clear(),
+            Descriptor::Type(known) => known.layout = 0,
+            _ => {}
         }
         let Descriptor::Table(table) = self else { return true };
         let (columns, mut is_possible) = (&table.columns, true);

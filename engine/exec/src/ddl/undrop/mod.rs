@@ -1,22 +1,27 @@
 //! UNDROP TABLE: puts the last descriptor of a dropped table back into the catalog. Its rows have never moved.
 //!
-//! The statement depends on the horizon, so either it commits or the table's space is freed, never both.
+//! The statement depends on the horizon, so either it commits or the table's space is freed, never both. `needs.rs` tells whether a
+//! definition can be as it was, and `users.rs` brings back the foreign keys and views that went with the table.
+
+mod needs;
+mod users;
 
 use super::super::sequence;
+use super::build::Rows;
+use super::readmit::{Comparison, Origin, with_way_out};
 use super::user_type::refreshed_table;
 use super::writer::{Writer, name_taken};
 use crate::Notice;
 use crate::catalog::CatalogCache;
+use crate::dml::TableLayout;
 use crate::history::{descriptors, need_changes};
 use quorate_planner::catalog::acl::{ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::{
-    CatalogView, Described, Descriptor, ForeignKey, NameKind, Object, Ownership, Reference, RoleId, SchemaId, Sequence,
-    SequenceId, Shared, Stored, Table, TableId, Tie, quote_ident,
+    CatalogView, Descriptor, NameKind, Object, Ownership, RoleId, SchemaId, Sequence, SequenceId, Shared, Stored,
+    Table, TableId, quote_ident,
 };
-use quorate_planner::plan::ForeignKeyLink;
 use quorate_planner::plan::needs::{denied_object, denied_owner};
-use quorate_planner::plan::rules::may_refer;
 use quorate_txn::history::{ChangeScan, Interval, holds};
 use quorate_txn::{Error as TxnError, Transaction, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
@@ -37,6 +42,27 @@ struct Dropped {
     /// Reads just before that commit.
     txn: Transaction,
     then: Arc<CatalogView>,
+    /// The tables that were gone at that moment and are back, as they were before they went.
+    returned: Vec<Table>,
+}
+
+impl Dropped {
+    fn comparison<'c>(&'c self, now: &'c CatalogView) -> Comparison<'c> {
+        Comparison { then: &self.then, now, origin: Origin::Past }
+    }
+
+    fn way_to_rows(&self) -> String {
+        format!("Its rows can be read AS OF SYSTEM TIME {}.", self.txn.read_id())
+    }
+}
+
+/// The drops of tables that the history has, each with its commit.
+#[derive(Default)]
+struct Drops {
+    /// Of the tables with one name that are still gone.
+    named: Vec<(TxnId, Table)>,
+    /// Of the tables that are back.
+    undone: Vec<(TxnId, Table)>,
 }
 
 /// Brings back the table of this name that was dropped last from one of `schemas`, with its partitions.
@@ -59,12 +85,11 @@ pub async fn undrop(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &st
         table.name = if is_named { new_name.to_owned() } else { names.free(&writer.view, table.schema, &table.name) };
         restore(writer, &mut dropped, table, &mut names).await?;
     }
-    for before in ids.iter().filter_map(|id| then.table(*id)) {
-        restore_foreign_keys(writer, before, &ids).await?;
-        let members = writer.view.descriptor(before.id.0).map(|table| table.members()).unwrap_or_default();
-        restore_records(writer, &then, ObjectClass::Table, before.id.0, members).await?;
-        tell_lost_users(writer, &then, before);
+    for id in &ids {
+        recheck(writer, &dropped, *id).await?;
     }
+    // Under another name it is no longer the table that its users meant.
+    users::restore(writer, &mut dropped, &ids, new_name == name).await?;
     if let Some(parent) = then.parent_of(&dropped.table) {
         let message = format!("table \"{new_name}\" is no longer a partition of \"{}\"", parent.name);
         let hint = Some("ALTER TABLE ... ATTACH PARTITION makes it one again.".to_owned());
@@ -95,7 +120,7 @@ fn tables_to_restore(view: &CatalogView, dropped: &Dropped) -> Vec<Table> {
     tables
 }
 
-/// Puts one table into the catalog, with the sequences of its columns.
+/// Puts one table or view into the catalog, with the sequences of its columns, its rights and its comments.
 async fn restore(
     writer: &mut Writer<'_, '_>,
     dropped: &mut Dropped,
@@ -116,15 +141,57 @@ async fn restore(
         restore_records(writer, &then, ObjectClass::Sequence, sequence.id.0, Vec::new()).await?;
     }
     retell_bare_texts(writer, &then, &mut table);
+    forget_roles(writer, &mut table);
     let table = refreshed_table(&writer.view, &table)?.unwrap_or(table);
-    writer.put_table(table).await
+    let id = table.id.0;
+    writer.put_table(table).await?;
+    let members = writer.view.descriptor(id).map(|table| table.members()).unwrap_or_default();
+    restore_records(writer, &then, ObjectClass::Table, id, members).await
+}
+
+/// Takes the roles that are gone out of the policies. A policy that is left without any would bind no role.
+fn forget_roles(writer: &mut Writer<'_, '_>, table: &mut Table) {
+    for policy in &mut table.security.policies {
+        policy.roles.retain(|role| *role == PUBLIC || writer.view.role(*role).is_some());
+        if policy.roles.is_empty() {
+            let message = format!("policy \"{}\" is not restored: its roles have been dropped", policy.name);
+            writer.context.env.notice(Notice::new(message));
+        }
+    }
+    table.security.policies.retain(|policy| !policy.roles.is_empty());
+}
+
+/// Reads the rows of a table that is back only if its domains have got constraints meanwhile.
+async fn recheck(writer: &mut Writer<'_, '_>, dropped: &Dropped, id: TableId) -> Result<()> {
+    let table = writer.table(id)?;
+    // A constraint that is being added to one of them has not seen these rows.
+    for domain in table.columns.iter().flat_map(|column| column.ty.domains()).collect::<BTreeSet<u32>>() {
+        writer.rely_on(domain).await?;
+    }
+    let Some(old) = dropped.then.table(id) else { return Ok(()) };
+    let recheck = dropped.comparison(&writer.view).recheck(&table, old, |_| false);
+    if recheck.is_empty() {
+        return Ok(());
+    }
+    let layout = TableLayout::new(table.clone());
+    let mut rows = Rows::new(writer, &layout);
+    while let Some(page) = rows.next(writer).await? {
+        recheck.run(writer, &table, &page).await.map_err(|error| with_way_out(error, old, dropped.way_to_rows()))?;
+    }
+    Ok(())
+}
+
+/// The schema that stands for a lasting one of `then` in the session's database: itself, or one that has taken its name.
+fn schema_now(writer: &Writer<'_, '_>, then: &CatalogView, id: SchemaId) -> Option<SchemaId> {
+    let own = then.schema(id).filter(|own| own.node.is_none() && own.database == writer.database())?;
+    writer.view.schema(own.id).map(|same| same.id).or_else(|| writer.view.schema_named(own.database, &own.name))
 }
 
 async fn find(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str) -> Result<Dropped> {
     let (client, upto) = (writer.context.client, writer.context.txn.read_id());
     let mut after = holds::horizon(writer.context.txn).await?;
-    let mut candidates = loop {
-        match dropped_tables(writer, name, after, upto).await {
+    let Drops { named: mut candidates, mut undone } = loop {
+        match drops(writer, name, after, upto).await {
             // An earlier release has collected without a horizon.
             Err(TxnError::TooOld { floor, .. }) if floor > after => after = floor,
             found => break found?,
@@ -134,39 +201,32 @@ async fn find(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str) -> 
     while let Some((by, table)) = candidates.pop() {
         let txn = client.begin_as_of(TxnId(by.0 - 1)).await?;
         let then = CatalogCache::new().at(&txn).await?;
-        let own = then.schema(table.schema).filter(|own| own.node.is_none() && own.database == writer.database());
-        let now = own.and_then(|own| {
-            writer.view.schema(own.id).map(|same| same.id).or_else(|| writer.view.schema_named(own.database, &own.name))
-        });
-        if let Some(schema) = now.filter(|schema| schemas.contains(schema)) {
+        if let Some(schema) = schema_now(writer, &then, table.schema).filter(|schema| schemas.contains(schema)) {
             // Only a whole catalog has the lists of a table.
             let table = then.table(table.id).map_or(table, |whole| Table::clone(whole));
-            return Ok(Dropped { table, schema, by, txn, then });
+            undone.retain(|(at, other)| *at < by && then.table(other.id).is_none());
+            undone.dedup_by_key(|(_, other)| other.id);
+            let returned = undone.into_iter().map(|(_, other)| other).collect();
+            return Ok(Dropped { table, schema, by, txn, then, returned });
         }
     }
     Err(Error::new(SqlState::UNDEFINED_TABLE, format!("there is no dropped table \"{name}\""))
         .with_hint("A dropped table is kept for as long as the cluster setting retention says."))
 }
 
-/// The tables of this name that were dropped in `(after, upto]` and are still gone, each with its commit.
-async fn dropped_tables(
-    writer: &mut Writer<'_, '_>,
-    name: &str,
-    after: TxnId,
-    upto: TxnId,
-) -> std::result::Result<Vec<(TxnId, Table)>, TxnError> {
+/// The drops in `(after, upto]`; those of one table follow each other, the newest first.
+async fn drops(writer: &mut Writer<'_, '_>, name: &str, after: TxnId, upto: TxnId) -> Result<Drops, TxnError> {
     let mut scan = ChangeScan::new(Interval { spans: vec![descriptors()], after, upto, old_values: true });
-    let (mut found, mut last_key) = (Vec::new(), None);
+    let (mut found, mut last_key) = (Drops::default(), None);
     while let Some(page) = scan.next(writer.context.client).await? {
         for change in page {
             let is_newest = last_key.replace(change.key.clone()).is_none_or(|last| last != change.key);
-            if let Some(old) = change.old.filter(|_| is_newest && change.value.is_none())
-                && let Ok(Descriptor::Table(table)) = Descriptor::from_bytes(&old)
-                && table.name == name
-                && table.view.is_none()
-                && writer.view.table(table.id).is_none()
-            {
-                found.push((change.id, table));
+            let old = change.old.filter(|_| change.value.is_none()).map(|old| Descriptor::from_bytes(&old));
+            let Some(Ok(Descriptor::Table(table))) = old else { continue };
+            match writer.view.table(table.id) {
+                None if is_newest && table.name == name && table.view.is_none() => found.named.push((change.id, table)),
+                Some(_) => found.undone.push((change.id, table)),
+                None => {}
             }
         }
     }
@@ -186,7 +246,7 @@ async fn check(writer: &mut Writer<'_, '_>, dropped: &Dropped, table: &Table) ->
     let refused = |reason: String| {
         Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("cannot undrop table \"{}\"", table.name))
             .with_detail(reason)
-            .with_hint(format!("Its rows can be read AS OF SYSTEM TIME {before}."))
+            .with_hint(dropped.way_to_rows())
     };
     let comes_back = |used: &Shared| {
         let table = match used {
@@ -196,11 +256,8 @@ async fn check(writer: &mut Writer<'_, '_>, dropped: &Dropped, table: &Table) ->
         };
         table.is_some_and(|table| then.ancestors(table).chain([table]).any(|above| above.id == dropped.table.id))
     };
-    let is_gone =
-        |id: &u32| writer.view.holder(*id).is_none() && then.holder(*id).is_some_and(|used| !comes_back(used));
-    let gone = table.uses(then).into_iter().map(|edge| edge.used.id).find(is_gone);
-    if let Some(gone) = gone {
-        return Err(refused(format!("It needs {}, which is gone.", describe_then(writer, then, gone))));
+    if let Some(reason) = needs::unmet(writer, dropped, table, &comes_back)? {
+        return Err(refused(reason));
     }
     // The dropping transaction may have written rows under a definition that was never committed.
     let spans = vec![TableKey::table_span(table.id.0)];
@@ -246,40 +303,6 @@ fn retell_bare_texts(writer: &Writer<'_, '_>, then: &Arc<CatalogView>, table: &m
     }
 }
 
-/// Adds the foreign keys to other tables as NOT VALID, since parents may have gone meanwhile.
-async fn restore_foreign_keys(
-    writer: &mut Writer<'_, '_>,
-    dropped: &Table,
-    restored: &BTreeSet<TableId>,
-) -> Result<()> {
-    let actor = writer.actor();
-    for key in dropped.foreign_keys.iter().filter(|key| !restored.contains(&key.parent)) {
-        let child = writer.table(dropped.id)?;
-        let link = ForeignKeyLink::of_child(&writer.view, &child, key).ok();
-        let is_allowed = actor.rights_on(&writer.view, ObjectClass::Table, key.parent.0).has(Rights::REFERENCES);
-        let is_whole = |link: &ForeignKeyLink| link.types().all(|(own, other)| may_refer(own, other));
-        let Some(link) = link.filter(|link| is_allowed && is_whole(link)) else {
-            let message =
-                format!("foreign key \"{}\" is not restored: the key that it referred to is not available", key.name);
-            writer.context.env.notice(Notice::new(message));
-            continue;
-        };
-        let (mut table, mut parent) = (Table::clone(&child), Table::clone(&link.parent));
-        table.foreign_keys.push(ForeignKey { validated: false, ..key.clone() });
-        parent.referenced_by.push(Reference { child: dropped.id, foreign_key: key.id, suspended: false });
-        writer.put_table(table).await?;
-        writer.put_table(parent).await?;
-        let hint = format!(
-            "ALTER TABLE {} VALIDATE CONSTRAINT {} checks its rows.",
-            quote_ident(&child.name),
-            quote_ident(&key.name)
-        );
-        let notice = Notice::new(format!("foreign key \"{}\" is restored as NOT VALID", key.name));
-        writer.context.env.notice(Notice { hint: Some(hint), ..notice });
-    }
-    Ok(())
-}
-
 /// Gives an object its former owner, rights and comments, without the roles that are gone.
 async fn restore_records(
     writer: &mut Writer<'_, '_>,
@@ -308,22 +331,10 @@ async fn restore_records(
     Ok(())
 }
 
-/// Names what CASCADE took with the table.
-fn tell_lost_users(writer: &mut Writer<'_, '_>, then: &Arc<CatalogView>, table: &Table) {
-    let users =
-        then.users_of(Object::whole(table.id.0)).filter(|edge| edge.tie == Tie::Normal).map(|edge| edge.user.id);
-    let is_own = |id: u32| then.holder(id).is_some_and(|holder| holder.id() == table.id.0);
-    let lost: BTreeSet<u32> = users.filter(|id| !is_own(*id) && writer.view.holder(*id).is_none()).collect();
-    for id in lost {
-        let message = format!("{} was dropped with the table and is not restored", describe_then(writer, then, id));
-        writer.context.env.notice(Notice::new(message));
-    }
-}
-
 /// The kind and name of an object that exists in `then` only.
-fn describe_then(writer: &mut Writer<'_, '_>, then: &Arc<CatalogView>, id: u32) -> String {
+fn describe_then(writer: &mut Writer<'_, '_>, then: &Arc<CatalogView>, object: Object) -> String {
     let now = std::mem::replace(&mut writer.view, then.clone());
-    let description = writer.describe_object(Object::whole(id));
+    let description = writer.describe_object(object);
     writer.view = now;
     description
 }

@@ -1,0 +1,184 @@
+//! The foreign keys and views that went with a table. One that ties several tables returns with the last of them.
+//!
+//! Invariant: an object of another table or role comes back only for a role that could have made it.
+
+use super::super::partition;
+use super::super::user_type::refreshed_table;
+use super::super::writer::Writer;
+use super::{Dropped, Names, describe_then, needs, schema_now};
+use crate::Notice;
+use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::{
+    CatalogView, Described, ForeignKey, NameKind, Object, Part, Reference, Shared, Table, TableId, Tie, quote_ident,
+};
+use quorate_planner::plan::ForeignKeyLink;
+use quorate_planner::plan::rules::may_refer;
+use quorate_types::error::Result;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// Completes the tables that are back with their foreign keys, and with their users if `with_users`. Names what stays lost.
+pub(super) async fn restore(
+    writer: &mut Writer<'_, '_>,
+    dropped: &mut Dropped,
+    restored: &BTreeSet<TableId>,
+    with_users: bool,
+) -> Result<()> {
+    let then = dropped.then.clone();
+    for child in restored.iter().filter_map(|id| then.table(*id)) {
+        for key in child.foreign_keys.iter().filter(|key| !restored.contains(&key.parent)) {
+            if !restore_key(writer, child.id, key).await? {
+                let reason = "the key that it referred to is not available";
+                let message = format!("foreign key \"{}\" is not restored: {reason}", key.name);
+                writer.context.env.notice(Notice::new(message));
+            }
+        }
+    }
+    let (lost, mut reasons) = (lost_users(&then, &writer.view, restored), BTreeMap::new());
+    if with_users {
+        restore_references(writer, dropped, restored).await?;
+        reasons = restore_views(writer, dropped, &lost).await?;
+    }
+    for object in lost {
+        if is_lost(&writer.view, object) && !is_replaced_key(&then, &writer.view, object) {
+            let message =
+                format!("{} was dropped with the table and is not restored", describe_then(writer, &then, object));
+            writer.context.env.notice(Notice { detail: reasons.remove(&object.id), ..Notice::new(message) });
+        }
+    }
+    Ok(())
+}
+
+fn is_lost(now: &CatalogView, object: Object) -> bool {
+    let column = |id| now.get::<Table>(object.id).map(|table| table.column(id));
+    match object.part {
+        Part::Whole => now.holder(object.id).is_none(),
+        Part::Column(id) => column(id).is_some_and(|column| column.is_none()),
+        Part::Default(id) => column(id).flatten().is_some_and(|column| column.default.is_none()),
+    }
+}
+
+/// Whether an object is a foreign key that its table has got again under another id, as a partition does.
+fn is_replaced_key(then: &CatalogView, now: &CatalogView, object: Object) -> bool {
+    then.table_of_constraint(object.id).is_some_and(|old| {
+        let key = old.foreign_keys.iter().find(|key| key.id == object.id);
+        key.zip(now.table(old.id)).is_some_and(|(key, table)| has_key_like(table, key))
+    })
+}
+
+fn has_key_like(table: &Table, key: &ForeignKey) -> bool {
+    let ends = |key: &ForeignKey| (key.columns.clone(), key.parent, key.parent_columns.clone());
+    table.foreign_keys.iter().any(|own| own.name == key.name && ends(own) == ends(key))
+}
+
+/// The objects that CASCADE has taken with some tables or their sequences, at any depth, and that are still gone.
+fn lost_users(then: &CatalogView, now: &CatalogView, tables: &BTreeSet<TableId>) -> BTreeSet<Object> {
+    let sequences = tables.iter().flat_map(|table| then.sequences_owned_by(table.0)).map(|sequence| sequence.id.0);
+    let mut waiting: Vec<Object> = tables.iter().map(|table| table.0).chain(sequences).map(Object::whole).collect();
+    let mut lost = BTreeSet::new();
+    while let Some(used) = waiting.pop() {
+        for user in then.users_of(used).filter(|edge| edge.tie == Tie::Normal).map(|edge| edge.user) {
+            let is_own = then.holder(user.id).is_some_and(|holder| tables.contains(&TableId(holder.id())));
+            if !is_own && is_lost(now, user) && lost.insert(user) {
+                waiting.push(user);
+            }
+        }
+    }
+    lost
+}
+
+/// Adds a foreign key as NOT VALID, since rows may have changed on either side; whether it could.
+async fn restore_key(writer: &mut Writer<'_, '_>, child: TableId, key: &ForeignKey) -> Result<bool> {
+    let child = writer.table(child)?;
+    let is_allowed = writer.actor().rights_on(&writer.view, ObjectClass::Table, key.parent.0).has(Rights::REFERENCES);
+    let is_whole = |link: &ForeignKeyLink| {
+        link.child_columns.len() == key.columns.len() && link.types().all(|(own, other)| may_refer(own, other))
+    };
+    let link = ForeignKeyLink::of_child(&writer.view, &child, key).ok();
+    let Some(link) = link.filter(|link| is_allowed && is_whole(link)) else { return Ok(false) };
+    let (mut table, mut parent) = (Table::clone(&child), Table::clone(&link.parent));
+    table.foreign_keys.push(ForeignKey { validated: false, ..key.clone() });
+    parent.referenced_by.push(Reference { child: child.id, foreign_key: key.id, suspended: false });
+    writer.put_table(table).await?;
+    writer.put_table(parent).await?;
+    let (table, name) = (quote_ident(&child.name), quote_ident(&key.name));
+    let hint = Some(format!("ALTER TABLE {table} VALIDATE CONSTRAINT {name} checks its rows."));
+    let notice = Notice::new(format!("foreign key \"{}\" is restored as NOT VALID", key.name));
+    writer.context.env.notice(Notice { hint, ..notice });
+    Ok(true)
+}
+
+/// Gives other tables the foreign keys that they had to these.
+async fn restore_references(writer: &mut Writer<'_, '_>, dropped: &Dropped, parents: &BTreeSet<TableId>) -> Result<()> {
+    let references = parents.iter().filter_map(|id| dropped.then.table(*id)).flat_map(|parent| &parent.referenced_by);
+    let children: BTreeSet<TableId> = references.map(|it| it.child).filter(|id| !parents.contains(id)).collect();
+    let mut children: Vec<&Table> =
+        children.into_iter().filter_map(|id| dropped.then.table(id)).map(|it| &**it).chain(&dropped.returned).collect();
+    // A partitioned table passes its keys on to the partitions that it has now.
+    children.sort_by_key(|old| writer.view.table(old.id).map(|table| writer.view.ancestors(table).count()));
+    for old in children {
+        for key in old.foreign_keys.iter().filter(|key| parents.contains(&key.parent)) {
+            let Some(child) = writer.view.table(old.id).cloned() else { continue };
+            let is_free = child.constraints().iter().all(|(id, name)| *id != key.id && *name != key.name);
+            if is_free
+                && writer.actor().owns(&writer.view, ObjectClass::Table, child.id.0)
+                && restore_key(writer, child.id, key).await?
+            {
+                Box::pin(partition::after_change(writer, &child, false)).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Brings views back, each after those that it reads. Returns the reason for each that stays lost.
+async fn restore_views(
+    writer: &mut Writer<'_, '_>,
+    dropped: &mut Dropped,
+    lost: &BTreeSet<Object>,
+) -> Result<BTreeMap<u32, String>> {
+    let then = dropped.then.clone();
+    let (mut waiting, mut reasons): (Vec<u32>, _) = (lost.iter().rev().map(|it| it.id).collect(), BTreeMap::new());
+    while let Some(id) = waiting.pop() {
+        let is_gone = |table: &&Arc<Table>| table.view.is_some() && writer.view.table(table.id).is_none();
+        let Some(view) = then.get::<Table>(id).filter(is_gone) else { continue };
+        match admit_view(writer, dropped, view)? {
+            Ok(placed) => {
+                let mut names = Names { old: &view.name, new: &view.name, taken: [view.name.clone()].into() };
+                super::restore(writer, dropped, placed, &mut names).await?;
+                let message = format!("{} is restored too", writer.describe(id));
+                writer.context.env.notice(Notice::new(message));
+                waiting.extend(
+                    then.users_of(Object::whole(id)).map(|edge| edge.user.id).filter(|user| reasons.contains_key(user)),
+                );
+            }
+            Err(reason) => drop(reasons.insert(id, reason)),
+        }
+    }
+    Ok(reasons)
+}
+
+/// The view in the schema that it gets, or the reason why it cannot come back.
+fn admit_view(writer: &mut Writer<'_, '_>, dropped: &Dropped, view: &Table) -> Result<Result<Table, String>> {
+    let (actor, then, now) = (writer.actor(), &dropped.then, writer.view.clone());
+    let Some(schema) = schema_now(writer, then, view.schema) else { return Ok(Err("Its schema is gone.".to_owned())) };
+    let is_taken = |kind| now.id_named(kind, schema.0, &view.name).is_some();
+    let stored = refreshed_table(&now, view)?;
+    let reason = if then.owner(ObjectClass::Table, view.id.0).and_then(|owner| now.role(owner)).is_none() {
+        "Its owner is gone."
+    } else if !actor.superuser && !actor.owns(then, ObjectClass::Table, view.id.0)
+        || !actor.rights_on(&now, ObjectClass::Schema, schema.0).has(Rights::CREATE)
+    {
+        "That needs its owner, and CREATE on its schema."
+    } else if is_taken(NameKind::Relation) || is_taken(NameKind::Type) {
+        "Its name is taken."
+    } else if !dropped.comparison(&now).recheck(stored.as_ref().unwrap_or(view), view, |_| false).is_empty() {
+        "A domain of its rows has got a constraint."
+    } else {
+        let is_own = |used: &Shared| used.id() == view.id.0;
+        return Ok(
+            needs::unmet(writer, dropped, view, &is_own)?.map_or_else(|| Ok(Table { schema, ..view.clone() }), Err)
+        );
+    };
+    Ok(Err(reason.to_owned()))
+}
