@@ -81,9 +81,6 @@ struct Stories {
     /// Take the rules from a folder like tests/src/differ/scenario/rules.
     #[arg(long, value_name = "DIRECTORY")]
     rules: Option<PathBuf>,
-    /// Report the known faults of recovery too.
-    #[arg(long)]
-    no_excuses: bool,
     /// Print each step.
     #[arg(long)]
     verbose: bool,
@@ -167,8 +164,8 @@ async fn play(arguments: &Stories) -> Result<bool, String> {
     let grammar = arguments.rules.as_deref().map_or_else(|| Ok(Grammar::default()), Grammar::read);
     let grammar = grammar.map_err(|error| format!("--rules: {error}"))?;
     let servers = Servers::open(&arguments.addresses).await?;
-    let (replays, excuses, verbose) = (arguments.replays, !arguments.no_excuses, arguments.verbose);
-    let mut run = Run { servers: &servers, grammar, replays, excuses, verbose, report: Default::default() };
+    let (replays, verbose) = (arguments.replays, arguments.verbose);
+    let mut run = Run { servers: &servers, grammar, replays, verbose, report: Default::default() };
     let played = if arguments.script.is_empty() {
         play_seeds(&mut run, arguments).await
     } else {

@@ -4,11 +4,12 @@
 //! transaction, so a reader that writes its results to the same database handles each change exactly once.
 
 use super::rows::shown_tables;
+use super::timeline::lineage;
 use super::{descriptors, id_value, need_changes, of_history};
 use crate::cluster::Layout;
 use crate::{Context, Row, wall_to_pg};
 use futures::future::BoxFuture;
-use quorate_planner::catalog::TableId;
+use quorate_planner::catalog::Table;
 use quorate_storage::Span;
 use quorate_storage::keys::{END_PREFIX, USER_PREFIX};
 use quorate_txn::TxnId;
@@ -16,6 +17,7 @@ use quorate_txn::history::holds;
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row::TableKey;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The kind of the holds that are cursors: a hold's name is its kind, a colon, and the rest.
@@ -99,6 +101,10 @@ async fn create(context: &mut Context<'_>, name: &str, after: Option<TxnId>) -> 
 /// A cursor never moves back, so an acknowledgement that comes late or twice does no harm.
 async fn advance(context: &mut Context<'_>, name: &str, upto: TxnId) -> Result<TxnId> {
     let before = position(context, name).await?;
+    if before == TxnId(0) && holds::horizon(context.txn).await? > before {
+        return Err(Error::new(SqlState::SNAPSHOT_TOO_OLD, format!("cursor \"{name}\" has lost its history"))
+            .with_hint("Drop it, create it again, and copy the tables as of its new ID."));
+    }
     if upto <= before { Ok(before) } else { set(context, name, upto).await }
 }
 
@@ -119,8 +125,9 @@ async fn newest_beyond(context: &mut Context<'_>, id: TxnId) -> Result<TxnId> {
 /// An ID above `after` up to which the changes are decided; `after` if there is none within the time.
 async fn wait(context: &mut Context<'_>, after: TxnId, timeout: Duration, relation: Option<u32>) -> Result<TxnId> {
     let facts = context.env.facts.clone();
-    let tables = shown_tables(&facts.catalog, &facts, relation)?.into_iter();
-    let tables = tables.filter_map(|id| Some(TableKey::span(id, facts.catalog.table(TableId(id))?.primary.id.0)));
+    let roots = shown_tables(&facts.catalog, &facts, relation)?;
+    let is_shown = |table: &&Arc<Table>| lineage(&facts.catalog, table).any(|above| roots.contains(&above.id.0));
+    let tables = facts.catalog.tables().filter(is_shown).map(|table| TableKey::span(table.id.0, table.primary.id.0));
     let (spans, began) = (tables.chain([descriptors()]).collect::<Vec<Span>>(), facts.runtime.now());
     loop {
         let newest = newest_beyond(context, after).await?;

@@ -24,7 +24,10 @@ pub(super) fn object(table: &Table, places: impl Iterator<Item = usize>, row: &[
 pub(super) fn definition(Placed { table, schema, parent }: &Placed) -> Json {
     let column = |(_, column): (usize, &Column)| {
         let number = Json::Number(Numeric::from(i64::from(column.id.0)));
-        fields([("name", string(&column.name)), ("type", string(&column.ty.to_string())), ("number", number)])
+        let labels = column.ty.element().unwrap_or(&column.ty).labels();
+        let labels = labels.map(|all| ("labels", Json::Array(all.all().iter().map(|it| string(&it.text)).collect())));
+        let own = [("name", string(&column.name)), ("type", string(&column.ty.to_string())), ("number", number)];
+        fields(own.into_iter().chain(labels))
     };
     let key = table.key_places(&table.primary).into_iter().map(|place| string(&table.columns[place].name));
     fields([
@@ -60,6 +63,6 @@ fn string(text: &str) -> Json {
     Json::String(Text::from(text))
 }
 
-fn fields<const N: usize>(pairs: [(&str, Json); N]) -> Json {
+fn fields<'n>(pairs: impl IntoIterator<Item = (&'n str, Json)>) -> Json {
     Json::object(pairs.into_iter().map(|(name, value)| (Text::from(name), value)).collect())
 }

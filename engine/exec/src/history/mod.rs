@@ -5,9 +5,9 @@
 //! | file | what it does |
 //! |---|---|
 //! | `timeline.rs` | the tables as they were at each ID of an interval |
-//! | `rows.rs`, `json.rs` | `quorate.changes` |
+//! | `rows.rs`, `steps.rs`, `json.rs` | `quorate.changes` |
 //! | `cursors.rs` | named cursors, `quorate.holds`, waiting for changes |
-//! | `undo.rs` | UNDO TRANSACTION; UNDROP TABLE is in `ddl/undrop.rs` |
+//! | `undo.rs` | UNDO TRANSACTION; UNDROP TABLE is in `ddl/undrop/` |
 //! | `space.rs` | frees the indexes that no catalog above the horizon has |
 //!
 //! Invariant: applying the changes of `(a, b]` to the tables as of `a` gives the tables as of `b`.
@@ -17,6 +17,7 @@ mod cursors;
 mod json;
 mod rows;
 mod space;
+mod steps;
 mod timeline;
 mod undo;
 

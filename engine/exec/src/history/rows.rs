@@ -1,21 +1,24 @@
 //! The rows of `quorate.changes(after, upto, relation)`: whole transactions in the order of their commits.
 //!
 //! ```text
-//!   within a commit   create, alter, truncate, drop ─► all rows of each new primary index ─► changed rows, by table and key
+//!   within a commit   drop, alter, truncate, create ─► all rows of each new primary index ─► changed rows, by table and key
 //! ```
 //! A primary index is read whole at the commit that puts it into the catalog, since a rewrite, a restore or UNDROP has written
-//! its rows under lower IDs. Its changes up to that commit are passed over.
+//! its rows under lower IDs. Its changes up to that commit are passed over. A partition is shown for as long as it is below a table
+//! that is shown, so it may come and go like a new or a dropped table.
 
-use super::timeline::{Placed, Timeline, lasting_tables, lineage, needed_rights, whole_rights};
+use super::steps;
+use super::timeline::{Placed, Timeline, lasting_tables, needed_rights, own_rights};
 use super::{id_of, id_value, json, need_changes, of_history};
+use crate::cluster::backups::reading;
 use crate::dml::TableLayout;
 use crate::{Context, Facts, Row, wall_to_pg};
 use quorate_planner::catalog::acl::Rights;
-use quorate_planner::catalog::{CatalogView, ColumnId, Table, TableId};
+use quorate_planner::catalog::{CatalogView, ColumnId, TableId};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_txn::history::{Interval, KeyChange, OrderedChanges, TimeMarks, holds};
-use quorate_txn::{Scan, Transaction, TxnId, TxnOptions};
+use quorate_txn::{Scan, Transaction, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row::TableKey;
 use quorate_types::{Json, TypeContext, Value, interrupt};
@@ -34,7 +37,8 @@ const ATTEMPTS: u32 = 3;
 pub struct ChangeRows {
     interval: (TxnId, TxnId),
     timeline: Timeline,
-    wanted: BTreeSet<u32>,
+    /// The tables that are shown with their partitions.
+    roots: BTreeSet<u32>,
     /// Dropped columns whose values the role is not shown.
     withdrawn: BTreeSet<(TableId, ColumnId)>,
     /// `None` once it has given its last page.
@@ -80,8 +84,7 @@ impl ChangeRows {
         }
         let mut attempt = 1;
         loop {
-            let mut txn = context.client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
-            let horizon = holds::horizon(&mut txn).await?;
+            let horizon = holds::horizon(&mut reading(context.client).await?).await?;
             match ChangeRows::between(context, (horizon, upto), relation).await {
                 Err(error) if error.is(SqlState::SNAPSHOT_TOO_OLD) && attempt < ATTEMPTS => {
                     // An earlier release has collected without a horizon.
@@ -96,8 +99,13 @@ impl ChangeRows {
     async fn between(context: &mut Context<'_>, interval: (TxnId, TxnId), relation: Option<u32>) -> Result<ChangeRows> {
         let (after, upto) = interval;
         let _beginning = context.client.begin_as_of(after).await?;
+        if after == TxnId(0) {
+            // A cursor that a recovery has given up stands here, although no version may have been collected.
+            holds::require(&mut reading(context.client).await?, after).await.map_err(of_history)?;
+        }
         let timeline = Timeline::read(context, after, upto).await?;
-        let wanted = shown_tables(&timeline.known, &context.env.facts, relation)?;
+        let roots = shown_tables(&timeline.known, &context.env.facts, relation)?;
+        let wanted = timeline.with_partitions(&roots);
         let withdrawn = timeline.withdrawn(context.client, &context.env.facts, &wanted).await?;
         let mut changes =
             OrderedChanges::new(Interval { spans: timeline.spans(&wanted), after, upto, old_values: true });
@@ -105,7 +113,7 @@ impl ChangeRows {
         Ok(ChangeRows {
             interval,
             timeline,
-            wanted,
+            roots,
             withdrawn,
             changes: page.is_some().then_some(changes),
             page: page.unwrap_or_default().into(),
@@ -136,7 +144,7 @@ impl ChangeRows {
                 self.change_catalog(id, &context.env.types, &mut events)?;
             } else if let Some(change) = self.page.pop_front() {
                 bytes += change.bytes();
-                events.extend(self.changed_row(&change, &context.env.types)?);
+                self.changed_row(&change, &context.env.types, &mut events)?;
             } else {
                 break;
             }
@@ -148,11 +156,17 @@ impl ChangeRows {
         Ok(events.into_iter().map(|event| event.into_row(self.marks.as_ref())).collect())
     }
 
+    /// A table at the ID reached, if it stores rows and is shown there.
+    fn shown(&self, table: u32) -> Option<Placed> {
+        let is_shown = self.timeline.lineage(table).any(|above| self.roots.contains(&above.id.0));
+        is_shown.then(|| self.timeline.table(table))?.filter(|placed| placed.table.partitioning.is_none())
+    }
+
     fn source(&mut self, table: u32) -> Option<Arc<Source>> {
         if let Some(source) = self.sources.get(&table) {
             return Some(source.clone());
         }
-        let source = Source::of(self.timeline.table(table)?, &self.withdrawn);
+        let source = Source::of(self.shown(table)?, &self.withdrawn);
         self.sources.insert(table, source.clone());
         Some(source)
     }
@@ -171,61 +185,57 @@ impl ChangeRows {
             self.loads.push_front((id, table, rest));
         }
         for (_, value) in &page.pairs {
-            events.extend(source.event(id, None, Some(value), &context.env.types)?);
+            source.add_row(id, (None, Some(value)), &context.env.types, events)?;
         }
         Ok(page.pairs.iter().map(|(_, value)| value.len()).sum())
     }
 
     /// Applies the next change of the catalog, and adds what it means for each table.
     fn change_catalog(&mut self, id: TxnId, types: &TypeContext, events: &mut Vec<Event>) -> Result<()> {
-        for (table, before) in self.timeline.apply_next() {
-            if !self.wanted.contains(&table) {
-                continue;
-            }
-            self.sources.remove(&table);
-            let old = before.as_ref().map(json::definition);
-            let Some(source) = self.source(table) else {
-                let dropped = |placed| Event {
-                    id,
-                    source: Source::of(placed, &self.withdrawn),
-                    op: "drop",
-                    documents: [old, None, None],
-                };
-                events.extend(before.map(dropped));
-                continue;
-            };
-            let (now, new) = (&source.placed.table, json::definition(&source.placed));
+        let concerned = self.timeline.concerned();
+        let before: Vec<Option<Placed>> = concerned.iter().map(|table| self.shown(*table)).collect();
+        self.timeline.apply_next();
+        self.sources.retain(|table, _| !concerned.contains(table));
+        let steps = steps::in_order(before.into_iter().zip(concerned.iter().map(|table| self.shown(*table))));
+        for (before, after) in steps {
+            let Some(placed) = after.as_ref().or(before.as_ref()) else { continue };
+            let (now, source) = (&placed.table, Source::of(placed.clone(), &self.withdrawn));
+            let [old, new] = [&before, &after].map(|placed| placed.as_ref().map(json::definition));
             let mut add =
                 |op, old, new| events.push(Event { id, source: source.clone(), op, documents: [old, new, None] });
-            match &before {
-                None => add("create", None, Some(new)),
-                Some(before) if old.as_ref() != Some(&new) => {
-                    add("alter", old, Some(json::with_fill(new, &before.table, &source.layout, types)?));
+            match (&before, new) {
+                (_, None) => {
+                    add("drop", old, None);
+                    continue;
                 }
-                Some(_) => {}
-            }
-            if before.as_ref().is_none_or(|before| before.table.primary.id != now.primary.id) {
-                if before.is_some() {
+                (None, new) => add("create", None, new),
+                (Some(before), Some(new)) => {
+                    if old.as_ref() != Some(&new) {
+                        add("alter", old, Some(json::with_fill(new, &before.table, &source.layout, types)?));
+                    }
+                    if !steps::is_rewritten(&before.table, now) {
+                        continue;
+                    }
                     add("truncate", None, None);
                 }
-                if !planted("new-index-unread") {
-                    self.loaded.insert(table, id);
-                    self.loads.push_back((id, table, TableKey::span(table, now.primary.id.0)));
-                }
+            }
+            if !planted("new-index-unread") {
+                self.loaded.insert(now.id.0, id);
+                self.loads.push_back((id, now.id.0, TableKey::span(now.id.0, now.primary.id.0)));
             }
         }
         Ok(())
     }
 
-    fn changed_row(&mut self, change: &KeyChange, types: &TypeContext) -> Result<Option<Event>> {
-        let Some((table, index, _)) = TableKey::parse(&change.key) else { return Ok(None) };
+    fn changed_row(&mut self, change: &KeyChange, types: &TypeContext, events: &mut Vec<Event>) -> Result<()> {
+        let Some((table, index, _)) = TableKey::parse(&change.key) else { return Ok(()) };
         match self.source(table) {
             Some(source)
                 if source.placed.table.primary.id.0 == index && self.loaded.get(&table) != Some(&change.id) =>
             {
-                source.event(change.id, change.old.as_deref(), change.value.as_deref(), types)
+                source.add_row(change.id, (change.old.as_deref(), change.value.as_deref()), types, events)
             }
-            _ => Ok(None),
+            _ => Ok(()),
         }
     }
 }
@@ -239,26 +249,33 @@ impl Source {
         Arc::new(Source { layout: TableLayout::new(table.clone()), placed, shown, key })
     }
 
-    /// The event of a row with these stored values; none if it neither was nor is.
-    fn event(
+    /// Adds the events of a row with these stored values before and after.
+    fn add_row(
         self: &Arc<Self>,
         id: TxnId,
-        old: Option<&[u8]>,
-        new: Option<&[u8]>,
+        (old, new): (Option<&[u8]>, Option<&[u8]>),
         types: &TypeContext,
-    ) -> Result<Option<Event>> {
+        events: &mut Vec<Event>,
+    ) -> Result<()> {
         let decode = |value: Option<&[u8]>| value.map(|value| self.layout.decode(value)).transpose();
         let (table, old, new) = (&self.placed.table, decode(old)?, decode(new)?);
-        let (op, keyed) = match (&old, &new) {
-            (None, None) => return Ok(None),
-            (None, Some(new)) => ("insert", new),
-            (Some(_), Some(new)) => ("update", new),
-            (Some(old), None) => ("delete", old),
+        let mut add = |op, keyed: &Row, old: Option<&Row>, new: Option<&Row>| {
+            let whole = |row: &Row| json::object(table, self.shown.iter().copied(), row, types);
+            let key = json::object(table, self.key.iter().copied(), keyed, types);
+            events.push(Event { id, source: self.clone(), op, documents: [old.map(whole), new.map(whole), Some(key)] });
         };
-        let whole = |row: &Row| json::object(table, self.shown.iter().copied(), row, types);
-        let key = json::object(table, self.key.iter().copied(), keyed, types);
-        let documents = [old.as_ref().map(whole), new.as_ref().map(whole), Some(key)];
-        Ok(Some(Event { id, source: self.clone(), op, documents }))
+        // Keys that compare as equal, such as two spellings of a citext, are different ones to a reader.
+        let is_respelled = |old: &Row, new: &Row| {
+            self.key.iter().any(|at| old[*at].as_i64().is_none() && old[*at].to_text(types) != new[*at].to_text(types))
+        };
+        match (&old, &new) {
+            (Some(old), Some(new)) if !is_respelled(old, new) => add("update", new, Some(old), Some(new)),
+            (old, new) => {
+                old.iter().for_each(|old| add("delete", old, Some(old), None));
+                new.iter().for_each(|new| add("insert", new, None, Some(new)));
+            }
+        }
+        Ok(())
     }
 }
 
@@ -272,7 +289,7 @@ impl Event {
     }
 }
 
-/// The tables whose changes a role is shown: all that it may read whole, or the one that it names with its partitions.
+/// The tables whose changes a role is shown with those of their partitions: all that it may read whole, or the one that it names.
 pub(super) fn shown_tables(catalog: &CatalogView, facts: &Facts, relation: Option<u32>) -> Result<BTreeSet<u32>> {
     let tables = || lasting_tables(catalog, facts.database_id);
     if let Some(id) = relation {
@@ -281,11 +298,10 @@ pub(super) fn shown_tables(catalog: &CatalogView, facts: &Facts, relation: Optio
             return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("\"{name}\" has no history of changes"))
                 .with_detail("Only tables have one, unless they are temporary."));
         };
-        needed_rights(catalog, &facts.actor, table)?;
+        return needed_rights(catalog, &facts.actor, table).map(|_| [id].into());
     }
-    let is_shown = |table: &Table| match relation {
-        Some(id) => lineage(catalog, table).any(|above| above.id.0 == id),
-        None => whole_rights(catalog, &facts.actor, table).has(Rights::SELECT),
-    };
-    Ok(tables().filter(|table| table.partitioning.is_none() && is_shown(table)).map(|table| table.id.0).collect())
+    Ok(tables()
+        .filter(|table| own_rights(catalog, &facts.actor, table).has(Rights::SELECT))
+        .map(|it| it.id.0)
+        .collect())
 }

@@ -131,13 +131,28 @@ impl Timeline {
         Some(Placed { table, schema, parent })
     }
 
-    /// The spans in which these tables have had their rows during the interval.
-    pub fn spans(&self, wanted: &BTreeSet<u32>) -> Vec<Span> {
+    /// A table and the partitioned ones above it, at the ID reached.
+    pub fn lineage(&self, id: u32) -> impl Iterator<Item = &Arc<Table>> {
+        std::iter::successors(self.tables.get(&id), |table| self.tables.get(&table.partition_of?.0))
+    }
+
+    /// Each version that a table has during the interval.
+    fn versions(&self) -> impl Iterator<Item = &Table> {
         let later = self.commits.iter().flat_map(|(_, edits)| edits).filter_map(|(_, descriptor)| match descriptor {
             Some(Descriptor::Table(table)) => Some(table),
             _ => None,
         });
-        let tables = self.tables.values().map(Arc::as_ref).chain(later).filter(|table| wanted.contains(&table.id.0));
+        self.tables.values().map(Arc::as_ref).chain(later)
+    }
+
+    /// These tables, and all that are below one of them at some time in the interval.
+    pub fn with_partitions(&self, roots: &BTreeSet<u32>) -> BTreeSet<u32> {
+        below(roots.iter().copied(), self.versions())
+    }
+
+    /// The spans in which these tables have had their rows during the interval.
+    pub fn spans(&self, wanted: &BTreeSet<u32>) -> Vec<Span> {
+        let tables = self.versions().filter(|table| wanted.contains(&table.id.0) && table.partitioning.is_none());
         let indexes: BTreeSet<(u32, u32)> = tables.map(|table| (table.id.0, table.primary.id.0)).collect();
         indexes.into_iter().map(|(table, index)| TableKey::span(table, index)).collect()
     }
@@ -147,23 +162,48 @@ impl Timeline {
         self.commits.front().map(|(id, _)| *id)
     }
 
-    /// Applies that change; returns the tables that it concerns, each as it was before.
-    pub fn apply_next(&mut self) -> BTreeMap<u32, Option<Placed>> {
-        let edits = self.commits.pop_front().map(|(_, edits)| edits).unwrap_or_default();
-        let mut concerned = BTreeMap::new();
-        for (id, descriptor) in &edits {
-            if self.tables.contains_key(id) || matches!(descriptor, Some(Descriptor::Table(_))) {
-                concerned.insert(*id, self.table(*id));
-            } else if self.schemas.contains_key(id) {
-                let inside = self.tables.values().filter(|table| table.schema.0 == *id);
-                concerned.extend(inside.map(|table| (table.id.0, self.table(table.id.0))));
+    /// The tables that the next change concerns.
+    pub fn concerned(&self) -> BTreeSet<u32> {
+        let (mut concerned, mut moved) = (BTreeSet::new(), Vec::new());
+        for (id, descriptor) in self.commits.front().iter().flat_map(|(_, edits)| edits) {
+            match (self.tables.get(id), descriptor) {
+                (Some(old), Some(Descriptor::Table(new)))
+                    if new.partitioning.is_some() && (&old.name, old.partition_of) != (&new.name, new.partition_of) =>
+                {
+                    moved.push(*id);
+                }
+                (Some(_), _) | (_, Some(Descriptor::Table(_))) => concerned.extend([*id]),
+                _ if self.schemas.contains_key(id) => {
+                    concerned
+                        .extend(self.tables.values().filter(|table| table.schema.0 == *id).map(|table| table.id.0));
+                }
+                _ => {}
             }
         }
-        for (id, descriptor) in edits {
-            self.set(id, descriptor);
+        if !moved.is_empty() {
+            concerned.extend(below(moved, self.tables.values().map(Arc::as_ref)));
         }
         concerned
     }
+
+    /// Applies that change.
+    pub fn apply_next(&mut self) {
+        for (id, descriptor) in self.commits.pop_front().map(|(_, edits)| edits).unwrap_or_default() {
+            self.set(id, descriptor);
+        }
+    }
+}
+
+/// Some tables, with those among `tables` that are below them at any depth.
+fn below<'t>(roots: impl IntoIterator<Item = u32>, tables: impl Iterator<Item = &'t Table>) -> BTreeSet<u32> {
+    let edges: BTreeSet<(u32, u32)> = tables.filter_map(|table| Some((table.partition_of?.0, table.id.0))).collect();
+    let (mut found, mut waiting) = (BTreeSet::new(), Vec::from_iter(roots));
+    while let Some(id) = waiting.pop() {
+        if found.insert(id) {
+            waiting.extend(edges.range((id, 0)..=(id, u32::MAX)).map(|(_, partition)| *partition));
+        }
+    }
+    found
 }
 
 /// Puts the descriptor or record that a change deletes into `known`. A dropped role and a dropped SECURITY DEFINER routine stay
@@ -237,14 +277,15 @@ pub(super) fn lineage<'c>(catalog: &'c CatalogView, table: &'c Table) -> impl It
 
 /// The rights of a role on all rows and columns of a table, directly or through a partitioned table above it. Rights that row
 /// security narrows do not count.
-pub(super) fn whole_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Rights {
-    let is_open = |table: &&Table| {
-        actor.rights_on(catalog, ObjectClass::Schema, table.schema.0).has(Rights::USAGE)
-            && !catalog.hides_rows(actor, table)
-    };
-    let rights =
-        lineage(catalog, table).filter(is_open).map(|table| actor.rights_on(catalog, ObjectClass::Table, table.id.0));
-    rights.fold(Rights::NONE, Rights::and)
+fn whole_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Rights {
+    lineage(catalog, table).map(|table| own_rights(catalog, actor, table)).fold(Rights::NONE, Rights::and)
+}
+
+/// The same without the tables above.
+pub(super) fn own_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Rights {
+    let is_open = actor.rights_on(catalog, ObjectClass::Schema, table.schema.0).has(Rights::USAGE)
+        && !catalog.hides_rows(actor, table);
+    if is_open { actor.rights_on(catalog, ObjectClass::Table, table.id.0) } else { Rights::NONE }
 }
 
 /// The same of a table that a statement has to read.

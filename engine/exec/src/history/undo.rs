@@ -51,6 +51,24 @@ struct Undo {
     undone: u64,
     /// Whether pass 2 has work.
     inserts: bool,
+    /// For each table, or tree of partitions, in which an update can give a row another key.
+    moves: BTreeMap<TableId, Moves>,
+}
+
+/// The numbers of inserts, deletes and updates of the commit, and of those among them whose rows are skipped.
+#[derive(Default)]
+struct Moves {
+    all: [u64; 3],
+    skipped: [u64; 3],
+}
+
+impl Moves {
+    /// A change of a key is stored as a delete and an insert, and a shift of keys also as updates between them. Nothing tells which
+    /// belong together, and undoing one alone would double or lose the row.
+    fn may_tear_a_row(&self) -> bool {
+        let ([inserts, deletes, _], [inserted, deleted, updated]) = (self.all, self.skipped);
+        inserts > 0 && deletes > 0 && (inserted > 0 || deleted > 0 || updated > 0 && inserts == deletes)
+    }
 }
 
 /// A table that is written.
@@ -63,6 +81,8 @@ struct Target {
     owner: Option<RoleId>,
     /// The places of the columns that unique indexes depend on.
     unique: Vec<usize>,
+    /// The table itself or the top of its tree, unless its rows keep their keys for life.
+    root: Option<TableId>,
 }
 
 /// Undoes the transaction with this ID, or the session's last; the number of rows.
@@ -80,9 +100,12 @@ pub async fn undo(context: &mut Context<'_>, id: Option<&Expr>, skip_changed: bo
     }
     let tables = lasting_tables(&timeline.known, context.env.facts.database_id).map(|table| table.id.0).collect();
     let interval = Interval { spans: timeline.spans(&tables), after: before, upto: id, old_values: true };
-    let (targets, skipped, memory) = (BTreeMap::new(), BTreeSet::new(), context.reserve("UNDO TRANSACTION"));
-    let mut undo = Undo { id, skip_changed, timeline, targets, skipped, memory, undone: 0, inserts: false };
+    let ((targets, skipped, moves), memory) = (Default::default(), context.reserve("UNDO TRANSACTION"));
+    let mut undo = Undo { id, skip_changed, timeline, targets, skipped, memory, undone: 0, inserts: false, moves };
     undo.pass(context, &interval, false).await?;
+    if let Some((table, _)) = undo.moves.iter().find(|(_, moves)| moves.may_tear_a_row()) {
+        return Err(torn(id, undo.timeline.known.table(*table).map_or("", |table| &table.name)));
+    }
     if undo.inserts {
         undo.pass(context, &interval, true).await?;
     }
@@ -159,6 +182,11 @@ impl Undo {
         let present = context.txn.get_many(keys, locks.then_some((LockMode::Update, LockWait::Wait))).await?;
         let (mut changes, mut changed) = (Vec::new(), Vec::new());
         for (change, present) in batch.iter().zip(present) {
+            if let Some(moves) = target.root.map(|root| self.moves.entry(root).or_default()) {
+                let kind = if change.old.is_none() { 0 } else { 1 + usize::from(change.value.is_some()) };
+                moves.all[kind] += 1;
+                moves.skipped[kind] += u64::from(present != change.value);
+            }
             if present != change.value {
                 changed.push(change.key.clone());
                 continue;
@@ -198,8 +226,10 @@ impl Undo {
         };
         let rules = bind_undo_rules(&facts.catalog, &table)?;
         let (watched, owner) = (watched_writes(context.env, known, last), facts.catalog.owner(ObjectClass::Table, id));
+        let root = self.timeline.lineage(id).last().filter(|root| root.id != then.id || then.has_primary_key());
+        let root = root.map(|root| root.id);
         let (unique, layout) = (unique_places(&table), Arc::new(TableLayout::new(table)));
-        let target = Target { layout, rules, rights, watched, owner, unique };
+        let target = Target { layout, rules, rights, watched, owner, unique, root };
         target.enter(context).await?;
         Ok(vacant.insert(Arc::new(target)).clone())
     }
@@ -254,6 +284,16 @@ fn right_for(change: &KeyChange) -> Rights {
         (Some(_), None) => Rights::INSERT,
         (None, _) => Rights::DELETE,
     }
+}
+
+fn torn(id: TxnId, table: &str) -> Error {
+    let message = format!("cannot undo transaction {id} in part because it may have changed keys of table \"{table}\"");
+    let before = id.0.saturating_sub(1);
+    Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+        .with_detail(
+            "It took rows out and put rows in. Skipping one of them could leave a row under both keys, or under none.",
+        )
+        .with_hint(format!("Undo the later transactions first, or read the earlier rows AS OF SYSTEM TIME {before}."))
 }
 
 fn replaced(id: TxnId, table: &Table, exists: bool) -> Error {

@@ -90,7 +90,7 @@ impl Player<'_> {
         self.same(subject, expected, actual)
     }
 
-    /// Runs a statement of Quorate that must succeed, and tells whether it has. Only an excused failure is no difference.
+    /// Runs a statement of Quorate that must succeed, and tells whether it has.
     pub async fn must(
         &mut self,
         subject: &'static str,
@@ -186,7 +186,7 @@ impl Player<'_> {
         let has_changed = !meanwhile.is_empty() && quorate.ask(meanwhile).await.state().is_none();
         let is_comparable = !has_changed || self.observer.postgres.ask(meanwhile).await.state().is_none();
         if has_changed {
-            self.record.succeeded.push(format!("{}{meanwhile}", explained::WHILE_DROPPED));
+            self.record.succeeded.push(meanwhile.to_owned());
         }
         let may_refuse = has_changed || routines().await? != before;
         let mut returned = TABLES.to_owned();

@@ -1,4 +1,4 @@
-//! The differences that are none, and the known faults. Each has a name under which the report counts it.
+//! The differences that are none. Each has a name under which the report counts it.
 
 use super::connection::Reply;
 use super::coverage::has_form;
@@ -16,12 +16,6 @@ pub(super) const CHANGED_WHILE_DROPPED: &str = "UNDROP is refused after a type h
 pub(super) const UNDONE_ACTION: &str =
     "a trigger has undone a referential action, so PostgreSQL has rows without parent too";
 pub(super) const OLD_NAME_AS_ALIAS: &str = "stored SQL keeps the old name of a renamed relation as its alias";
-
-/// The subject of a difference that is only in columns of enums and composite types.
-pub(super) const FEED_OF_USER_TYPES: &str = "replay of the feed, in columns of user-defined types";
-
-/// Marks the statements that ran between DROP TABLE and UNDROP.
-pub(super) const WHILE_DROPPED: &str = "/* while dropped */ ";
 
 /// The statements that change definitions.
 const CHANGES: &[&str] = &["ALTER", "CREATE", "DROP", "TRUNCATE", "REINDEX", "REFRESH", "GRANT", "REVOKE", "COMMENT"];
@@ -177,43 +171,4 @@ fn is_of_a_row(reply: &Reply) -> bool {
     let Answer::Failed { state, message } = &reply.answer else { return false };
     let is_in_routine = reply.is_nested && !begins(state, &["XX", "0A", "40"]);
     is_in_routine || begins(state, &["22", "23", "21000", "27000", "44000"]) || message.contains("row-level security")
-}
-
-/// Whether a difference is a fault of this name, given the statements that have succeeded.
-type Fits = fn(&Difference, &[String]) -> bool;
-
-/// The open faults of RESTORE, UNDROP and the feed. Remove an entry with its fault.
-const FAULTS_OF_RECOVERY: &[(&str, Fits)] = &[
-    ("known fault: feed-misses-type-change", |difference, story| {
-        difference.subject == FEED_OF_USER_TYPES && story.iter().any(|sql| changes_values_of_type(sql))
-    }),
-    ("known fault: feed-updates-key-of-other-spelling", |difference, story| {
-        let is_update = difference.actual.to_string().contains(" update {");
-        difference.subject == "order of the feed"
-            && is_update
-            && story.iter().any(|sql| has_form(sql, "CREATE TABLE % citext% PRIMARY KEY ("))
-    }),
-    ("known fault: returned-rows-shift-fields", |difference, story| {
-        difference.subject.ends_with("after UNDROP") && while_dropped(story, "%DROP ATTRIBUTE%ADD ATTRIBUTE")
-    }),
-    ("known fault: returned-rows-break-domain", |difference, story| {
-        let is_stricter =
-            while_dropped(story, "%ALTER DOMAIN % ADD CHECK") || while_dropped(story, "%ALTER DOMAIN % SET NOT NULL");
-        difference.subject == "result of CHECK TABLE after UNDROP" && is_stricter
-    }),
-    ("known fault: restore-table-enum-index", |difference, _| {
-        difference.subject == "restore of a table" && difference.actual.state() == Some("42846")
-    }),
-];
-
-fn while_dropped(story: &[String], form: &str) -> bool {
-    story.iter().filter_map(|sql| sql.strip_prefix(WHILE_DROPPED)).any(|sql| has_form(sql, form))
-}
-
-fn changes_values_of_type(sql: &str) -> bool {
-    sql.contains("ALTER TYPE") && (sql.contains(" RENAME VALUE ") || sql.contains(" ATTRIBUTE "))
-}
-
-pub(super) fn fault_of_recovery(difference: &Difference, story: &[String]) -> Option<&'static str> {
-    FAULTS_OF_RECOVERY.iter().find(|(_, fits)| fits(difference, story)).map(|(name, _)| *name)
 }

@@ -1,7 +1,6 @@
 //! The check of the feed: a reader that applies `quorate.changes` in order, as the manual describes, ends with the tables.
 
 use super::checks::LEAVES;
-use super::explained;
 use super::player::{Player, Stop};
 use crate::differ::answer::{Answer, Row};
 use serde_json::Value;
@@ -51,10 +50,10 @@ impl Replica {
         self.0.insert(table.to_owned(), rows).is_none().then_some(())
     }
 
-    /// All rows as lines, with the columns that `is_shown` accepts.
-    fn lines(&self, is_shown: impl Fn(&String) -> bool) -> Answer {
+    /// All rows as lines.
+    fn lines(&self) -> Answer {
         let line = |table: &str, row: &Fields| {
-            let shown = row.iter().filter(|(name, _)| is_shown(name)).map(|(name, value)| format!(" {name}={value}"));
+            let shown = row.iter().map(|(name, value)| format!(" {name}={value}"));
             format!("{table}:{}", shown.collect::<String>())
         };
         let rows = self.0.iter().flat_map(|(table, rows)| rows.iter().map(|(_, row)| line(table, row)));
@@ -86,10 +85,6 @@ impl Player<'_> {
             let rows = quorate.column(&format!("SELECT pg_catalog.to_jsonb(x) FROM {} AS x", table.name)).await?;
             tables.0.insert(table.name, rows.into_iter().map(|row| (Fields::new(), fields(&Some(row)))).collect());
         }
-        let query = "SELECT attname FROM pg_attribute JOIN pg_type AS t ON t.oid = atttypid WHERE attrelid >= 16384 AND typtype IN ('e', 'c')";
-        let of_user_types = self.observer.postgres.column(query).await?;
-        let is_built_in = |name: &String| !of_user_types.contains(name);
-        self.same("replay of the feed", tables.lines(is_built_in), replica.lines(is_built_in))?;
-        self.same(explained::FEED_OF_USER_TYPES, tables.lines(|_| true), replica.lines(|_| true))
+        self.same("replay of the feed", tables.lines(), replica.lines())
     }
 }

@@ -81,8 +81,6 @@ pub(super) struct Player<'a> {
     /// An ID of Quorate from before the first step.
     pub first_id: String,
     pub record: Record,
-    /// Whether the known faults of recovery count as explained.
-    pub excuses: bool,
     open: [bool; 2],
     waiting: Option<Waiting>,
     /// The statements since both sessions were last outside of transactions, with their sessions.
@@ -92,12 +90,7 @@ pub(super) struct Player<'a> {
 
 impl<'a> Player<'a> {
     /// Opens the sessions in the database `{prefix}story`, each on another node if there are several.
-    pub async fn open(
-        servers: &'a Servers,
-        grammar: &'a Grammar,
-        prefix: &'a str,
-        excuses: bool,
-    ) -> Result<Player<'a>, String> {
+    pub async fn open(servers: &'a Servers, grammar: &'a Grammar, prefix: &'a str) -> Result<Player<'a>, String> {
         let pair = async |number: usize| {
             let postgres = connect(&servers.postgres, prefix, "story").await?;
             let quorate = connect(&servers.quorate[number % servers.quorate.len()], prefix, "story").await?;
@@ -113,20 +106,7 @@ impl<'a> Player<'a> {
         let first_id = super::checks::newest_id(&observer.quorate).await?;
         let (record, open, waiting, overlap) = Default::default();
         let (sessions, played) = ([first, second], 0);
-        Ok(Player {
-            servers,
-            grammar,
-            prefix,
-            observer,
-            sessions,
-            first_id,
-            record,
-            excuses,
-            open,
-            waiting,
-            overlap,
-            played,
-        })
+        Ok(Player { servers, grammar, prefix, observer, sessions, first_id, record, open, waiting, overlap, played })
     }
 
     /// Whether both sessions are outside of transactions.
@@ -285,12 +265,6 @@ impl<'a> Player<'a> {
             return Ok(());
         }
         let difference = Difference { subject, sql: sql.to_owned(), expected, actual };
-        if self.excuses
-            && let Some(name) = explained::fault_of_recovery(&difference, &self.record.succeeded)
-        {
-            self.count(name);
-            return Ok(());
-        }
         match explained::aftermath(&self.grammar.refusals, &difference, &self.record.succeeded) {
             Some(name) => Err(Stop::Explained(name)),
             None => Err(Stop::Differs(Box::new(difference))),

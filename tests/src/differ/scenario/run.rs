@@ -26,8 +26,6 @@ pub struct Run<'a> {
     pub grammar: Grammar,
     /// Replays that the shrinking of one difference may take.
     pub replays: usize,
-    /// Whether the known faults of recovery count as explained.
-    pub excuses: bool,
     /// Whether each step is printed.
     pub verbose: bool,
     pub report: Report,
@@ -114,7 +112,7 @@ impl Run<'_> {
         story: impl AsyncFnOnce(&mut Player<'_>, &mut Vec<Step>) -> Result<(), Stop>,
     ) -> Result<Outcome, String> {
         in_fresh_databases(self.servers, async |prefix| {
-            let mut player = Player::open(self.servers, &self.grammar, prefix, self.excuses).await?;
+            let mut player = Player::open(self.servers, &self.grammar, prefix).await?;
             let mut steps = Vec::new();
             let stop = story(&mut player, &mut steps).await.err();
             Ok(Outcome { steps, stop, record: player.close().await? })
