@@ -5,6 +5,8 @@ COPY . .
 RUN cargo build --release --locked
 
 FROM debian:bookworm-slim
+# The authorities that certify an S3 service, and the program through which `quorate import` reads a database file.
+RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates sqlite3 && rm -rf /var/lib/apt/lists/*
 RUN useradd --system --uid 7432 quorate && install -d -o quorate -m 700 /data /tokens
 COPY --from=build /source/target/release/quorate /usr/local/bin/
 COPY ops/member.sh /usr/local/bin/quorate-member

@@ -2,7 +2,7 @@
 
 use super::chain::{Chain, Link};
 use super::manifest::{Manifest, Piece};
-use super::objects::{self, MOST_BYTES, Objects, Verb, shown_url};
+use super::objects::{self, HEADER, MOST_BYTES, Objects, Trouble, Verb, shown_url};
 use super::relay::Relays;
 use super::seal::{self, Checksum, MasterKey, VERSION, from_hex, hex};
 use crate::error::{Error, Result, SqlState};
@@ -12,7 +12,6 @@ use quorate_net::{Runtime, codec};
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
-const HEADER: &str = "BACKUP";
 const TITLE: &str = "quorate backup ";
 /// Rounds of PBKDF2 for a new store, and the most that a header may ask for.
 const ROUNDS: NonZeroU32 = NonZeroU32::MIN.saturating_add(599_999);
@@ -64,8 +63,12 @@ impl Archive {
     }
 
     async fn create(&mut self, password: Option<String>, access: Access) -> Result<()> {
-        let is_foreign = |name: &String| name != "lost+found" && !name.starts_with("BACKUP.");
-        if let Some(name) = self.list("").await?.into_iter().find(is_foreign) {
+        let (names, is_foreign) =
+            (self.list("").await?, |name: &&String| *name != "lost+found" && !name.starts_with("BACKUP."));
+        if names.iter().any(|name| name == HEADER) {
+            return self.adopt(password, access).await;
+        }
+        if let Some(name) = names.iter().find(is_foreign) {
             let message = format!("{} is no backup store: it holds \"{name}\", and no file {HEADER}", self.url);
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
                 .with_hint("A new store needs a place that is empty or does not exist."));
@@ -75,15 +78,28 @@ impl Archive {
         }
         self.id = self.runtime.random_u64();
         let mut text = format!("{TITLE}{VERSION}\nid {:016x}\n", self.id);
-        if let Some(password) = password {
+        if let Some(password) = password.clone() {
             let salt = self.runtime.random_bytes::<16>().to_vec();
             let key = self.derive(password, salt.clone(), ROUNDS).await?;
             text += &format!("key pbkdf2-sha256 {ROUNDS} {} {}\n", hex(&salt), key.witness());
             self.key = Some(key);
         }
         self.header = format!("{text}sha256 {}\n", hex(&seal::checksum(text.as_bytes()))).into();
-        self.call(Verb::Put, HEADER, self.header.clone()).await?;
-        self.confirm().await
+        // The key has taken a while, and not every store refuses a second header.
+        if self.call(Verb::Get, HEADER, Bytes::new()).await?.is_none() {
+            self.call(Verb::Put, HEADER, self.header.clone()).await?;
+        }
+        self.adopt(password, access).await
+    }
+
+    /// Takes the header of a new store: its own, or that of another first backup which was quicker.
+    async fn adopt(&mut self, password: Option<String>, access: Access) -> Result<()> {
+        let header = self.call(Verb::Get, HEADER, Bytes::new()).await?.ok_or_else(|| self.not_the_store())?;
+        if header == self.header {
+            return Ok(());
+        }
+        self.key = None;
+        self.read_header(header, password, access).await
     }
 
     async fn read_header(&mut self, header: Bytes, password: Option<String>, access: Access) -> Result<()> {
@@ -130,6 +146,10 @@ impl Archive {
         let message = format!("{} is not the backup store that it was: its file {HEADER} is missing or new", self.url);
         Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
             .with_hint("See that it is mounted on this node. To begin anew there, create the store or its job again.")
+    }
+
+    pub(super) fn trouble(&self) -> Option<Trouble> {
+        self.objects.trouble()
     }
 
     pub(super) fn damaged(&self, name: &str, reason: &str) -> Error {

@@ -1,6 +1,6 @@
 //! A store in a directory. An object is written under another name, synced and renamed, so a crash leaves it whole or absent.
 
-use super::objects::{MOST_BYTES, Objects, Verb};
+use super::objects::{HEADER, MOST_BYTES, Objects, Verb};
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_net::Runtime;
@@ -52,14 +52,20 @@ fn write(path: &Path, data: &[u8], writer: u64) -> io::Result<()> {
     create_folder(folder)?;
     let temporary = path.with_added_extension(format!("{writer:x}.new"));
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temporary)?;
-    if let Err(error) = file.write_all(data).and_then(|()| file.sync_all()).and_then(|()| fs::rename(&temporary, path))
-    {
-        if let Err(error) = fs::remove_file(&temporary) {
-            tracing::debug!(%error, "a part of an object is left in the backup store");
-        }
-        return Err(error);
+    let written = file.write_all(data).and_then(|()| file.sync_all()).and_then(|()| publish(&temporary, path));
+    if let Some(error) = fs::remove_file(&temporary).err().filter(|error| error.kind() != io::ErrorKind::NotFound) {
+        tracing::debug!(%error, "a part of an object is left in the backup store");
     }
+    written?;
     File::open(folder)?.sync_all()
+}
+
+/// Unlike a rename, a link never replaces a file. Some file systems have none.
+fn publish(temporary: &Path, path: &Path) -> io::Result<()> {
+    if path.ends_with(HEADER) && (fs::hard_link(temporary, path).is_ok() || path.exists()) {
+        return Ok(());
+    }
+    fs::rename(temporary, path)
 }
 
 fn create_folder(folder: &Path) -> io::Result<()> {

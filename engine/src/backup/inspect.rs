@@ -3,9 +3,10 @@
 use super::archive::{Archive, PIECES};
 use super::chain::{Chain, Link};
 use super::manifest::Piece;
-use super::read::{missing_manifest, read_piece};
+use super::read::{MANIFESTS_AHEAD, missing_manifest, read_piece};
 use super::{Expiry, Verification, Window};
 use crate::error::{Error, Result, SqlState};
+use futures::StreamExt;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
@@ -63,6 +64,20 @@ pub(crate) async fn verify(archive: &Arc<Archive>, progress: &(dyn Fn(u64, u64) 
         found.problems.push(format!("there is no backup in {}", archive.url));
     }
     Ok(Verification { bytes: total, ..found })
+}
+
+/// Fails unless the manifests on the way to a backup are sound, and their pieces are there. The pieces are not read.
+#[crate::boxed]
+pub(super) async fn audit(archive: &Archive, source: &str, path: Vec<Link>) -> Result<()> {
+    let stored = archive.list(&format!("{source}/{PIECES}")).await?;
+    let reads: Vec<_> = path.into_iter().map(|link| archive.manifest(source, link)).collect();
+    let mut manifests = futures::stream::iter(reads).buffered(MANIFESTS_AHEAD);
+    while let Some(manifest) = manifests.next().await {
+        if let Some(piece) = manifest?.pieces.iter().find(|piece| stored.binary_search(&piece.name).is_err()) {
+            return Err(archive.damaged(&piece.path(source), "is missing"));
+        }
+    }
+    Ok(())
 }
 
 impl Verification {

@@ -7,6 +7,8 @@
 //! ```
 //! Invariant: every commit that decides something for a job reads its row, so a cancelled job or a former owner decides nothing.
 
+use super::archive::Archive;
+use super::objects::Trouble;
 use crate::error::{Error, Result, SqlState};
 use parking_lot::Mutex;
 use quorate_exec::cluster::backups::{self, LastJob, Pulse, Stored, StoredJob, Work};
@@ -75,6 +77,7 @@ pub(crate) struct Job {
     /// The locks are held for one change.
     pulse: Mutex<Pulse>,
     notices: Mutex<Vec<Notice>>,
+    trouble: Mutex<Option<Trouble>>,
 }
 
 impl Job {
@@ -110,12 +113,18 @@ impl Job {
             is_attended: AtomicBool::new(session.is_some()),
             pulse: Mutex::new(Pulse { job: job.id, session, ..Pulse::default() }),
             notices: Mutex::default(),
+            trouble: Mutex::default(),
         }
     }
 
     /// Changes the progress that SHOW JOBS shows.
     pub(crate) fn report(&self, change: impl FnOnce(&mut Pulse)) {
         change(&mut self.pulse.lock());
+    }
+
+    /// Shows the job as retrying whenever this store makes it wait.
+    pub(super) fn watch(&self, archive: &Archive) {
+        *self.trouble.lock() = archive.trouble();
     }
 
     pub(crate) fn stage(&self, done: usize, total: usize, unit: &str) {
@@ -160,7 +169,8 @@ impl Job {
         loop {
             self.runtime.sleep(BEAT).await;
             pauses = pauses.wrapping_add(1);
-            let pulse = self.pulse.lock().clone();
+            let mut pulse = self.pulse.lock().clone();
+            pulse.error = self.trouble.lock().as_ref().and_then(|trouble| trouble.lock().clone()).or(pulse.error);
             if pulse == written && pauses % IDLE_BEATS != 0 {
                 continue;
             }

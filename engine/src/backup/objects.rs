@@ -5,11 +5,15 @@ use super::relay::Relays;
 use crate::error::{Error, Result, SqlState};
 use async_trait::async_trait;
 use bytes::Bytes;
+use parking_lot::Mutex;
 use quorate_net::Runtime;
 use quorate_planner::parser::maintenance::StoreSpec;
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
 
+/// The object that makes a place a store. It has the salt of the key, so the first one that is written must stay.
+pub(super) const HEADER: &str = "BACKUP";
 /// The largest object that is read.
 pub(super) const MOST_BYTES: usize = 1 << 30;
 
@@ -17,7 +21,7 @@ pub(super) const MOST_BYTES: usize = 1 << 30;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verb {
     Get,
-    /// Whole or not at all, and durable when it returns.
+    /// Whole or not at all, and durable when it returns. It leaves a [`HEADER`] that exists as it is.
     Put,
     /// The names right below a folder, one on each line.
     List,
@@ -37,11 +41,19 @@ impl Verb {
     }
 }
 
+/// The complaint of a store while a request waits to be sent again. The lock is held for one look.
+pub(super) type Trouble = Arc<Mutex<Option<String>>>;
+
 /// Named byte strings.
 #[async_trait]
 pub(super) trait Objects: Send + Sync {
     /// `None` if there is no such object or folder, or nothing to answer.
     async fn call(&self, verb: Verb, name: &str, data: Bytes) -> io::Result<Option<Bytes>>;
+
+    /// `None` if it never sends a request again.
+    fn trouble(&self) -> Option<Trouble> {
+        None
+    }
 }
 
 /// The kinds of stores.

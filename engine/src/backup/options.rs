@@ -300,7 +300,7 @@ pub struct RestoreReport {
     pub id: u64,
     /// The tables and materialized views that were filled.
     pub tables: u64,
-    /// The rows, and changes of rows, that were loaded.
+    /// The rows that these have.
     pub rows: u64,
 }
 

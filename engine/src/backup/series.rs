@@ -10,17 +10,19 @@
 //! Invariant: a layer goes on only from a manifest whose mark this cluster has noted, never from that of a copy of the cluster.
 
 use super::archive::Archive;
-use super::chain::{Chain, Link, source_name};
+use super::chain::{Chain, Link, source_name, writer_of};
 use super::inspect;
 use super::job::{Job, Tenure};
 use super::read::id_of;
 use super::take::{MARK_SPACING, Taking};
 use crate::error::{Error, Result, SqlState};
+use parking_lot::Mutex;
 use quorate_exec::catalog::image::saved_spans;
 use quorate_exec::catalog::store::descriptor_key;
 use quorate_exec::cluster::ClusterInfo;
 use quorate_exec::cluster::backups::{self, BackupWork, Moment, Newest, Stored};
 use quorate_exec::{Notice, retry};
+use quorate_net::runtime::Instant;
 use quorate_planner::catalog::Descriptor;
 use quorate_storage::Span;
 use quorate_storage::keys::USER_PREFIX;
@@ -42,6 +44,8 @@ const MOST_SMALL: usize = 120;
 const SMALL_TIME: u64 = 3_600_000_000;
 /// Layers of fewer bytes never call for a new base.
 const LEAST_WEIGHT: u64 = 64 << 20;
+/// How often a continuous backup looks whether the objects that it builds on are still there.
+const AUDITS: Duration = Duration::from_secs(600);
 /// Marks of unfinished attempts that are remembered, and stores whose series are.
 const MOST_MARKS: usize = 32;
 const MOST_SERIES: usize = 64;
@@ -59,13 +63,25 @@ pub(crate) struct Taken {
 
 /// The writer of one job.
 pub(crate) struct Series<'a> {
-    pub job: &'a Job,
-    pub archive: &'a Arc<Archive>,
-    pub work: &'a BackupWork,
-    pub cluster: &'a Weak<dyn ClusterInfo>,
+    job: &'a Job,
+    archive: &'a Arc<Archive>,
+    work: &'a BackupWork,
+    cluster: &'a Weak<dyn ClusterInfo>,
+    /// When the way to the newest backup was last found whole.
+    audited: Mutex<Option<Instant>>,
 }
 
-impl Series<'_> {
+impl<'a> Series<'a> {
+    pub(crate) fn new(
+        job: &'a Job,
+        archive: &'a Arc<Archive>,
+        work: &'a BackupWork,
+        cluster: &'a Weak<dyn ClusterInfo>,
+    ) -> Series<'a> {
+        job.watch(archive);
+        Series { job, archive, work, cluster, audited: Mutex::default() }
+    }
+
     /// Adds a layer if its history is still there, and else a base.
     #[crate::boxed]
     pub(crate) async fn back_up(&self, full: bool, even_empty: bool) -> Result<Taken> {
@@ -85,6 +101,16 @@ impl Series<'_> {
         let tip = chain.tip().filter(|tip| series.marks.contains(&tip.mark) && chain.is_complete(tip));
         if tip.is_none() && series.time > 0 {
             self.job.warn(format!("manifests are missing in {}; a full backup is taken", self.archive.url));
+        }
+        let tip = match tip {
+            Some(tip) if !full || tip.upto == upto => self.audited(&series, &chain, tip, upto).await?,
+            other => other,
+        };
+        if series.time == 0
+            && self.archive.list("").await?.iter().filter_map(|it| writer_of(it)).any(|it| it != series.writer)
+        {
+            let message = format!("{} has backups of another cluster; they stay beside these", self.archive.url);
+            self.job.tell(Notice::new(message));
         }
         if let Some(tip) = tip.filter(|tip| !full && (upto == tip.upto || upto < tip.upto && self.work.as_of.is_none()))
         {
@@ -117,6 +143,25 @@ impl Series<'_> {
             }
         }
         self.add(&series, base, true).await.map(Some)
+    }
+
+    /// The newest backup, unless it can no longer be restored. A base at `upto` takes its place then, and must be newer.
+    async fn audited(&self, series: &Newest, chain: &Chain, tip: Link, upto: u64) -> Result<Option<Link>> {
+        let now = self.job.runtime.now();
+        if self.audited.lock().is_some_and(|at| now.saturating_duration_since(at) < AUDITS) {
+            return Ok(Some(tip));
+        }
+        match inspect::audit(self.archive, &source(series), chain.path(tip)).await {
+            Err(error) if error.is(SqlState::DATA_CORRUPTED) && upto > tip.upto => {
+                self.job.warn(format!("{}; a full backup is taken", error.message()));
+                Ok(None)
+            }
+            Err(error) => Err(error),
+            Ok(()) => {
+                *self.audited.lock() = Some(now);
+                Ok(Some(tip))
+            }
+        }
     }
 
     /// The series of this cluster in the store; a new one if a copy of the cluster has written into the old one.

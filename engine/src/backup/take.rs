@@ -111,6 +111,7 @@ impl Taking<'_> {
         manifest.link.bytes =
             manifest.pieces.iter().map(|piece| piece.bytes).sum::<u64>() + catalog.sum::<usize>() as u64;
         self.archive.write(&manifest.link.path(self.source), codec::encode(&manifest)).await?;
+        self.archive.confirm().await?;
         Ok(Some(manifest))
     }
 

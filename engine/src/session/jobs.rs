@@ -77,7 +77,7 @@ pub(super) async fn back_up(
     cluster: &Weak<dyn ClusterInfo>,
     stop: &mut Stop,
 ) -> Result<Taken> {
-    let series = Series { job, archive, work, cluster };
+    let series = Series::new(job, archive, work, cluster);
     stop.watch(job, series.back_up(work.full, true)).await
 }
 
@@ -211,7 +211,7 @@ impl Runner {
         loop {
             match Archive::open(&work.store, Access::Write, &job.runtime, None).await {
                 Ok(archive) => {
-                    return Series { job, archive: &archive, work, cluster: &self.cluster }.continue_every(every).await;
+                    return Series::new(job, &archive, work, &self.cluster).continue_every(every).await;
                 }
                 Err(error) => job.attempted(Some(error)),
             }

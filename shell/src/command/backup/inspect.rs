@@ -96,8 +96,8 @@ pub(super) fn verify(context: &Context, args: &VerifyArgs) -> Result<(), Failure
         return Err(Failure::new(Exit::CheckFailed, found.problems.join("\n"))
             .with_hint("The moments that need these objects cannot be restored. Take a new backup with --full."));
     }
-    let (backups, rows) = (counted(found.manifests, "backup"), counted(found.rows, "row"));
-    context.note(&format!("Sound: {backups}, {rows}, {}.", HumanBytes(found.bytes)));
+    let (backups, rows) = (counted(found.manifests, "backup"), counted(found.rows, "version"));
+    context.note(&format!("Sound: {backups}, {rows} of rows, {}.", HumanBytes(found.bytes)));
     if args.deep {
         let windows = runtime.block_on(store.list()).map_err(failure)?;
         for source in windows.into_iter().map(|window| window.source).collect::<BTreeSet<_>>() {

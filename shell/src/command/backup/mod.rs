@@ -1,8 +1,9 @@
 //! `quorate backup`, `quorate restore` and `quorate check`. Each is one statement, sent to a node or run in this process.
 //!
-//! `store.rs` reads the flags of a store; `statement.rs` runs a statement with its progress bar; `inspect.rs` is `list`, `verify`
+//! `store.rs` and `aws.rs` read the flags of a store; `statement.rs` runs a statement with its progress bar; `inspect.rs` is `list`, `verify`
 //! and `expire`, which need no cluster.
 
+mod aws;
 pub mod check;
 mod inspect;
 pub mod restore;
@@ -10,12 +11,13 @@ mod statement;
 mod store;
 
 use super::units::counted;
-use super::{Context, units};
+use super::{Context, runtime, units};
 use crate::client::Address;
 use crate::exit::{Exit, Failure};
 use clap::{Args, Subcommand};
 use indicatif::HumanBytes;
-use quorate::backup::BackupOptions;
+use quorate::SqlState;
+use quorate::backup::{BackupOptions, Store};
 use statement::{Statement, cell, count};
 use std::time::Duration;
 use store::StoreFlags;
@@ -100,24 +102,35 @@ pub fn run(context: &Context, args: &BackupArgs) -> Result<(), Failure> {
         None => {}
     }
     let (target, dest) = (existing(args.target.as_deref())?, args.dest.as_deref().unwrap_or_default());
-    // A directory of a server's job is one of that server; any other is one of this machine.
-    let is_of_server = args.shared || args.stop;
-    let relay = store::relay(&target, dest, true).filter(|_| !is_of_server);
+    // The directory of a job that goes on is one of its node; any other is one of this process.
+    let is_of_node = args.shared || args.stop || args.every.is_some() && matches!(target, Address::Directory(_));
+    let relay = store::relay(&target, dest, true).filter(|_| !is_of_node);
     if relay.is_some() && args.every.is_some() {
         return Err(Failure::new(Exit::Usage, "a continuous backup cannot write into a directory of this machine")
             .with_hint("Name an S3 store, or a directory that all nodes see with --shared, or run this on a node."));
     }
     let store = args.store.store(dest, relay.as_ref())?;
-    let sql = args.options().sql(&if args.shared { store.shared() } else { store });
+    let store = if args.shared { store.shared() } else { store };
+    let run = |options: BackupOptions, relay| {
+        Statement { label: "backup", sql: options.sql(&store), database: None, relay }.run_at(context, &target)
+    };
     let began = Instant::now();
-    let rows = Statement { label: "backup", sql, database: None, relay }.run_at(context, &target)?;
+    let rows = run(args.options(), relay)?;
     if args.stop {
         context.note(&format!("The continuous backup into {dest} has ended."));
         return Ok(());
     }
-    let kind = if cell(&rows, "kind") == "full" { "Full" } else { "Incremental" };
+    if is_of_node && !args.shared && !dest.contains("://") && !has_backup(&store, count(&rows, "id"))? {
+        run(args.database.iter().fold(BackupOptions::default(), BackupOptions::database).stop(), None)?;
+        return Err(Failure::new(
+            Exit::Failed,
+            format!("the node sees another directory as {dest}, so its job is ended"),
+        )
+        .with_hint("Under systemd, name a directory outside of /tmp, and add it to ReadWritePaths= of the unit."));
+    }
+    let (kind, unit) = if cell(&rows, "kind") == "full" { ("Full", "row") } else { ("Incremental", "change") };
     let (id, time, seconds) = (cell(&rows, "id"), cell(&rows, "time"), began.elapsed().as_secs_f64());
-    let (written, bytes) = (counted(count(&rows, "rows"), "row"), HumanBytes(count(&rows, "bytes")));
+    let (written, bytes) = (counted(count(&rows, "rows"), unit), HumanBytes(count(&rows, "bytes")));
     context.note(&format!("{kind} backup as of {time} (ID {id}): {written}, {bytes}, {seconds:.1} s."));
     if let Some(every) = args.every {
         let job = cell(&rows, "job_id");
@@ -128,7 +141,14 @@ pub fn run(context: &Context, args: &BackupArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A number with its noun, such as `1 row` or `2,000 rows`.
+/// Whether this process finds the backup with this ID in a store. A store that it may not read is at least there.
+fn has_backup(store: &Store, id: u64) -> Result<bool, Failure> {
+    Ok(match runtime()?.block_on(store.list()) {
+        Ok(windows) => windows.iter().any(|window| (window.first_id..=window.last_id).contains(&id)),
+        Err(error) => error.is(SqlState::IO_ERROR),
+    })
+}
+
 /// A target that is read: a directory is not created for it.
 fn existing(target: Option<&str>) -> Result<Address, Failure> {
     match Address::parse(target) {

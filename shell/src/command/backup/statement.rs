@@ -81,7 +81,7 @@ impl Statement {
     /// Moves the bar, for ever. Without figures it shows the time alone.
     async fn follow(&self, connector: &dyn Connector, session: i32, bar: &ProgressBar) -> Infallible {
         let sql = format!(
-            "SELECT greatest(rows_read, rows_written), done, total, unit FROM quorate.jobs WHERE session = {session}"
+            "SELECT greatest(rows_read, rows_written), done, total, unit, error FROM quorate.jobs WHERE session = {session}"
         );
         tokio::time::sleep(REFRESH).await;
         if !bar.is_hidden()
@@ -89,13 +89,14 @@ impl Statement {
         {
             bar.enable_steady_tick(REFRESH);
             while let Ok(mut rows) = fetch(connection.as_mut(), &sql).await {
-                if let Some([rows, done, total, unit]) = rows.pop().as_deref() {
+                if let Some([rows, done, total, unit, error]) = rows.pop().as_deref() {
                     let number = |field: &Option<String>| field.as_ref().and_then(|it| it.parse().ok()).unwrap_or(0u64);
                     let [rows, done, total] = [rows, done, total].map(number);
                     let stage = unit.as_ref().map(|unit| format!(", {done} of {total} {unit}")).unwrap_or_default();
                     bar.set_length(total.max(1));
                     bar.set_position(done);
-                    bar.set_message(format!("{} rows{stage}", HumanCount(rows)));
+                    let trouble = error.as_ref().map(|error| format!("trying again: {}", harmless(error)));
+                    bar.set_message(trouble.unwrap_or_else(|| format!("{} rows{stage}", HumanCount(rows))));
                 }
                 tokio::time::sleep(REFRESH).await;
             }

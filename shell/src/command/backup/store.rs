@@ -1,7 +1,8 @@
 //! The flags and environment variables that open a backup store. Secrets never stand on the command line.
 
 use super::super::variable;
-use crate::client::Address;
+use super::aws;
+use crate::client::{Address, Place};
 use crate::exit::{Exit, Failure};
 use clap::Args;
 use quorate::backup::{RelayClient, Store};
@@ -12,13 +13,13 @@ pub(super) struct StoreFlags {
     /// File with the password that encrypts the backups
     #[arg(long, value_name = "FILE")]
     key_file: Option<PathBuf>,
-    /// Address of an S3 service; or AWS_ENDPOINT_URL
+    /// Address of an S3 service; or AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL
     #[arg(long, value_name = "URL")]
     endpoint: Option<String>,
     /// Region of the bucket; or AWS_REGION
     #[arg(long, value_name = "NAME", hide_short_help = true)]
     region: Option<String>,
-    /// Authorities that may certify the S3 service, instead of the system's
+    /// Authorities that may certify the S3 service, instead of the system's; or AWS_CA_BUNDLE
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     ca_file: Option<PathBuf>,
     /// Ask the machine's metadata service for credentials, instead of taking AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
@@ -35,12 +36,16 @@ impl StoreFlags {
             None => std::path::absolute(place)?.as_path().into(),
         };
         let variable = |name: &str| variable(name).filter(|_| place.starts_with("s3://"));
-        let endpoint = self.endpoint.clone().or_else(|| variable("AWS_ENDPOINT_URL"));
+        let endpoint =
+            self.endpoint.clone().or_else(|| variable("AWS_ENDPOINT_URL_S3")).or_else(|| variable("AWS_ENDPOINT_URL"));
+        if place.starts_with("s3://") {
+            aws::refuse_unused_settings(endpoint.as_deref(), &variable)?;
+        }
         let region = self.region.clone().or_else(|| variable("AWS_REGION")).or_else(|| variable("AWS_DEFAULT_REGION"));
         store = endpoint.into_iter().fold(store, Store::endpoint);
         store = region.into_iter().fold(store, Store::region);
-        if let Some(file) = &self.ca_file {
-            store = store.certificate(text_of(file)?);
+        if let Some(file) = self.ca_file.clone().or_else(|| variable("AWS_CA_BUNDLE").map(PathBuf::from)) {
+            store = store.certificate(text_of(&file)?);
         }
         if let Some(file) = &self.key_file {
             store = store.key(text_of(file)?.trim_end_matches(['\r', '\n']));
@@ -53,10 +58,15 @@ impl StoreFlags {
     }
 }
 
-/// The relay by which a server at a URL reaches a directory of this machine.
+/// The relay by which another process reaches a directory as this one sees it. A node on the same machine may have another user,
+/// other mounts and a `/tmp` of its own.
 pub(super) fn relay(target: &Address, place: &str, may_write: bool) -> Option<RelayClient> {
-    let is_directory = !place.contains("://") && !place.is_empty();
-    let root = std::path::absolute(place).ok().filter(|_| is_directory && matches!(target, Address::Url(_)))?;
+    let is_elsewhere = match target {
+        Address::Url(_) => true,
+        Address::Directory(directory) => Place::find(directory).is_some(),
+        Address::Memory => false,
+    };
+    let root = std::path::absolute(place).ok().filter(|_| !place.contains("://") && is_elsewhere)?;
     Some(RelayClient::new(root, may_write))
 }
 
