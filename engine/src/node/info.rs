@@ -205,7 +205,10 @@ impl ClusterInfo for Inner {
 
     async fn set_cluster_setting(&self, name: &str, text: &str) -> Result<()> {
         let value = if name == passwords::NAME { passwords::parse(text)? } else { settings::parse(name, text)? };
-        self.needs(Feature::Planner, "changing a cluster setting")?;
+        let is_alone = self.running.transport.is_none();
+        if !is_alone {
+            self.needs(Feature::Planner, "changing a cluster setting")?;
+        }
         if name == passwords::NAME && value.is_some() {
             self.may_require_passwords().await?;
         }
@@ -216,6 +219,10 @@ impl ClusterInfo for Inner {
         };
         let stored = self.membership.change_settings(change).await?;
         self.adopt_settings(&stored);
+        // A node with a network keeps its copy up to date by itself.
+        if let Some(place) = self.running.place.lock().as_ref().filter(|_| is_alone) {
+            place.set_settings(&change(place.settings()?))?;
+        }
         self.monitor.history.event("setting", format!("{name} is set to {text}"));
         Ok(())
     }

@@ -6,7 +6,6 @@
 use super::census::has_majority;
 use super::machine::{self, Process};
 use super::placement::voters_among;
-use super::storage::Place;
 use super::{Inner, Node};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder, NoLabelSet, text};
@@ -112,7 +111,6 @@ impl Inner {
             *commits.entry(path).or_default() += count;
         }
         let (counts, sessions) = self.monitor.totals();
-        let place = self.running.place.lock().clone();
         Readings {
             at: self.runtime.now(),
             counts,
@@ -128,10 +126,7 @@ impl Inner {
             under_replicated: led().filter(is_short).count(),
             elections: self.monitor.elections.load(Ordering::Relaxed),
             store_bytes: self.engine.size(),
-            space: match place.as_deref() {
-                Some(Place::Directory(directory)) => Space::of(directory.path()).ok(),
-                _ => None,
-            },
+            space: self.space(),
             process: machine::process(),
         }
     }

@@ -4,7 +4,7 @@
 //!   1  mark all directories as unusable             an interrupted recovery is repeated, never started from
 //!   2  apply their whole logs                       `quorate_storage::store::salvage`
 //!   3  copy what other survivors have newer; make this node the only voter of every range; rebuild directory and oracle
-//!   4  remove all other members from the catalog
+//!   4  remove all other members from the catalog; if commits may be lost, give up cursors and series of backups
 //!   5  mark this directory with the next epoch
 //! ```
 //! Every handshake compares epochs, and a node of an earlier one is refused. Otherwise the lost nodes could return as a majority
@@ -18,13 +18,17 @@ use super::start::{self, Ground};
 use super::storage::{self, Cluster, Opened, Place, Purpose, storage_error};
 use crate::error::{Error, Result, SqlState};
 use bincode::{Decode, Encode};
+use quorate_exec::cluster::backups::{self, Newest, Stored};
 use quorate_exec::cluster::key_text;
+use quorate_exec::retry;
 use quorate_net::runtime::Runtime;
 use quorate_storage::keys::{CATALOG_PREFIX, DIRECTORY_PREFIX, END_PREFIX, ORACLE_PREFIX, USER_PREFIX};
 use quorate_storage::range::{local, merge};
 use quorate_storage::store::salvage::{self, Piece, Survivor};
 use quorate_storage::version::NEWEST;
 use quorate_storage::{Keyspace, NodeId, RangeId, Span};
+use quorate_txn::Transaction;
+use quorate_txn::history::holds;
 use quorate_txn::oracle::OracleService;
 use quorate_txn::participant::{ATTEMPT_FLOOR, FLOOR, HISTORY_FLOOR};
 use quorate_txn::router::DirectoryService;
@@ -140,10 +144,23 @@ impl Recovery {
         place.set_rejoin(&Rejoin::default())?;
         let node = start::build(Ground::new(Opened::new(engine, log, place), id, runtime), None).await?;
         node.inner.membership.keep_only(id, NodeId(plan.epoch * ID_GAP + 1)).await?;
+        if !plan.doubtful.is_empty() || !plan.lost.is_empty() {
+            retry(&node.inner.running.client, |txn| Box::pin(end_history(txn))).await?;
+        }
         let epoch = Epoch { number: plan.epoch, is_usable: true };
         node.inner.running.place.lock().as_ref().map_or(Ok(()), |place| place.set_epoch(epoch))?;
         node.shutdown().await
     }
+}
+
+/// Readers of the feed and backups may have commits that the cluster has lost, and no change would take these back. So cursors are
+/// lost, and the next backup is a full one in a new series.
+async fn end_history(txn: &mut Transaction) -> Result<()> {
+    holds::give_up_all(txn).await?;
+    for series in backups::all::<Newest>(txn).await? {
+        txn.delete(Newest::key(&series.suffix()));
+    }
+    Ok(())
 }
 
 async fn open_survivor(path: &Path, runtime: &Runtime) -> Result<(Survivor, Place)> {

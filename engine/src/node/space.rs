@@ -1,8 +1,10 @@
-//! Gives the space of dropped tables and indexes back, four times in each retention.
+//! Gives the space of dropped tables and indexes back, four times in each retention, and that of held history before the disk is full.
 
 use super::Inner;
+use super::storage::Place;
 use super::upkeep::rest;
 use quorate_net::runtime::Instant;
+use quorate_storage::Space;
 use quorate_txn::Client;
 use quorate_txn::timing::{GATEWAY_SILENCE, HOUSEKEEPING_TICK};
 use std::sync::Weak;
@@ -12,8 +14,45 @@ use std::time::Duration;
 const LOOK: Duration = Duration::from_secs(1);
 /// Pause after a failure, for want of a majority, say.
 const AGAIN: Duration = Duration::from_secs(5);
+/// Pause between two rounds while the disk is almost full.
+const SHORT: Duration = Duration::from_secs(30);
 /// A round that waits for a prepared transaction is given up after this time.
 const MOST_TIME: Duration = Duration::from_secs(300);
+/// Holds give way when less than this part of the disk is left, and less than so many bytes.
+const RESERVE: (u64, u64) = (10, 10 << 30);
+
+/// The room on a node's disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Room {
+    Enough,
+    /// Less than twice the reserve: the operator is warned of holds.
+    Low,
+    /// Less than the reserve: holds give way.
+    Short,
+}
+
+impl Room {
+    fn of(Space { capacity, available }: Space) -> Room {
+        match available.checked_div((capacity / RESERVE.0).min(RESERVE.1)) {
+            Some(0) => Room::Short,
+            Some(1) => Room::Low,
+            _ => Room::Enough,
+        }
+    }
+}
+
+impl Inner {
+    /// The file system of the data directory.
+    pub(super) fn space(&self) -> Option<Space> {
+        let place = self.running.place.lock().clone();
+        let Some(Place::Directory(directory)) = place.as_deref() else { return None };
+        Space::of(directory.path()).ok()
+    }
+
+    pub(super) fn room(&self) -> Room {
+        self.space().map_or(Room::Enough, Room::of)
+    }
+}
 
 /// Runs as long as the node.
 pub(super) async fn free_space(node: Weak<Inner>) {
@@ -24,7 +63,12 @@ pub(super) async fn free_space(node: Weak<Inner>) {
     let mut last: Option<(Instant, bool)> = None;
     while let Some(inner) = node.upgrade() {
         let (client, runtime) = (inner.running.client.clone(), inner.runtime.clone());
-        let pause = |retention: Duration, failed: bool| if failed { AGAIN.min(retention / 4) } else { retention / 4 };
+        let is_short = inner.room() == Room::Short;
+        let pause = |retention: Duration, failed: bool| match (failed, is_short) {
+            (true, _) => AGAIN.min(retention / 4),
+            (false, true) => SHORT.min(retention / 4),
+            (false, false) => retention / 4,
+        };
         let is_due = client.participants().retention().is_some_and(|retention| {
             last.is_none_or(|(at, failed)| runtime.now().saturating_duration_since(at) >= pause(retention, failed))
         });
@@ -33,6 +77,9 @@ pub(super) async fn free_space(node: Weak<Inner>) {
         // A long round must not keep a node alive whose handles are gone.
         drop(inner);
         if is_due {
+            if is_short && let Err(error) = client.pass_holds().await {
+                tracing::debug!(%error, "the holds cannot give way now");
+            }
             let done = runtime.timeout(MOST_TIME, round(&client)).await;
             last = Some((runtime.now(), done != Some(true)));
         }
@@ -82,6 +129,33 @@ mod tests {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
         assert_eq!(tables.map(|table| stored(client, table)), indexes);
+    }
+
+    #[test]
+    fn the_reserve_is_a_tenth_of_a_small_disk() {
+        let room =
+            |capacity: u64, available: u64| Room::of(Space { capacity: capacity << 30, available: available << 30 });
+        assert_eq!([4, 5, 10].map(|free| room(50, free)), [Room::Short, Room::Low, Room::Enough]);
+        assert_eq!([9, 19, 20].map(|free| room(4_000, free)), [Room::Short, Room::Low, Room::Enough]);
+        assert_eq!(room(0, 0), Room::Enough, "a file system that tells no size");
+    }
+
+    #[tokio::test]
+    async fn only_the_cursors_behind_the_retention_give_way() {
+        let node = Node::start(NodeOptions::memory()).await.unwrap();
+        let (db, client) = (node.db(), node.gateway().client.clone());
+        db.create_cursor("slow").await.unwrap();
+        make(&db, "t").await;
+        node.retain(Some(Duration::from_secs(1)));
+        while client.binding_holds().await.unwrap().is_empty() {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+        db.create_cursor("quick").await.unwrap();
+        client.pass_holds().await.unwrap();
+        let warned: String =
+            db.query_one("SELECT message FROM quorate.warnings WHERE kind = 'cursor'", ()).await.unwrap();
+        assert!(warned.starts_with("cursor \"slow\" has lost its history"), "{warned}");
+        node.shutdown().await.unwrap();
     }
 
     #[tokio::test]

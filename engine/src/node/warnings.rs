@@ -2,9 +2,12 @@
 
 use super::Inner;
 use super::records::FormerAuthority;
+use super::space::Room;
 use crate::error::Result;
 use quorate_exec::cluster::Warning;
+use quorate_exec::cluster::backups::reading;
 use quorate_net::runtime::Instant;
+use quorate_txn::history::holds;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -54,8 +57,9 @@ fn of_former_authority(former: FormerAuthority, wall: u64) -> Option<String> {
 
 impl Inner {
     pub(super) async fn find_warnings(&self) -> Result<Vec<Warning>> {
+        let mut warnings = self.warnings_of_holds().await?;
         if self.running.transport.is_none() {
-            return Ok(Vec::new());
+            return Ok(warnings);
         }
         let stranger = self.stranger.borrow().filter(|last| last.still_dials(self.runtime.now()));
         let former = self.membership.former_authority().await?;
@@ -64,7 +68,28 @@ impl Inner {
             ("passwords", self.password_warning().await?),
             ("certificate", former.and_then(|former| of_former_authority(former, self.runtime.wall()))),
         ];
-        Ok(all.into_iter().filter_map(|(kind, message)| Some(Warning { kind, message: message? })).collect())
+        warnings.extend(all.into_iter().filter_map(|(kind, message)| Some(Warning { kind, message: message? })));
+        Ok(warnings)
+    }
+
+    async fn warnings_of_holds(&self) -> Result<Vec<Warning>> {
+        let (client, mut warnings) = (&self.running.client, Vec::new());
+        for hold in holds::list(&mut reading(client).await?).await?.iter().filter(|hold| hold.lost) {
+            let Some(name) = hold.name.strip_prefix("cursor:") else { continue };
+            let message =
+                format!("cursor \"{name}\" has lost its history; drop it, and let its reader copy the tables again");
+            warnings.push(Warning { kind: "cursor", message });
+        }
+        let binding = if self.room() == Room::Enough { Vec::new() } else { client.binding_holds().await? };
+        warnings.extend(binding.iter().map(|hold| {
+            let (node, holder) = (self.id.0, hold.name.replacen(':', " ", 1));
+            let message = format!(
+                "the disk of node {node} is filling up, and {holder} keeps history beyond the retention. \
+                 It will lose that history before the disk is full"
+            );
+            Warning { kind: "disk", message }
+        }));
+        Ok(warnings)
     }
 }
 

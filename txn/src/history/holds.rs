@@ -87,6 +87,16 @@ pub async fn list(txn: &mut Transaction) -> Result<Vec<Hold>> {
     Ok(holds)
 }
 
+/// Makes all holds lost, wherever they stand: the history that they have seen is no longer the cluster's.
+pub async fn give_up_all(txn: &mut Transaction) -> Result<()> {
+    let holds = list(txn).await?;
+    if !holds.is_empty() && horizon(txn).await? == TxnId(0) {
+        txn.put(HORIZON.to_vec(), 1u64.to_be_bytes().to_vec());
+    }
+    holds.iter().for_each(|hold| txn.put(key(&hold.name), 0u64.to_be_bytes().to_vec()));
+    Ok(())
+}
+
 /// Raises the horizon towards `wanted`, up to the oldest hold that is not below `expired`; returns it. `txn` is serializable.
 pub(super) async fn raise(txn: &mut Transaction, wanted: TxnId, expired: TxnId) -> Result<TxnId> {
     let before = horizon(txn).await?;
@@ -94,7 +104,7 @@ pub(super) async fn raise(txn: &mut Transaction, wanted: TxnId, expired: TxnId) 
         list(txn).await?.into_iter().filter(|hold| !hold.lost).partition(|hold| hold.id >= expired);
     let allowed = kept.iter().filter(|_| !planted("hold-ignored")).map(|hold| hold.id).fold(wanted, TxnId::min);
     for Hold { name, id, .. } in passed.iter().filter(|hold| hold.id < allowed) {
-        tracing::warn!(name, %id, "a hold is older than hold_limit, and its history is given up");
+        tracing::warn!(name, %id, "the history of a hold is given up: it is older than hold_limit, or a disk is almost full");
     }
     if allowed > before {
         txn.put(HORIZON.to_vec(), allowed.0.to_be_bytes().to_vec());

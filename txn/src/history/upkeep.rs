@@ -1,6 +1,6 @@
 //! Raises the horizon, and discards the spans that nothing above it reads.
 
-use super::holds;
+use super::holds::{self, Hold};
 use super::scan::failure;
 use crate::api::{Reply, Request};
 use crate::error::Result;
@@ -21,12 +21,41 @@ impl Client {
     /// [`crate::Error::Unavailable`]; [`crate::Error::Retry`] if it was raised or a hold was set meanwhile.
     #[crate::boxed]
     pub async fn advance_horizon(&self) -> Result<TxnId> {
+        self.raise_horizon(self.unheld_horizon().await?).await
+    }
+
+    /// The holds that keep more history than the retention and open transactions do.
+    ///
+    /// # Errors
+    /// [`crate::Error::Unavailable`].
+    #[crate::boxed]
+    pub async fn binding_holds(&self) -> Result<Vec<Hold>> {
+        let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
+        let (mut holds, wanted) = (holds::list(&mut txn).await?, self.unheld_horizon().await?);
+        holds.retain(|hold| !hold.lost && hold.id < wanted);
+        Ok(holds)
+    }
+
+    /// Raises the horizon past those holds, which are lost then.
+    ///
+    /// # Errors
+    /// As [`Client::advance_horizon`].
+    #[crate::boxed]
+    pub async fn pass_holds(&self) -> Result<()> {
+        let wanted = self.unheld_horizon().await?;
+        let mut txn = self.begin(TxnOptions::default()).await?;
+        holds::raise(&mut txn, wanted, wanted).await?;
+        txn.commit().await.map(drop)
+    }
+
+    /// The horizon that the retention and open transactions allow.
+    async fn unheld_horizon(&self) -> Result<TxnId> {
         let participants = self.participants();
         let aged = match participants.unsampled_retention() {
             None => participants.sampled_floor(),
             Some(retention) => self.aged(retention).await?,
         };
-        self.raise_horizon(participants.oldest_transaction().map_or(aged, |oldest| oldest.min(aged))).await
+        Ok(participants.oldest_transaction().map_or(aged, |oldest| oldest.min(aged)))
     }
 
     /// Raises the horizon towards `wanted` as far as the holds allow, and returns it.
