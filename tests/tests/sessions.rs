@@ -200,6 +200,7 @@ fn statements_over_many_rows_make_few_requests_to_other_nodes() {
 }
 
 const READ_COMMITTED: &str = "BEGIN ISOLATION LEVEL READ COMMITTED";
+const TEMPORARY_WORK: &str = "CREATE TEMP TABLE x (n int) ON COMMIT DROP; INSERT INTO t (n) VALUES (1)";
 const PARTITIONS: &str = "CREATE TABLE p (n int) PARTITION BY LIST (n); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1); \
                           CREATE TABLE p2 PARTITION OF p FOR VALUES IN (2); CREATE TABLE rest PARTITION OF p DEFAULT";
 
@@ -312,17 +313,32 @@ fn a_writer_that_has_waited_for_a_new_type_reads_its_literals_anew() {
 
 #[test]
 fn unrelated_changes_of_the_catalog_commit_at_the_same_time() {
-    scene("", async |_, mut one, mut other| {
-        let work =
-            format!("{READ_COMMITTED}; CREATE TEMP TABLE x (n int) ON COMMIT DROP; INSERT INTO t (n) VALUES (1)");
+    let play = async |_: &Arc<World>, mut one: Session, mut other: Session| {
         for _ in 0..5 {
-            one.run(&work).await;
-            other.run(&work).await;
-            let (first, second) = tokio::join!(other.code("COMMIT"), one.code("COMMIT"));
-            assert_eq!([first, second], ["", ""]);
+            one.run(&format!("{READ_COMMITTED}; {TEMPORARY_WORK}")).await;
+            other.run(&format!("{READ_COMMITTED}; {TEMPORARY_WORK}")).await;
+            tokio::join!(other.code("COMMIT"), one.code("COMMIT"));
         }
-        assert_eq!(one.number("SELECT sum(n) FROM t").await, 10);
-    });
+        one.number("SELECT sum(n) FROM t").await
+    };
+    assert!(scene("stamps-without-turns", play) < 10);
+    assert_eq!(scene("", play), 10);
+}
+
+#[test]
+fn a_node_that_dies_in_its_turn_holds_no_other_change_of_the_catalog_for_good() {
+    for moment in (0..12).map(|step| Duration::from_micros(500 * step)) {
+        scene("", async |world, mut doomed, mut other| {
+            doomed.run(&format!("{READ_COMMITTED}; CREATE TABLE a (n int); INSERT INTO t (n) VALUES (10)")).await;
+            other.run(&format!("{READ_COMMITTED}; {TEMPORARY_WORK}")).await;
+            let is_acknowledged = tokio::time::timeout(moment, doomed.run("COMMIT")).await.is_ok();
+            world.crash(1).await;
+            tokio::time::timeout(Duration::from_secs(30), other.run("COMMIT")).await.unwrap();
+            let tables = other.number("SELECT count(*) FROM pg_tables WHERE tablename = 'a'").await;
+            assert_eq!(other.number("SELECT sum(n) FROM t").await, 1 + 10 * tables, "after {moment:?}");
+            assert!(tables == 1 || !is_acknowledged);
+        });
+    }
 }
 
 /// Runs a change beside a writer at READ COMMITTED, which goes on a second later and commits. Returns the SQLSTATEs of both.

@@ -19,6 +19,7 @@ use imbl::OrdMap;
 use parking_lot::RwLock;
 use quorate_net::codec;
 use quorate_planner::catalog::{CatalogView, Descriptor, Entries, Record};
+use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
 use quorate_txn::{Client, LockMode, LockWait, Scan, Transaction};
 use quorate_types::error::Result;
@@ -56,6 +57,9 @@ pub fn stamp(client: &Client, txn: &mut Transaction, id: u32) {
 /// # Errors
 /// As [`Transaction::get`].
 pub async fn await_turn_to_stamp(txn: &mut Transaction) -> Result<()> {
+    if planted("stamps-without-turns") {
+        return Ok(());
+    }
     txn.set_lock_timeout(None);
     txn.get(&store::key(STAMP, TURN), Some((LockMode::Update, LockWait::Wait))).await?;
     Ok(())

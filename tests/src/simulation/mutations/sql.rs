@@ -59,6 +59,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("a_drop_notices_the_users_that_are_newer_than_its_catalog"),
     },
     Mutation {
+        name: "stamps-without-turns",
+        what: "unrelated changes of the catalog that commit at the same time refuse each other",
+        finder: Finder::Test("unrelated_changes_of_the_catalog_commit_at_the_same_time"),
+    },
+    Mutation {
         name: "statement-text-copied",
         what: "each statement allocates once more",
         finder: Finder::Test("a_planted_allocation_fails_the_comparison"),
