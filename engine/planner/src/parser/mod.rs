@@ -32,6 +32,7 @@ mod front;
 mod grammar;
 mod history;
 mod lexer;
+mod listings;
 pub mod maintenance;
 mod merge;
 mod notify;

@@ -1,7 +1,7 @@
 //! SET, RESET and SHOW: names and values of settings, and the spellings that the standard gives some of them.
 
 use super::cursor::Cursor;
-use super::front::parse_all;
+use super::listings::listing;
 use super::statement::StatementKind;
 use super::transaction::transaction_modes;
 use quorate_types::error::Result;
@@ -123,10 +123,8 @@ pub(super) fn show(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         cursor.take();
         return Ok(StatementKind::ShowNodes);
     }
-    if cursor.is_word(0, "jobs") && cursor.peek_nth(1).is_none() {
-        cursor.take();
-        let query = parse_all("SELECT * FROM quorate.jobs")?.pop();
-        return query.map(|query| query.kind.clone()).ok_or_else(|| cursor.unexpected());
+    if let Some(query) = listing(cursor)? {
+        return Ok(query);
     }
     if cursor.eat("commit trace") {
         cursor.eat("for last transaction");

@@ -270,3 +270,29 @@ ROLLBACK
 BEGIN
 LOCK TABLE
 COMMIT
+
+-- Listings need no rights, and no search path.
+CREATE SCHEMA "it's" AUTHORIZATION logger; SET ROLE logger; SET search_path = "it's";
+CREATE TABLE t (id serial); CREATE VIEW v AS TABLE t; INSERT INTO t VALUES (1), (2); ANALYZE t;
+SET search_path = ''; SHOW TABLES FROM "it's"; SHOW DATABASES
+----
+CREATE SCHEMA
+SET
+SET
+CREATE TABLE
+CREATE VIEW
+INSERT 0 2
+ANALYZE
+SET
+schema_name | table_name | type | owner | estimated_row_count
+it's | t | table | logger | 2
+it's | t_id_seq | sequence | logger | NULL
+it's | v | view | logger | NULL
+SELECT 3
+database_name | owner
+postgres | postgres
+SELECT 1
+
+SHOW TABLES FROM nowhere
+----
+ERROR 3F000: schema "nowhere" does not exist
