@@ -6,10 +6,10 @@ use crate::error::Error;
 use crate::sql::types::Value;
 use quorate_exec::cluster::{self, Viewer};
 use quorate_exec::{Outcome, Program, Run};
-use quorate_planner::catalog::Table;
+use quorate_planner::catalog::{Table, quote_ident};
 use quorate_planner::parser::ExplainOptions;
 use quorate_planner::plan::{Plan, actual, explain};
-use quorate_planner::statistics::Evaluate;
+use quorate_planner::statistics::{Evaluate, Source};
 use std::sync::Arc;
 
 impl Session {
@@ -26,6 +26,14 @@ impl Session {
         cluster::node_rows(self.gateway.cluster.as_ref()).await
     }
 
+    /// The tables whose size the plan has guessed, if there are any. The guess is large on purpose, so that indexes are used.
+    fn without_statistics(&self, plan: &Plan) -> Option<String> {
+        let tables = plan.choices.tables.iter().map(|(table, _)| table);
+        let guessed = tables.filter(|table| self.gateway.statistics.known(table).statistics.is_none());
+        let names: Vec<String> = guessed.map(|table| quote_ident(&table.name)).collect();
+        (!names.is_empty()).then(|| format!("{} (rows are guesses until ANALYZE)", names.join(", ")))
+    }
+
     /// EXPLAIN; with ANALYZE, after running the statement.
     pub(super) async fn explain(
         &mut self,
@@ -33,7 +41,8 @@ impl Session {
         options: ExplainOptions,
         params: &[Value],
     ) -> Result<Attempted, Error> {
-        let (mut measured, mut actuals) = (Vec::new(), None);
+        let guessed = self.without_statistics(plan).filter(|_| !options.no_costs);
+        let (mut measured, mut actuals) = (Vec::from_iter(guessed.map(|tables| ("No Statistics", tables))), None);
         if options.analyze {
             let begin = self.gateway.runtime.now();
             let program = Arc::new(Program::new(plan.clone())?);

@@ -26,14 +26,28 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
             None => p.empty { "Write a statement, or click one on the page of statements." },
             Some(plan) => {
                 @let json = plan.first().and_then(|row| serde_json::from_str::<Json>(&row.text("QUERY PLAN")).ok()).unwrap_or_default();
-                (card("Plan", plan, "The statement has no plan.", html! { .scroll { ul.tree { (operator(&json[0]["Plan"])) } } }))
+                (card("Plan", plan, "The statement has no plan.", tree(&json[0])))
             }
         }
     }
 }
 
+/// Rows that rest on a guess are left out: a join of two tables of two rows would show billions.
+fn tree(explained: &Json) -> Markup {
+    let guessed = explained["No Statistics"].as_str();
+    html! {
+        @if let Some(tables) = guessed {
+            p #guessed.dim {
+                "No statistics for " (tables) ". The plan assumes large tables, and its rows are left out. "
+                "Tables of 500 rows or more are analyzed in the background."
+            }
+        }
+        .scroll { ul.tree { (operator(&explained["Plan"], guessed.is_none())) } }
+    }
+}
+
 /// The parser of JSON has bounded the depth.
-fn operator(plan: &Json) -> Markup {
+fn operator(plan: &Json, shows_rows: bool) -> Markup {
     let is_fact = |(name, value): &(&String, &Json)| !HEADING.contains(&name.as_str()) && **value != Json::Bool(false);
     html! {
         li {
@@ -42,11 +56,11 @@ fn operator(plan: &Json) -> Markup {
                     b { (plan["Node Type"].as_str().unwrap_or("Result")) }
                     @if let Some(table) = plan["Relation Name"].as_str() { span { "on " code { (table) } } }
                     @if let Some(index) = plan["Index Name"].as_str() { span { "using " code { (index) } } }
-                    @if let Some(rows) = plan["Plan Rows"].as_f64() { span.badge.idle { "rows ≈ " (super::chart::Unit::Count.show(rows)) } }
+                    @if let Some(rows) = plan["Plan Rows"].as_f64().filter(|_| shows_rows) { span.badge.idle { "rows ≈ " (super::chart::Unit::Count.show(rows)) } }
                 }
                 dl { @for (name, value) in plan.as_object().into_iter().flatten().filter(is_fact) { dt { (name) } dd { code { (text(value)) } } } }
             }
-            @if let Some(inputs) = plan["Plans"].as_array() { ul { @for input in inputs { (operator(input)) } } }
+            @if let Some(inputs) = plan["Plans"].as_array() { ul { @for input in inputs { (operator(input, shows_rows)) } } }
         }
     }
 }

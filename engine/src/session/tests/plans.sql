@@ -468,3 +468,23 @@ SELECT count(*) FROM pg_stats WHERE tablename = 'users'
 count
 0
 SELECT 1
+
+-- EXPLAIN names the tables whose size it has guessed. A unique key needs no guess.
+CREATE TABLE "Pair" (id int PRIMARY KEY, n int); INSERT INTO "Pair" VALUES (1, 1), (2, 2);
+EXPLAIN SELECT * FROM "Pair"; EXPLAIN SELECT * FROM "Pair" WHERE id = 1;
+ANALYZE "Pair"; EXPLAIN SELECT * FROM "Pair"
+----
+CREATE TABLE
+INSERT 0 2
+QUERY PLAN
+Seq Scan on Pair  (rows=1000000)
+No Statistics: "Pair" (rows are guesses until ANALYZE)
+EXPLAIN
+QUERY PLAN
+Index Scan using Pair_pkey on Pair  (rows=1)
+  Index Cond: (id = 1)
+EXPLAIN
+ANALYZE
+QUERY PLAN
+Seq Scan on Pair  (rows=2)
+EXPLAIN

@@ -84,6 +84,7 @@ Project  (rows=1)
         Index Cond: (id = p.author)
         ->  Index Scan using post_pkey on post p  (rows=1)
               Index Cond: (p.id = 1)
+No Statistics: author, post (rows are guesses until ANALYZE)
 EXPLAIN
 
 -- In a composite value NULL equals NULL; in rows that are written out it is unknown.
