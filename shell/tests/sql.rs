@@ -21,6 +21,15 @@ fn an_argument_is_run_and_its_rows_are_a_table() {
 }
 
 #[test]
+fn a_command_inside_of_a_statement_runs_and_keeps_it() {
+    let script =
+        "\\set a 1\nselect :a, -- it's\n\\echo it's; between\n  \\set a 2\n:a \\! echo sh\n;\nselect\n\\nope\n3";
+    let ran = pipe(["sql", "--keep-going", "--format", "raw"], script);
+    assert_eq!(ran.out, "it's; between\nsh\n1|2\n3\n", "{ran:?}");
+    assert!(ran.err.starts_with("<stdin>:8: ERROR:  there is no command \\nope"), "{ran:?}");
+}
+
+#[test]
 fn a_pipe_stops_at_its_first_error() {
     let ran = pipe(["sql"], "bad;\nselect 1");
     assert_eq!((ran.code, ran.out.as_str()), (1, ""));

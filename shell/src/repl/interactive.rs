@@ -36,14 +36,19 @@ pub fn interact(shell: &mut Shell, history: Option<PathBuf>) -> Result<(), Failu
 
 /// Runs what was typed, statement by statement, up to the first error.
 fn typed(shell: &mut Shell, text: &str) -> Option<Stop> {
-    run_typed(shell, &mut Script::of_argument(text)).unwrap_or_else(|error| {
+    let mut script = Script::typed(text);
+    let stop = run_typed(shell, &mut script).unwrap_or_else(|error| {
         shell.show_error(&error, None);
         None
-    })
+    });
+    if let Some(statement) = script.interrupted() {
+        shell.edited = Some(statement + "\n");
+    }
+    stop
 }
 
 fn run_typed(shell: &mut Shell, script: &mut Script) -> Result<Option<Stop>, SqlError> {
-    while let Some(input) = script.next_input(shell.encoding)? {
+    while let Some(input) = script.next_input(shell.encoding, &shell.variables)? {
         if let Some(stop) = shell.input(input, script)? {
             return Ok(Some(stop));
         }
@@ -51,7 +56,7 @@ fn run_typed(shell: &mut Shell, script: &mut Script) -> Result<Option<Stop>, Sql
     Ok(None)
 }
 
-/// What `\e` has saved, if it is complete. An unfinished text is put at the prompt instead.
+/// What `\e` has saved, if it is complete. An unfinished statement is put at the prompt instead.
 fn edited(shell: &mut Shell, editor: &mut Reedline) -> Option<String> {
     let text = shell.edited.take()?;
     if !is_complete(&text) {

@@ -19,7 +19,7 @@ pub enum Token {
     Text,
     /// A number.
     Number,
-    /// `\g`, `\gx`, `\G`: a backslash and letters.
+    /// `\g`, `\gx`, `\G`: a backslash and letters; also `\!` and `\?`.
     Backslash,
     Semicolon,
     /// One character of anything else.
@@ -99,6 +99,7 @@ fn first(rest: &str) -> (Token, usize) {
         b'0'..=b'9' => (Token::Number, run(rest, |b| b.is_ascii_alphanumeric() || b == b'.' || b == b'_')),
         b';' => (Token::Semicolon, 1),
         b'\\' if next.is_ascii_alphabetic() => (Token::Backslash, 1 + run(&rest[1..], |b| b.is_ascii_alphabetic())),
+        b'\\' if matches!(next, b'!' | b'?') => (Token::Backslash, 2),
         first if is_word(first) => (Token::Word, run(rest, |b| is_word(b) || b.is_ascii_digit() || b == b'$')),
         _ => (Token::Symbol, 1),
     }

@@ -50,7 +50,7 @@ impl Shell {
         let name = script.name.clone();
         let place = |line| name.as_deref().map(|name| (name, line));
         loop {
-            let input = script.next_input(self.encoding).map_err(|error| {
+            let input = script.next_input(self.encoding, &self.variables).map_err(|error| {
                 self.show_error(&error, place(script.next_line()));
                 Stop::Failed(Exit::Failed)
             })?;
@@ -74,13 +74,12 @@ impl Shell {
         match input {
             Input::Meta { text, statement, .. } => {
                 if let Some(sql) = statement {
-                    self.last = self.variables.interpolate(&sql);
+                    self.last = sql;
                 }
                 meta::run(self, &text, script)
             }
             Input::Statement { sql, .. } if sql == ";" => Ok(None),
             Input::Statement { sql, vertical, .. } => {
-                let sql = self.variables.interpolate(&sql);
                 if !self.is_confirmed(&sql) {
                     return Ok(Some(Stop::Failed(Exit::Interrupted)));
                 }

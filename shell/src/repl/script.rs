@@ -2,7 +2,8 @@
 
 use super::foreign::dumped_by;
 use super::source::Source;
-use super::split::{cut, is_blank, is_meta, lead};
+use super::split::{Command, cut, is_blank, is_meta, lead};
+use super::variables::Variables;
 use crate::client::SqlError;
 use quorate::sql::types::Encoding;
 use std::path::Path;
@@ -12,7 +13,7 @@ use std::path::Path;
 pub enum Input {
     /// A statement.
     Statement {
-        /// Its text, with the semicolon.
+        /// Its text, with the semicolon and with the values of variables.
         sql: String,
         /// The line on which it begins, from 1.
         line: usize,
@@ -43,6 +44,11 @@ pub struct Script {
     source: Source,
     /// What was read and is not a complete statement yet.
     pending: String,
+    /// The start of a statement that a command has interrupted: its end in `pending`, and its text with the values that
+    /// variables had before the command.
+    head: Option<(usize, String)>,
+    /// Whether a person can go on typing after its end.
+    is_typed: bool,
     /// The line on which `pending` begins.
     line: usize,
     /// Lines of COPY data since `pending` last grew.
@@ -59,6 +65,8 @@ impl Script {
             dumped_by: None,
             source,
             pending: String::new(),
+            head: None,
+            is_typed: false,
             line: 1,
             data_lines: 0,
             ended: false,
@@ -75,20 +83,30 @@ impl Script {
         Script { is_standard_input: true, ..Script::new(Some("<stdin>".to_owned()), Source::standard_input()) }
     }
 
-    /// The text of an argument, or what was typed at the prompt.
+    /// The text of an argument.
     pub fn of_argument(text: &str) -> Script {
         Script::new(None, Source::of_text(text))
     }
 
+    /// The text that was typed at the prompt. A statement that it leaves interrupted does not run.
+    pub(super) fn typed(text: &str) -> Script {
+        Script { is_typed: true, ..Script::of_argument(text) }
+    }
+
+    /// The statement that a command has interrupted, as far as it was read.
+    pub(super) fn interrupted(self) -> Option<String> {
+        self.head.map(|(_, text)| text)
+    }
+
     /// The next thing to do; none at the end. The last statement needs no semicolon.
-    pub(super) fn next_input(&mut self, encoding: Encoding) -> Result<Option<Input>, SqlError> {
+    pub(super) fn next_input(&mut self, encoding: Encoding, variables: &Variables) -> Result<Option<Input>, SqlError> {
         let mut look = true;
         loop {
-            if let Some(input) = look.then(|| self.take()).flatten() {
+            if let Some(input) = look.then(|| self.take(variables)).flatten() {
                 return Ok(Some(input));
             }
             if self.ended {
-                return Ok(self.take_last());
+                return Ok(self.take_last(variables));
             }
             self.line += std::mem::take(&mut self.data_lines);
             let (line, fresh) = (self.source.text_line(encoding)?, is_blank(&self.pending));
@@ -122,42 +140,64 @@ impl Script {
         Ok(if is_end { Vec::new() } else { line })
     }
 
-    fn take(&mut self) -> Option<Input> {
+    fn take(&mut self, variables: &Variables) -> Option<Input> {
         let blank = lead(&self.pending);
         if is_meta(&self.pending[blank..]) {
             return Some(self.take_meta(blank, None));
         }
         let cut = cut(&self.pending)?;
-        let (used, sql) = (self.pending.len() - cut.rest.len(), cut.sql.to_owned());
-        if cut.is_taken {
-            return Some(self.take_meta(used, Some(sql)));
-        }
-        let input =
-            Input::Statement { sql, line: self.line + newlines(&self.pending[..blank]), vertical: cut.vertical };
-        self.advance(used);
-        Some(input)
+        let (used, end) = (self.pending.len() - cut.rest.len(), cut.skipped + cut.sql.len());
+        let (command, vertical) = (cut.command, cut.vertical);
+        let sql = self.statement(end, variables);
+        Some(match command {
+            Some(Command::Takes) => self.take_meta(used, Some(sql)),
+            Some(Command::Interrupts) => {
+                self.head = Some((end, sql));
+                let line = self.line + newlines(&self.pending[..used]);
+                let text: String = self.pending.drain(used..self.line_end(used)).collect();
+                Input::Meta { text: text.trim().to_owned(), line, statement: None }
+            }
+            None => {
+                let line = self.line + newlines(&self.pending[..blank]);
+                self.advance(used);
+                Input::Statement { sql, line, vertical }
+            }
+        })
+    }
+
+    /// The statement in `pending` up to `end`, with the values of variables.
+    fn statement(&mut self, end: usize, variables: &Variables) -> String {
+        let (start, head) = self.head.take().unwrap_or_else(|| (lead(&self.pending), String::new()));
+        head + &variables.interpolate(self.pending.get(start..end).unwrap_or_default())
     }
 
     fn take_meta(&mut self, start: usize, statement: Option<String>) -> Input {
         let line = self.line + newlines(&self.pending[..lead(&self.pending)]);
-        let end = self.pending[start..].find(['\n', '\r']).map_or(self.pending.len(), |at| start + at);
+        let end = self.line_end(start);
         let text = self.pending[start..end].trim().to_owned();
         self.advance(end);
         Input::Meta { text, line, statement }
     }
 
-    fn take_last(&mut self) -> Option<Input> {
+    fn take_last(&mut self, variables: &Variables) -> Option<Input> {
         if is_blank(&self.pending) {
             self.pending.clear();
             return None;
         }
-        if let Some(input) = self.take() {
+        if let Some(input) = self.take(variables) {
             return Some(input);
         }
-        let text = std::mem::take(&mut self.pending);
-        let (blank, sql) = text.split_at(lead(&text));
-        let line = self.line + newlines(blank);
-        Some(Input::Statement { sql: sql.trim_end().to_owned(), line, vertical: false })
+        if self.is_typed && self.head.is_some() {
+            return None;
+        }
+        let line = self.line + newlines(&self.pending[..lead(&self.pending)]);
+        let sql = self.statement(self.pending.trim_end().len(), variables);
+        self.pending.clear();
+        Some(Input::Statement { sql, line, vertical: false })
+    }
+
+    fn line_end(&self, start: usize) -> usize {
+        self.pending[start..].find(['\n', '\r']).map_or(self.pending.len(), |at| start + at)
     }
 
     fn advance(&mut self, bytes: usize) {
@@ -176,7 +216,11 @@ mod tests {
 
     fn inputs(text: &'static str) -> Vec<Input> {
         let mut script = Script::of_argument(text);
-        std::iter::from_fn(|| script.next_input(Encoding::Utf8).unwrap()).collect()
+        std::iter::from_fn(|| next(&mut script)).collect()
+    }
+
+    fn next(script: &mut Script) -> Option<Input> {
+        script.next_input(Encoding::Utf8, &Variables::default()).unwrap()
     }
 
     fn statement(sql: &str, line: usize) -> Input {
@@ -215,9 +259,9 @@ mod tests {
     fn copy_data_follow_their_statement() {
         let text = "copy t from stdin;\n1\ta;b\n\\N\tc\n\\.\nselect 1;";
         let mut script = Script::of_argument(text);
-        assert_eq!(script.next_input(Encoding::Utf8).unwrap(), Some(statement("copy t from stdin;", 1)));
+        assert_eq!(next(&mut script), Some(statement("copy t from stdin;", 1)));
         let lines = [(); 3].map(|()| String::from_utf8(script.copy_line(Encoding::Utf8).unwrap()).unwrap());
         assert_eq!(lines, ["1\ta;b\n", "\\N\tc\n", ""]);
-        assert_eq!(script.next_input(Encoding::Utf8).unwrap(), Some(statement("select 1;", 5)));
+        assert_eq!(next(&mut script), Some(statement("select 1;", 5)));
     }
 }

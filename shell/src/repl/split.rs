@@ -1,11 +1,11 @@
 //! Where a statement ends: at a semicolon, or at one of psql's `\g`, `\gx`, `\G` in its place, or before a command
-//! that takes the statement as its input.
+//! that takes the statement as its input. Any other backslash command only interrupts it.
 
 use super::lex::{Piece, Token, outermost, pieces};
 use super::safety::name;
 
 /// Commands that may follow an unfinished statement, and decide what becomes of it.
-const TAKE_STATEMENT: [&str; 6] = ["\\gexec", "\\gset", "\\watch", "\\e", "\\edit", "\\q"];
+const TAKE_STATEMENT: [&str; 7] = ["\\gexec", "\\gset", "\\watch", "\\e", "\\edit", "\\q", "\\quit"];
 
 /// The first statement of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,10 +16,19 @@ pub struct Cut<'a> {
     pub skipped: usize,
     /// Whether it ended with `\gx` or `\G`: one value per line, this once.
     pub vertical: bool,
-    /// Whether `rest` begins with a command that takes it, such as `\watch`.
-    pub is_taken: bool,
+    /// The command that `rest` begins with, if that is where it was cut.
+    pub command: Option<Command>,
     /// What follows it.
     pub rest: &'a str,
+}
+
+/// The effect of a backslash command on the unfinished statement before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Command {
+    /// The statement is its input, as for `\watch`.
+    Takes,
+    /// The statement goes on in the next line, as after `\echo`.
+    Interrupts,
 }
 
 /// The `BEGIN ATOMIC ... END` of a routine, whose semicolons end nothing.
@@ -50,9 +59,11 @@ pub fn cut(text: &str) -> Option<Cut<'_>> {
             Token::Space | Token::Comment => continue,
             Token::Semicolon if body.depth == 0 => piece.end,
             Token::Backslash if matches!(piece.text(text), "\\g" | "\\gx" | "\\G") && start.is_some() => piece.start,
-            Token::Backslash if TAKE_STATEMENT.contains(&piece.text(text)) && start.is_some() => {
+            Token::Backslash if start.is_some() => {
+                let takes = TAKE_STATEMENT.contains(&piece.text(text));
+                let command = Some(if takes { Command::Takes } else { Command::Interrupts });
                 let (skipped, (before, rest)) = (start?, text.split_at(piece.start));
-                return Some(Cut { sql: before[skipped..].trim_end(), skipped, vertical: false, is_taken: true, rest });
+                return Some(Cut { sql: before[skipped..].trim_end(), skipped, vertical: false, command, rest });
             }
             _ => {
                 start.get_or_insert(piece.start);
@@ -63,7 +74,7 @@ pub fn cut(text: &str) -> Option<Cut<'_>> {
         let skipped = start.unwrap_or(piece.start);
         let vertical = piece.token == Token::Backslash && piece.text(text) != "\\g";
         let rest = text.get(piece.end..).unwrap_or_default();
-        return Some(Cut { sql: text.get(skipped..end)?.trim_end(), skipped, vertical, is_taken: false, rest });
+        return Some(Cut { sql: text.get(skipped..end)?.trim_end(), skipped, vertical, command: None, rest });
     }
     None
 }
@@ -90,10 +101,16 @@ pub fn is_meta(text: &str) -> bool {
 /// Whether the text ends after a complete statement or command, so that Enter runs it.
 pub fn is_complete(text: &str) -> bool {
     let mut rest = text;
+    let mut joined;
     loop {
         rest = &rest[lead(rest)..];
         rest = match cut(rest) {
             _ if is_meta(rest) => rest.split_once(['\n', '\r']).map_or("", |(_, after)| after),
+            Some(cut) if cut.command == Some(Command::Interrupts) => {
+                let Some((_, after)) = cut.rest.split_once(['\n', '\r']) else { return true };
+                joined = format!("{}\n{after}", cut.sql);
+                joined.as_str()
+            }
             Some(cut) if is_copy_in(cut.sql) => cut.rest.split_once("\n\\.").map_or(cut.rest, |(_, after)| after),
             Some(cut) => cut.rest,
             None => return rest.is_empty(),
@@ -179,6 +196,8 @@ mod tests {
         assert!(is_complete("select 1 \\watch 1") && is_complete("select 1; \\dt") && is_complete("Exit"));
         assert!(is_complete("copy t from stdin;\nit's\n\\.\nselect 1;"));
         assert!(!is_complete("\\set a 1\ndelete from t") && !is_complete("select\nhelp"));
+        assert!(is_complete("select 1\n\\echo it's") && is_complete("select 1\n\\echo it's\n;"));
+        assert!(!is_complete("delete from t\n\\echo a;\nwhere"));
         assert!(!is_complete("select 1"));
         assert!(!is_complete("select 1; select"));
         assert!(!is_complete("select 1; /* not"));
