@@ -174,6 +174,16 @@ fn the_demo_survives_a_killed_node() {
 }
 
 #[test]
+fn the_shell_of_the_demo_outlives_its_node_but_its_transaction_does_not() {
+    let directory = tempfile::tempdir().unwrap();
+    let script = "create table t as select 41 as a;\n\\demo kill 1\ntable t;\n\\demo start 1\n\\c\n\
+                  begin;\n\\demo kill 1\n\\demo start 1\ndelete from t;\n";
+    let ran = pipe(["demo", "--format", "raw", "--dir", directory.path().to_str().unwrap()], script);
+    assert!(ran.out.contains("\n41\n") && ran.out.matches("node 1 is back").count() == 2, "{ran:?}");
+    assert!(ran.err.contains("<stdin>:9: ERROR:  08006: the node of this session has gone"), "{ran:?}");
+}
+
+#[test]
 fn copy_and_dumps_work_over_the_wire() {
     let directory = tempfile::tempdir().unwrap();
     let mut server = Server::start(directory.path(), None);

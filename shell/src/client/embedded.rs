@@ -37,10 +37,7 @@ impl LocalConnector {
 #[async_trait]
 impl Connector for LocalConnector {
     async fn connect(&self, database: Option<&str>) -> Result<Box<dyn Connection>, SqlError> {
-        let gateway =
-            self.source.gateway().ok_or_else(|| SqlError::connection("no node of this process is running"))?;
-        let embedded = Embedded::start(gateway, database.unwrap_or(DATABASE)).await;
-        embedded.map(|session| Box::new(session) as Box<dyn Connection>).map_err(|error| SqlError::of_session(&error))
+        Embedded::connect(self.source.gateway().ok_or_else(SqlError::no_node)?, database).await
     }
 
     fn describe(&self) -> String {
@@ -65,6 +62,15 @@ impl Embedded {
         let mut session = Session::new(gateway, params);
         session.start().await?;
         Ok(Embedded { session, copy: None, database: database.to_owned(), closed: false })
+    }
+
+    /// The same as a [`Connector`] returns it.
+    pub(crate) async fn connect(
+        gateway: Arc<Gateway>,
+        database: Option<&str>,
+    ) -> Result<Box<dyn Connection>, SqlError> {
+        let embedded = Embedded::start(gateway, database.unwrap_or(DATABASE)).await;
+        Ok(Box::new(embedded.map_err(|error| SqlError::of_session(&error))?))
     }
 
     fn flow(&mut self, result: Result<Option<CopyIn>, Error>, failed: Option<io::Error>) -> Result<Flow, SqlError> {

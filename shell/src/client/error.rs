@@ -53,6 +53,10 @@ impl SqlError {
         }
     }
 
+    pub(crate) fn no_node() -> SqlError {
+        SqlError::connection("no node of this process is running")
+    }
+
     /// Something the shell itself cannot do.
     pub fn usage(message: impl Into<String>) -> SqlError {
         let mut error = SqlError::connection(message);

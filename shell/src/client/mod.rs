@@ -6,7 +6,8 @@
 //!                     └─ Wire       messages of the PostgreSQL protocol
 //! ```
 //! Both hand over values as text, the way the server writes them, together with the type of each column. Statements
-//! come one at a time; results go to a [`Receive`] while they arrive, so that nothing has to be held.
+//! come one at a time; results go to a [`Receive`] while they arrive, so that nothing has to be held. `revocable` ends a session in
+//! this process when its node goes.
 //!
 //! Invariant: after an error of a statement the connection can be used, unless [`Connection::is_closed`].
 //! Invariant: `rows` of one result never follow `complete` of it.
@@ -19,6 +20,7 @@ mod error;
 mod login;
 mod place;
 mod remote;
+mod revocable;
 mod tls;
 mod wire;
 mod wire_io;
@@ -30,6 +32,7 @@ pub use embedded::{Embedded, GatewaySource, LocalConnector};
 pub use error::{ErrorKind, SqlError};
 pub use place::{NodeFile, Place};
 pub use remote::RemoteConnector;
+pub(crate) use revocable::Sessions;
 pub use wire::Wire;
 
 use async_trait::async_trait;

@@ -5,7 +5,7 @@ use super::playground::Playground;
 use super::sql::{converse, run_scripts};
 use super::web::USUAL_PORT;
 use super::{Context, runtime};
-use crate::client::{LocalConnector, SqlError};
+use crate::client::SqlError;
 use crate::exit::{Exit, Failure};
 use crate::render::Format;
 use crate::repl::{DemoControl, Options, Shell, Told};
@@ -75,10 +75,9 @@ pub fn run(context: &Context, args: DemoArgs) -> Result<(), Failure> {
     if interactive && !context.global.quiet {
         greet(&cluster, &args, key);
     }
-    let connector = Arc::new(LocalConnector::new(cluster.clone()));
     let options =
         Options { format: args.format, keep_going: false, quiet: context.global.quiet, setup: Vec::new(), interactive };
-    let shell = Shell::connect(runtime.handle().clone(), connector, options, context.terminal);
+    let shell = Shell::connect(runtime.handle().clone(), cluster.clone(), options, context.terminal);
     let done = shell.map_err(Failure::from).and_then(|shell| {
         let mut shell = shell.with_demo(control.clone());
         let done = talk(&mut shell, &args, interactive);

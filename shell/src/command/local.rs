@@ -6,7 +6,8 @@
 //! ```
 //! The first node of a cluster makes tokens, with which the others join, as nodes on other machines would.
 
-use crate::client::{Address, GatewaySource, Place};
+use crate::client::{Address, Connection, Connector, Embedded, GatewaySource, Place, Sessions, SqlError};
+use async_trait::async_trait;
 use quorate::error::Result;
 use quorate::node::{MemoryStorage, Network, Node, NodeOptions, Storage};
 use quorate::server::{Listener, ServerOptions};
@@ -90,6 +91,8 @@ struct Slot {
 struct Running {
     node: Node,
     listener: Option<Listener>,
+    /// Those of the shell.
+    sessions: Arc<Sessions>,
 }
 
 /// What is known of one node.
@@ -164,7 +167,7 @@ impl Cluster {
         let mut slots = self.slots();
         slots[at].address = node.node_address().unwrap_or(address);
         slots[at].id = Some(node.id());
-        slots[at].running = Some(Running { node: node.clone(), listener });
+        slots[at].running = Some(Running { node: node.clone(), listener, sessions: Arc::default() });
         Ok(node)
     }
 
@@ -251,6 +254,7 @@ impl Cluster {
         if let Some(listener) = running.listener {
             listener.shutdown(GRACE).await;
         }
+        running.sessions.revoke().await;
         running.node.shutdown().await?;
         Ok(true)
     }
@@ -260,6 +264,7 @@ impl Cluster {
         let Some(running) = self.take(number) else { return false };
         drop(running.listener);
         running.node.kill().await;
+        running.sessions.revoke().await;
         if let Storage::Held(memory) = &self.slots()[number - 1].storage {
             memory.crash();
         }
@@ -281,12 +286,16 @@ impl Cluster {
     }
 }
 
-impl GatewaySource for Cluster {
-    fn gateway(&self) -> Option<Arc<Gateway>> {
-        let slots = self.slots();
-        let at = slots.iter().position(|slot| slot.running.is_some())?;
+#[async_trait]
+impl Connector for Cluster {
+    async fn connect(&self, database: Option<&str>) -> Result<Box<dyn Connection>, SqlError> {
+        let first = self.slots().iter().enumerate().find_map(|(at, slot)| {
+            slot.running.as_ref().map(|running| (at, running.node.gateway(), running.sessions.clone()))
+        });
+        let (at, gateway, sessions) = first.ok_or_else(SqlError::no_node)?;
         self.current.store(at, Ordering::Relaxed);
-        slots[at].running.as_ref().map(|running| running.node.gateway())
+        let connection = Embedded::connect(gateway, database).await?;
+        Ok(sessions.adopt(connection).await)
     }
 
     fn describe(&self) -> String {

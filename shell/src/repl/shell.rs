@@ -79,7 +79,7 @@ pub struct Shell {
     pub(super) encoding: Encoding,
     /// Whether statements are being read from standard input.
     pub(super) script_is_piped: bool,
-    /// What `\e` has saved, on its way to the prompt.
+    /// What `\e` has saved, or a statement that a command has interrupted, on its way to the prompt.
     pub(super) edited: Option<String>,
     /// The key of pg_dump's `\restrict`, while meta-commands are refused.
     pub(super) restricted: Option<String>,
@@ -170,7 +170,7 @@ impl Shell {
             self.connection = None;
             let database = self.database.clone();
             self.reconnect(Some(&database))?;
-            if self.options.interactive {
+            if self.options.interactive || !self.options.quiet {
                 self.tell("The connection was lost; this is a new one. What was not committed is gone.");
             }
         }
