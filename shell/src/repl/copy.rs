@@ -78,7 +78,7 @@ impl<'a> CopyData<'a> {
             };
             self.ended = line.is_empty();
             self.lines += usize::from(!self.ended);
-            match self.tidy.as_mut().filter(|_| !line.is_empty()) {
+            match self.tidy.as_mut() {
                 Some(tidy) => tidy.line(&line, &mut piece)?,
                 None => piece.extend_from_slice(&line),
             }

@@ -102,7 +102,10 @@ fn import_finds_delimiter_and_header() {
     let ran =
         with_files(&files, &format!("{load}\ntable t order by n; select id, \"x\"\");\", to_regclass('v') from u"));
     assert_eq!(ran.out, "a,b|1\nc;d|2\ne|3\n4|f|\n", "{ran:?}");
-    assert!(ran.err.contains("has no column \"count\"") && ran.err.contains("COPY v, line 4: \"3\""), "{ran:?}");
+    assert!(
+        ran.err.contains("has no column \"count\"") && ran.err.contains("line 4 has 1 field instead of 2"),
+        "{ran:?}"
+    );
 }
 
 #[test]
@@ -122,6 +125,89 @@ fn import_neither_joins_rows_nor_guesses_in_silence() {
         with_files(&files, "create table d (d date);\n.import 2 d\n.import --dates dmy 2 d\ntable d; show datestyle");
     assert_eq!(ran.out, "2024-03-04\nISO, MDY\n", "{ran:?}");
     assert!(ran.err.contains("line 2: \"04.03.2024\" would be read month first"), "{ran:?}");
+}
+
+/// The rows and the messages of an import of one file into `s`, `m` or a new table.
+fn imported(file: &str, args: &str) -> (String, String) {
+    let table = args.rsplit(' ').next().unwrap();
+    let create =
+        "create table s (id serial, name text, score numeric, day date); create table m (model text, mpg real);";
+    let ran = with_files(&[file], &format!("{create}\n.import {args}\n.mode jsonl\ntable {table} order by 1"));
+    (ran.out.replace('"', ""), ran.err)
+}
+
+/// Asserts the rows, in JSON without its quotes, and a part of the first message.
+#[track_caller]
+fn assert_imports(file: &str, args: &str, rows: &[&str], message: &str) {
+    let (out, err) = imported(file, args);
+    assert_eq!(Vec::from_iter(out.lines().map(|row| row.trim_matches(['{', '}']))), rows, "{err}");
+    assert!(err.lines().next().unwrap_or_default().contains(message) && err.is_empty() == message.is_empty(), "{err}");
+}
+
+#[test]
+fn import_takes_the_names_of_rows_from_pandas_and_r() {
+    let pandas = ",name,score\n0,NA,1.5\n1,Bob,\n";
+    assert_imports(pandas, "0 new", &["column1:0,name:NA,score:1.5", "column1:1,name:Bob,score:null"], "");
+    let rows = ["id:1,name:NA,score:1.5,day:null", "id:2,name:Bob,score:null,day:null"];
+    assert_imports(pandas, "0 s", &rows, "field 1 has no name in the header, and was left out");
+    assert_imports("\"\",\"mpg\"\n\"Fiat\",32.5\n", "0 m", &["model:Fiat,mpg:32.5"], "loaded into column \"model\"");
+    assert_imports("a,,b\n1,2,3\n", "0 new", &[], "field 2 of the header has no name");
+    assert_imports("\"a\"\t\"b\"\n\"1\"\t2\t3\n", "0 new", &[], "line 2 has 3 fields instead of 2");
+}
+
+#[test]
+fn import_knows_missing_values() {
+    let r = "\"\",\"a\",\"b\"\n\"1\",\"NA\",NA\n";
+    assert_imports(r, "0 new", &["column1:1,a:NA,b:null"], "line 2: NA was read as NULL");
+    assert_imports(r, "--null '' 0 new", &["column1:1,a:NA,b:NA"], "");
+    assert_imports("\"a\",\"b\"\n\"x\",NA\n", "0 new", &["a:x,b:NA"], "line 2: NA was kept as text");
+    assert_imports("model,mpg\nNA,NA\n", "0 m", &["model:NA,mpg:null"], "line 2: NA was read as NULL");
+    assert_imports("model,mpg\nn/a,n/a\n", "--null n/a 0 m", &["model:null,mpg:null"], "");
+    assert!(imported("model,mpg\na,n/a\n", "0 m").1.contains("name it with --null"));
+    assert!(imported("Report,\nmodel,mpg\n", "0 m").1.contains("If a title stands above the header"));
+    assert_imports(
+        "name,score,day\n\"\",\"\",\"\"\n",
+        "0 s",
+        &["id:1,name:,score:null,day:null"],
+        "line 2: a row without",
+    );
+}
+
+#[test]
+fn import_takes_a_decimal_comma_where_it_is_clear() {
+    assert_imports("model;mpg\na;1,250\n1,5;-0,5\n", "0 m", &["model:1,5,mpg:-0.5", "model:a,mpg:1.25"], "");
+    assert_imports("model,mpg\na,\"1,250\"\n", "0 m", &[], "line 2: the comma in \"1,250\" may be");
+    assert_imports("a;1,250\n", "--decimal-comma 0 m", &["model:a,mpg:1.25"], "");
+    assert_imports("a;1.250\n", "--decimal-comma 0 m", &[], "line 1: \"1.250\" has a point");
+    assert_imports("model;mpg\na;1.250\nb;2,5\n", "0 m", &[], "\"1.250\" in line 2 has a point, but \"2,5\" in line 3");
+    assert_imports("model;mpg\na;1.250,5\n", "0 m", &[], "line 2: \"1.250,5\" has separators of thousands");
+}
+
+#[test]
+fn import_takes_a_delimiter_at_the_end_of_every_row() {
+    for file in ["model;mpg;\na;1;\n", "model;mpg\na;1;\n", "model;mpg;;\na;1\n", "a;1;\n"] {
+        assert_imports(file, "0 m", &["model:a,mpg:1"], "");
+    }
+    assert_imports("a,b,\n1,,\n", "0 new", &["a:1,b:null"], "");
+    assert_imports("a,b\n1,2\nSmith, Ann,\n", "0 new", &[], "line 3 has 3 fields instead of 2");
+    assert_imports("Report,,\na,b,c\n", "0 new", &[], "line 2 has 3 fields instead of 1");
+}
+
+#[test]
+fn import_joins_no_rows_of_a_file_with_tabs() {
+    let file = "id\ttitle\n1\t\"Heroes\" live\n2\t\"Unfinished\n3\tplain\n4\tsingle 7\"\n";
+    assert_imports(file, "0 new", &[], "line 3: the quote in field 2 would join the lines up to 5");
+    let rows = [r"id:1,title:\Heroes\ live", r"id:2,title:\Unfinished", "id:3,title:plain", r"id:4,title:single 7\"];
+    assert_imports(file, "--quotes off 0 new", &rows, "");
+    assert_imports(file, "--quotes on 0 new", &[rows[0], r"id:2,title:Unfinished\n3\tplain\n4\tsingle 7"], "");
+    assert_imports("a\tb\n1\t\"x\ny\"\n", "0 new", &[r"a:1,b:x\ny"], "");
+    assert_imports(
+        "a\tb\n1\t\"Heroes\"\n",
+        "0 new",
+        &["a:1,b:Heroes"],
+        "line 2: the quotes around field 2 were removed",
+    );
+    assert_imports("a\t\"b\n1\t2\n", "0 new", &[], "line 1 has a quote that is never closed");
 }
 
 #[test]

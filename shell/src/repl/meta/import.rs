@@ -1,46 +1,52 @@
 //! `.import`: a CSV file into a table, with delimiter and header taken from its first line.
 //!
-//! ```text
-//!   the table      the first line
-//!   is new         names its columns, all of type text
-//!   exists         is a header if each field names a column, in any order; a row if none does, with a warning if it
-//!                  looks like names; else an error
-//! ```
 //! Invariant: the table and its rows come in one transaction.
 
+use super::header::{Column, default_name, is_like_names, named_columns, new_columns, unnamed, without_trailing};
 use super::literal;
 use super::words::{path, table_name, unquoted};
 use crate::client::{Row, SqlError};
 use crate::render::harmless;
 use crate::repl::copy::{CopyData, Origin};
-use crate::repl::csv::{CHOOSE_ORDER, Tidy};
+use crate::repl::csv::{Kind, Layout, Record, SKIP_TITLE, Spelling, Tidy, Writer};
 use crate::repl::qualified;
 use crate::repl::shell::Shell;
 use crate::repl::source::{Source, with_encoding_hint};
 use quorate::sql::catalog::quote_ident;
-use quorate::sql::exec::copy::{Layout, split_csv};
 use quorate::sql::types::Encoding;
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
 /// A first line with an open quote is read up to this size.
 const LONGEST_FIRST: usize = 1 << 20;
-const SKIP_TITLE: &str = "If a title stands above the header, pass over it with --skip LINES.";
+const OPTIONS: &str = "The options are --skip LINES, --delimiter CHARACTER, --quotes on|off, --null TEXT, --decimal-comma and --dates dmy|mdy|ymd.";
 const SKIP_HEADER: &str =
     "If the first line is a header, load by position with --skip 1; if it is a row, say --skip 0.";
+const NAME_FIELD: &str =
+    "pandas and R write the names of rows there. Name the field in the file, or load by position with --skip 1.";
 
 #[derive(Default)]
 struct Options {
-    /// Lines before the first; if it is given, a line that is only partly a header is a row.
+    /// Lines before the first.
     skip: Option<usize>,
     delimiter: Option<u8>,
+    /// Whether quotes enclose values.
+    quotes: Option<bool>,
+    /// The word for a missing value.
+    null: Option<String>,
+    decimal_comma: bool,
     /// The order of day, month and year, as `DateStyle` names it.
     dates: Option<&'static str>,
 }
 
-/// `.import [--csv] [--skip N] [--delimiter C] [--dates ORDER] FILE TABLE`
+impl Options {
+    fn record(&self, delimiter: u8) -> Record {
+        Record::new(delimiter, self.quotes != Some(false))
+    }
+}
+
+/// `.import [OPTIONS] FILE TABLE`
 pub(super) fn run(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
-    let hint = "The options are --skip LINES, --delimiter CHARACTER and --dates dmy, mdy or ymd.";
-    let (mut options, [file, table]) = parse(args).ok_or_else(|| super::unknown(".import").with_hint(hint))?;
+    let (mut options, [file, table]) = parse(args).ok_or_else(|| super::unknown(".import").with_hint(OPTIONS))?;
     let (table, source) = (table_name(table)?, Source::open(&path(file))?);
     let style = shell.rows("SHOW DateStyle")?.rows.into_iter().flatten().flatten().next().unwrap_or_default();
     let Some(order) = options.dates else { return load(shell, source, &table, &mut options, style.contains("MDY")) };
@@ -60,43 +66,61 @@ fn load(
     doubts_dates: bool,
 ) -> Result<(), SqlError> {
     let (first, skipped) = first_line(&mut source, options, shell.encoding)?;
-    let (columns, with_dates) = columns_of(shell, table)?;
-    let (delimiter, fields) = fields_of(&first, options.delimiter, columns.len())?;
-    let header = if columns.is_empty() { Some(new_columns(&fields)?) } else { header(&fields, &columns, options)? };
-    let may_be_header = header.is_none() && options.skip.is_none() && fields.iter().all(|field| is_like_a_name(field));
+    let columns = columns_of(shell, table)?;
+    let (delimiter, fields) = fields_of(&first, skipped + 1, options, columns.len())?;
+    let header = if columns.is_empty() {
+        Some(new_columns(&fields)?.into_iter().map(Some).collect())
+    } else {
+        named_columns(&fields, &columns, options.skip)?
+    };
+    let has_header = header.is_some();
+    let may_be_header = !has_header && options.skip.is_none() && is_like_names(&fields, columns.len());
+    let targets: Vec<Option<Column>> = header.unwrap_or_else(|| columns.iter().cloned().map(Some).collect());
 
-    let loaded = header.as_ref().unwrap_or(&columns);
-    let names: Vec<String> = loaded.iter().map(|name| quote_ident(name)).collect();
+    let names: Vec<String> = targets.iter().flatten().map(|column| quote_ident(&column.name)).collect();
     let create = columns.is_empty().then(|| format!("CREATE TABLE {table} ({} text);\n", names.join(" text, ")));
-    let sql = format!(
-        "{}COPY {table} ({}) FROM STDIN (FORMAT csv, HEADER {}, DELIMITER {})",
-        create.as_deref().unwrap_or_default(),
-        names.join(", "),
-        header.is_some(),
-        literal(&char::from(delimiter).to_string()),
+    let sql =
+        format!("{}COPY {table} ({}) FROM STDIN (FORMAT csv)", create.as_deref().unwrap_or_default(), names.join(", "));
+    let kinds = targets.iter().map(|column| column.as_ref().map(|column| column.kind)).collect();
+    let writer = match first.as_bytes() {
+        [b'"', b'"', next, ..] if has_header && *next == delimiter => Writer::R,
+        [b'"', ..] if has_header => Writer::Quoting,
+        _ => Writer::Unknown,
+    };
+    let mut tidy = Tidy::new(
+        Layout { delimiter, quotes: options.quotes, skipped, has_header, fields: kinds },
+        Spelling { writer, null: options.null.take(), decimal_comma: options.decimal_comma, doubts_dates },
     );
-    let dates = (0..loaded.len()).filter(|at| doubts_dates && with_dates.contains(&loaded[*at])).collect();
-    let mut tidy = Tidy::new(delimiter).loading(names.len(), dates, skipped);
     let done =
         shell.statement(&sql, false, CopyData::new(Origin::File(source)).starting_with(first).through(&mut tidy));
     done.map_err(|error| explained(error, &tidy, may_be_header))?;
-    if let Some(create) = create.filter(|_| !shell.options.quiet) {
-        shell.tell(&format!("NOTICE:  the table is new: {}", harmless(create.trim_end())));
+
+    match create {
+        Some(create) if !shell.options.quiet => {
+            shell.tell(&format!("NOTICE:  the table is new: {}", harmless(create.trim_end())));
+        }
+        None if has_header => warn_of_unnamed(shell, &targets[..unnamed(&fields)]),
+        _ => {}
     }
     if may_be_header {
         let message =
             format!("the first line names no column of the table, and was loaded as a row: {}", fields.join(", "));
         shell.warn(message, SKIP_HEADER);
     }
-    if let Some((line, date)) = tidy.unclear_date {
-        shell.warn(format!("line {line}: \"{date}\" was read month first"), CHOOSE_ORDER);
-    }
+    tidy.warnings.0.into_iter().for_each(|(message, hint)| shell.warn(message, hint));
     Ok(())
 }
 
-/// Whether a field could be the name of a column in some other table or language.
-fn is_like_a_name(field: &str) -> bool {
-    field.starts_with(|c: char| c.is_alphabetic() || c == '_') && !field.contains('@')
+/// Tells where the fields without a name have gone, unless an earlier import has made a column for them.
+fn warn_of_unnamed(shell: &mut Shell, targets: &[Option<Column>]) {
+    for (at, target) in targets.iter().enumerate() {
+        let fate = match target {
+            Some(column) if column.name == default_name(at) => continue,
+            Some(column) => format!("loaded into column \"{}\"", column.name),
+            None => "left out".to_owned(),
+        };
+        shell.warn(format!("field {} has no name in the header, and was {fate}", at + 1), NAME_FIELD);
+    }
 }
 
 fn parse<'a>(args: &[&'a str]) -> Option<(Options, [&'a str; 2])> {
@@ -106,6 +130,15 @@ fn parse<'a>(args: &[&'a str]) -> Option<(Options, [&'a str; 2])> {
             // sqlite3 needs it; here CSV is the only format.
             "--csv" => {}
             "--skip" => options.skip = Some(args.next()?.parse().ok()?),
+            "--quotes" => {
+                options.quotes = Some(match *args.next()? {
+                    "on" => true,
+                    "off" => false,
+                    _ => return None,
+                });
+            }
+            "--null" => options.null = Some(unquoted(args.next()?).to_owned()),
+            "--decimal-comma" => options.decimal_comma = true,
             "--dates" => {
                 let order = args.next()?;
                 options.dates =
@@ -135,12 +168,12 @@ fn first_line(source: &mut Source, options: &mut Options, encoding: Encoding) ->
         }
         skipped += 1;
     };
-    let mut readings: Vec<Tidy> =
-        options.delimiter.map_or(DELIMITERS.to_vec(), |given| vec![given]).into_iter().map(Tidy::new).collect();
+    let delimiters = options.delimiter.map_or(DELIMITERS.to_vec(), |given| vec![given]);
+    let mut readings: Vec<Record> = delimiters.into_iter().map(|delimiter| options.record(delimiter)).collect();
     let mut last = first.clone();
     loop {
         // The line goes on while a quote lacks its partner, and some delimiter puts that quote at the start of a field.
-        readings.retain_mut(|tidy| tidy.line(last.as_bytes(), &mut Vec::new()).is_ok() && tidy.is_open());
+        readings.retain_mut(|record| record.read(last.as_bytes(), skipped + 1).is_ok() && record.is_open());
         let is_paired = first.matches('"').count().is_multiple_of(2);
         if is_paired || readings.is_empty() || first.len() >= LONGEST_FIRST || source.ahead().is_empty() {
             return Ok((first, skipped));
@@ -150,70 +183,63 @@ fn first_line(source: &mut Source, options: &mut Options, encoding: Encoding) ->
     }
 }
 
-/// The columns of a table that take values, and those of them that hold dates; none if it does not exist.
-fn columns_of(shell: &mut Shell, table: &str) -> Result<(Vec<String>, Vec<String>), SqlError> {
+/// The columns of a table that take values; none if it does not exist.
+fn columns_of(shell: &mut Shell, table: &str) -> Result<Vec<Column>, SqlError> {
     let sql = format!(
-        "SELECT attname, atttypid IN ('date'::regtype, 'timestamp'::regtype, 'timestamptz'::regtype) \
-         FROM pg_catalog.pg_attribute WHERE attrelid = to_regclass({}) AND attnum > 0 AND NOT attisdropped \
-         AND attgenerated = '' ORDER BY attnum",
+        "SELECT attname, format_type(coalesce(nullif(typbasetype, 0), atttypid), NULL), atthasdef OR attidentity <> '' \
+         FROM pg_attribute JOIN pg_type t ON t.oid = atttypid \
+         WHERE attrelid = to_regclass({}) AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum",
         literal(table)
     );
-    let rows = shell.rows(&qualified(&sql))?.rows;
-    let name = |row: &Row| row.first().cloned().flatten();
-    let has_dates = |row: &&Row| row.get(1).is_some_and(|has| has.as_deref() == Some("t"));
-    Ok((rows.iter().filter_map(name).collect(), rows.iter().filter(has_dates).filter_map(name).collect()))
+    let column = |row: Row| {
+        let [name, ty, has_default] = <[Option<String>; 3]>::try_from(row).ok()?;
+        Some(Column { name: name?, kind: kind_of(&ty?), has_default: has_default? == "t" })
+    };
+    Ok(shell.rows(&qualified(&sql))?.rows.into_iter().filter_map(column).collect())
+}
+
+fn kind_of(ty: &str) -> Kind {
+    match ty {
+        "numeric" | "real" | "double precision" => Kind::Fraction,
+        "date" | "timestamp without time zone" | "timestamp with time zone" => Kind::Date,
+        "smallint" | "integer" | "bigint" | "boolean" | "uuid" | "interval" => Kind::Scalar,
+        "time without time zone" | "time with time zone" => Kind::Scalar,
+        _ => Kind::Text,
+    }
 }
 
 /// The delimiter and the fields of the first line. Of several delimiters that occur, the one that gives `columns` fields counts.
-fn fields_of(line: &str, given: Option<u8>, columns: usize) -> Result<(u8, Vec<String>), SqlError> {
+fn fields_of(line: &str, number: usize, options: &Options, columns: usize) -> Result<(u8, Vec<String>), SqlError> {
     let split = |delimiter: u8| -> Result<(u8, Vec<String>), SqlError> {
-        let mut tidied = Vec::new();
-        Tidy::new(delimiter).line(line.trim_end_matches(['\r', '\n']).as_bytes(), &mut tidied)?;
-        let fields = split_csv(&tidied, &Layout { delimiter, ..Layout::csv() });
-        let fields = fields.map_err(|error| SqlError::usage(format!("{} in the first line", error.message())))?;
-        Ok((delimiter, fields.into_iter().map(|field| field.unwrap_or_default().trim().to_owned()).collect::<Vec<_>>()))
+        let mut record = options.record(delimiter);
+        record.read(line.as_bytes(), number)?;
+        record.expect_closed()?;
+        // Another delimiter has taken the quote for an opening one, and has read on.
+        if record.fields().any(|field| !field.is_quoted && field.text.iter().any(|byte| b"\r\n".contains(byte))) {
+            let error = SqlError::usage(format!("line {number} has a quote that is never closed"));
+            return Err(error.with_hint("If quotes are plain characters in this file, say --quotes off."));
+        }
+        Ok((delimiter, record.fields().map(|field| String::from_utf8_lossy(field.text).trim().to_owned()).collect()))
     };
+    let usual = if options.decimal_comma { b';' } else { b',' };
     let mut found: Vec<_> = DELIMITERS.into_iter().flat_map(split).collect();
     found.retain(|(_, fields)| fields.len() > 1);
     // A delimiter within quotes leaves them in the fields that it cuts.
     let quotes = |fields: &[String]| fields.iter().map(|field| field.matches('"').count()).sum::<usize>();
     let fewest = found.iter().map(|(_, fields)| quotes(fields)).min();
     found.retain(|(_, fields)| Some(quotes(fields)) == fewest);
-    if given.is_some() || found.is_empty() || columns == 1 {
-        return split(given.unwrap_or(b','));
+    if options.delimiter.is_some() || found.is_empty() || columns == 1 {
+        return split(options.delimiter.unwrap_or(usual));
+    }
+    if found.len() > 1 && options.decimal_comma {
+        found.retain(|(delimiter, _)| *delimiter != b',');
     }
     if found.len() > 1 {
-        found.retain(|(_, fields)| fields.len() == columns);
+        found.retain(|(_, fields)| fields.len() == columns || without_trailing(fields).len() == columns);
     }
     let unclear =
         || SqlError::usage("the first line has several possible delimiters").with_hint("Choose one: --delimiter ';'");
     found.pop().filter(|_| found.is_empty()).ok_or_else(unclear)
-}
-
-/// Names for a new table, in lower case as SQL would fold them.
-fn new_columns(fields: &[String]) -> Result<Vec<String>, SqlError> {
-    match fields.iter().position(String::is_empty) {
-        Some(at) => Err(SqlError::usage(format!("field {} of the header has no name", at + 1)).with_hint(SKIP_TITLE)),
-        None => Ok(fields.iter().map(|name| name.to_ascii_lowercase()).collect()),
-    }
-}
-
-/// The columns that the fields name, if they are a header.
-fn header(fields: &[String], columns: &[String], options: &Options) -> Result<Option<Vec<String>>, SqlError> {
-    let plain = |name: &str| name.to_lowercase().replace([' ', '_', '-'], "");
-    let column = |field: &String| {
-        let exact = columns.iter().find(|column| *column == field);
-        exact.or_else(|| columns.iter().find(|column| plain(column) == plain(field))).cloned()
-    };
-    let named: Vec<Option<String>> = fields.iter().map(column).collect();
-    match named.iter().position(Option::is_none) {
-        Some(at) if options.skip.is_none() && named.iter().any(Option::is_some) => {
-            let message = format!("the first line looks like a header, but the table has no column \"{}\"", fields[at]);
-            Err(SqlError::usage(message)
-                .with_hint("To load by position, use --skip 1; if the line is a row, --skip 0."))
-        }
-        _ => Ok(named.into_iter().collect()),
-    }
 }
 
 /// The error of the COPY with the line of the file, and with hints that name this command's options.
@@ -226,8 +252,15 @@ fn explained(mut error: SqlError, tidy: &Tidy, may_be_header: bool) -> SqlError 
     if line == 1 && may_be_header {
         error.hint.get_or_insert_with(|| SKIP_HEADER.to_owned());
     }
-    if line <= 3 && error.sqlstate.as_deref() == Some("22P04") {
-        error.hint.get_or_insert_with(|| SKIP_TITLE.to_owned());
+    let blamed = rest.strip_prefix(", column ").and_then(|rest| rest.split_once(": "));
+    if let Some((column, value)) = blamed.filter(|_| matches!(error.sqlstate.as_deref(), Some("22P02" | "22007"))) {
+        if unquoted(value).eq_ignore_ascii_case(column) {
+            error.hint.get_or_insert_with(|| SKIP_TITLE.to_owned());
+        } else if !value.contains(char::is_numeric) {
+            error
+                .hint
+                .get_or_insert_with(|| "If this word stands for a missing value, name it with --null.".to_owned());
+        }
     }
     with_encoding_hint(error)
 }

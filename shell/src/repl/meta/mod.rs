@@ -5,7 +5,7 @@
 //! | `describe`, `relation` | `\d` and its relatives |
 //! | `display`, `set` | `\x`, `\pset`, `\o`, `\encoding`; `\set`, `\unset` |
 //! | `last` | `\g`, `\gexec`, `\gset`, `\watch` |
-//! | `copy`, `import` | `\copy`; `.import` |
+//! | `copy`, `import`, `header` | `\copy`; `.import` |
 //! | `dump`, `definitions` | `.dump`, `.schema` |
 //! | `help`, `syntax`, `codes` | `\?`, `\h`, `\err` |
 //! | `words` | the arguments of all of them |
@@ -17,6 +17,7 @@ mod dependencies;
 mod describe;
 mod display;
 mod dump;
+mod header;
 mod help;
 mod import;
 mod last;
@@ -73,7 +74,7 @@ pub(super) const COMMANDS: &[Meta] = &[
     meta("\\unset", "NAME", "forget a variable"),
     meta("\\encoding", "[NAME]", "encoding of the files that are read"),
     meta("\\copy", "TABLE from|to FILE ...", "COPY with a file of this machine"),
-    meta(".import", "[OPTIONS] FILE TABLE", "load CSV, also into a new table; --skip N, --delimiter C, --dates dmy"),
+    meta(".import", "[OPTIONS] FILE TABLE", "load CSV, also into a new table; .import alone lists the options"),
     meta(".schema", "[PATTERN...]", "the statements that create tables"),
     meta(".dump", "[PATTERN...]", "the same with their rows"),
     meta("\\i", "FILE", "run the statements of a file"),
@@ -252,10 +253,8 @@ fn demo(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
     let Some(told) = runtime.block_on(demo.control(args))? else { return Err(unknown("\\demo")) };
     shell.say(&told.text)?;
     if told.session_lost {
-        // Its node is gone, so the session cannot be closed.
-        shell.connection = None;
-        let database = shell.database.clone();
-        shell.reconnect(Some(&database))?;
+        // At once, so that `\demo pause` knows which node the shell uses.
+        shell.session()?;
     }
     Ok(())
 }

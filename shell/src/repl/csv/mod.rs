@@ -1,0 +1,232 @@
+//! CSV as people and programs write it, made into the CSV that COPY reads: `record` finds the fields, `value` reads each.
+//!
+//! | in the file | COPY would | here |
+//! |---|---|---|
+//! | a quote inside of a field: `12" pipe`, `"Heroes" live` | drop it, or join rows | the quote is data |
+//! | quotes around a tab and a line break, in a file with tabs | join rows | an error, unless quotes were chosen |
+//! | a delimiter at the end of every row | fail | left out |
+//! | a blank line, with several columns | fail | left out |
+//! | different line endings | fail | all are LF, except within quotes |
+//! | `\.` alone | end the data | a value |
+//!
+//! Invariant: where a file can be read in two ways, the load fails or warns, and names the option that decides.
+
+mod record;
+mod value;
+
+pub(super) use record::Record;
+pub(super) use value::{Kind, Spelling, Writer};
+
+use crate::client::SqlError;
+use record::Field;
+use std::fmt::Display;
+use value::Values;
+
+pub(super) const SKIP_TITLE: &str = "If a title stands above the header, pass over it with --skip LINES.";
+const CHOOSE_QUOTES: &str =
+    "If quotes are plain characters in this file, say --quotes off; if they enclose values, --quotes on.";
+const EMPTY_ROWS: &str = "Spreadsheets write a line of delimiters for an empty row.";
+
+/// How a file is laid out.
+#[derive(Debug)]
+pub(super) struct Layout {
+    pub(super) delimiter: u8,
+    /// Whether quotes enclose values, if the user has said so.
+    pub(super) quotes: Option<bool>,
+    /// Lines before the first one that is given.
+    pub(super) skipped: usize,
+    pub(super) has_header: bool,
+    /// The column of each field; `None` leaves the field out.
+    pub(super) fields: Vec<Option<Kind>>,
+}
+
+/// Messages with their hints: the first for each hint.
+#[derive(Debug, Default)]
+pub(super) struct Warnings(pub(super) Vec<(String, &'static str)>);
+
+impl Warnings {
+    fn add(&mut self, line: usize, message: impl Display, hint: &'static str) {
+        if self.0.iter().all(|(_, known)| *known != hint) {
+            self.0.push((format!("line {line}: {message}"), hint));
+        }
+    }
+}
+
+/// The state between the lines of one file.
+#[derive(Debug)]
+pub(super) struct Tidy {
+    layout: Layout,
+    record: Record,
+    values: Values,
+    pub(super) warnings: Warnings,
+    /// Lines of the file so far, and the one on which `record` begins.
+    lines: usize,
+    start: usize,
+    /// The lines that COPY does not get, ascending.
+    left_out: Vec<usize>,
+    /// The number of fields of the first row, with the empty ones after the last column.
+    width: Option<usize>,
+}
+
+impl Tidy {
+    pub(super) fn new(layout: Layout, spelling: Spelling) -> Tidy {
+        Tidy {
+            record: Record::new(layout.delimiter, layout.quotes != Some(false)),
+            values: Values::new(spelling),
+            warnings: Warnings::default(),
+            lines: layout.skipped,
+            start: 0,
+            left_out: Vec::new(),
+            width: None,
+            layout,
+        }
+    }
+
+    /// The line of the file that COPY knows by this number.
+    pub(super) fn line_in_file(&self, line: usize) -> usize {
+        self.left_out.iter().fold(line + self.layout.skipped, |line, left_out| line + usize::from(*left_out <= line))
+    }
+
+    /// Takes the next line with its ending, and appends the row that it completes to `out`. An empty line ends the file.
+    pub(super) fn line(&mut self, line: &[u8], out: &mut Vec<u8>) -> Result<(), SqlError> {
+        if line.is_empty() {
+            return self.record.expect_closed().and_then(|()| self.values.finish());
+        }
+        let (number, begins) = (self.lines + 1, !self.record.is_open());
+        self.lines = number + line.trim_ascii_end().iter().filter(|byte| **byte == b'\n').count();
+        if begins {
+            self.start = number;
+        }
+        // With one column, a blank line is a NULL.
+        let is_blank = line.iter().all(|byte| byte.is_ascii_whitespace() && *byte != self.layout.delimiter);
+        if begins && is_blank && self.layout.fields.len() > 1 {
+            self.left_out.push(number);
+            return Ok(());
+        }
+        self.record.read(line, number)?;
+        if self.record.is_open() {
+            return Ok(());
+        }
+        self.check_quotes()?;
+        if std::mem::take(&mut self.layout.has_header) {
+            self.left_out.extend(self.start..=self.lines);
+            return Ok(());
+        }
+        self.check_width()?;
+        if self.layout.fields.len() > 1 && self.record.fields().all(|field| field.text.is_empty()) {
+            self.warnings.add(self.start, "a row without any value was loaded", EMPTY_ROWS);
+        }
+        self.write(out)
+    }
+
+    /// Many programs write tabs and know no quoting; in their files a field may begin with a quote.
+    fn check_quotes(&mut self) -> Result<(), SqlError> {
+        if self.layout.delimiter != b'\t' || self.layout.quotes.is_some() {
+            return Ok(());
+        }
+        for (at, Field { text, .. }) in self.record.fields().enumerate().filter(|(_, field)| field.is_quoted) {
+            let has = |bytes: &[u8]| text.iter().any(|byte| bytes.contains(byte));
+            if has(b"\t") && has(b"\r\n") {
+                let (first, last, field) = (self.start, self.lines, at + 1);
+                let message =
+                    format!("line {first}: the quote in field {field} would join the lines up to {last} into one row");
+                return Err(malformed(message, CHOOSE_QUOTES));
+            }
+            if !has(b"\t\r\n\"") && self.values.spelling.writer == Writer::Unknown {
+                self.warnings.add(
+                    self.start,
+                    format_args!("the quotes around field {} were removed", at + 1),
+                    CHOOSE_QUOTES,
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Empty fields may follow the last column, but equally many in all rows: one more may come from a delimiter in a value.
+    fn check_width(&mut self) -> Result<(), SqlError> {
+        let (found, columns) = (self.record.fields().len(), self.layout.fields.len());
+        let fits =
+            found >= columns && self.record.fields().skip(columns).all(|field| field.text.trim_ascii().is_empty());
+        if fits && *self.width.get_or_insert(found) == found {
+            return Ok(());
+        }
+        let (expected, hint) = match self.width {
+            Some(width) if width != found => (width, "A value that holds the delimiter needs quotes."),
+            Some(_) => (columns, "The rows before it have nothing after the last column."),
+            None if found == columns + 1 && self.values.spelling.writer == Writer::Quoting => {
+                (columns, "R's write.table gives row names no field in the header: write with col.names = NA.")
+            }
+            None => (columns, SKIP_TITLE),
+        };
+        let noun = if found == 1 { "field" } else { "fields" };
+        Err(malformed(format!("line {} has {found} {noun} instead of {expected}", self.start), hint))
+    }
+
+    fn write(&mut self, out: &mut Vec<u8>) -> Result<(), SqlError> {
+        let loaded = self.record.fields().zip(&self.layout.fields).filter_map(|(field, kind)| Some((field, (*kind)?)));
+        for (at, (field, kind)) in loaded.enumerate() {
+            out.extend((at > 0).then_some(b','));
+            if let Some(value) = self.values.read(field, kind, self.start, &mut self.warnings)? {
+                push_value(&value, out);
+            }
+        }
+        out.push(b'\n');
+        Ok(())
+    }
+}
+
+/// An error with the code that COPY has for bad CSV.
+fn malformed(message: String, hint: &str) -> SqlError {
+    SqlError { sqlstate: Some("22P04".to_owned()), ..SqlError::usage(message) }.with_hint(hint)
+}
+
+/// Appends a value, within quotes if COPY would misread it.
+fn push_value(value: &[u8], out: &mut Vec<u8>) {
+    if !matches!(value, b"" | b"\\.") && !value.iter().any(|byte| matches!(byte, b'"' | b',' | b'\r' | b'\n')) {
+        return out.extend_from_slice(value);
+    }
+    out.push(b'"');
+    out.extend(value.iter().flat_map(|byte| std::iter::repeat_n(*byte, 1 + usize::from(*byte == b'"'))));
+    out.push(b'"');
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn tidy(skipped: usize, kinds: [Kind; 2]) -> Tidy {
+        let layout =
+            Layout { delimiter: b',', quotes: None, skipped, has_header: false, fields: kinds.map(Some).into() };
+        Tidy::new(layout, Spelling { doubts_dates: true, ..Spelling::default() })
+    }
+
+    fn tidied(tidy: &mut Tidy, text: &str) -> Result<String, String> {
+        let mut out = Vec::new();
+        for line in text.split_inclusive('\n').chain([""]) {
+            tidy.line(line.as_bytes(), &mut out).map_err(|error| error.message)?;
+        }
+        Ok(String::from_utf8(out).unwrap())
+    }
+
+    #[test]
+    fn only_what_copy_would_misread_is_changed() {
+        let of = |text| tidied(&mut tidy(0, [Kind::Text, Kind::Date]), text);
+        for same in ["a,\"b\r\nc\"\n,\n", "\"a,\"\"\n\n\"\"\",\"b,c\"\n", "\"\",\n", "04.03.2024,03.03.2024\n"] {
+            assert_eq!(of(same).as_deref(), Ok(same));
+        }
+        assert_eq!(of("1,12\" pipe\r\n \r\n\\.,8\"").unwrap(), "1,\"12\"\" pipe\"\n\"\\.\",\"8\"\"\"\n");
+        assert_eq!(of("\"a\"b, \"c,\" ").unwrap(), "\"\"\"a\"\"b\",\" c, \"\n");
+        assert_eq!(of("a,b\n\"x \"y\" z\",1").unwrap_err(), "line 2: field 1 goes on after its closing quote");
+        assert_eq!(of("a,b\na,\"b\nc,d\n").unwrap_err(), "line 2: field 2 has a quote that is never closed");
+        assert_eq!(of("\"a\n\",\"04.03.2024 10:00\"").unwrap_err(), "line 1: \"04.03.2024\" would be read month first");
+    }
+
+    #[test]
+    fn lines_are_counted_as_in_the_file() {
+        let mut tidy = tidy(1, [Kind::Date, Kind::Text]);
+        tidied(&mut tidy, "a,b\n\n\n2024-03-04,\n\n4/3/2024,\n").unwrap();
+        assert_eq!([1, 2, 3].map(|line| tidy.line_in_file(line)), [2, 5, 7]);
+        assert_eq!(tidy.warnings.0[0].0, "line 7: \"4/3/2024\" was read month first");
+    }
+}

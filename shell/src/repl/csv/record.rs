@@ -1,0 +1,130 @@
+//! The fields of one record of a file, which quotes may spread over several lines.
+
+use crate::client::SqlError;
+
+/// The database takes no longer row.
+const LONGEST: usize = 64 << 20;
+const QUOTES_OFF: &str =
+    "Within quotes, a quote is written twice. If quotes are plain characters in this file, say --quotes off.";
+
+/// A field without its quotes.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::repl) struct Field<'a> {
+    pub(in crate::repl) text: &'a [u8],
+    pub(in crate::repl) is_quoted: bool,
+}
+
+/// The record that is being read.
+#[derive(Debug)]
+pub(in crate::repl) struct Record {
+    delimiter: u8,
+    has_quotes: bool,
+    /// All fields, one after the other.
+    text: Vec<u8>,
+    /// The end of each complete field in `text`, and whether it had quotes.
+    ends: Vec<(usize, bool)>,
+    /// The line of a quote that is not closed yet.
+    open: Option<usize>,
+}
+
+impl Record {
+    /// Without `has_quotes`, a quote is a character like any other.
+    pub(in crate::repl) fn new(delimiter: u8, has_quotes: bool) -> Record {
+        Record { delimiter, has_quotes, text: Vec::new(), ends: Vec::new(), open: None }
+    }
+
+    /// Whether the last line has ended within quotes.
+    pub(in crate::repl) fn is_open(&self) -> bool {
+        self.open.is_some()
+    }
+
+    pub(in crate::repl) fn fields(&self) -> impl ExactSizeIterator<Item = Field<'_>> {
+        self.ends.iter().enumerate().map(|(at, (end, is_quoted))| {
+            let start = at.checked_sub(1).map_or(0, |before| self.ends[before].0);
+            Field { text: &self.text[start..*end], is_quoted: *is_quoted }
+        })
+    }
+
+    /// Reads a line with its ending. It begins a new record unless quotes are open.
+    pub(in crate::repl) fn read(&mut self, line: &[u8], number: usize) -> Result<(), SqlError> {
+        if !self.is_open() {
+            self.text.clear();
+            self.ends.clear();
+        }
+        let length = line.iter().rposition(|byte| !matches!(byte, b'\r' | b'\n')).map_or(0, |last| last + 1);
+        let (mut rest, ending) = line.split_at(length);
+        while let Some(behind) = rest.get(self.field(rest, number)? + 1..) {
+            rest = behind;
+        }
+        if self.is_open() {
+            self.text.extend_from_slice(ending);
+        }
+        if self.text.len() > LONGEST { self.expect_closed() } else { Ok(()) }
+    }
+
+    /// Fails if quotes are open.
+    pub(in crate::repl) fn expect_closed(&self) -> Result<(), SqlError> {
+        self.open.map_or(Ok(()), |line| Err(self.refusal(line, "has a quote that is never closed")))
+    }
+
+    /// Reads the field at the start of `text`, or its part in this line; returns its length.
+    fn field(&mut self, text: &[u8], line: usize) -> Result<usize, SqlError> {
+        let delimiter = self.delimiter;
+        let end_from = |at: usize| at + text[at..].iter().take_while(|byte| **byte != delimiter).count();
+        let lead = text.iter().take_while(|byte| **byte == b' ' && delimiter != b' ').count();
+        let (lead, inside) = match self.open {
+            Some(_) => (0, 0),
+            None if self.has_quotes && text.get(lead) == Some(&b'"') => (lead, lead + 1),
+            None => return Ok(self.plain(&text[..end_from(0)])),
+        };
+        let Some(closing) = closing_quote(text, inside) else {
+            self.open.get_or_insert(line);
+            self.unquote(&text[..lead], &text[inside..]);
+            return Ok(text.len());
+        };
+        let end = end_from(closing);
+        let behind = &text[closing + 1..end];
+        if !behind.trim_ascii().is_empty() {
+            // `"Heroes" live` is text that begins with a quote. In CSV, `"a "b" c"` is more likely quoted wrongly.
+            let is_plain = !self.is_open() && end == end_from(0) && (delimiter == b'\t' || !behind.contains(&b'"'));
+            let refusal = || self.refusal(self.open.unwrap_or(line), "goes on after its closing quote");
+            return if is_plain { Ok(self.plain(&text[..end])) } else { Err(refusal()) };
+        }
+        self.unquote(&text[..lead], &text[inside..closing]);
+        self.text.extend_from_slice(behind);
+        self.ends.push((self.text.len(), true));
+        self.open = None;
+        Ok(end)
+    }
+
+    fn plain(&mut self, text: &[u8]) -> usize {
+        self.text.extend_from_slice(text);
+        self.ends.push((self.text.len(), false));
+        text.len()
+    }
+
+    /// Appends the spaces before a quote, and the text after it, in which quotes come in pairs.
+    fn unquote(&mut self, spaces: &[u8], quoted: &[u8]) {
+        self.text.extend_from_slice(spaces);
+        let mut is_first = false;
+        self.text.extend(quoted.iter().filter(|byte| {
+            is_first = **byte == b'"' && !is_first;
+            !is_first
+        }));
+    }
+
+    fn refusal(&self, line: usize, cause: &str) -> SqlError {
+        super::malformed(format!("line {line}: field {} {cause}", self.ends.len() + 1), QUOTES_OFF)
+    }
+}
+
+/// Where the quoted part ends that goes on at `at`.
+fn closing_quote(text: &[u8], mut at: usize) -> Option<usize> {
+    loop {
+        at += text[at..].iter().position(|byte| *byte == b'"')?;
+        if text.get(at + 1) != Some(&b'"') {
+            return Some(at);
+        }
+        at += 2;
+    }
+}
