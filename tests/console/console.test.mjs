@@ -98,6 +98,19 @@ test("heat leads to statements, those to a plan, and a commit to its rows", asyn
   await root.getByText(/^UNDO TRANSACTION \d+/).waitFor();
 });
 
+test("a plan shows rows only if its tables have statistics", async () => {
+  sql(0, "CREATE TABLE pair AS SELECT generate_series(1, 2) AS n");
+  const explain = async () => {
+    await read(root, "plan");
+    await root.getByLabel("Statement").fill("SELECT * FROM pair a, pair b WHERE a.n < b.n");
+    await root.getByRole("button", { name: "Explain" }).click();
+    return root.locator("section.card").innerText();
+  };
+  assert.match(await explain(), /^[^≈]*No statistics for pair/);
+  sql(0, "ANALYZE pair");
+  assert.match(await explain(), /rows ≈ 2\b/);
+});
+
 test("a click cancels a statement on another node", async () => {
   const client = await run("SELECT pg_sleep(600);");
   await read(root, "sessions");
@@ -160,12 +173,19 @@ test("with two of three nodes killed, the last says so, and a new address logs i
 
 test("the demo's bank keeps its total while its first node is killed, and comes back", async () => {
   const page = await newPage();
-  await openDemo(page);
+  const { demo } = await openDemo(page);
+  const place = () => page.getByRole("button", { name: "Add a node" }).boundingBox();
+  const first = await place();
   const transfers = async () => parseInt((await page.locator(".bank p").innerText()).replace(",", ""));
   await page.getByRole("button", { name: "Kill" }).first().click();
   await page.getByRole("button", { name: "Restart" }).waitFor();
   const earlier = await transfers();
   await until("more transfers", async () => (await transfers()) > earlier + 20);
+  await page.getByText("Degraded").waitFor();
+  await page.getByText(/^node [23] took over \d+ ranges?$/).first().waitFor();
+  assert.deepEqual(await place(), first);
+  demo.type("SELECT 'total ' || sum(balance) FROM demo_bank;");
+  await demo.said(/total 1000000/);
   await page.getByRole("button", { name: "Restart" }).click();
   await page.getByRole("button", { name: "Add a node" }).click();
   await page.getByText("4 of 4 nodes are up").waitFor();

@@ -5,7 +5,8 @@
 //!        └► no quorum: what this node knows by itself (overview.rs)
 //! ```
 //! `overview`, `nodes`, `sessions`, `statements`, `plan`, `ranges`, `heat`, `commits`, `metrics` and `lists` are the pages.
-//! `action.rs` runs their buttons, `demo.rs` has those of `quorate demo`. `console.js` loads a page again every two seconds.
+//! `action.rs` runs their buttons, `demo.rs` has those of `quorate demo`, `events.rs` sums events up.
+//! `console.js` loads a page again every two seconds.
 //!
 //! Invariant: names, keys and statements reach a page only through templates, which escape them.
 
@@ -13,6 +14,7 @@ mod action;
 pub mod chart;
 mod commits;
 mod demo;
+mod events;
 mod frame;
 mod heat;
 mod lists;
@@ -143,17 +145,16 @@ pub(super) async fn page(site: &Site, kind: Kind, login: &Login, fields: Fields)
         _ => Markup::default(),
     };
     let body = match &node {
-        Some(node) if !lacks_quorum(node) => {
-            site.runtime.timeout(PATIENCE, body(node, kind, login, fields, &controls)).await
-        }
+        Some(node) if !lacks_quorum(node) => site.runtime.timeout(PATIENCE, body(node, kind, login, fields)).await,
         _ => None,
     };
     let body = match body {
         Some(Ok(body)) => body,
         Some(Err(error)) if !error.is(SqlState::RANGE_UNAVAILABLE) => parts::failure(&error),
-        _ => overview::without_quorum(node.as_ref(), login, &controls),
+        _ => overview::without_quorum(node.as_ref(), login),
     };
-    frame::frame(node.as_ref(), kind, login, &body)
+    // The buttons come first, so that no banner moves them from under the pointer.
+    frame::frame(node.as_ref(), kind, login, &html! { (controls) (body) })
 }
 
 /// Whether the node knows that no session can begin.
@@ -162,9 +163,8 @@ fn lacks_quorum(node: &Node) -> bool {
         .is_some_and(|outage| outage.unavailable.iter().any(|id| [ORACLE_RANGE.0, CATALOG_RANGE.0].contains(id)))
 }
 
-async fn body(node: &Node, kind: Kind, login: &Login, fields: Fields, controls: &Markup) -> Result<Markup, Error> {
+async fn body(node: &Node, kind: Kind, login: &Login, fields: Fields) -> Result<Markup, Error> {
     let mut page = Page::open(node, login, kind, fields).await?;
-    page.controls = controls.clone();
     let body = kind.body(&mut page).await;
     Ok(html! { @for warning in page.close().await { p.note.warn { (warning) } } (body) })
 }

@@ -46,7 +46,6 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let headings = ["Node", "Status", "For clients", "For nodes", "Locality", "Release", ">Replicas", ">Leads", ""];
     let resources: Vec<&str> = ["Node"].into_iter().chain(MEASURED.map(|(heading, ..)| heading)).collect();
     html! {
-        (page.controls)
         (card("Members", &nodes, "No node is known.", table(&headings, nodes.rows(), &member)))
         (card("Resources", &latest, "Nodes measure themselves every five seconds. The first figures are on their way.", table(&resources, latest.rows(), &measured)))
     }

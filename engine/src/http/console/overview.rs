@@ -1,8 +1,9 @@
 //! The first page: whether all is well, the load, the ranges by node, and the last events.
 
 use super::chart::{Unit, spark};
+use super::events::{self, EVENTS, Event};
 use super::metrics::{Combine, Samples};
-use super::parts::{badge, card, lapse, table};
+use super::parts::{badge, card, lapse};
 use super::query::{Page, Query, Row};
 use super::{nodes, ranges};
 use crate::http::logins::Login;
@@ -10,7 +11,6 @@ use crate::node::{Health, Node};
 use maud::{Markup, html};
 use quorate_planner::catalog::{Actor, DatabaseId};
 
-const EVENTS: &str = "SELECT time, node_id, kind, message\nFROM quorate.events\nORDER BY time DESC LIMIT 8";
 const FACTOR: &str = "SELECT value::int8 AS factor FROM quorate.cluster_settings WHERE name = 'replication_factor'";
 const BACKUP: &str = "SELECT max(restorable_time) AS newest FROM quorate.backups";
 
@@ -35,11 +35,8 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
         None => " There is no backup.".to_owned(),
     });
     let (state, sentences) = verdict(&nodes, &ranges, &damaged, factor);
-    let event =
-        |row: Row<'_>| event(page.age(row, "time"), row.int("node_id"), &row.text("kind"), &row.text("message"));
     html! {
         (hero(state, &(sentences + &backup.unwrap_or_default())))
-        (page.controls)
         @if samples.query.error().is_none() {
             .tiles {
                 @for (title, column, unit, combine) in TILES {
@@ -49,7 +46,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
             }
         }
         (card("Ranges by node", &ranges, "No range is known.", ranges::grid(&nodes, &ranges)))
-        (card("Events", &events, "Nothing has happened since the nodes started.", table(&["When", "Node", "Kind", "Event"], events.rows(), &event)))
+        (card("Events", &events, "Nothing has happened since the nodes started.", events::table(events::of_query(page, &events))))
     }
 }
 
@@ -88,20 +85,11 @@ fn hero(state: &str, sentences: &str) -> Markup {
     html! { section #verdict class={ "hero " (state) } { i.pulse {} div { h2 { (first) } p { (rest) } } } }
 }
 
-fn event(age: Option<f64>, node: i64, kind: &str, message: &str) -> Markup {
-    html! {
-        td.dim { (lapse(age.unwrap_or(0.0))) " ago" }
-        td { (node) }
-        td { (badge("idle", kind)) }
-        td.rest { (message) }
-    }
-}
-
 /// Every page while no query can run: what this node knows by itself.
-pub(super) fn without_quorum(node: Option<&Node>, login: &Login, controls: &Markup) -> Markup {
-    let Some(node) = node else { return html! { (hero("bad", "Not available. No node runs.")) (controls) } };
+pub(super) fn without_quorum(node: Option<&Node>, login: &Login) -> Markup {
+    let Some(node) = node else { return hero("bad", "Not available. No node runs.") };
     let Some(outage) = node.outage() else {
-        return html! { (hero("warn", "No answer in time. The queries of this page took too long; it tries again.")) (controls) };
+        return hero("warn", "No answer in time. The queries of this page took too long; it tries again.");
     };
     let (all, up) = (outage.members.len(), outage.members.iter().filter(|(.., is_up)| *is_up).count());
     let sentences = format!(
@@ -113,9 +101,14 @@ pub(super) fn without_quorum(node: Option<&Node>, login: &Login, controls: &Mark
         view.role_named(&login.role).is_some_and(|role| Actor::new(&view, DatabaseId::default(), role.id).sees_others())
     });
     let history = &gateway.monitor.history;
+    let event = |past: quorate_exec::monitor::Event| Event {
+        age: (history.now() - past.time) as f64 / 1e6,
+        node: node.id().cast_signed(),
+        kind: past.kind,
+        message: past.message,
+    };
     html! {
         (hero("bad", &sentences))
-        (controls)
         section.card {
             h2 { "Nodes" }
             .scroll { table {
@@ -128,9 +121,7 @@ pub(super) fn without_quorum(node: Option<&Node>, login: &Login, controls: &Mark
         @if may_see {
             section.card {
                 h2 { "Events of this node" }
-                .scroll { table { tbody { @for past in history.events.list().iter().rev().take(8) {
-                    tr { (event(Some((history.now() - past.time) as f64 / 1e6), node.id().cast_signed(), &past.kind, &past.message)) }
-                } } } }
+                (events::table(history.events.list().into_iter().rev().map(event).collect()))
             }
         }
     }

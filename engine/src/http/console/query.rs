@@ -7,7 +7,6 @@ use crate::node::Node;
 use crate::session::{ColumnDesc, ExecuteMode, Session, StartupParams};
 use crate::sql::types::{TypeContext, Value};
 use futures::future::BoxFuture;
-use maud::Markup;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -19,8 +18,6 @@ pub(super) struct Page<'a> {
     pub(super) login: &'a Login,
     pub(super) kind: Kind,
     pub(super) fields: Fields,
-    /// The buttons of the demo, if it has any here.
-    pub(super) controls: Markup,
     /// Microseconds since 2000.
     pub(super) now: i64,
     session: Session,
@@ -51,7 +48,7 @@ impl<'a> Page<'a> {
         session.leave_uncounted();
         session.start().await?;
         let now = node.gateway().monitor.history.now();
-        let mut page = Page { login, kind, fields, controls: Markup::default(), now, session };
+        let mut page = Page { login, kind, fields, now, session };
         // Other roles may create objects in the schemas of the path, and the owner of a database may set it.
         page.query("SET search_path = pg_catalog", &[]).await.rows?;
         Ok(page)

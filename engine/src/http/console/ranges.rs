@@ -107,7 +107,6 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
         }
     };
     html! {
-        (page.controls)
         (card("Ranges by node", &ranges, "No range is known.", grid(&nodes, &ranges)))
         @if ranges.error().is_none() { (card(&format!("{} ranges", grouped(ranges.rows().len() as f64)), &ranges, "No range is known.", list)) }
     }
