@@ -2,6 +2,7 @@
 
 use super::lex::{Cursor, Lexer, Position, Statement, Token, list};
 use super::schema::{Index, Rule, Table, View, names};
+use super::shadow::VirtualTable;
 use super::types::Type;
 use super::value::Value;
 use super::{Remark, unreadable};
@@ -12,10 +13,6 @@ use std::collections::HashMap;
 use std::fs::File;
 use std::io::{BufReader, Read as _, Seek as _, SeekFrom, Take};
 
-/// Suffixes of the tables in which full text and R-tree indexes keep their own structures.
-const SHADOWS: [&str; 10] =
-    ["data", "idx", "docsize", "config", "segments", "segdir", "stat", "node", "parent", "rowid"];
-
 /// A dump that has been read once, and found whole.
 pub struct Dump {
     file: File,
@@ -25,11 +22,11 @@ pub struct Dump {
     pub(super) indexes: Vec<Index>,
     pub(super) views: Vec<View>,
     pub(super) remarks: Vec<Remark>,
-    /// The place in `tables` by the name in lower case; none for a table that is left out.
-    places: HashMap<String, Option<usize>>,
+    /// The place in `tables` by the name in lower case.
+    places: HashMap<String, usize>,
     /// The last ids of `AUTOINCREMENT`, by the name of the table in lower case.
     sequences: HashMap<String, i64>,
-    virtual_tables: Vec<String>,
+    virtual_tables: Vec<VirtualTable>,
     is_in_transaction: bool,
 }
 
@@ -70,6 +67,7 @@ impl Dump {
         if dump.is_in_transaction {
             return Err(unreadable(line, "the text ends without COMMIT, so it has been cut off"));
         }
+        dump.leave_out_virtual_tables();
         dump.choose_types();
         Ok(dump)
     }
@@ -92,7 +90,7 @@ impl Dump {
     }
 
     pub(super) fn table(&self, name: &str) -> Option<&Table> {
-        self.tables.get((*self.places.get(&name.to_ascii_lowercase())?)?)
+        self.tables.get(*self.places.get(&name.to_ascii_lowercase())?)
     }
 
     /// The greatest id that the table has given out.
@@ -133,37 +131,41 @@ impl Dump {
         cursor.eat("if not exists");
         let name = cursor.name()?;
         match kind {
-            "table" if self.is_internal(&name) => drop(self.places.insert(name.to_ascii_lowercase(), None)),
+            "table" if is_internal(&name) => {}
             "table" => {
-                self.places.insert(name.to_ascii_lowercase(), Some(self.tables.len()));
+                self.places.insert(name.to_ascii_lowercase(), self.tables.len());
                 self.tables.push(Table::parse(name, line, cursor)?);
                 self.contents.push(Content::default());
             }
             "view" => self.views.push(View::parse(name, line, cursor)?),
             "trigger" => self.remark(line, format!("trigger {}", quoted(&name)), "left out; write it in PL/pgSQL"),
-            "virtual table" => self.virtual_table(name, line),
+            "virtual table" => self.virtual_tables.push(VirtualTable::new(name, line, cursor.0)),
             _ => self.indexes.push(Index::parse(name, line, kind == "unique index", cursor)?),
         }
         Some(())
     }
 
-    fn virtual_table(&mut self, name: String, line: u64) {
-        let fate = "left out, with the tables of its index; a table of its content, if it has one, is imported";
-        self.remark(line, format!("virtual table {}", quoted(&name)), fate);
-        self.virtual_tables.push(name);
-    }
-
-    fn is_internal(&self, name: &str) -> bool {
-        let is_shadow = |(owner, suffix): (&str, &str)| {
-            SHADOWS.contains(&suffix) && self.virtual_tables.iter().any(|name| name.eq_ignore_ascii_case(owner))
-        };
-        name.to_ascii_lowercase().starts_with("sqlite_") || name.rsplit_once('_').is_some_and(is_shadow)
+    /// Waits for the end of the dump: after `VACUUM`, a virtual table stands behind its shadow tables.
+    fn leave_out_virtual_tables(&mut self) {
+        for owner in std::mem::take(&mut self.virtual_tables) {
+            let mut shadows = Vec::new();
+            while let Some(place) = self.tables.iter().position(|table| owner.has_shadow(table)) {
+                self.contents.remove(place);
+                shadows.push(quoted(&self.tables.remove(place).name));
+            }
+            shadows.sort();
+            let index =
+                if shadows.is_empty() { String::new() } else { format!(", with its index in {}", shadows.join(", ")) };
+            let fate = format!("left out{index}; a table of its content, if it has one, is imported");
+            self.remark(owner.line, format!("virtual table {}", quoted(&owner.name)), &fate);
+        }
+        self.places = self.tables.iter().zip(0..).map(|(table, at)| (table.name.to_ascii_lowercase(), at)).collect();
     }
 
     fn insert(&mut self, statement: &Statement, bytes: std::ops::Range<u64>) -> Result<(), SqlError> {
         let (insert, line) = (Insert::parse(statement)?, statement.start.line);
-        let Some(Some(place)) = self.places.get(&insert.table).copied() else {
-            if !self.is_internal(&insert.table) {
+        let Some(place) = self.places.get(&insert.table).copied() else {
+            if !is_internal(&insert.table) {
                 return Err(unreadable(line, format!("there is no table {}", quoted(&insert.table))));
             }
             insert.rows.iter().for_each(|row| self.internal_row(&insert.table, row, line));
@@ -189,7 +191,9 @@ impl Dump {
                 self.sequences.insert(name(table).to_ascii_lowercase(), *id);
             }
             // A dump defines a virtual table by a row of the schema.
-            ("sqlite_schema" | "sqlite_master", [_, table, ..]) => self.virtual_table(name(table), line),
+            ("sqlite_schema" | "sqlite_master", [_, table, .., sql]) => {
+                self.virtual_tables.push(VirtualTable::of_text(name(table), line, &name(sql)));
+            }
             _ => {}
         }
     }
@@ -224,6 +228,10 @@ impl Dump {
             Some(named.or_else(|| parent.key().get(place).copied())?.ty)
         })
     }
+}
+
+fn is_internal(table: &str) -> bool {
+    table.to_ascii_lowercase().starts_with("sqlite_")
 }
 
 /// An `INSERT` of constants.

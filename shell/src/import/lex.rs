@@ -12,6 +12,8 @@ const LONGEST_STATEMENT: u64 = 64 << 20;
 const MOST_TOKENS: usize = 4 << 20;
 /// Levels of parentheses; the functions that walk a tree recurse.
 const DEEPEST: usize = 100;
+/// Bytes after which a message cuts an expression off.
+const ABRIDGED: usize = 60;
 /// Longer symbols stand before their prefixes.
 const SYMBOLS: [&str; 24] = [
     "->>", "->", "||", "<=", ">=", "<>", "<<", ">>", "==", "!=", "<", ">", "=", "+", "-", "*", "/", "%", "&", "|", "~",
@@ -60,6 +62,29 @@ impl Token {
 /// The parts between commas.
 pub fn list(tokens: &[Token]) -> impl Iterator<Item = &[Token]> {
     tokens.split(|token| token.is(",")).filter(|_| !tokens.is_empty())
+}
+
+/// The beginning of an expression, for a message.
+pub fn abridged(tokens: &[Token]) -> String {
+    let mut text = String::new();
+    for (at, token) in tokens.iter().enumerate() {
+        if text.len() > ABRIDGED {
+            return text + " ...";
+        }
+        let is_call = at > 0 && matches!((&tokens[at - 1], token), (Token::Word(_), Token::Group(_)));
+        if at > 0 && !is_call && !token.is(",") {
+            text.push(' ');
+        }
+        text += &match token {
+            Token::Word(word) | Token::Number(word) => word.clone(),
+            Token::Quoted(name) => format!("\"{name}\""),
+            Token::Text(bytes) => format!("'{}'", String::from_utf8_lossy(bytes)),
+            Token::Blob(_) => "x'...'".to_owned(),
+            Token::Symbol(symbol) => (*symbol).to_owned(),
+            Token::Group(inner) => format!("({})", abridged(inner)),
+        };
+    }
+    text
 }
 
 /// The tokens of a statement that have not been read yet.

@@ -4,10 +4,11 @@
 
 use super::Remark;
 use super::dump::{Content, Dump, Insert};
+use super::lex::abridged;
 use super::schema::{Column, Constraint, ForeignKey, Index, KeyPart, Rule, Table, View};
-use super::translate::{Refusal, Relation, Scope};
+use super::translate::{self, Refusal, Relation, Translation};
 use super::value::Value;
-use crate::client::{Connection, ErrorKind, Kind, Rows, SqlError};
+use crate::client::{Connection, ErrorKind, Rows, SqlError};
 use crate::render::quoted;
 use crate::repl::literal;
 use indicatif::ProgressBar;
@@ -91,14 +92,34 @@ impl Loader<'_> {
         self.run("RELEASE attempt").await.map(|_| done)
     }
 
-    async fn attempt(&mut self, sql: Result<String, Refusal>) -> Result<Result<Rows, SqlError>, SqlError> {
-        let sql = match sql {
-            Ok(sql) => sql,
+    /// Runs the statement that defines `object`, and remarks on the doubts about it if it succeeds.
+    async fn attempt(
+        &mut self,
+        line: u64,
+        object: &str,
+        statement: Result<Translation, Refusal>,
+    ) -> Result<Result<(), SqlError>, SqlError> {
+        let Translation { sql, doubts } = match statement {
+            Ok(statement) => statement,
             Err(refusal) => return Ok(Err(SqlError::usage(refusal))),
         };
         self.prepare_for(&sql).await?;
-        let done = self.run(&sql).await;
+        let done = self.run(&sql).await.map(drop);
+        if done.is_ok() && !doubts.is_empty() {
+            self.remark(line, object.to_owned(), format!("may differ from SQLite: {}", doubts.join("; ")));
+        }
         self.settle(done).await
+    }
+
+    /// Defines `object` or leaves it out, and tells whether it is there.
+    async fn define(
+        &mut self,
+        line: u64,
+        object: String,
+        statement: Result<Translation, Refusal>,
+    ) -> Result<bool, SqlError> {
+        let done = self.attempt(line, &object, statement).await?;
+        Ok(done.map_err(|error| self.left_out(line, object, &error)).is_ok())
     }
 
     fn remark(&mut self, line: u64, object: String, fate: String) {
@@ -152,21 +173,17 @@ impl Loader<'_> {
     /// The names and definitions of the generated columns whose expressions have a meaning here.
     async fn generated_columns(&mut self, table: &Table) -> Result<Vec<(String, String)>, SqlError> {
         let inputs: Vec<String> =
-            table.stored().map(|it| format!("NULL::{} AS {}", type_of(it), quoted(&it.name))).collect();
-        let mut definitions = Vec::new();
+            table.stored().map(|it| format!("NULL::{} AS {}", it.type_name(), quoted(&it.name))).collect();
+        let (relation, mut definitions) = (Relation::from(table), Vec::new());
         for column in &table.columns {
             let Some(tokens) = &column.generated else { continue };
-            let expression = Scope::of_table(table).sql(tokens);
-            let probe = expression.clone().map(|sql| format!("SELECT {sql} FROM (SELECT {}) AS t", inputs.join(", ")));
-            match self.attempt(probe.map(|sql| format!("SELECT pg_catalog.pg_typeof(({sql}))"))).await? {
-                Ok(mut rows) => {
-                    let found =
-                        rows.rows.pop().and_then(|mut row| row.pop()?).filter(|_| column.survey.choice().is_none());
-                    let ty = found.unwrap_or_else(|| type_of(column).to_owned());
-                    let sql = format!("{ty} GENERATED ALWAYS AS ({}) STORED", expression.unwrap_or_default());
-                    definitions.push((column.name.clone(), sql));
-                }
-                Err(error) => self.left_out(table.line, format!("generated column {}", path(table, column)), &error),
+            let translated = translate::generated(&relation, column, tokens);
+            let probe = |sql| format!("SELECT {sql} FROM (SELECT {}) AS t", inputs.join(", "));
+            let probe = translated.clone().map(|(_, expression)| expression.map(probe));
+            let is_valid = self.define(table.line, format!("generated column {}", path(table, column)), probe).await?;
+            if let (true, Ok((ty, expression))) = (is_valid, translated) {
+                definitions
+                    .push((column.name.clone(), format!("{ty} GENERATED ALWAYS AS ({}) STORED", expression.sql)));
             }
         }
         Ok(definitions)
@@ -205,14 +222,14 @@ impl Loader<'_> {
             let declared = if column.declared.is_empty() { "without a type" } else { &column.declared };
             let more =
                 if misfits.count > 1 { format!(", the first of {} such values", misfits.count) } else { String::new() };
-            let (ty, row, first) = (type_of(column), misfits.row, &misfits.first);
+            let (ty, row, first) = (column.type_name(), misfits.row, &misfits.first);
             let fate = format!("declared {declared}, imported as {ty}: row {row} holds {first}{more}");
             self.remark(misfits.line, format!("column {path}"), fate);
         } else if column.survey.choice().is_some_and(|ty| ty != column.ty) {
-            let fate = format!("imported as {}, like the column that it refers to", type_of(column));
+            let fate = format!("imported as {}, like the column that it refers to", column.type_name());
             self.remark(table.line, format!("column {path}"), fate);
         }
-        if let Some(collation) = column.collation.as_ref().filter(|_| type_of(column) == "text") {
+        if let Some(collation) = column.collation.as_ref().filter(|_| column.type_name() == "text") {
             self.remark(
                 table.line,
                 format!("collation {collation} of {path}"),
@@ -222,24 +239,20 @@ impl Loader<'_> {
         let is_identity = table.identity().is_some_and(|identity| identity.name == column.name);
         let Some(default) = column.default.as_ref().filter(|_| !is_identity) else { return Ok(()) };
         let alter = format!("ALTER TABLE {} ALTER {} SET DEFAULT", quoted(&table.name), quoted(&column.name));
-        let sql = Scope::of_table(table).default_of(column, default).map(|sql| format!("{alter} {sql}"));
-        if let Err(error) = self.attempt(sql).await? {
-            self.left_out(table.line, format!("default of {path}"), &error);
-        }
-        Ok(())
+        let statement = translate::default(column, default).map(|value| value.map(|sql| format!("{alter} {sql}")));
+        self.define(table.line, format!("default of {path}"), statement).await.map(drop)
     }
 
     async fn index(&mut self, index: &Index) -> Result<(), SqlError> {
         let table = self.dump.table(&index.table).ok_or_else(|| format!("there is no table {}", quoted(&index.table)));
-        let sql = table.and_then(|table| {
-            let sql = create_index(table, Some(&index.name), index.is_unique, &index.parts)?;
-            let Some(condition) = &index.condition else { return Ok(sql) };
-            Ok(format!("{sql} WHERE {}", Scope::of_table(table).sql(condition)?))
+        let statement = table.and_then(|table| {
+            let create = create_index(table, Some(&index.name), index.is_unique, &index.parts)?;
+            let Some(condition) = &index.condition else { return Ok(create) };
+            let Translation { sql, doubts } = translate::index_condition(&table.into(), condition)?;
+            Ok(Translation { sql: format!("{} WHERE {sql}", create.sql), doubts: [create.doubts, doubts].concat() })
         });
-        match self.attempt(sql).await? {
-            Ok(_) => self.loaded.indexes += 1,
-            Err(error) => self.left_out(index.line, format!("index {}", quoted(&index.name)), &error),
-        }
+        let is_created = self.define(index.line, format!("index {}", quoted(&index.name)), statement).await?;
+        self.loaded.indexes += u64::from(is_created);
         Ok(())
     }
 
@@ -248,7 +261,7 @@ impl Loader<'_> {
         let named = constraint.name.as_ref().map(|name| format!("CONSTRAINT {} ", quoted(name))).unwrap_or_default();
         let add = |rule: String| format!("ALTER TABLE {name} ADD {named}{rule}");
         let unique = |parts: &[KeyPart]| match plain_columns(table, parts) {
-            Some(columns) => Ok(add(format!("UNIQUE ({columns})"))),
+            Some(columns) => Ok(Translation::exact(add(format!("UNIQUE ({columns})")))),
             None => create_index(table, None, true, parts),
         };
         let (kind, sql) = match &constraint.rule {
@@ -260,20 +273,24 @@ impl Loader<'_> {
             Rule::PrimaryKey(parts) if plain_columns(table, parts).is_some() => return Ok(()),
             Rule::PrimaryKey(parts) | Rule::Unique(parts) => ("unique constraint".to_owned(), unique(parts)),
             Rule::Check(tokens) => {
-                let condition = Scope::of_table(table).sql(tokens);
-                let shown = condition.as_ref().map(|sql| format!(" ({sql})")).unwrap_or_default();
-                (format!("check{shown}"), condition.map(|sql| add(format!("CHECK ({sql})"))))
+                let condition = translate::check(&table.into(), tokens);
+                (
+                    format!("check ({})", abridged(tokens)),
+                    condition.map(|it| it.map(|sql| add(format!("CHECK ({sql})")))),
+                )
             }
-            Rule::ForeignKey(key) => {
-                (format!("foreign key ({})", key.columns.join(", ")), self.foreign_key(table, key).map(add))
-            }
+            Rule::ForeignKey(key) => (
+                format!("foreign key ({})", key.columns.join(", ")),
+                self.foreign_key(table, key).map(add).map(Translation::exact),
+            ),
         };
         let own = constraint.name.as_ref().map(|name| format!(" {}", quoted(name))).unwrap_or_default();
         let object = format!("{kind}{own} of {name}");
-        let Err(error) = self.attempt(sql.clone()).await? else { return Ok(()) };
+        let Err(error) = self.attempt(table.line, &object, sql.clone()).await? else { return Ok(()) };
         // SQLite checks foreign keys only on request, so old rows may break one that new rows should obey.
         let is_broken = matches!(error.sqlstate.as_deref(), Some("23503" | "23514"));
-        if is_broken && self.attempt(sql.map(|sql| sql + " NOT VALID")).await?.is_ok() {
+        let unchecked = sql.map(|statement| statement.map(|sql| sql + " NOT VALID"));
+        if is_broken && self.attempt(table.line, &object, unchecked).await?.is_ok() {
             self.remark(table.line, object, format!("imported as NOT VALID, for new rows only: {}", reason(&error)));
         } else {
             self.left_out(table.line, object, &error);
@@ -304,8 +321,10 @@ impl Loader<'_> {
         loop {
             let (mut failed, before) = (Vec::new(), known.len());
             for view in waiting {
-                match self.attempt(create_view(view, &known)).await? {
-                    Ok(_) => known.push(self.relation(&view.name).await?),
+                let translated = translate::view(view, &known);
+                let statement = translated.clone().map(|(statement, _)| statement);
+                match self.attempt(view.line, &format!("view {}", quoted(&view.name)), statement).await? {
+                    Ok(()) => known.extend(translated.map(|(_, relation)| relation)),
                     Err(error) => failed.push((view, error)),
                 }
             }
@@ -318,12 +337,6 @@ impl Loader<'_> {
             }
             waiting = failed.into_iter().map(|(view, _)| view).collect();
         }
-    }
-
-    async fn relation(&mut self, name: &str) -> Result<Relation, SqlError> {
-        let rows = self.run(&format!("SELECT * FROM {} LIMIT 0", quoted(name))).await?;
-        let columns = rows.columns.into_iter().map(|column| (column.name, column.kind == Kind::Bool)).collect();
-        Ok(Relation { name: name.to_owned(), columns })
     }
 }
 
@@ -346,13 +359,6 @@ fn column_list<'c>(columns: impl IntoIterator<Item = &'c Column>) -> String {
     columns.into_iter().map(|column| quoted(&column.name)).collect::<Vec<_>>().join(", ")
 }
 
-fn type_of(column: &Column) -> &'static str {
-    match (column.ty.sql(), column.collation.as_deref()) {
-        ("text", Some("nocase")) => "citext",
-        (ty, _) => ty,
-    }
-}
-
 fn has_nulls_in_key(table: &Table) -> bool {
     table.key().iter().any(|column| column.survey.has_nulls)
 }
@@ -371,7 +377,7 @@ fn create_table(table: &Table, generated: &[(String, String)], has_key: bool) ->
         let ty = match &column.generated {
             Some(_) => generated.iter().find(|(name, _)| *name == column.name)?.1.clone(),
             None if identity == Some(&column.name) => "bigint GENERATED BY DEFAULT AS IDENTITY".to_owned(),
-            None => type_of(column).to_owned(),
+            None => column.type_name().to_owned(),
         };
         Some(format!("{} {ty}{}", quoted(&column.name), if column.is_not_null { " NOT NULL" } else { "" }))
     };
@@ -380,15 +386,21 @@ fn create_table(table: &Table, generated: &[(String, String)], has_key: bool) ->
     format!("CREATE TABLE {} ({})", quoted(&table.name), elements.join(", "))
 }
 
-fn create_index(table: &Table, name: Option<&str>, is_unique: bool, parts: &[KeyPart]) -> Result<String, Refusal> {
+fn create_index(table: &Table, name: Option<&str>, is_unique: bool, parts: &[KeyPart]) -> Result<Translation, Refusal> {
+    let mut doubts = Vec::new();
     let part = |part: &KeyPart| {
         let column = part.column().and_then(|name| table.column(&name));
         let sql = match column {
             Some(column) => quoted(&column.name),
-            None => format!("({})", Scope::of_table(table).sql(&part.expression)?),
+            None => {
+                let key = translate::index_key(&table.into(), &part.expression)?;
+                // The key of another index decides no result.
+                doubts.extend(key.doubts.into_iter().filter(|_| is_unique));
+                format!("({})", key.sql)
+            }
         };
         let sql = match part.collation.as_deref() {
-            Some("nocase") if column.is_none_or(|column| type_of(column) == "text") => format!("lower({sql})"),
+            Some("nocase") if column.is_none_or(|column| column.type_name() == "text") => format!("lower({sql})"),
             None | Some("nocase") => sql,
             Some(other) => return Err(format!("there is no collation {other}")),
         };
@@ -396,15 +408,7 @@ fn create_index(table: &Table, name: Option<&str>, is_unique: bool, parts: &[Key
     };
     let parts = parts.iter().map(part).collect::<Result<Vec<_>, _>>()?.join(", ");
     let (unique, name) = (if is_unique { "UNIQUE " } else { "" }, name.map(quoted).unwrap_or_default());
-    Ok(format!("CREATE {unique}INDEX {name} ON {} ({parts})", quoted(&table.name)))
-}
-
-fn create_view(view: &View, known: &[Relation]) -> Result<String, Refusal> {
-    let mut scope = Scope::default();
-    scope.add_query(&view.query, known);
-    let columns: Vec<String> = view.columns.iter().map(|name| quoted(name)).collect();
-    let columns = if columns.is_empty() { String::new() } else { format!(" ({})", columns.join(", ")) };
-    Ok(format!("CREATE VIEW {}{columns} AS {}", quoted(&view.name), scope.sql(&view.query)?))
+    Ok(Translation { sql: format!("CREATE {unique}INDEX {name} ON {} ({parts})", quoted(&table.name)), doubts })
 }
 
 /// Appends a line in the text format of `COPY`.

@@ -1,9 +1,9 @@
 //! Moves a database of SQLite into Quorate, from the text that `sqlite3 .dump` writes.
 //!
 //! ```text
-//!   text ──► lex ──► dump ──────────► load ──► Connection
-//!                     ├─ schema        └─ translate
-//!                     └─ value, types
+//!   text ──► lex ──► dump ───────────► load ──► Connection
+//!                     ├─ schema, shadow └─ translate
+//!                     └─ value, types, spelling
 //! ```
 //! | file | job |
 //! |---|---|
@@ -11,6 +11,8 @@
 //! | `schema` | the definitions of tables, indexes and views |
 //! | `value` | the values of rows |
 //! | `types` | the type of a column, by its declaration and its values |
+//! | `spelling` | the format in which a column's dates or truth values are written |
+//! | `shadow` | virtual tables, and the tables of their indexes |
 //! | `dump` | the first pass: all definitions, and where the rows are |
 //! | `translate` | SQLite's expressions and queries in PostgreSQL's dialect |
 //! | `load` | the second pass: one transaction that creates and fills everything |
@@ -22,6 +24,8 @@ mod dump;
 mod lex;
 mod load;
 mod schema;
+mod shadow;
+mod spelling;
 mod translate;
 mod types;
 mod value;

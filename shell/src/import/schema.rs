@@ -158,6 +158,11 @@ impl Table {
 }
 
 impl Column {
+    /// The type as SQL.
+    pub fn type_name(&self) -> &'static str {
+        if self.ty == Type::Text && self.collation.as_deref() == Some("nocase") { "citext" } else { self.ty.sql() }
+    }
+
     fn parse(cursor: &mut Cursor<'_>) -> Option<Column> {
         let name = cursor.take()?.name()?;
         let length = cursor.0.iter().position(|token| token.is_any(&CONSTRAINT_WORDS)).unwrap_or(cursor.0.len());

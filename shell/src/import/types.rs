@@ -1,6 +1,7 @@
 //! The type of a column. SQLite stores any value in any column, so the declaration only proposes a type: the column gets it if
 //! all of its values fit, and otherwise the narrowest type that loses none of them.
 
+use super::spelling::Spelling;
 use super::value::Value;
 use std::io::Write as _;
 
@@ -128,7 +129,7 @@ fn after_date(text: &str) -> Option<&str> {
     after(text, "9999-99-99").filter(|_| text[..10].parse().is_ok_and(|date: jiff::civil::Date| date.year() > 0))
 }
 
-fn after_time(text: &str) -> Option<&str> {
+pub fn after_time(text: &str) -> Option<&str> {
     let rest = after(text, "99:99").filter(|_| &text[..2] < "24" && &text[3..5] < "60")?;
     let Some(rest) = after(rest, ":99").filter(|_| &rest[1..3] < "60") else { return Some(rest) };
     let Some(fraction) = rest.strip_prefix('.') else { return Some(rest) };
@@ -138,13 +139,13 @@ fn after_time(text: &str) -> Option<&str> {
     ((1..=9).contains(&digits.len()) && digits.trim_end_matches('0').len() <= 6).then_some(rest)
 }
 
-fn after_timestamp(text: &str) -> Option<&str> {
+pub fn after_timestamp(text: &str) -> Option<&str> {
     let rest = after_date(text)?;
     if rest.is_empty() { Some(rest) } else { after_time(rest.strip_prefix([' ', 'T'])?) }
 }
 
 /// A time without a zone is in UTC, as SQLite's functions take it.
-fn is_zone(text: &str) -> bool {
+pub fn is_zone(text: &str) -> bool {
     let is_offset = |offset: &str| after(offset, "99:99") == Some("") && &offset[..2] < "15" && &offset[3..] < "60";
     matches!(text, "" | "Z") || text.strip_prefix(['+', '-']).is_some_and(is_offset)
 }
@@ -160,13 +161,24 @@ pub struct Misfits {
 }
 
 /// The summary of a column's values.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Survey {
     proposed: &'static [Type],
     /// The proposed types and those of `BY_VALUES` that all values so far fit, best first.
     possible: Vec<Type>,
     has_values: bool,
     pub has_nulls: bool,
+    pub has_integers: bool,
+    pub has_reals: bool,
+    pub has_blobs: bool,
+    /// Reals beyond the range of integers.
+    pub has_huge_reals: bool,
+    pub has_infinity: bool,
+    pub has_non_ascii: bool,
+    /// Texts that are no dates, but that SQLite's date functions might read.
+    pub has_non_dates: bool,
+    /// The format of the texts; none without a text.
+    pub spelling: Option<Spelling>,
     pub greatest: Option<i64>,
     pub misfits: Option<Misfits>,
 }
@@ -175,7 +187,7 @@ impl Survey {
     pub fn new(declared: &str) -> Survey {
         let proposed = Type::proposed(declared);
         let possible = proposed.iter().copied().chain(BY_VALUES).collect();
-        Survey { proposed, possible, has_values: false, has_nulls: false, greatest: None, misfits: None }
+        Survey { proposed, possible, ..Survey::default() }
     }
 
     pub fn add(&mut self, value: &Value, row: u64, line: u64) {
@@ -183,9 +195,7 @@ impl Survey {
             self.has_nulls = true;
             return;
         }
-        if let Value::Integer(number) = value {
-            self.greatest = self.greatest.max(Some(*number));
-        }
+        self.note(value);
         // Without a declaration, the first value says what kind the others should be.
         if self.proposed.is_empty() {
             self.proposed = match value {
@@ -204,6 +214,28 @@ impl Survey {
         };
         if !self.proposed.iter().any(is_as_proposed) {
             self.misfits.get_or_insert_with(|| Misfits { count: 0, first: value.describe(), row, line }).count += 1;
+        }
+    }
+
+    /// Records the facts on which the translation of expressions depends.
+    fn note(&mut self, value: &Value) {
+        match value {
+            Value::Integer(number) => (self.has_integers, self.greatest) = (true, self.greatest.max(Some(*number))),
+            Value::Real(number) => {
+                self.has_reals = true;
+                self.has_huge_reals |= number.abs() >= i64::MAX as f64;
+                self.has_infinity |= number.is_infinite();
+            }
+            Value::Text(bytes) => {
+                let text = value.text().unwrap_or_default();
+                let spelling = Spelling::of(text);
+                self.spelling = Some(self.spelling.map_or(spelling, |before| before.merge(spelling)));
+                self.has_non_ascii |= !bytes.is_ascii();
+                let is_date = spelling.is_time() && after_date(text).is_some();
+                self.has_non_dates |= !is_date && !bytes.is_empty();
+            }
+            Value::Blob(_) => self.has_blobs = true,
+            Value::Null => {}
         }
     }
 

@@ -1,8 +1,20 @@
 //! `quorate import`, with databases that sqlite3 has made.
 
+mod expressions;
+mod generator;
+mod seeded;
+
 use crate::support::{Ran, pipe, quorate, run};
 use std::path::Path;
 use std::process::Command;
+
+fn has_sqlite3() -> bool {
+    Command::new("sqlite3")
+        .arg("-version")
+        .output()
+        .inspect_err(|_| eprintln!("skipped: sqlite3 is not installed"))
+        .is_ok()
+}
 
 fn sqlite3(database: &str, script: &str) -> String {
     let ran = Command::new("sqlite3").args(["-batch", "-init", "/dev/null", database, script]).output().unwrap();
@@ -23,8 +35,8 @@ fn paths(root: &Path) -> [String; 2] {
 
 #[test]
 fn a_database_arrives_row_by_row_and_the_rest_is_listed() {
-    if Command::new("sqlite3").arg("-version").output().is_err() {
-        return eprintln!("skipped: sqlite3 is not installed");
+    if !has_sqlite3() {
+        return;
     }
     let root = tempfile::tempdir().unwrap();
     let [source, target] = &paths(root.path());
@@ -114,4 +126,25 @@ fn a_definition_calls_no_function_of_the_server() {
         ran.err.contains("function pg_sleep has no translation") && ran.err.contains("function of a schema"),
         "{ran:?}"
     );
+}
+
+#[test]
+fn only_the_tables_of_an_index_go_with_a_virtual_table() {
+    if !has_sqlite3() {
+        return;
+    }
+    let script = "CREATE VIRTUAL TABLE a USING fts5 (body, columnsize = 0); CREATE VIRTUAL TABLE b USING fts4 (body);
+        CREATE VIRTUAL TABLE c USING rtree (id, low, high); CREATE TABLE a_stat (id, value); CREATE TABLE a_docsize (day, hits);
+        CREATE TABLE b_data (id, block); CREATE TABLE c_config (k, v); INSERT INTO a_stat VALUES ('mon', 3);";
+    for ending in ["", "VACUUM;"] {
+        let root = tempfile::tempdir().unwrap();
+        let [source, target] = &paths(root.path());
+        sqlite3(source, &format!("{script} {ending}"));
+        let ran = run(["import", source, target, "-q"]);
+        assert!(ran.code == 0 && ran.err.contains("with its index in c_node, c_parent, c_rowid;"), "{ran:?}");
+        assert_eq!(
+            rows(target, "SELECT tablename FROM pg_tables WHERE schemaname = 'public' ORDER BY 1; TABLE a_stat"),
+            "a_content\na_docsize\na_stat\nb_content\nb_data\nc_config\nmon|3\n"
+        );
+    }
 }

@@ -40,7 +40,7 @@ CREATE VIEW first_owner AS SELECT * FROM owners ORDER BY Who LIMIT 1;
 CREATE VIEW owners AS
     SELECT c.user AS "Who", ifnull(group_concat(I.SKU, '+'), "none") skus, CAST(sum(price) / 4 AS INTEGER) AS quarter
     FROM customer C LEFT JOIN Item AS i ON i.owner == c.ID WHERE c.EMAIL LIKE '%EXAMPLE%' AND c.seen IS NOT 7 GROUP BY c.user;
-CREATE VIEW days AS SELECT julianday(joined) FROM customer;
+CREATE VIEW days AS SELECT date(joined, 'localtime') FROM customer;
 CREATE TRIGGER audit AFTER INSERT ON item BEGIN SELECT CASE WHEN 1 THEN 2 END; SELECT 3; END;
 CREATE VIRTUAL TABLE words USING fts5 (body);
 INSERT INTO words VALUES ('hello');

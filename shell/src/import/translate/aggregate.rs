@@ -1,0 +1,180 @@
+//! Aggregates, window functions and windows.
+
+use super::Refusal;
+use super::expr::{Expr, Kind};
+use super::parse::{expect, finish};
+use super::query::direction;
+use super::scope::Scope;
+use crate::import::lex::{Cursor, Token, list};
+use crate::import::types::Type;
+use crate::render::quoted;
+
+const AGGREGATES: [&str; 8] = ["avg", "count", "group_concat", "max", "min", "string_agg", "sum", "total"];
+const WINDOW_FUNCTIONS: [&str; 11] = [
+    "cume_dist",
+    "dense_rank",
+    "first_value",
+    "lag",
+    "last_value",
+    "lead",
+    "nth_value",
+    "ntile",
+    "percent_rank",
+    "rank",
+    "row_number",
+];
+
+const FRAME_UNITS: [&str; 3] = ["ROWS", "RANGE", "GROUPS"];
+const FRAME_WORDS: [&str; 10] =
+    ["BETWEEN", "AND", "UNBOUNDED", "PRECEDING", "FOLLOWING", "CURRENT ROW", "EXCLUDE", "NO OTHERS", "GROUP", "TIES"];
+
+impl Scope<'_> {
+    /// Translates a call, if it is one of an aggregate or a window function.
+    pub fn aggregate(&self, name: &str, inner: &[Token], cursor: &mut Cursor<'_>) -> Result<Option<Expr>, Refusal> {
+        let is_scalar = matches!(name, "min" | "max") && list(inner).count() > 1;
+        if is_scalar || !(AGGREGATES.contains(&name) || WINDOW_FUNCTIONS.contains(&name)) {
+            return Ok(None);
+        }
+        let mut inner = Cursor(inner);
+        let is_distinct = inner.eat_any(&["distinct", "all"]) == Some("distinct");
+        let arguments = if inner.eat("*") { finish(&inner).map(|()| Vec::new())? } else { self.expressions(inner.0)? };
+        let clauses = self.call_clauses(cursor)?;
+        let is_converted = |value: &Expr| match name {
+            "avg" | "sum" | "total" => value.kind.is_text(),
+            "group_concat" => value.is_nocase,
+            _ => false,
+        };
+        if is_distinct && arguments.iter().any(is_converted) {
+            self.doubt(format!("{name} converts its texts before it applies DISTINCT"));
+        }
+        let distinct = if is_distinct { "DISTINCT " } else { "" };
+        let call = |name: &str, arguments: &str| format!("({name}({distinct}{arguments}){clauses})");
+        let result = if AGGREGATES.contains(&name) {
+            self.group_function(name, &arguments, is_distinct, call)?
+        } else {
+            self.window_function(name, &arguments, call)?
+        };
+        result.map(Some).ok_or_else(|| format!("{name} has no translation with {} arguments", arguments.len()))
+    }
+
+    fn group_function(
+        &self,
+        name: &str,
+        arguments: &[Expr],
+        is_distinct: bool,
+        call: impl Fn(&str, &str) -> String,
+    ) -> Result<Option<Expr>, Refusal> {
+        let (kind, sql) = match (name, arguments) {
+            ("count", []) => (Kind::Integer, call(name, "*")),
+            ("count", [value]) if is_distinct => (Kind::Integer, call(name, &self.key(value))),
+            ("count", [value]) => (Kind::Integer, call(name, &value.sql)),
+            ("avg", [value]) => (Kind::Real, call(name, &self.real(value)?)),
+            ("total", [value]) => (Kind::Real, format!("coalesce({}, 0)", call("sum", &self.real(value)?))),
+            ("sum", [value]) => match value.kind {
+                Kind::Null | Kind::Boolean | Kind::Integer => {
+                    (Kind::Integer, call(name, &self.integer(value)?) + "::bigint")
+                }
+                Kind::Decimal | Kind::Numeric | Kind::Scaled => (Kind::Scaled, call(name, &self.scaled(value)?)),
+                Kind::Real => (Kind::Real, call(name, &value.sql)),
+                _ => (Kind::Widened, call(name, &self.real(value)?)),
+            },
+            ("min" | "max", [value]) => match value.kind {
+                kind if kind.ty() == Type::Boolean => {
+                    (kind, call(if name == "min" { "bool_and" } else { "bool_or" }, &value.sql))
+                }
+                Kind::Parsed(Type::Json | Type::Uuid, _) => (Kind::Text, call(name, &self.text(value)?)),
+                _ if value.is_nocase => (Kind::Text, call(name, &self.key(value)) + "::text"),
+                kind => (kind, call(name, &self.key(value))),
+            },
+            ("group_concat", [value]) => (Kind::Text, call("string_agg", &format!("{}, ','", self.text(value)?))),
+            ("group_concat" | "string_agg", [value, separator]) => {
+                (Kind::Text, call("string_agg", &format!("{}, {}", self.text(value)?, self.text(separator)?)))
+            }
+            _ => return Ok(None),
+        };
+        Ok(Some(Expr::new(kind, sql)))
+    }
+
+    fn window_function(
+        &self,
+        name: &str,
+        arguments: &[Expr],
+        call: impl Fn(&str, &str) -> String,
+    ) -> Result<Option<Expr>, Refusal> {
+        let int = |value: &Expr| self.integer(value).map(|sql| sql + "::int");
+        Ok(Some(match (name, arguments) {
+            ("row_number" | "rank" | "dense_rank", []) => Expr::new(Kind::Integer, call(name, "")),
+            ("percent_rank" | "cume_dist", []) => Expr::new(Kind::Real, call(name, "")),
+            ("ntile", [count]) => Expr::new(Kind::Integer, call(name, &int(count)?)),
+            ("first_value" | "last_value", [value]) | ("nth_value", [value, _]) | ("lag" | "lead", [value, ..])
+                if arguments.len() <= 3 =>
+            {
+                let results: Vec<Expr> = std::iter::once(value).chain(arguments.get(2)).cloned().collect();
+                let (kind, results) = self.unify(&results)?;
+                let mut values: Vec<String> = results.iter().map(|sql| format!("{sql}::{}", kind.ty().sql())).collect();
+                if let Some(offset) = arguments.get(1) {
+                    if !matches!(offset.as_integer(), Some(0..)) {
+                        self.doubt(format!("{name} with a computed or negative offset may take another row"));
+                    }
+                    values.insert(1, int(offset)?);
+                }
+                Expr::new(kind, call(name, &values.join(", ")))
+            }
+            _ => return Ok(None),
+        }))
+    }
+
+    /// Translates `FILTER` and `OVER`.
+    fn call_clauses(&self, cursor: &mut Cursor<'_>) -> Result<String, Refusal> {
+        let mut sql = String::new();
+        if matches!(cursor.0, [word, Token::Group(_), ..] if word.is("filter")) {
+            cursor.take();
+            let mut inner = Cursor(cursor.group().unwrap_or_default());
+            expect(&mut inner, "WHERE")?;
+            sql += &format!(" FILTER (WHERE {})", self.truth(&self.whole(inner.0)?)?);
+        }
+        if cursor.0.len() > 1 && cursor.eat("over") {
+            let window = match cursor.group() {
+                Some(inner) => self.window(inner)?,
+                None => window_name(cursor)?,
+            };
+            sql += &format!(" OVER {window}");
+        }
+        Ok(sql)
+    }
+
+    /// Translates an item of the clause `WINDOW`.
+    pub fn named_window(&self, tokens: &[Token]) -> Result<String, Refusal> {
+        let mut cursor = Cursor(tokens);
+        let name = window_name(&mut cursor)?;
+        expect(&mut cursor, "AS")?;
+        Ok(format!("{name} AS {}", self.window(cursor.group().unwrap_or_default())?))
+    }
+
+    /// Translates the definition of a window, and puts it in parentheses.
+    fn window(&self, tokens: &[Token]) -> Result<String, Refusal> {
+        let (mut cursor, mut words) = (Cursor(tokens), Vec::new());
+        if tokens.first().is_some_and(|first| !first.is_any(&["partition", "order"]) && !first.is_any(&FRAME_UNITS)) {
+            words.push(window_name(&mut cursor)?);
+        }
+        for clause in ["PARTITION BY", "ORDER BY"] {
+            let mut separator = cursor.eat_any(&[clause]);
+            while let Some(before) = separator {
+                words.extend([before.to_owned(), self.key(&self.expression(&mut cursor)?)]);
+                words.extend((clause == "ORDER BY").then(|| direction(&mut cursor)));
+                separator = cursor.eat_any(&[","]);
+            }
+        }
+        while !cursor.0.is_empty() {
+            match cursor.eat_any(&FRAME_UNITS).or_else(|| cursor.eat_any(&FRAME_WORDS)) {
+                Some(word) => words.push(word.to_owned()),
+                None => words.push(self.expression(&mut cursor)?.sql),
+            }
+        }
+        Ok(format!("({})", words.join(" ")))
+    }
+}
+
+fn window_name(cursor: &mut Cursor<'_>) -> Result<String, Refusal> {
+    Ok(quoted(&cursor.name().ok_or("a window lacks its name")?.to_ascii_lowercase()))
+}

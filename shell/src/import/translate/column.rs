@@ -1,0 +1,151 @@
+//! Columns as operands, and the values that defaults and generated columns store in them.
+
+use super::Refusal;
+use super::expr::{Affinity, Collation, Expr, Kind};
+use super::scope::{Context, Field, Place, Relation, Scope};
+use crate::import::lex::Token;
+use crate::import::schema::{Column, Table};
+use crate::import::spelling::Spelling;
+use crate::import::types::Type;
+use crate::import::value::Value;
+use crate::render::quoted;
+use crate::repl::literal;
+
+impl From<&Table> for Relation {
+    fn from(table: &Table) -> Relation {
+        let mut relation = Relation { name: table.name.clone(), fields: table.columns.iter().map(field).collect() };
+        for (at, column) in table.columns.iter().enumerate() {
+            let Some(tokens) = &column.generated else { continue };
+            let context = Context::new(&[], Place::Stored);
+            if let Ok(value) = Scope::of_table(&context, &relation).generated(column, tokens) {
+                relation.fields[at].value = value.renamed(quoted(&column.name));
+            }
+        }
+        relation
+    }
+}
+
+fn field(column: &Column) -> Field {
+    let (survey, kind) = (&column.survey, kind_of(column));
+    let has_numbers = survey.has_integers || survey.has_reals;
+    let is_converted = match kind {
+        Kind::Parsed(Type::Boolean, spelling) => has_numbers || spelling == Spelling::Other,
+        Kind::Parsed(Type::Bytea, _) => true,
+        Kind::Text | Kind::Parsed(..) => has_numbers,
+        Kind::Blob => has_numbers || survey.spelling.is_some(),
+        Kind::Numeric => Affinity::of(&column.declared) != Affinity::Number || is_declared_real(column),
+        _ => false,
+    };
+    let name = quoted(&column.name);
+    let doubt = if is_converted {
+        Some(format!("{name} is {} here, and holds values of other types in SQLite", column.ty.sql()))
+    } else if survey.has_infinity || (kind == Kind::Numeric && survey.has_huge_reals) {
+        Some(format!("{name} holds a number that is too large for SQLite's rules of arithmetic"))
+    } else {
+        None
+    };
+    let value = Expr {
+        affinity: Affinity::of(&column.declared),
+        collation: Collation::Column,
+        is_nocase: column.type_name() == "citext",
+        is_ascii: !survey.has_non_ascii,
+        is_iso: !survey.has_non_dates,
+        ..Expr::new(kind, name)
+    };
+    Field { name: column.name.clone(), value, doubt, ..Field::default() }
+}
+
+fn is_declared_real(column: &Column) -> bool {
+    Type::proposed(&column.declared) == [Type::Double]
+}
+
+fn kind_of(column: &Column) -> Kind {
+    let survey = &column.survey;
+    match column.ty {
+        Type::Bigint => Kind::Integer,
+        // A dump may write the whole numbers of a REAL column without a point.
+        Type::Double if survey.has_integers && !is_declared_real(column) => Kind::Widened,
+        Type::Double => Kind::Real,
+        Type::Numeric => Kind::Numeric,
+        Type::Text => Kind::Text,
+        Type::Bytea if survey.spelling.is_some() && !survey.has_blobs => Kind::Parsed(Type::Bytea, Spelling::Other),
+        Type::Bytea => Kind::Blob,
+        Type::Boolean if survey.spelling.is_none() => Kind::Boolean,
+        Type::Json | Type::Uuid => Kind::Parsed(column.ty, Spelling::Other),
+        ty => Kind::Parsed(ty, survey.spelling.unwrap_or(Spelling::usual(ty))),
+    }
+}
+
+impl Scope<'_> {
+    pub fn default_of(&self, column: &Column, tokens: &[Token]) -> Result<String, Refusal> {
+        let is_clock = |word: &Token| word.is_any(&["current_date", "current_time", "current_timestamp"]);
+        // SQLite reads a name in this place as a text.
+        let word = match tokens {
+            [word @ (Token::Word(text) | Token::Quoted(text))] if !is_clock(word) => {
+                Some(Value::Text(text.clone().into_bytes()))
+            }
+            _ => None,
+        };
+        match Value::of(tokens).or(word) {
+            Some(value @ Value::Real(_)) if column.ty == Type::Text => self.text(&Expr::of_value(value)?),
+            Some(value) => {
+                Ok(column.ty.input(value).map_or("NULL".to_owned(), |text| literal(&String::from_utf8_lossy(&text))))
+            }
+            None => Ok(self.stored(&self.whole(tokens)?, column)?.sql),
+        }
+    }
+
+    /// The value of a generated column. Without a declared type, it has that of its expression.
+    pub fn generated(&self, column: &Column, tokens: &[Token]) -> Result<Expr, Refusal> {
+        let value = self.whole(tokens)?;
+        let value = match column.survey.choice() {
+            None if value.kind != Kind::Text => value,
+            _ => self.stored(&value, column)?,
+        };
+        let is_nocase = value.kind == Kind::Text && column.type_name() == "citext";
+        Ok(Expr { affinity: Affinity::of(&column.declared), is_nocase, ..Expr::new(value.kind, value.sql) })
+    }
+
+    /// Converts a value to the type of a column, as the column's affinity does.
+    fn stored(&self, value: &Expr, column: &Column) -> Result<Expr, Refusal> {
+        let is_number = value.kind.is_number() || value.digits.is_some();
+        let is_integer = matches!(value.kind, Kind::Boolean | Kind::Integer) || value.digits.is_some();
+        let (kind, sql, is_exact) = match (column.ty, value.kind) {
+            (ty, Kind::Null) => (kind_of(column), value.cast(ty.sql()), true),
+            (Type::Text, kind) => {
+                (Kind::Text, self.text(value)?, kind.is_text() || Affinity::of(&column.declared) == Affinity::Text)
+            }
+            (ty @ (Type::Bigint | Type::Double | Type::Numeric | Type::Boolean), Kind::Parsed(own, _)) if own != ty => {
+                return Err(format!("a {} does not fit a column of {}", own.sql(), ty.sql()));
+            }
+            (Type::Bigint, _) if is_integer => (Kind::Integer, self.integer(value)?, true),
+            (Type::Bigint, _) => (Kind::Integer, self.number(value)?.cast("bigint"), false),
+            (Type::Double, _) => (Kind::Real, self.real(value)?, is_number),
+            (Type::Numeric, _) => (Kind::Numeric, self.scaled(value)?, is_number),
+            (Type::Boolean, kind) if !matches!(kind, Kind::Parsed(..)) => {
+                (Kind::Boolean, self.truth(value)?, kind == Kind::Boolean)
+            }
+            (ty, kind) if ty == kind.ty() => (kind, value.sql.clone(), true),
+            (Type::Timestamptz, _) => {
+                (kind_of(column), format!("({} AT TIME ZONE 'UTC')", self.instant(value)?), value.kind != Kind::Text)
+            }
+            (ty @ (Type::Date | Type::Time | Type::Timestamp), kind) => {
+                let sql = format!("{}::{}", self.instant(value)?, ty.sql());
+                match kind {
+                    Kind::Parsed(Type::Date, spelling) if ty == Type::Timestamp => {
+                        (Kind::Parsed(ty, spelling), sql, true)
+                    }
+                    _ => (kind_of(column), sql, false),
+                }
+            }
+            (ty, _) => (kind_of(column), format!("{}::{}", self.text(value)?, ty.sql()), false),
+        };
+        if !is_exact {
+            self.doubt(format!(
+                "the value is converted to {}, where SQLite keeps one that does not fit",
+                column.ty.sql()
+            ));
+        }
+        Ok(Expr::new(kind, sql))
+    }
+}

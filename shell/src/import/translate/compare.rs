@@ -1,0 +1,234 @@
+//! Comparisons. SQLite first applies the affinity of one operand to the other. Values that then differ in their class are ordered
+//! by it: numbers before texts before blobs.
+
+use super::Refusal;
+use super::convert::{NUMBER, SPACE, constant_as, spelled_number};
+use super::expr::{Affinity, Collation, Expr, Kind};
+use super::query::Query;
+use super::scope::Scope;
+use crate::import::spelling::Spelling;
+use crate::import::types::Type;
+use crate::import::value::Value;
+use crate::repl::literal;
+
+pub const UPPER: &str = "'ABCDEFGHIJKLMNOPQRSTUVWXYZ'";
+pub const LOWER: &str = "'abcdefghijklmnopqrstuvwxyz'";
+
+const SPELLINGS: &str = "dates are compared as times, but SQLite compares their texts, which have several formats";
+
+impl Scope<'_> {
+    pub fn compare(&self, left: &Expr, operator: &str, right: &Expr) -> Result<String, Refusal> {
+        let (left, right) = self.align(left, right)?;
+        Ok(format!("({left} {operator} {right})"))
+    }
+
+    pub fn is(&self, left: &Expr, is_negated: bool, right: &Expr) -> Result<String, Refusal> {
+        let not = if is_negated { " NOT" } else { "" };
+        match (right.kind, &right.constant) {
+            (Kind::Null, Some(_)) => Ok(format!("({} IS{not} NULL)", left.sql)),
+            (Kind::Boolean, Some(_)) => Ok(format!("({} IS{not} {})", self.truth(left)?, right.sql)),
+            _ => self.compare(left, if is_negated { "IS DISTINCT FROM" } else { "IS NOT DISTINCT FROM" }, right),
+        }
+    }
+
+    pub fn between(&self, value: &Expr, low: &Expr, high: &Expr) -> Result<String, Refusal> {
+        let ((first, low), (second, high)) = (self.align(value, low)?, self.align(value, high)?);
+        Ok(if first == second {
+            format!("({first} BETWEEN {low} AND {high})")
+        } else {
+            format!("({first} >= {low} AND {second} <= {high})")
+        })
+    }
+
+    pub fn in_list(&self, value: &Expr, items: &[Expr]) -> Result<String, Refusal> {
+        // The items, by the form of the value that they are compared with.
+        let mut groups: Vec<(String, Vec<String>)> = Vec::new();
+        for item in items {
+            if item.collation == Collation::Explicit {
+                self.doubt("a COLLATE in the list of IN is ignored");
+            }
+            let item = Expr { collation: Collation::None, ..item.without_affinity() };
+            let (left, right) = self.align(value, &item)?;
+            self.spend(&left)?;
+            match groups.iter_mut().find(|(form, _)| *form == left) {
+                Some((_, rights)) => rights.push(right),
+                None => groups.push((left, vec![right])),
+            }
+        }
+        let tests: Vec<String> =
+            groups.iter().map(|(left, rights)| format!("{left} IN ({})", rights.join(", "))).collect();
+        Ok(if tests.is_empty() { "false".to_owned() } else { format!("({})", tests.join(" OR ")) })
+    }
+
+    pub fn in_query(&self, value: &Expr, query: &Query) -> Result<String, Refusal> {
+        let item = match &query.fields[..] {
+            [field] => self.operand(field).renamed("item".to_owned()),
+            _ => Expr::new(Kind::Row, "item"),
+        };
+        Ok(match self.align(value, &item)? {
+            (left, right) if right == item.sql => format!("({left} IN ({}))", query.sql),
+            (left, right) => format!("({left} IN (SELECT {right} FROM ({}) AS items (item)))", query.sql),
+        })
+    }
+
+    /// The SQL of two values that compare here as the operands do in SQLite.
+    pub fn align(&self, left: &Expr, right: &Expr) -> Result<(String, String), Refusal> {
+        if left.kind == Kind::Row || right.kind == Kind::Row {
+            self.doubt("rows are compared without SQLite's conversions");
+            return Ok((left.sql.clone(), right.sql.clone()));
+        }
+        let deciding = if right.collation > left.collation { right } else { left };
+        let is_nocase = deciding.is_nocase && deciding.collation != Collation::None;
+        let (left, right) = (self.with_affinity(left, right)?, self.with_affinity(right, left)?);
+        let form = |value: &Expr, other: &Expr| self.comparable(value, other, is_nocase);
+        Ok((form(&left, &right)?, form(&right, &left)?))
+    }
+
+    /// Applies the affinity of `other` to `value`.
+    fn with_affinity(&self, value: &Expr, other: &Expr) -> Result<Expr, Refusal> {
+        let value = Expr { collation: Collation::None, ..value.clone() };
+        match (other.affinity, value.affinity, value.kind) {
+            (Affinity::Text, Affinity::None, kind) if kind.is_number() => Ok(Expr::new(Kind::Text, self.text(&value)?)),
+            (Affinity::Number, Affinity::None | Affinity::Text | Affinity::Blob, Kind::Text) => {
+                self.with_number_affinity(value, other.kind)
+            }
+            (_, Affinity::Blob, Kind::Text) if other.kind.is_number() => {
+                self.doubt("a column without a type is imported as text, and compared with a number");
+                self.with_number_affinity(value, other.kind)
+            }
+            // The texts that spell a number in such a column are numbers in SQLite.
+            (_, Affinity::Number, Kind::Text)
+                if other.kind.is_number() || other.as_text().and_then(spelled_number).is_some() =>
+            {
+                self.with_number_affinity(value, Kind::Integer)
+            }
+            _ => Ok(value),
+        }
+    }
+
+    /// A text that spells a number becomes that number.
+    fn with_number_affinity(&self, value: Expr, other: Kind) -> Result<Expr, Refusal> {
+        if let Some(text) = value.as_text() {
+            return spelled_number(text).map_or(Ok(value), Expr::of_value);
+        } else if let Some(digits) = &value.digits {
+            return Ok(Expr::new(Kind::Integer, digits));
+        }
+        let text = self.text(&value)?;
+        let is_number = format!("{text} ~ '^{SPACE}{NUMBER}{SPACE}$'");
+        Ok(match other {
+            // NaN stands for the other texts: it is greater than all numbers.
+            kind if kind.is_number() => {
+                let number = format!("btrim({text}, E' \\t\\n\\x0b\\f\\r')::numeric");
+                Expr::new(
+                    Kind::Scaled,
+                    format!("CASE WHEN {is_number} THEN {number} WHEN {text} IS NOT NULL THEN 'NaN' END"),
+                )
+            }
+            // The empty text stands for the numbers: it is less than all dates.
+            Kind::Parsed(..) => Expr::new(Kind::Text, format!("CASE WHEN {is_number} THEN '' ELSE {text} END")),
+            Kind::Text => {
+                self.doubt("a text that spells a number is compared as a text");
+                value
+            }
+            _ => value,
+        })
+    }
+
+    /// The form of `value` in which it is compared with `other`.
+    fn comparable(&self, value: &Expr, other: &Expr, is_nocase: bool) -> Result<String, Refusal> {
+        let is_native = |a: &Expr, b: &Expr| constant_as(a, b.kind).is_some() && !is_nocase;
+        Ok(match (value.kind, other.kind) {
+            (own, theirs) if class(own) != class(theirs) || own == Kind::Null => {
+                format!("CASE WHEN {} IS NOT NULL THEN {} END", value.sql, class(own))
+            }
+            (own, theirs) if is_irregular(own, other) || is_irregular(theirs, value) => {
+                self.doubt(SPELLINGS);
+                self.instant(value)?
+            }
+            _ if is_native(value, other) => constant_as(value, other.kind).unwrap_or_default(),
+            _ if is_native(other, value) => value.sql.clone(),
+            (Kind::Parsed(ty, _), theirs) if value.kind == theirs && ty != Type::Json && !is_nocase => {
+                value.sql.clone()
+            }
+            (Kind::Text | Kind::Parsed(..), _) if is_nocase => self.folded(value)?,
+            (Kind::Text | Kind::Parsed(..), _) => self.text(value)?,
+            (Kind::Boolean, theirs) if theirs != Kind::Boolean => value.cast("int"),
+            // Without a type, the constant leaves the other operand as it is, so that an index serves.
+            (Kind::Real, _)
+                if let Some(Value::Real(number)) = value.constant
+                    && number.is_finite() =>
+            {
+                format!("({number:?})")
+            }
+            _ => value.sql.clone(),
+        })
+    }
+
+    /// The value as a key by which rows are sorted or grouped.
+    pub fn key(&self, value: &Expr) -> String {
+        if value.is_nocase && !value.is_ascii {
+            self.doubt("NOCASE also ignores the case of letters beyond ASCII");
+        } else if matches!(value.kind, Kind::Parsed(_, Spelling::Irregular)) {
+            self.doubt(SPELLINGS);
+        }
+        value.sql.clone()
+    }
+
+    pub fn collate(&self, value: &Expr, name: &str) -> Result<Expr, Refusal> {
+        let is_nocase = name.eq_ignore_ascii_case("nocase");
+        if !is_nocase && !name.eq_ignore_ascii_case("binary") {
+            return Err(format!("there is no collation {name}"));
+        }
+        let value = Expr { collation: Collation::Explicit, ..value.clone() };
+        if value.kind != Kind::Text {
+            if is_nocase {
+                self.doubt("COLLATE NOCASE is ignored on a value that is no text here");
+            }
+            return Ok(value);
+        }
+        Ok(Expr { sql: value.cast(if is_nocase { "citext" } else { "text" }), is_nocase, ..value })
+    }
+
+    /// SQLite's `LIKE` ignores the case of ASCII letters and all collations, and has no escape character unless one is named.
+    pub fn like(&self, value: &Expr, pattern: &Expr, escape: Option<&Expr>) -> Result<String, Refusal> {
+        let escape = match escape {
+            None => "''".to_owned(),
+            Some(escape)
+                if escape.as_text().is_some_and(|it| !it.contains(|c: char| c.is_alphabetic() || "%_".contains(c))) =>
+            {
+                escape.sql.clone()
+            }
+            Some(escape) => {
+                self.doubt("the ESCAPE of a LIKE may be a letter or a wildcard");
+                self.folded(escape)?
+            }
+        };
+        Ok(format!("({} LIKE {} ESCAPE {escape})", self.folded(value)?, self.folded(pattern)?))
+    }
+
+    /// The text with its ASCII letters in lower case.
+    pub fn folded(&self, value: &Expr) -> Result<String, Refusal> {
+        if let Some(text) = value.as_text() {
+            return Ok(literal(&text.to_ascii_lowercase()));
+        }
+        let text = self.text(&Expr { collation: Collation::None, ..value.clone() })?;
+        Ok(format!("translate({text}, {UPPER}, {LOWER})"))
+    }
+}
+
+/// The place of a storage class in SQLite's order.
+fn class(kind: Kind) -> u8 {
+    match kind {
+        Kind::Null | Kind::Row => 0,
+        Kind::Text | Kind::Parsed(..) => 2,
+        Kind::Blob => 3,
+        _ => 1,
+    }
+}
+
+/// Whether dates of this kind have lost their texts, so that they can only be compared with `other` as times.
+fn is_irregular(kind: Kind, other: &Expr) -> bool {
+    let is_time = matches!(other.kind, Kind::Parsed(_, spelling) if spelling.is_time())
+        || other.as_text().is_some_and(|text| Spelling::of(text).is_time());
+    is_time && matches!(kind, Kind::Parsed(_, Spelling::Varying { .. } | Spelling::Irregular))
+}

@@ -1,0 +1,111 @@
+//! SQLite's expressions and queries in PostgreSQL's dialect, with SQLite's meaning.
+//!
+//! ```text
+//!   substr(card, -4)             right(card, 4)
+//!   stock / boxes                (stock / nullif(boxes, 0))
+//!   code = 0 AND sold            ((code = '0') AND (sold <> 0))         code is TEXT, sold is INTEGER
+//! ```
+//! One pass parses and translates. Each part becomes an `Expr`, which knows the storage class, affinity and collation that it has
+//! in SQLite. A part has one of three outcomes: SQL that `shell/tests/import/seeded.rs` shows to be equal, SQL with a doubt that
+//! says how it may differ, or a [`Refusal`].
+//!
+//! | file | job |
+//! |---|---|
+//! | `expr` | a translated expression and its kind |
+//! | `scope` | tables, columns and aliases by name |
+//! | `parse` | the grammar of expressions |
+//! | `query`, `from` | the grammar of queries |
+//! | `convert` | conversions between kinds |
+//! | `compare` | comparisons, affinity, collations and `LIKE` |
+//! | `arithmetic` | operators and functions of numbers |
+//! | `function`, `aggregate`, `time` | scalar functions; aggregates and windows; dates and times |
+//! | `column` | the fields of a table, and values that are stored in a column |
+//!
+//! Invariant: recursion and output are bounded, also where the SQL repeats an operand.
+
+mod aggregate;
+mod arithmetic;
+mod column;
+mod compare;
+mod convert;
+mod expr;
+mod from;
+mod function;
+mod parse;
+mod query;
+mod scope;
+mod time;
+
+pub use scope::Relation;
+
+use super::lex::Token;
+use super::schema::{Column, View};
+use crate::render::quoted;
+use scope::{Context, Place, Scope};
+
+/// Why there is no translation.
+pub type Refusal = String;
+
+/// SQL, and the ways in which its result may differ from SQLite's.
+#[derive(Clone, Debug)]
+pub struct Translation {
+    pub sql: String,
+    pub doubts: Vec<String>,
+}
+
+impl Translation {
+    pub fn exact(sql: String) -> Translation {
+        Translation { sql, doubts: Vec::new() }
+    }
+
+    /// Puts the SQL into a larger statement.
+    pub fn map(self, wrap: impl FnOnce(String) -> String) -> Translation {
+        Translation { sql: wrap(self.sql), ..self }
+    }
+}
+
+/// The condition of a check.
+pub fn check(table: &Relation, tokens: &[Token]) -> Result<Translation, Refusal> {
+    in_table(table, Place::Query, |scope| scope.truth(&scope.whole(tokens)?))
+}
+
+/// The condition of a partial index.
+pub fn index_condition(table: &Relation, tokens: &[Token]) -> Result<Translation, Refusal> {
+    in_table(table, Place::Stored, |scope| scope.truth(&scope.whole(tokens)?))
+}
+
+/// An expression in the key of an index.
+pub fn index_key(table: &Relation, tokens: &[Token]) -> Result<Translation, Refusal> {
+    in_table(table, Place::IndexKey, |scope| Ok(scope.key(&scope.whole(tokens)?)))
+}
+
+/// The default of a column.
+pub fn default(column: &Column, tokens: &[Token]) -> Result<Translation, Refusal> {
+    in_table(&Relation::default(), Place::Query, |scope| scope.default_of(column, tokens))
+}
+
+/// The type and the expression of a generated column.
+pub fn generated(table: &Relation, column: &Column, tokens: &[Token]) -> Result<(&'static str, Translation), Refusal> {
+    let context = Context::new(&[], Place::Stored);
+    let value = Scope::of_table(&context, table).generated(column, tokens)?;
+    Ok((value.type_name(), context.finish(value.sql)))
+}
+
+/// The statement that creates a view, and the view as later ones see it.
+pub fn view(view: &View, known: &[Relation]) -> Result<(Translation, Relation), Refusal> {
+    let context = Context::new(known, Place::Query);
+    let query = Scope::new(&context).query(&view.query, None)?;
+    let relation = Relation::of_query(&view.name, &view.columns, &query.fields)?;
+    let sql = format!("CREATE VIEW {} ({}) AS {}", quoted(&view.name), relation.column_list(), query.sql);
+    Ok((context.finish(sql), relation))
+}
+
+fn in_table(
+    table: &Relation,
+    place: Place,
+    translate: impl FnOnce(&Scope<'_>) -> Result<String, Refusal>,
+) -> Result<Translation, Refusal> {
+    let context = Context::new(&[], place);
+    let sql = translate(&Scope::of_table(&context, table))?;
+    Ok(context.finish(sql))
+}
