@@ -7,7 +7,9 @@
 use super::{Binder, scope::Level};
 use crate::plan::Expr;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{CastKind, IntervalFields, Type, Value, can_cast, cast, common_type, is_binary_coercible};
+use quorate_types::{
+    CastKind, Category, IntervalFields, Type, Value, can_cast, cast, common_type, is_binary_coercible,
+};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 
@@ -67,7 +69,9 @@ impl Binder<'_> {
             let folded = cast(value, ty, to, kind, &self.types).map_err(|error| self.at(error, span))?;
             return Ok(Expr::literal(folded, to.clone()));
         }
-        Ok(Expr::Cast { input: Box::new(expr), to: to.clone(), kind })
+        // These casts have one meaning. A dump writes them out, and a query must still find the index that has one.
+        let is_plain = to.is_number() || *to == Type::Text || to.category() == Category::DateTime;
+        Ok(Expr::Cast { input: Box::new(expr), to: to.clone(), kind: if is_plain { CastKind::Explicit } else { kind } })
     }
 
     /// A parameter without type takes the one asked for (without modifiers); one that stands for a number widens.

@@ -10,6 +10,7 @@
 //! functions ask for. Here the text is bound again to learn them: `tree` adds what goes without saying, `print` writes.
 //! `query`, `from` and `in_query` do the same for the query of a view.
 
+mod cast;
 mod from;
 mod in_query;
 mod layout;

@@ -3,11 +3,12 @@
 use super::super::expr::symmetric_bound;
 use super::super::scope::ident;
 use super::super::{Binder, functions, operator};
+use super::cast::constant;
 use super::without_form;
 use crate::catalog::{quote_ident, system};
 use crate::plan::Expr;
 use quorate_types::error::{Error, Result};
-use quorate_types::{Type, Value, common_type, is_binary_coercible};
+use quorate_types::{Type, common_type};
 use sqlparser::ast::{self, BinaryOperator as B};
 
 /// An expression to be written.
@@ -195,70 +196,6 @@ impl Binder<'_> {
         }
     }
 
-    /// A tree where the type `to` is asked for: literals are read as that type, other values cast.
-    pub(super) fn as_type(&self, (tree, from): Typed, to: &Type) -> Tree {
-        let to = to.without_modifiers();
-        match tree {
-            Tree::Null => {
-                let to = if to == Type::Unknown { Type::Text } else { to };
-                Tree::Constant { text: "NULL".to_owned(), label: Some(self.spelled(&to)), ty: to }
-            }
-            Tree::Constant { text, ty: Type::Unknown, .. } => {
-                let to = if to == Type::Unknown { Type::Text } else { to };
-                constant(&self.canonical(&text, &to), &to, self.spelled(&to))
-            }
-            tree if to == Type::Unknown || from.same_base(&to) => tree,
-            tree => cast(tree, &from, &to, self.spelled(&to)),
-        }
-    }
-
-    fn spelled(&self, ty: &Type) -> String {
-        self.context.catalog.spelled_type(Some(self.context.path), ty)
-    }
-
-    /// The text that a value has once it is read. Words such as `now` stay what they are.
-    fn canonical(&self, text: &str, ty: &Type) -> String {
-        let moves = matches!(ty, Type::Date | Type::Time(_) | Type::Timestamp(_) | Type::Timestamptz(_))
-            && !text.starts_with(|c: char| c.is_ascii_digit());
-        let Some(value) = Value::parse(text, ty, &self.types).ok().filter(|_| !moves) else { return text.to_owned() };
-        let mut out = String::new();
-        value.write_text(ty, &self.types, &mut out);
-        out
-    }
-
-    /// An explicit cast.
-    fn cast_to(&self, (tree, from): Typed, to: &Type) -> Tree {
-        let plain = to.without_modifiers();
-        let literal = matches!(tree, Tree::Null)
-            || matches!(&tree, Tree::Constant { ty, .. } if *ty == Type::Unknown || ty.same_base(to));
-        if literal {
-            let read = self.as_type((tree, from), &plain);
-            return match read {
-                Tree::Constant { text, ty, .. } if *to != plain => {
-                    Tree::Constant { text, label: Some(to.to_string()), ty }
-                }
-                read => read,
-            };
-        }
-        if from.same_base(to) && (*to == plain || from == *to) { tree } else { cast(tree, &from, to, self.spelled(to)) }
-    }
-
-    fn shown_cast(&mut self, input: &ast::Expr, data_type: &ast::DataType) -> Result<Typed> {
-        let ty = self.data_type(data_type)?;
-        if let (ast::Expr::Array(array), Type::Array(_)) = (strip(input), &ty) {
-            let tree = self.shown_array(&array.elem, &ty)?;
-            return match array.elem.is_empty() {
-                true => Ok((Tree::Word(format!("ARRAY[]::{}", self.spelled(&ty))), ty)),
-                false => Ok((tree, ty)),
-            };
-        }
-        let (tree, from) = self.shown(input)?;
-        if from.same_base(&ty) && !ty.is_domain() && self.expr(input)?.declared_ty().is_domain() {
-            return Ok((cast(tree, &from, &ty, self.spelled(&ty)), ty));
-        }
-        Ok((self.cast_to((tree, from), &ty), ty))
-    }
-
     fn shown_chain(&mut self, whole: &ast::Expr, own: &B, word: &'static str) -> Result<Typed> {
         let mut parts = Vec::new();
         let mut rest = whole;
@@ -383,21 +320,6 @@ impl Binder<'_> {
         let left = Box::new(self.as_type(left, &left_type));
         let array = Box::new(self.as_type(array, &Type::array_of(element)));
         Tree::Quantified { left, symbol, word, array }
-    }
-
-    fn shown_array(&mut self, elements: &[ast::Expr], ty: &Type) -> Result<Tree> {
-        let element = ty.element().cloned().unwrap_or(Type::Unknown);
-        let mut trees = Vec::with_capacity(elements.len());
-        for expr in elements {
-            trees.push(match expr {
-                ast::Expr::Array(inner) => self.shown_array(&inner.elem, ty)?,
-                other => {
-                    let shown = self.shown(other)?;
-                    self.as_type(shown, &element)
-                }
-            });
-        }
-        Ok(Tree::Array(trees))
     }
 
     fn shown_subscripts(&mut self, root: &ast::Expr, chain: &[ast::AccessExpr], whole: &ast::Expr) -> Result<Typed> {
@@ -540,29 +462,6 @@ pub fn strip(expr: &ast::Expr) -> &ast::Expr {
 
 pub(super) fn negated((tree, ty): Typed, not: bool) -> Typed {
     if not { (Tree::Not(Box::new(tree)), ty) } else { (tree, ty) }
-}
-
-fn cast(tree: Tree, from: &Type, to: &Type, spelled: String) -> Tree {
-    let relabels = is_binary_coercible(from, to) || to.is_string() != from.is_string();
-    Tree::Cast { input: Box::new(tree), ty: spelled, relabels }
-}
-
-/// A value of a known type as text: quoted and labelled unless it would be read as that type anyway.
-fn constant(text: &str, ty: &Type, spelled: String) -> Tree {
-    let bare = match ty {
-        Type::Bool => {
-            let text = if text == "t" { "true" } else { "false" };
-            return Tree::Constant { text: text.to_owned(), label: None, ty: ty.clone() };
-        }
-        Type::Int4 => !text.starts_with('-'),
-        Type::Numeric(_) => text.starts_with(|c: char| c.is_ascii_digit()) && text.contains(['e', 'E', '.']),
-        _ => false,
-    };
-    if bare {
-        return Tree::Constant { text: text.to_owned(), label: None, ty: ty.clone() };
-    }
-    let quoted = format!("'{}'", text.replace('\'', "''"));
-    Tree::Constant { text: quoted, label: Some(spelled), ty: ty.clone() }
 }
 
 /// The types of the operands of the operator that PostgreSQL takes: one for these very types if there is any, else that
