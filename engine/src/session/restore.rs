@@ -12,7 +12,7 @@ use crate::backup::job::Job;
 use crate::backup::read::{self, State, Wanted};
 use crate::backup::{Access, Archive};
 use crate::error::{Error, Result, SqlState};
-use quorate_exec::cluster::backups::{Moment, RestoreWork, StoredJob};
+use quorate_exec::cluster::backups::{Moment, Newest, RestoreWork, Stored, StoredJob};
 use quorate_exec::{Restoration, retry};
 use quorate_planner::parser::maintenance::Selection;
 use quorate_planner::parser::{IsolationLevel, TransactionModes};
@@ -31,6 +31,7 @@ pub(super) struct Restored {
     pub tables: u64,
     pub rows: u64,
     settings: Vec<(String, String)>,
+    series: Option<Newest>,
 }
 
 #[crate::boxed]
@@ -71,7 +72,7 @@ impl Session {
                 break;
             }
             // The commit is outside of the watch: a cancel must not hide that it took place.
-            let published = match stop.watch(job, self.publish_restored(job, &restoration)).await {
+            let published = match stop.watch(job, self.publish_restored(job, &restoration, &restored)).await {
                 Ok(()) => self.commit_block().await,
                 Err(error) => Err(error),
             };
@@ -99,7 +100,8 @@ impl Session {
     async fn load_restored(&mut self, job: &Job, work: &RestoreWork) -> Result<(Restoration, Restored)> {
         job.report(|pulse| pulse.rows_written = 0);
         let (gateway, database) = (self.gateway.clone(), self.database.clone());
-        let State { id, time, newest_id, image, settings, mut rows } = state(&gateway, job, work, &database).await?;
+        let State { id, time, newest_id, image, settings, series, mut rows } =
+            state(&gateway, job, work, &database).await?;
         self.begin_own(true).await?;
         let mut run = self.bare_run()?;
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
@@ -110,11 +112,12 @@ impl Session {
             gateway.client.oracle().advance_to(TxnId(newest_id)).await?;
         }
         let (tables, rows) = (restoration.table_count() as u64, restoration.rows);
-        Ok((restoration, Restored { id, time, tables, rows, settings }))
+        let series = series.filter(|_| work.selection == Selection::Cluster);
+        Ok((restoration, Restored { id, time, tables, rows, settings, series }))
     }
 
     #[crate::boxed]
-    async fn publish_restored(&mut self, job: &Job, restoration: &Restoration) -> Result<()> {
+    async fn publish_restored(&mut self, job: &Job, restoration: &Restoration, restored: &Restored) -> Result<()> {
         self.changes_rights();
         let mut run = self.bare_run()?;
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
@@ -125,6 +128,9 @@ impl Session {
                 .with_hint("Raise the cluster setting hold_limit, and see that the disks have room."));
         }
         job.end_with(txn).await?;
+        if let Some(series) = &restored.series {
+            txn.put(Newest::key(&series.suffix()), series.to_bytes());
+        }
         let mut change = restoration.publish(&mut run.context(txn, &self.gateway.client)).await?;
         self.adopt(&mut change);
         Ok(())

@@ -116,11 +116,6 @@ impl Image {
         Ok(Image { catalog, next_id, system_records, past, counters })
     }
 
-    /// Whether any database has a table or a view.
-    pub fn has_tables(&self) -> bool {
-        self.catalog.tables().next().is_some()
-    }
-
     /// Whether it is the past of this cluster.
     pub(crate) fn is_own(&self) -> bool {
         self.past.is_some()

@@ -11,7 +11,7 @@ use super::constraint::must_hold;
 use super::writer::Writer;
 use crate::Row;
 use crate::dml::belongs;
-use quorate_planner::binder::{bind_condition, bind_domain_rules, splits_above};
+use quorate_planner::binder::{bind_condition, bind_domain_rules, bind_indexes, splits_above};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
     CatalogView, Check, Column, DomainCheck, PartitionBound, Shared, Table, UserType, id_within,
@@ -57,6 +57,21 @@ impl Comparison<'_> {
         Some((&column.ty, Some(column)))
     }
 
+    /// The name of an index whose stored keys, computed under `old`, have other fields than `new` would compute; and their type.
+    pub fn misread_index<'t>(&self, new: &Table, old: &'t Table) -> Option<(&'t str, Type)> {
+        // A definition that cannot be bound fails where it is used.
+        let before = bind_indexes(self.then, old).ok()?;
+        let has_fields = |ty: &Type| ty.element().unwrap_or(ty).base().is_composite();
+        before.iter().flat_map(|index| &index.keys).find(|key| has_fields(key.ty()))?;
+        let after = bind_indexes(self.now, new).ok()?;
+        before.iter().find_map(|index| {
+            let mut keys = after.iter().find(|it| it.id == index.id)?.keys.iter().zip(&index.keys);
+            let (_, key) =
+                keys.find(|(new, old)| has_fields(old.ty()) && !self.holds_values(new.ty(), old.ty(), false))?;
+            Some((old.index(index.id)?.name.as_str(), key.ty().clone()))
+        })
+    }
+
     /// Whether the values that were stored as `old` mean the same as values of `new`. With `may_grow`, a composite value may lack
     /// the last fields.
     pub fn holds_values(&self, new: &Type, old: &Type, may_grow: bool) -> bool {
@@ -85,7 +100,7 @@ impl Comparison<'_> {
                 then.visible_columns().zip(now.visible_columns()).all(|((_, then), (_, now))| then.id == now.id)
             }
             Some(_) if self.origin == Origin::Statement => true,
-            Some((Shared::Type(then), Shared::Type(now))) if then.layout != 0 && then.layout == now.layout => true,
+            Some((Shared::Type(then), Shared::Type(now))) if then.layout != 0 => then.layout == now.layout,
             _ => new.fields.iter().zip(&old.fields).all(|(new, old)| new.0 == old.0),
         }
     }

@@ -136,17 +136,29 @@ pub async fn refresh_users(writer: &mut Writer<'_, '_>, before: &CatalogView) ->
         refuse_shared_name(&writer.view, before, *id)?;
         move_attributes(writer, before, *id).await?;
     }
+    let mut users = BTreeSet::new();
     while let Some(id) = waiting.pop_first() {
         let view = writer.view.clone();
         let holders = view.users_of(Object::whole(id)).filter_map(|edge| view.holder(edge.user.id));
         for user in holders.map(|holder| holder.id()).collect::<BTreeSet<u32>>() {
             let Some(known) = view.descriptor(user) else { continue };
+            // An index may hold the values that a routine returns.
+            if users.insert(user) && matches!(known, Shared::Routine(_)) {
+                waiting.insert(user);
+            }
             let Some(refreshed) = refreshed(&view, known)? else { continue };
             if let (Descriptor::Table(new), Shared::Table(old)) = (&refreshed, known) {
                 refuse_changed_values(Comparison { then: before, now: &view, origin: Origin::Statement }, new, old)?;
             }
             writer.put(refreshed).await?;
             waiting.insert(user);
+        }
+    }
+    let comparison = Comparison { then: before, now: &writer.view, origin: Origin::Statement };
+    for (new, old) in users.into_iter().filter_map(|id| writer.view.get::<Table>(id).zip(before.get::<Table>(id))) {
+        if let Some((index, ty)) = comparison.misread_index(new, old) {
+            let message = format!("cannot alter type {} in this way because index \"{index}\" uses it", ty.sql_name());
+            return Err(Error::unsupported(message, "Drop the index first, and create it again afterwards."));
         }
     }
     Ok(())

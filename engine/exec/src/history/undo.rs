@@ -55,20 +55,13 @@ struct Undo {
     moves: BTreeMap<TableId, Moves>,
 }
 
-/// The numbers of inserts, deletes and updates of the commit, and of those among them whose rows are skipped.
+/// The kinds of changes that the commit made to a table. A change of a key is stored as a delete and an insert, and a shift of keys also as updates between
+/// them. Nothing tells which belong together, and undoing one without the others would double or lose the row.
 #[derive(Default)]
 struct Moves {
-    all: [u64; 3],
-    skipped: [u64; 3],
-}
-
-impl Moves {
-    /// A change of a key is stored as a delete and an insert, and a shift of keys also as updates between them. Nothing tells which
-    /// belong together, and undoing one alone would double or lose the row.
-    fn may_tear_a_row(&self) -> bool {
-        let ([inserts, deletes, _], [inserted, deleted, updated]) = (self.all, self.skipped);
-        inserts > 0 && deletes > 0 && (inserted > 0 || deleted > 0 || updated > 0 && inserts == deletes)
-    }
+    inserts: bool,
+    deletes: bool,
+    has_skipped: bool,
 }
 
 /// A table that is written.
@@ -103,7 +96,7 @@ pub async fn undo(context: &mut Context<'_>, id: Option<&Expr>, skip_changed: bo
     let ((targets, skipped, moves), memory) = (Default::default(), context.reserve("UNDO TRANSACTION"));
     let mut undo = Undo { id, skip_changed, timeline, targets, skipped, memory, undone: 0, inserts: false, moves };
     undo.pass(context, &interval, false).await?;
-    if let Some((table, _)) = undo.moves.iter().find(|(_, moves)| moves.may_tear_a_row()) {
+    if let Some((table, _)) = undo.moves.iter().find(|(_, moves)| moves.inserts && moves.deletes && moves.has_skipped) {
         return Err(torn(id, undo.timeline.known.table(*table).map_or("", |table| &table.name)));
     }
     if undo.inserts {
@@ -183,9 +176,9 @@ impl Undo {
         let (mut changes, mut changed) = (Vec::new(), Vec::new());
         for (change, present) in batch.iter().zip(present) {
             if let Some(moves) = target.root.map(|root| self.moves.entry(root).or_default()) {
-                let kind = if change.old.is_none() { 0 } else { 1 + usize::from(change.value.is_some()) };
-                moves.all[kind] += 1;
-                moves.skipped[kind] += u64::from(present != change.value);
+                moves.inserts |= change.old.is_none();
+                moves.deletes |= change.value.is_none();
+                moves.has_skipped |= present != change.value;
             }
             if present != change.value {
                 changed.push(change.key.clone());

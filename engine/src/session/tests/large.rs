@@ -1,6 +1,6 @@
 //! Every function, aggregate and operator with large arguments: each call answers or fails, soon and without an internal error.
 
-use super::{Lines, connect};
+use super::{Lines, answer, connect, run_all};
 use crate::error::SqlState;
 use crate::node::{Node, NodeOptions};
 use quorate_function::aggregate::AggregateFunction;
@@ -160,4 +160,18 @@ async fn values_that_would_not_fit_are_refused() {
     // All memory has come back.
     session.simple("SELECT length(repeat('x', 3000000))", &mut Lines::default()).await.unwrap();
     node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_cursor_locks_ahead_only_the_rows_that_fit_in_memory() {
+    let node = Node::start(NodeOptions { query_memory: Some(4 << 20), ..NodeOptions::memory() }).await.unwrap();
+    let mut holder = connect(node.gateway(), "postgres").await.unwrap();
+    let mut other = connect(node.gateway(), "postgres").await.unwrap();
+    let fill = "INSERT INTO t SELECT g, repeat('x', 1000) FROM generate_series(1, 6000) g";
+    run_all(&mut holder, &["CREATE TABLE t (id int PRIMARY KEY, pad text)", fill]).await;
+    let open = "BEGIN ISOLATION LEVEL READ COMMITTED; DECLARE c CURSOR FOR SELECT * FROM t FOR UPDATE; MOVE 1 c";
+    run_all(&mut holder, &[open]).await;
+    let free = answer(&mut other, "SELECT id FROM t WHERE id IN (2, 6000) FOR UPDATE SKIP LOCKED").await;
+    assert_eq!(free, "id\n6000\nSELECT 1\n");
+    assert_eq!(answer(&mut holder, "MOVE ALL c").await, "MOVE 5999\n");
 }

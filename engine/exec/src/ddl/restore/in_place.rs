@@ -5,7 +5,7 @@ use super::super::readmit::Comparison;
 use super::Restoration;
 use super::select::Choice;
 use crate::catalog::store;
-use quorate_planner::catalog::{Descriptor, IndexId, Shared, Table, TableId};
+use quorate_planner::catalog::{Descriptor, IndexId, Sequence, Shared, Table, TableId};
 use quorate_txn::Client;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,12 +34,11 @@ pub async fn plan(client: &Client, choice: &Choice<'_>, root: TableId) -> Result
         tables.insert(table.id, table);
     }
     for id in used {
-        match (image.catalog.descriptor(id), target.descriptor(id)) {
-            (Some(Shared::Sequence(old)), Some(Shared::Sequence(new))) => {
-                restoration.advance(client, (image, target), old, new).await?;
-            }
-            (_, Some(known @ Shared::Type(_))) => restoration.relied.push(known.clone()),
-            _ => {}
+        restoration.relied.extend(target.descriptor(id).filter(|known| matches!(known, Shared::Type(_))).cloned());
+        let Some(old) = image.catalog.get::<Sequence>(id) else { continue };
+        // A column may have got a new sequence.
+        if let Some(new) = old.owned_by.and_then(|column| target.sequence_of(column)).or(target.get(id)) {
+            restoration.advance(client, (image, target), old, new).await?;
         }
     }
     let above: Vec<&Table> =

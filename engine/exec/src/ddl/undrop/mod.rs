@@ -25,7 +25,6 @@ use quorate_planner::plan::needs::{denied_object, denied_owner};
 use quorate_txn::history::{ChangeScan, Interval, holds};
 use quorate_txn::{Error as TxnError, Transaction, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::TableKey;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -88,8 +87,7 @@ pub async fn undrop(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &st
     for id in &ids {
         recheck(writer, &dropped, *id).await?;
     }
-    // Under another name it is no longer the table that its users meant.
-    users::restore(writer, &mut dropped, &ids, new_name == name).await?;
+    users::restore(writer, &mut dropped, &ids, new_name != name).await?;
     if let Some(parent) = then.parent_of(&dropped.table) {
         let message = format!("table \"{new_name}\" is no longer a partition of \"{}\"", parent.name);
         let hint = Some("ALTER TABLE ... ATTACH PARTITION makes it one again.".to_owned());
@@ -242,7 +240,6 @@ async fn check(writer: &mut Writer<'_, '_>, dropped: &Dropped, table: &Table) ->
     if !actor.rights_on(&writer.view, ObjectClass::Schema, table.schema.0).has(Rights::CREATE) {
         return denied_object(&writer.view, ObjectClass::Schema, table.schema.0);
     }
-    let before = dropped.txn.read_id();
     let refused = |reason: String| {
         Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("cannot undrop table \"{}\"", table.name))
             .with_detail(reason)
@@ -256,16 +253,7 @@ async fn check(writer: &mut Writer<'_, '_>, dropped: &Dropped, table: &Table) ->
         };
         table.is_some_and(|table| then.ancestors(table).chain([table]).any(|above| above.id == dropped.table.id))
     };
-    if let Some(reason) = needs::unmet(writer, dropped, table, &comes_back)? {
-        return Err(refused(reason));
-    }
-    // The dropping transaction may have written rows under a definition that was never committed.
-    let spans = vec![TableKey::table_span(table.id.0)];
-    let mut written = ChangeScan::new(Interval { spans, after: before, upto: dropped.by, old_values: false });
-    match written.next(writer.context.client).await? {
-        Some(_) => Err(refused(format!("Transaction {} changed its rows before it dropped it.", dropped.by))),
-        None => Ok(()),
-    }
+    needs::unmet(writer, dropped, table, &comes_back).await?.map_or(Ok(()), |reason| Err(refused(reason)))
 }
 
 /// Chooses the names of the partitions, indexes and sequences, which a later table may have taken.

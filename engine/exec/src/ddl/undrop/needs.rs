@@ -3,15 +3,19 @@
 use super::super::user_type::refreshed_table;
 use super::super::writer::Writer;
 use super::{Dropped, describe_then};
-use quorate_planner::catalog::{CatalogView, Described, Object, Part, Shared, Table};
+use quorate_planner::catalog::{CatalogView, Described, Extension, Object, Part, Shared, Table};
+use quorate_txn::history::{ChangeScan, Interval};
 use quorate_types::error::Result;
+use quorate_types::row::TableKey;
+use quorate_types::{Category, Type};
+use std::sync::Arc;
 
 /// The reason why a definition cannot come back, as a sentence. `comes_back` tells the objects that return with it.
-pub(super) fn unmet(
+pub(super) async fn unmet(
     writer: &mut Writer<'_, '_>,
     dropped: &Dropped,
     table: &Table,
-    comes_back: &dyn Fn(&Shared) -> bool,
+    comes_back: &(dyn Fn(&Shared) -> bool + Sync),
 ) -> Result<Option<String>> {
     let (then, now) = (&dropped.then, writer.view.clone());
     let comparison = dropped.comparison(&now);
@@ -25,8 +29,7 @@ pub(super) fn unmet(
             (Shared::Table(old), Some(Shared::Table(new)), Part::Column(id)) => {
                 match old.column(id).zip(new.column(id)) {
                     None => (used, "is gone"),
-                    // The columns of a view have the types that its query gave.
-                    Some((old, new)) if table.view.is_some() && now.current_type(&old.ty) != new.ty => {
+                    Some((old, new)) if !still_fits(table, &now.current_type(&old.ty), &new.ty) => {
                         (used, "has another type now")
                     }
                     Some(_) => continue,
@@ -36,16 +39,31 @@ pub(super) fn unmet(
         };
         return Ok(Some(format!("It needs {}, which {fate}.", describe_then(writer, then, object))));
     }
-    let mut extensions = then.extensions(writer.database()).filter(|it| now.extension(it.database, &it.name).is_none());
-    if let Some(extension) = extensions.find(|extension| extension.is_used_by(table)) {
+    let is_missed = |it: &&Arc<Extension>| now.extension(it.database, &it.name).is_none() && it.is_used_by(table);
+    if let Some(extension) = then.extensions(writer.database()).find(is_missed) {
         return Ok(Some(format!("It needs extension {}, which is gone.", extension.name)));
     }
     if let Some(name) = lost_key(table, then, &now) {
         return Ok(Some(format!("It groups by the primary key of table {name}, which is gone.")));
     }
-    let Some(refreshed) = refreshed_table(&now, table)? else { return Ok(None) };
-    let misread = comparison.misread_type(&refreshed, table);
-    Ok(misread.map(|(ty, _)| format!("It has values of type {}, which has other attributes now.", ty.sql_name())))
+    // The dropping transaction may have written rows under a definition that was never committed.
+    let (spans, after) = (vec![TableKey::table_span(table.id.0)], dropped.txn.read_id());
+    let mut written = ChangeScan::new(Interval { spans, after, upto: dropped.by, old_values: false });
+    if table.plain_view().is_none() && written.next(writer.context.client).await?.is_some() {
+        return Ok(Some(format!("Transaction {} changed its rows before it dropped it.", dropped.by)));
+    }
+    let refreshed = refreshed_table(&now, table)?;
+    let new = refreshed.as_ref().unwrap_or(table);
+    let of_index = || comparison.misread_index(new, table).map(|(_, ty)| ty);
+    let misread = comparison.misread_type(new, table).map(|(ty, _)| ty.clone()).or_else(of_index);
+    Ok(misread.map(|ty| format!("It has values of type {}, which has other attributes now.", ty.sql_name())))
+}
+
+/// Whether the stored SQL of a table still fits a column of another that has gone from one type to another. The columns of a view have
+/// the very types that its query gave; a policy is content with any number, or any string.
+fn still_fits(user: &Table, old: &Type, new: &Type) -> bool {
+    let is_plain = matches!(old.category(), Category::Numeric | Category::String);
+    old == new || user.view.is_none() && (old.same_base(new) || is_plain && old.category() == new.category())
 }
 
 /// The name of a table whose primary key a view relies on, if that is another one now.

@@ -1,4 +1,5 @@
-//! The foreign keys and views that went with a table. One that ties several tables returns with the last of them.
+//! The foreign keys and views that went with a table. One that ties several tables returns with the last of them, if
+//! they went together or come back in the reverse order; a foreign key in any order.
 //!
 //! Invariant: an object of another table or role comes back only for a role that could have made it.
 
@@ -17,25 +18,30 @@ use quorate_types::error::Result;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Completes the tables that are back with their foreign keys, and with their users if `with_users`. Names what stays lost.
+/// Completes the tables that are back with their foreign keys and their users, and names what stays lost. Under another name
+/// (`is_aside`) a table is not the one that its users meant, and no cascade must take its rows.
 pub(super) async fn restore(
     writer: &mut Writer<'_, '_>,
     dropped: &mut Dropped,
     restored: &BTreeSet<TableId>,
-    with_users: bool,
+    is_aside: bool,
 ) -> Result<()> {
     let then = dropped.then.clone();
     for child in restored.iter().filter_map(|id| then.table(*id)) {
         for key in child.foreign_keys.iter().filter(|key| !restored.contains(&key.parent)) {
-            if !restore_key(writer, child.id, key).await? {
-                let reason = "the key that it referred to is not available";
+            if is_aside || !restore_key(writer, child.id, key).await? {
+                let reason = if is_aside {
+                    "the table has another name"
+                } else {
+                    "the key that it referred to is not available"
+                };
                 let message = format!("foreign key \"{}\" is not restored: {reason}", key.name);
                 writer.context.env.notice(Notice::new(message));
             }
         }
     }
     let (lost, mut reasons) = (lost_users(&then, &writer.view, restored), BTreeMap::new());
-    if with_users {
+    if !is_aside {
         restore_references(writer, dropped, restored).await?;
         reasons = restore_views(writer, dropped, &lost).await?;
     }
@@ -142,7 +148,7 @@ async fn restore_views(
     while let Some(id) = waiting.pop() {
         let is_gone = |table: &&Arc<Table>| table.view.is_some() && writer.view.table(table.id).is_none();
         let Some(view) = then.get::<Table>(id).filter(is_gone) else { continue };
-        match admit_view(writer, dropped, view)? {
+        match admit_view(writer, dropped, view).await? {
             Ok(placed) => {
                 let mut names = Names { old: &view.name, new: &view.name, taken: [view.name.clone()].into() };
                 super::restore(writer, dropped, placed, &mut names).await?;
@@ -159,7 +165,7 @@ async fn restore_views(
 }
 
 /// The view in the schema that it gets, or the reason why it cannot come back.
-fn admit_view(writer: &mut Writer<'_, '_>, dropped: &Dropped, view: &Table) -> Result<Result<Table, String>> {
+async fn admit_view(writer: &mut Writer<'_, '_>, dropped: &Dropped, view: &Table) -> Result<Result<Table, String>> {
     let (actor, then, now) = (writer.actor(), &dropped.then, writer.view.clone());
     let Some(schema) = schema_now(writer, then, view.schema) else { return Ok(Err("Its schema is gone.".to_owned())) };
     let is_taken = |kind| now.id_named(kind, schema.0, &view.name).is_some();
@@ -176,9 +182,9 @@ fn admit_view(writer: &mut Writer<'_, '_>, dropped: &Dropped, view: &Table) -> R
         "A domain of its rows has got a constraint."
     } else {
         let is_own = |used: &Shared| used.id() == view.id.0;
-        return Ok(
-            needs::unmet(writer, dropped, view, &is_own)?.map_or_else(|| Ok(Table { schema, ..view.clone() }), Err)
-        );
+        return Ok(needs::unmet(writer, dropped, view, &is_own)
+            .await?
+            .map_or_else(|| Ok(Table { schema, ..view.clone() }), Err));
     };
     Ok(Err(reason.to_owned()))
 }
