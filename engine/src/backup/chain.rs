@@ -68,6 +68,18 @@ pub(super) fn writer_of(source: &str) -> Option<u64> {
     u64::from_str_radix(source.split('.').next().filter(|digits| digits.len() == 16)?, 16).ok()
 }
 
+/// The bits of a cluster's name that its successors take over: those that are restored from its backups, or recovered from it.
+const FAMILY: u64 = 0xffff_ffff_0000_0000;
+
+/// The name under which a successor of the cluster `writer` writes.
+pub(crate) fn successor_of(writer: u64, random: u64) -> u64 {
+    writer & FAMILY | random & !FAMILY
+}
+
+pub(super) fn are_related(one: u64, other: u64) -> bool {
+    one & FAMILY == other & FAMILY
+}
+
 /// The escaped name of the database of a series; `None` for a whole cluster.
 pub(super) fn database_of(source: &str) -> Option<&str> {
     source.split('.').nth(2)

@@ -52,6 +52,7 @@ mod series;
 mod take;
 
 pub(crate) use archive::{Access, Archive};
+pub(crate) use chain::successor_of;
 pub(crate) use objects::{Place, shown_url};
 pub use options::{BackupOptions, BackupReport, Expiry, RestoreOptions, RestoreReport, Store, Verification, Window};
 #[doc(hidden)]

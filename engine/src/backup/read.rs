@@ -1,7 +1,7 @@
 //! The state that a restore brings back: from a store, or from the history of this cluster.
 
 use super::archive::{Archive, interrupted};
-use super::chain::{Chain, Link, database_of, escaped, writer_of};
+use super::chain::{Chain, Link, are_related, database_of, escaped, successor_of, writer_of};
 use super::job::Job;
 use super::manifest::{Piece, versions};
 use crate::error::{Error, Result, SqlState};
@@ -9,8 +9,8 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures::StreamExt;
 use quorate_exec::catalog::image::{Image, counters_span, read_spans, saved_spans};
-use quorate_exec::cluster::backups::Moment;
-use quorate_exec::{IndexKey, Notice, RowSource, wall_to_pg};
+use quorate_exec::cluster::backups::{Moment, Newest};
+use quorate_exec::{IndexKey, RowSource, wall_to_pg};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_txn::{Client, Scan, Transaction, TxnId};
@@ -35,6 +35,8 @@ pub(crate) struct State<'a> {
     pub newest_id: u64,
     pub image: Image,
     pub settings: Vec<(String, String)>,
+    /// The series that a cluster which is restored from a store goes on with there.
+    pub series: Option<Newest>,
     pub rows: Box<dyn RowSource + 'a>,
 }
 
@@ -54,7 +56,7 @@ pub(crate) async fn from_history(job: &Job, id: TxnId, time: Option<u64>) -> Res
     let mut txn = job.client.begin_as_of(id).await?;
     let rows = read_spans(&mut txn, saved_spans()).await?;
     let (image, rows) = (Image::new(&rows, Some(id))?, Box::new(History { job, txn, spans: Vec::new() }));
-    Ok(State { id: id.0, time, newest_id: id.0, image, settings: Vec::new(), rows })
+    Ok(State { id: id.0, time, newest_id: id.0, image, settings: Vec::new(), series: None, rows })
 }
 
 struct History<'a> {
@@ -133,17 +135,12 @@ pub(crate) async fn from_store<'a>(job: &'a Job, archive: Arc<Archive>, wanted: 
     later.retain(|_| !planted("restore-counters-stale"));
     let rows: Vec<(Bytes, Bytes)> = catalog.into_iter().chain(later).map(|(key, it)| (key.into(), it.into())).collect();
     let (image, newest_id) = (Image::new(&rows, None)?, chain.tip().map_or(id, |tip| tip.upto));
-    let others = other_clusters(&chains, source, &wanted);
-    if !others.is_empty() && !image.has_tables() {
-        return Err(ambiguous(&archive, &chains, &format!("the newest, of source {source}, has no tables")));
-    } else if let Some((other, _)) = others.first() {
-        job.tell(Notice::new(format!(
-            "source {source} is restored; the store also has older backups of source {other}"
-        )));
-    }
+    let writer = writer_of(source).map(|writer| successor_of(writer, job.runtime.random_u64()));
+    let series =
+        writer.map(|writer| Newest { store_id: archive.id, store: archive.url.clone(), writer, ..Newest::default() });
     let ((reading, indexes, last), is_base, source) = (Default::default(), last.is_base(), source.to_owned());
     let rows = Box::new(Pieces { job, archive, source, id, is_base, pieces, reading, indexes, last, total: 0 });
-    Ok(State { id, time, newest_id, image, settings, rows })
+    Ok(State { id, time, newest_id, image, settings, series, rows })
 }
 
 /// The ID and time of a moment inside a link. A time is rounded down.
@@ -182,13 +179,6 @@ fn fitting<'c>(chains: &'c [(String, Chain)], wanted: &Wanted<'_>) -> Vec<&'c (S
     chains.iter().filter(|(source, _)| fits(source)).collect()
 }
 
-/// The last backups of the other clusters, if a restore has named neither a source nor a moment.
-fn other_clusters<'c>(chains: &'c [(String, Chain)], chosen: &str, wanted: &Wanted<'_>) -> Vec<(&'c str, Link)> {
-    let others = fitting(chains, wanted).into_iter().filter(|(source, _)| writer_of(source) != writer_of(chosen));
-    let tips = others.filter_map(|(source, chain)| Some((source.as_str(), chain.tip()?)));
-    tips.filter(|_| wanted.moment.is_none()).collect()
-}
-
 fn ambiguous(archive: &Archive, chains: &[(String, Chain)], reason: &str) -> Error {
     let tips = chains.iter().filter_map(|(source, chain)| Some((source, chain.tip()?)));
     let ends: Vec<String> = tips.map(|(source, tip)| format!("Source {source} ends at {}.", point(tip))).collect();
@@ -219,9 +209,12 @@ fn choose<'c>(
     if let Some((rival, ..)) = found.iter().find(|(other, _, last)| is_rival(other, last)) {
         return Err(ambiguous(archive, chains, &format!("both {source} and {rival} have that time")));
     }
-    // A cluster that was restored from a store goes on above its IDs. Any other is no successor, however new.
-    let first = chain.links.first().map_or(0, |first| first.upto);
-    if let Some((other, _)) = other_clusters(chains, source, wanted).iter().find(|(_, tip)| tip.upto >= first) {
+    // An empty replacement must not hide the backups of the cluster that was lost.
+    let is_hidden = |(other, chain): &&&(String, Chain)| {
+        writer_of(other).zip(writer_of(source)).is_some_and(|(other, own)| !are_related(other, own))
+            && chain.links.first().is_some_and(|first| first.time <= link.time)
+    };
+    if let Some((other, _)) = fitting.iter().find(is_hidden) {
         return Err(ambiguous(archive, chains, &format!("the newest, {source}, does not go on from {other}")));
     }
     if !chain.is_complete(&link) {

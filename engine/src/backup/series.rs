@@ -10,7 +10,7 @@
 //! Invariant: a layer goes on only from a manifest whose mark this cluster has noted, never from that of a copy of the cluster.
 
 use super::archive::Archive;
-use super::chain::{Chain, Link, source_name, writer_of};
+use super::chain::{Chain, Link, are_related, source_name, successor_of, writer_of};
 use super::inspect;
 use super::job::{Job, Tenure};
 use super::read::id_of;
@@ -37,8 +37,8 @@ use tokio::sync::Notify;
 const SETTLING: Duration = Duration::from_millis(20);
 /// Looks at the frontier before the read itself waits for undecided writers.
 const LOOKS: usize = 10;
-/// An idle cluster writes an empty layer this often, in microseconds, so that the store shows how far it reaches.
-const IDLE_LAYERS: u64 = 60_000_000;
+/// An idle cluster writes an empty layer this often, so that the store shows how far it reaches; and twice in a retention.
+const IDLE_LAYERS: Duration = Duration::from_secs(60);
 /// Small layers are replaced by one when they are so many, or span so many microseconds.
 const MOST_SMALL: usize = 120;
 const SMALL_TIME: u64 = 3_600_000_000;
@@ -107,9 +107,16 @@ impl<'a> Series<'a> {
             other => other,
         };
         if series.time == 0
-            && self.archive.list("").await?.iter().filter_map(|it| writer_of(it)).any(|it| it != series.writer)
+            && self
+                .archive
+                .list("")
+                .await?
+                .iter()
+                .filter_map(|it| writer_of(it))
+                .any(|it| !are_related(it, series.writer))
         {
-            let message = format!("{} has backups of another cluster; they stay beside these", self.archive.url);
+            let message =
+                format!("{} has backups of another cluster; a restore has to choose with --source", self.archive.url);
             self.job.tell(Notice::new(message));
         }
         if let Some(tip) = tip.filter(|tip| !full && (upto == tip.upto || upto < tip.upto && self.work.as_of.is_none()))
@@ -125,7 +132,9 @@ impl<'a> Series<'a> {
         let base = Link { upto, time, mark: same_point.unwrap_or(self.job.runtime.random_u64()), ..Link::default() };
         if let Some(tip) = tip.filter(|tip| !full && tip.upto < upto) {
             let layer = Link { after: tip.upto, parent: tip.mark, time: time.max(tip.time), ..base };
-            let added = self.add(&series, layer, even_empty || time.saturating_sub(tip.time) >= IDLE_LAYERS).await;
+            let retention = self.job.client.participants().retention().unwrap_or(Duration::MAX);
+            let is_due = Duration::from_micros(time.saturating_sub(tip.time)) >= IDLE_LAYERS.min(retention / 2);
+            let added = self.add(&series, layer, even_empty || is_due).await;
             let is_too_old = added.as_ref().is_err_and(|error| error.is(SqlState::SNAPSHOT_TOO_OLD));
             if is_too_old && self.archive.chain(&source(&series)).await?.tip().is_some_and(|it| it.upto > tip.upto) {
                 return Ok(None);
@@ -187,7 +196,8 @@ impl<'a> Series<'a> {
     /// Reads or makes the row of the series. One with the writer `given_up` is replaced.
     async fn series(&self, given_up: Option<u64>) -> Result<Newest> {
         let (store_id, store, database) = (self.archive.id, self.work.store.name.clone(), self.work.database);
-        let fresh = self.job.runtime.random_u64();
+        let random = self.job.runtime.random_u64();
+        let fresh = given_up.map_or(random, |writer| successor_of(writer, random));
         retry(&self.job.client, |txn| {
             let store = store.clone();
             Box::pin(async move {

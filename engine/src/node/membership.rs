@@ -20,7 +20,6 @@ use super::version;
 use crate::error::{Error, Result, SqlState};
 use async_trait::async_trait;
 use bytes::Bytes;
-use quorate_exec::cluster::backups::{Newest, Stored as _};
 use quorate_exec::cluster::no_authority;
 use quorate_net::identity::{ClusterAuthority, ClusterId, Identity, NodeKey, ServerCertificate};
 use quorate_net::join::{JoinHandler, JoinReply, JoinRequest};
@@ -207,10 +206,6 @@ impl Membership {
             }
             txn.delete(records::standing_key(node));
             for (key, _) in scan(txn, records::tokens_span()).await? {
-                txn.delete(key.to_vec());
-            }
-            // Commits may be lost, so no backup can go on from an earlier one.
-            for (key, _) in scan(txn, quorate_storage::Span::prefix(&Newest::key(&[]))).await? {
                 txn.delete(key.to_vec());
             }
             txn.put(records::next_node_key(), records::encode(&next));

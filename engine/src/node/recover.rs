@@ -16,6 +16,7 @@ use super::options::{NodeOptions, Storage};
 use super::rejoin::{Rejoin, Stage};
 use super::start::{self, Ground};
 use super::storage::{self, Cluster, Opened, Place, Purpose, storage_error};
+use crate::backup::successor_of;
 use crate::error::{Error, Result, SqlState};
 use bincode::{Decode, Encode};
 use quorate_exec::cluster::backups::{self, Newest, Stored};
@@ -144,8 +145,11 @@ impl Recovery {
         place.set_rejoin(&Rejoin::default())?;
         let node = start::build(Ground::new(Opened::new(engine, log, place), id, runtime), None).await?;
         node.inner.membership.keep_only(id, NodeId(plan.epoch * ID_GAP + 1)).await?;
+        let (client, random) = (&node.inner.running.client, node.inner.runtime.random_u64());
+        retry(client, |txn| Box::pin(begin_series(txn, random))).await?;
         if !plan.doubtful.is_empty() || !plan.lost.is_empty() {
-            retry(&node.inner.running.client, |txn| Box::pin(end_history(txn))).await?;
+            // Readers of the feed may have commits that the cluster has lost, and no change would take these back.
+            retry(client, |txn| Box::pin(async { Ok(holds::give_up_all(txn).await?) })).await?;
         }
         let epoch = Epoch { number: plan.epoch, is_usable: true };
         node.inner.running.place.lock().as_ref().map_or(Ok(()), |place| place.set_epoch(epoch))?;
@@ -153,12 +157,11 @@ impl Recovery {
     }
 }
 
-/// Readers of the feed and backups may have commits that the cluster has lost, and no change would take these back. So cursors are
-/// lost, and the next backup is a full one in a new series.
-async fn end_history(txn: &mut Transaction) -> Result<()> {
-    holds::give_up_all(txn).await?;
+/// Makes the next backup into each store a full one in a new series: the old one may have commits that the cluster has lost.
+async fn begin_series(txn: &mut Transaction, random: u64) -> Result<()> {
     for series in backups::all::<Newest>(txn).await? {
-        txn.delete(Newest::key(&series.suffix()));
+        let next = Newest { writer: successor_of(series.writer, random), id: 0, time: 0, marks: Vec::new(), ..series };
+        txn.put(Newest::key(&next.suffix()), next.to_bytes());
     }
     Ok(())
 }

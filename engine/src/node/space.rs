@@ -20,6 +20,8 @@ const SHORT: Duration = Duration::from_secs(30);
 const MOST_TIME: Duration = Duration::from_secs(300);
 /// Holds give way when less than this part of the disk is left, and less than so many bytes.
 const RESERVE: (u64, u64) = (10, 10 << 30);
+/// A small store on a disk that others have filled needs no more room than its own size, or than this.
+const LEAST_NEED: u64 = 256 << 20;
 
 /// The room on a node's disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,8 +34,8 @@ pub(super) enum Room {
 }
 
 impl Room {
-    fn of(Space { capacity, available }: Space) -> Room {
-        match available.checked_div((capacity / RESERVE.0).min(RESERVE.1)) {
+    fn of(Space { capacity, available }: Space, stored: u64) -> Room {
+        match available.checked_div((capacity / RESERVE.0).min(RESERVE.1).min(stored.max(LEAST_NEED))) {
             Some(0) => Room::Short,
             Some(1) => Room::Low,
             _ => Room::Enough,
@@ -50,7 +52,7 @@ impl Inner {
     }
 
     pub(super) fn room(&self) -> Room {
-        self.space().map_or(Room::Enough, Room::of)
+        self.space().map_or(Room::Enough, |space| Room::of(space, self.engine.size()))
     }
 }
 
@@ -63,8 +65,8 @@ pub(super) async fn free_space(node: Weak<Inner>) {
     let mut last: Option<(Instant, bool)> = None;
     while let Some(inner) = node.upgrade() {
         let (client, runtime) = (inner.running.client.clone(), inner.runtime.clone());
-        let is_short = inner.room() == Room::Short;
-        let pause = |retention: Duration, failed: bool| match (failed, is_short) {
+        let room = inner.room();
+        let pause = |retention: Duration, failed: bool| match (failed, room != Room::Enough) {
             (true, _) => AGAIN.min(retention / 4),
             (false, true) => SHORT.min(retention / 4),
             (false, false) => retention / 4,
@@ -77,7 +79,7 @@ pub(super) async fn free_space(node: Weak<Inner>) {
         // A long round must not keep a node alive whose handles are gone.
         drop(inner);
         if is_due {
-            if is_short && let Err(error) = client.pass_holds().await {
+            if let Err(error) = make_room(&client, room).await {
                 tracing::debug!(%error, "the holds cannot give way now");
             }
             let done = runtime.timeout(MOST_TIME, round(&client)).await;
@@ -85,6 +87,22 @@ pub(super) async fn free_space(node: Weak<Inner>) {
         }
         runtime.sleep(LOOK).await;
     }
+}
+
+async fn make_room(client: &Client, room: Room) -> Result<(), quorate_txn::Error> {
+    match room {
+        Room::Enough => {}
+        Room::Low => {
+            for hold in client.binding_holds().await? {
+                tracing::warn!(
+                    name = hold.name,
+                    "the disk is filling up, and a hold will lose its history before it is full"
+                );
+            }
+        }
+        Room::Short => client.pass_holds().await?,
+    }
+    Ok(())
 }
 
 /// One round; whether it came to its end.
@@ -133,11 +151,13 @@ mod tests {
 
     #[test]
     fn the_reserve_is_a_tenth_of_a_small_disk() {
-        let room =
-            |capacity: u64, available: u64| Room::of(Space { capacity: capacity << 30, available: available << 30 });
+        let room = |capacity: u64, available: u64| {
+            Room::of(Space { capacity: capacity << 30, available: available << 30 }, 1 << 40)
+        };
         assert_eq!([4, 5, 10].map(|free| room(50, free)), [Room::Short, Room::Low, Room::Enough]);
         assert_eq!([9, 19, 20].map(|free| room(4_000, free)), [Room::Short, Room::Low, Room::Enough]);
         assert_eq!(room(0, 0), Room::Enough, "a file system that tells no size");
+        assert_eq!(Room::of(Space { capacity: 500 << 30, available: 1 << 30 }, 1 << 20), Room::Enough, "a small store");
     }
 
     #[tokio::test]

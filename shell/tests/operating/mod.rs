@@ -26,7 +26,7 @@ fn text(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
-fn until(mut holds: impl FnMut() -> bool) {
+pub fn until(mut holds: impl FnMut() -> bool) {
     for _ in 0..300 {
         if holds() {
             return;
@@ -36,7 +36,7 @@ fn until(mut holds: impl FnMut() -> bool) {
     panic!("it never came to be");
 }
 
-fn cluster(root: &Path, nodes: usize) -> (Vec<PathBuf>, Vec<Server>) {
+pub fn cluster(root: &Path, nodes: usize) -> (Vec<PathBuf>, Vec<Server>) {
     let directories: Vec<PathBuf> = (1..=nodes).map(|node| root.join(format!("n{node}"))).collect();
     let mut servers: Vec<Server> = Vec::new();
     for directory in &directories {

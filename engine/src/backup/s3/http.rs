@@ -147,8 +147,12 @@ async fn exchange(sender: &mut SendRequest<HttpRequestBody>, mut request: HttpRe
     request.headers_mut().insert(HOST, host);
     *request.uri_mut() = request.uri().path_and_query().cloned().map(Uri::from).unwrap_or_default();
     sender.ready().await.map_err(io::Error::other)?;
-    let (head, body) = sender.send_request(request).await.map_err(io::Error::other)?.into_parts();
+    let (mut head, body) = sender.send_request(request).await.map_err(io::Error::other)?.into_parts();
     let bytes = Limited::new(body, MOST_BYTES).collect().await.map_err(io::Error::other)?.to_bytes();
+    // AWS reports an upload that has stalled in this way.
+    if head.status == StatusCode::BAD_REQUEST && String::from_utf8_lossy(&bytes).contains("<Code>RequestTimeout<") {
+        head.status = StatusCode::REQUEST_TIMEOUT;
+    }
     let body = Full::new(bytes).map_err(|never| -> HttpError { match never {} });
     Ok(Response::from_parts(head, HttpResponseBody::new(body)))
 }

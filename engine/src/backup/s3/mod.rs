@@ -19,6 +19,7 @@ use quorate_net::Runtime;
 use quorate_planner::parser::maintenance::{Credentials, StoreSpec};
 use rustls::pki_types::ServerName;
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::OnceCell;
 
 /// Characters of a service's complaint that a message repeats.
@@ -26,12 +27,48 @@ const MOST_COMPLAINT: usize = 700;
 
 pub(super) struct S3 {
     /// With the bucket in the path of each request.
-    by_path: AmazonS3,
+    by_path: Bucket,
     /// Without, if the name of the endpoint begins with that of the bucket. It may do so by chance, so the service is asked.
-    by_host: Option<AmazonS3>,
+    by_host: Option<Bucket>,
     is_by_host: OnceCell<bool>,
     prefix: String,
     trouble: Trouble,
+}
+
+/// Object Lock takes no object without a checksum, and some services take none with one.
+struct Bucket {
+    plain: AmazonS3,
+    summing: AmazonS3,
+    refuses_sums: AtomicBool,
+}
+
+impl Bucket {
+    fn new(builder: AmazonS3Builder) -> Result<Bucket> {
+        let build = |builder: AmazonS3Builder| {
+            builder.build().map_err(|error| invalid(format!("the S3 store cannot be used: {error}")))
+        };
+        let summing = build(builder.clone().with_checksum_algorithm(Checksum::SHA256))?;
+        Ok(Bucket { plain: build(builder)?, summing, refuses_sums: AtomicBool::new(false) })
+    }
+
+    async fn put(&self, path: &Path, data: Bytes, mode: PutMode) -> object_store::Result<()> {
+        if !self.refuses_sums.load(Ordering::Relaxed) {
+            match self.summing.put_opts(path, data.clone().into(), mode.clone().into()).await {
+                Err(error) if is_unknown_header(&error) => {}
+                done => return done.map(drop),
+            }
+        }
+        let is_plain = mode == PutMode::Overwrite;
+        self.plain.put_opts(path, data.into(), mode.into()).await?;
+        self.refuses_sums.fetch_or(is_plain, Ordering::Relaxed);
+        Ok(())
+    }
+}
+
+/// Whether the service may have refused a request for a header that it does not know.
+fn is_unknown_header(error: &object_store::Error) -> bool {
+    let text = error.to_string();
+    (text.contains("400 Bad Request") || text.contains("501 Not Implemented")) && !text.contains("BadDigest")
 }
 
 impl S3 {
@@ -39,9 +76,7 @@ impl S3 {
         let trouble = Trouble::default();
         let connector = Connector::new(runtime, spec.certificate.clone(), trouble.clone());
         let retry = RetryConfig { max_retries: 0, ..RetryConfig::default() };
-        // A bucket with Object Lock takes no object without a checksum.
-        let mut builder = AmazonS3Builder::new().with_bucket_name(bucket).with_checksum_algorithm(Checksum::SHA256);
-        builder = builder.with_retry(retry);
+        let mut builder = AmazonS3Builder::new().with_bucket_name(bucket).with_retry(retry);
         builder = builder.with_http_connector(connector).with_disable_bulk_delete(true);
         if let Some(endpoint) = &spec.endpoint {
             builder = builder.with_endpoint(address(endpoint)?).with_allow_http(true);
@@ -65,25 +100,25 @@ impl S3 {
             Credentials::Instance(Some(service)) => builder.with_metadata_endpoint(address(service)?),
             Credentials::Instance(None) => builder,
         };
-        let build = |builder: AmazonS3Builder| {
-            builder.build().map_err(|error| invalid(format!("the S3 store cannot be used: {error}")))
-        };
         let has_bucket = spec.endpoint.as_ref().is_some_and(|endpoint| endpoint.contains(&format!("://{bucket}.")));
-        let by_host = has_bucket.then(|| build(builder.clone().with_virtual_hosted_style_request(true))).transpose()?;
-        Ok(S3 { by_path: build(builder)?, by_host, is_by_host: OnceCell::new(), prefix: prefix.to_owned(), trouble })
+        let by_host = has_bucket.then(|| Bucket::new(builder.clone().with_virtual_hosted_style_request(true)));
+        let (by_path, by_host) = (Bucket::new(builder)?, by_host.transpose()?);
+        Ok(S3 { by_path, by_host, is_by_host: OnceCell::new(), prefix: prefix.to_owned(), trouble })
     }
 
     fn path(&self, name: &str) -> object_store::Result<Path> {
         Ok(Path::parse(format!("{}/{name}", self.prefix).trim_matches('/'))?)
     }
 
-    async fn bucket(&self) -> object_store::Result<&AmazonS3> {
+    async fn bucket(&self) -> object_store::Result<&Bucket> {
         let Some(by_host) = &self.by_host else { return Ok(&self.by_path) };
         let is_by_host = self.is_by_host.get_or_try_init(|| async {
-            let root = self.path("")?;
-            match self.by_path.list_with_delimiter(Some(&root)).await {
+            match self.by_path.plain.list_with_delimiter(Some(&self.path("")?)).await {
                 Ok(_) => Ok(false),
-                Err(_) => by_host.list_with_delimiter(Some(&root)).await.map(|_| true),
+                // To a service that has the bucket in its name, that was a request for an object. Any other error proves nothing:
+                // a service that wants the bucket in the path would take the prefix for one.
+                Err(error) if error.to_string().contains("<Code>NoSuchKey<") => Ok(true),
+                Err(error) => Err(error),
             }
         });
         Ok(if *is_by_host.await? { by_host } else { &self.by_path })
@@ -92,21 +127,18 @@ impl S3 {
     async fn request(&self, verb: Verb, name: &str, data: Bytes) -> object_store::Result<Option<Bytes>> {
         let (bucket, path) = (self.bucket().await?, self.path(name)?);
         match verb {
-            Verb::Get => bucket.get(&path).await?.bytes().await.map(Some),
-            Verb::Put if name == HEADER => {
-                match bucket.put_opts(&path, data.clone().into(), PutMode::Create.into()).await {
-                    Ok(_) | Err(object_store::Error::AlreadyExists { .. }) => Ok(None),
-                    // Some services know no conditions.
-                    Err(error) if error.to_string().contains("NotImplemented") => {
-                        bucket.put(&path, data.into()).await.map(|_| None)
-                    }
-                    Err(error) => Err(error),
+            Verb::Get => bucket.plain.get(&path).await?.bytes().await.map(Some),
+            Verb::Put if name == HEADER => match bucket.put(&path, data.clone(), PutMode::Create).await {
+                Ok(()) | Err(object_store::Error::AlreadyExists { .. }) => Ok(None),
+                Err(error) if is_unknown_header(&error) => {
+                    bucket.put(&path, data, PutMode::Overwrite).await.map(|()| None)
                 }
-            }
-            Verb::Put => bucket.put(&path, data.into()).await.map(|_| None),
-            Verb::Delete => bucket.delete(&path).await.map(|()| None),
+                Err(error) => Err(error),
+            },
+            Verb::Put => bucket.put(&path, data, PutMode::Overwrite).await.map(|()| None),
+            Verb::Delete => bucket.plain.delete(&path).await.map(|()| None),
             Verb::List => {
-                let listed = bucket.list_with_delimiter(Some(&path)).await?;
+                let listed = bucket.plain.list_with_delimiter(Some(&path)).await?;
                 let paths = listed.common_prefixes.iter().chain(listed.objects.iter().map(|it| &it.location));
                 let names: Vec<&str> = paths.filter(|it| **it != path).filter_map(Path::filename).collect();
                 Ok(Some(names.join("\n").into()))

@@ -9,9 +9,7 @@ type Environment<'e> = &'e dyn Fn(&str) -> Option<String>;
 /// Fails if the environment names a proxy for the service, or a profile with an endpoint while none is given.
 pub(super) fn refuse_unused_settings(endpoint: Option<&str>, variable: Environment<'_>) -> Result<(), Failure> {
     let (scheme, rest) = endpoint.and_then(|it| it.split_once("://")).unwrap_or(("https", "s3.amazonaws.com"));
-    let authority = rest.split('/').next().unwrap_or_default();
-    let host = authority.rsplit_once(':').filter(|_| !authority.ends_with(']')).map_or(authority, |(host, _)| host);
-    let host = host.trim_matches(['[', ']']);
+    let host = host_of(rest.split('/').next().unwrap_or_default());
     if let Some(name) = proxy_for(scheme, host, variable) {
         let spared = if endpoint.is_some() { host } else { "amazonaws.com" };
         return Err(Failure::new(Exit::Usage, format!("{name} names a proxy, and S3 cannot be reached through one"))
@@ -30,18 +28,36 @@ pub(super) fn refuse_unused_settings(endpoint: Option<&str>, variable: Environme
     Ok(())
 }
 
+fn host_of(authority: &str) -> &str {
+    let has_port = authority.contains("]:") || authority.matches(':').count() == 1;
+    authority.rsplit_once(':').filter(|_| has_port).map_or(authority, |(host, _)| host).trim_matches(['[', ']'])
+}
+
 /// The variable that would send requests to this host through a proxy.
 fn proxy_for(scheme: &str, host: &str, variable: Environment<'_>) -> Option<String> {
     let set = |name: &str| [name.to_owned(), name.to_uppercase()].into_iter().find(|name| variable(name).is_some());
     let exceptions = set("no_proxy").and_then(|name| variable(&name)).unwrap_or_default();
     let covers = |entry: &str| {
-        let domain = entry.trim().trim_start_matches(['*', '.']);
+        if let Some(range) = entry.trim().split_once('/') {
+            return is_within(host, range);
+        }
+        let domain = host_of(entry.trim()).trim_start_matches(['*', '.']);
         entry.trim() == "*" || host == domain || !domain.is_empty() && host.ends_with(&format!(".{domain}"))
     };
     let is_local = host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback());
     set(&format!("{scheme}_proxy"))
         .or_else(|| set("all_proxy"))
         .filter(|_| !is_local && !exceptions.split(',').any(covers))
+}
+
+/// Whether a host is an address of a network such as `10.0.0.0/8`.
+fn is_within(host: &str, (network, length): (&str, &str)) -> bool {
+    let bits = |text: &str| match text.parse().ok()? {
+        IpAddr::V4(address) => Some(u128::from(address.to_bits()) << 96),
+        IpAddr::V6(address) => Some(address.to_bits()),
+    };
+    let common = bits(host).zip(bits(network)).map(|(host, network)| (host ^ network).leading_zeros());
+    common.zip(length.parse().ok()).is_some_and(|(common, length)| common >= length)
 }
 
 /// Whether a profile has an endpoint of its own, or a section of services, which exists for endpoints.
@@ -69,6 +85,9 @@ mod tests {
             !is_refused(None, "a, .amazonaws.com") && !is_refused(Some("https://s3.example.com:9000/"), "example.com")
         );
         assert!(!is_refused(Some("http://s3.example.com"), "") && !is_refused(Some("https://[::1]:9000"), ""));
+        let spared =
+            ["10.0.0.0/8", "10.2.0.0/16", "10.1.2.3:9000"].map(|it| is_refused(Some("https://10.1.2.3:9000"), it));
+        assert_eq!(spared, [false, true, false]);
     }
 
     #[test]

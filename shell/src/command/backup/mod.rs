@@ -109,7 +109,7 @@ pub fn run(context: &Context, args: &BackupArgs) -> Result<(), Failure> {
         return Err(Failure::new(Exit::Usage, "a continuous backup cannot write into a directory of this machine")
             .with_hint("Name an S3 store, or a directory that all nodes see with --shared, or run this on a node."));
     }
-    let store = args.store.store(dest, relay.as_ref())?;
+    let store = if args.stop { args.store.named(dest, None)? } else { args.store.store(dest, relay.as_ref())? };
     let store = if args.shared { store.shared() } else { store };
     let run = |options: BackupOptions, relay| {
         Statement { label: "backup", sql: options.sql(&store), database: None, relay }.run_at(context, &target)

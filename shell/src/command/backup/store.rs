@@ -30,21 +30,31 @@ pub(super) struct StoreFlags {
 impl StoreFlags {
     /// The store at `place`, or the one behind the relay to it.
     pub(super) fn store(&self, place: &str, relay: Option<&RelayClient>) -> Result<Store, Failure> {
+        if place.starts_with("s3://") {
+            aws::refuse_unused_settings(self.endpoint(place).as_deref(), &variable)?;
+        }
+        self.named(place, relay)
+    }
+
+    fn endpoint(&self, place: &str) -> Option<String> {
+        let set = || variable("AWS_ENDPOINT_URL_S3").or_else(|| variable("AWS_ENDPOINT_URL"));
+        self.endpoint.clone().or_else(|| set().filter(|_| place.starts_with("s3://")))
+    }
+
+    /// The same for a statement that does not open it.
+    pub(super) fn named(&self, place: &str, relay: Option<&RelayClient>) -> Result<Store, Failure> {
         let mut store = match relay {
             Some(relay) => Store::new(relay.url()),
             None if place.contains("://") || place.is_empty() => Store::new(place),
             None => std::path::absolute(place)?.as_path().into(),
         };
         let variable = |name: &str| variable(name).filter(|_| place.starts_with("s3://"));
-        let endpoint =
-            self.endpoint.clone().or_else(|| variable("AWS_ENDPOINT_URL_S3")).or_else(|| variable("AWS_ENDPOINT_URL"));
-        if place.starts_with("s3://") {
-            aws::refuse_unused_settings(endpoint.as_deref(), &variable)?;
-        }
+        let endpoint = self.endpoint(place);
+        let bundle = variable("AWS_CA_BUNDLE").filter(|_| !endpoint.as_ref().is_some_and(|it| it.starts_with("http:")));
         let region = self.region.clone().or_else(|| variable("AWS_REGION")).or_else(|| variable("AWS_DEFAULT_REGION"));
         store = endpoint.into_iter().fold(store, Store::endpoint);
         store = region.into_iter().fold(store, Store::region);
-        if let Some(file) = self.ca_file.clone().or_else(|| variable("AWS_CA_BUNDLE").map(PathBuf::from)) {
+        if let Some(file) = self.ca_file.clone().or(bundle.map(PathBuf::from)) {
             store = store.certificate(text_of(&file)?);
         }
         if let Some(file) = &self.key_file {

@@ -181,6 +181,59 @@ async fn damage_is_named_and_nothing_is_half_restored() {
 }
 
 #[tokio::test]
+async fn no_layer_builds_on_a_lost_piece() {
+    let (folder, mut site) = (tempfile::tempdir().unwrap(), Site::with("CREATE TABLE t AS SELECT 1 AS a").await);
+    let store = folder.path().display();
+    site.run(&format!("BACKUP INTO '{store}'")).await;
+    std::fs::remove_file(&files(folder.path(), "pieces")[0]).unwrap();
+    let taken = site.ask(&format!("BACKUP INTO '{store}'")).await;
+    assert!(taken.contains("is missing; a full backup is taken") && taken.contains("full | "), "{taken}");
+    site.run("UPDATE t SET a = 2").await;
+    assert!(site.value(&format!("BACKUP INTO '{store}'")).await.starts_with("incremental"));
+    let restored = site.value(&format!("RESTORE TABLE t FROM '{store}' AS u")).await;
+    assert!(restored.ends_with("| 1 | 1"), "one table, and one row in two versions: {restored}");
+}
+
+#[tokio::test]
+async fn two_first_backups_agree_on_one_store() {
+    let (folder, mut one) = (tempfile::tempdir().unwrap(), Site::with("CREATE TABLE t AS SELECT 1 AS a").await);
+    let (store, mut other) = (format!("'{}' KEY PASSWORD 'words'", folder.path().display()), Site::with("").await);
+    let backup = format!("BACKUP INTO {store}");
+    tokio::join!(one.run(&backup), other.run(&backup));
+    assert!(one.value(&format!("VERIFY BACKUPS IN {store}")).await.starts_with("2 | 1 | 1"));
+}
+
+#[tokio::test]
+async fn only_a_successor_takes_the_place_of_a_cluster_in_its_store() {
+    let (folder, mut first) = (tempfile::tempdir().unwrap(), Site::with("CREATE TABLE t AS SELECT 1 AS a").await);
+    let store = folder.path().display();
+    let (backup, restore) = (format!("BACKUP INTO '{store}'"), format!("RESTORE CLUSTER FROM '{store}'"));
+    first.run(&backup).await;
+    let mut successor = Site::with(&restore).await;
+    successor.run("INSERT INTO t VALUES (2)").await;
+    successor.run(&backup).await;
+    assert_eq!(Site::with(&restore).await.value("SELECT sum(a) FROM t").await, "3");
+
+    let mut replacement = Site::with("CREATE TABLE t (a int)").await;
+    replacement.node.gateway().client.oracle().advance_to(quorate_txn::TxnId(1 << 40)).await.unwrap();
+    assert!(replacement.ask(&backup).await.contains("has backups of another cluster"));
+    assert!(Site::with("").await.ask(&restore).await.contains("does not go on from"));
+}
+
+#[tokio::test]
+async fn a_sequence_that_was_dropped_within_the_layer_goes_on_above_its_rows() {
+    let (folder, mut site) = (tempfile::tempdir().unwrap(), Site::with("CREATE TABLE t (id serial, a int)").await);
+    let store = folder.path().display();
+    site.run(&format!("BACKUP INTO '{store}'")).await;
+    site.run("INSERT INTO t (a) VALUES (1), (2)").await;
+    let id = site.value("SELECT quorate.last_commit_id()").await;
+    site.run("DROP TABLE t").await;
+    site.run(&format!("BACKUP INTO '{store}'")).await;
+    site.run(&format!("RESTORE TABLE t FROM '{store}' AS OF SYSTEM TIME {id}")).await;
+    assert_eq!(site.value("SELECT nextval('t_id_seq') > 2").await, "t");
+}
+
+#[tokio::test]
 async fn a_continuous_backup_is_a_job_of_superusers_until_it_is_cancelled() {
     let (folder, mut site) =
         (tempfile::tempdir().unwrap(), Site::with("CREATE TABLE t (a int); CREATE ROLE ann").await);
