@@ -166,7 +166,7 @@ pub struct Survey {
     proposed: &'static [Type],
     /// The proposed types and those of `BY_VALUES` that all values so far fit, best first.
     possible: Vec<Type>,
-    has_values: bool,
+    pub has_values: bool,
     pub has_nulls: bool,
     pub has_integers: bool,
     pub has_reals: bool,
@@ -177,6 +177,8 @@ pub struct Survey {
     pub has_non_ascii: bool,
     /// Texts that are no dates, but that SQLite's date functions might read.
     pub has_non_dates: bool,
+    /// Texts that are not as Python writes a time: with a space, and with six more digits unless these are all 0.
+    pub has_other_times: bool,
     /// The format of the texts; none without a text.
     pub spelling: Option<Spelling>,
     pub greatest: Option<i64>,
@@ -231,6 +233,8 @@ impl Survey {
                 let spelling = Spelling::of(text);
                 self.spelling = Some(self.spelling.map_or(spelling, |before| before.merge(spelling)));
                 self.has_non_ascii |= !bytes.is_ascii();
+                let is_shortest = text.len() == 19 || (text.len() == 26 && !text.ends_with("000000"));
+                self.has_other_times |= !is_shortest || text.contains('T');
                 let is_date = spelling.is_time() && after_date(text).is_some();
                 self.has_non_dates |= !is_date && !bytes.is_empty();
             }

@@ -73,6 +73,43 @@ fn what_may_differ_is_kept_with_a_warning() {
 }
 
 #[test]
+fn a_column_without_values_takes_the_format_that_it_is_compared_with() {
+    let root = tempfile::tempdir().unwrap();
+    let [_, target] = &paths(root.path());
+    let dump = "CREATE TABLE subs (u INT, live BOOLEAN DEFAULT 't' CHECK (live IN ('t', 'f')));
+        CREATE UNIQUE INDEX one ON subs (u) WHERE live = 't';
+        CREATE TABLE jobs (s DATETIME, e DATETIME, CHECK (e > s));
+        INSERT INTO jobs VALUES ('2024-01-01T10:00:00Z', NULL);
+        CREATE TABLE django (s DATETIME CHECK (s >= '2024-01-01'), e DATETIME, CHECK (e > s));
+        INSERT INTO django VALUES ('2024-01-01 10:00:00.123456', '2024-01-01 11:00:00'),
+            ('2024-01-01 10:00:00', '2024-01-01 11:00:00.500000');";
+    let ran = pipe(["import", "-", target, "-q", "--strict"], dump);
+    assert_eq!((ran.code, ran.err.as_str()), (0, ""));
+    assert_eq!(rows(target, "INSERT INTO subs (u) VALUES (1), (1) ON CONFLICT DO NOTHING RETURNING u"), "1\n");
+    let insert = "INSERT INTO jobs VALUES ('2024-01-01T10:00:00Z', '2024-01-01T11:00:00Z') RETURNING 1";
+    assert_eq!(rows(target, insert), "1\n");
+}
+
+#[test]
+fn queries_find_the_indexes() {
+    let root = tempfile::tempdir().unwrap();
+    let [_, target] = &paths(root.path());
+    let keys = [("lower(c)", "'a'"), ("r * q", "3"), ("q % 10", "1"), ("-q", "1"), ("coalesce(n, 0)", "1")];
+    let indexes = keys.iter().zip(0..).map(|((key, _), at)| format!("CREATE INDEX i{at} ON t ({key});"));
+    let table = "CREATE TABLE t (c TEXT COLLATE NOCASE, q INT, r REAL, n NUMERIC);
+        CREATE UNIQUE INDEX one ON t (q) WHERE c = 'open';";
+    let ran = pipe(["import", "-", target, "-q", "--strict"], &format!("{table}{}", indexes.collect::<String>()));
+    assert_eq!((ran.code, ran.err.as_str()), (0, ""));
+    for ((key, value), at) in keys.iter().zip(0..) {
+        let plan = rows(target, &format!("EXPLAIN SELECT * FROM t WHERE {key} = {value}"));
+        assert!(plan.contains(&format!("using i{at} ")), "{key}: {plan}");
+    }
+    let insert =
+        "INSERT INTO t VALUES ('open', 1), ('OPEN', 1) ON CONFLICT (q) WHERE c = 'open' DO NOTHING RETURNING q";
+    assert_eq!(rows(target, insert), "1\n");
+}
+
+#[test]
 fn a_translation_is_bounded() {
     let root = tempfile::tempdir().unwrap();
     let [_, target] = &paths(root.path());

@@ -2,7 +2,7 @@
 
 use super::Refusal;
 use super::expr::{Affinity, Expr, Kind, Parts, decimal};
-use super::scope::Scope;
+use super::scope::{Place, Scope};
 
 /// Functions of one real: the name, and the condition on the argument under which they are defined.
 const OF_REALS: [(&str, &str); 6] =
@@ -16,6 +16,11 @@ impl Scope<'_> {
             "/" => format!("({a} / {})", divisor(&right, b)),
             _ => format!("({a} {operator} {b})"),
         };
+        // The database converts the integer by itself, and a query finds an index only by the same spelling.
+        let is_key = self.context.place == Place::IndexKey;
+        if is_key && matches!((left.kind, right.kind), (Kind::Real, Kind::Integer) | (Kind::Integer, Kind::Real)) {
+            return Ok(Expr::new(Kind::Real, apply(&left.sql, &right.sql)));
+        }
         let real = apply(&self.real(&left)?, &self.real(&right)?);
         match result_kind(&left, &right) {
             Kind::Integer => {
@@ -44,7 +49,7 @@ impl Scope<'_> {
 
     /// `%` cuts the fractions off, and yet gives a real unless both operands are integers.
     pub fn remainder(&self, left: &Expr, right: &Expr) -> Result<Expr, Refusal> {
-        let sql = format!("({} % nullif({}, 0))", self.integer(left)?, self.integer(right)?);
+        let sql = format!("({} % {})", self.integer(left)?, divisor(right, &self.integer(right)?));
         let (left, right) = (self.number(left)?, self.number(right)?);
         Ok(match result_kind(&left, &right) {
             Kind::Integer => Expr::new(Kind::Integer, sql),

@@ -50,6 +50,8 @@ fn field(column: &Column) -> Field {
         is_nocase: column.type_name() == "citext",
         is_ascii: !survey.has_non_ascii,
         is_iso: !survey.has_non_dates,
+        is_blank: !survey.has_values,
+        is_canonical: column.ty == Type::Timestamp && !survey.has_other_times,
         ..Expr::new(kind, name)
     };
     Field { name: column.name.clone(), value, doubt, ..Field::default() }

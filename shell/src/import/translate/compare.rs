@@ -5,7 +5,7 @@ use super::Refusal;
 use super::convert::{NUMBER, SPACE, constant_as, spelled_number};
 use super::expr::{Affinity, Collation, Expr, Kind};
 use super::query::Query;
-use super::scope::Scope;
+use super::scope::{Place, Scope};
 use crate::import::spelling::Spelling;
 use crate::import::types::Type;
 use crate::import::value::Value;
@@ -18,6 +18,13 @@ const SPELLINGS: &str = "dates are compared as times, but SQLite compares their 
 
 impl Scope<'_> {
     pub fn compare(&self, left: &Expr, operator: &str, right: &Expr) -> Result<String, Refusal> {
+        // A day sorts before all texts that begin with it, whatever their precision.
+        let is_regular =
+            matches!(left.kind, Kind::Parsed(Type::Timestamp, Spelling::Fixed { .. } | Spelling::Varying { .. }));
+        let is_day = right.kind == Kind::Text && right.constant.as_ref().is_some_and(|it| Type::Date.fits(it));
+        if is_regular && is_day && matches!(operator, "<" | ">=") {
+            return Ok(format!("({} {operator} {})", left.sql, right.cast("timestamp")));
+        }
         let (left, right) = self.align(left, right)?;
         Ok(format!("({left} {operator} {right})"))
     }
@@ -77,6 +84,11 @@ impl Scope<'_> {
             self.doubt("rows are compared without SQLite's conversions");
             return Ok((left.sql.clone(), right.sql.clone()));
         }
+        let is_stamp = |value: &Expr| matches!(value.kind, Kind::Parsed(Type::Timestamp | Type::Timestamptz, _));
+        let are_alike = left.is_blank || right.is_blank || (left.is_canonical && right.is_canonical);
+        if is_stamp(left) && is_stamp(right) && are_alike {
+            return Ok((self.instant(left)?, self.instant(right)?));
+        }
         let deciding = if right.collation > left.collation { right } else { left };
         let is_nocase = deciding.is_nocase && deciding.collation != Collation::None;
         let (left, right) = (self.with_affinity(left, right)?, self.with_affinity(right, left)?);
@@ -88,6 +100,13 @@ impl Scope<'_> {
     fn with_affinity(&self, value: &Expr, other: &Expr) -> Result<Expr, Refusal> {
         let value = Expr { collation: Collation::None, ..value.clone() };
         match (other.affinity, value.affinity, value.kind) {
+            // A column without values is taken to spell its truth values as the schema does.
+            (_, _, Kind::Boolean)
+                if value.is_blank
+                    && let Some(spelling @ (Spelling::Letter | Spelling::Word)) = other.as_text().map(Spelling::of) =>
+            {
+                Ok(Expr { kind: Kind::Parsed(Type::Boolean, spelling), ..value })
+            }
             (Affinity::Text, Affinity::None, kind) if kind.is_number() => Ok(Expr::new(Kind::Text, self.text(&value)?)),
             (Affinity::Number, Affinity::None | Affinity::Text | Affinity::Blob, Kind::Text) => {
                 self.with_number_affinity(value, other.kind)
@@ -137,7 +156,16 @@ impl Scope<'_> {
     /// The form of `value` in which it is compared with `other`.
     fn comparable(&self, value: &Expr, other: &Expr, is_nocase: bool) -> Result<String, Refusal> {
         let is_native = |a: &Expr, b: &Expr| constant_as(a, b.kind).is_some() && !is_nocase;
+        let is_keyword = |a: &Expr, b: &Expr| a.is_nocase && b.as_text().is_some_and(str::is_ascii);
         Ok(match (value.kind, other.kind) {
+            // Queries and ON CONFLICT find a partial index by this comparison.
+            (Kind::Text, Kind::Text)
+                if is_nocase
+                    && self.context.place == Place::Stored
+                    && (is_keyword(value, other) || is_keyword(other, value)) =>
+            {
+                value.sql.clone()
+            }
             (own, theirs) if class(own) != class(theirs) || own == Kind::Null => {
                 format!("CASE WHEN {} IS NOT NULL THEN {} END", value.sql, class(own))
             }

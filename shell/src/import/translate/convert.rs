@@ -125,7 +125,7 @@ impl Scope<'_> {
             Kind::Boolean | Kind::Parsed(..) if let Some(sql) = constant_as(value, kind) => Ok(sql),
             Kind::Integer => self.integer(value),
             Kind::Real | Kind::Widened => self.real(value),
-            Kind::Scaled => self.scaled(value),
+            Kind::Numeric | Kind::Scaled => self.scaled(value),
             Kind::Text => self.text(value),
             _ => Ok(value.sql.clone()),
         };
@@ -170,6 +170,8 @@ fn common_kind(values: &[Expr]) -> Kind {
         Kind::Text
     } else if all(|kind| matches!(kind, Kind::Boolean | Kind::Integer)) {
         Kind::Integer
+    } else if all(|kind| matches!(kind, Kind::Numeric | Kind::Integer)) {
+        Kind::Numeric
     } else if all(Kind::is_real) {
         Kind::Real
     } else if values.iter().any(|value| value.kind.ty() == Type::Double && value.constant.is_none()) {

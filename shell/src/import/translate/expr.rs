@@ -120,6 +120,10 @@ pub struct Expr {
     pub is_ascii: bool,
     /// Likewise, for dates in ISO 8601.
     pub is_iso: bool,
+    /// A column without a value in the dump, so that its format is only a guess.
+    pub is_blank: bool,
+    /// A column of timestamps that has one text for each time, so that the texts compare as the times do.
+    pub is_canonical: bool,
     /// The name of a result column without an alias.
     pub name: Option<String>,
 }
@@ -153,8 +157,9 @@ impl Expr {
 
     /// The same value, read from a column of a subquery or a view.
     pub fn renamed(&self, sql: String) -> Expr {
-        let Expr { kind, affinity, is_nocase, is_ascii, is_iso, .. } = *self;
-        Expr { affinity, collation: Collation::Column, is_nocase, is_ascii, is_iso, ..Expr::new(kind, sql) }
+        let Expr { kind, affinity, is_nocase, is_ascii, is_iso, is_blank, is_canonical, .. } = *self;
+        let collation = Collation::Column;
+        Expr { affinity, collation, is_nocase, is_ascii, is_iso, is_blank, is_canonical, ..Expr::new(kind, sql) }
     }
 
     pub fn without_affinity(&self) -> Expr {

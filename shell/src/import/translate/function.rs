@@ -55,6 +55,9 @@ impl Scope<'_> {
         };
         let (kind, sql) = match (name, arguments) {
             // Queries and ON CONFLICT find the index by this call.
+            ("lower" | "upper", [value]) if self.context.place == Place::IndexKey && value.is_nocase => {
+                (Kind::Text, format!("{name}({})", value.sql))
+            }
             ("lower" | "upper", [_]) if self.context.place == Place::IndexKey => (Kind::Text, call(name)?),
             ("lower", [value]) => (Kind::Text, format!("translate({}, {UPPER}, {LOWER})", self.text(value)?)),
             ("upper", [value]) => (Kind::Text, format!("translate({}, {LOWER}, {UPPER})", self.text(value)?)),

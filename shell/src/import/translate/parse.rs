@@ -3,7 +3,7 @@
 use super::Refusal;
 use super::expr::{Collation, Expr, Kind};
 use super::query::is_query;
-use super::scope::Scope;
+use super::scope::{Place, Scope};
 use crate::import::lex::{Cursor, Token, list};
 use crate::import::value::Value;
 
@@ -83,6 +83,9 @@ impl Scope<'_> {
         let operand = self.above(if operator == "NOT" { Level::Not } else { Level::Collate }, cursor)?;
         match operator {
             "NOT" => Ok(not(&self.truth(&operand)?)),
+            "-" if self.context.place == Place::IndexKey && matches!(operand.kind, Kind::Integer | Kind::Real) => {
+                Ok(Expr::new(operand.kind, format!("(- {})", operand.sql)))
+            }
             "-" => self.arithmetic(&Expr::of_value(Value::Integer(0))?, "-", &operand),
             "~" => Ok(Expr::new(Kind::Integer, format!("(~ {})", self.integer(&operand)?))),
             _ => Ok(operand.without_affinity()),
