@@ -25,8 +25,16 @@ fn a_command_inside_of_a_statement_runs_and_keeps_it() {
     let script =
         "\\set a 1\nselect :a, -- it's\n\\echo it's; between\n  \\set a 2\n:a \\! echo sh\n;\nselect\n\\nope\n3";
     let ran = pipe(["sql", "--keep-going", "--format", "raw"], script);
-    assert_eq!(ran.out, "it's; between\nsh\n1|2\n3\n", "{ran:?}");
+    assert_eq!(ran.out, "it's; between\nsh\n1|2\n", "{ran:?}");
     assert!(ran.err.starts_with("<stdin>:8: ERROR:  there is no command \\nope"), "{ran:?}");
+}
+
+#[test]
+fn a_statement_fails_with_a_command_inside_of_it() {
+    let script = "create table t as select 1 as a;\ndelete from t \\echo x \\\\ where a = 2\n;\n\
+                  delete from t -- no\n\\r\n;\ntable t";
+    let ran = pipe(["sql", "--keep-going", "--format", "raw"], script);
+    assert_eq!((ran.out.as_str(), ran.err.matches("42601").count()), ("1\n", 2), "{ran:?}");
 }
 
 #[test]

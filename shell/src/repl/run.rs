@@ -76,7 +76,8 @@ impl Shell {
                 if let Some(sql) = statement {
                     self.last = sql;
                 }
-                meta::run(self, &text, script)
+                let done = script.expect_alone(&text).and_then(|()| meta::run(self, &text, script));
+                done.inspect_err(|_| script.spoil())
             }
             Input::Statement { sql, .. } if sql == ";" => Ok(None),
             Input::Statement { sql, vertical, .. } => {

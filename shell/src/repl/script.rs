@@ -98,6 +98,26 @@ impl Script {
         self.head.map(|(_, text)| text)
     }
 
+    /// Refuses psql's `\\` in a command that has interrupted a statement: the SQL after it would be lost.
+    pub(super) fn expect_alone(&self, command: &str) -> Result<(), SqlError> {
+        let goes_on = !command.starts_with("\\!") && command.split('\'').step_by(2).any(|bare| bare.contains("\\\\"));
+        if self.head.is_some() && goes_on {
+            return Err(SqlError::usage("\\\\ does not end a command").with_hint("Go on in the next line."));
+        }
+        Ok(())
+    }
+
+    /// After a command has failed, such as `\r` or `\if`, the statement around it must not run as if it were not there.
+    pub(super) fn spoil(&mut self) {
+        if self.is_typed {
+            // The rest of what was typed is dropped, so the start alone must not return to the prompt.
+            self.head = None;
+        } else if let Some((_, text)) = &mut self.head {
+            // A syntax error, which also fails an open transaction.
+            text.push_str("\n\\");
+        }
+    }
+
     /// The next thing to do; none at the end. The last statement needs no semicolon.
     pub(super) fn next_input(&mut self, encoding: Encoding, variables: &Variables) -> Result<Option<Input>, SqlError> {
         let mut look = true;

@@ -164,6 +164,7 @@ fn import_knows_missing_values() {
     assert_imports("model,mpg\nNA,NA\n", "0 m", &["model:NA,mpg:null"], "line 2: NA was read as NULL");
     assert_imports("model,mpg\nn/a,n/a\n", "--null n/a 0 m", &["model:null,mpg:null"], "");
     assert!(imported("model,mpg\na,n/a\n", "0 m").1.contains("name it with --null"));
+    assert!(imported("model,mpg\n\"a\nb\",1\nc,x\n", "0 m").1.contains("COPY m, line 4,"));
     assert!(imported("Report,\nmodel,mpg\n", "0 m").1.contains("If a title stands above the header"));
     assert_imports(
         "name,score,day\n\"\",\"\",\"\"\n",
@@ -188,6 +189,7 @@ fn import_takes_a_delimiter_at_the_end_of_every_row() {
     for file in ["model;mpg;\na;1;\n", "model;mpg\na;1;\n", "model;mpg;;\na;1\n", "a;1;\n"] {
         assert_imports(file, "0 m", &["model:a,mpg:1"], "");
     }
+    assert_imports("Art,Wert\nmodel,\nx,\n", "--skip 1 0 m", &["model:model,mpg:null", "model:x,mpg:null"], "");
     assert_imports("a,b,\n1,,\n", "0 new", &["a:1,b:null"], "");
     assert_imports("a,b\n1,2\nSmith, Ann,\n", "0 new", &[], "line 3 has 3 fields instead of 2");
     assert_imports("Report,,\na,b,c\n", "0 new", &[], "line 2 has 3 fields instead of 1");
@@ -207,6 +209,8 @@ fn import_joins_no_rows_of_a_file_with_tabs() {
         &["a:1,b:Heroes"],
         "line 2: the quotes around field 2 were removed",
     );
+    assert_imports("\"a\"\t\"b\"\n1\t\"x\ty\nz\"\n", "0 new", &[r"a:1,b:x\ty\nz"], "");
+    assert_imports("a,b\n1,\"x\" y\n", "0 new", &[r"a:1,b:\x\ y"], "line 2: the quotes in field 2 were kept");
     assert_imports("a\t\"b\n1\t2\n", "0 new", &[], "line 1 has a quote that is never closed");
 }
 

@@ -25,6 +25,8 @@ use value::Values;
 pub(super) const SKIP_TITLE: &str = "If a title stands above the header, pass over it with --skip LINES.";
 const CHOOSE_QUOTES: &str =
     "If quotes are plain characters in this file, say --quotes off; if they enclose values, --quotes on.";
+const KEPT_QUOTES: &str =
+    "Text follows the closing quote. If that is meant, say --quotes on; if no value is enclosed, --quotes off.";
 const EMPTY_ROWS: &str = "Spreadsheets write a line of delimiters for an empty row.";
 
 /// How a file is laid out.
@@ -112,6 +114,11 @@ impl Tidy {
             self.left_out.extend(self.start..=self.lines);
             return Ok(());
         }
+        if self.width.is_none() {
+            // Within the quotes of its first row, COPY counts CR and not LF.
+            let returns = self.record.fields().flat_map(|field| field.text).filter(|byte| **byte == b'\r').count();
+            self.left_out.extend(self.start + returns..self.lines);
+        }
         self.check_width()?;
         if self.layout.fields.len() > 1 && self.record.fields().all(|field| field.text.is_empty()) {
             self.warnings.add(self.start, "a row without any value was loaded", EMPTY_ROWS);
@@ -121,7 +128,16 @@ impl Tidy {
 
     /// Many programs write tabs and know no quoting; in their files a field may begin with a quote.
     fn check_quotes(&mut self) -> Result<(), SqlError> {
-        if self.layout.delimiter != b'\t' || self.layout.quotes.is_some() {
+        if self.layout.quotes.is_some() {
+            return Ok(());
+        }
+        // COPY drops such quotes.
+        let has_kept = |field: Field<'_>| !field.is_quoted && field.text.trim_ascii_start().starts_with(b"\"");
+        if let Some(at) = self.record.fields().position(has_kept) {
+            self.warnings.add(self.start, format_args!("the quotes in field {} were kept", at + 1), KEPT_QUOTES);
+        }
+        // Quotes in the header show that the program knows quoting.
+        if self.layout.delimiter != b'\t' || self.values.spelling.writer != Writer::Unknown {
             return Ok(());
         }
         for (at, Field { text, .. }) in self.record.fields().enumerate().filter(|(_, field)| field.is_quoted) {
@@ -132,7 +148,7 @@ impl Tidy {
                     format!("line {first}: the quote in field {field} would join the lines up to {last} into one row");
                 return Err(malformed(message, CHOOSE_QUOTES));
             }
-            if !has(b"\t\r\n\"") && self.values.spelling.writer == Writer::Unknown {
+            if !has(b"\t\r\n\"") {
                 self.warnings.add(
                     self.start,
                     format_args!("the quotes around field {} were removed", at + 1),

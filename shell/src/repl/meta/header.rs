@@ -65,8 +65,13 @@ pub(super) fn named_columns(
         let exact = columns.iter().find(|column| column.name == *field);
         exact.or_else(|| columns.iter().find(|column| plain(&column.name) == plain(field)))
     };
+    let has_gaps = fields.iter().any(String::is_empty);
     let fields = without_trailing(fields);
     let (unnamed, names) = fields.split_at(unnamed(fields));
+    // One word among empty fields is more likely a row whose value happens to be the name of a column.
+    if skip.is_some() && has_gaps && names.len() < 2 && columns.len() > 1 {
+        return Ok(None);
+    }
     let named: Vec<&Column> = names.iter().filter_map(column).collect();
     if let Some(stranger) = names.iter().find(|name| column(name).is_none()) {
         if skip.is_some() || named.is_empty() {
