@@ -111,8 +111,7 @@ impl Binder<'_> {
         let ast::CheckConstraint { name, expr: tree, no_inherit: _, enforced } = check;
         self.refuse(*enforced == Some(false), "NOT ENFORCED", "Leave the constraint out.", tree.span())?;
         let (expression, condition) = self.store_condition(table, tree, "CHECK")?;
-        // An inlined function may have dropped its arguments from the condition.
-        let mut places = BTreeSet::from_iter(expression.columns().iter().filter_map(|id| table.place(*id)));
+        let mut places = BTreeSet::new();
         condition.walk(&mut |part| {
             if let Expr::Column { slot, .. } = part {
                 places.insert(*slot);

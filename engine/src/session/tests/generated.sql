@@ -257,3 +257,27 @@ SELECT count(*) FROM pg_proc WHERE proname = 'lower' AND proargtypes = ARRAY['te
 count
 1
 SELECT 1
+
+-- A column counts as read even if the function that gets it ignores it.
+CREATE FUNCTION deaf(n int) RETURNS int IMMUTABLE LANGUAGE sql RETURN 55;
+CREATE FUNCTION passes() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+CREATE TABLE told (a int, b int GENERATED ALWAYS AS (deaf(a)) STORED)
+----
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE TABLE
+
+ALTER TABLE told ADD c int GENERATED ALWAYS AS (deaf(b)) STORED
+----
+ERROR 42P17: cannot use generated column "b" in column generation expression
+POSITION: 49
+DETAIL: A generated column cannot reference another generated column.
+
+CREATE TRIGGER early BEFORE UPDATE ON told FOR EACH ROW WHEN (deaf(NEW.b) > 0) EXECUTE FUNCTION passes()
+----
+ERROR 42P17: BEFORE trigger's WHEN condition cannot reference NEW generated columns
+
+SELECT deaf(a) FROM told GROUP BY b
+----
+ERROR 42803: column "told.a" must appear in the GROUP BY clause or be used in an aggregate function
+POSITION: 13

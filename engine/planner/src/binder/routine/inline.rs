@@ -36,7 +36,11 @@ impl Binder<'_> {
                 uses[*index] += 1;
             }
         });
-        let fits = |(arg, uses): (&Expr, &usize)| is_leaf(arg) || *uses == 1 && !routine.is_strict && is_quiet(arg);
+        let fits = |(arg, uses): (&Expr, &usize)| match uses {
+            // GROUP BY, triggers and generated columns allow only some columns, and look for them in the result.
+            0 if !routine.is_strict && arg.any(&mut |part| matches!(part, Expr::Column { .. })) => false,
+            _ => is_leaf(arg) || *uses == 1 && !routine.is_strict && is_quiet(arg),
+        };
         let mut constant = body.clone();
         substitute(&mut constant, &|_, ty| Expr::null(ty.clone()));
         if nodes > MAX_NODES || !args.iter().zip(&uses).all(fits) || constant.volatility() > routine.volatility {
