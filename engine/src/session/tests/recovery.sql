@@ -341,6 +341,62 @@ policyname | roles
 both_roles | {clerk}
 SELECT 1
 
+-- Tables whose policies read each other come back, and show no more than before.
+CREATE TABLE team (id int PRIMARY KEY); CREATE TABLE member (team int REFERENCES team); INSERT INTO team VALUES (1), (2); INSERT INTO member VALUES (1);
+GRANT SELECT ON team, member TO clerk; ALTER TABLE team ENABLE ROW LEVEL SECURITY; CREATE POLICY open ON team USING (true);
+CREATE POLICY own ON team AS RESTRICTIVE USING (id IN (SELECT team FROM member))
+----
+CREATE TABLE
+CREATE TABLE
+INSERT 0 2
+INSERT 0 1
+GRANT
+ALTER TABLE
+CREATE POLICY
+CREATE POLICY
+
+DROP TABLE team, member
+----
+DROP TABLE
+
+SELECT tried('UNDROP TABLE team'); UNDROP TABLE member; UNDROP TABLE team; CREATE POLICY known ON member FOR INSERT WITH CHECK (team IN (TABLE team))
+----
+tried
+55000 It needs table member, which is gone.
+SELECT 1
+NOTICE: foreign key "member_team_fkey" is not restored: the key that it referred to is not available
+UNDROP TABLE
+NOTICE: foreign key "member_team_fkey" is restored as NOT VALID
+UNDROP TABLE
+CREATE POLICY
+
+DROP TABLE team, member
+----
+DROP TABLE
+
+UNDROP TABLE team; UNDROP TABLE member; SELECT policyname FROM pg_policies WHERE tablename IN ('team', 'member')
+----
+WARNING: policy "open" is not restored: it would show more without policy "own"
+WARNING: policy "own" is not restored: it reads a dropped object that needs the table
+UNDROP TABLE
+NOTICE: foreign key "member_team_fkey" is restored as NOT VALID
+NOTICE: policy own on table team was dropped with the table and is not restored
+UNDROP TABLE
+policyname
+known
+SELECT 1
+
+SET ROLE clerk; TABLE team; RESET ROLE; TABLE team
+----
+SET
+id
+SELECT 0
+RESET
+id
+1
+2
+SELECT 2
+
 -- Foreign keys and views return with the last table that they need, for a role that could have made them.
 CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int REFERENCES parent); INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1);
 CREATE VIEW joined AS SELECT id FROM parent JOIN child USING (id); CREATE MATERIALIZED VIEW counted AS SELECT count(*) FROM joined; GRANT SELECT ON joined TO clerk

@@ -46,7 +46,9 @@ pub(super) async fn restore(
         reasons = restore_views(writer, dropped, &lost).await?;
     }
     for object in lost {
-        if is_lost(&writer.view, object) && !is_replaced_key(&then, &writer.view, object) {
+        // The parts of another dropped table return with that one.
+        let is_part_of_gone = then.table_of_constraint(object.id).is_some_and(|it| writer.view.table(it.id).is_none());
+        if is_lost(&writer.view, object) && !is_part_of_gone && !is_replaced_key(&then, &writer.view, object) {
             let message =
                 format!("{} was dropped with the table and is not restored", describe_then(writer, &then, object));
             writer.context.env.notice(Notice { detail: reasons.remove(&object.id), ..Notice::new(message) });
