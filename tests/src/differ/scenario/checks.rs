@@ -9,6 +9,7 @@ use crate::differ::answer::Answer;
 
 /// Conditions on `pg_class`. A partition is read through its root.
 pub(super) const TABLES: &str = "relkind IN ('r', 'p') AND NOT relispartition";
+const VIEWS: &str = "relkind = 'v'";
 const STORED: &str = "relkind IN ('r', 'p', 'm') AND NOT relispartition";
 const ALL: &str = "relkind IN ('r', 'p', 'm', 'v') AND NOT relispartition";
 pub(super) const LEAVES: &str = "relkind = 'r'";
@@ -57,7 +58,7 @@ impl Player<'_> {
         let quorate = self.observer.quorate.clone();
         match check {
             Check::Rows => self.same_rows("rows of the tables", &quorate, STORED).await,
-            Check::Views => self.same_rows("rows of the views", &quorate, "relkind = 'v'").await,
+            Check::Views => self.same_rows("rows of the views", &quorate, VIEWS).await,
             Check::Consistency => self.consistency("result of CHECK TABLE", &quorate, STORED).await,
             Check::Dump => self.dump().await,
             Check::Backup => self.backup().await,
@@ -82,9 +83,16 @@ impl Player<'_> {
     }
 
     async fn same_rows(&mut self, subject: &'static str, actual: &Connection, condition: &str) -> Result<(), Stop> {
-        let relations = self.relations(condition).await?;
+        let mut relations = self.relations(condition).await?;
         // PostgreSQL keeps the plans inside a function when an overload is added.
         self.observer.postgres.rows("DISCARD PLANS").await?;
+        for at in (0..relations.len()).rev().filter(|_| condition == VIEWS) {
+            let planned = self.observer.postgres.ask(&format!("EXPLAIN TABLE {}", relations[at].name)).await;
+            if matches!(planned, Answer::Failed { message, .. } if message.contains("during inlining")) {
+                self.count(explained::BODY_READ_BY_PLANNER);
+                relations.remove(at);
+            }
+        }
         let (expected, actual) =
             futures::join!(contents(&self.observer.postgres, &relations), contents(actual, &relations));
         self.same(subject, expected, actual)

@@ -15,6 +15,7 @@ pub(super) const ORDER_OF_SESSIONS: &str =
 pub(super) const CHANGED_WHILE_DROPPED: &str = "UNDROP is refused after a type has changed or a routine has gone";
 pub(super) const UNDONE_ACTION: &str =
     "a trigger has undone a referential action, so PostgreSQL has rows without parent too";
+pub(super) const BODY_READ_BY_PLANNER: &str = "PostgreSQL cannot plan a view that calls a function with a broken body";
 pub(super) const OLD_NAME_AS_ALIAS: &str = "stored SQL keeps the old name of a renamed relation as its alias";
 
 /// The statements that change definitions.
