@@ -69,10 +69,10 @@ async fn a_directory_and_a_backup_of_cluster_version_4_give_the_answers_of_their
         one(root)
     };
     let [found, expected] = answers("bb6cd4dd/backup-store.tar.xz", restored).await;
-    // The backup was made before the transaction was prepared, and holds no settings of the cluster.
+    // The backup was made before the transaction was prepared.
     let (rows, error) = found.trim_end().rsplit_once('\n').unwrap();
     assert!(error.ends_with("prepared transaction with identifier \"left open\" does not exist"), "{error}");
-    assert_eq!(rows, expected.replace("left open\n", "").replace("\n2h\n", "\n1h\n").trim_end());
+    assert_eq!(rows, expected.replace("left open\n", "").trim_end());
 }
 
 #[test]
