@@ -341,7 +341,7 @@ policyname | roles
 both_roles | {clerk}
 SELECT 1
 
--- Tables whose policies read each other come back, and show no more than before.
+-- No table comes back without a table that its policy reads.
 CREATE TABLE team (id int PRIMARY KEY); CREATE TABLE member (team int REFERENCES team); INSERT INTO team VALUES (1), (2); INSERT INTO member VALUES (1);
 GRANT SELECT ON team, member TO clerk; ALTER TABLE team ENABLE ROW LEVEL SECURITY; CREATE POLICY open ON team USING (true);
 CREATE POLICY own ON team AS RESTRICTIVE USING (id IN (SELECT team FROM member))
@@ -374,28 +374,11 @@ DROP TABLE team, member
 ----
 DROP TABLE
 
-UNDROP TABLE team; UNDROP TABLE member; SELECT policyname FROM pg_policies WHERE tablename IN ('team', 'member')
+SELECT tried('UNDROP TABLE team'), tried('UNDROP TABLE member')
 ----
-WARNING: policy "open" is not restored: it would show more without policy "own"
-WARNING: policy "own" is not restored: it reads a dropped object that needs the table
-UNDROP TABLE
-NOTICE: foreign key "member_team_fkey" is restored as NOT VALID
-NOTICE: policy own on table team was dropped with the table and is not restored
-UNDROP TABLE
-policyname
-known
+tried | tried
+55000 It needs table member, which is gone. | 55000 It needs table team, which is gone.
 SELECT 1
-
-SET ROLE clerk; TABLE team; RESET ROLE; TABLE team
-----
-SET
-id
-SELECT 0
-RESET
-id
-1
-2
-SELECT 2
 
 -- Foreign keys and views return with the last table that they need, for a role that could have made them.
 CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int REFERENCES parent); INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1);

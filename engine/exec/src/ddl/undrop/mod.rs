@@ -68,8 +68,7 @@ struct Drops {
 pub async fn undrop(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str, new_name: &str) -> Result<()> {
     need_changes(writer.context.client, "UNDROP TABLE")?;
     let mut dropped = find(writer, schemas, name).await?;
-    let mut tables = tables_to_restore(&writer.view, &dropped);
-    needs::leave_circular_policies(writer, &dropped.then, &mut tables);
+    let tables = tables_to_restore(&writer.view, &dropped);
     for table in &tables {
         check(writer, &dropped, table).await?;
     }

@@ -3,13 +3,11 @@
 use super::super::user_type::refreshed_table;
 use super::super::writer::Writer;
 use super::{Dropped, describe_then};
-use crate::Notice;
-use quorate_planner::catalog::{CatalogView, Described, Extension, Object, Part, Shared, Table, Tie};
+use quorate_planner::catalog::{CatalogView, Described, Extension, Object, Part, Shared, Table};
 use quorate_txn::history::{ChangeScan, Interval};
-use quorate_types::error::{Result, SqlState};
+use quorate_types::error::Result;
 use quorate_types::row::TableKey;
 use quorate_types::{Category, Type};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The reason why a definition cannot come back, as a sentence. `comes_back` tells the objects that return with it.
@@ -59,37 +57,6 @@ pub(super) async fn unmet(
     let of_index = || comparison.misread_index(new, table).map(|(_, ty)| ty);
     let misread = comparison.misread_type(new, table).map(|(ty, _)| ty.clone()).or_else(of_index);
     Ok(misread.map(|ty| format!("It has values of type {}, which has other attributes now.", ty.sql_name())))
-}
-
-/// Takes out the policies that read what cannot return before these tables do, such as a table whose policy reads them.
-/// Without a restrictive policy the others would show more, so they go with it.
-pub(super) fn leave_circular_policies(writer: &Writer<'_, '_>, then: &CatalogView, tables: &mut [Table]) {
-    let own: BTreeSet<u32> = tables.iter().map(|table| table.id.0).collect();
-    let (mut waiting, mut later) = (Vec::from_iter(own.iter().copied()), BTreeSet::new());
-    while let Some(id) = waiting.pop() {
-        // A table returns without its foreign keys, if it must.
-        let users = then.users_of(Object::whole(id)).filter(|edge| edge.tie == Tie::Normal).map(|edge| edge.user.id);
-        let is_key = |id| then.table_of_constraint(id).is_some_and(|it| it.foreign_keys.iter().any(|key| key.id == id));
-        let holders = users.filter(|user| !is_key(*user)).filter_map(|user| then.holder(user)).map(|it| it.id());
-        let is_gone = |id: &u32| !own.contains(id) && writer.view.holder(*id).is_none();
-        waiting.extend(holders.filter(|id| is_gone(id) && later.insert(*id)));
-    }
-    for table in tables {
-        let edges = table.uses(then).into_iter().filter(|edge| later.contains(&edge.used.id));
-        let users: BTreeSet<u32> = edges.map(|edge| edge.user.id).collect();
-        let policies = &mut table.security.policies;
-        let restrictive = policies.iter().find(|it| it.restrictive && users.contains(&it.id)).map(|it| it.name.clone());
-        policies.retain(|policy| {
-            let reason = match &restrictive {
-                _ if users.contains(&policy.id) => "it reads a dropped object that needs the table".to_owned(),
-                Some(name) => format!("it would show more without policy \"{name}\""),
-                None => return true,
-            };
-            let message = format!("policy \"{}\" is not restored: {reason}", policy.name);
-            writer.context.env.notice(Notice::warning(SqlState::WARNING, message));
-            false
-        });
-    }
 }
 
 /// Whether the stored SQL of a table still fits a column of another that has gone from one type to another. The columns of a view have
