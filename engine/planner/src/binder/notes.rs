@@ -104,7 +104,7 @@ struct StringNote {
 fn plain_operators(outline: &Outline<'_>) -> Edits {
     let edit = |at: usize| {
         let close = outline.closing(at + 1);
-        let first = if outline.is(at + 2, "pg_catalog") { at + 4 } else { at + 2 };
+        let first = if outline.is(at + 3, ".") { at + 4 } else { at + 2 };
         let is_quantified = ["any", "some", "all"].iter().any(|word| outline.is(close + 1, word));
         let is_symbol = first < close && (first..close).all(|at| outline.name(at).is_none());
         (is_quantified && is_symbol)

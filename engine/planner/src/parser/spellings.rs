@@ -154,8 +154,8 @@ fn named_operators(tokens: &mut [TokenWithSpan]) {
     let places = places(tokens);
     for (at, place) in places.iter().enumerate() {
         let token = |ahead: usize| places.get(at + ahead).map(|place| &tokens[*place].token);
-        let is_built_in = token(2).is_some_and(|name| is_word(name, "pg_catalog")) && token(3) == Some(&Token::Period);
-        let symbol = if is_built_in { 4 } else { 2 };
+        let has_schema = matches!(token(2), Some(Token::Word(_))) && token(3) == Some(&Token::Period);
+        let symbol = if has_schema { 4 } else { 2 };
         let quantified =
             || token(symbol + 2).is_some_and(|it| ["any", "some", "all"].iter().any(|word| is_word(it, word)));
         let fits = is_word(&tokens[*place].token, "operator")

@@ -335,3 +335,31 @@ DROP OWNED BY stored_reader; DROP ROLE stored_reader
 ----
 DROP OWNED
 DROP ROLE
+
+-- A dump names the schema of citext's operators, also beside whole rows and before ANY, and can be read again.
+CREATE EXTENSION IF NOT EXISTS citext; CREATE TABLE mailbox (address citext); INSERT INTO mailbox VALUES ('Ann'), ('Cy');
+CREATE VIEW known_mail AS SELECT to_jsonb(m), count(m) OVER () FROM mailbox m WHERE address IN ('ann', 'bo')
+----
+NOTICE: extension "citext" already exists, skipping
+CREATE EXTENSION
+CREATE TABLE
+INSERT 0 2
+CREATE VIEW
+
+SET search_path = ''; SELECT pg_get_viewdef('public.known_mail')
+----
+SET
+pg_get_viewdef
+ SELECT to_jsonb(m.*) AS to_jsonb,
+    count(m.*) OVER () AS count
+   FROM public.mailbox m
+  WHERE (m.address OPERATOR(public.=) ANY (ARRAY['ann'::public.citext, 'bo'::public.citext]));
+SELECT 1
+
+DO $$BEGIN EXECUTE 'CREATE OR REPLACE VIEW public.known_mail AS' || pg_get_viewdef('public.known_mail'); END$$; RESET search_path; TABLE known_mail
+----
+DO
+RESET
+to_jsonb | count
+{"address": "Ann"} | 1
+SELECT 1

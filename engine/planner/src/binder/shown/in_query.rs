@@ -12,6 +12,7 @@ use crate::plan::Expr;
 use quorate_types::Type;
 use quorate_types::error::Result;
 use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments, WindowFrameBound};
+use sqlparser::tokenizer::Span;
 
 impl Binder<'_> {
     /// The tree of such an expression; `None` for all others, and outside of queries.
@@ -122,6 +123,13 @@ impl Binder<'_> {
         if matches!(name.as_str(), "any" | "all" | "some" | "symmetric" | "grouping" | "rollup" | "cube") {
             return Err(without_form());
         }
+        // In a ROW, `alias.*` would stand for the fields.
+        for arg in list.args.iter().filter(|_| name == "row") {
+            let FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) = arg else { return Err(without_form()) };
+            if self.shown_row_name(expr)?.is_some() {
+                return Err(without_form());
+            }
+        }
         let mut out = Layout::default();
         out.text(if name == "row" { "ROW(".to_owned() } else { format!("{}(", quote_ident(&name)) });
         out.text(if list.duplicate_treatment == Some(ast::DuplicateTreatment::Distinct) { "DISTINCT " } else { "" });
@@ -160,15 +168,44 @@ impl Binder<'_> {
             out.separate(place, ", ");
             match arg {
                 FunctionArg::Unnamed(FunctionArgExpr::Wildcard) => out.text("*"),
-                FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => {
-                    let shown = self.shown(expr)?;
+                _ => {
+                    let shown = self.shown_argument(arg)?;
                     are_strings &= matches!(shown.1, Type::Text | Type::Varchar(_) | Type::Unknown);
                     out.push(Part::Expr(if are_strings { self.as_type(shown, &Type::Text) } else { loose(shown.0) }));
                 }
-                _ => return Err(without_form()),
             }
         }
         Ok(())
+    }
+
+    /// An argument of a call. The row of a relation is `alias.*`, which a column of that name cannot hide.
+    pub(super) fn shown_argument(&mut self, arg: &FunctionArg) -> Result<Typed> {
+        let alias = match arg {
+            FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => match self.shown_row_name(expr)? {
+                Some(alias) => alias,
+                None => return self.shown(expr),
+            },
+            FunctionArg::Unnamed(FunctionArgExpr::QualifiedWildcard(name)) if name.0.len() == 1 => {
+                name_parts(name)?.concat()
+            }
+            _ => return Err(without_form()),
+        };
+        let shown = self.shown_alias(&alias)?;
+        let row = self.whole_row(None, &alias, Span::empty()).ok_or_else(without_form)?;
+        Ok((Tree::Word(shown + ".*"), row.ty().clone()))
+    }
+
+    /// The alias, if an expression of a query stands for the row of a relation.
+    fn shown_row_name(&mut self, expr: &ast::Expr) -> Result<Option<String>> {
+        Ok(match expr {
+            _ if self.shown_aliases.is_empty() => None,
+            ast::Expr::Identifier(name) if self.scope_table(None, &ident(name)).is_some() => {
+                let is_column = matches!(self.expr(expr)?, Expr::Column { .. } | Expr::Outer { .. });
+                (!is_column).then(|| ident(name))
+            }
+            ast::Expr::QualifiedWildcard(name, _) if name.0.len() == 1 => Some(name_parts(name)?.concat()),
+            _ => None,
+        })
     }
 
     fn shown_order_by(&mut self, words: &str, keys: &[ast::OrderByExpr], out: &mut Layout) -> Result<()> {

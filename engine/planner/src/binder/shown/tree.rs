@@ -232,12 +232,17 @@ impl Binder<'_> {
             Expr::Call { function, args: _, ty: _ } => function.name().split_once('.').map(|(extension, _)| extension),
             _ => left_type.is_citext().then_some("citext"),
         };
-        let symbol = match extension.map(|extension| self.context.catalog.qualifier(self.context.path, extension)) {
-            Some(schema) if !schema.is_empty() => format!("OPERATOR({schema}{symbol})"),
-            _ => symbol,
-        };
+        let symbol = self.shown_symbol(symbol, extension);
         let (left, right) = (self.as_type(left, &left_type), self.as_type(right, &right_type));
         Ok((Tree::Operator { left: Some(Box::new(left)), symbol, right: Box::new(right) }, bound.ty().clone()))
+    }
+
+    /// Without its schema, PostgreSQL would take a built-in operator for that of an extension outside of the search path.
+    fn shown_symbol(&self, symbol: String, extension: Option<&str>) -> String {
+        match extension.map(|extension| self.context.catalog.qualifier(self.context.path, extension)) {
+            Some(schema) if !schema.is_empty() => format!("OPERATOR({schema}{symbol})"),
+            _ => symbol,
+        }
     }
 
     fn shown_unary(&mut self, op: ast::UnaryOperator, input: &ast::Expr, whole: &ast::Expr) -> Result<Typed> {
@@ -317,6 +322,7 @@ impl Binder<'_> {
         let element = array.1.element().cloned().unwrap_or(Type::Unknown);
         let known = Expr::null(Type::Bool);
         let (left_type, element) = operand_types(&symbol, &left.1, &element, &known);
+        let symbol = self.shown_symbol(symbol, left_type.is_citext().then_some("citext"));
         let left = Box::new(self.as_type(left, &left_type));
         let array = Box::new(self.as_type(array, &Type::array_of(element)));
         Tree::Quantified { left, symbol, word, array }
@@ -366,13 +372,7 @@ impl Binder<'_> {
             let is_word = function.args == ast::FunctionArguments::None;
             return if is_word { Ok((Tree::Word(name.to_uppercase()), ty)) } else { Err(without_form()) };
         };
-        let mut args = Vec::with_capacity(list.args.len());
-        for arg in &list.args {
-            match arg {
-                ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(expr)) => args.push(self.shown(expr)?),
-                _ => return Err(without_form()),
-            }
-        }
+        let args = list.args.iter().map(|arg| self.shown_argument(arg)).collect::<Result<Vec<_>>>()?;
         let types: Vec<Type> = args.iter().map(|(_, ty)| ty.clone()).collect();
         if let Some((name, wanted)) = self.routine_to_show(&function.name, &types)? {
             let args = args.into_iter().zip(&wanted).map(|(shown, to)| self.as_type(shown, to)).collect();
