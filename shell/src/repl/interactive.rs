@@ -56,7 +56,7 @@ fn run_typed(shell: &mut Shell, script: &mut Script) -> Result<Option<Stop>, Sql
     Ok(None)
 }
 
-/// What `\e` has saved, if it is complete. An unfinished statement is put at the prompt instead.
+/// Takes the pending text and returns it if it is a complete statement. Incomplete text goes into the line editor.
 fn edited(shell: &mut Shell, editor: &mut Reedline) -> Option<String> {
     let text = shell.edited.take()?;
     if !is_complete(&text) {

@@ -13,7 +13,7 @@ use std::path::Path;
 pub enum Input {
     /// A statement.
     Statement {
-        /// Its text, with the semicolon and with the values of variables.
+        /// The SQL text, including the semicolon, after variables have been substituted.
         sql: String,
         /// The line on which it begins, from 1.
         line: usize,

@@ -79,7 +79,7 @@ pub struct Shell {
     pub(super) encoding: Encoding,
     /// Whether statements are being read from standard input.
     pub(super) script_is_piped: bool,
-    /// What `\e` has saved, or a statement that a command has interrupted, on its way to the prompt.
+    /// Pending text for the next prompt: the result of `\e`, or a statement that a backslash command has interrupted.
     pub(super) edited: Option<String>,
     /// The key of pg_dump's `\restrict`, while meta-commands are refused.
     pub(super) restricted: Option<String>,

@@ -81,7 +81,7 @@ pub struct Image {
     pub(crate) next_id: u32,
     /// The changed rights on system objects, by the places of their records.
     pub(crate) system_records: Vec<(u32, Ownership)>,
-    /// Its ID, if it is the past of this cluster, so that an id means the same object now.
+    /// The snapshot ID, if the image is from this cluster's history: its object ids are then those of the current catalog.
     pub(crate) past: Option<TxnId>,
     /// The state of each counter at the moment, and perhaps later ones.
     counters: BTreeMap<u32, Vec<SequenceState>>,
