@@ -12,10 +12,15 @@
 //!
 //! ```text
 //!   opening   before an ID is handed out, if the last opening is [`COARSE`] old
-//!   closing   about a second later, in batches: after the last ID of each [`spacing`]
+//!   closing   after the last ID of each [`spacing`]
 //! ```
 //! A time gets the ID of the last mark before it. If that is [`COARSE`] old, nothing was handed out up to the next mark, whose ID
-//! is exact then: so the closings that a killed leader did not write cost precision for seconds only.
+//! is exact then: so a closing that is lost costs precision for seconds only.
+//!
+//! A leader that is killed leaves its last IDs without a closing. So while it hands out IDs, which is a *burst*, the log has a
+//! time by which they will be closed, and each entry of closings moves that time on or takes it away. A successor that finds the
+//! time writes the missing closing there. No request waits for any of these entries: if the log of the oracle stalls and its
+//! leader then dies, the commits of the stall count as if they had come at its beginning.
 //!
 //! Only the time that a person means is translated here; whatever comes out is the ID of a state that was, and no order
 //! depends on a clock.
@@ -55,6 +60,8 @@ pub(super) struct Past {
     written: Option<u64>,
     /// The end of the last moment that has its closing.
     closed: u64,
+    /// The time at which the burst ends unless it is prolonged; `None` outside of one.
+    pub burst: Option<u64>,
 }
 
 impl Past {
@@ -73,6 +80,20 @@ impl Past {
             self.written = Some(now);
         }
         due
+    }
+
+    /// IDs are handed out at `now`. Begins a burst and returns its end, unless one covers that time.
+    pub fn begin_burst(&mut self, now: u64, retention: Duration) -> Option<u64> {
+        self.burst.is_none_or(|end| end < now).then(|| *self.burst.insert(burst_end(now, retention)))
+    }
+
+    /// Ends the burst that was to end at `end`, or prolongs it and returns its new end. `closed_at` is the time now if there were
+    /// new closings. Only a recent ID prolongs it, so that a lone commit costs two entries.
+    pub fn prolong_burst(&mut self, end: u64, closed_at: Option<u64>, retention: Duration) -> Option<u64> {
+        self.burst.take_if(|own| *own == end)?;
+        let is_busy = |now: &u64| now.saturating_sub(self.closed) < micros(spacing(retention) / 2);
+        self.burst = closed_at.filter(is_busy).map(|now| burst_end(now, retention));
+        self.burst
     }
 
     /// Makes room: joins what lies close together, and forgets the oldest quarter if that is not enough.
@@ -138,6 +159,11 @@ pub(super) fn spacing(retention: Duration) -> Duration {
     (retention / CLOSINGS.1).clamp(CLOSINGS.0, COARSE)
 }
 
+/// The next closings are due after one spacing, and their timer may be a little late.
+fn burst_end(now: u64, retention: Duration) -> u64 {
+    now.saturating_add(micros(spacing(retention) * 5 / 4))
+}
+
 fn micros(duration: Duration) -> u64 {
     u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }
@@ -178,6 +204,19 @@ mod tests {
             past.note(100_000_000 + n * 20_000, TxnId(1_000_000 + n));
         }
         assert!(past.fine.len() <= MOST, "the oldest are forgotten");
+    }
+
+    #[test]
+    fn a_burst_lasts_while_ids_are_handed_out() {
+        let (mut past, hour) = (Past::default(), Duration::from_hours(1));
+        assert_eq!(past.begin_burst(1_000_000, hour), Some(1_125_000));
+        assert_eq!(past.begin_burst(1_090_000, hour), None);
+        past.note(1_090_000, TxnId(1));
+        past.closings(TxnId(2), spacing(hour));
+        assert_eq!(past.prolong_burst(1_125_000, Some(1_100_000), hour), Some(1_225_000));
+        assert_eq!(past.begin_burst(1_300_000, hour), Some(1_425_000), "the timer is late");
+        assert_eq!((past.prolong_burst(1_225_000, None, hour), past.burst), (None, Some(1_425_000)));
+        assert_eq!((past.prolong_burst(1_425_000, Some(1_400_000), hour), past.burst), (None, None));
     }
 
     #[test]

@@ -8,6 +8,7 @@
 //!   Data  02 'l'                 limit       no ID >= limit was ever handed out
 //!         02 'c'                 catalog ID
 //!         02 't' time (8, BE)    sample      the largest ID handed out before that time
+//!         02 'b'                 burst       IDs that have no closing yet were handed out before this time; absent if all have one
 //! ```
 //! Lock order: `writing` (held over a proposal), then `state` (held for a few instructions).
 
@@ -32,12 +33,13 @@ use tokio::sync::MutexGuard;
 const LIMIT_KEY: [u8; 2] = [ORACLE_PREFIX, b'l'];
 const CATALOG_KEY: [u8; 2] = [ORACLE_PREFIX, b'c'];
 const SAMPLE_PREFIX: [u8; 2] = [ORACLE_PREFIX, b't'];
+const BURST_KEY: [u8; 2] = [ORACLE_PREFIX, b'b'];
+
+/// The cluster version from which bursts are written. An older leader would leave one open for a later leader to close wrongly.
+const BURSTS_SINCE: u16 = 5;
 
 /// Old samples taken away at once.
 const MOST_PRUNED: usize = 1000;
-
-/// How long closings are gathered for one entry, at least.
-const GATHERING: Duration = Duration::from_secs(1);
 
 /// No oracle comes near this ID; asking for more is nonsense.
 const MOST_ID: u64 = u64::MAX / 2;
@@ -73,8 +75,6 @@ struct Serving {
     term: u64,
     machine: Machine,
     past: Past,
-    /// A task will write the closings of `past`.
-    closing: bool,
 }
 
 impl Service for OracleService {
@@ -119,12 +119,7 @@ impl OracleService {
         let stored = engine.get(Keyspace::Data, &LIMIT_KEY)?;
         let stored = stored.as_deref().and_then(<[u8]>::first_chunk).map_or(0, |bytes| u64::from_be_bytes(*bytes));
         let limit = stored.max(seen) + gap;
-        let put = |key: [u8; 2], id: u64| Op::Put {
-            keyspace: Keyspace::Data,
-            key: key.into(),
-            value: id.to_be_bytes().into(),
-        };
-        Ok(vec![put(LIMIT_KEY, limit), put(CATALOG_KEY, limit - 1)])
+        Ok(vec![put(&LIMIT_KEY, limit), put(&CATALOG_KEY, limit - 1)])
     }
 
     /// The oracle of this node's replica of r2, if it has one.
@@ -173,11 +168,11 @@ impl OracleService {
         let renew = serving.machine.wants_renewal();
         let given = allocation.filter(|_| retention.is_some() && (ask.commits > 0 || ask.catalog));
         let sample = given.map(|given| (self.shared.peers.tasks.runtime().wall(), given.read_id));
-        let sample = sample.filter(|sample| serving.past.note(sample.0, sample.1));
-        let closes = given.is_some() && !std::mem::replace(&mut serving.closing, true);
+        let opening = sample.filter(|sample| serving.past.note(sample.0, sample.1));
+        let burst = sample.zip(retention).and_then(|((now, _), kept)| serving.past.begin_burst(now, kept));
         drop(state);
-        if let Some(retention) = retention {
-            self.mark_soon(term, sample, closes, retention);
+        if let Some(retention) = retention.filter(|_| opening.is_some() || burst.is_some()) {
+            self.mark_soon(term, opening, burst, retention);
         }
         if renew && !self.shared.renewing.swap(true, Ordering::AcqRel) {
             let service = self.clone();
@@ -186,19 +181,34 @@ impl OracleService {
         allocation
     }
 
-    /// Has an opening written at once, and the closings when some have gathered.
-    fn mark_soon(&self, term: u64, opening: Option<Sample>, closes: bool, retention: Duration) {
-        let tasks = &self.shared.peers.tasks;
-        if let Some(opening) = opening {
-            let service = self.clone();
-            tasks.spawn(async move { service.write_samples(term, vec![opening], retention).await });
+    /// Has an opening and the beginning of a burst written at once. No request waits for them.
+    fn mark_soon(&self, term: u64, opening: Option<Sample>, burst: Option<u64>, retention: Duration) {
+        let (tasks, service) = (&self.shared.peers.tasks, self.clone());
+        tasks.spawn(async move {
+            let pruned = opening.and_then(|(now, _)| service.pruned(now, retention)).unwrap_or_default();
+            service.write_marks(term, Vec::from_iter(opening), pruned).await;
+        });
+        if let Some(end) = burst {
+            tasks.spawn(self.clone().follow_burst(term, end, retention));
         }
-        if closes {
+    }
+
+    /// Has the closings written after each spacing, until the burst that is to end at `end` is over.
+    async fn follow_burst(self, term: u64, end: u64, retention: Duration) {
+        let (peers, mut next) = (&self.shared.peers, Some(end));
+        while let Some(end) = next.take() {
+            peers.runtime.sleep(past::spacing(retention)).await;
+            let Some(closings) = self.with_serving(term, |Serving { past, machine, .. }| {
+                let closings = past.closings(machine.newest(), past::spacing(retention));
+                let now = (!closings.is_empty()).then(|| peers.tasks.runtime().wall());
+                next = past.prolong_burst(end, now, retention);
+                closings
+            }) else {
+                return;
+            };
+            // A slow entry must not delay the next one: commits go on meanwhile.
             let service = self.clone();
-            tasks.spawn(async move {
-                service.shared.peers.runtime.sleep(past::spacing(retention).max(GATHERING)).await;
-                service.write_closings().await;
-            });
+            peers.tasks.spawn(async move { service.write_marks(term, closings, Vec::new()).await });
         }
     }
 
@@ -206,13 +216,12 @@ impl OracleService {
     #[crate::boxed]
     pub async fn write_closings(&self) {
         let retention = *self.shared.retention.lock();
-        let due = self.shared.state.lock().as_mut().and_then(|serving| {
-            serving.closing = false;
-            let retention = retention?;
-            Some((serving.term, serving.past.closings(serving.machine.newest(), past::spacing(retention)), retention))
+        let due = self.shared.state.lock().as_mut().and_then(|Serving { term, machine, past }| {
+            let spacing = past::spacing(retention?);
+            past.burst.take().map(|_| (*term, past.closings(machine.newest(), spacing)))
         });
-        if let Some((term, closings, retention)) = due {
-            self.write_samples(term, closings, retention).await;
+        if let Some((term, closings)) = due {
+            self.write_marks(term, closings, Vec::new()).await;
         }
     }
 
@@ -225,6 +234,12 @@ impl OracleService {
     #[cfg(test)]
     pub(crate) fn forget_term(&self) {
         *self.shared.state.lock() = None;
+    }
+
+    /// The number of entries that this node's replica of r2 has applied.
+    #[cfg(test)]
+    pub(crate) fn applied(&self) -> u64 {
+        self.shared.peers.store.view(ORACLE_RANGE).map_or(0, |view| view.applied)
     }
 
     /// How long the times of IDs are remembered, from now on; `None` for not at all.
@@ -322,13 +337,30 @@ impl OracleService {
         let mut machine = Machine::start(self.read(&LIMIT_KEY)?, self.read(&CATALOG_KEY)?);
         let limit = machine.next_limit(0);
         if !planted("limit-unwritten") {
-            self.write(view, &LIMIT_KEY, limit).await?;
+            let mut ops = self.closing_of_predecessor(machine.newest())?;
+            ops.push(put(&LIMIT_KEY, limit));
+            self.propose(view, ops).await?;
         }
         machine.limit_applied(limit);
-        let serving = Serving { term: view.term, machine: machine.clone(), past: Past::default(), closing: false };
+        let serving = Serving { term: view.term, machine: machine.clone(), past: Past::default() };
         *self.shared.state.lock() = Some(serving);
         tracing::info!(term = view.term, limit, "the oracle serves");
         Some(machine)
+    }
+
+    /// The writes that close the burst which an earlier leader has left open, if any. None of its IDs is above `newest`.
+    fn closing_of_predecessor(&self, newest: TxnId) -> Option<Vec<Op>> {
+        let end = self.read(&BURST_KEY)?;
+        if end == 0 {
+            return Some(Vec::new());
+        }
+        // The closing comes after that leader's other marks, whatever the clocks say.
+        let earliest = match self.shared.engine.scan_reverse(Keyspace::Data, &Span::prefix(&SAMPLE_PREFIX)).next() {
+            Some(last) => self.sample_of(last)?.0.saturating_add(1),
+            None => 0,
+        };
+        let time = end.min(self.shared.peers.tasks.runtime().wall()).max(earliest);
+        Some(vec![put(&sample_key(time), newest.0), delete(&BURST_KEY)])
     }
 
     async fn advance(&self, view: &ReplicaView, machine: &Machine, above: u64) -> Option<()> {
@@ -362,8 +394,11 @@ impl OracleService {
     }
 
     fn with_machine<T>(&self, term: u64, act: impl FnOnce(&mut Machine) -> T) -> Option<T> {
-        let mut state = self.shared.state.lock();
-        state.as_mut().filter(|serving| serving.term == term).map(|serving| act(&mut serving.machine))
+        self.with_serving(term, |serving| act(&mut serving.machine))
+    }
+
+    fn with_serving<T>(&self, term: u64, act: impl FnOnce(&mut Serving) -> T) -> Option<T> {
+        self.shared.state.lock().as_mut().filter(|serving| serving.term == term).map(act)
     }
 
     /// The newest ID at a time in the past: from this term's memory, else from the log. 0 if unknown.
@@ -388,25 +423,27 @@ impl OracleService {
         Some(past::between(self.sample_of(before)?, next, time))
     }
 
-    /// Writes samples to the log, and takes away those that are older than versions are kept.
-    async fn write_samples(&self, term: u64, samples: Vec<Sample>, retention: Duration) {
-        let Some(&(now, _)) = samples.last() else { return };
-        let Some(view) = self.shared.peers.store.view(ORACLE_RANGE).filter(|view| view.term == term) else { return };
+    /// The deletions of the samples that are older than versions are kept.
+    fn pruned(&self, now: u64, retention: Duration) -> Option<Vec<Op>> {
         let kept = now.saturating_sub(u64::try_from(retention.as_micros()).unwrap_or(u64::MAX));
         let held = *self.shared.held.lock();
         // A failed read gives too early a time, which only keeps more.
         let kept = held.map_or(kept, |held| kept.min(self.last_time_of(held, &Cell::new(false))));
-        let old = Span::new(sample_key(0), sample_key(kept));
-        let mut ops = Vec::new();
+        let old = self.shared.engine.scan_reverse(Keyspace::Data, &Span::new(sample_key(0), sample_key(kept)));
         // The newest of the old ones stays: it tells of the time right after.
-        for pair in self.shared.engine.scan_reverse(Keyspace::Data, &old).skip(1).take(MOST_PRUNED) {
-            let Ok((key, _)) = pair else { return };
-            ops.push(Op::Delete { keyspace: Keyspace::Data, key: key.to_vec() });
+        old.skip(1).take(MOST_PRUNED).map(|pair| pair.ok().map(|(key, _)| delete(&key))).collect()
+    }
+
+    /// Writes samples and the present state of the burst to the log, in one entry with `ops`.
+    async fn write_marks(&self, term: u64, samples: Vec<Sample>, mut ops: Vec<Op>) {
+        let store = &self.shared.peers.store;
+        let Some(view) = store.view(ORACLE_RANGE).filter(|view| view.term == term) else { return };
+        ops.extend(samples.into_iter().map(|(time, newest)| put(&sample_key(time), newest.0)));
+        if store.version().reached() >= BURSTS_SINCE {
+            let Some(burst) = self.with_serving(term, |serving| serving.past.burst) else { return };
+            ops.push(burst.map_or_else(|| delete(&BURST_KEY), |end| put(&BURST_KEY, end)));
         }
-        for (time, newest) in samples {
-            ops.push(Op::Put { keyspace: Keyspace::Data, key: sample_key(time), value: newest.0.to_be_bytes().into() });
-        }
-        if self.propose(&view, ops).await.is_none() {
+        if !ops.is_empty() && self.propose(&view, ops).await.is_none() {
             tracing::debug!(term, "the time of an ID was not written down");
         }
     }
@@ -436,8 +473,7 @@ impl OracleService {
     }
 
     async fn write(&self, view: &ReplicaView, key: &[u8], value: u64) -> Option<()> {
-        let op = Op::Put { keyspace: Keyspace::Data, key: key.to_vec(), value: value.to_be_bytes().to_vec() };
-        self.propose(view, vec![op]).await
+        self.propose(view, vec![put(key, value)]).await
     }
 
     async fn propose(&self, view: &ReplicaView, ops: Vec<Op>) -> Option<()> {
@@ -452,4 +488,12 @@ impl OracleService {
 
 fn sample_key(time: u64) -> Vec<u8> {
     [SAMPLE_PREFIX.as_slice(), &time.to_be_bytes()].concat()
+}
+
+fn put(key: &[u8], value: u64) -> Op {
+    Op::Put { keyspace: Keyspace::Data, key: key.to_vec(), value: value.to_be_bytes().to_vec() }
+}
+
+fn delete(key: &[u8]) -> Op {
+    Op::Delete { keyspace: Keyspace::Data, key: key.to_vec() }
 }

@@ -28,6 +28,55 @@ async fn a_new_leader_shows_no_commit_before_its_time() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_time_within_an_outage_has_the_last_commits_before_it() {
+    // A lone commit, long bursts, and a kill after the burst is over.
+    for (commits, pause, quiet) in [(1, 0, 10), (40, 17, 0), (25, 70, 20), (3, 30, 400)] {
+        let world = World::new(1, 1).await;
+        let (client, runtime) = (&world.clients[0], &world.runtime);
+        client.retain(Some(Duration::from_hours(1)));
+        let first = world.write(&[(&key(0, "a"), "")]).await.commit_id.unwrap();
+        runtime.sleep(Duration::from_secs(1)).await;
+        let (start, mut written) = (runtime.wall(), Vec::new());
+        for _ in 0..commits {
+            runtime.sleep(Duration::from_millis(pause)).await;
+            let begun = runtime.wall();
+            written.push((world.write(&[(&key(0, "a"), "")]).await.commit_id.unwrap(), begun, runtime.wall()));
+        }
+        runtime.sleep(Duration::from_millis(quiet)).await;
+        client.oracle().service().forget_term();
+        runtime.sleep(Duration::from_secs(2)).await;
+        let begun = runtime.wall();
+        let last = world.write(&[(&key(0, "a"), "")]).await.commit_id.unwrap();
+        written.push((last, begun, runtime.wall()));
+
+        let marks = client.time_marks(first, last, Duration::from_millis(100)).await.unwrap();
+        for time in (start - 5_000..begun).step_by(10_000) {
+            for found in [client.oracle().read_id_at(time).await.unwrap(), marks.id_at(time)] {
+                for (id, begun, acknowledged) in &written {
+                    let is_seen = found >= Some(*id);
+                    let is_right = if is_seen { *begun <= time } else { time < acknowledged + 150_000 };
+                    assert!(is_right, "{commits} commits: {found:?} at {time}, and {id} was at {acknowledged}");
+                }
+            }
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_oracle_writes_twice_for_a_lone_commit_and_then_rests() {
+    let world = World::new(1, 1).await;
+    let client = &world.clients[0];
+    client.oracle().service().retain(Some(Duration::from_hours(1)));
+    let applied_after_a_commit = async || {
+        world.write(&[(&key(0, "a"), "")]).await;
+        world.runtime.sleep(Duration::from_secs(60)).await;
+        client.oracle().service().applied()
+    };
+    let before = applied_after_a_commit().await;
+    assert_eq!(applied_after_a_commit().await, before + 2);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_young_process_collects_what_is_older_than_the_retention() {
     let world = World::new(2, 3).await;
     let a = key(0, "a");
