@@ -17,6 +17,7 @@ use super::read::id_of;
 use super::take::{MARK_SPACING, Taking};
 use crate::error::{Error, Result, SqlState};
 use parking_lot::Mutex;
+use quorate_exec::catalog::detached::detached_span;
 use quorate_exec::catalog::image::saved_spans;
 use quorate_exec::catalog::store::descriptor_key;
 use quorate_exec::cluster::ClusterInfo;
@@ -24,10 +25,11 @@ use quorate_exec::cluster::backups::{self, BackupWork, Moment, Newest, Stored};
 use quorate_exec::{Notice, retry};
 use quorate_net::runtime::Instant;
 use quorate_planner::catalog::Descriptor;
+use quorate_planner::catalog::stored::quoted;
 use quorate_storage::Span;
 use quorate_storage::keys::USER_PREFIX;
 use quorate_txn::history::holds;
-use quorate_txn::{Error as TxnError, Transaction, TxnId};
+use quorate_txn::{Attempt, Error as TxnError, Transaction, TxnId};
 use std::convert::Infallible;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -244,15 +246,35 @@ impl<'a> Series<'a> {
             if frontier.reached >= upto {
                 break;
             }
-            if frontier.prepared.is_some() {
-                self.job.warn(format!(
-                    "the backup ends at ID {}, before a transaction in pg_prepared_xacts; finish that one to let it go on",
-                    frontier.reached.0
-                ));
+            if let Some(attempt) = frontier.prepared {
+                if !self.stop_before(attempt, frontier.reached).await? {
+                    continue;
+                }
                 return Ok((frontier.reached.0, self.time_of(frontier.reached).await?));
             }
         }
         Ok((upto.0, time))
+    }
+
+    /// Warns that the backup ends at `reached`, before a prepared transaction; `false` if that one has been ended meanwhile.
+    /// Fails if the state at `reached` is no longer kept.
+    async fn stop_before(&self, attempt: Attempt, reached: TxnId) -> Result<bool> {
+        let all = self.job.client.all_detached(&detached_span()).await?;
+        let Some((key, _)) = all.iter().find(|(_, record)| record.attempt == attempt) else { return Ok(false) };
+        let (gid, id) = (quoted(&String::from_utf8_lossy(&key[holds::PREPARED.len()..])), reached.0);
+        if reached < holds::horizon(&mut backups::reading(&self.job.client).await?).await? {
+            let message =
+                format!("no backup can be taken until the prepared transaction {gid} is committed or rolled back");
+            return Err(Error::new(SqlState::SNAPSHOT_TOO_OLD, message)
+                .with_detail(format!(
+                    "A backup must end before it, at ID {id}. That state was given up after hold_limit, or for room on a disk."
+                ))
+                .with_hint(format!("Run COMMIT PREPARED {gid} or ROLLBACK PREPARED {gid}; pg_prepared_xacts has its database.")));
+        }
+        self.job.warn(format!(
+            "the backup ends at ID {id}, before the prepared transaction {gid}; commit it or roll it back to let backups go on"
+        ));
+        Ok(true)
     }
 
     /// A time up to which all commits are at or below `id`.

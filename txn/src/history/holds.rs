@@ -7,6 +7,9 @@
 //! The transaction that raises the horizon reads all holds, and one that sets a hold reads the horizon. So one of the two sees the
 //! other, or fails to commit. A hold that is older than the limit is passed over, and is lost once the horizon is above it.
 //!
+//! A prepared transaction counts as a hold without a row, at the ID at which it began: backups and feeds end just before it, and
+//! must be able to read there.
+//!
 //! The functions work inside the caller's transaction, at any isolation level, so that a hold moves together with the progress
 //! that it protects.
 
@@ -18,6 +21,8 @@ use quorate_storage::mutation::planted;
 
 const HOLDS: [u8; 3] = [CATALOG_PREFIX, b'a', b'h'];
 const HORIZON: [u8; 3] = [CATALOG_PREFIX, b'a', b'z'];
+/// The prefix of the records of prepared transactions; the name follows it.
+pub const PREPARED: [u8; 2] = [CATALOG_PREFIX, b'b'];
 
 /// A named ID from which history is kept.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -97,11 +102,11 @@ pub async fn give_up_all(txn: &mut Transaction) -> Result<()> {
     Ok(())
 }
 
-/// Raises the horizon towards `wanted`, up to the oldest hold that is not below `expired`; returns it. `txn` is serializable.
-pub(super) async fn raise(txn: &mut Transaction, wanted: TxnId, expired: TxnId) -> Result<TxnId> {
+/// Raises the horizon towards `wanted`, up to the oldest of `holds` that is not below `expired`; returns it. `txn` is serializable,
+/// and has read the rows of `holds`.
+pub(super) async fn raise(txn: &mut Transaction, holds: Vec<Hold>, wanted: TxnId, expired: TxnId) -> Result<TxnId> {
     let before = horizon(txn).await?;
-    let (kept, passed): (Vec<Hold>, Vec<Hold>) =
-        list(txn).await?.into_iter().filter(|hold| !hold.lost).partition(|hold| hold.id >= expired);
+    let (kept, passed): (Vec<Hold>, Vec<Hold>) = holds.into_iter().partition(|hold| hold.id >= expired);
     let allowed = kept.iter().filter(|_| !planted("hold-ignored")).map(|hold| hold.id).fold(wanted, TxnId::min);
     for Hold { name, id, .. } in passed.iter().filter(|hold| hold.id < allowed) {
         tracing::warn!(name, %id, "the history of a hold is given up: it is older than hold_limit, or a disk is almost full");

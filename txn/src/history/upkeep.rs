@@ -5,7 +5,7 @@ use super::scan::failure;
 use crate::api::{Reply, Request};
 use crate::error::Result;
 use crate::router::Answer;
-use crate::{Client, TxnId, TxnOptions};
+use crate::{Client, Transaction, TxnId, TxnOptions};
 use quorate_storage::Span;
 use std::time::Duration;
 
@@ -31,8 +31,8 @@ impl Client {
     #[crate::boxed]
     pub async fn binding_holds(&self) -> Result<Vec<Hold>> {
         let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
-        let (mut holds, wanted) = (holds::list(&mut txn).await?, self.unheld_horizon().await?);
-        holds.retain(|hold| !hold.lost && hold.id < wanted);
+        let (mut holds, wanted) = (self.live_holds(&mut txn).await?, self.unheld_horizon().await?);
+        holds.retain(|hold| hold.id < wanted);
         Ok(holds)
     }
 
@@ -44,8 +44,23 @@ impl Client {
     pub async fn pass_holds(&self) -> Result<()> {
         let wanted = self.unheld_horizon().await?;
         let mut txn = self.begin(TxnOptions::default()).await?;
-        holds::raise(&mut txn, wanted, wanted).await?;
+        let held = self.live_holds(&mut txn).await?;
+        holds::raise(&mut txn, held, wanted, wanted).await?;
         txn.commit().await.map(drop)
+    }
+
+    /// The holds that are not lost, with those of prepared transactions.
+    async fn live_holds(&self, txn: &mut Transaction) -> Result<Vec<Hold>> {
+        let (mut held, floor) = (holds::list(txn).await?, holds::horizon(txn).await?);
+        // The records are read outside of `txn`, which every PREPARE would fail otherwise. A transaction that is prepared later
+        // is open now, and bounds the horizon as such.
+        let prepared = self.all_detached(&Span::prefix(&holds::PREPARED)).await?;
+        for (key, record) in prepared.iter().filter(|(_, record)| !record.participants.is_empty()) {
+            let name = format!("prepared transaction:{}", String::from_utf8_lossy(&key[holds::PREPARED.len()..]));
+            held.push(Hold { name, id: record.attempt.birth, lost: record.attempt.birth < floor });
+        }
+        held.retain(|hold| !hold.lost);
+        Ok(held)
     }
 
     /// The horizon that the retention and open transactions allow.
@@ -62,9 +77,10 @@ impl Client {
     #[crate::boxed]
     pub(crate) async fn raise_horizon(&self, wanted: TxnId) -> Result<TxnId> {
         let mut txn = self.begin(TxnOptions::default()).await?;
-        let is_held = holds::list(&mut txn).await?.iter().any(|hold| !hold.lost && hold.id < wanted);
+        let held = self.live_holds(&mut txn).await?;
+        let is_held = held.iter().any(|hold| hold.id < wanted);
         let expired = if is_held { self.aged(self.participants().hold_limit()).await? } else { TxnId(0) };
-        let horizon = holds::raise(&mut txn, wanted, expired).await?;
+        let horizon = holds::raise(&mut txn, held, wanted, expired).await?;
         txn.commit().await?;
         Ok(horizon)
     }
@@ -84,9 +100,9 @@ impl Client {
     #[crate::boxed]
     pub async fn keep_held_times(&self) -> Result<()> {
         let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
-        let holds = holds::list(&mut txn).await?;
+        let holds = self.live_holds(&mut txn).await?;
         txn.commit().await?;
-        self.oracle().service().keep_times_from(holds.iter().filter(|hold| !hold.lost).map(|hold| hold.id).min());
+        self.oracle().service().keep_times_from(holds.iter().map(|hold| hold.id).min());
         Ok(())
     }
 

@@ -8,12 +8,11 @@
 use bincode::{Decode, Encode};
 use quorate_net::codec;
 use quorate_storage::Span;
-use quorate_storage::keys::CATALOG_PREFIX;
 use quorate_txn::detached::{Detached, Stage};
+use quorate_txn::history::holds::PREPARED;
 use quorate_txn::{Attempt, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
 
-const DETACHED: u8 = b'b';
 /// Most bytes of a gid, as in PostgreSQL.
 const MOST_GID: usize = 199;
 /// Bound on one `About`.
@@ -65,12 +64,12 @@ impl About {
 
 /// The key of a prepared transaction.
 pub fn detached_key(gid: &str) -> Vec<u8> {
-    [&[CATALOG_PREFIX, DETACHED], gid.as_bytes()].concat()
+    [&PREPARED, gid.as_bytes()].concat()
 }
 
 /// All of them.
 pub fn detached_span() -> Span {
-    Span::prefix(&[CATALOG_PREFIX, DETACHED])
+    Span::prefix(&PREPARED)
 }
 
 /// Whether a gid may be used.

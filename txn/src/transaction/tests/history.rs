@@ -71,3 +71,35 @@ pub(super) async fn a_hold_keeps_changes_until_it_is_older_than_the_limit() {
     assert!(holds::get(&mut txn, "test").await.unwrap().unwrap().lost);
     assert!(matches!(holds::set(&mut txn, "late", first).await, Err(Error::TooOld { .. })));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_prepared_transaction_keeps_the_state_before_it_until_the_limit() {
+    let world = World::new(2, 3).await;
+    let (client, a) = (&world.clients[0], key(0, "a"));
+    for client in &world.clients {
+        client.retain(Some(Duration::from_secs(2)));
+        client.limit_holds(Duration::from_secs(30));
+        client.oracle().service().keep_times_from(Some(TxnId(0)));
+    }
+    world.write(&[(&a, "1")]).await;
+    let mut txn = world.begin().await;
+    txn.put(key(1, "p"), Vec::new());
+    txn.detach(&[&holds::PREPARED[..], b"forgotten"].concat(), Vec::new()).await.unwrap();
+    drop(txn);
+    let last = world.write(&[(&a, "2")]).await.commit_id.unwrap();
+    let before = client.frontier(&[Span::point(&key(1, "p"))], last).await.unwrap().reached;
+    let value_after = async |seconds| {
+        for _ in 0..seconds {
+            world.runtime.sleep(Duration::from_secs(1)).await;
+            world.write(&[(&a, "3")]).await;
+            for client in &world.clients {
+                client.keep_held_times().await.unwrap();
+            }
+        }
+        client.begin_as_of(before).await?.get(&a, None).await
+    };
+    assert_eq!(value_after(20).await, Ok(Some("1".into())));
+    assert_eq!(client.binding_holds().await.unwrap()[0].name, "prepared transaction:forgotten");
+    assert!(matches!(value_after(20).await, Err(Error::TooOld { .. })));
+    assert_eq!(client.binding_holds().await, Ok(Vec::new()));
+}

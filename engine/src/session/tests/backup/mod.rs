@@ -263,6 +263,37 @@ async fn a_continuous_backup_is_a_job_of_superusers_until_it_is_cancelled() {
 }
 
 #[tokio::test]
+async fn a_backup_ends_before_a_forgotten_prepared_transaction_or_names_it() {
+    let (folder, mut site) = (tempfile::tempdir().unwrap(), Site::with("CREATE TABLE t (a int PRIMARY KEY)").await);
+    let (store, client) = (folder.path().display(), site.node.gateway().client.clone());
+    site.run("INSERT INTO t VALUES (1)").await;
+    site.run("BEGIN; INSERT INTO t VALUES (2); PREPARE TRANSACTION 'forgotten'").await;
+    site.run("INSERT INTO t VALUES (3)").await;
+    site.node.retain(Some(std::time::Duration::from_millis(200)));
+    while client.binding_holds().await.unwrap().is_empty() {
+        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+    }
+    while client.advance_horizon().await.is_err() {}
+    let first = site.ask(&format!("BACKUP INTO '{store}/first'")).await;
+    assert!(first.contains("before the prepared transaction 'forgotten'") && !first.contains("ERROR"), "{first}");
+
+    // As when a disk is almost full.
+    let later = client.oracle().read_id().await.unwrap().read_id;
+    while client.pass_holds().await.is_err() || !client.advance_horizon().await.is_ok_and(|id| id >= later) {
+        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+    }
+    let refused = site.ask(&format!("BACKUP INTO '{store}/second'")).await;
+    assert!(refused.starts_with("ERROR 72000") && refused.contains("transaction 'forgotten'"), "{refused}");
+    site.node.retain(Some(std::time::Duration::from_hours(1)));
+    site.run("COMMIT PREPARED 'forgotten'").await;
+    site.run(&format!("BACKUP INTO '{store}/second'")).await;
+    for (name, rows) in [("first", "{1}"), ("second", "{1,2,3}")] {
+        site.run(&format!("RESTORE TABLE t FROM '{store}/{name}' AS {name}_t")).await;
+        assert_eq!(site.value(&format!("SELECT array_agg(a ORDER BY a) FROM {name}_t")).await, rows);
+    }
+}
+
+#[tokio::test]
 async fn check_names_the_rows_that_disagree_with_an_index_or_a_constraint() {
     let mut site = Site::with(
         "CREATE TABLE p (a int PRIMARY KEY); CREATE TABLE t (a int PRIMARY KEY, b int REFERENCES p); CREATE INDEX i ON t (b);
