@@ -55,7 +55,7 @@ pub async fn before_actions(writer: &mut Writer<'_, '_>, id: TableId, actions: &
 }
 
 /// A new routine could take the calls in bodies whose names were not kept.
-async fn resolve_bodies(writer: &mut Writer<'_, '_>) -> Result<()> {
+pub async fn resolve_bodies(writer: &mut Writer<'_, '_>) -> Result<()> {
     let (view, is_possible) = (writer.view.clone(), writer.context.client.version().has(Feature::ResolvedNames));
     let older: Vec<_> =
         view.routines(writer.database()).filter(|routine| is_possible && routine.is_unresolved()).collect();

@@ -374,10 +374,286 @@ DROP TABLE team, member
 ----
 DROP TABLE
 
-SELECT tried('UNDROP TABLE team'), tried('UNDROP TABLE member')
+-- Tables whose policies read each other return together, with the foreign keys between them.
+UNDROP TABLE member; SET ROLE clerk; TABLE team; RESET ROLE; SELECT policyname FROM pg_policies WHERE tablename IN ('team', 'member') ORDER BY 1
 ----
-tried | tried
-55000 It needs table member, which is gone. | 55000 It needs table team, which is gone.
+NOTICE: table team is restored too
+UNDROP TABLE
+SET
+id
+1
+SELECT 1
+RESET
+policyname
+known
+open
+own
+SELECT 3
+
+DELETE FROM team
+----
+ERROR 23503: update or delete on table "team" violates foreign key constraint "member_team_fkey" on table "member"
+DETAIL: Key (id)=(1) is still referenced from table "member".
+
+-- So do the views and routines between them, with their rights. A view beside the circle follows.
+CREATE TABLE banned (id int PRIMARY KEY); CREATE TABLE doc (id serial PRIMARY KEY); INSERT INTO banned VALUES (1); INSERT INTO doc VALUES (DEFAULT), (DEFAULT);
+CREATE VIEW docs AS TABLE doc; CREATE VIEW outer_docs AS TABLE docs; GRANT SELECT ON banned, doc TO clerk;
+CREATE FUNCTION is_doc(i int) RETURNS bool SECURITY DEFINER RETURN i IN (TABLE docs); REVOKE ALL ON FUNCTION is_doc FROM PUBLIC; GRANT ALL ON FUNCTION is_doc TO clerk;
+ALTER TABLE banned ENABLE ROW LEVEL SECURITY; CREATE POLICY real ON banned USING (is_doc(id));
+ALTER TABLE doc ENABLE ROW LEVEL SECURITY; CREATE POLICY allowed ON doc USING (id NOT IN (TABLE banned))
+----
+CREATE TABLE
+CREATE TABLE
+INSERT 0 1
+INSERT 0 2
+CREATE VIEW
+CREATE VIEW
+GRANT
+CREATE FUNCTION
+REVOKE
+GRANT
+ALTER TABLE
+CREATE POLICY
+ALTER TABLE
+CREATE POLICY
+
+DROP TABLE banned, doc CASCADE
+----
+NOTICE: drop cascades to 3 other objects
+DROP TABLE
+
+UNDROP TABLE doc; SET ROLE clerk; TABLE doc; RESET ROLE; SELECT proacl FROM pg_proc WHERE proname = 'is_doc'
+----
+NOTICE: table banned is restored too
+NOTICE: view docs is restored too
+NOTICE: function is_doc(integer) is restored too
+NOTICE: view outer_docs is restored too
+UNDROP TABLE
+SET
+id
+2
+SELECT 1
+RESET
+proacl
+{postgres=X/postgres,clerk=X/postgres}
+SELECT 1
+
+-- Names that are taken stop it, unless the table gets another name.
+DROP TABLE banned, doc CASCADE; CREATE TABLE banned (id int PRIMARY KEY); CREATE FUNCTION is_doc(i int) RETURNS bool RETURN false
+----
+NOTICE: drop cascades to 3 other objects
+DROP TABLE
+CREATE TABLE
+CREATE FUNCTION
+
+UNDROP TABLE doc
+----
+ERROR 42P07: relation "banned" already exists
+DETAIL: Table "doc" can only return with the dropped table "banned".
+HINT: Rename the existing one, or let UNDROP TABLE doc AS name choose another name for it.
+
+UNDROP TABLE doc AS old_doc; SET ROLE clerk; TABLE old_doc; RESET ROLE; SELECT tablename, qual FROM pg_policies WHERE policyname IN ('real', 'allowed') ORDER BY 1
+----
+NOTICE: table banned is restored too, as "banned1"
+NOTICE: view docs is restored too
+NOTICE: function is_doc(integer) is restored too, as "is_doc1"
+NOTICE: view outer_docs was dropped with the table and is not restored
+UNDROP TABLE
+SET
+id
+2
+SELECT 1
+RESET
+tablename | qual
+banned1 | is_doc1(id)
+old_doc | (old_doc.id NOT IN (TABLE banned1 banned))
+SELECT 2
+
+-- Each member needs its owner, its schema, and all that it uses outside of the circle.
+CREATE SCHEMA east; CREATE SCHEMA west; CREATE TABLE east.t (id int PRIMARY KEY); CREATE TABLE west.t (id int PRIMARY KEY); CREATE TABLE pole (id int);
+CREATE POLICY p ON east.t USING (id IN (TABLE west.t)); CREATE POLICY p ON west.t USING (id IN (TABLE east.t) AND id IN (TABLE pole));
+ALTER TABLE east.t OWNER TO clerk; GRANT ALL ON SCHEMA east TO clerk
+----
+CREATE SCHEMA
+CREATE SCHEMA
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE POLICY
+CREATE POLICY
+ALTER TABLE
+GRANT
+
+DROP TABLE east.t, west.t, pole; DROP SCHEMA west
+----
+DROP TABLE
+DROP SCHEMA
+
+SET ROLE clerk; UNDROP TABLE east.t
+----
+SET
+ERROR 42501: must be owner of table t
+DETAIL: Table "t" can only return with table t.
+
+RESET ROLE; SELECT tried('UNDROP TABLE east.t'); CREATE SCHEMA west; SELECT tried('UNDROP TABLE east.t')
+----
+RESET
+tried
+55000 It needs schema west, which is gone.
+SELECT 1
+CREATE SCHEMA
+tried
+55000 It needs table pole, which is gone.
+SELECT 1
+
+UNDROP TABLE pole; UNDROP TABLE east.t; ALTER TABLE west.t OWNER TO clerk; SELECT schemaname, indexname FROM pg_indexes WHERE tablename = 't' AND schemaname IN ('east', 'west') ORDER BY 1
+----
+UNDROP TABLE
+NOTICE: table t is restored too
+UNDROP TABLE
+ALTER TABLE
+schemaname | indexname
+east | t_pkey
+west | t_pkey
+SELECT 2
+
+DROP TABLE east.t, west.t
+----
+DROP TABLE
+
+SET ROLE clerk; UNDROP TABLE east.t
+----
+SET
+ERROR 42501: permission denied for schema west
+DETAIL: Table "t" can only return with table t.
+
+-- A view of a circle does not pass to another owner, for whom it would show other rows.
+RESET ROLE; CREATE ROLE viewer; CREATE TABLE mirror (id int); CREATE VIEW image AS TABLE mirror; ALTER VIEW image OWNER TO viewer;
+CREATE POLICY p ON mirror USING (id IN (TABLE image))
+----
+RESET
+CREATE ROLE
+CREATE TABLE
+CREATE VIEW
+ALTER VIEW
+CREATE POLICY
+
+DROP TABLE mirror CASCADE; DROP ROLE viewer
+----
+NOTICE: drop cascades to view image
+DROP TABLE
+DROP ROLE
+
+SELECT tried('UNDROP TABLE mirror')
+----
+tried
+55000 Its owner is gone.
+SELECT 1
+
+-- A table that went later is no member: it has changed since.
+CREATE TABLE hen (id int); CREATE TABLE egg (id int); CREATE POLICY p ON hen USING (id IN (TABLE egg)); CREATE POLICY p ON egg USING (id IN (TABLE hen))
+----
+CREATE TABLE
+CREATE TABLE
+CREATE POLICY
+CREATE POLICY
+
+DROP TABLE hen CASCADE
+----
+NOTICE: drop cascades to policy p on table egg
+DROP TABLE
+
+ALTER TABLE egg ADD size int; INSERT INTO egg VALUES (1, 2)
+----
+ALTER TABLE
+INSERT 0 1
+
+DROP TABLE egg
+----
+DROP TABLE
+
+SELECT tried('UNDROP TABLE hen'); UNDROP TABLE egg; UNDROP TABLE hen; TABLE egg
+----
+tried
+55000 It needs table egg, which is gone.
+SELECT 1
+UNDROP TABLE
+NOTICE: policy p on table egg was dropped with the table and is not restored
+UNDROP TABLE
+id | size
+1 | 2
+SELECT 1
+
+-- A partition in a circle returns with its table.
+CREATE TABLE zone (id int) PARTITION BY LIST (id); CREATE TABLE zone1 PARTITION OF zone FOR VALUES IN (1); CREATE TABLE zone2 PARTITION OF zone FOR VALUES IN (2);
+CREATE TABLE gate (id int); INSERT INTO zone VALUES (1), (2); CREATE POLICY p ON zone USING (id IN (TABLE gate)); CREATE POLICY p ON gate USING (id IN (TABLE zone1))
+----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+INSERT 0 2
+CREATE POLICY
+CREATE POLICY
+
+DROP TABLE zone, gate
+----
+DROP TABLE
+
+-- But not one that has been back meanwhile, and may have other rows.
+UNDROP TABLE zone2; INSERT INTO zone2 VALUES (3)
+----
+NOTICE: table "zone2" is no longer a partition of "zone"
+UNDROP TABLE
+INSERT 0 1
+
+DROP TABLE zone2
+----
+DROP TABLE
+
+UNDROP TABLE gate; SELECT tableoid::regclass, * FROM zone; UNDROP TABLE zone2
+----
+NOTICE: table zone is restored too
+UNDROP TABLE
+tableoid | id
+zone1 | 1
+SELECT 1
+UNDROP TABLE
+
+-- The row type of a member follows a type inside it, unless keys hold its values.
+CREATE TYPE span AS (low int); CREATE TABLE core (s span); CREATE TABLE husk (c core); CREATE POLICY p ON core USING (EXISTS (TABLE husk));
+INSERT INTO husk VALUES (ROW(ROW(1)))
+----
+CREATE TYPE
+CREATE TABLE
+CREATE TABLE
+CREATE POLICY
+INSERT 0 1
+
+DROP TABLE core, husk
+----
+DROP TABLE
+
+ALTER TYPE span ADD ATTRIBUTE high int; UNDROP TABLE husk; SELECT ((c).s).* FROM husk; CREATE INDEX ON husk (c)
+----
+ALTER TYPE
+NOTICE: table core is restored too
+UNDROP TABLE
+low | high
+1 | NULL
+SELECT 1
+CREATE INDEX
+
+DROP TABLE core, husk
+----
+DROP TABLE
+
+ALTER TYPE span ADD ATTRIBUTE step int; SET LOCAL client_min_messages = warning; SELECT left(tried('UNDROP TABLE core'), 5), left(tried('UNDROP TABLE husk'), 5)
+----
+ALTER TYPE
+SET
+left | left
+0A000 | 0A000
 SELECT 1
 
 -- Foreign keys and views return with the last table that they need, for a role that could have made them.

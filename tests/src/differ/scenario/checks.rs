@@ -198,7 +198,7 @@ impl Player<'_> {
         }
         let may_refuse = has_changed || routines().await? != before;
         let mut returned = TABLES.to_owned();
-        for (table, refused) in self.undrop_in_any_order(tables).await {
+        for (table, refused) in self.undrop_in_any_order(tables).await? {
             returned.push_str(&format!(" AND oid <> '{table}'::regclass"));
             match refused.state() {
                 Some(state) if may_refuse && begins(state, &["55", "23", "0A"]) => {
@@ -214,10 +214,14 @@ impl Player<'_> {
     }
 
     /// Brings tables back for as long as any comes: a policy needs those that it reads. Returns the others, with their errors.
-    async fn undrop_in_any_order(&mut self, mut tables: Vec<String>) -> Vec<(String, Answer)> {
+    async fn undrop_in_any_order(&mut self, mut tables: Vec<String>) -> Result<Vec<(String, Answer)>, String> {
         loop {
             let mut left = Vec::new();
             for table in &tables {
+                // Tables whose policies read each other return together.
+                if !self.observer.quorate.column(&format!("SELECT to_regclass('{table}')")).await?.is_empty() {
+                    continue;
+                }
                 let sql = format!("UNDROP TABLE {table}");
                 match self.observer.quorate.ask(&sql).await {
                     done if done.state().is_none() => self.record.succeeded.push(sql),
@@ -225,7 +229,7 @@ impl Player<'_> {
                 }
             }
             if left.len() == tables.len() {
-                return left;
+                return Ok(left);
             }
             tables = left.into_iter().map(|(table, _)| table).collect();
         }

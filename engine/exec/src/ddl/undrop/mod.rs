@@ -1,25 +1,31 @@
 //! UNDROP TABLE: puts the last descriptor of a dropped table back into the catalog. Its rows have never moved.
 //!
-//! The statement depends on the horizon, so either it commits or the table's space is freed, never both. `needs.rs` tells whether a
-//! definition can be as it was, and `users.rs` brings back the foreign keys and views that went with the table.
+//! The statement depends on the horizon, so either it commits or the table's space is freed, never both. `circle.rs` finds what has to
+//! return with the table, `needs.rs` tells whether a definition can be as it was, `names.rs` avoids the names that were taken meanwhile,
+//! and `users.rs` brings back the foreign keys and views that went with the table.
 
+mod circle;
+mod names;
 mod needs;
 mod users;
 
 use super::super::sequence;
 use super::build::Rows;
 use super::readmit::{Comparison, Origin, with_way_out};
+use super::resolve::resolve_bodies;
 use super::user_type::refreshed_table;
-use super::writer::{Writer, name_taken};
+use super::writer::Writer;
 use crate::Notice;
 use crate::catalog::CatalogCache;
 use crate::dml::TableLayout;
 use crate::history::{descriptors, need_changes};
+use circle::Member;
+use names::Names;
 use quorate_planner::catalog::acl::{ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::{
-    CatalogView, Descriptor, NameKind, Object, Ownership, RoleId, SchemaId, Sequence, SequenceId, Shared, Stored,
-    Table, TableId, quote_ident,
+    CatalogView, Descriptor, Name, Object, Ownership, RoleId, SchemaId, Sequence, SequenceId, Shared, Stored, Table,
+    TableId,
 };
 use quorate_planner::plan::needs::{denied_object, denied_owner};
 use quorate_txn::history::{ChangeScan, Interval, holds};
@@ -28,16 +34,13 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Bytes of an identifier.
-const MOST_NAME_BYTES: usize = 63;
-
 /// A table just before it was dropped.
 struct Dropped {
     table: Table,
-    /// The schema that has its schema's name now.
-    schema: SchemaId,
     /// The commit that dropped it.
     by: TxnId,
+    /// The tables, views and routines that this commit dropped, and that have been gone since.
+    went: BTreeSet<u32>,
     /// Reads just before that commit.
     txn: Transaction,
     then: Arc<CatalogView>,
@@ -62,60 +65,120 @@ struct Drops {
     named: Vec<(TxnId, Table)>,
     /// Of the tables that are back.
     undone: Vec<(TxnId, Table)>,
+    /// The last one of each table, view and routine that is still gone, with its id.
+    last: Vec<(TxnId, u32)>,
 }
 
-/// Brings back the table of this name that was dropped last from one of `schemas`, with its partitions.
+/// Brings back the table of this name that was dropped last from one of `schemas`, with its partitions and its circle.
 pub async fn undrop(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str, new_name: &str) -> Result<()> {
     need_changes(writer.context.client, "UNDROP TABLE")?;
     let mut dropped = find(writer, schemas, name).await?;
-    let tables = tables_to_restore(&writer.view, &dropped);
-    for table in &tables {
-        check(writer, &dropped, table).await?;
+    let mut members = circle::members(&dropped);
+    let ids: BTreeSet<u32> = members.iter().flat_map(Member::ids).collect();
+    for member in &mut members {
+        admit(writer, &dropped, member, &ids).await?;
     }
-    if writer.view.id_named(NameKind::Relation, dropped.schema.0, new_name).is_some() {
-        let hint = format!("Give the table another name: UNDROP TABLE {} AS name.", quote_ident(name));
-        return Err(name_taken(NameKind::Relation, new_name).with_hint(hint));
-    }
+    let mut names = Names::default();
+    names.name_members(&writer.view, &mut members, new_name)?;
     holds::require(writer.context.txn, dropped.txn.read_id()).await?;
-    let (then, ids) = (dropped.then.clone(), tables.iter().map(|table| table.id).collect::<BTreeSet<TableId>>());
-    let mut names = Names { old: name, new: new_name, taken: [new_name.to_owned()].into() };
-    for mut table in tables {
-        let is_named = table.id == dropped.table.id;
-        table.name = if is_named { new_name.to_owned() } else { names.free(&writer.view, table.schema, &table.name) };
-        restore(writer, &mut dropped, table, &mut names).await?;
+    if members.iter().any(|member| matches!(member.head, Descriptor::Routine(_))) {
+        resolve_bodies(writer).await?;
     }
-    for id in &ids {
-        recheck(writer, &dropped, *id).await?;
-    }
-    users::restore(writer, &mut dropped, &ids, new_name != name).await?;
-    if let Some(parent) = then.parent_of(&dropped.table) {
-        let message = format!("table \"{new_name}\" is no longer a partition of \"{}\"", parent.name);
-        let hint = Some("ALTER TABLE ... ATTACH PARTITION makes it one again.".to_owned());
-        writer.context.env.notice(Notice { hint, ..Notice::new(message) });
-    }
-    Ok(())
-}
-
-/// The table and the partitions below it that are gone too, each before its own, without their ties to other tables.
-fn tables_to_restore(view: &CatalogView, dropped: &Dropped) -> Vec<Table> {
-    let mut root = Table { schema: dropped.schema, partition_of: None, ..dropped.table.clone() };
-    std::iter::once(&mut root.primary).chain(&mut root.indexes).for_each(|index| index.parent = None);
-    let (mut tables, mut next) = (vec![root], 0);
-    while let Some(table) = tables.get_mut(next) {
-        next += 1;
-        let Some(partitioning) = table.partitioning.take() else { continue };
-        table.partitioning = Some(Arc::new(partitioning.retained(|partition| view.table(partition).is_none())));
-        for partition in dropped.then.partitions_of(table) {
-            let schema = view.schema(partition.schema).map_or(dropped.schema, |schema| schema.id);
-            tables.push(Table { schema, ..Table::clone(&partition) });
+    let (then, mut notices) = (dropped.then.clone(), Vec::new());
+    for Member { head, partitions } in members {
+        let (id, new) = (head.id(), head.name().shown().to_owned());
+        let old = then.descriptor(id).map(|old| old.name().shown().to_owned()).unwrap_or_default();
+        if id != dropped.table.id.0 {
+            let renamed = if old == new { String::new() } else { format!(", as \"{new}\"") };
+            let described = describe_then(writer, &then, Object::whole(id));
+            notices.push(Notice::new(format!("{described} is restored too{renamed}")));
+        }
+        if let Some(parent) = then.table(TableId(id)).and_then(|table| then.parent_of(table)) {
+            let message = format!("table \"{new}\" is no longer a partition of \"{}\"", parent.name);
+            let hint = Some("ALTER TABLE ... ATTACH PARTITION makes it one again.".to_owned());
+            notices.push(Notice { hint, ..Notice::new(message) });
+        }
+        names.table = (old, new);
+        if let Descriptor::Table(table) = head {
+            restore(writer, &mut dropped, table, &mut names).await?;
+        } else {
+            writer.put(head).await?;
+            restore_records(writer, &then, ObjectClass::Function, id, Vec::new()).await?;
+        }
+        for mut partition in partitions {
+            partition.name = names.free(&writer.view, partition.schema, &partition.name);
+            restore(writer, &mut dropped, partition, &mut names).await?;
         }
     }
-    let ids: BTreeSet<TableId> = tables.iter().map(|table| table.id).collect();
-    for table in &mut tables {
-        table.foreign_keys.retain(|key| ids.contains(&key.parent));
-        table.referenced_by.retain(|reference| ids.contains(&reference.child));
+    for old in ids.iter().filter_map(|id| then.table(TableId(*id))) {
+        recheck(writer, &dropped, old).await?;
     }
-    tables
+    notices.into_iter().for_each(|notice| writer.context.env.notice(notice));
+    users::restore(writer, &mut dropped, &ids, new_name != name).await
+}
+
+/// Gives a member today's schemas and types. Fails unless the role may bring it back, and it can be as it was beside the `returning`.
+async fn admit(
+    writer: &mut Writer<'_, '_>,
+    dropped: &Dropped,
+    member: &mut Member,
+    returning: &BTreeSet<u32>,
+) -> Result<()> {
+    let (actor, then, now) = (writer.actor(), &dropped.then, writer.view.clone());
+    let (id, name, named) = (member.head.id(), member.head.name(), &dropped.table.name);
+    let other = (id != dropped.table.id.0).then(|| describe_then(writer, then, Object::whole(id)));
+    let refused = |table: &str, reason: String| {
+        let message = match &other {
+            Some(other) => format!("cannot undrop table \"{named}\" without {other}"),
+            None => format!("cannot undrop table \"{table}\""),
+        };
+        Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+            .with_detail(reason)
+            .with_hint(dropped.way_to_rows())
+    };
+    let explained = |error: Error| match &other {
+        Some(other) => error.with_detail(format!("Table \"{named}\" can only return with {other}.")),
+        None => error,
+    };
+    let (class, acts_as_owner) = match &member.head {
+        Descriptor::Routine(routine) => (ObjectClass::Function, routine.is_definer),
+        head => (ObjectClass::Table, matches!(head, Descriptor::Table(table) if table.view.is_some())),
+    };
+    if !actor.owns(then, class, id) {
+        return denied_owner(then, class, id).map_err(explained);
+    }
+    // With another owner it would read other rows.
+    if acts_as_owner && then.owner(class, id).and_then(|owner| now.role(owner)).is_none() {
+        return Err(refused(named, "Its owner is gone.".to_owned()));
+    }
+    let Some(schema) = schema_now(writer, then, SchemaId(name.parent)) else {
+        let schema = then.schema_name(SchemaId(name.parent)).unwrap_or_default();
+        return Err(refused(named, format!("It needs schema {schema}, which is gone.")));
+    };
+    member.head.set_name(Name { parent: schema.0, ..name });
+    for partition in member.partitions.iter_mut().filter(|partition| now.schema(partition.schema).is_none()) {
+        partition.schema = schema;
+    }
+    let mut schemas = std::iter::once(schema).chain(member.partitions.iter().map(|partition| partition.schema));
+    if let Some(closed) = schemas.find(|it| !actor.rights_on(&now, ObjectClass::Schema, it.0).has(Rights::CREATE)) {
+        return denied_object(&now, ObjectClass::Schema, closed.0).map_err(explained);
+    }
+    let comes_back = |used: &Shared| circle::carrier(used).is_some_and(|id| returning.contains(&id));
+    if class == ObjectClass::Function
+        && let Some(reason) = needs::missed(writer, dropped, then.uses_of(id), true, &comes_back)
+    {
+        return Err(refused(named, reason));
+    }
+    for table in member.tables_mut() {
+        if let Some(reason) = needs::unmet(writer, dropped, table, &comes_back).await? {
+            return Err(refused(&table.name, reason));
+        }
+        // The row types of other members follow at the end of the statement, which checks the stored values against them.
+        if let Some(refreshed) = refreshed_table(&now, table)? {
+            *table = refreshed;
+        }
+    }
+    Ok(())
 }
 
 /// Puts one table or view into the catalog, with the sequences of its columns, its rights and its comments.
@@ -123,7 +186,7 @@ async fn restore(
     writer: &mut Writer<'_, '_>,
     dropped: &mut Dropped,
     mut table: Table,
-    names: &mut Names<'_>,
+    names: &mut Names,
 ) -> Result<()> {
     let (then, schema) = (dropped.then.clone(), table.schema);
     for index in std::iter::once(&mut table.primary).chain(&mut table.indexes) {
@@ -140,7 +203,6 @@ async fn restore(
     }
     retell_bare_texts(writer, &then, &mut table);
     forget_roles(writer, &mut table);
-    let table = refreshed_table(&writer.view, &table)?.unwrap_or(table);
     let id = table.id.0;
     writer.put_table(table).await?;
     let members = writer.view.descriptor(id).map(|table| table.members()).unwrap_or_default();
@@ -160,13 +222,12 @@ fn forget_roles(writer: &mut Writer<'_, '_>, table: &mut Table) {
 }
 
 /// Reads the rows of a table that is back only if its domains have got constraints meanwhile.
-async fn recheck(writer: &mut Writer<'_, '_>, dropped: &Dropped, id: TableId) -> Result<()> {
-    let table = writer.table(id)?;
+async fn recheck(writer: &mut Writer<'_, '_>, dropped: &Dropped, old: &Table) -> Result<()> {
+    let table = writer.table(old.id)?;
     // A constraint that is being added to one of them has not seen these rows.
     for domain in table.columns.iter().flat_map(|column| column.ty.domains()).collect::<BTreeSet<u32>>() {
         writer.rely_on(domain).await?;
     }
-    let Some(old) = dropped.then.table(id) else { return Ok(()) };
     let recheck = dropped.comparison(&writer.view).recheck(&table, old, |_| false);
     if recheck.is_empty() {
         return Ok(());
@@ -188,7 +249,7 @@ fn schema_now(writer: &Writer<'_, '_>, then: &CatalogView, id: SchemaId) -> Opti
 async fn find(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str) -> Result<Dropped> {
     let (client, upto) = (writer.context.client, writer.context.txn.read_id());
     let mut after = holds::horizon(writer.context.txn).await?;
-    let Drops { named: mut candidates, mut undone } = loop {
+    let Drops { named: mut candidates, mut undone, last } = loop {
         match drops(writer, name, after, upto).await {
             // An earlier release has collected without a horizon.
             Err(TxnError::TooOld { floor, .. }) if floor > after => after = floor,
@@ -199,13 +260,14 @@ async fn find(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str) -> 
     while let Some((by, table)) = candidates.pop() {
         let txn = client.begin_as_of(TxnId(by.0 - 1)).await?;
         let then = CatalogCache::new().at(&txn).await?;
-        if let Some(schema) = schema_now(writer, &then, table.schema).filter(|schema| schemas.contains(schema)) {
+        if schema_now(writer, &then, table.schema).is_some_and(|schema| schemas.contains(&schema)) {
             // Only a whole catalog has the lists of a table.
             let table = then.table(table.id).map_or(table, |whole| Table::clone(whole));
             undone.retain(|(at, other)| *at < by && then.table(other.id).is_none());
             undone.dedup_by_key(|(_, other)| other.id);
             let returned = undone.into_iter().map(|(_, other)| other).collect();
-            return Ok(Dropped { table, schema, by, txn, then, returned });
+            let went = last.iter().filter(|(at, _)| *at == by).map(|(_, id)| *id).collect();
+            return Ok(Dropped { table, by, went, txn, then, returned });
         }
     }
     Err(Error::new(SqlState::UNDEFINED_TABLE, format!("there is no dropped table \"{name}\""))
@@ -220,7 +282,11 @@ async fn drops(writer: &mut Writer<'_, '_>, name: &str, after: TxnId, upto: TxnI
         for change in page {
             let is_newest = last_key.replace(change.key.clone()).is_none_or(|last| last != change.key);
             let old = change.old.filter(|_| change.value.is_none()).map(|old| Descriptor::from_bytes(&old));
-            let Some(Ok(Descriptor::Table(table))) = old else { continue };
+            let Some(Ok(old @ (Descriptor::Table(_) | Descriptor::Routine(_)))) = old else { continue };
+            if is_newest && writer.view.descriptor(old.id()).is_none() {
+                found.last.push((change.id, old.id()));
+            }
+            let Descriptor::Table(table) = old else { continue };
             match writer.view.table(table.id) {
                 None if is_newest && table.name == name && table.view.is_none() => found.named.push((change.id, table)),
                 Some(_) => found.undone.push((change.id, table)),
@@ -229,57 +295,6 @@ async fn drops(writer: &mut Writer<'_, '_>, name: &str, after: TxnId, upto: TxnI
         }
     }
     Ok(found)
-}
-
-/// Fails unless the role may bring a table back, and the table can be as it was.
-async fn check(writer: &mut Writer<'_, '_>, dropped: &Dropped, table: &Table) -> Result<()> {
-    let (actor, then) = (writer.actor(), &dropped.then);
-    if !actor.superuser && !actor.owns(then, ObjectClass::Table, dropped.table.id.0) {
-        return denied_owner(then, ObjectClass::Table, dropped.table.id.0);
-    }
-    if !actor.rights_on(&writer.view, ObjectClass::Schema, table.schema.0).has(Rights::CREATE) {
-        return denied_object(&writer.view, ObjectClass::Schema, table.schema.0);
-    }
-    let refused = |reason: String| {
-        Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("cannot undrop table \"{}\"", table.name))
-            .with_detail(reason)
-            .with_hint(dropped.way_to_rows())
-    };
-    let comes_back = |used: &Shared| {
-        let table = match used {
-            Shared::Table(table) => Some(table),
-            Shared::Sequence(sequence) => sequence.owned_by.and_then(|(owner, _)| then.table(owner)),
-            _ => None,
-        };
-        table.is_some_and(|table| then.ancestors(table).chain([table]).any(|above| above.id == dropped.table.id))
-    };
-    needs::unmet(writer, dropped, table, &comes_back).await?.map_or(Ok(()), |reason| Err(refused(reason)))
-}
-
-/// Chooses the names of the partitions, indexes and sequences, which a later table may have taken.
-struct Names<'a> {
-    /// The names of the table.
-    old: &'a str,
-    new: &'a str,
-    taken: BTreeSet<String>,
-}
-
-impl Names<'_> {
-    fn free(&mut self, view: &CatalogView, schema: SchemaId, name: &str) -> String {
-        let is_free =
-            |name: &str| !self.taken.contains(name) && view.id_named(NameKind::Relation, schema.0, name).is_none();
-        let stem = match name.strip_prefix(self.old) {
-            Some(rest) if !is_free(name) => format!("{}{rest}", self.new),
-            _ => name.to_owned(),
-        };
-        let numbered = |number: u32| {
-            let suffix = if number == 0 { String::new() } else { number.to_string() };
-            format!("{}{suffix}", &stem[..stem.floor_char_boundary(MOST_NAME_BYTES - suffix.len())])
-        };
-        let free = (0..u32::MAX).map(numbered).find(|name| is_free(name)).unwrap_or_default();
-        self.taken.insert(free.clone());
-        free
-    }
 }
 
 /// Texts of releases before 0.3.0 name sequences instead of pointing to them.

@@ -1,9 +1,9 @@
-//! Whether the objects that a dropped table or view used are still as it needs them. Nothing has kept them so meanwhile.
+//! Whether the objects that a dropped table, view or routine used are still as it needs them. Nothing has kept them so meanwhile.
 
 use super::super::user_type::refreshed_table;
 use super::super::writer::Writer;
 use super::{Dropped, describe_then};
-use quorate_planner::catalog::{CatalogView, Described, Extension, Object, Part, Shared, Table};
+use quorate_planner::catalog::{CatalogView, Dependency, Described, Extension, Object, Part, Shared, Table};
 use quorate_txn::history::{ChangeScan, Interval};
 use quorate_types::error::Result;
 use quorate_types::row::TableKey;
@@ -19,25 +19,8 @@ pub(super) async fn unmet(
 ) -> Result<Option<String>> {
     let (then, now) = (&dropped.then, writer.view.clone());
     let comparison = dropped.comparison(&now);
-    for used in table.uses(then).into_iter().map(|edge| edge.used) {
-        let Some(before) = then.holder(used.id).filter(|before| !comes_back(before)) else { continue };
-        let (object, fate) = match (before, now.holder(used.id), used.part) {
-            (_, None, _) => (Object::whole(used.id), "is gone"),
-            (Shared::Type(old), Some(Shared::Type(new)), _) if !comparison.holds_values(&new.ty, &old.ty, true) => {
-                (Object::whole(used.id), "has other attributes now")
-            }
-            (Shared::Table(old), Some(Shared::Table(new)), Part::Column(id)) => {
-                match old.column(id).zip(new.column(id)) {
-                    None => (used, "is gone"),
-                    Some((old, new)) if !still_fits(table, &now.current_type(&old.ty), &new.ty) => {
-                        (used, "has another type now")
-                    }
-                    Some(_) => continue,
-                }
-            }
-            _ => continue,
-        };
-        return Ok(Some(format!("It needs {}, which {fate}.", describe_then(writer, then, object))));
+    if let Some(reason) = missed(writer, dropped, &table.uses(then), table.view.is_some(), comes_back) {
+        return Ok(Some(reason));
     }
     let is_missed = |it: &&Arc<Extension>| now.extension(it.database, &it.name).is_none() && it.is_used_by(table);
     if let Some(extension) = then.extensions(writer.database()).find(is_missed) {
@@ -59,11 +42,45 @@ pub(super) async fn unmet(
     Ok(misread.map(|ty| format!("It has values of type {}, which has other attributes now.", ty.sql_name())))
 }
 
-/// Whether the stored SQL of a table still fits a column of another that has gone from one type to another. The columns of a view have
-/// the very types that its query gave; a policy is content with any number, or any string.
-fn still_fits(user: &Table, old: &Type, new: &Type) -> bool {
+/// The first object that the edges of a definition lead to and that is gone or has changed, as a sentence. With `is_exact`, the columns
+/// that it reads must have the very types that they had.
+pub(super) fn missed(
+    writer: &mut Writer<'_, '_>,
+    dropped: &Dropped,
+    edges: &[Dependency],
+    is_exact: bool,
+    comes_back: &(dyn Fn(&Shared) -> bool + Sync),
+) -> Option<String> {
+    let (then, now) = (&dropped.then, writer.view.clone());
+    let comparison = dropped.comparison(&now);
+    for used in edges.iter().map(|edge| edge.used) {
+        let Some(before) = then.holder(used.id).filter(|before| !comes_back(before)) else { continue };
+        let (object, fate) = match (before, now.holder(used.id), used.part) {
+            (_, None, _) => (Object::whole(used.id), "is gone"),
+            (Shared::Type(old), Some(Shared::Type(new)), _) if !comparison.holds_values(&new.ty, &old.ty, true) => {
+                (Object::whole(used.id), "has other attributes now")
+            }
+            (Shared::Table(old), Some(Shared::Table(new)), Part::Column(id)) => {
+                match old.column(id).zip(new.column(id)) {
+                    None => (used, "is gone"),
+                    Some((old, new)) if !still_fits(&now.current_type(&old.ty), &new.ty, is_exact) => {
+                        (used, "has another type now")
+                    }
+                    Some(_) => continue,
+                }
+            }
+            _ => continue,
+        };
+        return Some(format!("It needs {}, which {fate}.", describe_then(writer, then, object)));
+    }
+    None
+}
+
+/// Whether stored SQL still fits a column of another table that has gone from one type to another. The columns of a view and the result
+/// of a routine have the very types that their queries gave; a policy is content with any number, or any string.
+fn still_fits(old: &Type, new: &Type, is_exact: bool) -> bool {
     let is_plain = matches!(old.category(), Category::Numeric | Category::String);
-    old == new || user.view.is_none() && (old.same_base(new) || is_plain && old.category() == new.category())
+    old == new || !is_exact && (old.same_base(new) || is_plain && old.category() == new.category())
 }
 
 /// The name of a table whose primary key a view relies on, if that is another one now.

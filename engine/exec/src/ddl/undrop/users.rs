@@ -18,17 +18,17 @@ use quorate_types::error::Result;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Completes the tables that are back with their foreign keys and their users, and names what stays lost. Under another name
-/// (`is_aside`) a table is not the one that its users meant, and no cascade must take its rows.
+/// Completes the objects that are back with their foreign keys and their users, and names what stays lost. Under another name
+/// (`is_aside`) a table and its circle are not what their users meant, and no cascade must take their rows.
 pub(super) async fn restore(
     writer: &mut Writer<'_, '_>,
     dropped: &mut Dropped,
-    restored: &BTreeSet<TableId>,
+    restored: &BTreeSet<u32>,
     is_aside: bool,
 ) -> Result<()> {
     let then = dropped.then.clone();
-    for child in restored.iter().filter_map(|id| then.table(*id)) {
-        for key in child.foreign_keys.iter().filter(|key| !restored.contains(&key.parent)) {
+    for child in restored.iter().filter_map(|id| then.get::<Table>(*id)) {
+        for key in child.foreign_keys.iter().filter(|key| !restored.contains(&key.parent.0)) {
             if is_aside || !restore_key(writer, child.id, key).await? {
                 let reason = if is_aside {
                     "the table has another name"
@@ -79,14 +79,14 @@ fn has_key_like(table: &Table, key: &ForeignKey) -> bool {
     table.foreign_keys.iter().any(|own| own.name == key.name && ends(own) == ends(key))
 }
 
-/// The objects that CASCADE has taken with some tables or their sequences, at any depth, and that are still gone.
-fn lost_users(then: &CatalogView, now: &CatalogView, tables: &BTreeSet<TableId>) -> BTreeSet<Object> {
-    let sequences = tables.iter().flat_map(|table| then.sequences_owned_by(table.0)).map(|sequence| sequence.id.0);
-    let mut waiting: Vec<Object> = tables.iter().map(|table| table.0).chain(sequences).map(Object::whole).collect();
+/// The objects that CASCADE has taken with some tables, views and routines or their sequences, at any depth, and that are still gone.
+fn lost_users(then: &CatalogView, now: &CatalogView, restored: &BTreeSet<u32>) -> BTreeSet<Object> {
+    let sequences = restored.iter().flat_map(|id| then.sequences_owned_by(*id)).map(|sequence| sequence.id.0);
+    let mut waiting: Vec<Object> = restored.iter().copied().chain(sequences).map(Object::whole).collect();
     let mut lost = BTreeSet::new();
     while let Some(used) = waiting.pop() {
         for user in then.users_of(used).filter(|edge| edge.tie == Tie::Normal).map(|edge| edge.user) {
-            let is_own = then.holder(user.id).is_some_and(|holder| tables.contains(&TableId(holder.id())));
+            let is_own = then.holder(user.id).is_some_and(|holder| restored.contains(&holder.id()));
             if !is_own && is_lost(now, user) && lost.insert(user) {
                 waiting.push(user);
             }
@@ -117,15 +117,16 @@ async fn restore_key(writer: &mut Writer<'_, '_>, child: TableId, key: &ForeignK
 }
 
 /// Gives other tables the foreign keys that they had to these.
-async fn restore_references(writer: &mut Writer<'_, '_>, dropped: &Dropped, parents: &BTreeSet<TableId>) -> Result<()> {
-    let references = parents.iter().filter_map(|id| dropped.then.table(*id)).flat_map(|parent| &parent.referenced_by);
-    let children: BTreeSet<TableId> = references.map(|it| it.child).filter(|id| !parents.contains(id)).collect();
+async fn restore_references(writer: &mut Writer<'_, '_>, dropped: &Dropped, parents: &BTreeSet<u32>) -> Result<()> {
+    let references =
+        parents.iter().filter_map(|id| dropped.then.get::<Table>(*id)).flat_map(|parent| &parent.referenced_by);
+    let children: BTreeSet<TableId> = references.map(|it| it.child).filter(|id| !parents.contains(&id.0)).collect();
     let mut children: Vec<&Table> =
         children.into_iter().filter_map(|id| dropped.then.table(id)).map(|it| &**it).chain(&dropped.returned).collect();
     // A partitioned table passes its keys on to the partitions that it has now.
     children.sort_by_key(|old| writer.view.table(old.id).map(|table| writer.view.ancestors(table).count()));
     for old in children {
-        for key in old.foreign_keys.iter().filter(|key| parents.contains(&key.parent)) {
+        for key in old.foreign_keys.iter().filter(|key| parents.contains(&key.parent.0)) {
             let Some(child) = writer.view.table(old.id).cloned() else { continue };
             let is_free = child.constraints().iter().all(|(id, name)| *id != key.id && *name != key.name);
             if is_free
@@ -152,8 +153,7 @@ async fn restore_views(
         let Some(view) = then.get::<Table>(id).filter(is_gone) else { continue };
         match admit_view(writer, dropped, view).await? {
             Ok(placed) => {
-                let mut names = Names { old: &view.name, new: &view.name, taken: [view.name.clone()].into() };
-                super::restore(writer, dropped, placed, &mut names).await?;
+                super::restore(writer, dropped, placed, &mut Names::default()).await?;
                 let message = format!("{} is restored too", writer.describe(id));
                 writer.context.env.notice(Notice::new(message));
                 waiting.extend(
@@ -166,7 +166,7 @@ async fn restore_views(
     Ok(reasons)
 }
 
-/// The view in the schema that it gets, or the reason why it cannot come back.
+/// The view with today's schema and types, or the reason why it cannot come back.
 async fn admit_view(writer: &mut Writer<'_, '_>, dropped: &Dropped, view: &Table) -> Result<Result<Table, String>> {
     let (actor, then, now) = (writer.actor(), &dropped.then, writer.view.clone());
     let Some(schema) = schema_now(writer, then, view.schema) else { return Ok(Err("Its schema is gone.".to_owned())) };
@@ -186,7 +186,7 @@ async fn admit_view(writer: &mut Writer<'_, '_>, dropped: &Dropped, view: &Table
         let is_own = |used: &Shared| used.id() == view.id.0;
         return Ok(needs::unmet(writer, dropped, view, &is_own)
             .await?
-            .map_or_else(|| Ok(Table { schema, ..view.clone() }), Err));
+            .map_or_else(|| Ok(Table { schema, ..stored.unwrap_or_else(|| view.clone()) }), Err));
     };
     Ok(Err(reason.to_owned()))
 }

@@ -1,0 +1,108 @@
+//! What returns in one statement: the named table, and the tables, views and routines that it needs and that need it in turn, as two
+//! tables do whose policies read each other. None of these could come back first, and without one policy the others might show more.
+//!
+//! Invariant: all members went in one commit and have been gone since, so the catalog before that commit has their last definitions.
+
+use super::Dropped;
+use quorate_planner::catalog::{Descriptor, Shared, Table, TableId, Tie};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// A table with its partitions, a view, or a routine.
+pub(super) struct Member {
+    pub head: Descriptor,
+    /// Each before its own partitions.
+    pub partitions: Vec<Table>,
+}
+
+impl Member {
+    fn of(dropped: &Dropped, id: u32) -> Option<Member> {
+        let mut head = dropped.then.descriptor(id)?.to_descriptor();
+        let Descriptor::Table(root) = &mut head else { return Some(Member { head, partitions: Vec::new() }) };
+        root.partition_of = None;
+        std::iter::once(&mut root.primary).chain(&mut root.indexes).for_each(|index| index.parent = None);
+        let below = |table: &mut Table| -> Vec<Table> {
+            let retained = table.partitioning.as_ref().map(|it| it.retained(|id| dropped.went.contains(&id.0)));
+            table.partitioning = retained.map(Arc::new);
+            dropped.then.partitions_of(table).iter().map(|partition| Table::clone(partition)).collect()
+        };
+        let (mut partitions, mut next) = (below(root), 0);
+        while let Some(more) = partitions.get_mut(next).map(below) {
+            partitions.extend(more);
+            next += 1;
+        }
+        Some(Member { head, partitions })
+    }
+
+    pub fn tables(&self) -> impl Iterator<Item = &Table> {
+        let head = if let Descriptor::Table(table) = &self.head { Some(table) } else { None };
+        head.into_iter().chain(&self.partitions)
+    }
+
+    pub fn tables_mut(&mut self) -> impl Iterator<Item = &mut Table> {
+        let head = if let Descriptor::Table(table) = &mut self.head { Some(table) } else { None };
+        head.into_iter().chain(&mut self.partitions)
+    }
+
+    pub fn ids(&self) -> impl Iterator<Item = u32> {
+        std::iter::once(self.head.id()).chain(self.partitions.iter().map(|partition| partition.id.0))
+    }
+
+    /// The heads of the dropped objects that it cannot be without. A table can be without its foreign keys and its parent.
+    fn needs(&self, dropped: &Dropped) -> BTreeSet<u32> {
+        let keys: BTreeSet<u32> = self.tables().flat_map(|table| &table.foreign_keys).map(|key| key.id).collect();
+        let edges = self.ids().flat_map(|id| dropped.then.uses_of(id));
+        let needed = edges.filter(|edge| edge.tie == Tie::Normal && !keys.contains(&edge.user.id));
+        needed.filter_map(|edge| head_of(dropped, edge.used.id)).collect()
+    }
+}
+
+/// The id of the table, view or routine whose return brings an object back.
+pub(super) fn carrier(object: &Shared) -> Option<u32> {
+    match object {
+        Shared::Table(_) | Shared::Routine(_) => Some(object.id()),
+        Shared::Sequence(sequence) => sequence.owned_by.map(|(table, _)| table.0),
+        _ => None,
+    }
+}
+
+/// The head of the member that an object would return with.
+fn head_of(dropped: &Dropped, object: u32) -> Option<u32> {
+    let (then, named) = (&dropped.then, &dropped.table);
+    let id = then.holder(object).and_then(carrier).filter(|id| dropped.went.contains(id))?;
+    let above = then.table(TableId(id)).into_iter().flat_map(|table| then.ancestors(table)).map(|table| table.id.0);
+    let chain: Vec<u32> = std::iter::once(id).chain(above.take_while(|id| dropped.went.contains(id))).collect();
+    if chain.contains(&named.id.0) {
+        return Some(named.id.0);
+    }
+    // A partition that is named comes back as a table of its own, so the tables above it stay away.
+    chain.last().copied().filter(|top| then.ancestors(named).all(|above| above.id.0 != *top))
+}
+
+/// The named table first, and then the others of its circle. They keep only the foreign keys among themselves.
+pub(super) fn members(dropped: &Dropped) -> Vec<Member> {
+    let named = dropped.table.id.0;
+    let (mut needed, mut users) = (BTreeMap::new(), BTreeMap::<u32, Vec<u32>>::new());
+    let (mut waiting, mut seen) = (vec![named], BTreeSet::from([named]));
+    while let Some(id) = waiting.pop() {
+        let Some(member) = Member::of(dropped, id) else { continue };
+        for used in member.needs(dropped) {
+            users.entry(used).or_default().push(id);
+            waiting.extend(seen.insert(used).then_some(used));
+        }
+        needed.insert(id, member);
+    }
+    // Of all that the table needs, these need it too.
+    let (mut members, mut waiting) = (Vec::new(), vec![named]);
+    while let Some(id) = waiting.pop() {
+        members.extend(needed.remove(&id));
+        waiting.extend(users.remove(&id).unwrap_or_default());
+    }
+    members.sort_by_key(|member| (member.head.id() != named, member.head.id()));
+    let ids: BTreeSet<u32> = members.iter().flat_map(Member::ids).collect();
+    for table in members.iter_mut().flat_map(Member::tables_mut) {
+        table.foreign_keys.retain(|key| ids.contains(&key.parent.0));
+        table.referenced_by.retain(|reference| ids.contains(&reference.child.0));
+    }
+    members
+}
