@@ -158,7 +158,10 @@ fn constraints(rows: &mut Rows<'_>, table: &Table) {
         );
     }
     for check in &table.checks {
-        let named = rows.if_wanted("conkey", || columns(check_columns(rows.env, table, check).into_iter()));
+        let named = rows.if_wanted("conkey", || {
+            let ids = check_columns(rows.env, table, check);
+            if ids.is_empty() { Value::Null } else { columns(ids.into_iter()) }
+        });
         let expression = text(check.expression.sql(&rows.env.facts.catalog, Some(table)));
         let validated = check.validated;
         constraint(rows, table, Constraint { validated, expression, ..plain(check.id, &check.name, 'c', named) });

@@ -189,3 +189,12 @@ CREATE TABLE
 conname
 unread_n_check
 SELECT 1
+
+-- A check that names no column has no list of columns.
+CREATE TABLE idle (a int, CONSTRAINT always CHECK (true), CONSTRAINT positive CHECK (a > 0)); SELECT conname, conkey FROM pg_constraint WHERE conrelid = 'idle'::regclass ORDER BY 1
+----
+CREATE TABLE
+conname | conkey
+always | NULL
+positive | {1}
+SELECT 2
