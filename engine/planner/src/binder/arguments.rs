@@ -8,6 +8,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, Value};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
+use std::borrow::Cow;
 
 /// The name and value of `name => value`.
 pub(super) fn named(arg: &ast::FunctionArg) -> Option<(String, &ast::Expr)> {
@@ -16,6 +17,18 @@ pub(super) fn named(arg: &ast::FunctionArg) -> Option<(String, &ast::Expr)> {
         FunctionArg::Named { name, arg: FunctionArgExpr::Expr(expr), operator: _ }
         | FunctionArg::ExprNamed { name: ast::Expr::Identifier(name), arg: FunctionArgExpr::Expr(expr), operator: _ } => {
             Some((scope::ident(name), expr))
+        }
+        _ => None,
+    }
+}
+
+/// The value of an argument without a name; `t.*` is a row.
+pub(super) fn positional(arg: &ast::FunctionArg) -> Option<Cow<'_, ast::Expr>> {
+    match arg {
+        ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(expr)) => Some(Cow::Borrowed(expr)),
+        ast::FunctionArg::Unnamed(ast::FunctionArgExpr::QualifiedWildcard(name)) => {
+            let star = ast::helpers::attached_token::AttachedToken::empty();
+            Some(Cow::Owned(ast::Expr::QualifiedWildcard(name.clone(), star)))
         }
         _ => None,
     }

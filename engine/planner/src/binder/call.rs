@@ -409,10 +409,8 @@ impl Binder<'_> {
                 continue;
             }
             match arg {
-                Unnamed(A::Expr(expr)) if call.names.is_empty() => call.args.push(Cow::Borrowed(expr)),
-                Unnamed(A::QualifiedWildcard(name)) if call.names.is_empty() => {
-                    let star = ast::helpers::attached_token::AttachedToken::empty();
-                    call.args.push(Cow::Owned(ast::Expr::QualifiedWildcard(name.clone(), star)));
+                _ if let Some(value) = super::arguments::positional(arg).filter(|_| call.names.is_empty()) => {
+                    call.args.push(value);
                 }
                 Unnamed(A::Expr(_)) => {
                     return self.fail(

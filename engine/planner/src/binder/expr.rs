@@ -79,9 +79,8 @@ impl Binder<'_> {
 
     fn identifier(&mut self, name: &ast::Ident) -> Result<Expr> {
         let bound = self.bare_column(name).or_else(|error| {
-            self.whole_row(None, &ident(name), name.span)
-                .filter(|_| self.variables.is_some() && error.is(SqlState::UNDEFINED_COLUMN))
-                .ok_or(error)
+            let goes_before_variables = self.variables.is_some() && error.is(SqlState::UNDEFINED_COLUMN);
+            goes_before_variables.then(|| self.named_relation(name)).flatten().ok_or(error)
         });
         let bound = self.or_variable(std::slice::from_ref(name), bound);
         // A few functions of the standard are called without parentheses and arrive as names.
@@ -91,7 +90,7 @@ impl Binder<'_> {
                     None => self.call_without_parentheses(&ident(name))?,
                     Some(_) => None,
                 };
-                call.or_else(|| self.whole_row(None, &ident(name), name.span)).ok_or(error)
+                call.or_else(|| self.named_relation(name)).ok_or(error)
             }
             found => found,
         }
@@ -108,8 +107,13 @@ impl Binder<'_> {
             return Ok(Expr::Row { fields: fields.into_iter().map(|(_, field)| field).collect(), ty });
         }
         let (schema, table) = self.qualified(name)?;
-        let row = self.whole_row(schema.as_deref(), &table, scope::name_span(name));
-        row.ok_or_else(|| self.no_table(schema.as_deref(), &table, scope::name_span(name)))
+        let span = scope::name_span(name);
+        if let Some(column) = self.function_value(&table).filter(|_| schema.is_none()) {
+            self.see_listed(std::slice::from_ref(&column), span);
+            self.reads(column.col.id);
+            return Ok(column.col.expr());
+        }
+        self.whole_row(schema.as_deref(), &table, span).ok_or_else(|| self.no_table(schema.as_deref(), &table, span))
     }
 
     /// `text SIMILAR TO pattern`: a regular expression over the pattern's translation.
@@ -135,16 +139,18 @@ impl Binder<'_> {
             B::Or => return self.chain(whole, false),
             _ => {}
         }
-        if let Some(op) = compare_op(op).filter(|_| is_row(left)) {
-            return self.compare_rows(op, left, right, whole.span());
+        if let Some(compare) = compare_op(op).filter(|_| is_row(left)) {
+            let span = whole.span();
+            self.operator_schema(op, span)?;
+            return self.compare_rows(compare, left, right, span);
         }
         let span = if is_long_chain(left) { right.span() } else { whole.span() };
         if *op == B::Overlaps {
             return self.overlaps(left, right, span);
         }
-        let left = self.expr(left)?;
-        let right = self.expr(right)?;
-        self.apply_operator(op, left, right, span)
+        let (left, bound) = (self.expr(left)?, self.expr(right)?);
+        let left = self.operand_in_schema(op, left, (bound.ty(), right), span)?;
+        self.apply_operator(op, left, bound, span)
     }
 
     /// `(start, end) OVERLAPS (start, end)`; an end may be a length.
@@ -350,7 +356,7 @@ impl Binder<'_> {
         if let Some((array, all)) = quantified_pattern(pattern) {
             let input = self.expr(input)?;
             let matching = ArrayMatch { regex: false, fold: case_insensitive, negated, all };
-            return self.match_array(input, matching, array, span);
+            return self.match_array(input, (&B::PGLikeMatch, matching), array, span);
         }
         let (input, pattern) = (self.expr(input)?, self.expr(pattern)?);
         let escape = match escape {
@@ -472,7 +478,7 @@ impl Binder<'_> {
 }
 
 /// The array of `LIKE ANY (array)` and `LIKE ALL (array)`, and whether it was ALL.
-fn quantified_pattern(pattern: &ast::Expr) -> Option<(&ast::Expr, bool)> {
+pub(super) fn quantified_pattern(pattern: &ast::Expr) -> Option<(&ast::Expr, bool)> {
     let ast::Expr::Function(function) = pattern else { return None };
     let name = function.name.to_string();
     let all = name.eq_ignore_ascii_case("all");
@@ -536,7 +542,7 @@ fn operator(op: &B) -> Option<Operator> {
 }
 
 /// The operator inside `OPERATOR(pg_catalog.~)`.
-fn named_operator(symbol: &str) -> Option<B> {
+pub(super) fn named_operator(symbol: &str) -> Option<B> {
     Some(match symbol {
         "=" => B::Eq,
         "<>" | "!=" => B::NotEq,

@@ -2,7 +2,7 @@
 
 use super::from::Source;
 use super::refuse::Alias;
-use super::scope::{ScopeColumn, name_parts, name_span};
+use super::scope::{FunctionValue, ScopeColumn, name_parts, name_span};
 use super::{Binder, arguments, functions};
 use crate::catalog::system::QUORATE;
 use crate::plan::collation::Derivation;
@@ -14,6 +14,7 @@ use quorate_types::error::{Result, SqlState};
 use quorate_types::{RowType, Type};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
+use std::borrow::Cow;
 use std::sync::Arc;
 
 /// A call as a source of rows of one value each.
@@ -50,17 +51,18 @@ impl Binder<'_> {
         let span = name_span(name);
         let (mut given, mut names) = (Vec::with_capacity(args.len()), Vec::new());
         for arg in args {
-            given.push(match (arg, arguments::named(arg)) {
+            given.push(match (arguments::positional(arg), arguments::named(arg)) {
                 (_, Some((name, expr))) => {
                     names.push(name);
-                    expr
+                    Cow::Borrowed(expr)
                 }
-                (ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(expr)), None) if names.is_empty() => expr,
+                (Some(expr), None) if names.is_empty() => expr,
                 _ => {
                     return self.fail(SqlState::SYNTAX_ERROR, "this form of argument is not allowed here".into(), span);
                 }
             });
         }
+        let given: Vec<&ast::Expr> = given.iter().map(Cow::as_ref).collect();
         if let Some((rows, column)) = self.routine_in_from(name, &given, &names)? {
             let bare = name_parts(name)?.pop().unwrap_or_default();
             self.note(|notes| notes.unaliased.extend(alias.is_none().then_some(span)));
@@ -130,8 +132,9 @@ impl Binder<'_> {
             span: alias.span,
         });
         let mut scope = self.aliased(None, name, columns, untyped.as_ref())?;
-        if let (Some(_), Some(value), Some(alias)) = (column, scope.columns.first(), alias) {
-            scope.values.push((alias.name.clone(), value.col.clone()));
+        let is_named = column.is_some() && alias.is_some();
+        if let Some(value) = scope.columns.first().filter(|_| is_named || !matches!(ty.base(), Type::Row(_))) {
+            scope.values.push(FunctionValue { alias: table.to_owned(), col: value.col.clone(), is_named });
         }
         Ok((Rel::Function { function, args, ordinality, columns: cols }, scope))
     }

@@ -3,7 +3,7 @@
 //! ```text
 //!  ast::Statement ─► Binder ─► Bound: logical trees (optimizer::logical) and what to do with their rows
 //!     scope      which names mean which columns, from the innermost query outwards
-//!     expr       expressions: operator, call (functions, aggregates), subquery, literal, coerce (casts)
+//!     expr       expressions: operator, operator_schema, call (functions, aggregates), subquery, literal, coerce (casts)
 //!     refuse     the clauses of a query: those that we carry out, an error for the others
 //!     from, from_function, select, group, query   FROM, the select list, GROUP BY, ORDER BY, set operations
 //!     window, window_frame, within_group   OVER and WITHIN GROUP
@@ -66,6 +66,7 @@ mod lock;
 mod merge;
 mod notes;
 mod operator;
+mod operator_schema;
 mod outer_join;
 mod part;
 mod partition;
@@ -237,6 +238,8 @@ struct Binder<'a> {
     /// The bodies and defaults of routines that are being bound in place of their calls.
     expanded_routines: usize,
     security: security::Security,
+    /// A stored text is bound without its places, in order to be shown.
+    shows_stored: bool,
     /// For each level of a query that is being shown: the aliases of its relations, and the names that they are shown by.
     shown_aliases: Vec<Vec<(String, String)>>,
 }
@@ -275,6 +278,7 @@ impl<'a> Binder<'a> {
             variables: None,
             expanded_routines: 0,
             security: security::Security::default(),
+            shows_stored: false,
             shown_aliases: Vec::new(),
         }
     }

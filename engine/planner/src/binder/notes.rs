@@ -48,6 +48,12 @@ pub(super) struct Notes {
     pub(super) targets: Vec<(u32, Span)>,
     /// The names of whole rows.
     pub(super) rows: Vec<Span>,
+    /// The aliases that stand for the values of functions in FROM.
+    pub(super) values: Vec<(Span, String)>,
+    /// The strings that make their array a `text[]`.
+    pub(super) text_strings: Vec<Span>,
+    /// The right operands of each `OPERATOR(pg_catalog.op)` that takes a `citext` as `text`.
+    pub(super) text_operators: Vec<Span>,
     /// The columns of `old` and `new` in the condition of a trigger.
     pub(super) trigger_rows: BTreeSet<ColId>,
     /// Attributes that are meant by their positions.
@@ -316,6 +322,22 @@ impl Notes {
         edits
     }
 
+    /// The edits that write the casts to `text` which a stored text does not imply. An operand of the type `citext` is never the
+    /// result of an operator, so the cast needs no parentheses.
+    fn text_casts(&self, outline: &Outline<'_>) -> Edits {
+        let end_of_left = |right: &Span| {
+            let mut before = (0..outline.at_byte(bytes_of(*right)?.start)).rev();
+            let operator = before.find(|at| outline.is_keyword(*at, "operator") && outline.is(at + 1, "("))?;
+            Some(outline.pieces.get(operator.checked_sub(1)?)?.bytes.end)
+        };
+        let strings = self.text_strings.iter().filter_map(|span| Some(bytes_of(*span)?.end));
+        let cast = |end: usize| {
+            let touches = outline.text.get(end..).is_some_and(|rest| rest.starts_with(char::is_alphabetic));
+            (end..end, if touches { "::text " } else { "::text" }.to_owned())
+        };
+        strings.chain(self.text_operators.iter().filter_map(end_of_left)).map(cast).collect()
+    }
+
     /// The text with `places` and with those that all kinds of texts have, after `edits` and those that these places need.
     pub(super) fn kept(&self, outline: &Outline<'_>, mut places: Vec<Place>, mut edits: Edits) -> Stored {
         places.extend(
@@ -354,6 +376,7 @@ impl Notes {
             }
             places.push(Place { bytes, name: Name::Unsettled(ty.clone()) });
         }
+        edits.extend(self.text_casts(outline));
         edits.extend(self.unaliased.iter().filter_map(|span| implicit_alias(outline, *span)));
         places.retain(|place| outline.text.get(place.bytes.clone()).is_some());
         edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));

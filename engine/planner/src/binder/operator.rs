@@ -82,11 +82,16 @@ impl Binder<'_> {
     pub(super) fn base_operator(&mut self, written: &str, operands: &[Expr], span: Span) -> Result<Option<Expr>> {
         let qualified =
             written.strip_prefix("OPERATOR(").and_then(|name| name.trim_end_matches(')').rsplit('.').next());
-        let signatures = quorate_function::base::operator_signatures(qualified.unwrap_or(written));
-        let signatures: Vec<_> = signatures.filter(|signature| self.has_function(signature.name)).cloned().collect();
         let types: Vec<Type> = operands.iter().map(|operand| operand.ty().clone()).collect();
-        let Some(choice) = super::functions::choose(&signatures, &types) else { return Ok(None) };
-        self.call(choice.function.name(), operands.to_vec(), span).map(Some)
+        let Some(function) = self.operator_function(qualified.unwrap_or(written), &types) else { return Ok(None) };
+        self.call(function, operands.to_vec(), span).map(Some)
+    }
+
+    /// The name of the function behind such an operator.
+    pub(super) fn operator_function(&self, symbol: &str, types: &[Type]) -> Option<&'static str> {
+        let signatures = quorate_function::base::operator_signatures(symbol);
+        let signatures: Vec<_> = signatures.filter(|signature| self.has_function(signature.name)).cloned().collect();
+        super::functions::choose(&signatures, types).map(|choice| choice.function.name())
     }
 
     /// Unary minus; of a constant number, the constant.

@@ -1,7 +1,7 @@
 //! Rows and lists: `(a, b) = (c, d)`, IN, ANY and ALL.
 
 use super::Binder;
-use super::expr::{compare_op, is_row};
+use super::expr::{compare_op, is_row, named_operator};
 use crate::plan::logical::{Query, Subquery, SubqueryKind, columns_of};
 use crate::plan::{ArrayMatch, CompareOp, Expr};
 use quorate_function::syntax;
@@ -134,23 +134,54 @@ impl Binder<'_> {
 
     pub(super) fn in_target(&mut self, input: &ast::Expr, target: &ast::InTarget, negated: bool) -> Result<Expr> {
         match target {
-            ast::InTarget::List(list) => self.in_list(input, list, negated, true),
+            ast::InTarget::List(list) => self.in_list(input, list, negated),
             ast::InTarget::Subquery(query) => {
                 let op = if negated { CompareOp::Ne } else { CompareOp::Eq };
-                self.quantified_subquery(input, op, negated, query)
+                self.quantified_subquery(input, None, op, negated, query)
             }
             _ => Err(Error::unsupported("this form of IN is not supported", "Use IN (list) or IN (SELECT ...).")),
         }
     }
 
-    /// `is_in`: it was written as IN, and not as an array.
-    fn in_list(&mut self, input: &ast::Expr, list: &[ast::Expr], negated: bool, is_in: bool) -> Result<Expr> {
+    fn in_list(&mut self, input: &ast::Expr, list: &[ast::Expr], negated: bool) -> Result<Expr> {
         let span = input.span();
-        if is_in && is_row(input) {
+        if is_row(input) {
             return self.in_rows(input, list, negated, span);
         }
-        let bound = self.expr(input)?;
-        let mut candidates = self.exprs(list)?;
+        let (bound, candidates) = (self.expr(input)?, self.exprs(list)?);
+        self.among(bound, (candidates, list), negated, true, span)
+    }
+
+    /// `x = ANY (ARRAY[a, b])` is a list, too. `array` is the whole right side.
+    fn in_array(
+        &mut self,
+        input: &ast::Expr,
+        op: &ast::BinaryOperator,
+        array: &ast::Expr,
+        list: &[ast::Expr],
+    ) -> Result<Expr> {
+        let span = input.span();
+        let (bound, mut candidates) = (self.expr(input)?, self.exprs(list)?);
+        let is_untyped = candidates.iter().all(|candidate| *candidate.ty() == Type::Unknown);
+        if is_untyped && compares_unlike_text(bound.ty()) && self.is_new_text() {
+            // An array of strings is a `text[]`, whatever it is compared with.
+            self.note(|notes| notes.text_strings.extend(list.first().map(Spanned::span)));
+            candidates = candidates.into_iter().map(|candidate| self.decided(candidate)).collect::<Result<_>>()?;
+        }
+        let element = candidates.iter().map(Expr::ty).find(|ty| **ty != Type::Unknown).unwrap_or(&Type::Text);
+        let bound = self.operand_in_schema(op, bound, (element, array), span)?;
+        self.among(bound, (candidates, list), false, false, span)
+    }
+
+    /// Whether a value is among the candidates, which were bound from `list`. `is_in`: it was written as IN, and not as an array.
+    fn among(
+        &mut self,
+        bound: Expr,
+        (mut candidates, list): (Vec<Expr>, &[ast::Expr]),
+        negated: bool,
+        is_in: bool,
+        span: Span,
+    ) -> Result<Expr> {
         if candidates.len() == 1 {
             let op = if negated { CompareOp::Ne } else { CompareOp::Eq };
             return self.compare(op, bound, candidates.remove(0), span);
@@ -220,31 +251,31 @@ impl Binder<'_> {
     pub(super) fn quantified(
         &mut self,
         left: &ast::Expr,
-        op: &ast::BinaryOperator,
+        written: &ast::BinaryOperator,
         right: &ast::Expr,
         all: bool,
     ) -> Result<Expr> {
         let span = left.span();
-        let Some(op) = compare_op(op) else {
-            let Some(matching) = array_match(op, all) else {
+        let Some(op) = compare_op(written) else {
+            let Some(matching) = array_match(written, all) else {
                 let hint = "ANY and ALL take comparisons, LIKE and regular expressions.";
                 return Err(self.at(Error::unsupported("this operator is not supported before ANY or ALL", hint), span));
             };
             let left = self.expr(left)?;
-            return self.match_array(left, matching, right, span);
+            return self.match_array(left, (written, matching), right, span);
         };
         if let ast::Expr::Subquery(query) = unnest(right) {
-            return self.quantified_subquery(left, op, all, query);
+            return self.quantified_subquery(left, Some((written, right)), op, all, query);
         }
-        // A list in brackets is a list.
         if let (ast::Expr::Array(list), CompareOp::Eq, false) = (unnest(right), op, all)
             && !list.elem.is_empty()
             && !list.elem.iter().any(|elem| matches!(elem, ast::Expr::Array(_)))
         {
-            return self.in_list(left, &list.elem, false, false);
+            return self.in_array(left, written, right, &list.elem);
         }
         let left = self.expr(left)?;
         let array = self.expr(unnest(right))?;
+        let left = self.operand_in_schema(written, left, (array.ty().element().unwrap_or(array.ty()), right), span)?;
         let element = match array.ty() {
             Type::Unknown => left.ty().without_modifiers(),
             ty => match ty.element() {
@@ -276,14 +307,15 @@ impl Binder<'_> {
         self.refuse(escape.is_some(), "ESCAPE beside ANY", "Write \\ before the character.", array.span())?;
         let span = input.span();
         let input = self.expr(input)?;
-        self.match_array(input, ArrayMatch { regex: false, fold, negated, all: false }, array, span)
+        let matching = ArrayMatch { regex: false, fold, negated, all: false };
+        self.match_array(input, (&ast::BinaryOperator::PGLikeMatch, matching), array, span)
     }
 
     /// A text matched against each pattern of an array, or of a subquery.
     pub(super) fn match_array(
         &mut self,
         input: Expr,
-        matching: ArrayMatch,
+        (op, matching): (&ast::BinaryOperator, ArrayMatch),
         array: &ast::Expr,
         span: Span,
     ) -> Result<Expr> {
@@ -298,6 +330,8 @@ impl Binder<'_> {
             let message = "op ANY/ALL (array) requires array on right side".to_string();
             return self.fail(SqlState::WRONG_OBJECT_TYPE, message, array.span());
         }
+        let input =
+            self.operand_in_schema(op, input, (patterns.ty().element().unwrap_or(&Type::Unknown), array), span)?;
         let matching = ArrayMatch { fold: matching.fold || input.ty().is_citext(), ..matching };
         let input = self.coerce(input, &Type::Text, CastKind::Implicit, span)?;
         let patterns = self.coerce(patterns, &Type::array_of(Type::Text), CastKind::Implicit, array.span())?;
@@ -311,11 +345,26 @@ impl Binder<'_> {
         })
     }
 
-    fn quantified_subquery(&mut self, left: &ast::Expr, op: CompareOp, all: bool, query: &ast::Query) -> Result<Expr> {
+    /// `written` is the operator before ANY or ALL, and the tree after it.
+    fn quantified_subquery(
+        &mut self,
+        left: &ast::Expr,
+        written: Option<(&ast::BinaryOperator, &ast::Expr)>,
+        op: CompareOp,
+        all: bool,
+        query: &ast::Query,
+    ) -> Result<Expr> {
         // Of two errors, that of the subquery is told.
         let (query, _) = self.subquery(query)?;
         let span = left.span();
-        let left = self.row_parts(left)?;
+        let left = match (written, query.columns.as_slice()) {
+            (Some((written, right)), [only]) if !is_row(left) => {
+                let bound = self.expr(left)?;
+                vec![self.operand_in_schema(written, bound, (&only.ty, right), span)?]
+            }
+            (Some((written, _)), _) => self.operator_schema(written, span).and_then(|_| self.row_parts(left))?,
+            (None, _) => self.row_parts(left)?,
+        };
         let (left, query) = self.beside_query(left, op, query, span)?;
         let kind = SubqueryKind::Quantified { left, op, all };
         Ok(Expr::Subquery(Box::new(Subquery { kind, query, ty: Type::Bool })))
@@ -347,8 +396,13 @@ fn has_one_comparison(left: &Type, candidates: &[Expr]) -> bool {
     types.all(|ty| ty == first || is_exact(&ty) && is_exact(&first))
 }
 
+/// Whether strings of this type are equal that differ as `text`.
+pub(super) fn compares_unlike_text(ty: &Type) -> bool {
+    ty.is_citext() || matches!(ty.base(), Type::Char(_))
+}
+
 /// The matching that an operator of patterns means.
-fn array_match(op: &ast::BinaryOperator, all: bool) -> Option<ArrayMatch> {
+pub(super) fn array_match(op: &ast::BinaryOperator, all: bool) -> Option<ArrayMatch> {
     use ast::BinaryOperator as B;
     let (regex, fold, negated) = match op {
         B::PGRegexMatch => (true, false, false),
@@ -359,6 +413,7 @@ fn array_match(op: &ast::BinaryOperator, all: bool) -> Option<ArrayMatch> {
         B::PGILikeMatch => (false, true, false),
         B::PGNotLikeMatch => (false, false, true),
         B::PGNotILikeMatch => (false, true, true),
+        B::PGCustomBinaryOperator(name) => return array_match(&named_operator(name.last()?)?, all),
         _ => return None,
     };
     Some(ArrayMatch { regex, fold, negated, all })

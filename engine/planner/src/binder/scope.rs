@@ -41,10 +41,17 @@ pub(super) struct Scope {
     pub(super) tables: Vec<ScopeTable>,
     /// What bare names find and `*` shows, in order; columns merged by USING occur once.
     pub(super) columns: Vec<ScopeColumn>,
-    /// Aliases of functions with one value a row, whose column has a name of its own: they mean that value, unless a column is
-    /// called so.
-    pub(super) values: Vec<(String, Col)>,
+    pub(super) values: Vec<FunctionValue>,
     pub(super) optional: Vec<Optional>,
+}
+
+/// The value of a function in FROM that gives one a row.
+#[derive(Clone, Debug)]
+pub(super) struct FunctionValue {
+    pub(super) alias: String,
+    pub(super) col: Col,
+    /// The function has a name of its own for the column. Its alias is then found like a second name of that column.
+    pub(super) is_named: bool,
 }
 
 /// A table that an outer join may leave out. Tables of two schemas may share an alias.
@@ -74,8 +81,12 @@ impl Scope {
     /// Whether a bare name means a column, or the value of a function.
     pub(super) fn names_column(&self, name: &str) -> bool {
         let mut columns = self.columns.iter();
-        columns.any(|column| column.name == name && !column.hidden)
-            || self.values.iter().any(|(alias, _)| alias == name)
+        columns.any(|column| column.name == name && !column.hidden) || self.named_value(name).is_some()
+    }
+
+    /// The value of the function whose alias is a second name of its column.
+    pub(super) fn named_value(&self, alias: &str) -> Option<&Col> {
+        self.values.iter().find(|value| value.is_named && value.alias == alias).map(|value| &value.col)
     }
 
     /// Both scopes side by side.
@@ -234,7 +245,7 @@ impl Binder<'_> {
                 self.see(col.id, &wanted, name.span);
                 return Ok(col.expr());
             }
-            if let Some((_, col)) = level.scope.values.iter().find(|(alias, _)| *alias == wanted) {
+            if let Some(col) = level.scope.named_value(&wanted) {
                 return Ok(col.expr());
             }
         }

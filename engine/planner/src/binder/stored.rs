@@ -2,6 +2,16 @@
 //!
 //! A text is bound in isolation ([`Binder::apart`]): it sees no name of the statement that uses it.
 //!
+//! A few forms mean in a stored text what they meant in earlier releases, since indexes, checks and older nodes rely on that. A new
+//! text is therefore kept in a form that all releases read alike ([`Binder::is_new_text`]).
+//!
+//! ```text
+//!  written                          kept                                   what the written form means in a stored text
+//!  e = ANY (ARRAY['a'])             e = ANY (ARRAY['a'::text])             the strings have the type of e
+//!  e OPERATOR(pg_catalog.=) 'a'     e::text OPERATOR(pg_catalog.=) 'a'     the schema is ignored
+//!  f(g) FROM unnest(a) g(n)         f(g.n) FROM unnest(a) g(n)             g is a row
+//! ```
+//!
 //! Invariant: while a stored text is bound, no name is looked for on the search path.
 
 use super::Binder;
@@ -46,6 +56,11 @@ impl<'a> Binder<'a> {
     /// Whether a stored text is being bound.
     pub(super) fn is_stored(&self) -> bool {
         matches!(self.names, Names::Stored(_))
+    }
+
+    /// Whether the text is not from the catalog, so that the forms in the table above have PostgreSQL's meanings.
+    pub(super) fn is_new_text(&self) -> bool {
+        !self.is_stored() && !self.shows_stored
     }
 
     /// The place of a stored text that begins where `span` does.

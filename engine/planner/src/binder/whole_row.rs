@@ -4,11 +4,12 @@
 //!  SELECT t FROM t              ROW(t.a, t.b), named and typed
 //!  SELECT (t).a, (t).* FROM t   its fields again
 //! ```
+//! A function with one value a row has no row: its alias means the value.
 //! A table that an outer join may leave out gives NULL there, not a row of NULLs. In a stored query the row has the columns that its
 //! relation has today, whereas `ROW(t.*)` and `(row).*` list those of the day on which it was written.
 
 use super::Binder;
-use super::scope::{ScopeColumn, ScopeTable};
+use super::scope::{ScopeColumn, ScopeTable, ident};
 use crate::catalog::Relation;
 use crate::catalog::stored::Name;
 use crate::plan::Expr;
@@ -46,6 +47,24 @@ impl Binder<'_> {
         self.see_listed(&table.columns, super::scope::name_span(name));
         let shown = table.columns.iter().filter(|column| !column.hidden);
         Ok(shown.inspect(|column| self.reads(column.col.id)).map(|column| column.col.expr()).collect())
+    }
+
+    /// The name of a relation where a column is expected: its row, or the value of a function.
+    pub(super) fn named_relation(&mut self, name: &ast::Ident) -> Option<Expr> {
+        let alias = ident(name);
+        let Some(column) = self.function_value(&alias) else { return self.whole_row(None, &alias, name.span) };
+        self.reads(column.col.id);
+        self.see(column.col.id, &column.name, name.span);
+        self.note(|notes| notes.values.push((name.span, alias)));
+        Some(column.col.expr())
+    }
+
+    /// The only column of the nearest relation of this alias, if that is a function with one value a row.
+    pub(super) fn function_value(&self, alias: &str) -> Option<ScopeColumn> {
+        let mut scopes = self.levels.iter().rev().map(|level| &level.scope).filter(|_| self.is_new_text());
+        let (scope, table) = scopes.find_map(|it| Some((it, it.tables.iter().find(|table| table.alias == alias)?)))?;
+        let [column] = table.columns.as_slice() else { return None };
+        scope.values.iter().any(|value| value.alias == alias && value.col.id == column.col.id).then(|| column.clone())
     }
 
     /// The row of the nearest table of this alias.

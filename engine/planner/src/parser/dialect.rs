@@ -3,6 +3,7 @@
 //! ```text
 //!  a ISNULL                            IsNull
 //!  a LIKE SOME (b)                     Like, as for ANY
+//!  a OPERATOR(s.=) ANY (b)             AnyOp, with the operator as between two values
 //!  interval(0) '1 day'                 Interval, with the field SECOND(0)
 //!  substring(a SIMILAR b ESCAPE c)     Substring FROM b FOR c
 //!  BETWEEN SYMMETRIC a AND b           Between, with the lower bound Prefixed { SYMMETRIC, a }
@@ -16,7 +17,7 @@
 use super::cursor::is_word;
 use super::error::is_significant;
 use super::place::{Extents, bytes_of};
-use sqlparser::ast::{DateTimeField, Expr, Interval, Spanned, UnaryOperator};
+use sqlparser::ast::{BinaryOperator, DateTimeField, Expr, Interval, Spanned, UnaryOperator};
 use sqlparser::dialect::{Dialect, PostgreSqlDialect, Precedence};
 use sqlparser::keywords::Keyword as K;
 use sqlparser::parser::{Parser, ParserError};
@@ -152,12 +153,15 @@ impl Dialect for Postgres {
 
     fn get_next_precedence(&self, parser: &Parser) -> Option<Parsed<u8>> {
         quorate_types::meter::step(8);
-        let next = token(parser, 0);
+        // Stored expressions have the bare operator there, which must bind alike.
+        let named = quantified_symbol(parser);
+        let next = token(parser, named.unwrap_or(0));
         let precedence = match keyword(next) {
             K::SIMILAR if keyword(token(parser, 1)) != K::TO => self.prec_unknown(),
             _ if is_word(next, "isnull") => self.prec_value(Precedence::Is),
             // Above LIKE and comparisons, as in PostgreSQL; below `||`, so that `a ~ '^' || b` needs no parentheses.
             _ if is_pattern_operator(next) => self.prec_value(Precedence::Like) + 1,
+            _ if named.is_some() => self.prec_value(Precedence::Eq),
             _ => return BASE.get_next_precedence(parser),
         };
         Some(Ok(precedence))
@@ -195,6 +199,9 @@ impl Dialect for Postgres {
         if is_word(token(parser, 0), "isnull") {
             parser.advance_token();
             return Some(Ok(Expr::IsNull(Box::new(left.clone()))));
+        }
+        if let Some(symbol) = quantified_symbol(parser) {
+            return Some(named_quantified(parser, left, symbol));
         }
         let at = usize::from(keyword(token(parser, 0)) == K::NOT);
         let is_like = matches!(keyword(token(parser, at)), K::LIKE | K::ILIKE);
@@ -359,6 +366,32 @@ fn rounded_interval(parser: &mut Parser<'_>) -> Parsed<Expr> {
         last_field: None,
         fractional_seconds_precision: None,
     }))
+}
+
+/// How many tokens ahead the symbol is, if `OPERATOR(schema.symbol)` follows, and then ANY, SOME or ALL.
+fn quantified_symbol(parser: &Parser<'_>) -> Option<usize> {
+    if keyword(token(parser, 0)) != K::OPERATOR || *token(parser, 1) != Token::LParen {
+        return None;
+    }
+    let symbol = if *token(parser, 3) == Token::Period { 4 } else { 2 };
+    let is_quantified = matches!(keyword(token(parser, symbol + 2)), K::ANY | K::SOME | K::ALL);
+    (*token(parser, symbol + 1) == Token::RParen && is_quantified).then_some(symbol)
+}
+
+/// sqlparser takes only bare operators before ANY, SOME and ALL.
+fn named_quantified(parser: &mut Parser<'_>, left: &Expr, symbol: usize) -> Parsed<Expr> {
+    let name = (2..=symbol).step_by(2).map(|at| token(parser, at).to_string()).collect();
+    let word = keyword(token(parser, symbol + 2));
+    (0..symbol + 3).for_each(|_| parser.advance_token());
+    parser.expect_token(&Token::LParen)?;
+    let is_query = matches!(keyword(token(parser, 0)), K::SELECT | K::WITH);
+    let right = Box::new(if is_query { bare_subquery(parser) } else { parser.parse_expr() }?);
+    parser.expect_token(&Token::RParen)?;
+    let (left, compare_op) = (Box::new(left.clone()), BinaryOperator::PGCustomBinaryOperator(name));
+    Ok(match word {
+        K::ALL => Expr::AllOp { left, compare_op, right },
+        _ => Expr::AnyOp { left, compare_op, right, is_some: word == K::SOME },
+    })
 }
 
 fn like_some(parser: &mut Parser<'_>, left: &Expr, precedence: u8) -> Parsed<Expr> {

@@ -3,7 +3,6 @@
 //! ```text
 //!  SELECT (row).*                     SELECT (row)."*"                        see `binder::select`
 //!  SELECT t.*::text                   SELECT (t.*)::text
-//!  a OPERATOR(pg_catalog.=) ANY (b)   a = ANY (b)
 //!  UPDATE t SET a[2] = 9              UPDATE t SET a = target[2] = 9          see `binder::subscript`
 //!  INSERT INTO t (a[2])               INSERT INTO t (a."target[2]")           likewise
 //!  ROWS FROM (f(), g())               "rows from"(f(), g())                   see `binder::rows_from`
@@ -38,7 +37,6 @@ pub(super) fn respell(tokens: &mut Vec<TokenWithSpan>) {
     }
     enclose_rows(tokens);
     weak_locks(tokens);
-    named_operators(tokens);
     super::targets::respell(tokens);
     rows_from(tokens);
     nameless_aliases(tokens);
@@ -143,31 +141,6 @@ pub(super) fn places(tokens: &[TokenWithSpan]) -> Vec<usize> {
 
 pub(super) fn at_end_of(token: &TokenWithSpan, new: Token) -> TokenWithSpan {
     TokenWithSpan { token: new, span: Span::new(token.span.end, token.span.end) }
-}
-
-/// `OPERATOR(pg_catalog.=)` before ANY, SOME and ALL, where sqlparser wants the bare operator.
-fn named_operators(tokens: &mut [TokenWithSpan]) {
-    if !tokens.iter().any(|token| is_word(&token.token, "operator")) {
-        return;
-    }
-    let blank = Token::Whitespace(Whitespace::Space);
-    let places = places(tokens);
-    for (at, place) in places.iter().enumerate() {
-        let token = |ahead: usize| places.get(at + ahead).map(|place| &tokens[*place].token);
-        let has_schema = matches!(token(2), Some(Token::Word(_))) && token(3) == Some(&Token::Period);
-        let symbol = if has_schema { 4 } else { 2 };
-        let quantified =
-            || token(symbol + 2).is_some_and(|it| ["any", "some", "all"].iter().any(|word| is_word(it, word)));
-        let fits = is_word(&tokens[*place].token, "operator")
-            && token(1) == Some(&Token::LParen)
-            && token(symbol + 1) == Some(&Token::RParen)
-            && quantified();
-        if fits {
-            for other in (0..=symbol + 1).filter(|other| *other != symbol) {
-                tokens[places[at + other]].token = blank.clone();
-            }
-        }
-    }
 }
 
 /// `ROWS FROM` before a list of calls in parentheses. After a column named `rows`, FROM is never followed by one.

@@ -363,3 +363,82 @@ RESET
 to_jsonb | count
 {"address": "Ann"} | 1
 SELECT 1
+
+-- An array of strings is a text[], and the operators of pg_catalog take a citext as text. Stored texts agree.
+CREATE VIEW mail_cases AS SELECT address = ANY (ARRAY['ann']) AS texts, address = ANY ('{ann}') AS untyped, address IN ('ann') AS listed,
+address OPERATOR(pg_catalog.=) 'ann' AS built_in, address OPERATOR(pg_catalog.~~) ANY ('{a%}') AS built_in_any,
+address OPERATOR(pg_catalog.=) ANY (SELECT 'ann'::citext) AS built_in_query, address OPERATOR(public.=) 'ann' AS own,
+address IN (SELECT 'ann'::citext) AS in_query, address LIKE ANY (ARRAY['a%']) AS alike, address NOT ILIKE ALL ('{a%}') AS unlike,
+address IN (address || '.', 'ann') AS mixed FROM mailbox WHERE address ~ ANY (ARRAY['^a']);
+TABLE mail_cases;
+SELECT address = ANY (ARRAY['ann']) AS texts, address OPERATOR(pg_catalog.=) 'ann' AS built_in, 'a'::char(2) = ANY (ARRAY['a ']) AS padded
+FROM mailbox WHERE address = 'ann'
+----
+CREATE VIEW
+texts | untyped | listed | built_in | built_in_any | built_in_query | own | in_query | alike | unlike | mixed
+f | t | t | f | f | f | t | t | t | f | t
+SELECT 1
+texts | built_in | padded
+f | f | f
+SELECT 1
+
+SET search_path = ''; SELECT pg_get_viewdef('public.mail_cases')
+----
+SET
+pg_get_viewdef
+ SELECT ((mailbox.address)::text = ANY (ARRAY['ann'::text])) AS texts,
+    (mailbox.address OPERATOR(public.=) ANY ('{ann}'::public.citext[])) AS untyped,
+    (mailbox.address OPERATOR(public.=) 'ann'::public.citext) AS listed,
+    ((mailbox.address)::text = 'ann'::text) AS built_in,
+    ((mailbox.address)::text ~~ ANY ('{a%}'::text[])) AS built_in_any,
+    ((mailbox.address)::text IN ( SELECT 'ann'::public.citext AS citext)) AS built_in_query,
+    (mailbox.address OPERATOR(public.=) 'ann'::public.citext) AS own,
+    (mailbox.address OPERATOR(public.=) ANY ( SELECT 'ann'::public.citext AS citext)) AS in_query,
+    (mailbox.address OPERATOR(public.~~) ANY (ARRAY['a%'::text])) AS alike,
+    (mailbox.address OPERATOR(public.!~~*) ALL ('{a%}'::public.citext[])) AS unlike,
+    (((mailbox.address)::text = ((mailbox.address)::text || '.'::text)) OR (mailbox.address OPERATOR(public.=) 'ann'::public.citext)) AS mixed
+   FROM public.mailbox
+  WHERE (mailbox.address OPERATOR(public.~) ANY (ARRAY['^a'::text]));
+SELECT 1
+
+DO $$BEGIN EXECUTE 'CREATE OR REPLACE VIEW public.mail_cases AS' || pg_get_viewdef('public.mail_cases'); END$$; RESET search_path; TABLE mail_cases
+----
+DO
+RESET
+texts | untyped | listed | built_in | built_in_any | built_in_query | own | in_query | alike | unlike | mixed
+f | t | t | f | f | f | t | t | t | f | t
+SELECT 1
+
+ALTER TABLE mailbox ADD CHECK (address = ANY (ARRAY['Ann', 'Cy'])); INSERT INTO mailbox VALUES ('ann')
+----
+ALTER TABLE
+ERROR 23514: new row for relation "mailbox" violates check constraint "mailbox_address_check"
+DETAIL: Failing row contains (ann).
+
+-- An operator is looked for in the schema that it names.
+SELECT 1 OPERATOR(nope.=) 1
+----
+ERROR 3F000: schema "nope" does not exist
+POSITION: 8
+
+SELECT 1 OPERATOR(nope.=) ANY (ARRAY[1])
+----
+ERROR 3F000: schema "nope" does not exist
+POSITION: 8
+
+SELECT (1, 2) OPERATOR(nope.=) ANY (SELECT 1, 2)
+----
+ERROR 3F000: schema "nope" does not exist
+POSITION: 9
+
+SELECT 1 OPERATOR(public.=) ALL (SELECT 1)
+----
+ERROR 42883: operator does not exist: integer public.= integer
+POSITION: 8
+HINT: No operator matches the given name and argument types. You might need to add explicit type casts.
+
+SELECT address OPERATOR(public.=) 'ann'::text FROM mailbox
+----
+ERROR 42883: operator does not exist: citext public.= text
+POSITION: 8
+HINT: No operator matches the given name and argument types. You might need to add explicit type casts.

@@ -214,3 +214,55 @@ UPDATE 1
 empty | same
 f | t
 SELECT 1
+
+-- The alias of a function with one value a row means that value, also in a view.
+SELECT to_jsonb(g) AS bare, to_jsonb(g.*) AS starred, sum(g) OVER () FROM generate_series(1, 2) g(n);
+SELECT to_jsonb(g) FROM generate_series(1, 1) WITH ORDINALITY g(n); SELECT to_jsonb(g) FROM (SELECT n FROM generate_series(1, 1) g(n)) g
+----
+bare | starred | sum
+1 | 1 | 3
+2 | 2 | 3
+SELECT 2
+to_jsonb
+{"n": 1, "ordinality": 1}
+SELECT 1
+to_jsonb
+{"n": 1}
+SELECT 1
+
+CREATE VIEW function_values AS SELECT q.g, (SELECT to_jsonb(e) FROM jsonb_array_elements('[1]') e) AS nearest, starred
+FROM (SELECT g, to_jsonb(g.*) AS starred FROM generate_series(3, 3) g(n)) q, jsonb_array_elements('[2]') e;
+TABLE function_values; SELECT pg_get_viewdef('function_values')
+----
+CREATE VIEW
+g | nearest | starred
+3 | 1 | 3
+SELECT 1
+pg_get_viewdef
+ SELECT q.g,
+    ( SELECT to_jsonb(e_1.value) AS to_jsonb
+           FROM jsonb_array_elements('[1]') e_1(value)) AS nearest,
+    q.starred
+   FROM ( SELECT g.n AS g,
+            to_jsonb(g.n) AS starred
+           FROM generate_series(3, 3) g(n)) q,
+    jsonb_array_elements('[2]') e(value);
+SELECT 1
+
+-- A function in FROM takes a whole row. It is shown as LATERAL if it was written so, or reads a relation beside it.
+CREATE VIEW beside_rows AS SELECT j, one, (SELECT max(h) FROM generate_series(1, x.a) h) FROM noted x, to_jsonb(x.*) j, LATERAL abs(1) one;
+TABLE beside_rows; SELECT pg_get_viewdef('beside_rows')
+----
+CREATE VIEW
+j | one | max
+{"a": 2, "b": null} | 1 | 2
+SELECT 1
+pg_get_viewdef
+ SELECT j.j,
+    one.one,
+    ( SELECT max(h.h) AS max
+           FROM generate_series(1, x.a) h(h)) AS max
+   FROM noted x,
+    LATERAL to_jsonb(x.*) j(j),
+    LATERAL abs(1) one(one);
+SELECT 1

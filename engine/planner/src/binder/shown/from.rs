@@ -1,12 +1,13 @@
 //! The FROM clause of a query that is shown.
 
-use super::super::Binder;
 use super::super::refuse::Alias;
 use super::super::scope::{Scope, name_parts};
+use super::super::{Binder, arguments};
 use super::layout::{Layout, Part};
 use super::query::{Output, column_list};
 use super::without_form;
 use crate::catalog::quote_ident;
+use crate::plan::logical::columns_of;
 use quorate_types::error::Result;
 use sqlparser::ast::{self, JoinConstraint, JoinOperator as J, TableFactor};
 
@@ -107,11 +108,13 @@ impl Binder<'_> {
                     });
                     self.shown_relation(name, alias, out)
                 }
-                (Some(args), alias) => self.shown_function_source(name, &args.args, *with_ordinality, alias, out),
+                (Some(args), alias) => {
+                    self.shown_function_source((name, false), &args.args, *with_ordinality, alias, out)
+                }
             },
-            TableFactor::Function { lateral: _, name, args, with_ordinality, alias } => {
+            TableFactor::Function { lateral, name, args, with_ordinality, alias } => {
                 let alias = named(alias)?;
-                self.shown_function_source(name, args, *with_ordinality, alias, out)
+                self.shown_function_source((name, *lateral), args, *with_ordinality, alias, out)
             }
             TableFactor::UNNEST { alias, array_exprs, with_offset: _, with_offset_alias: _, with_ordinality } => {
                 let (alias, name) = (named(alias)?, ast::ObjectName::from(vec![ast::Ident::new("unnest")]));
@@ -121,7 +124,7 @@ impl Binder<'_> {
                     .map(ast::FunctionArgExpr::Expr)
                     .map(ast::FunctionArg::Unnamed)
                     .collect();
-                self.shown_function_source(&name, &args, *with_ordinality, alias, out)
+                self.shown_function_source((&name, false), &args, *with_ordinality, alias, out)
             }
             TableFactor::Derived { lateral, subquery, alias, sample: _ } => {
                 let alias = named(alias)?.ok_or_else(without_form)?;
@@ -159,10 +162,11 @@ impl Binder<'_> {
         Ok(())
     }
 
-    /// A function in FROM, which always has an alias with all its columns.
+    /// A function in FROM, which always has an alias with all its columns. It is LATERAL if it was written so, or if it reads a
+    /// relation beside it.
     fn shown_function_source(
         &mut self,
-        name: &ast::ObjectName,
+        (name, mut lateral): (&ast::ObjectName, bool),
         args: &[ast::FunctionArg],
         ordinality: bool,
         alias: Option<Alias>,
@@ -174,14 +178,13 @@ impl Binder<'_> {
         if name == crate::parser::ROWS_FROM || alias.as_ref().is_some_and(|alias| !alias.types.is_empty()) {
             return Err(without_form());
         }
-        let seen = self.seen.len();
         let mut call = Layout::default();
         self.shown_arguments(args, false, &mut call)?;
-        out.text(format!(
-            "{}{}(",
-            if self.seen.len() > seen { "LATERAL " } else { "" },
-            own.unwrap_or_else(|| quote_ident(&name))
-        ));
+        for arg in args.iter().filter_map(arguments::positional) {
+            let read = columns_of(&self.expr(&arg)?);
+            lateral |= self.levels.last().is_some_and(|level| read.iter().any(|id| level.makes(*id)));
+        }
+        out.text(format!("{}{}(", if lateral { "LATERAL " } else { "" }, own.unwrap_or_else(|| quote_ident(&name))));
         out.0.extend(call.0);
         let alias = alias.map_or(name, |alias| alias.name);
         out.text(if ordinality { ") WITH ORDINALITY " } else { ") " });

@@ -1,14 +1,17 @@
 //! The expressions that only a query has, or shows in its own way: columns with their relations, subqueries, aggregates and windows.
 
+use super::super::operator_schema::is_of_citext;
 use super::super::scope::{ident, name_parts};
 use super::super::{Binder, functions};
 use super::layout::{Layout, Part};
+use super::quantified::Quantified;
 use super::query::Output;
 use super::tree::{Tree, Typed, negated, strip};
 use super::without_form;
 use crate::catalog::quote_ident;
 use crate::catalog::stored::quoted;
 use crate::plan::Expr;
+use crate::plan::logical::ColId;
 use quorate_types::Type;
 use quorate_types::error::Result;
 use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments, WindowFrameBound};
@@ -23,7 +26,7 @@ impl Binder<'_> {
         }
         let tree = match expr {
             E::Identifier(name) => match self.expr(expr)? {
-                Expr::Column { .. } => Tree::Word(quote_ident(&ident(name))),
+                Expr::Column { slot, .. } => Tree::Word(self.shown_bare_column(&ident(name), slot)?),
                 // The row of a relation.
                 _ if self.scope_table(None, &ident(name)).is_some() => return Err(without_form()),
                 _ => return Ok(None),
@@ -40,13 +43,11 @@ impl Binder<'_> {
                 return Ok(Some(negated((tree, Type::Bool), *not)));
             }
             E::In { expr: left, target: ast::InTarget::Subquery(query), negated: not, global: _ } => {
-                return Ok(Some(negated((self.shown_against(left, "IN", query)?, Type::Bool), *not)));
+                return Ok(Some(negated((self.shown_against(left, "=".to_owned(), "ANY", query)?, Type::Bool), *not)));
             }
-            E::AnyOp { left, compare_op, right, is_some: _ } | E::AllOp { left, compare_op, right } => {
+            _ if let Some(Quantified { left, symbol, word, right }) = Quantified::of(expr) => {
                 let E::Subquery(query) = strip(right) else { return Ok(None) };
-                let is_all = matches!(expr, E::AllOp { left: _, compare_op: _, right: _ });
-                let words = format!("{compare_op} {}", if is_all { "ALL" } else { "ANY" });
-                self.shown_against(left, if words == "= ANY" { "IN" } else { &words }, query)?
+                self.shown_against(left, symbol, word, query)?
             }
             E::Function(function) => match self.shown_with_clauses(function)? {
                 Some(tree) => tree,
@@ -57,6 +58,16 @@ impl Binder<'_> {
         Ok(Some((tree, self.expr(expr)?.ty().clone())))
     }
 
+    /// A column that is named without its relation. The alias of a function may be shown as another, so its value is spelled out.
+    fn shown_bare_column(&self, name: &str, id: ColId) -> Result<String> {
+        if !self.levels.iter().any(|level| level.scope.named_value(name).is_some_and(|col| col.id == id)) {
+            return Ok(quote_ident(name));
+        }
+        let mut columns = self.scope_table(None, name).into_iter().flat_map(|table| &table.columns);
+        let column = columns.find(|column| column.col.id == id).ok_or_else(without_form)?;
+        Ok(format!("{}.{}", self.shown_alias(name)?, quote_ident(&column.name)))
+    }
+
     fn shown_subquery(&mut self, mut out: Layout, query: &ast::Query, end: &str) -> Result<Tree> {
         out.push(self.shown_query(query, Output::default())?);
         out.text(end);
@@ -64,12 +75,18 @@ impl Binder<'_> {
     }
 
     /// `(left IN (query))` and its relatives.
-    fn shown_against(&mut self, left: &ast::Expr, words: &str, query: &ast::Query) -> Result<Tree> {
+    fn shown_against(&mut self, left: &ast::Expr, symbol: String, word: &str, query: &ast::Query) -> Result<Tree> {
         let (left, ty) = self.shown(left)?;
-        let left = match ty {
-            Type::Varchar(_) => self.as_type((left, ty), &Type::Text),
+        // Only these types need a look at the query.
+        let columns = if ty.is_citext() || ty == Type::Unknown { self.subquery(query)?.0.columns } else { Vec::new() };
+        let right = columns.first().map(|col| &col.ty).filter(|right| is_of_citext(&symbol, &ty, right));
+        let left = match (right, &ty) {
+            (Some(right), Type::Unknown) => self.as_type((left, ty), right.base()),
+            (None, _) if ty.is_citext() || matches!(ty, Type::Varchar(_)) => self.as_type((left, ty), &Type::Text),
             _ => loose(left),
         };
+        let symbol = self.shown_symbol(symbol, right.map(|_| "citext"));
+        let words = if (symbol.as_str(), word) == ("=", "ANY") { "IN".to_owned() } else { format!("{symbol} {word}") };
         let (open, close) = match left {
             Tree::Operator { .. } | Tree::Chain { .. } | Tree::Not(_) | Tree::Test { .. } | Tree::Quantified { .. } => {
                 ("(", ")")

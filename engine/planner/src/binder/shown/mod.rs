@@ -8,13 +8,14 @@
 //! ```
 //! PostgreSQL keeps the tree that binding makes, with the types of all literals and the casts that operators and
 //! functions ask for. Here the text is bound again to learn them: `tree` adds what goes without saying, `print` writes.
-//! `query`, `from` and `in_query` do the same for the query of a view.
+//! `quantified` has IN, ANY and ALL. `query`, `from` and `in_query` do the same for the query of a view.
 
 mod cast;
 mod from;
 mod in_query;
 mod layout;
 mod print;
+mod quantified;
 mod query;
 mod tree;
 
@@ -50,7 +51,7 @@ impl ShownExpression<'_> {
     /// The text for tools; the text as it is kept if it holds something that has no other form here.
     pub fn write(&self, catalog: &CatalogView, path: &SearchPath, types: &TypeContext) -> String {
         let own = ShownExpression { text: &catalog.with_built_in_calls(path, self.text), ..*self };
-        let mut binder = Binder::new(own.context(catalog, path));
+        let mut binder = own.binder(catalog, path);
         binder.types = types.clone();
         meter::run(|| own.tree(&mut binder))
             .map_or_else(|_| own.text.to_owned(), |tree| print::write(&tree, self.pretty))
@@ -58,7 +59,7 @@ impl ShownExpression<'_> {
 
     /// The same for the WHEN of a trigger, which names the rows `old` and `new` of the table.
     pub fn write_for_trigger(&self, catalog: &CatalogView, path: &SearchPath, types: &TypeContext) -> String {
-        let mut binder = Binder::new(self.context(catalog, path));
+        let mut binder = self.binder(catalog, path);
         binder.types = types.clone();
         let scope = self.table.map(|table| binder.trigger_scope(table)).unwrap_or_default();
         binder.levels.push(Level::with_scope(TRIGGER_CONDITION, scope));
@@ -69,7 +70,7 @@ impl ShownExpression<'_> {
 
     /// The columns of the table that it names, in order, each once.
     pub fn columns(&self, catalog: &CatalogView, path: &SearchPath) -> Vec<ColumnId> {
-        let mut binder = Binder::new(self.context(catalog, path));
+        let mut binder = self.binder(catalog, path);
         let named = self
             .table
             .and_then(|table| binder.named_in(table, &catalog.with_built_in_calls(path, self.text)).ok())
@@ -83,8 +84,9 @@ impl ShownExpression<'_> {
         columns
     }
 
-    fn context<'c>(&'c self, catalog: &'c CatalogView, path: &'c SearchPath) -> BindContext<'c> {
-        BindContext { catalog, path, sql: self.text, parameters: &[], literals: false, actor: None }
+    fn binder<'c>(&'c self, catalog: &'c CatalogView, path: &'c SearchPath) -> Binder<'c> {
+        let context = BindContext { catalog, path, sql: self.text, parameters: &[], literals: false, actor: None };
+        Binder { shows_stored: true, ..Binder::new(context) }
     }
 
     fn tree(&self, binder: &mut Binder<'_>) -> Result<tree::Tree> {

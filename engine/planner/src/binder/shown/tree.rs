@@ -4,6 +4,7 @@ use super::super::expr::symmetric_bound;
 use super::super::scope::ident;
 use super::super::{Binder, functions, operator};
 use super::cast::constant;
+use super::quantified::Quantified;
 use super::without_form;
 use crate::catalog::{quote_ident, system};
 use crate::plan::Expr;
@@ -89,6 +90,9 @@ impl Binder<'_> {
         if let Some(shown) = self.shown_in_query(expr)? {
             return Ok(shown);
         }
+        if let Some(quantified) = Quantified::of(expr) {
+            return self.shown_quantified(quantified);
+        }
         match expr {
             E::Nested(inner) => self.shown(inner),
             E::Identifier(_) | E::QualifiedWildcard(_, _) if self.clause() == super::TRIGGER_CONDITION => {
@@ -129,18 +133,14 @@ impl Binder<'_> {
             E::IsNotDistinctFrom(left, right) => Ok(negated(self.shown_distinct(left, right)?, true)),
             E::Between { expr: input, negated: not, low, high } => self.shown_between(input, *not, low, high),
             E::Like { negated, any: false, expr: input, pattern, escape_char: None } => {
-                self.shown_operator(input, (if *negated { "!~~" } else { "~~" }).to_owned(), pattern, expr)
+                self.shown_operator(input, like_symbol(*negated, false), pattern, expr)
             }
             E::ILike { negated, any: false, expr: input, pattern, escape_char: None } => {
-                self.shown_operator(input, (if *negated { "!~~*" } else { "~~*" }).to_owned(), pattern, expr)
+                self.shown_operator(input, like_symbol(*negated, true), pattern, expr)
             }
             E::In { expr: input, target: ast::InTarget::List(list), negated, global: _ } => {
                 self.shown_in(input, list, *negated, expr)
             }
-            E::AnyOp { left, compare_op, right, is_some: _ } => {
-                self.shown_quantified(left, symbol_of(compare_op), "ANY", right)
-            }
-            E::AllOp { left, compare_op, right } => self.shown_quantified(left, symbol_of(compare_op), "ALL", right),
             E::Case { case_token: _, end_token: _, operand, conditions, else_result } => {
                 self.shown_case(operand.as_deref(), conditions, else_result.as_deref(), expr)
             }
@@ -218,7 +218,7 @@ impl Binder<'_> {
         Ok(self.as_type(shown, &Type::Bool))
     }
 
-    fn shown_operator(
+    pub(super) fn shown_operator(
         &mut self,
         left: &ast::Expr,
         symbol: String,
@@ -238,7 +238,7 @@ impl Binder<'_> {
     }
 
     /// Without its schema, PostgreSQL would take a built-in operator for that of an extension outside of the search path.
-    fn shown_symbol(&self, symbol: String, extension: Option<&str>) -> String {
+    pub(super) fn shown_symbol(&self, symbol: String, extension: Option<&str>) -> String {
         match extension.map(|extension| self.context.catalog.qualifier(self.context.path, extension)) {
             Some(schema) if !schema.is_empty() => format!("OPERATOR({schema}{symbol})"),
             _ => symbol,
@@ -288,44 +288,6 @@ impl Binder<'_> {
             parts.push(self.shown_operator(input, symbol, bound, &whole)?.0);
         }
         Ok((Tree::Chain { word, parts }, Type::Bool))
-    }
-
-    /// `x IN (a, b)` is `x = ANY (ARRAY[a, b])`, with the type that all of them have in common.
-    fn shown_in(&mut self, input: &ast::Expr, list: &[ast::Expr], negated: bool, whole: &ast::Expr) -> Result<Typed> {
-        let symbol = if negated { "<>" } else { "=" };
-        if let [only] = list {
-            return self.shown_operator(input, symbol.to_owned(), only, whole);
-        }
-        self.expr(whole)?;
-        let left = self.shown(input)?;
-        let elements = list.iter().map(|expr| self.shown(expr)).collect::<Result<Vec<_>>>()?;
-        let types: Vec<Type> = std::iter::once(&left).chain(&elements).map(|(_, ty)| ty.clone()).collect();
-        let element = common_type(&types, "IN")?.without_modifiers();
-        let elements = elements.into_iter().map(|shown| self.as_type(shown, &element)).collect();
-        let array = (Tree::Array(elements), Type::array_of(element));
-        let word = if negated { "ALL" } else { "ANY" };
-        Ok((self.quantified_tree(left, symbol.to_owned(), word, array), Type::Bool))
-    }
-
-    fn shown_quantified(
-        &mut self,
-        left: &ast::Expr,
-        symbol: String,
-        word: &'static str,
-        right: &ast::Expr,
-    ) -> Result<Typed> {
-        let (left, right) = (self.shown(left)?, self.shown(right)?);
-        Ok((self.quantified_tree(left, symbol, word, right), Type::Bool))
-    }
-
-    fn quantified_tree(&self, left: Typed, symbol: String, word: &'static str, array: Typed) -> Tree {
-        let element = array.1.element().cloned().unwrap_or(Type::Unknown);
-        let known = Expr::null(Type::Bool);
-        let (left_type, element) = operand_types(&symbol, &left.1, &element, &known);
-        let symbol = self.shown_symbol(symbol, left_type.is_citext().then_some("citext"));
-        let left = Box::new(self.as_type(left, &left_type));
-        let array = Box::new(self.as_type(array, &Type::array_of(element)));
-        Tree::Quantified { left, symbol, word, array }
     }
 
     fn shown_subscripts(&mut self, root: &ast::Expr, chain: &[ast::AccessExpr], whole: &ast::Expr) -> Result<Typed> {
@@ -466,7 +428,7 @@ pub(super) fn negated((tree, ty): Typed, not: bool) -> Typed {
 
 /// The types of the operands of the operator that PostgreSQL takes: one for these very types if there is any, else that
 /// of the types in which the two were bound.
-fn operand_types(symbol: &str, left: &Type, right: &Type, bound: &Expr) -> (Type, Type) {
+pub(super) fn operand_types(symbol: &str, left: &Type, right: &Type, bound: &Expr) -> (Type, Type) {
     let or = |own: &Type, other: &Type| if *own == Type::Unknown { other.clone() } else { own.clone() };
     let (own_left, own_right) = (or(left, right), or(right, left));
     if own_left == Type::Unknown {
@@ -499,8 +461,13 @@ fn operand_types(symbol: &str, left: &Type, right: &Type, bound: &Expr) -> (Type
     }
 }
 
+/// The operator behind LIKE and ILIKE.
+pub(super) fn like_symbol(negated: bool, ignores_case: bool) -> String {
+    format!("{}~~{}", if negated { "!" } else { "" }, if ignores_case { "*" } else { "" })
+}
+
 /// The operator as it is written between its operands, without the schema of `OPERATOR(pg_catalog.~)`.
-fn symbol_of(op: &B) -> String {
+pub(super) fn symbol_of(op: &B) -> String {
     match op {
         B::PGCustomBinaryOperator(name) => name.last().cloned().unwrap_or_default(),
         other => other.to_string(),

@@ -11,6 +11,7 @@ use super::super::notes::{Notes, implicit_alias};
 use super::super::refuse::Alias;
 use super::super::scope::{Scope, ScopeColumn, name_span};
 use super::super::stored::Names;
+use super::text::name_of_item;
 use super::with_query;
 use crate::catalog::spelling::Edits;
 use crate::catalog::stored::{Name, Place, Source};
@@ -52,6 +53,7 @@ impl<'a> Binder<'a> {
             let outline = Outline::of(sql);
             let mut edits = column_lists(&outline, &notes);
             edits.extend(notes.listed_stars(&outline));
+            edits.extend(value_labels(&outline, &notes));
             edits.extend(in_order(sql, notes.spelled));
             edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
             edits.dedup();
@@ -212,6 +214,19 @@ fn in_order(text: &str, spelled: Vec<(Span, String)>) -> Vec<(Range<usize>, Stri
     edits.sort_by_key(|(bytes, _)| bytes.start);
     edits.dedup_by(|next, first| next.0.start < first.0.end);
     edits
+}
+
+/// The edits that keep the name of each item that is called after the alias of a function, which is spelled out as its column.
+fn value_labels(outline: &Outline<'_>, notes: &Notes) -> Edits {
+    let edit = |(span, alias): &(Span, String)| {
+        let at = outline.at_byte(bytes_of(*span)?.start);
+        let selects = (0..at).rev().filter(|select| outline.is_keyword(*select, "select"));
+        let item = outline.bytes(selects.flat_map(|select| outline.items(select)).find(|item| item.contains(&at))?);
+        let (name, has_label) = name_of_item(&outline.text[item.clone()]);
+        (name.as_ref() == Some(alias) && !has_label)
+            .then(|| (item.end..item.end, format!(" AS {}", quote_ident(alias))))
+    };
+    notes.values.iter().filter_map(edit).collect()
 }
 
 /// In a query that joins by the names of columns, the edits that list those of each function in FROM after its alias.

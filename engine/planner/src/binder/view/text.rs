@@ -37,7 +37,7 @@ pub fn view_text(
     let context = BindContext { catalog, path, sql: &sql, parameters: &[], literals: false, actor: None };
     let laid_out = quorate_types::meter::run(|| {
         with_room(context, room_of(&sql), |mut binder| {
-            (binder.types, binder.views.only_defines) = (types.clone(), true);
+            (binder.types, binder.views.only_defines, binder.shows_stored) = (types.clone(), true, true);
             (binder.laid_out(&sql, pretty), binder.views.most_room)
         })
     });
@@ -306,7 +306,7 @@ fn name_in(columns: &[(ColumnId, String)], id: ColumnId) -> Option<&str> {
 }
 
 /// The name of an item of a select list, and whether a label gives it.
-fn name_of_item(item: &str) -> (Option<String>, bool) {
+pub(super) fn name_of_item(item: &str) -> (Option<String>, bool) {
     let found = with_query(&format!("SELECT {item}"), |query, _| {
         let SetExpr::Select(select) = &*query.body else { return Ok((None, false)) };
         Ok(match select.projection.first() {
