@@ -42,8 +42,8 @@ pub(super) struct Scrubber {
     wake: Arc<Notify>,
     /// Damaged tables since the node started.
     pub(super) found: AtomicU64,
-    /// When a node last reported damaged replicas. Held for a copy.
-    heard: Mutex<Option<Instant>>,
+    /// When each node last reported damaged replicas. Held for a copy.
+    heard: Mutex<BTreeMap<NodeId, Instant>>,
 }
 
 /// Scrubs once a week and on request, until the node ends.
@@ -81,7 +81,7 @@ pub(super) async fn report(node: Weak<Inner>) {
         }
         let store = &inner.running.store;
         if !store.damaged_replicas().is_empty() && store.version().has(Feature::Repair) {
-            inner.hear_of_damage();
+            inner.hear_of_damage(inner.id);
             let others = inner.connected_nodes().into_iter().filter(|other| *other != inner.id);
             join_all(others.map(|other| inner.call(other, DAMAGED, Vec::new(), REPORT))).await;
         }
@@ -173,14 +173,21 @@ impl Inner {
             && self.all_lagging(Vec::from_iter(self.connected_nodes())).await.iter().all(|(_, node)| *node == self.id)
     }
 
-    pub(super) fn hear_of_damage(&self) {
-        *self.scrubber.heard.lock() = Some(self.runtime.now());
+    pub(super) fn hear_of_damage(&self, node: NodeId) {
+        self.scrubber.heard.lock().insert(node, self.runtime.now());
+    }
+
+    /// The nodes that have reported damaged replicas lately.
+    pub(super) fn damaged_nodes(&self) -> BTreeSet<NodeId> {
+        let (heard, now) = (self.scrubber.heard.lock(), self.runtime.now());
+        heard.iter().filter(|(_, at)| now - **at < HEARD_FOR).map(|(node, _)| *node).collect()
     }
 
     /// The damaged replicas of the nodes that answer now; `None` if no node has reported any lately.
     pub(super) async fn survey_damage(&self) -> Option<BTreeMap<NodeId, BTreeSet<(RangeId, ReplicaId)>>> {
-        let heard = *self.scrubber.heard.lock();
-        heard.filter(|heard| self.runtime.now() - *heard < HEARD_FOR)?;
+        if self.damaged_nodes().is_empty() {
+            return None;
+        }
         let answers = self.ask_all(&Question::Scrubs).await.answers.into_iter().filter_map(|(node, answer)| {
             let replicas = codec::decode::<ScrubStatus>(&answer).ok()?.replicas.into_iter();
             Some((NodeId(node), replicas.map(|(range, replica)| (RangeId(range), ReplicaId(replica))).collect()))

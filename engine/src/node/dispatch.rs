@@ -72,7 +72,7 @@ impl Dispatch {
         assert!(self.whole.set((node, backends)).is_ok(), "a node completes its dispatch once, while it starts");
     }
 
-    async fn serve_placement(&self, message: Message) -> Option<Vec<u8>> {
+    async fn serve_placement(&self, from: NodeId, message: Message) -> Option<Vec<u8>> {
         let node = self.whole.get()?.0.upgrade()?;
         Some(match message.kind {
             SURVEY => codec::encode(&node.report().await?),
@@ -84,7 +84,7 @@ impl Dispatch {
             CHECKSUM => codec::encode(&node.serve_checksum(codec::decode(&message.payload).ok()?).await),
             LAGGING => codec::encode(&node.lagging().await),
             DAMAGED => {
-                node.hear_of_damage();
+                node.hear_of_damage(from);
                 Vec::new()
             }
             DRAIN => {
@@ -146,7 +146,7 @@ impl Handler for Dispatch {
             return Bytes::new();
         }
         if matches!(message.kind, LAGGING | LEADS | SURVEY | ORDERS | DRAIN | CHECKSUM | DAMAGED | MONITOR) {
-            return Box::pin(self.serve_placement(message)).await.unwrap_or_default().into();
+            return Box::pin(self.serve_placement(NodeId(from.0), message)).await.unwrap_or_default().into();
         }
         if message.kind == GREET {
             return self.gate.answer(NodeId(from.0), &message.payload).unwrap_or_default();

@@ -17,7 +17,7 @@ use quorate_net::identity::ServerCertificate;
 
 use quorate_storage::keys::MAX_KEY_BYTES;
 use quorate_storage::{Feature, NodeId, ReplicaRole, Span, codec};
-use quorate_txn::api::{Reply, Request};
+use quorate_txn::api::Reply;
 use quorate_txn::inspect::Inspection;
 
 use std::collections::BTreeSet;
@@ -80,7 +80,11 @@ impl ClusterInfo for Inner {
 
     async fn lagging_voters(&self, ranges: &[RangeStatus]) -> Vec<(u64, u64)> {
         let leaders: BTreeSet<NodeId> = ranges.iter().filter_map(|range| range.leaseholder).map(NodeId).collect();
-        self.all_lagging(Vec::from_iter(leaders)).await.into_iter().map(|(range, node)| (range.0, node.0)).collect()
+        let mut lagging = BTreeSet::from_iter(self.all_lagging(Vec::from_iter(leaders)).await);
+        for (node, damaged) in self.survey_damage().await.unwrap_or_default() {
+            lagging.extend(damaged.into_iter().map(|(range, _)| (range, node)));
+        }
+        lagging.into_iter().map(|(range, node)| (range.0, node.0)).collect()
     }
 
     fn failure(&self) -> Option<Error> {
@@ -303,10 +307,8 @@ impl Inner {
         if !is_new && !pins {
             return Ok(());
         }
-        let right = self.router.new_range_id().await?;
-        let request =
-            if pins { Request::Pin { key: key.clone(), right } } else { Request::Split { key: key.clone(), right } };
-        match self.router.send_to_key(&key, || request.clone()).await? {
+        let (reply, right) = self.router.split(&key, pins).await?;
+        match reply {
             Reply::Ok if !is_new => Ok(()),
             Reply::Ok => {
                 self.monitor.history.event("split", format!("split {right} off {}", route.descriptor.id));

@@ -9,7 +9,8 @@
 //! the generation that its sender believes in, and the participant refuses it if it knows better. What a participant
 //! answers then replaces what is cached, if it is newer.
 //!
-//! A request is sent again, unchanged, until a leader has answered it; every request is safe under that. A caller that must
+//! A request is sent again, unchanged, until a leader has answered it; every request is safe under that, and only a split
+//! must not follow its key to another generation of the range (`splits.rs`). A caller that must
 //! know whether an earlier try may still take effect is told ([`Delivery::in_doubt`]).
 //!
 //! Invariant: a cached descriptor is never replaced by an older one of the same keys.
@@ -22,6 +23,7 @@ mod many;
 mod merges;
 mod send;
 mod server;
+mod splits;
 
 pub use cache::Route;
 pub use directory::{DirectoryReply, DirectoryRequest, DirectoryService};

@@ -35,7 +35,7 @@ use std::time::Duration;
 /// Attempts of one commit before the transaction is run again.
 pub(super) const MOST_ATTEMPTS: usize = 8;
 /// IDs that a commit in one range is tried with.
-const MOST_IDS: usize = 8;
+pub(super) const MOST_IDS: usize = 8;
 /// IDs that an atomic commit is tried with. Then it votes, which keeps later readers away.
 const ATOMIC_IDS: usize = 3;
 
@@ -214,7 +214,7 @@ impl Transaction {
     }
 
     /// Sends the commit with ever new IDs, above that of `prepare`, until it is taken or refused for good. `in_doubt`: a
-    /// copy that was not answered may still be taken.
+    /// copy may still be taken.
     async fn push_one(
         &mut self,
         route: &Arc<Route>,
@@ -255,6 +255,8 @@ impl Transaction {
                     return Ok(Decision::Committed(commit_id));
                 }
                 Answer::Reply(Reply::NeedHigherId { above }) => {
+                    // The refusal is for this ID only: for a late copy the participant may draw another one.
+                    *in_doubt |= prepare.catalog_id.is_some() && !planted("pushed-unasked");
                     prepare.commit_id = prepare.commit_id.max(above);
                 }
                 Answer::Reply(Reply::ReadInvalid { .. }) => return conflict(RetryReason::ReadConflict),

@@ -103,15 +103,13 @@ impl Transaction {
         // From the right, so that each split goes to the leader that is there already.
         let mut done = Vec::new();
         for key in keys.into_iter().rev() {
-            let split = Request::Split { key: key.to_vec(), right: router.new_range_id().await? };
-            match router.send_to_key(key, || split.clone()).await? {
-                Reply::Ok => done.push((key, split)),
+            match router.split(key, false).await?.0 {
+                Reply::Ok => done.push(key),
                 // Another transaction is in the way. The range is split by its size later.
                 _ => break,
             }
         }
-        // A repeated split changes nothing. It is answered once the router knows the new range and that serves.
-        try_join_all(done.iter().map(|(key, split)| router.send_to_key(key, || split.clone()))).await.map(drop)
+        try_join_all(done.into_iter().map(|key| router.reach(key))).await.map(drop)
     }
 
     /// The plan of an attempt, after all that does not fit into its votes was reserved or laid. One that the record `detached`

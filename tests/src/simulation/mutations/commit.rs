@@ -29,6 +29,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("a_commit_shows_from_its_id_on_and_is_never_done_twice"),
     },
     Mutation {
+        name: "pushed-unasked",
+        what: "a commit that was refused as too low is taken for aborted, though a copy may get a higher ID",
+        finder: Finder::Test("an_attempt_that_was_pushed_too_often_is_ended_before_its_writes_are_tried_again"),
+    },
+    Mutation {
         name: "base-unchecked",
         what: "a write does not ask whether its row has changed since it was read",
         finder: Finder::Seed { workload: "unique", seed: 0, within: Some(200) },

@@ -21,6 +21,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("a_split_before_the_flush_is_noticed"),
     },
     Mutation {
+        name: "range-id-reused",
+        what: "a split is tried again with the id of a range that has been made and absorbed meanwhile",
+        finder: IN_TRANSACTIONS,
+    },
+    Mutation {
         name: "merge-floor-low",
         what: "a merged range takes writes below the promises of the range that it has absorbed",
         finder: IN_TRANSACTIONS,

@@ -155,6 +155,20 @@ async fn a_merged_range_splits_only_when_all_members_have_flushed() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_split_that_is_repeated_after_a_merge_keeps_the_rows() {
+    let (world, x) = (World::new(9, 3).await, key(0, "x"));
+    world.write(&[(&x, "1")]).await;
+    let leading = usize::try_from(leader(&world, &x).await.0).unwrap();
+    world.lose_answer_to_split(leading);
+    let gateway = world.clients[leading % 3].clone();
+    let splitting = world.runtime.spawn(async move { gateway.router().split(&key(0, "m"), false).await });
+    world.runtime.sleep(Duration::from_secs(1)).await;
+    assert_eq!(merge(&world, &x).await, Merged::Yes);
+    assert_eq!(splitting.await.unwrap().unwrap().0, Reply::Ok);
+    assert_eq!(world.value(&x).await, Some(Bytes::from_static(b"1")));
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_directory_forgets_absorbed_ranges_and_keeps_them_out() {
     let world = World::new(8, 1).await;
     let router = world.clients[0].router();
@@ -181,4 +195,5 @@ fn planted_bugs_of_merges_are_noticed() {
     assert_noticed("recent-kept", a_write_before_the_merge_invalidates_a_read_after_it);
     assert_noticed("merge-history-kept", history_that_the_absorbed_range_has_collected_is_refused);
     assert_noticed("merge-locks-kept", locks_that_the_absorbed_range_had_lost_stay_lost);
+    assert_noticed("range-id-reused", a_split_that_is_repeated_after_a_merge_keeps_the_rows);
 }

@@ -9,6 +9,12 @@ fn moved_unasked() {
 }
 
 #[test]
+fn pushed_unasked() {
+    let test = ranges::an_attempt_that_was_pushed_too_often_is_ended_before_its_writes_are_tried_again;
+    assert_noticed("pushed-unasked", test);
+}
+
+#[test]
 fn recovery_rejuvenates() {
     assert_noticed("recovery-rejuvenates", recovery::the_recoveries_of_two_attempts_do_not_wait_for_each_other);
 }

@@ -1,7 +1,7 @@
 //! Ranges that split under the feet of transactions.
 
 use super::world::{World, key};
-use crate::api::{Reply, Request};
+use crate::api::Reply;
 use crate::router::DirectoryRequest;
 use crate::trace::{Event, Step};
 use crate::{CommitPath, Error, LockMode, LockWait, Reason, RetryReason, Scan};
@@ -9,10 +9,7 @@ use bytes::Bytes;
 use quorate_storage::{NodeId, RangeDescriptor, ReplicaDescriptor, Span};
 
 pub async fn split(world: &World, at: &[u8]) {
-    let router = world.clients[0].router();
-    let right = router.new_range_id().await.unwrap();
-    let reply = router.send_to_key(at, || Request::Split { key: at.to_vec(), right }).await.unwrap();
-    assert_eq!(reply, Reply::Ok);
+    assert_eq!(world.clients[0].router().split(at, false).await.unwrap().0, Reply::Ok);
 }
 
 #[tokio::test(start_paused = true)]
@@ -72,6 +69,19 @@ pub(super) async fn an_attempt_that_met_a_split_is_ended_before_its_writes_are_t
     let ended = |step: &Step| matches!(step.event, Event::Terminated { commit_id: None });
     assert!(committed.trace.steps.iter().any(ended), "{:#?}", committed.trace.steps);
     assert_eq!(world.value(&a).await, Some(Bytes::from_static(b"1")));
+}
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn an_attempt_that_was_pushed_too_often_is_ended_before_its_writes_are_tried_again() {
+    let world = World::with_a_range_apart(48, 1).await;
+    let there = key(2, "a");
+    let mut txn = world.begin().await;
+    assert_eq!(txn.get(&there, None).await.unwrap(), None);
+    txn.put(there.clone(), b"1".to_vec());
+    world.push_commits(2, crate::transaction::commit::MOST_IDS);
+    let told = txn.commit().await;
+    assert_eq!(world.value(&there).await, Some(Bytes::from_static(b"1")), "the late copy was taken");
+    assert!(told.is_ok(), "{told:?}");
 }
 
 /// The key that a range was first locked at may belong to another range in the end.

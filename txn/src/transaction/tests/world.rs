@@ -1,6 +1,6 @@
 //! The world that the tests run in: nodes on a hub, each with a store that is driven by a task.
 
-use crate::api::{Base, Prepare, RangeRequest, Request, Write};
+use crate::api::{Base, Prepare, RangeRequest, Reply, Request, Write};
 use crate::commit::choose_acceptors;
 use crate::participant::Participants;
 use crate::router::Server;
@@ -38,6 +38,27 @@ struct Receiver {
     participants: Arc<Participants>,
     /// How long a vote waits before it is served.
     vote_delay: Mutex<Duration>,
+    pushing: Mutex<Pushing>,
+    /// Whether the answer to the next split is lost.
+    loses_split: Mutex<bool>,
+}
+
+/// Refusals of a commit in one range, as by a participant that cannot reach the oracle.
+#[derive(Default)]
+struct Pushing {
+    refusals_left: usize,
+    /// A copy of the last commit that was refused. The copy is served before the next request.
+    copy: Option<Bytes>,
+}
+
+impl Pushing {
+    fn refuse(&mut self, payload: &Bytes) -> Option<Bytes> {
+        let asked: RangeRequest = quorate_net::codec::decode(payload, MOST_BYTES).unwrap();
+        let Request::CommitOne(prepare) = asked.request else { return None };
+        self.refusals_left = self.refusals_left.checked_sub(1)?;
+        self.copy = Some(payload.clone());
+        Some(quorate_net::codec::encode(&Reply::NeedHigherId { above: prepare.commit_id }).into())
+    }
 }
 
 #[async_trait]
@@ -55,7 +76,22 @@ impl Handler for Receiver {
                 tokio::time::sleep(delay).await;
             }
         }
-        self.server.get().unwrap().serve(message.kind, &message.payload).await.unwrap()
+        let server = self.server.get().unwrap();
+        if message.kind == kind::RANGE {
+            if let Some(refusal) = self.pushing.lock().refuse(&message.payload) {
+                return refusal;
+            }
+            let copy = self.pushing.lock().copy.take();
+            if let Some(copy) = copy {
+                server.serve(kind::RANGE, &copy).await.unwrap();
+            }
+            let asked: RangeRequest = quorate_net::codec::decode(&message.payload, MOST_BYTES).unwrap();
+            if matches!(asked.request, Request::Split { .. }) && std::mem::take(&mut *self.loses_split.lock()) {
+                server.serve(kind::RANGE, &message.payload).await.unwrap();
+                return std::future::pending().await;
+            }
+        }
+        server.serve(message.kind, &message.payload).await.unwrap()
     }
 
     async fn on_bulk(&self, _: PeerId, _: u16, _: Bytes, _: &mut dyn ChunkStream) -> Bytes {
@@ -136,6 +172,16 @@ impl World {
     /// Makes a node slow to vote, from now on.
     pub fn delay_votes(&self, node: usize, delay: Duration) {
         *self.receivers[node - 1].vote_delay.lock() = delay;
+    }
+
+    /// Makes a node refuse the next commits in one range as too low, and then receive the last of them again.
+    pub fn push_commits(&self, node: usize, times: usize) {
+        self.receivers[node - 1].pushing.lock().refusals_left = times;
+    }
+
+    /// Makes a node carry the next split out, and never answer.
+    pub fn lose_answer_to_split(&self, node: usize) {
+        *self.receivers[node - 1].loses_split.lock() = true;
     }
 
     /// Gives the leadership of a range, with its locks, to the next node.
@@ -223,8 +269,15 @@ fn start(hub: &Hub, runtime: &Runtime, node: NodeId, ranges: &[RangeDescriptor],
     let own = |range: &&RangeDescriptor| range.replicas.iter().any(|replica| replica.node == node);
     store.bootstrap(&ranges.iter().filter(own).cloned().collect::<Vec<_>>()).unwrap();
     let participants = Arc::new(Participants::new(node, engine.clone(), handle.clone(), runtime.clone()));
-    let (server, vote_delay) = Default::default();
-    let receiver = Arc::new(Receiver { store: handle.clone(), server, participants: participants.clone(), vote_delay });
+    let (server, vote_delay, pushing, loses_split) = Default::default();
+    let receiver = Arc::new(Receiver {
+        store: handle.clone(),
+        server,
+        participants: participants.clone(),
+        vote_delay,
+        pushing,
+        loses_split,
+    });
     let transport = hub.join(PeerId(node.0), receiver.clone());
     let client = Client::new(Setup {
         observer: None,
