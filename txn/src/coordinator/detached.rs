@@ -19,6 +19,8 @@ impl Coordinator {
             Some((value, participants)) if value == word => {
                 self.tell_all(attempt, participants, commit_id_of(word)).await
             }
+            // The record also goes once all participants have acknowledged a commit. A leader that was paused asks only then.
+            Some((Value::Commit(_), _)) if word == Value::Abort => true,
             Some((value, _)) => {
                 tracing::error!(%attempt, ?word, outcome = ?value, "the registers contradict the record of an attempt");
                 false
