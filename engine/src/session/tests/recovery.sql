@@ -493,7 +493,7 @@ SET ROLE clerk; UNDROP TABLE east.t
 ----
 SET
 ERROR 42501: must be owner of table t
-DETAIL: Table "t" can only return with table t.
+DETAIL: Table "t" can only return with table t of schema west.
 
 RESET ROLE; SELECT tried('UNDROP TABLE east.t'); CREATE SCHEMA west; SELECT tried('UNDROP TABLE east.t')
 ----
@@ -509,7 +509,7 @@ SELECT 1
 UNDROP TABLE pole; UNDROP TABLE east.t; ALTER TABLE west.t OWNER TO clerk; SELECT schemaname, indexname FROM pg_indexes WHERE tablename = 't' AND schemaname IN ('east', 'west') ORDER BY 1
 ----
 UNDROP TABLE
-NOTICE: table t is restored too
+NOTICE: table t of schema west is restored too
 UNDROP TABLE
 ALTER TABLE
 schemaname | indexname
@@ -525,7 +525,7 @@ SET ROLE clerk; UNDROP TABLE east.t
 ----
 SET
 ERROR 42501: permission denied for schema west
-DETAIL: Table "t" can only return with table t.
+DETAIL: Table "t" can only return with table t of schema west.
 
 -- A view of a circle does not pass to another owner, for whom it would show other rows.
 RESET ROLE; CREATE ROLE viewer; CREATE TABLE mirror (id int); CREATE VIEW image AS TABLE mirror; ALTER VIEW image OWNER TO viewer;

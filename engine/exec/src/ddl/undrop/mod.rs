@@ -90,7 +90,7 @@ pub async fn undrop(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &st
         let old = then.descriptor(id).map(|old| old.name().shown().to_owned()).unwrap_or_default();
         if id != dropped.table.id.0 {
             let renamed = if old == new { String::new() } else { format!(", as \"{new}\"") };
-            let described = describe_then(writer, &then, Object::whole(id));
+            let described = describe_member(writer, &dropped, id);
             notices.push(Notice::new(format!("{described} is restored too{renamed}")));
         }
         if let Some(parent) = then.table(TableId(id)).and_then(|table| then.parent_of(table)) {
@@ -126,7 +126,7 @@ async fn admit(
 ) -> Result<()> {
     let (actor, then, now) = (writer.actor(), &dropped.then, writer.view.clone());
     let (id, name, named) = (member.head.id(), member.head.name(), &dropped.table.name);
-    let other = (id != dropped.table.id.0).then(|| describe_then(writer, then, Object::whole(id)));
+    let other = (id != dropped.table.id.0).then(|| describe_member(writer, dropped, id));
     let refused = |table: &str, reason: String| {
         let message = match &other {
             Some(other) => format!("cannot undrop table \"{named}\" without {other}"),
@@ -332,6 +332,16 @@ async fn restore_records(
         }
     }
     Ok(())
+}
+
+/// The kind and name of a member of a circle, with its schema unless the named table had the same.
+fn describe_member(writer: &mut Writer<'_, '_>, dropped: &Dropped, id: u32) -> String {
+    let described = describe_then(writer, &dropped.then, Object::whole(id));
+    let schema = dropped.then.descriptor(id).and_then(|it| it.schema()).filter(|it| *it != dropped.table.schema);
+    match schema.and_then(|schema| dropped.then.schema_name(schema)) {
+        Some(schema) => format!("{described} of schema {schema}"),
+        None => described,
+    }
 }
 
 /// The kind and name of an object that exists in `then` only.
