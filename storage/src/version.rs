@@ -11,7 +11,7 @@
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
 //!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
-//!   5         after 0.3.0           ResolvedNames, DerivedLinks, Reliance, ExactKeys
+//!   5         after 0.3.0           ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
@@ -79,6 +79,8 @@ pub enum Feature {
     Reliance,
     /// Keys that tell arrays apart by their shapes, and hash partitions that ignore the spelling of a `citext`.
     ExactKeys,
+    /// The oracle's note of IDs that have no time yet. An older leader would leave it for a later one to misread.
+    Bursts,
 }
 
 impl Feature {
@@ -101,7 +103,11 @@ impl Feature {
             | Feature::Sleep
             | Feature::Merges
             | Feature::Monitoring => 4,
-            Feature::ResolvedNames | Feature::DerivedLinks | Feature::Reliance | Feature::ExactKeys => 5,
+            Feature::ResolvedNames
+            | Feature::DerivedLinks
+            | Feature::Reliance
+            | Feature::ExactKeys
+            | Feature::Bursts => 5,
         }
     }
 }

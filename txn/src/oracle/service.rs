@@ -23,7 +23,7 @@ use parking_lot::Mutex;
 use quorate_storage::keys::{ORACLE_PREFIX, prefix_end};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{Command, Engine, Keyspace, NodeId, ORACLE_RANGE, Op, Outcome, RangeId, Role, Span};
+use quorate_storage::{Command, Engine, Feature, Keyspace, NodeId, ORACLE_RANGE, Op, Outcome, RangeId, Role, Span};
 use std::cell::Cell;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,9 +34,6 @@ const LIMIT_KEY: [u8; 2] = [ORACLE_PREFIX, b'l'];
 const CATALOG_KEY: [u8; 2] = [ORACLE_PREFIX, b'c'];
 const SAMPLE_PREFIX: [u8; 2] = [ORACLE_PREFIX, b't'];
 const BURST_KEY: [u8; 2] = [ORACLE_PREFIX, b'b'];
-
-/// The cluster version from which bursts are written. An older leader would leave one open for a later leader to close wrongly.
-const BURSTS_SINCE: u16 = 5;
 
 /// Old samples taken away at once.
 const MOST_PRUNED: usize = 1000;
@@ -439,7 +436,7 @@ impl OracleService {
         let store = &self.shared.peers.store;
         let Some(view) = store.view(ORACLE_RANGE).filter(|view| view.term == term) else { return };
         ops.extend(samples.into_iter().map(|(time, newest)| put(&sample_key(time), newest.0)));
-        if store.version().reached() >= BURSTS_SINCE {
+        if store.version().has(Feature::Bursts) {
             let Some(burst) = self.with_serving(term, |serving| serving.past.burst) else { return };
             ops.push(burst.map_or_else(|| delete(&BURST_KEY), |end| put(&BURST_KEY, end)));
         }

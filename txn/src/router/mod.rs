@@ -10,8 +10,8 @@
 //! answers then replaces what is cached, if it is newer.
 //!
 //! A request is sent again, unchanged, until a leader has answered it; every request is safe under that, and only a split
-//! must not follow its key to another generation of the range (`splits.rs`). A caller that must
-//! know whether an earlier try may still take effect is told ([`Delivery::in_doubt`]).
+//! must not follow its key to another generation of the range (`splits.rs`). A caller that must know whether an earlier try may
+//! still take effect is told ([`Delivery::in_doubt`]).
 //!
 //! Invariant: a cached descriptor is never replaced by an older one of the same keys.
 //! Invariant: a request goes to one range; the caller divides a larger one first.
