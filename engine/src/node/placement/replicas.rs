@@ -2,8 +2,8 @@
 //!
 //! ```text
 //!   a learner on a lost node, or one that is stuck     remove it
-//!   a damaged replica, and a sound majority            remove it; too few replicas follow
-//!   damaged voters, one short of a sound majority      replace one by way of a learner
+//!   a damaged voter, and a node to spare               replace it by way of a learner, if that leaves a sound majority
+//!   another damaged replica, and a sound majority      remove it; too few replicas follow
 //!   a voter on a lost node, and a learner              promote and remove, in one joint change
 //!   too few replicas                                   add a learner
 //!   too few voters                                     promote learners, as many as make an odd number: 1 ─► 3 ─► 5
@@ -185,36 +185,45 @@ impl<'a> Planner<'a> {
         self.finish_move(range, &staying, *ready.first().filter(|_| has_surplus)?)
     }
 
-    /// A damaged replica is removed, and so deleted, only if sound ones that answer are a majority of the voters.
+    /// A damaged replica is removed, and so deleted, only if sound ones that answer are a majority of the voters. A damaged voter
+    /// stays until its successor has caught up, if there can be one: two voters would not survive the loss of a disk.
     fn repair_damage(&mut self, range: &LedRange, voters: &[NodeId], learner: Option<NodeId>) -> Option<Order> {
         let survey = self.survey;
-        let mut nodes = range.descriptor.replicas.iter().map(|replica| replica.node);
-        let damaged = nodes.find(|node| survey.is_damaged(range, *node))?;
-        let sound = survey.sound_voters(range);
+        let nodes = range.descriptor.replicas.iter().map(|replica| replica.node);
+        let damaged = nodes.filter(|node| survey.is_damaged(range, *node)).min_by_key(|node| voters.contains(node))?;
+        let (sound, votes) = (survey.sound_voters(range), voters.contains(&damaged));
         if survey.is_damaged(range, range.leader) {
             return (!sound.is_empty()).then_some(Order::Transfer(range.descriptor.id, sound));
         }
-        if sound.len() * 2 > voters.len() {
-            if self.repairing >= REPAIRING.0 && voters.contains(&damaged) {
+        if sound.len() * 2 <= voters.len() {
+            let all_answer = survey.live(voters.iter().copied()).len() == voters.len();
+            let is_one_short = (sound.len() + 1) * 2 > voters.len() && voters.len() >= voters_among(self.copies);
+            if !(votes && all_answer && is_one_short) {
+                return None;
+            }
+        } else if !votes || !self.has_spare(range) {
+            if self.repairing >= REPAIRING.0 && votes {
                 return None;
             }
             self.repairing += range.bytes.max(REPAIRING.1);
             self.discount(range, damaged);
             return Some(change(range, [Remove(damaged)]));
         }
-        let all_answer = survey.live(voters.iter().copied()).len() == voters.len();
-        if !all_answer || (sound.len() + 1) * 2 <= voters.len() || voters.len() < voters_among(self.copies) {
-            return None;
+        if let Some(learner) = learner {
+            return Some(self.replace(range, damaged, learner));
         }
-        match learner {
-            Some(learner) if survey.is_damaged(range, learner) => None,
-            Some(learner) => Some(self.replace(range, damaged, learner)),
-            None => {
-                let node = self.best_node(range, &sound)?;
-                self.count(range, node, ReplicaRole::Learner);
-                Some(change(range, [AddLearner(node)]))
-            }
-        }
+        let node = self.best_node(range, &sound)?;
+        self.count(range, node, ReplicaRole::Learner);
+        Some(change(range, [AddLearner(node)]))
+    }
+
+    /// Whether a node could become a further voter, now or when it answers again.
+    fn has_spare(&self, range: &LedRange) -> bool {
+        let is_free = |node: &NodeId| {
+            range.descriptor.replica_on(*node).is_none_or(|replica| replica.role == ReplicaRole::Learner)
+                && !self.survey.stalled.contains(&(range.descriptor.id, *node))
+        };
+        self.survey.nodes.iter().any(|(node, (state, _))| state.stays() && is_free(node))
     }
 
     fn is_useless(&self, range: &LedRange, learner: NodeId, has_surplus: bool) -> bool {

@@ -296,3 +296,13 @@ fn damaged_replicas_are_replaced_only_beside_a_sound_majority() {
     assert_eq!(cluster.damaged_replicas(), 0, "a new node makes up the majority");
     assert!(cluster.ranges.iter().all(|range| range.nodes_with(ReplicaRole::Voter).len() == 3));
 }
+
+#[test]
+fn a_damaged_voter_stays_until_a_spare_node_has_taken_its_place() {
+    let mut cluster = founded([10 * MIB; 3]);
+    cluster.grow_to(4);
+    cluster.set(4, NodeState::Dead);
+    cluster.damage(&[1]);
+    assert_eq!((cluster.set(4, NodeState::Suspect).copies, cluster.damaged_replicas()), (0, cluster.ranges.len()));
+    assert_eq!((cluster.set(4, NodeState::Live).voters, cluster.damaged_replicas()), ([3].into(), 0));
+}
