@@ -2,6 +2,7 @@
 
 use super::Inner;
 use crate::error::Result;
+use quorate_storage::store::ReplicaView;
 use quorate_storage::{Feature, NodeId, RangeDescriptor, RangeId, ReplicaRole, Role};
 use quorate_txn::router::{DirectoryReply, DirectoryRequest};
 use std::collections::{BTreeMap, BTreeSet};
@@ -80,8 +81,15 @@ impl Inner {
         let others = addresses.iter().map(|(node, all)| (node.0, listed(all), connected.contains(node)));
         let mut members: Vec<_> = others.chain([(self.id.0, self.advertised.join(","), true)]).collect();
         members.sort();
-        let ranges = self.running.store.all_views().into_iter().map(|view| view.descriptor);
-        let unavailable = ranges.filter(|range| !has_majority(range, &connected)).map(|range| range.id.0).collect();
+        let undamaged = &connected - &self.damaged_nodes();
+        let is_available = |view: &ReplicaView| {
+            let leader = if let Role::Follower(leader) = view.role { leader } else { Some(self.id) };
+            // A damaged replica votes, but only a sound leader can serve.
+            let is_led = leader.is_some_and(|leader| undamaged.contains(&leader));
+            has_majority(&view.descriptor, if is_led { &connected } else { &undamaged })
+        };
+        let ranges = self.running.store.all_views().into_iter().filter(|view| !is_available(view));
+        let unavailable = ranges.map(|view| view.descriptor.id.0).collect();
         Some(Outage { members, unavailable })
     }
 

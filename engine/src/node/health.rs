@@ -7,7 +7,7 @@ use super::placement::voters_among;
 pub struct Voters {
     /// All that the range has.
     pub all: Vec<u64>,
-    /// Those that do not keep up with the leader.
+    /// Those that do not keep up with the leader, or are damaged.
     pub lagging: Vec<u64>,
     /// Whether one of them leads.
     pub has_leader: bool,
@@ -28,7 +28,7 @@ pub struct Health {
     pub under_replicated: usize,
     /// Those with a voter that is live and does not keep up.
     pub lagging: usize,
-    /// Those of whose voters no majority is live.
+    /// Those of whose voters no majority is live, and those that have stopped since one is down and another damaged.
     pub without_majority: usize,
     /// The ids of the nodes that are down.
     pub down: Vec<u64>,
@@ -58,7 +58,9 @@ impl Health {
             health.leaderless += usize::from(!has_leader);
             health.under_replicated += usize::from(voters.len() < health.voters);
             health.tolerated = health.tolerated.min(current.saturating_sub(voters.len() / 2 + 1));
-            health.without_majority += usize::from(up * 2 <= voters.len());
+            // A damaged replica votes, but may be unable to lead, or to bring a sound one up to date.
+            let has_stopped = up < voters.len() && current * 2 <= voters.len() && (!has_leader || current == 0);
+            health.without_majority += usize::from(up * 2 <= voters.len() || has_stopped);
         }
         health
     }
@@ -86,7 +88,10 @@ impl Health {
             facts += &format!(" Damaged files on node {nodes}; see quorate.scrubs.");
         }
         if *without_majority > 0 {
-            return format!("Not available in part. {facts} {without_majority} ranges have no majority of replicas.");
+            return format!(
+                "Not available in part. {facts} {without_majority} ranges have no majority of sound replicas. \
+                 If the missing nodes are lost for good, see: quorate cluster recover --help."
+            );
         }
         if self.is_healthy() {
             return format!("Healthy. {facts} {}", self.redundancy());

@@ -80,6 +80,14 @@ impl MemoryStorage {
         MemoryStorage { facts: Mutex::new(self.facts.lock().clone()), ..MemoryStorage::default() }
     }
 
+    /// A copy of the small files, beside the engine and the log of the simulated node `node`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_data(&self, node: u64, engine: MemoryEngine, log: MemoryLog) -> MemoryStorage {
+        let facts = Facts { node: Some(NodeId(node)), ..self.facts.lock().clone() };
+        MemoryStorage { parts: Mutex::new((Arc::new(engine), Arc::new(log))), facts: Mutex::new(facts) }
+    }
+
     /// The other members that the node knows when it starts.
     #[doc(hidden)]
     #[must_use]

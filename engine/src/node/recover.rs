@@ -76,9 +76,9 @@ pub struct RecoveryPlan {
     pub removed: Vec<u64>,
     /// Ranges of which a majority survives.
     pub intact: usize,
-    /// Ranges of which only a minority survives: their last commits may be missing.
+    /// Ranges of which only a minority survives undamaged: their last commits may be missing.
     pub doubtful: Vec<u64>,
-    /// First and end key of each span without a surviving replica: its rows are lost.
+    /// First and end key of each span without a surviving replica that can be read: its rows are lost.
     pub lost: Vec<(String, String)>,
 }
 
@@ -97,19 +97,29 @@ impl Recovery {
     /// started afterwards.
     ///
     /// # Errors
-    /// A directory is in use, damaged or of another cluster; no replica of the catalog survives.
+    /// A directory is in use, cannot be opened or is of another cluster; no replica of the catalog survives.
     pub async fn open(target: &Path, others: &[impl AsRef<Path>]) -> Result<Recovery> {
-        let runtime = Runtime::real();
+        let others = others.iter().map(|path| Storage::Directory(path.as_ref().into())).collect();
+        Recovery::of(Storage::Directory(target.into()), others).await
+    }
+
+    /// As [`Recovery::open`], for storage of any kind.
+    #[doc(hidden)]
+    #[crate::boxed]
+    pub async fn of(target: Storage, others: Vec<Storage>) -> Result<Recovery> {
+        let (runtime, target_name) = (Runtime::real(), name_of(&target));
         let mut sound = BTreeSet::new();
         let (mut survivors, mut places, mut clusters) = (Vec::new(), Vec::new(), Vec::new());
-        for path in std::iter::once(target).chain(others.iter().map(AsRef::as_ref)) {
-            let (survivor, place) = open_survivor(path, &runtime).await?;
+        for storage in std::iter::once(target).chain(others) {
+            let name = name_of(&storage);
+            let (survivor, place) = open_survivor(storage, &runtime).await?;
             clusters.push((place.identity()?.map(|own| own.cluster()), Epoch::of(&place, survivor.node)?.number));
             if clusters.first() != clusters.last() {
-                let message = format!("{} is of another cluster or epoch than {}", path.display(), target.display());
+                let message = format!("{name} is of another cluster or epoch than {target_name}");
                 return Err(Error::new(SqlState::CONFIG_FILE_ERROR, message));
             }
-            sound.extend((place.rejoin()?.stage == Stage::Sound).then_some(survivor.node));
+            let is_sound = place.rejoin()?.stage == Stage::Sound && !survivor.is_damaged().map_err(storage_error)?;
+            sound.extend(is_sound.then_some(survivor.node));
             survivors.push(survivor);
             places.push(place);
         }
@@ -166,26 +176,29 @@ async fn begin_series(txn: &mut Transaction, random: u64) -> Result<()> {
     Ok(())
 }
 
-async fn open_survivor(path: &Path, runtime: &Runtime) -> Result<(Survivor, Place)> {
-    let no_node =
-        || Error::new(SqlState::CONFIG_FILE_ERROR, format!("{} is not the directory of a node", path.display()));
-    if !path.join(storage::NODE_FILE).is_file() {
+fn name_of(storage: &Storage) -> String {
+    match storage {
+        Storage::Directory(path) => path.display().to_string(),
+        Storage::Memory | Storage::Held(_) => "memory".to_owned(),
+    }
+}
+
+async fn open_survivor(storage: Storage, runtime: &Runtime) -> Result<(Survivor, Place)> {
+    let name = name_of(&storage);
+    let no_node = || Error::new(SqlState::CONFIG_FILE_ERROR, format!("{name} is not the directory of a node"));
+    if matches!(&storage, Storage::Directory(path) if !path.join(storage::NODE_FILE).is_file()) {
         return Err(no_node());
     }
-    let opened = storage::open(
-        Storage::Directory(path.into()),
-        Purpose::Recovery,
-        NEWEST,
-        NodeOptions::memory().cache_bytes,
-        runtime,
-    );
+    let opened = storage::open(storage, Purpose::Recovery, NEWEST, NodeOptions::memory().cache_bytes, runtime);
     let Opened { engine, log, kept, place, .. } = opened.await?;
     if let Some(kept) = kept {
         kept.forget();
     }
     let survivor = Survivor { node: place.node()?.ok_or_else(no_node)?, engine, log };
-    // Otherwise the plan would go by the members and ranges of the engine's last flush.
-    let replayed = runtime.blocking(move || survivor.apply_committed().map(|()| survivor)).await;
+    let now = runtime.wall();
+    // Otherwise the plan would go by the members and ranges of the engine's last flush, and choose blocks that cannot be read.
+    let prepare = move || survivor.apply_committed().and_then(|()| survivor.scrub(now)).map(|()| survivor);
+    let replayed = runtime.blocking(prepare).await;
     Ok((replayed.ok_or_else(|| Error::internal("replaying the log panicked"))?.map_err(storage_error)?, place))
 }
 
@@ -197,13 +210,14 @@ fn pieces(survivors: &[Survivor]) -> Result<Vec<Piece>, quorate_storage::Error> 
     )
 }
 
-/// Only `sound` nodes count for a majority: the others may lack what they have acknowledged.
+/// Only `sound` nodes count for a majority: the others may lack what they have acknowledged, or be unable to read it.
 fn assess(survivors: &[Survivor], sound: &BTreeSet<NodeId>) -> Result<RecoveryPlan> {
     let shown = |key: &[u8]| key_text(&Default::default(), key);
     let mut plan = RecoveryPlan::default();
     for Piece { span, source } in pieces(survivors).map_err(storage_error)? {
         match source {
             Some((_, range)) if range.span == span && has_majority(&range, sound) => plan.intact += 1,
+            Some((_, range)) if plan.doubtful.contains(&range.id.0) => {}
             Some((_, range)) => plan.doubtful.push(range.id.0),
             None if span.start == [CATALOG_PREFIX] => {
                 let message = "none of these directories has a replica of the catalog";

@@ -389,10 +389,7 @@ pub(super) fn storage_error(error: quorate_storage::Error) -> Error {
             "Keep this directory: it may hold acknowledged commits that the other nodes lack. To go on from it, see \
              quorate cluster recover --help; to give it up, let this machine join with a new directory.",
         ),
-        Storage::Damaged(_) => {
-            Some("Keep the directory for inspection, and let the node join again with an empty one.")
-        }
-        Storage::DamagedTable(_) => Some(
+        Storage::Damaged(_) | Storage::DamagedTable(_) | Storage::LogGap { .. } => Some(
             "Keep the directory. Restore a backup, or if other nodes hold the data, let this one join again with an empty one.",
         ),
         Storage::DiskFull(_) => Some("Free some space and start the node again; nothing acknowledged is lost."),

@@ -5,7 +5,8 @@
 //!   n2   r4 [a, f) generation 2   r6 [m, z) generation 3
 //!   ──►  [a, f) from n2   [f, m) from n1, outdated   [m, z) from n2
 //! ```
-//! Every survivor first applies its whole log: an entry that it does not know to be committed may have been acknowledged.
+//! Every survivor first applies its whole log: an entry that it does not know to be committed may have been acknowledged. Keys that
+//! a replica cannot read come from the next older one.
 //!
 //! Invariant: the replicas of the target change in one batch, at the end, so an interrupted run can be repeated.
 
@@ -13,10 +14,13 @@ use super::Applier;
 use super::event::{ApplyResult, ApplyTask, RangeChange};
 use super::merges::FOR_GOOD;
 use super::peer::apply_entry;
+use crate::engine::{Pairs, without};
+use crate::keys::{CATALOG_PREFIX, unescape_terminated};
 use crate::log::{GroupAppend, LogBatch};
 use crate::range::delete_data;
 use crate::range::local;
-use crate::{Engine, Error, Keyspace, LogStore, NodeId, Op, RangeDescriptor, RangeId, Span};
+use crate::{Engine, Error, FIRST_USER_RANGE, Keyspace, LogStore, NodeId, Op, RangeDescriptor, RangeId, Span};
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -42,30 +46,42 @@ pub struct Piece {
     pub source: Option<(usize, RangeDescriptor)>,
 }
 
-/// Divides the keyspace among the newest replicas of the survivors, in key order, and also at `cuts`, which include its two
+/// Divides the keyspace among the newest readable replicas of the survivors, in key order, and also at `cuts`, which include its two
 /// ends. Writes nothing.
 ///
 /// # Errors
 /// A survivor cannot be read.
 pub fn pieces(survivors: &[Survivor], cuts: &[&[u8]]) -> Result<Vec<Piece>, Error> {
-    let mut replicas = Vec::new();
+    let (mut replicas, mut last_resort) = (Vec::new(), Vec::new());
     for (at, survivor) in survivors.iter().enumerate() {
-        let states = local::load_all(survivor.engine.as_ref())?.into_values();
-        replicas.extend(states.filter_map(|state| Some((at, state.descriptor?, state.applied))));
+        let damage = survivor.engine.damage();
+        for state in local::load_all(survivor.engine.as_ref())?.into_values() {
+            let Some(range) = state.descriptor else { continue };
+            let is_sound = !damage.iter().any(|table| table.concerns(&range.span));
+            let age = (range.generation, state.applied.term, state.applied.index, is_sound, Reverse(at));
+            let whole = vec![range.span.clone()];
+            let readable = match if is_sound { None } else { survivor.unreadable(&range.span)? } {
+                None => whole,
+                Some(hole) if range.id >= FIRST_USER_RANGE => without(whole, &hole),
+                // The system's ranges are never divided. Directory and oracle can be rebuilt, but the catalog cannot.
+                Some(_) => {
+                    last_resort.extend((range.span.start == [CATALOG_PREFIX]).then(|| (age, whole, at, range)));
+                    continue;
+                }
+            };
+            replicas.push((age, readable, at, range));
+        }
     }
-    let damage: Vec<_> = survivors.iter().map(|survivor| survivor.engine.damage()).collect();
-    let is_sound = |at: usize, range: &RangeDescriptor| !damage[at].iter().any(|table| table.concerns(&range.span));
     // Oldest first, so that newer replicas overwrite older ones. Among equals the first sound survivor wins: it needs no copy.
-    replicas.sort_by_key(|(at, range, applied)| {
-        (range.generation, applied.term, applied.index, is_sound(*at, range), std::cmp::Reverse(*at))
-    });
-    let spans = replicas.iter().map(|(_, range, _)| &range.span);
-    let mut bounds: BTreeMap<&[u8], _> = spans.flat_map(|span| [(&*span.start, None), (&*span.end, None)]).collect();
-    bounds.extend(cuts.iter().map(|cut| (*cut, None)));
-    for (at, range, _) in &replicas {
-        bounds
-            .range_mut(&*range.span.start..&*range.span.end)
-            .for_each(|(_, source)| *source = Some((*at, range.clone())));
+    [&mut last_resort, &mut replicas].into_iter().for_each(|list| list.sort_by_key(|(age, ..)| *age));
+    let parts = || {
+        let all = last_resort.iter().chain(&replicas);
+        all.flat_map(|(_, spans, at, range)| spans.iter().map(move |span| (span, *at, range)))
+    };
+    let mut bounds: BTreeMap<&[u8], _> = cuts.iter().map(|cut| (*cut, None)).collect();
+    bounds.extend(parts().flat_map(|(span, ..)| [(&*span.start, None), (&*span.end, None)]));
+    for (span, at, range) in parts() {
+        bounds.range_mut(&*span.start..&*span.end).for_each(|(_, source)| *source = Some((at, range.clone())));
     }
     let pieces = bounds.iter().zip(bounds.keys().skip(1));
     Ok(pieces.map(|((start, source), end)| Piece { span: Span::new(*start, *end), source: source.clone() }).collect())
@@ -86,7 +102,67 @@ fn absorbing(mut results: Vec<ApplyResult>) -> Option<Arc<RangeDescriptor>> {
     Some(merged)
 }
 
+/// The key of the last pair before a damaged block, or `edge` if there is no such pair; `None` if all pairs can be read.
+fn before_damage(pairs: Pairs<'_>, keyspace: Keyspace, edge: &[u8]) -> Result<Option<Vec<u8>>, Error> {
+    let mut last = None;
+    for pair in pairs {
+        match pair {
+            Ok((key, _)) => last = Some(key),
+            Err(Error::DamagedTable(_)) => {
+                let key = last.and_then(|key| match keyspace {
+                    Keyspace::History | Keyspace::Record => unescape_terminated(&key).map(|(key, _)| key),
+                    Keyspace::Data | Keyspace::Lock | Keyspace::Local => Some(key.to_vec()),
+                });
+                return Ok(Some(key.unwrap_or_else(|| edge.to_vec())));
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(None)
+}
+
 impl Survivor {
+    /// Reads all tables, so that the engine knows the damaged ones; `now` is in microseconds since 1970.
+    ///
+    /// # Errors
+    /// What the engine fails with.
+    pub fn scrub(&self, now: u64) -> Result<(), Error> {
+        self.engine.begin_scrub(now);
+        while self.engine.scrub_progress().left_bytes > 0 {
+            self.engine.scrub()?;
+        }
+        Ok(())
+    }
+
+    /// Whether the store may have lost entries to a damaged table, or be unable to apply them.
+    ///
+    /// # Errors
+    /// What the engine fails with.
+    pub fn is_damaged(&self) -> Result<bool, Error> {
+        let states = local::load_all(self.engine.as_ref())?;
+        let has_lost = states.values().any(|state| state.lost.is_some() && state.replica.is_none());
+        Ok(has_lost || !self.engine.damage().is_empty())
+    }
+
+    /// The keys of `span` that enclose all its damaged blocks, if it has any. The readable keys at the edges are among them,
+    /// since their older versions may lie in a block.
+    fn unreadable(&self, span: &Span) -> Result<Option<Span>, Error> {
+        let mut hole: Option<Span> = None;
+        for keyspace in Keyspace::BY_KEY {
+            let keys = span.in_keyspace(keyspace);
+            let Some(start) = before_damage(self.engine.scan(keyspace, &keys), keyspace, &span.start)? else {
+                continue;
+            };
+            let last = before_damage(self.engine.scan_reverse(keyspace, &keys), keyspace, &span.end)?;
+            let end = Span::point(&last.unwrap_or_else(|| span.end.clone()).max(start.clone())).end;
+            hole = Some(match hole {
+                Some(hole) => Span::new(hole.start.min(start), hole.end.max(end)),
+                None => Span::new(start, end),
+            });
+        }
+        Ok(hole)
+    }
+
     /// Applies what the log knows to be committed, as a start would. After a crash the engine may be far behind that.
     ///
     /// # Errors
@@ -203,11 +279,14 @@ impl Survivor {
 mod tests {
     use super::*;
     use crate::ReplicaId;
-    use crate::engine::MemoryEngine;
+    use crate::engine::{Damage, MemoryEngine};
     use crate::log::MemoryLog;
 
     fn survivor(ranges: &[(u64, &str, &str, u64)]) -> Survivor {
-        let engine = Arc::new(MemoryEngine::new());
+        survivor_in(Arc::new(MemoryEngine::new()), ranges)
+    }
+
+    fn survivor_in(engine: Arc<MemoryEngine>, ranges: &[(u64, &str, &str, u64)]) -> Survivor {
         for &(id, start, end, generation) in ranges {
             let (id, span, next_replica) = (RangeId(id), Span::new(start, end), ReplicaId(2));
             let range = RangeDescriptor { id, span, generation, conf_ver: 1, replicas: Vec::new(), next_replica };
@@ -222,5 +301,20 @@ mod tests {
         let found = pieces(&survivors, &[b"a", b"z"]).unwrap().into_iter();
         let found: Vec<_> = found.map(|piece| (piece.span.start[0], piece.source.map(|(at, _)| at))).collect();
         assert_eq!(found, [(b'a', Some(1)), (b'f', Some(0)), (b'm', Some(1)), (b'x', None)]);
+    }
+
+    #[test]
+    fn keys_in_a_damaged_block_come_from_an_older_replica_or_are_lost() {
+        let engine = Arc::new(MemoryEngine::new());
+        let row = |key: &str| Op::Put { keyspace: Keyspace::Data, key: key.into(), value: Vec::new() };
+        engine.write(["b", "c", "d", "e", "f"].map(row).into()).unwrap();
+        engine.rot(Damage { table: 1, keyspace: Keyspace::Data, spans: vec![Span::new("a", "z")] }, Span::point(b"d"));
+        let survivors = [survivor_in(engine, &[(4, "a", "z", 2)]), survivor(&[(4, "a", "z", 1)])];
+        survivors[0].scrub(1).unwrap();
+        for (count, middle) in [(2, Some(1)), (1, None)] {
+            let found = pieces(&survivors[..count], &[b"a", b"z"]).unwrap().into_iter();
+            let found: Vec<_> = found.map(|piece| (piece.span.start, piece.source.map(|(at, _)| at))).collect();
+            assert_eq!(found, [(b"a".to_vec(), Some(0)), (b"c".to_vec(), middle), (b"e\0".to_vec(), Some(0))]);
+        }
     }
 }

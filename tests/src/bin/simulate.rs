@@ -64,6 +64,9 @@ struct Arguments {
     /// Instead of workloads and faults: grow a cluster with so many ranges from three to --nodes nodes, with the first seed.
     #[arg(long, value_name = "RANGES")]
     scale: Option<usize>,
+    /// Go on after a seed has failed, and shrink none.
+    #[arg(long)]
+    keep_going: bool,
     /// Runs at the same time.
     #[arg(long, default_value_t = 2)]
     jobs: usize,
@@ -122,7 +125,9 @@ fn main() -> ExitCode {
             ExitCode::FAILURE
         }
         (Some((plan, _)), false) => {
-            shrink(plan, &arguments);
+            if !arguments.keep_going {
+                shrink(plan, &arguments);
+            }
             ExitCode::FAILURE
         }
     }
@@ -273,7 +278,7 @@ fn runs(work: &Work, arguments: &Arguments, clock: &Runtime) {
             *totals.faults.entry(name).or_default() += count;
         }
         if !report.violations.is_empty() {
-            work.failed.store(true, Ordering::Relaxed);
+            work.failed.store(!arguments.keep_going, Ordering::Relaxed);
             totals.failures.push((plan.clone(), report));
         }
     }
@@ -281,7 +286,11 @@ fn runs(work: &Work, arguments: &Arguments, clock: &Runtime) {
 
 fn tell(plan: &Plan, report: &Report, real: Duration, arguments: &Arguments) {
     let [committed, aborted, unknown] = report.transactions;
-    let verdict = if report.violations.is_empty() { "ok" } else { "VIOLATION" };
+    let verdict = match report.violations.is_empty() {
+        true if report.recovered => "recovered",
+        true => "ok",
+        false => "VIOLATION",
+    };
     let (seed, workload, hash) = (plan.seed, plan.workload, report.hash);
     let (virtual_s, real_s) = (report.virtual_time.as_secs_f64(), real.as_secs_f64());
     let mut out = std::io::stdout().lock();

@@ -17,6 +17,7 @@ use super::observer::ClusterObserver;
 use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
+use quorate::node::MemoryStorage;
 use quorate_storage::engine::{Damage, EngineView, MemoryEngine, Op, Pairs, discard_by_keys};
 use quorate_storage::log::{Entry, LogBatch, MemoryLog};
 use quorate_storage::store::driver::Pace;
@@ -83,6 +84,11 @@ impl Snapshot {
     /// Whether the log was copied before this moment of its history.
     pub(super) fn lacks(&self, mark: Mark) -> bool {
         Chain::read(&self.log).is_ok_and(|chain| chain.find(mark) != Finding::Found)
+    }
+
+    /// The disk of node `node` with these small files, for a node outside of the simulation.
+    pub(super) fn beside(self, files: &MemoryStorage, node: u64) -> MemoryStorage {
+        files.with_data(node, self.engine, self.log)
     }
 
     pub(super) fn without_state(self) -> Snapshot {

@@ -11,6 +11,7 @@
 //!       forgetting  old copies and lost state, and the supervisor that restarts their node
 //!       merging    ranges that split and merge again while they are used
 //!       rot      blocks that cannot be read
+//!     majority   ranges that a lost disk and a damaged one have stopped: the status says so, and a recovery brings them back
 //!     sleepers   the restart of a sleeping leader; ranges at rest fall asleep
 //!     observer   what no node sees: every batch, every message
 //!     trace      what happened, as a hash and as a story (story: messages in words)
@@ -27,6 +28,7 @@ mod client;
 mod disk;
 pub mod fault;
 mod forgetting;
+mod majority;
 mod merging;
 mod mutations;
 mod network;

@@ -57,7 +57,7 @@ fn choose_range(world: &World, rng: &mut StdRng) -> Option<Arc<RangeDescriptor>>
 
 /// The table is that of one range, or a flush that reaches over all; the block has a few of the range's keys.
 fn damage(world: &World, at: usize, range: &Span, rng: &mut StdRng) {
-    if (0..world.len()).any(|at| world.is_given_up(at) || world.disk(at).state().has_rot()) {
+    if (0..world.len()).any(|at| !world.is_given_up(at) && world.disk(at).state().has_rot()) {
         return;
     }
     let keyspace = if rng.random_bool(0.5) { Keyspace::Data } else { Keyspace::BY_KEY[rng.random_range(1..4)] };
@@ -70,5 +70,6 @@ fn damage(world: &World, at: usize, range: &Span, rng: &mut StdRng) {
     };
     let table = if rng.random_bool(0.5) { own } else { Span::new([DIRECTORY_PREFIX], [END_PREFIX]) };
     world.trace().note(|| format!("n{}        rot      {keyspace:?} {block:?}", at + 1));
+    world.note_rot();
     engine.rot(Damage { table: rng.random_range(1..1_000), keyspace, spans: vec![table] }, block);
 }

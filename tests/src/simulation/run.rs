@@ -7,6 +7,7 @@
 
 use super::client::Nodes;
 use super::fault::{self, Fault, Kind};
+use super::majority::{self, Wreck};
 use super::sleepers;
 use super::state::State;
 use super::world::World;
@@ -79,6 +80,8 @@ pub struct Report {
     pub faults: BTreeMap<&'static str, u64>,
     /// Ranges that were absorbed.
     pub merges: usize,
+    /// Whether the faults destroyed a majority, so that the run ended with a recovery.
+    pub recovered: bool,
     /// Virtual time.
     pub virtual_time: Duration,
     /// Messages between nodes.
@@ -103,22 +106,32 @@ fn run_here(plan: &Plan) -> std::io::Result<Report> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build()?;
     #[cfg(feature = "mutations")]
     quorate_storage::mutation::plant(plan.mutation);
-    Ok(runtime.block_on(drive(plan)))
+    let (mut report, wreck) = runtime.block_on(drive(plan));
+    if let Some(wreck) = wreck {
+        let failure = wreck.recover(plan.seed).err();
+        report.violations.extend(failure.map(|why| format!("the recovery from a lost majority has failed: {why}")));
+        report.recovered = true;
+    }
+    Ok(report)
 }
 
-async fn drive(plan: &Plan) -> Report {
-    let mut report = Report::default();
+async fn drive(plan: &Plan) -> (Report, Option<Wreck>) {
+    let (mut report, mut wreck) = (Report::default(), None);
     let world = match World::form(plan).await {
         Ok(world) => world,
         Err(why) => {
             report.violations.push(format!("the cluster did not form: {why}"));
-            return report;
+            return (report, None);
         }
     };
     let target: Arc<dyn Target> = Arc::new(Nodes::new(world.clone()));
     let workload = workload::named(plan.workload);
     match tokio::time::timeout(PATIENCE, workload.set_up(target.as_ref())).await {
-        Ok(Ok(())) => play(plan, &world, &target, &workload, &mut report).await,
+        Ok(Ok(())) => {
+            if let Err(why) = play(plan, &world, &target, &workload, &mut report).await {
+                wreck = majority::examine(&world, why).await.map_err(|why| report.violations.push(why)).ok();
+            }
+        }
         Ok(Err(error)) => report.violations.push(format!("the workload was not set up: {error}")),
         Err(_) => report.violations.push("the workload waits for ever to be set up".to_owned()),
     }
@@ -129,16 +142,17 @@ async fn drive(plan: &Plan) -> Report {
     report.hash = world.trace().hash();
     report.story = world.trace().story();
     world.end().await;
-    report
+    (report, wreck)
 }
 
+/// Fails if the cluster does not heal; other violations are added to the report.
 async fn play(
     plan: &Plan,
     world: &Arc<World>,
     target: &Arc<dyn Target>,
     workload: &Arc<dyn workload::Workload>,
     report: &mut Report,
-) {
+) -> Result<(), String> {
     let clients = Arc::new(Clients::new(plan.steps, plan.think, plan.protocols));
     let mut playing = tokio::task::JoinSet::new();
     for at in 0..CLIENTS {
@@ -174,32 +188,20 @@ async fn play(
         report.violations.extend(restart.await.unwrap_or_else(|error| vec![format!("a restart panicked: {error}")]));
     }
     heal(world).await;
-    report.violations.extend(super::forgetting::rejoined(world, REST).await.err());
+    super::forgetting::rejoined(world, REST).await?;
     let ended = tokio::time::timeout(PATIENCE, panics(&mut playing)).await;
-    if let Ok(found) = ended {
-        report.violations.extend(found);
-    } else {
-        report.violations.push(format!("clients still wait {} s after all faults were over", PATIENCE.as_secs()));
-        return;
-    }
-    match tokio::time::timeout(PATIENCE, workload.wind_up(target.as_ref())).await {
-        Ok(Ok(())) => {}
-        Ok(Err(error)) => report.violations.push(format!("what clients left open was not ended: {error}")),
-        Err(_) => report.violations.push("what clients left open waits for ever".to_owned()),
-    }
-    if let Err(why) = rest(world).await {
-        report.violations.push(why);
-        return;
-    }
+    let late = |_| format!("clients still wait {} s after all faults were over", PATIENCE.as_secs());
+    report.violations.extend(ended.map_err(late)?);
+    let ended = tokio::time::timeout(PATIENCE, workload.wind_up(target.as_ref())).await;
+    let ended = ended.map_err(|_| "what clients left open waits for ever")?;
+    ended.map_err(|error| format!("what clients left open was not ended: {error}"))?;
+    rest(world).await?;
     match tokio::time::timeout(PATIENCE, workload.check(target.as_ref())).await {
         Ok(Ok(found)) => report.violations.extend(found),
         Ok(Err(error)) => report.violations.push(format!("the check could not be made: {error}")),
         Err(_) => report.violations.push("the check waits for ever".to_owned()),
     }
-    if let Err(why) = rest(world).await {
-        report.violations.push(why);
-        return;
-    }
+    rest(world).await?;
     report.violations.extend(sleepers::all_asleep(world).await.err());
     match State::read(&world.states()) {
         Ok(mut state) => {
@@ -218,6 +220,7 @@ async fn play(
         }
         Err(error) => report.violations.push(format!("the state cannot be read: {error}")),
     }
+    Ok(())
 }
 
 /// Reads states of the past while they are collected: at once, and again later in the same transaction. The witness compares

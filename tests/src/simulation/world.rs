@@ -55,6 +55,8 @@ pub struct World {
     given_up: OnceLock<usize>,
     /// The place that loses its data.
     doomed: OnceLock<usize>,
+    /// Set when the first block rots.
+    rotted: OnceLock<()>,
     /// Nodes that have stopped for lost data although they had lost none.
     false_alarms: Mutex<Vec<String>>,
 }
@@ -125,6 +127,7 @@ impl World {
             cluster: ClusterSettings { range_size: storms.then_some(SMALL_RANGES), ..ClusterSettings::default() },
             given_up: OnceLock::new(),
             doomed: OnceLock::new(),
+            rotted: OnceLock::new(),
             false_alarms: Mutex::default(),
         });
         world.clone().add(release).await?;
@@ -156,6 +159,14 @@ impl World {
     /// Lets the node at `at` be the one that loses its data. Refused for a second node, since two may be a majority.
     pub(super) fn doom(&self, at: usize) -> bool {
         self.doomed.set(at).is_ok()
+    }
+
+    pub(super) fn note_rot(&self) {
+        self.rotted.get_or_init(|| ());
+    }
+
+    pub(super) fn has_had_rot(&self) -> bool {
+        self.rotted.get().is_some()
     }
 
     /// The small files at `at`.

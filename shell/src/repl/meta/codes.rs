@@ -116,7 +116,7 @@ const PAGES: &[(&str, &str, &str)] = &[
     (
         "XX001",
         "Bytes on disk are not what was written.",
-        "Keep the directory; let the node join again with an empty one.",
+        "Keep the directory. Restore a backup, or in a cluster let the node join again with an empty one.",
     ),
 ];
 

@@ -39,6 +39,8 @@ struct State {
     stores: BTreeMap<u64, StoreHandle>,
     /// The newest index of each range that was found on a quorum.
     committed: BTreeMap<RangeId, u64>,
+    /// The newest entry that each node has acknowledged in a range, when that entry was durable there.
+    acknowledged: BTreeMap<(RangeId, u64), u64>,
     /// Commit IDs that were given out: first and end.
     given: BTreeMap<u64, u64>,
     findings: Vec<String>,
@@ -126,6 +128,10 @@ impl State {
             RaftBody::AppendReply { index, reject: None, .. } if !self.holds(observer, from, range, index) => {
                 self.found(format!("n{from} acknowledges entry {index} of {range}, which is not durable there"));
             }
+            RaftBody::AppendReply { index, reject: None, .. } => {
+                let newest = self.acknowledged.entry((range, from)).or_default();
+                *newest = index.max(*newest);
+            }
             RaftBody::VoteReply { pre: false, reject: false, .. } if !self.has_term(from, range, term) => {
                 self.found(format!("n{from} votes in term {term} of {range}, which is not durable there"));
             }
@@ -165,7 +171,13 @@ impl State {
             return;
         }
         let Some(voters) = observer.voters(leader, range) else { return };
-        let holding = voters.iter().filter(|node| self.holds(observer, node.0, range, commit)).count();
+        // A leader that was asleep may first name its commit index after a merge has deleted the other replicas.
+        let has_held = |node: u64| {
+            observer.tombstone(node, range).is_some()
+                && self.acknowledged.get(&(range, node)).is_some_and(|index| *index >= commit)
+        };
+        let holding =
+            voters.iter().filter(|node| self.holds(observer, node.0, range, commit) || has_held(node.0)).count();
         if holding * 2 > voters.len() {
             self.committed.insert(range, commit);
         } else {
@@ -307,6 +319,20 @@ mod tests {
         let beat = |commit| RaftBody::Heartbeat { commit, round: None, grant: 0 };
         finds(&say(&message_observer, 1, beat(11)), "durable on 1 of 3 voters");
         disks[1].settle();
+        assert_eq!(say(&message_observer, 1, beat(11)), Vec::<String>::new());
+        finds(&say(&message_observer, 1, beat(12)), "durable on 0 of 3 voters");
+    }
+
+    #[test]
+    fn a_deleted_replica_counts_for_what_it_had_acknowledged() {
+        let (message_observer, disks) = cluster();
+        disks[1].settle();
+        say(&message_observer, 2, RaftBody::AppendReply { index: 11, commit: 0, reject: None });
+        disks[1..].iter().for_each(|disk| disk.engine().write(vec![put_tombstone(RANGE, ReplicaId(4))]).unwrap());
+        let groups = vec![GroupAppend { reset: true, ..GroupAppend::new(RANGE) }];
+        disks[1].log().append(LogBatch { groups, ..LogBatch::default() }, true).unwrap();
+        disks[1].settle();
+        let beat = |commit| RaftBody::Heartbeat { commit, round: None, grant: 0 };
         assert_eq!(say(&message_observer, 1, beat(11)), Vec::<String>::new());
         finds(&say(&message_observer, 1, beat(12)), "durable on 0 of 3 voters");
     }

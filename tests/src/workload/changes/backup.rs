@@ -103,7 +103,8 @@ impl Backup {
 
     async fn check_table(&self, connection: &mut dyn Connection, name: &str) -> Result<(), TargetError> {
         for row in connection.query(&format!("CHECK TABLE {name}")).await? {
-            if row[2].text() == "failed" {
+            // Only the injected bit rot damages blocks in memory, and CHECK is right to report it.
+            if row[2].text() == "failed" && !row[3].text().contains("a block in memory does not match its checksum") {
                 self.found(format!("CHECK TABLE {name} finds {row:?}"));
             }
         }
