@@ -614,6 +614,7 @@ DROP TABLE
 UNDROP TABLE gate; SELECT tableoid::regclass, * FROM zone; UNDROP TABLE zone2
 ----
 NOTICE: table zone is restored too
+NOTICE: partition "zone2" of "zone" is not restored
 UNDROP TABLE
 tableoid | id
 zone1 | 1
@@ -1001,3 +1002,49 @@ table_name | op | key
 person | delete | {"name": "ann"}
 person | insert | {"name": "Ann"}
 SELECT 2
+
+-- A foreign key among tables that return together is not valid if a partition that it refers to stays out.
+CREATE TABLE ward (id int PRIMARY KEY, next int REFERENCES ward) PARTITION BY LIST (id);
+CREATE TABLE ward1 PARTITION OF ward FOR VALUES IN (1); CREATE TABLE ward2 PARTITION OF ward FOR VALUES IN (2);
+CREATE TABLE door (id int REFERENCES ward); INSERT INTO ward VALUES (2, NULL), (1, 2); INSERT INTO door VALUES (1), (2);
+CREATE POLICY p ON ward USING (id IN (TABLE door)); CREATE POLICY p ON door USING (id IN (SELECT id FROM ward))
+----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+INSERT 0 2
+INSERT 0 2
+CREATE POLICY
+CREATE POLICY
+
+DROP TABLE ward, door
+----
+DROP TABLE
+
+UNDROP TABLE ward2
+----
+NOTICE: table "ward2" is no longer a partition of "ward"
+NOTICE: foreign key "ward_next_fkey" is not restored: the key that it referred to is not available
+UNDROP TABLE
+
+UNDROP TABLE door; SELECT conrelid::regclass::text, convalidated FROM pg_constraint WHERE confrelid = 'ward'::regclass ORDER BY 1
+----
+NOTICE: table ward is restored too
+NOTICE: partition "ward2" of "ward" is not restored
+NOTICE: foreign key "door_id_fkey" is restored as NOT VALID
+NOTICE: foreign key "ward_next_fkey" is restored as NOT VALID
+NOTICE: foreign key "ward_next_fkey" is restored as NOT VALID
+NOTICE: foreign key "ward_next_fkey" is restored as NOT VALID
+UNDROP TABLE
+conrelid | convalidated
+door | f
+ward | f
+ward1 | f
+ward2 | f
+SELECT 4
+
+ALTER TABLE door VALIDATE CONSTRAINT door_id_fkey
+----
+ERROR 23503: insert or update on table "door" violates foreign key constraint "door_id_fkey"
+DETAIL: Key (id)=(2) is not present in table "ward".

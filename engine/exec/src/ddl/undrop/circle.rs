@@ -48,7 +48,7 @@ impl Member {
         std::iter::once(self.head.id()).chain(self.partitions.iter().map(|partition| partition.id.0))
     }
 
-    /// The heads of the dropped objects that it cannot be without. A table can be without its foreign keys and its parent.
+    /// The heads of the dropped objects that must return with this member. Foreign keys and the parent of a partition do not count.
     fn needs(&self, dropped: &Dropped) -> BTreeSet<u32> {
         let keys: BTreeSet<u32> = self.tables().flat_map(|table| &table.foreign_keys).map(|key| key.id).collect();
         let edges = self.ids().flat_map(|id| dropped.then.uses_of(id));
@@ -79,6 +79,25 @@ fn head_of(dropped: &Dropped, object: u32) -> Option<u32> {
     chain.last().copied().filter(|top| then.ancestors(named).all(|above| above.id.0 != *top))
 }
 
+/// The partitions that the `returning` tables had before the drop, and that do not return with them.
+pub(super) fn left_out(dropped: &Dropped, returning: &BTreeSet<u32>) -> Vec<Arc<Table>> {
+    let tables = returning.iter().filter_map(|id| dropped.then.table(TableId(*id)));
+    tables.flat_map(|table| dropped.then.partitions_of(table)).filter(|it| !returning.contains(&it.id.0)).collect()
+}
+
+/// Makes the foreign keys NOT VALID whose rows may refer to those of a partition that is `left_out`. Returns their tables and names.
+pub(super) fn doubt_keys(dropped: &Dropped, members: &mut [Member], left_out: &[Arc<Table>]) -> Vec<(TableId, String)> {
+    let above: BTreeSet<TableId> = left_out.iter().flat_map(|it| dropped.then.ancestors(it)).map(|it| it.id).collect();
+    let mut doubted = Vec::new();
+    for table in members.iter_mut().flat_map(Member::tables_mut) {
+        for key in table.foreign_keys.iter_mut().filter(|key| above.contains(&key.parent)) {
+            key.validated = false;
+            doubted.push((table.id, key.name.clone()));
+        }
+    }
+    doubted
+}
+
 /// The named table first, and then the others of its circle. They keep only the foreign keys among themselves.
 pub(super) fn members(dropped: &Dropped) -> Vec<Member> {
     let named = dropped.table.id.0;
@@ -92,7 +111,7 @@ pub(super) fn members(dropped: &Dropped) -> Vec<Member> {
         }
         needed.insert(id, member);
     }
-    // Of all that the table needs, these need it too.
+    // The circle is what the named table needs, directly or not, and what needs the named table in turn.
     let (mut members, mut waiting) = (Vec::new(), vec![named]);
     while let Some(id) = waiting.pop() {
         members.extend(needed.remove(&id));

@@ -78,6 +78,8 @@ pub async fn undrop(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &st
     for member in &mut members {
         admit(writer, &dropped, member, &ids).await?;
     }
+    let left_out = circle::left_out(&dropped, &ids);
+    let doubted = circle::doubt_keys(&dropped, &mut members, &left_out);
     let mut names = Names::default();
     names.name_members(&writer.view, &mut members, new_name)?;
     holds::require(writer.context.txn, dropped.txn.read_id()).await?;
@@ -113,6 +115,15 @@ pub async fn undrop(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &st
     for old in ids.iter().filter_map(|id| then.table(TableId(*id))) {
         recheck(writer, &dropped, old).await?;
     }
+    for partition in left_out {
+        let parent = then.parent_of(&partition).map(|parent| parent.name.clone()).unwrap_or_default();
+        let message = format!("partition \"{}\" of \"{parent}\" is not restored", partition.name);
+        let detail = Some("It was detached before the drop, or has been undropped since.".to_owned());
+        notices.push(Notice { detail, ..Notice::new(message) });
+    }
+    for (table, key) in doubted {
+        notices.push(users::not_valid(&writer.table(table)?.name, &key));
+    }
     notices.into_iter().for_each(|notice| writer.context.env.notice(notice));
     users::restore(writer, &mut dropped, &ids, new_name != name).await
 }
@@ -147,7 +158,7 @@ async fn admit(
     if !actor.owns(then, class, id) {
         return denied_owner(then, class, id).map_err(explained);
     }
-    // With another owner it would read other rows.
+    // A view or SECURITY DEFINER routine runs with the rights of its owner, so under a new owner it could show other rows.
     if acts_as_owner && then.owner(class, id).and_then(|owner| now.role(owner)).is_none() {
         return Err(refused(named, "Its owner is gone.".to_owned()));
     }

@@ -18,7 +18,8 @@ pub(super) struct Names {
 }
 
 impl Names {
-    /// Names the first member `new_name`. The others keep their names; if that is another one than before, they may get numbers.
+    /// Names the first member `new_name`. The others keep their names. Where one is taken, it gets a number if the
+    /// first member is renamed, and is an error otherwise.
     pub fn name_members(&mut self, view: &CatalogView, members: &mut [Member], new_name: &str) -> Result<()> {
         let Some((named, others)) = members.split_first_mut() else { return Ok(()) };
         let old = named.head.name();

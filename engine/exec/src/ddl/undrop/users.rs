@@ -109,11 +109,14 @@ async fn restore_key(writer: &mut Writer<'_, '_>, child: TableId, key: &ForeignK
     parent.referenced_by.push(Reference { child: child.id, foreign_key: key.id, suspended: false });
     writer.put_table(table).await?;
     writer.put_table(parent).await?;
-    let (table, name) = (quote_ident(&child.name), quote_ident(&key.name));
-    let hint = Some(format!("ALTER TABLE {table} VALIDATE CONSTRAINT {name} checks its rows."));
-    let notice = Notice::new(format!("foreign key \"{}\" is restored as NOT VALID", key.name));
-    writer.context.env.notice(Notice { hint, ..notice });
+    writer.context.env.notice(not_valid(&child.name, &key.name));
     Ok(true)
+}
+
+/// The notice for a foreign key of `table` that returns as NOT VALID.
+pub(super) fn not_valid(table: &str, key: &str) -> Notice {
+    let hint = format!("ALTER TABLE {} VALIDATE CONSTRAINT {} checks its rows.", quote_ident(table), quote_ident(key));
+    Notice { hint: Some(hint), ..Notice::new(format!("foreign key \"{key}\" is restored as NOT VALID")) }
 }
 
 /// Gives other tables the foreign keys that they had to these.
