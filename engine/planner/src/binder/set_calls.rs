@@ -10,6 +10,12 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) type SetCall = (Col, TableFunction, Vec<Expr>);
 
 impl Binder<'_> {
+    /// Whether one of `exprs` reads the value of a call in the current query.
+    pub(super) fn any_reads_set(&self, exprs: &[Expr]) -> bool {
+        let sets = self.levels.last().and_then(|level| level.sets.as_deref()).unwrap_or_default();
+        exprs.iter().any(|expr| reads_set(expr, sets))
+    }
+
     /// Refuses calls under CASE and COALESCE, which could not keep them from multiplying the rows.
     pub(super) fn refuse_guarded_sets<'e>(
         &self,

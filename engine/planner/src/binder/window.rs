@@ -9,7 +9,6 @@ use super::Binder;
 use super::call::Call;
 use super::scope::ident;
 use super::select::extended;
-use super::set_calls::reads_set;
 use crate::plan::logical::{Col, ColId, Rel};
 use crate::plan::window::{Frame, WindowCall, WindowFunction};
 use crate::plan::{AggregateFunction, Expr, SortKey, Window};
@@ -225,9 +224,7 @@ impl Binder<'_> {
     }
 
     fn refuse_sets_in_window(&self, args: &[Expr], span: Span) -> Result<()> {
-        let sets = self.levels.last().and_then(|level| level.sets.as_deref()).unwrap_or_default();
-        let found = args.iter().any(|arg| reads_set(arg, sets));
-        self.refuse(found, "a set-returning function in a window function", "Call it in FROM.", span)
+        self.refuse(self.any_reads_set(args), "a set-returning function in a window function", "Call it in FROM.", span)
     }
 
     /// The arguments cast to the types that the function takes, and the type of its result.

@@ -281,3 +281,12 @@ SELECT deaf(a) FROM told GROUP BY b
 ----
 ERROR 42803: column "told.a" must appear in the GROUP BY clause or be used in an aggregate function
 POSITION: 13
+
+-- A set among the arguments is not put under the CASE of an inlined function.
+CREATE FUNCTION twice(n int) RETURNS int STRICT IMMUTABLE LANGUAGE sql RETURN n * 2; SELECT twice(generate_series(1, 2))
+----
+CREATE FUNCTION
+twice
+2
+4
+SELECT 2

@@ -25,6 +25,10 @@ impl Binder<'_> {
         if routine.language != Language::Sql || !is_plain || !is_scalar || !is_shallow {
             return None;
         }
+        // The body, or the test of a strict function for NULL, could put the set under a CASE, where it is refused.
+        if self.any_reads_set(args) {
+            return None;
+        }
         let (mut body, needs) = stack::deeper(|| self.body_value(call))?;
         if body.calls_routine() && self.names_closed_schema(&needs) {
             return None;
