@@ -1,6 +1,7 @@
 //! The target of ON CONFLICT: the unique indexes whose conflicts are meant.
 
 use super::Binder;
+use super::notes::Casts;
 use super::scope::{ident, name_parts, name_span};
 use crate::catalog::acl::Rights;
 use crate::catalog::{Index, IndexId, Table};
@@ -40,8 +41,33 @@ impl Binder<'_> {
         Ok(found.iter().map(|index| index.id).collect())
     }
 
-    /// The unique indexes with exactly these keys, in any order, whose predicates follow from that of the target.
+    /// The indexes that match a target. One that repeats an index of an earlier release is read as the text of that index is.
     fn inferred<'t>(
+        &mut self,
+        table: &'t Table,
+        alias: &str,
+        keys: &[ast::Ident],
+        predicate: Option<&ast::Expr>,
+    ) -> Result<Vec<&'t Index>> {
+        let mut casts = Casts::default();
+        self.note(|notes| casts = notes.casts.clone());
+        let mut found = self.matching(table, alias, keys, predicate)?;
+        if found.is_empty() && self.is_new_text() {
+            self.note(|notes| notes.casts = casts);
+            self.reads_as_stored = true;
+            found = self.matching(table, alias, keys, predicate).unwrap_or_default();
+            self.reads_as_stored = false;
+        }
+        if found.is_empty() {
+            let message = "there is no unique or exclusion constraint matching the ON CONFLICT specification";
+            let span = keys.first().map_or(Span::empty(), |key| key.span);
+            return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message.to_owned(), span);
+        }
+        Ok(found)
+    }
+
+    /// The unique indexes with exactly these keys, in any order, whose predicates follow from that of the target.
+    fn matching<'t>(
         &mut self,
         table: &'t Table,
         alias: &str,
@@ -65,11 +91,6 @@ impl Binder<'_> {
             {
                 found.push(index);
             }
-        }
-        if found.is_empty() {
-            let message = "there is no unique or exclusion constraint matching the ON CONFLICT specification";
-            let span = keys.first().map_or(Span::empty(), |key| key.span);
-            return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message.to_owned(), span);
         }
         Ok(found)
     }

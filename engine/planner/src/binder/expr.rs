@@ -140,16 +140,14 @@ impl Binder<'_> {
             _ => {}
         }
         if let Some(compare) = compare_op(op).filter(|_| is_row(left)) {
-            let span = whole.span();
-            self.operator_schema(op, span)?;
-            return self.compare_rows(compare, left, right, span);
+            return self.compare_rows((compare, Some(op)), left, right, whole.span());
         }
         let span = if is_long_chain(left) { right.span() } else { whole.span() };
         if *op == B::Overlaps {
             return self.overlaps(left, right, span);
         }
         let (left, bound) = (self.expr(left)?, self.expr(right)?);
-        let left = self.operand_in_schema(op, left, (bound.ty(), right), span)?;
+        let left = self.operand_in_schema(op, left, (bound.ty(), Some(right)), span)?;
         self.apply_operator(op, left, bound, span)
     }
 
@@ -354,11 +352,14 @@ impl Binder<'_> {
     ) -> Result<Expr> {
         let span = Span::union(&input.span(), &pattern.span());
         if let Some((array, all)) = quantified_pattern(pattern) {
-            let input = self.expr(input)?;
             let matching = ArrayMatch { regex: false, fold: case_insensitive, negated, all };
             return self.match_array(input, (&B::PGLikeMatch, matching), array, span);
         }
-        let (input, pattern) = (self.expr(input)?, self.expr(pattern)?);
+        let (mut input, pattern) = (self.expr(input)?, self.expr(pattern)?);
+        // With ESCAPE the pattern is a `text`.
+        if escape.is_none() {
+            input = self.operand_in_schema(&B::PGLikeMatch, input, (pattern.ty(), None), span)?;
+        }
         let escape = match escape {
             Some(escape) => {
                 let bound = self.expr(escape)?;

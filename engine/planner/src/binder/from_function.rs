@@ -51,6 +51,9 @@ impl Binder<'_> {
         let span = name_span(name);
         let (mut given, mut names) = (Vec::with_capacity(args.len()), Vec::new());
         for arg in args {
+            if let ast::FunctionArg::Unnamed(ast::FunctionArgExpr::QualifiedWildcard(row)) = arg {
+                self.note(|notes| notes.rows_in_from.push(name_span(row)));
+            }
             given.push(match (arguments::positional(arg), arguments::named(arg)) {
                 (_, Some((name, expr))) => {
                     names.push(name);
@@ -132,9 +135,11 @@ impl Binder<'_> {
             span: alias.span,
         });
         let mut scope = self.aliased(None, name, columns, untyped.as_ref())?;
-        let is_named = column.is_some() && alias.is_some();
-        if let Some(value) = scope.columns.first().filter(|_| is_named || !matches!(ty.base(), Type::Row(_))) {
-            scope.values.push(FunctionValue { alias: table.to_owned(), col: value.col.clone(), is_named });
+        let (is_named, is_row) = (column.is_some() && alias.is_some(), matches!(ty.base(), Type::Row(_)));
+        if let Some(value) = scope.columns.first().filter(|_| is_named || !is_row) {
+            let is_field = is_row && self.is_new_text();
+            let (alias, col) = (table.to_owned(), value.col.clone());
+            scope.values.push(FunctionValue { alias, col, is_named: is_named && !is_field, is_field });
         }
         Ok((Rel::Function { function, args, ordinality, columns: cols }, scope))
     }

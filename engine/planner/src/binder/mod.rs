@@ -238,8 +238,8 @@ struct Binder<'a> {
     /// The bodies and defaults of routines that are being bound in place of their calls.
     expanded_routines: usize,
     security: security::Security,
-    /// A stored text is bound without its places, in order to be shown.
-    shows_stored: bool,
+    /// The text is bound without places, but means what a stored text would (`stored.rs`).
+    reads_as_stored: bool,
     /// For each level of a query that is being shown: the aliases of its relations, and the names that they are shown by.
     shown_aliases: Vec<Vec<(String, String)>>,
 }
@@ -278,7 +278,7 @@ impl<'a> Binder<'a> {
             variables: None,
             expanded_routines: 0,
             security: security::Security::default(),
-            shows_stored: false,
+            reads_as_stored: false,
             shown_aliases: Vec::new(),
         }
     }

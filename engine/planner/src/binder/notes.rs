@@ -50,10 +50,9 @@ pub(super) struct Notes {
     pub(super) rows: Vec<Span>,
     /// The aliases that stand for the values of functions in FROM.
     pub(super) values: Vec<(Span, String)>,
-    /// The strings that make their array a `text[]`.
-    pub(super) text_strings: Vec<Span>,
-    /// The right operands of each `OPERATOR(pg_catalog.op)` that takes a `citext` as `text`.
-    pub(super) text_operators: Vec<Span>,
+    /// The names of the whole rows that are arguments of functions in FROM.
+    pub(super) rows_in_from: Vec<Span>,
+    pub(super) casts: Casts,
     /// The columns of `old` and `new` in the condition of a trigger.
     pub(super) trigger_rows: BTreeSet<ColId>,
     /// Attributes that are meant by their positions.
@@ -68,6 +67,19 @@ pub(super) struct Notes {
     /// The rows that are put together, and the composite types of those that were cast, with their numbers of fields.
     made_rows: Vec<RowNote>,
     cast_rows: Vec<(RowPlace, u32, usize)>,
+}
+
+/// The casts that a new text implies and a stored text does not, which are therefore written out.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Casts {
+    /// The strings that make their array a `text[]`.
+    pub(super) text_strings: Vec<Span>,
+    /// The right operands of each `OPERATOR(pg_catalog.op)` that takes a `citext` as `text`.
+    pub(super) text_operators: Vec<Span>,
+    /// The patterns after ANY or ALL that a `char(n)` is matched against with its padding.
+    pub(super) padded: Vec<Span>,
+    /// The strings that an operator takes as `citext`, with the name of that type.
+    citext_strings: Vec<(Span, String)>,
 }
 
 /// The parentheses of a row: those after the word ROW, or those around its fields.
@@ -106,8 +118,8 @@ struct StringNote {
     read_as: Option<(Type, bool)>,
 }
 
-/// The edits that make `= ANY` of `OPERATOR(pg_catalog.=) ANY`. Nodes of cluster version 4 read only that in an expression.
-fn plain_operators(outline: &Outline<'_>) -> Edits {
+/// The edits that make `= ANY` of `OPERATOR(pg_catalog.=) ANY`. Nodes of cluster version 4 read only that.
+pub(super) fn plain_operators(outline: &Outline<'_>) -> Edits {
     let edit = |at: usize| {
         let close = outline.closing(at + 1);
         let first = if outline.is(at + 3, ".") { at + 4 } else { at + 2 };
@@ -122,15 +134,29 @@ fn plain_operators(outline: &Outline<'_>) -> Edits {
         .collect()
 }
 
-/// The edits that make `(t.*)::text` of `t.*::text`, for the same nodes.
-fn enclosed_stars(outline: &Outline<'_>, rows: &[Span]) -> Edits {
+/// The edits that make `(t.*)` of `t.*`, for the same nodes. With `only_cast`, of `t.*::text` alone.
+pub(super) fn enclosed_stars(outline: &Outline<'_>, rows: &[Span], only_cast: bool) -> Edits {
     let edits = |name: Range<usize>| {
         let dot = outline.at_byte(name.end);
-        let is_cast = outline.is(dot, ".") && outline.is(dot + 1, "*") && outline.is(dot + 2, ":");
-        let end = outline.pieces.get(dot + 1).filter(|_| is_cast)?.bytes.end;
+        let is_meant = outline.is(dot, ".") && outline.is(dot + 1, "*") && (!only_cast || outline.is(dot + 2, ":"));
+        let end = outline.pieces.get(dot + 1).filter(|_| is_meant)?.bytes.end;
         Some([(name.start..name.start, "(".to_owned()), (end..end, ")".to_owned())])
     };
     rows.iter().filter_map(|span| edits(bytes_of(*span)?)).flatten().collect()
+}
+
+/// The end of the operand before `LIKE ANY (patterns)`, or before another operator of patterns with ANY or ALL.
+fn end_of_matched(outline: &Outline<'_>, patterns: Span) -> Option<usize> {
+    let is_among = |at: usize, words: &[&str]| words.iter().any(|word| outline.is_keyword(at, word));
+    let mut before = (0..=outline.at_byte(bytes_of(patterns)?.start)).rev();
+    let last = before.find(|at| is_among(*at, &["any", "some", "all"]) && outline.is(at + 1, "("))?.checked_sub(1)?;
+    let operand = if outline.is(last, ")") {
+        (0..last).rev().find(|at| outline.is_keyword(*at, "operator"))?.checked_sub(1)?
+    } else {
+        let is_symbol = |at: usize| outline.piece(at).chars().all(|it| "!~*".contains(it));
+        (0..last).rev().find(|at| !is_symbol(*at) && !is_among(*at, &["not"]))?
+    };
+    Some(outline.pieces.get(operand)?.bytes.end)
 }
 
 /// The edit that gives the function which is named at `span` its name as an alias.
@@ -213,6 +239,15 @@ impl Binder<'_> {
             }
         };
         Expr::literal(value, Type::Unknown)
+    }
+
+    /// Notes that an operator takes this value, if it is a string of the text, as the type `citext`.
+    pub(super) fn note_citext(&self, value: &Expr, citext: &Type) {
+        self.note(|notes| {
+            let string = number_in(value).and_then(|number| notes.strings.get(number));
+            let name = self.context.catalog.spelled_type(Some(self.context.path), citext);
+            notes.casts.citext_strings.extend(string.map(|string| (string.span, name)));
+        });
     }
 
     /// Notes that an item of a select list becomes this column.
@@ -302,14 +337,15 @@ impl Binder<'_> {
         });
         let rows = notes.rows.iter().filter(|_| notes.trigger_rows.is_empty());
         let rows = rows.filter_map(|span| Some(Place { bytes: bytes_of(*span)?, name: Name::OwnRow }));
-        let edits = plain_operators(&outline).into_iter().chain(enclosed_stars(&outline, &notes.rows));
+        let edits = plain_operators(&outline).into_iter().chain(enclosed_stars(&outline, &notes.rows, true));
         notes.kept(&outline, columns.chain(rows).collect(), edits.collect())
     }
 }
 
 impl Notes {
-    /// The edits that make `ROW(t.a, t.b)` of `ROW(t.*)`, in order and each once.
-    pub(super) fn listed_stars(&self, outline: &Outline<'_>) -> Edits {
+    /// The edits that add names, which get their places when the text is bound again; in order and each once. As `ROW(t.a, t.b)`,
+    /// `ROW(t.*)` keeps its fields when the table gets another column.
+    pub(super) fn spelling(&self, outline: &Outline<'_>) -> Edits {
         let edit = |(name, columns): &(Span, String)| {
             let name = bytes_of(*name)?;
             let dot = outline.at_byte(name.end);
@@ -317,25 +353,26 @@ impl Notes {
             Some((name.start..star.bytes.end, columns.clone()))
         };
         let mut edits: Edits = self.listed.iter().filter_map(edit).collect();
+        let cast = |(span, ty): &(Span, String)| bytes_of(*span).map(|it| (it.end..it.end, format!("::{ty}")));
+        edits.extend(self.casts.citext_strings.iter().filter_map(cast));
         edits.sort_by_key(|(bytes, _)| bytes.start);
         edits.dedup();
         edits
     }
 
-    /// The edits that write the casts to `text` which a stored text does not imply. An operand of the type `citext` is never the
-    /// result of an operator, so the cast needs no parentheses.
+    /// The edits that write the casts to built-in types. An operand of the type `citext` or `char(n)` is never the result of an
+    /// operator, so the cast needs no parentheses.
     fn text_casts(&self, outline: &Outline<'_>) -> Edits {
         let end_of_left = |right: &Span| {
             let mut before = (0..outline.at_byte(bytes_of(*right)?.start)).rev();
             let operator = before.find(|at| outline.is_keyword(*at, "operator") && outline.is(at + 1, "("))?;
             Some(outline.pieces.get(operator.checked_sub(1)?)?.bytes.end)
         };
-        let strings = self.text_strings.iter().filter_map(|span| Some(bytes_of(*span)?.end));
-        let cast = |end: usize| {
-            let touches = outline.text.get(end..).is_some_and(|rest| rest.starts_with(char::is_alphabetic));
-            (end..end, if touches { "::text " } else { "::text" }.to_owned())
-        };
-        strings.chain(self.text_operators.iter().filter_map(end_of_left)).map(cast).collect()
+        let strings = self.casts.text_strings.iter().filter_map(|span| Some(bytes_of(*span)?.end));
+        let texts = strings.chain(self.casts.text_operators.iter().filter_map(end_of_left)).map(|end| (end, "::text"));
+        let padded = self.casts.padded.iter().filter_map(|patterns| end_of_matched(outline, *patterns));
+        let casts = texts.chain(padded.map(|end| (end, "::bpchar::bpchar")));
+        casts.map(|(end, cast)| (end..end, cast.to_owned())).collect()
     }
 
     /// The text with `places` and with those that all kinds of texts have, after `edits` and those that these places need.

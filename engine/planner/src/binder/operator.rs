@@ -87,7 +87,7 @@ impl Binder<'_> {
         self.call(function, operands.to_vec(), span).map(Some)
     }
 
-    /// The name of the function behind such an operator.
+    /// The name of the function behind an operator that [`Binder::base_operator`] binds.
     pub(super) fn operator_function(&self, symbol: &str, types: &[Type]) -> Option<&'static str> {
         let signatures = quorate_function::base::operator_signatures(symbol);
         let signatures: Vec<_> = signatures.filter(|signature| self.has_function(signature.name)).cloned().collect();

@@ -7,6 +7,7 @@ use crate::catalog::acl::Rights;
 use crate::catalog::{SchemaId, system};
 use crate::plan::Expr;
 use quorate_types::error::{Result, SqlState};
+use quorate_types::named::base::citext::CITEXT;
 use quorate_types::{CastKind, Type};
 use sqlparser::ast::{self, BinaryOperator as B, Spanned};
 use sqlparser::tokenizer::Span;
@@ -29,18 +30,26 @@ impl Binder<'_> {
     }
 
     /// The left operand as the operator in the schema that `op` names takes it; 42883 if that schema has none for these types.
-    /// `right` is the type of the other operand or of its elements, and the tree of that operand.
+    /// `right` is the type of the other operand or of its elements, and the tree of that operand unless it is a field of a row.
     pub(super) fn operand_in_schema(
         &mut self,
         op: &B,
         left: Expr,
-        (right, tree): (&Type, &ast::Expr),
+        (right, tree): (&Type, Option<&ast::Expr>),
         span: Span,
     ) -> Result<Expr> {
         let (Some(named), B::PGCustomBinaryOperator(parts)) = (self.operator_schema(op, span)?, op) else {
-            return Ok(left);
+            let is_of_citext = right.is_citext() && array_match(op, false).is_some() && self.is_new_text();
+            return if is_of_citext { self.untyped_as(left, right.base(), span) } else { Ok(left) };
         };
         let symbol = parts.last().map_or("", String::as_str);
+        let citext = CITEXT.ty();
+        let of_citext = self.context.catalog.extension(self.context.path.database, "citext").map(|it| it.schema);
+        let has_only_citext = of_citext == Some(named) && named != system::PG_CATALOG_ID;
+        let left = match has_only_citext && is_of_citext(symbol, &citext, right) {
+            true => self.untyped_as(left, &citext, span)?,
+            false => left,
+        };
         let is_of_citext = is_of_citext(symbol, left.ty(), right);
         let function = self.operator_function(symbol, &[left.ty().clone(), right.clone()]);
         let extension = if is_of_citext { Some("citext") } else { function.and_then(|it| Some(it.split_once('.')?.0)) };
@@ -51,8 +60,27 @@ impl Binder<'_> {
         if !is_of_citext || named != system::PG_CATALOG_ID {
             return Err(self.no_operator(&parts.join("."), left.ty(), right, span));
         }
-        self.note(|notes| notes.text_operators.push(tree.span()));
+        let what = "an operator of pg_catalog between rows with a citext in a definition";
+        self.refuse(tree.is_none() && self.notes.borrow().is_some(), what, "Cast the field to text.", span)?;
+        self.note(|notes| notes.casts.text_operators.extend(tree.map(Spanned::span)));
         self.coerce(left, &Type::Text, CastKind::Implicit, span)
+    }
+
+    /// Gives an operand without a type that of the operator of `citext`.
+    fn untyped_as(&mut self, operand: Expr, citext: &Type, span: Span) -> Result<Expr> {
+        if *operand.ty() != Type::Unknown {
+            return Ok(operand);
+        }
+        self.note_citext(&operand, citext);
+        self.coerce(operand, citext, CastKind::Implicit, span)
+    }
+
+    /// The same as [`Binder::operand_in_schema`] for a field of a row, if an operator was written.
+    pub(super) fn field_in_schema(&mut self, op: Option<&B>, left: Expr, right: &Type, span: Span) -> Result<Expr> {
+        match op {
+            Some(op) => self.operand_in_schema(op, left, (right, None), span),
+            None => Ok(left),
+        }
     }
 }
 

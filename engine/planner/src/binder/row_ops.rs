@@ -11,6 +11,9 @@ use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 use std::borrow::Cow;
 
+/// A comparison of rows, and its operator if one was written, which may name a schema.
+type RowOp<'o> = (CompareOp, Option<&'o ast::BinaryOperator>);
+
 impl Binder<'_> {
     /// `(a, b)` or `ROW(a, b)` as a value.
     pub(super) fn row(&mut self, row: &ast::Expr) -> Result<Expr> {
@@ -48,24 +51,25 @@ impl Binder<'_> {
     /// `(a, b) op (c, d)`: equality by parts; the others by the first part that differs.
     pub(super) fn compare_rows(
         &mut self,
-        op: CompareOp,
+        (op, written): RowOp<'_>,
         left: &ast::Expr,
         right: &ast::Expr,
         span: Span,
     ) -> Result<Expr> {
         if let ast::Expr::Subquery(query) = unnest(right) {
-            return self.compare_row_with_query(op, left, query, span);
+            return self.compare_row_with_query((op, written), left, query, span);
         }
         if !is_row(right) {
             // The row of a table, perhaps.
             let (left, right) = (self.row(left)?, self.expr(right)?);
+            let left = self.field_in_schema(written, left, right.ty(), span)?;
             return self.compare(op, left, right, span);
         }
-        Ok(row_comparison(op, self.pairs(op, left, right, span)?))
+        Ok(row_comparison(op, self.pairs((op, written), left, right, span)?))
     }
 
     /// The parts of two rows side by side, in the types that they are compared in.
-    fn pairs(&mut self, op: CompareOp, left: &ast::Expr, right: &ast::Expr, span: Span) -> Result<Vec<(Expr, Expr)>> {
+    fn pairs(&mut self, op: RowOp<'_>, left: &ast::Expr, right: &ast::Expr, span: Span) -> Result<Vec<(Expr, Expr)>> {
         let (left, right) = (self.row_parts(left)?, self.row_parts(right)?);
         if left.len() != right.len() {
             return self.fail(SqlState::SYNTAX_ERROR, "unequal number of entries in row expressions".into(), span);
@@ -73,20 +77,25 @@ impl Binder<'_> {
         if left.is_empty() {
             return self.fail(SqlState::FEATURE_NOT_SUPPORTED, "cannot compare rows of zero length".into(), span);
         }
-        left.into_iter().zip(right).map(|(left, right)| self.comparable(op.symbol(), left, right, span)).collect()
+        left.into_iter().zip(right).map(|(left, right)| self.pair(op, left, right, span)).collect()
+    }
+
+    fn pair(&mut self, (op, written): RowOp<'_>, left: Expr, right: Expr, span: Span) -> Result<(Expr, Expr)> {
+        let left = self.field_in_schema(written, left, right.ty(), span)?;
+        self.comparable(op.symbol(), left, right, span)
     }
 
     /// `(a, b) op (SELECT c, d ...)`: the subquery has one row at most; of none, the result is NULL.
     fn compare_row_with_query(
         &mut self,
-        op: CompareOp,
+        (op, written): RowOp<'_>,
         left: &ast::Expr,
         query: &ast::Query,
         span: Span,
     ) -> Result<Expr> {
         let (query, _) = self.subquery(query)?;
         let left = self.row_parts(left)?;
-        let (left, query) = self.beside_query(left, op, query, span)?;
+        let (left, query) = self.beside_query(left, (op, written), query, span)?;
         let fields = query.columns.iter().map(|col| col.expr()).collect();
         let query = self.extend_query(query, vec![Expr::Row { fields, ty: Type::Record }]);
         let right = Subquery { kind: SubqueryKind::Scalar, query, ty: Type::Record };
@@ -103,8 +112,8 @@ impl Binder<'_> {
     ) -> Result<Expr> {
         let span = row.span();
         let mut within = |low, high| {
-            let above = self.compare_rows(CompareOp::Ge, row, low, span)?;
-            Ok::<_, Error>(Expr::And(vec![above, self.compare_rows(CompareOp::Le, row, high, span)?]))
+            let above = self.compare_rows((CompareOp::Ge, None), row, low, span)?;
+            Ok::<_, Error>(Expr::And(vec![above, self.compare_rows((CompareOp::Le, None), row, high, span)?]))
         };
         let one_way = within(low, high)?;
         Ok(if symmetric { Expr::Or(vec![one_way, within(high, low)?]) } else { one_way })
@@ -118,7 +127,7 @@ impl Binder<'_> {
         negated: bool,
         span: Span,
     ) -> Result<Expr> {
-        let pairs = self.pairs(CompareOp::Eq, left, right, span)?;
+        let pairs = self.pairs((CompareOp::Eq, None), left, right, span)?;
         let distinct = |(left, right)| Expr::Distinct { left: Box::new(left), right: Box::new(right), negated };
         let mut parts: Vec<Expr> = pairs.into_iter().map(distinct).collect();
         Ok(match parts.len() {
@@ -165,11 +174,11 @@ impl Binder<'_> {
         let is_untyped = candidates.iter().all(|candidate| *candidate.ty() == Type::Unknown);
         if is_untyped && compares_unlike_text(bound.ty()) && self.is_new_text() {
             // An array of strings is a `text[]`, whatever it is compared with.
-            self.note(|notes| notes.text_strings.extend(list.first().map(Spanned::span)));
+            self.note(|notes| notes.casts.text_strings.extend(list.first().map(Spanned::span)));
             candidates = candidates.into_iter().map(|candidate| self.decided(candidate)).collect::<Result<_>>()?;
         }
         let element = candidates.iter().map(Expr::ty).find(|ty| **ty != Type::Unknown).unwrap_or(&Type::Text);
-        let bound = self.operand_in_schema(op, bound, (element, array), span)?;
+        let bound = self.operand_in_schema(op, bound, (element, Some(array)), span)?;
         self.among(bound, (candidates, list), false, false, span)
     }
 
@@ -241,7 +250,7 @@ impl Binder<'_> {
     fn in_rows(&mut self, row: &ast::Expr, list: &[ast::Expr], negated: bool, span: Span) -> Result<Expr> {
         let mut any = Vec::with_capacity(list.len());
         for candidate in list {
-            any.push(self.compare_rows(CompareOp::Eq, row, candidate, span)?);
+            any.push(self.compare_rows((CompareOp::Eq, None), row, candidate, span)?);
         }
         let found = if any.len() == 1 { any.remove(0) } else { Expr::Or(any) };
         Ok(if negated { Expr::Not(Box::new(found)) } else { found })
@@ -261,7 +270,6 @@ impl Binder<'_> {
                 let hint = "ANY and ALL take comparisons, LIKE and regular expressions.";
                 return Err(self.at(Error::unsupported("this operator is not supported before ANY or ALL", hint), span));
             };
-            let left = self.expr(left)?;
             return self.match_array(left, (written, matching), right, span);
         };
         if let ast::Expr::Subquery(query) = unnest(right) {
@@ -275,7 +283,8 @@ impl Binder<'_> {
         }
         let left = self.expr(left)?;
         let array = self.expr(unnest(right))?;
-        let left = self.operand_in_schema(written, left, (array.ty().element().unwrap_or(array.ty()), right), span)?;
+        let left =
+            self.operand_in_schema(written, left, (array.ty().element().unwrap_or(array.ty()), Some(right)), span)?;
         let element = match array.ty() {
             Type::Unknown => left.ty().without_modifiers(),
             ty => match ty.element() {
@@ -306,7 +315,6 @@ impl Binder<'_> {
     ) -> Result<Expr> {
         self.refuse(escape.is_some(), "ESCAPE beside ANY", "Write \\ before the character.", array.span())?;
         let span = input.span();
-        let input = self.expr(input)?;
         let matching = ArrayMatch { regex: false, fold, negated, all: false };
         self.match_array(input, (&ast::BinaryOperator::PGLikeMatch, matching), array, span)
     }
@@ -314,11 +322,12 @@ impl Binder<'_> {
     /// A text matched against each pattern of an array, or of a subquery.
     pub(super) fn match_array(
         &mut self,
-        input: Expr,
+        left: &ast::Expr,
         (op, matching): (&ast::BinaryOperator, ArrayMatch),
         array: &ast::Expr,
         span: Span,
     ) -> Result<Expr> {
+        let input = self.expr(left)?;
         let patterns = match unnest(array) {
             ast::Expr::Subquery(query) => self.array_subquery(query)?,
             other => self.expr(other)?,
@@ -331,9 +340,16 @@ impl Binder<'_> {
             return self.fail(SqlState::WRONG_OBJECT_TYPE, message, array.span());
         }
         let input =
-            self.operand_in_schema(op, input, (patterns.ty().element().unwrap_or(&Type::Unknown), array), span)?;
+            self.operand_in_schema(op, input, (patterns.ty().element().unwrap_or(&Type::Unknown), Some(array)), span)?;
         let matching = ArrayMatch { fold: matching.fold || input.ty().is_citext(), ..matching };
-        let input = self.coerce(input, &Type::Text, CastKind::Implicit, span)?;
+        let input = match input.ty() {
+            Type::Char(_) if keeps_padding(left) => input.uncollated(),
+            Type::Char(_) if self.is_new_text() => {
+                self.note(|notes| notes.casts.padded.push(unnest(array).span()));
+                input.uncollated()
+            }
+            _ => self.coerce(input, &Type::Text, CastKind::Implicit, span)?,
+        };
         let patterns = self.coerce(patterns, &Type::array_of(Type::Text), CastKind::Implicit, array.span())?;
         Ok(Expr::Call {
             function: &syntax::MATCH_ARRAY,
@@ -357,28 +373,27 @@ impl Binder<'_> {
         // Of two errors, that of the subquery is told.
         let (query, _) = self.subquery(query)?;
         let span = left.span();
-        let left = match (written, query.columns.as_slice()) {
+        let (left, of_fields) = match (written, query.columns.as_slice()) {
             (Some((written, right)), [only]) if !is_row(left) => {
                 let bound = self.expr(left)?;
-                vec![self.operand_in_schema(written, bound, (&only.ty, right), span)?]
+                (vec![self.operand_in_schema(written, bound, (&only.ty, Some(right)), span)?], None)
             }
-            (Some((written, _)), _) => self.operator_schema(written, span).and_then(|_| self.row_parts(left))?,
-            (None, _) => self.row_parts(left)?,
+            _ => (self.row_parts(left)?, written.map(|(written, _)| written)),
         };
-        let (left, query) = self.beside_query(left, op, query, span)?;
+        let (left, query) = self.beside_query(left, (op, of_fields), query, span)?;
         let kind = SubqueryKind::Quantified { left, op, all };
         Ok(Expr::Subquery(Box::new(Subquery { kind, query, ty: Type::Bool })))
     }
 
     /// Values and the subquery whose columns they are compared with, in the types that this is done in.
-    fn beside_query(&mut self, left: Vec<Expr>, op: CompareOp, query: Query, span: Span) -> Result<(Vec<Expr>, Query)> {
+    fn beside_query(&mut self, left: Vec<Expr>, op: RowOp<'_>, query: Query, span: Span) -> Result<(Vec<Expr>, Query)> {
         if query.columns.len() != left.len() {
             let what = if query.columns.len() > left.len() { "many" } else { "few" };
             return self.fail(SqlState::SYNTAX_ERROR, format!("subquery has too {what} columns"), span);
         }
         let mut casts = Vec::with_capacity(left.len());
         for (left, col) in left.into_iter().zip(query.columns.clone()) {
-            casts.push(self.comparable(op.symbol(), left, col.expr(), span)?);
+            casts.push(self.pair(op, left, col.expr(), span)?);
         }
         let (left, right): (Vec<Expr>, Vec<Expr>) = casts.into_iter().unzip();
         Ok((left, self.extend_query(query, right)))
@@ -399,6 +414,16 @@ fn has_one_comparison(left: &Type, candidates: &[Expr]) -> bool {
 /// Whether strings of this type are equal that differ as `text`.
 pub(super) fn compares_unlike_text(ty: &Type) -> bool {
     ty.is_citext() || matches!(ty.base(), Type::Char(_))
+}
+
+/// Whether an operand ends in `::bpchar::bpchar`, by which a stored text says that patterns see its padding. One cast would not
+/// do: texts of earlier releases have that, and mean the value without the padding.
+pub(super) fn keeps_padding(operand: &ast::Expr) -> bool {
+    fn uncast(expr: &ast::Expr) -> Option<&ast::Expr> {
+        let ast::Expr::Cast { kind: _, expr: input, data_type, format: _ } = expr else { return None };
+        (data_type.to_string() == "bpchar").then_some(&**input)
+    }
+    uncast(operand).and_then(uncast).is_some()
 }
 
 /// The matching that an operator of patterns means.

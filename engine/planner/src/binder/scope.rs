@@ -52,6 +52,8 @@ pub(super) struct FunctionValue {
     pub(super) col: Col,
     /// The function has a name of its own for the column. Its alias is then found like a second name of that column.
     pub(super) is_named: bool,
+    /// The value is a row, and `col` only its first field. A stored text means that field by the alias.
+    pub(super) is_field: bool,
 }
 
 /// A table that an outer join may leave out. Tables of two schemas may share an alias.

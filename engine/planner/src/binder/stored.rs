@@ -3,13 +3,17 @@
 //! A text is bound in isolation ([`Binder::apart`]): it sees no name of the statement that uses it.
 //!
 //! A few forms mean in a stored text what they meant in earlier releases, since indexes, checks and older nodes rely on that. A new
-//! text is therefore kept in a form that all releases read alike ([`Binder::is_new_text`]).
+//! text ([`Binder::is_new_text`]) is therefore kept in another form. Earlier releases read these forms alike, except for the last one.
+//! A body in a string is always a new text, since nothing tells its age.
 //!
 //! ```text
 //!  written                          kept                                   what the written form means in a stored text
 //!  e = ANY (ARRAY['a'])             e = ANY (ARRAY['a'::text])             the strings have the type of e
 //!  e OPERATOR(pg_catalog.=) 'a'     e::text OPERATOR(pg_catalog.=) 'a'     the schema is ignored
 //!  f(g) FROM unnest(a) g(n)         f(g.n) FROM unnest(a) g(n)             g is a row
+//!  f(g) FROM one_row_output() g     f(COALESCE(g.*)) FROM ...              g is the first field
+//!  'a' LIKE e                       'a'::citext LIKE e                     case matters
+//!  c LIKE ANY (a)                   c::bpchar::bpchar LIKE ANY (a)         a char(n) loses its padding
 //! ```
 //!
 //! Invariant: while a stored text is bound, no name is looked for on the search path.
@@ -58,9 +62,9 @@ impl<'a> Binder<'a> {
         matches!(self.names, Names::Stored(_))
     }
 
-    /// Whether the text is not from the catalog, so that the forms in the table above have PostgreSQL's meanings.
+    /// Whether the forms in the table above have PostgreSQL's meanings, and not those of a stored text.
     pub(super) fn is_new_text(&self) -> bool {
-        !self.is_stored() && !self.shows_stored
+        !self.is_stored() && !self.reads_as_stored
     }
 
     /// The place of a stored text that begins where `span` does.
@@ -131,10 +135,9 @@ impl<'a> Binder<'a> {
         let tree = crate::parser::parse_expr(text).map_err(Error::without_span)?;
         let is_new = matches!(names, Names::Path);
         let notes = self.noted(names, &mut |binder| bind(binder, &tree).map(drop))?;
-        let stars = notes.listed_stars(&crate::parser::Outline::of(text));
-        if is_new && !stars.is_empty() {
-            // Spelled out, a row keeps its fields when the table gets another column.
-            let spelled = Stored::bare(text).edited(stars);
+        let edits = notes.spelling(&crate::parser::Outline::of(text));
+        if is_new && !edits.is_empty() {
+            let spelled = Stored::bare(text).edited(edits);
             return self.resolved_expr(spelled.written(), Names::Path, bind);
         }
         Ok(self.kept_expression(text, &notes))

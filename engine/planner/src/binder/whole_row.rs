@@ -52,7 +52,18 @@ impl Binder<'_> {
     /// The name of a relation where a column is expected: its row, or the value of a function.
     pub(super) fn named_relation(&mut self, name: &ast::Ident) -> Option<Expr> {
         let alias = ident(name);
-        let Some(column) = self.function_value(&alias) else { return self.whole_row(None, &alias, name.span) };
+        let Some(column) = self.function_value(&alias) else {
+            self.note(|notes| {
+                let first = self.scope_table(None, &alias).and_then(|table| table.columns.first());
+                let mut values = self.levels.iter().flat_map(|level| &level.scope.values);
+                if first.is_some_and(|first| values.any(|value| value.is_field && value.col.id == first.col.id)) {
+                    // Alone in a select list, the star would stand for the fields.
+                    notes.spelled.push((name.span, format!("COALESCE({}.*)", crate::catalog::quote_ident(&alias))));
+                    notes.values.push((name.span, alias.clone()));
+                }
+            });
+            return self.whole_row(None, &alias, name.span);
+        };
         self.reads(column.col.id);
         self.see(column.col.id, &column.name, name.span);
         self.note(|notes| notes.values.push((name.span, alias)));
@@ -64,7 +75,8 @@ impl Binder<'_> {
         let mut scopes = self.levels.iter().rev().map(|level| &level.scope).filter(|_| self.is_new_text());
         let (scope, table) = scopes.find_map(|it| Some((it, it.tables.iter().find(|table| table.alias == alias)?)))?;
         let [column] = table.columns.as_slice() else { return None };
-        scope.values.iter().any(|value| value.alias == alias && value.col.id == column.col.id).then(|| column.clone())
+        let mut values = scope.values.iter().filter(|value| !value.is_field);
+        values.any(|value| value.alias == alias && value.col.id == column.col.id).then(|| column.clone())
     }
 
     /// The row of the nearest table of this alias.

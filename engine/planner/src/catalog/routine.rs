@@ -306,7 +306,7 @@ impl CatalogView {
     /// The name of the type of a parameter or result.
     pub fn declared_name(&self, path: &SearchPath, oid: u32) -> String {
         if let Some(ty) = Type::from_oid(oid, -1) {
-            return ty.sql_name();
+            return if super::extension::is_citext(&ty) { self.spelled_type(Some(path), &ty) } else { ty.sql_name() };
         }
         match own_types().find(|(_, own)| *own == oid) {
             Some((name, _)) => name.to_owned(),

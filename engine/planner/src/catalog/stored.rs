@@ -275,6 +275,11 @@ impl Stored {
         let end = self.sql.len();
         for (bytes, text) in edits.into_iter().chain([(end..end, String::new())]) {
             let Some(before) = self.sql.get(copied..bytes.start) else { continue };
+            // An edit may end in a word where a parenthesis or a quote kept the next word apart.
+            let is_of_word = |it: char| it.is_alphanumeric() || it == '_';
+            if sql.ends_with(is_of_word) && before.starts_with(is_of_word) {
+                sql.push(' ');
+            }
             let moved = |at: usize| sql.len() + at.saturating_sub(copied);
             while let Some(place) = waiting.next_if(|place| place.bytes.start < bytes.start) {
                 place.bytes = moved(place.bytes.start)..moved(place.bytes.end);

@@ -153,7 +153,7 @@ impl Dialect for Postgres {
 
     fn get_next_precedence(&self, parser: &Parser) -> Option<Parsed<u8>> {
         quorate_types::meter::step(8);
-        // Stored expressions have the bare operator there, which must bind alike.
+        // `OPERATOR(schema.=) ANY` is stored as `= ANY`, so both must have the same precedence.
         let named = quantified_symbol(parser);
         let next = token(parser, named.unwrap_or(0));
         let precedence = match keyword(next) {

@@ -198,3 +198,11 @@ conname | conkey
 always | NULL
 positive | {1}
 SELECT 2
+
+-- A whole row is shown by the name of its table, so that the definition can be read again.
+CREATE TABLE "Idle" (a int, CHECK ("Idle" IS NOT NULL)); SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = '"Idle"'::regclass AND contype = 'c'
+----
+CREATE TABLE
+pg_get_constraintdef
+CHECK (("Idle" IS NOT NULL))
+SELECT 1

@@ -442,3 +442,112 @@ SELECT address OPERATOR(public.=) 'ann'::text FROM mailbox
 ERROR 42883: operator does not exist: citext public.= text
 POSITION: 8
 HINT: No operator matches the given name and argument types. You might need to add explicit type casts.
+
+-- The operator of citext takes strings without a type, and the schema of an operator counts for each field of a row.
+CREATE VIEW untyped_cases AS SELECT 'a' OPERATOR(public.=) 'A' AS named, 'a' OPERATOR(public.~~) 'A'::citext AS named_like,
+'a' OPERATOR(public.=) ANY ('{A}') AS named_any, 'a' LIKE 'A'::citext AS alike, 'a' ~ ANY (ARRAY['A'::citext]) AS matches,
+'a' LIKE ANY (SELECT 'A'::citext) AS in_query, 'a' LIKE 'A'::citext ESCAPE '!' AS escaped, 'a' OPERATOR(pg_catalog.~~) 'A'::citext AS built_in;
+TABLE untyped_cases; SELECT 'a' OPERATOR(public.=) 'A' AS named, 'a' LIKE 'A'::citext AS alike;
+CREATE TABLE pattern (p citext CHECK ('a' LIKE p)); INSERT INTO pattern VALUES ('A');
+PREPARE both_untyped AS SELECT $1 OPERATOR(public.=) $2 AS same; EXECUTE both_untyped('a', 'A')
+----
+CREATE VIEW
+named | named_like | named_any | alike | matches | in_query | escaped | built_in
+t | t | t | t | t | t | f | f
+SELECT 1
+named | alike
+t | t
+SELECT 1
+CREATE TABLE
+INSERT 0 1
+PREPARE
+same
+t
+SELECT 1
+
+SELECT (p, 1) OPERATOR(pg_catalog.=) ('a', 1) AS built_in, (p, 1) OPERATOR(pg_catalog.=) ANY (SELECT 'a'::citext, 1) AS any_row,
+(p, 1) OPERATOR(pg_catalog.=) (SELECT 'a'::citext, 1) AS one_row, (p, p) OPERATOR(public.=) ('a', 'A') AS own FROM pattern
+----
+built_in | any_row | one_row | own
+f | f | f | t
+SELECT 1
+
+SELECT (1, 1) OPERATOR(public.=) (1, 1)
+----
+ERROR 42883: operator does not exist: integer public.= integer
+POSITION: 9
+HINT: No operator matches the given name and argument types. You might need to add explicit type casts.
+
+CREATE VIEW row_cases AS SELECT (p, 1) OPERATOR(pg_catalog.=) ('a', 1) FROM pattern
+----
+ERROR 0A000: an operator of pg_catalog between rows with a citext in a definition is not supported
+HINT: Cast the field to text.
+
+-- Patterns see the padding of a char(n), also before ANY and ALL, in stored texts, and after these are shown and read again.
+CREATE TABLE padded (c char(3) CHECK (c NOT LIKE ALL (ARRAY['ab']))); INSERT INTO padded VALUES ('ab');
+CREATE VIEW padded_cases AS SELECT c LIKE 'ab' AS one, c LIKE ANY (ARRAY['ab']) AS listed, c~ANY('{b$}') AS matches,
+(c)NOT ILIKE ANY (SELECT 'ab'::text) AS in_query, c OPERATOR(pg_catalog.~~) ANY ('{ab_}') AS named, c::text LIKE ANY ('{ab}') AS cut FROM padded;
+SELECT c LIKE ANY (ARRAY['ab']) AS listed, c ~ ANY ('{b$}') AS matches FROM padded; TABLE padded_cases; SELECT pg_get_viewdef('padded_cases');
+DO $$BEGIN EXECUTE 'CREATE OR REPLACE VIEW padded_cases AS' || pg_get_viewdef('padded_cases'); END$$; TABLE padded_cases
+----
+CREATE TABLE
+INSERT 0 1
+CREATE VIEW
+listed | matches
+f | f
+SELECT 1
+one | listed | matches | in_query | named | cut
+f | f | f | t | t | t
+SELECT 1
+pg_get_viewdef
+ SELECT (padded.c ~~ 'ab'::text) AS one,
+    (padded.c ~~ ANY (ARRAY['ab'::text])) AS listed,
+    (padded.c ~ ANY ('{b$}'::text[])) AS matches,
+    (padded.c !~~* ANY ( SELECT 'ab'::text AS text)) AS in_query,
+    (padded.c ~~ ANY ('{ab_}'::text[])) AS named,
+    ((padded.c)::text ~~ ANY ('{ab}'::text[])) AS cut
+   FROM padded;
+SELECT 1
+DO
+one | listed | matches | in_query | named | cut
+f | f | f | t | t | t
+SELECT 1
+
+-- A body without kept statements means what a stored text means.
+SET check_function_bodies = off; CREATE FUNCTION unkept(e citext) RETURNS bool RETURN e = ANY (ARRAY['ab']) AND EXISTS (TABLE later);
+RESET check_function_bodies; CREATE TABLE later AS SELECT 1 AS a; SELECT unkept('AB'); ALTER TABLE later RENAME a TO b; SELECT unkept('AB')
+----
+SET
+CREATE FUNCTION
+RESET
+SELECT 1
+unkept
+t
+SELECT 1
+ALTER TABLE
+unkept
+t
+SELECT 1
+
+-- ON CONFLICT finds an index whose strings have the type of the column, as those of earlier releases do.
+CREATE TABLE switch (k int, c char(2)); CREATE UNIQUE INDEX ON switch (k) WHERE c IN ('on', 'up'); INSERT INTO switch VALUES (1, 'on');
+INSERT INTO switch VALUES (1, 'up') ON CONFLICT (k) WHERE c = ANY (ARRAY['on', 'up']) DO NOTHING;
+CREATE PROCEDURE turn() BEGIN ATOMIC INSERT INTO switch VALUES (1, 'up') ON CONFLICT (k) WHERE c = ANY (ARRAY['on', 'up']) DO NOTHING; END; CALL turn()
+----
+CREATE TABLE
+CREATE INDEX
+INSERT 0 1
+INSERT 0 0
+CREATE PROCEDURE
+CALL
+
+-- The types of a routine are named with the schema of their extension.
+CREATE FUNCTION mails(e citext) RETURNS citext[] RETURN ARRAY[e]; SET search_path = '';
+SELECT pg_get_function_arguments('public.mails'::regproc), pg_get_function_result('public.mails'::regproc); RESET search_path
+----
+CREATE FUNCTION
+SET
+pg_get_function_arguments | pg_get_function_result
+e public.citext | public.citext[]
+SELECT 1
+RESET

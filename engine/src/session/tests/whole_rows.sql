@@ -266,3 +266,35 @@ pg_get_viewdef
     LATERAL to_jsonb(x.*) j(j),
     LATERAL abs(1) one(one);
 SELECT 1
+
+-- The label that a value gets does not touch the next word.
+CREATE VIEW tight AS SELECT(g)FROM generate_series(1, 1) g(n); CREATE VIEW tight_cast AS SELECT g::varchar(3)FROM generate_series(1, 1) g(n);
+TABLE tight; TABLE tight_cast
+----
+CREATE VIEW
+CREATE VIEW
+g
+1
+SELECT 1
+g
+1
+SELECT 1
+
+-- The alias of a function whose only output is a row stands for that row.
+CREATE TYPE two_sides AS (x int, y int); CREATE FUNCTION sides() RETURNS TABLE (x two_sides) LANGUAGE sql AS 'SELECT 1, 2';
+SELECT to_json(g), (g).y FROM sides() g; CREATE VIEW of_sides AS SELECT to_json(g), (g).y, g::text FROM sides() g; TABLE of_sides;
+DO $$BEGIN EXECUTE 'CREATE OR REPLACE VIEW of_sides AS' || pg_get_viewdef('of_sides'); END$$; TABLE of_sides
+----
+CREATE TYPE
+CREATE FUNCTION
+to_json | y
+{"x":1,"y":2} | 2
+SELECT 1
+CREATE VIEW
+to_json | y | g
+{"x":1,"y":2} | 2 | (1,2)
+SELECT 1
+DO
+to_json | y | g
+{"x":1,"y":2} | 2 | (1,2)
+SELECT 1

@@ -19,13 +19,18 @@ use std::sync::Arc;
 /// The statements of a standard body with the meanings that their names have in `context`. None are kept of a body that
 /// PostgreSQL refuses: one with polymorphic parameters, or with other statements than queries, changes of rows and calls.
 pub fn resolve_body(routine: &Routine, context: BindContext<'_>) -> Result<Vec<Stored>> {
+    resolve(routine, context, false)
+}
+
+/// `is_in_use`: the body has been called without kept statements, and must go on giving the same results.
+fn resolve(routine: &Routine, context: BindContext<'_>, is_in_use: bool) -> Result<Vec<Stored>> {
     if !routine.is_standard || routine.is_polymorphic() {
         return Ok(Vec::new());
     }
-    quorate_types::meter::run(|| resolve_statements(routine, context))
+    quorate_types::meter::run(|| resolve_statements(routine, context, is_in_use))
 }
 
-fn resolve_statements(routine: &Routine, context: BindContext<'_>) -> Result<Vec<Stored>> {
+fn resolve_statements(routine: &Routine, context: BindContext<'_>, is_in_use: bool) -> Result<Vec<Stored>> {
     let routine = Arc::new(Routine { statements: Vec::new(), ..routine.clone() });
     let call = typed(context.catalog, &routine, &[Type::Unknown, Type::Unknown])?;
     let (code, mut kept) = (call.code()?, Vec::new());
@@ -41,7 +46,7 @@ fn resolve_statements(routine: &Routine, context: BindContext<'_>) -> Result<Vec
         let variables = Variables::new(&code, sql.scope, &[]);
         let context = BindContext { sql: &sql.text, parameters: &types, literals: false, ..context };
         kept.push(view::with_room(context, statement.room.max(context.catalog.room()), |mut binder| {
-            binder.views.only_defines = true;
+            (binder.views.only_defines, binder.reads_as_stored) = (true, is_in_use);
             let kept = binder.keep_statement(&sql.text, Names::Path, &|binder, text| {
                 (binder.variables, binder.changes) = (Some(&variables), Default::default());
                 binder.statement(&parse(text)?).map(drop)
@@ -59,7 +64,7 @@ pub(in crate::binder) fn statements_at_home(catalog: &CatalogView, routine: &Rou
     let path = routine.home_path(catalog)?;
     let owner = Actor::new(catalog, path.database, catalog.owner(ObjectClass::Function, routine.id)?);
     let context = BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: Some(&owner) };
-    resolve_body(routine, context).ok()
+    resolve(routine, context, true).ok()
 }
 
 /// A standard body with today's names, as a session with this search path would write it.

@@ -175,6 +175,8 @@ impl<'a> Binder<'a> {
     /// Prepares for a statement of a body: with its variables, and with its places if it is stored.
     pub(super) fn enter_body(&mut self, variables: &'a Variables<'a>) {
         self.variables = Some(variables);
+        // An index may hold the results that an earlier release got from the body.
+        self.reads_as_stored = variables.body.is_some_and(|(routine, _)| routine.is_unresolved());
         self.names = variables.body.and_then(|(routine, id)| routine.statements.get(id)).map_or(Names::Path, Names::of);
     }
 

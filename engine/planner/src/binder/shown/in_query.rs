@@ -76,8 +76,8 @@ impl Binder<'_> {
 
     /// `(left IN (query))` and its relatives.
     fn shown_against(&mut self, left: &ast::Expr, symbol: String, word: &str, query: &ast::Query) -> Result<Tree> {
-        let (left, ty) = self.shown(left)?;
-        // Only these types need a look at the query.
+        let (left, ty) = self.shown_left(left, &symbol)?;
+        // Binding the query again is costly, and only with these types can its column make the operator that of `citext`.
         let columns = if ty.is_citext() || ty == Type::Unknown { self.subquery(query)?.0.columns } else { Vec::new() };
         let right = columns.first().map(|col| &col.ty).filter(|right| is_of_citext(&symbol, &ty, right));
         let left = match (right, &ty) {
@@ -214,7 +214,7 @@ impl Binder<'_> {
 
     /// The alias, if an expression of a query stands for the row of a relation.
     fn shown_row_name(&mut self, expr: &ast::Expr) -> Result<Option<String>> {
-        Ok(match expr {
+        Ok(match strip(expr) {
             _ if self.shown_aliases.is_empty() => None,
             ast::Expr::Identifier(name) if self.scope_table(None, &ident(name)).is_some() => {
                 let is_column = matches!(self.expr(expr)?, Expr::Column { .. } | Expr::Outer { .. });

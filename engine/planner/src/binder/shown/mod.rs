@@ -86,7 +86,7 @@ impl ShownExpression<'_> {
 
     fn binder<'c>(&'c self, catalog: &'c CatalogView, path: &'c SearchPath) -> Binder<'c> {
         let context = BindContext { catalog, path, sql: self.text, parameters: &[], literals: false, actor: None };
-        Binder { shows_stored: true, ..Binder::new(context) }
+        Binder { reads_as_stored: true, ..Binder::new(context) }
     }
 
     fn tree(&self, binder: &mut Binder<'_>) -> Result<tree::Tree> {

@@ -3,7 +3,7 @@
 use super::super::Binder;
 use super::super::expr::quantified_pattern;
 use super::super::operator_schema::{is_of_citext, is_pattern};
-use super::super::row_ops::compares_unlike_text;
+use super::super::row_ops::{compares_unlike_text, keeps_padding};
 use super::tree::{Tree, Typed, like_symbol, operand_types, strip, symbol_of};
 use crate::plan::Expr;
 use crate::plan::logical::columns_of;
@@ -98,7 +98,7 @@ impl Binder<'_> {
         &mut self,
         Quantified { left, symbol, word, right }: Quantified<'_>,
     ) -> Result<Typed> {
-        let left = self.shown(left)?;
+        let left = self.shown_left(left, &symbol)?;
         let array = match strip(right) {
             // In a stored text, these strings have the type of the left side.
             ast::Expr::Array(array)
@@ -114,12 +114,22 @@ impl Binder<'_> {
         Ok((self.quantified_tree(left, symbol, word, array), Type::Bool))
     }
 
+    /// The operand before ANY or ALL. In a stored text, patterns see a `char(n)` as `text` unless it is marked.
+    pub(super) fn shown_left(&mut self, left: &ast::Expr, symbol: &str) -> Result<Typed> {
+        let shown = self.shown(left)?;
+        let is_cut = is_pattern(symbol) && matches!(shown.1.base(), Type::Char(_)) && !keeps_padding(left);
+        Ok(if is_cut { (self.as_type(shown, &Type::Text), Type::Text) } else { shown })
+    }
+
     fn quantified_tree(&self, left: Typed, symbol: String, word: &'static str, array: Typed) -> Tree {
         let element = array.1.element().cloned().unwrap_or(Type::Unknown);
         let (left_type, element) = if !is_pattern(&symbol) {
             operand_types(&symbol, &left.1, &element, &Expr::null(Type::Bool))
         } else if !is_of_citext(&symbol, &left.1, &element) {
-            (if left.1.same_base(&Type::Name) { Type::Name } else { Type::Text }, Type::Text)
+            (
+                if matches!(left.1.base(), Type::Name | Type::Char(_)) { left.1.base().clone() } else { Type::Text },
+                Type::Text,
+            )
         } else if element.is_citext() || element == Type::Unknown {
             (left.1.clone(), left.1.clone())
         } else {

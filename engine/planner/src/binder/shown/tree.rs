@@ -179,6 +179,7 @@ impl Binder<'_> {
                 Ok((Tree::Word("VALUE".to_owned()), ty))
             }
             Expr::Column { .. } => Ok((Tree::Word(quote_ident(&ident(name))), ty)),
+            Expr::Row { .. } => Ok((Tree::Word(quote_ident(&ident(name))), ty)),
             _ => Ok((Tree::Word(name.value.to_uppercase()), ty)),
         }
     }
@@ -429,6 +430,14 @@ pub(super) fn negated((tree, ty): Typed, not: bool) -> Typed {
 /// The types of the operands of the operator that PostgreSQL takes: one for these very types if there is any, else that
 /// of the types in which the two were bound.
 pub(super) fn operand_types(symbol: &str, left: &Type, right: &Type, bound: &Expr) -> (Type, Type) {
+    if matches!(bound, Expr::Like { .. } | Expr::Regex { .. }) {
+        match left {
+            // A cast to `text` would take the padding off.
+            Type::Char(_) => return (left.clone(), Type::Text),
+            Type::Unknown => return (Type::Text, Type::Text),
+            _ => {}
+        }
+    }
     let or = |own: &Type, other: &Type| if *own == Type::Unknown { other.clone() } else { own.clone() };
     let (own_left, own_right) = (or(left, right), or(right, left));
     if own_left == Type::Unknown {

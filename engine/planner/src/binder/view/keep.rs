@@ -7,7 +7,7 @@
 //! With `*` spelled out and columns named with their relation, the text stays right when a table gets another column.
 
 use super::super::Binder;
-use super::super::notes::{Notes, implicit_alias};
+use super::super::notes::{Notes, enclosed_stars, implicit_alias, plain_operators};
 use super::super::refuse::Alias;
 use super::super::scope::{Scope, ScopeColumn, name_span};
 use super::super::stored::Names;
@@ -52,7 +52,7 @@ impl<'a> Binder<'a> {
             let notes = self.noted(Names::Path, &mut |binder| bind(binder, sql))?;
             let outline = Outline::of(sql);
             let mut edits = column_lists(&outline, &notes);
-            edits.extend(notes.listed_stars(&outline));
+            edits.extend(notes.spelling(&outline));
             edits.extend(value_labels(&outline, &notes));
             edits.extend(in_order(sql, notes.spelled));
             edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
@@ -61,7 +61,9 @@ impl<'a> Binder<'a> {
         }
         let notes = self.noted(names, &mut |binder| bind(binder, &text))?;
         let outline = Outline::of(&text);
-        let (mut places, edits) = targets(&outline, &notes);
+        let (mut places, mut edits) = targets(&outline, &notes);
+        edits.extend(plain_operators(&outline));
+        edits.extend(enclosed_stars(&outline, &notes.rows_in_from, false));
         places.extend(self.attribute_places(&outline, &notes));
         places.extend(source_places(&outline, &notes));
         Ok(notes.kept(&outline, places, edits))

@@ -37,7 +37,7 @@ pub fn view_text(
     let context = BindContext { catalog, path, sql: &sql, parameters: &[], literals: false, actor: None };
     let laid_out = quorate_types::meter::run(|| {
         with_room(context, room_of(&sql), |mut binder| {
-            (binder.types, binder.views.only_defines, binder.shows_stored) = (types.clone(), true, true);
+            (binder.types, binder.views.only_defines, binder.reads_as_stored) = (types.clone(), true, true);
             (binder.laid_out(&sql, pretty), binder.views.most_room)
         })
     });
