@@ -82,10 +82,13 @@ impl Inner {
         let mut members: Vec<_> = others.chain([(self.id.0, self.advertised.join(","), true)]).collect();
         members.sort();
         let undamaged = &connected - &self.damaged_nodes();
+        let damaged = BTreeMap::from_iter(self.running.store.damaged_replicas());
         let is_available = |view: &ReplicaView| {
-            let leader = if let Role::Follower(leader) = view.role { leader } else { Some(self.id) };
-            // A damaged replica votes, but only a sound leader can serve.
-            let is_led = leader.is_some_and(|leader| undamaged.contains(&leader));
+            // A damaged voter may be unable to lead, or to bring a sound one up to date.
+            let is_led = match view.role {
+                Role::Follower(leader) => leader.is_some_and(|leader| connected.contains(&leader)),
+                Role::Leader | Role::Candidate => !damaged.contains_key(&view.descriptor.id),
+            };
             has_majority(&view.descriptor, if is_led { &connected } else { &undamaged })
         };
         let ranges = self.running.store.all_views().into_iter().filter(|view| !is_available(view));

@@ -7,7 +7,7 @@ use super::placement::voters_among;
 pub struct Voters {
     /// All that the range has.
     pub all: Vec<u64>,
-    /// Those that do not keep up with the leader, or are damaged.
+    /// Those that do not keep up with the leader, and damaged ones beside those or without a leader.
     pub lagging: Vec<u64>,
     /// Whether one of them leads.
     pub has_leader: bool,
@@ -58,7 +58,6 @@ impl Health {
             health.leaderless += usize::from(!has_leader);
             health.under_replicated += usize::from(voters.len() < health.voters);
             health.tolerated = health.tolerated.min(current.saturating_sub(voters.len() / 2 + 1));
-            // A damaged replica votes, but may be unable to lead, or to bring a sound one up to date.
             let has_stopped = up < voters.len() && current * 2 <= voters.len() && (!has_leader || current == 0);
             health.without_majority += usize::from(up * 2 <= voters.len() || has_stopped);
         }

@@ -16,7 +16,7 @@ use quorate_exec::monitor::{Answers, Monitor, Question};
 use quorate_net::identity::ServerCertificate;
 
 use quorate_storage::keys::MAX_KEY_BYTES;
-use quorate_storage::{Feature, NodeId, ReplicaRole, Span, codec};
+use quorate_storage::{Feature, NodeId, RangeId, ReplicaRole, Span, codec};
 use quorate_txn::api::Reply;
 use quorate_txn::inspect::Inspection;
 
@@ -81,8 +81,15 @@ impl ClusterInfo for Inner {
     async fn lagging_voters(&self, ranges: &[RangeStatus]) -> Vec<(u64, u64)> {
         let leaders: BTreeSet<NodeId> = ranges.iter().filter_map(|range| range.leaseholder).map(NodeId).collect();
         let mut lagging = BTreeSet::from_iter(self.all_lagging(Vec::from_iter(leaders)).await);
+        // A damaged voter may be unable to lead, or to bring a sound one up to date.
+        let connected = self.sound_nodes();
+        let mut in_need =
+            BTreeSet::from_iter(ranges.iter().filter(|it| it.leaseholder.is_none()).map(|it| RangeId(it.id)));
+        in_need.extend(lagging.iter().filter(|(_, node)| connected.contains(node)).map(|(range, _)| *range));
         for (node, damaged) in self.survey_damage().await.unwrap_or_default() {
-            lagging.extend(damaged.into_iter().map(|(range, _)| (range, node)));
+            lagging.extend(
+                damaged.into_iter().filter(|(range, _)| in_need.contains(range)).map(|(range, _)| (range, node)),
+            );
         }
         lagging.into_iter().map(|(range, node)| (range.0, node.0)).collect()
     }

@@ -8,7 +8,7 @@
 //!   5  mark this directory with the next epoch
 //! ```
 //! Every handshake compares epochs, and a node of an earlier one is refused. Otherwise the lost nodes could return as a majority
-//! of the old members and overwrite what was recovered. All counters jump, because the lost nodes may have used values that no
+//! of the old members and overwrite what was recovered. The counters of ids jump, because the lost nodes may have used values that no
 //! survivor knows. The ids of an epoch's new nodes begin at a million times the epoch, which tells a joining node its epoch.
 
 use super::census::has_majority;
@@ -19,6 +19,7 @@ use super::storage::{self, Cluster, Opened, Place, Purpose, storage_error};
 use crate::backup::successor_of;
 use crate::error::{Error, Result, SqlState};
 use bincode::{Decode, Encode};
+use quorate_exec::catalog::store::allocate_ids;
 use quorate_exec::cluster::backups::{self, Newest, Stored};
 use quorate_exec::cluster::key_text;
 use quorate_exec::retry;
@@ -38,6 +39,8 @@ use std::path::Path;
 
 /// How far node ids, range ids and generations jump.
 const ID_GAP: u64 = 1_000_000;
+/// How far the ids of tables and other objects jump.
+const OID_GAP: u32 = 1_000_000;
 /// How far the oracle jumps.
 const ORACLE_GAP: u64 = 1 << 40;
 
@@ -97,7 +100,7 @@ impl Recovery {
     /// started afterwards.
     ///
     /// # Errors
-    /// A directory is in use, cannot be opened or is of another cluster; no replica of the catalog survives.
+    /// A directory is in use, cannot be opened or is of another cluster; no readable replica of the catalog survives.
     pub async fn open(target: &Path, others: &[impl AsRef<Path>]) -> Result<Recovery> {
         let others = others.iter().map(|path| Storage::Directory(path.as_ref().into())).collect();
         Recovery::of(Storage::Directory(target.into()), others).await
@@ -160,6 +163,8 @@ impl Recovery {
         if !plan.doubtful.is_empty() || !plan.lost.is_empty() {
             // Readers of the feed may have commits that the cluster has lost, and no change would take these back.
             retry(client, |txn| Box::pin(async { Ok(holds::give_up_all(txn).await?) })).await?;
+            // An older catalog would give a new table the id, and so the rows, of one that it does not know.
+            allocate_ids(client, OID_GAP).await?;
         }
         let epoch = Epoch { number: plan.epoch, is_usable: true };
         node.inner.running.place.lock().as_ref().map_or(Ok(()), |place| place.set_epoch(epoch))?;
@@ -214,15 +219,19 @@ fn pieces(survivors: &[Survivor]) -> Result<Vec<Piece>, quorate_storage::Error> 
 fn assess(survivors: &[Survivor], sound: &BTreeSet<NodeId>) -> Result<RecoveryPlan> {
     let shown = |key: &[u8]| key_text(&Default::default(), key);
     let mut plan = RecoveryPlan::default();
-    for Piece { span, source } in pieces(survivors).map_err(storage_error)? {
+    for Piece { span, source, patches } in pieces(survivors).map_err(storage_error)? {
+        let unreadable = patches.iter().flatten().filter(|patch| patch.source.is_none());
+        plan.lost.extend(unreadable.map(|patch| (shown(&patch.span.start), shown(&patch.span.end))));
         match source {
-            Some((_, range)) if range.span == span && has_majority(&range, sound) => plan.intact += 1,
+            Some((_, range)) if range.span == span && patches.is_none() && has_majority(&range, sound) => {
+                plan.intact += 1
+            }
             Some((_, range)) if plan.doubtful.contains(&range.id.0) => {}
             Some((_, range)) => plan.doubtful.push(range.id.0),
             None if span.start == [CATALOG_PREFIX] => {
-                let message = "none of these directories has a replica of the catalog";
+                let message = "none of these directories has a replica of the catalog that can be read";
                 return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
-                    .with_hint("Name the directories of all surviving nodes."));
+                    .with_hint("Name the directories of all surviving nodes, or restore a backup."));
             }
             None if span.end.as_slice() > [USER_PREFIX].as_slice() => {
                 plan.lost.push((shown(&span.start), shown(&span.end)))
@@ -237,13 +246,14 @@ fn assess(survivors: &[Survivor], sound: &BTreeSet<NodeId>) -> Result<RecoveryPl
 /// Makes the first survivor the only replica of everything.
 fn rebuild(survivors: &[Survivor]) -> Result<(), quorate_storage::Error> {
     survivors.iter().try_for_each(Survivor::apply_whole_log)?;
+    survivors[0].note_harm()?;
     let (target, pieces) = (&survivors[0], pieces(survivors)?);
     let known = || pieces.iter().filter_map(|piece| piece.source.as_ref()).map(|(_, range)| range);
     let generation = known().map(|range| range.generation).max().unwrap_or(0) + ID_GAP;
     let mut last_id = known().map(|range| range.id.0).max().unwrap_or(0) + ID_GAP;
     let first_ranges = start::first_ranges(target.node);
-    let (mut ranges, mut ops, mut seen) = (Vec::new(), Vec::new(), 0);
-    for Piece { span, source } in &pieces {
+    let (mut ranges, mut ops, mut without_history, mut seen) = (Vec::new(), Vec::new(), Vec::new(), 0);
+    for piece @ Piece { span, source, patches } in &pieces {
         // An id stays with its first key.
         let mut former = source.iter().map(|(_, range)| range).chain(&first_ranges);
         let id = former.find(|range| range.span.start == span.start).map_or_else(
@@ -254,9 +264,8 @@ fn rebuild(survivors: &[Survivor]) -> Result<(), quorate_storage::Error> {
             |range| range.id,
         );
         ranges.push(start::lone_range(id, span.clone(), generation, target.node));
-        if !matches!(source, Some((0, _))) {
-            target.replace_data(span, source.as_ref().map(|(at, _)| &survivors[*at]))?;
-        }
+        target.take(piece, survivors)?;
+        without_history.extend(patches.as_ref().map(|_| id));
         let Some((at, range)) = source else { continue };
         let floors = local::floors(|span| survivors[*at].engine.scan(Keyspace::Local, span), range.id)?;
         // A sealed range serves again.
@@ -267,7 +276,10 @@ fn rebuild(survivors: &[Survivor]) -> Result<(), quorate_storage::Error> {
             ops.push(local::put_floor(id, &suffix, value));
         }
     }
-    target.replace_data(&Span::prefix(&[DIRECTORY_PREFIX]), None)?;
+    // Above all old IDs, and below all new ones.
+    let floor = (seen + ORACLE_GAP / 2).to_be_bytes();
+    ops.extend(without_history.into_iter().map(|range| local::put_floor(range, HISTORY_FLOOR, floor.to_vec())));
+    target.take(&Piece { span: Span::prefix(&[DIRECTORY_PREFIX]), source: None, patches: None }, survivors)?;
     ops.extend(DirectoryService::rebuild(&ranges, RangeId(last_id)));
     ops.extend(OracleService::skip_ahead(target.engine.as_ref(), seen, ORACLE_GAP)?);
     target.restart_with(&ranges, ops)

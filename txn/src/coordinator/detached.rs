@@ -19,7 +19,7 @@ impl Coordinator {
             Some((value, participants)) if value == word => {
                 self.tell_all(attempt, participants, commit_id_of(word)).await
             }
-            // The record also goes once all participants have acknowledged a commit. A leader that was paused asks only then.
+            // A paused leader may look for the record of a commit after that has gone, and take its absence for a rollback.
             Some((Value::Commit(_), _)) if word == Value::Abort => true,
             Some((value, _)) => {
                 tracing::error!(%attempt, ?word, outcome = ?value, "the registers contradict the record of an attempt");
