@@ -92,7 +92,7 @@ struct Totals {
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     if !cfg!(feature = "mutations") && (arguments.pin.is_some() || arguments.mutation.is_some()) {
-        eprintln!("simulate: this build cannot plant bugs; add --features quorate-tests/mutations to `cargo build`");
+        eprintln!("simulate: this build cannot plant bugs; add --features mutations to `cargo build`");
         return ExitCode::from(2);
     }
     if let Some(most) = arguments.pin {
