@@ -48,7 +48,7 @@ pub fn kept_default(env: &Env, table: &Table, column: &Column) -> Option<String>
             env.facts.catalog.spelled_type(None, &column.ty.base().without_modifiers())
         ));
     }
-    if text.contains('\'') && !text.ends_with("::regclass)") {
+    if text.contains('\'') && !text.ends_with("::regclass)") && ShownExpression::can_be_shown_twice(text) {
         shown_default(env, table, column)
     } else {
         Some(text.to_string())

@@ -3,7 +3,10 @@
 use super::super::function::{check_columns, key_types, shown_stored};
 use super::classes::number;
 use super::{Rows, int2, letter, named_indexes, oid, text};
-use quorate_planner::catalog::{ColumnId, Deferral, ForeignKey, ForeignKeyRule, Index, IndexColumn, Table, system};
+use quorate_planner::binder::ShownExpression;
+use quorate_planner::catalog::{
+    ColumnId, Deferral, ForeignKey, ForeignKeyRule, Index, IndexColumn, Stored, Table, system,
+};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
@@ -34,7 +37,10 @@ fn indexes(rows: &mut Rows<'_>, table: &Table) {
             oid(if key.collate { key.collation } else { system::form(ty).collation })
         };
         let numbers = index.columns.iter().map(|key| key.column).chain(index.include.iter().copied());
-        let shown = |stored| shown_stored(rows.env, table, stored, false);
+        let shown = |stored: &Stored| match stored.sql(&rows.env.facts.catalog, Some(table)) {
+            kept if ShownExpression::can_be_shown_twice(&kept) => shown_stored(rows.env, table, stored, false),
+            kept => kept.to_string(),
+        };
         let expressions: Vec<String> = index.expressions.iter().map(|key| shown(&key.sql)).collect();
         let predicate = index.predicate.as_ref().map_or(Value::Null, |stored| text(shown(stored)));
         rows.push([

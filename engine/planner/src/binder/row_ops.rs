@@ -343,10 +343,10 @@ impl Binder<'_> {
             self.operand_in_schema(op, input, (patterns.ty().element().unwrap_or(&Type::Unknown), Some(array)), span)?;
         let matching = ArrayMatch { fold: matching.fold || input.ty().is_citext(), ..matching };
         let input = match input.ty() {
-            Type::Char(_) if keeps_padding(left) => input.uncollated(),
+            Type::Char(_) if keeps_padding(left) => without_marks(input.uncollated()),
             Type::Char(_) if self.is_new_text() => {
                 self.note(|notes| notes.casts.padded.push(unnest(array).span()));
-                input.uncollated()
+                without_marks(input.uncollated())
             }
             _ => self.coerce(input, &Type::Text, CastKind::Implicit, span)?,
         };
@@ -424,6 +424,16 @@ pub(super) fn keeps_padding(operand: &ast::Expr) -> bool {
         (data_type.to_string() == "bpchar").then_some(&**input)
     }
     uncast(operand).and_then(uncast).is_some()
+}
+
+/// A `char(n)` without its casts to `bpchar`, so that a statement and the index that it repeats have equal expressions.
+fn without_marks(mut operand: Expr) -> Expr {
+    while let Expr::Cast { input, to: Type::Char(None), .. } = &operand
+        && matches!(input.ty(), Type::Char(_))
+    {
+        operand = Expr::clone(input);
+    }
+    operand
 }
 
 /// The matching that an operator of patterns means.

@@ -118,7 +118,7 @@ mod tests {
     #[test]
     fn a_trusted_certificate_is_the_services_own_only_for_its_name_and_time() {
         for is_ca in [IsCa::Ca(BasicConstraints::Unconstrained), IsCa::NoCa] {
-            let (own, other) = (certificate(is_ca.clone()), certificate(is_ca));
+            let (own, other) = (certificate(is_ca), certificate(is_ca));
             let verifier = trusting(&own);
             assert_eq!(refusal(&verifier, own.der(), "s3.test", 2030), "");
             assert!(refusal(&verifier, own.der(), "other.test", 2030).contains("NotValidForName"));

@@ -551,3 +551,18 @@ pg_get_function_arguments | pg_get_function_result
 e public.citext | public.citext[]
 SELECT 1
 RESET
+
+-- The padding also counts after pg_get_expr, which dumps use, and a conflict target finds the index that it repeats.
+CREATE TABLE spaced (c char(4), n int, alike bool GENERATED ALWAYS AS (c LIKE ANY (ARRAY['a'])) STORED);
+CREATE POLICY p ON spaced USING (c NOT LIKE ALL (ARRAY['a_%'])); CREATE UNIQUE INDEX ON spaced (n) WHERE c LIKE ANY (ARRAY['a%']);
+INSERT INTO spaced VALUES ('a', 1), ('a', 1) ON CONFLICT (n) WHERE c LIKE ANY (ARRAY['a%']) DO NOTHING;
+SELECT pg_get_expr(adbin, adrelid) AS generated, pg_get_expr(polqual, polrelid) AS policy, pg_get_expr(indpred, indrelid) AS predicate
+FROM pg_attrdef, pg_policy, pg_index WHERE adrelid = 'spaced'::regclass AND polrelid = adrelid AND indrelid = adrelid AND indpred IS NOT NULL
+----
+CREATE TABLE
+CREATE POLICY
+CREATE INDEX
+INSERT 0 1
+generated | policy | predicate
+(c ~~ ANY (ARRAY['a'::text])) | (c !~~ ALL (ARRAY['a_%'::text])) | (c ~~ ANY (ARRAY['a%'::text]))
+SELECT 1

@@ -57,7 +57,13 @@ impl ShownExpression<'_> {
             .map_or_else(|_| own.text.to_owned(), |tree| print::write(&tree, self.pretty))
     }
 
-    /// The same for the WHEN of a trigger, which names the rows `old` and `new` of the table.
+    /// Whether a kept text means the same when it is shown twice, as `pg_get_expr` does with the columns of the catalog. Showing drops
+    /// the mark by which patterns see the padding of a `char(n)`.
+    pub fn can_be_shown_twice(text: &str) -> bool {
+        !text.contains("::bpchar::bpchar")
+    }
+
+    /// As [`ShownExpression::write`], for the WHEN of a trigger, which names the rows `old` and `new` of the table.
     pub fn write_for_trigger(&self, catalog: &CatalogView, path: &SearchPath, types: &TypeContext) -> String {
         let mut binder = self.binder(catalog, path);
         binder.types = types.clone();
