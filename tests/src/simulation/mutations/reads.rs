@@ -56,7 +56,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "deletions-unseen",
         what: "a refresh finds no rows that were deleted",
-        finder: Finder::Seed { workload: "index", seed: 3, within: Some(200) },
+        finder: Finder::Seed { workload: "index", seed: 4, within: Some(200) },
     },
     Mutation {
         name: "vacancies-unchecked",

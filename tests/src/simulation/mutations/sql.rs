@@ -11,7 +11,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "deferred-key-unread",
         what: "the check of a deferred key need not hold at the commit",
-        finder: Finder::Seed { workload: "deferred", seed: 97, within: None },
+        finder: Finder::Seed { workload: "deferred", seed: 108, within: None },
     },
     Mutation {
         name: "notify-skips",
