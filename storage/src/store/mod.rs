@@ -18,7 +18,7 @@
 //!               background.rs (the slow parts of lifecycle)   checksum.rs (views for comparing replicas)
 //!   old copies  lives.rs (the history of a log)   marks.rs (kept in the log, told to peers)
 //!   damage      damage.rs (replicas whose tables cannot be read)
-//!   offline     salvage.rs (after a lost quorum)
+//!   offline     salvage/ (after a lost quorum)
 //! ```
 //!
 //! For example, proposals for r4 and r7 arrive together, and this node leads both. One pass sends one envelope to each follower

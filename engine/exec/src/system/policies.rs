@@ -32,7 +32,7 @@ fn condition(rows: &Rows<'_>, table: &Table, kept: Option<&Stored>) -> Value {
     let facts = &rows.env.facts;
     kept.and_then(|kept| condition_text(&facts.catalog, &facts.search_path, table, kept)).map_or(Value::Null, |sql| {
         if rows.name() == "pg_policy" && !ShownExpression::can_be_shown_twice(&sql) {
-            return text(sql.to_string());
+            return text(&sql);
         }
         let shown = ShownExpression { text: &sql, table: Some(table), target: Some(&Type::Bool), pretty: false };
         text(shown_expression(rows.env, shown))
