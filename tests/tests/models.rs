@@ -94,6 +94,12 @@ mod three_phase_commit {
     }
 
     #[test]
+    fn lets_no_reader_pass_below_a_proposal_that_an_arbiter_can_undo() {
+        let model = ThreePhase::new(2, 2).arbitrated().keeping().without(Mutant::ProposalTrusted);
+        violates("ProposalTrusted", "readers pass only below the commit", 17, model);
+    }
+
+    #[test]
     fn collects_commits_that_have_ended_and_never_makes_a_register_again() {
         finds(&ThreePhase::new(2, 2), &[(Mutant::CollectedUnasked, 12), (Mutant::Unfenced, 9)]);
     }

@@ -109,6 +109,11 @@ impl Cell {
         self.bits(9)
     }
 
+    /// The ID below which a participant lets readers pass its intents, if that is more than its lower bound.
+    pub fn only_commit_id(self) -> Option<u8> {
+        self.core().only_commit_id().map(|id| id.0 as u8)
+    }
+
     /// The ballot whose proposal it accepted, if it did.
     pub fn accepted(self) -> Option<u8> {
         matches!(self.state(), Some(RegisterState::PreCommit | RegisterState::PreAbort)).then(|| self.bits(6))

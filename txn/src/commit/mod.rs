@@ -36,6 +36,7 @@
 //! gives the outcome. Then every proposal carries that; PREPARED alone never means COMMIT here, nor ABORT.
 //!
 //! Invariant: a ballot carries one value, ever; after PreAbort(b) a register refuses PreCommit(b).
+//! Invariant: an accepted ID is not yet the chosen one; readers pass an intent only below [`Core::only_commit_id`], or the lower bound.
 //! Invariant: a register never leaves COMMITTED or ABORTED.
 //! Invariant: a FAST register leaves PREPARED only with the outcome: by DoCommit at its own ID when all participants are
 //! PREPARED, by DoAbort when one never will be.

@@ -24,6 +24,15 @@ impl Core {
     pub fn is_fast(&self) -> bool {
         self.state == RegisterState::Prepared && self.commit_id > TxnId(0)
     }
+
+    /// The only ID at which the attempt can commit, if a participant's register proves one.
+    ///
+    /// A terminator's proposal proves none: an earlier one with another ID may lie at an arbiter that it did not reach, and still
+    /// be chosen. The coordinator's does, since a terminator draws an ID only after fencing it at every participant.
+    pub fn only_commit_id(&self) -> Option<TxnId> {
+        let is_terminators = self.state == RegisterState::PreCommit && self.accepted != Ballot::default();
+        (self.commit_id > TxnId(0) && (!is_terminators || planted("proposal-trusted"))).then_some(self.commit_id)
+    }
 }
 
 /// What is asked of a register (CanCommit and PrepareFast, which carry data, apart).

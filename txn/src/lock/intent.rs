@@ -40,6 +40,8 @@ pub struct Holder {
     pub min_commit_id: TxnId,
     /// The commit ID that its register holds, if any.
     pub commit_id: Option<TxnId>,
+    /// While it is undecided, reads below this ID need not wait.
+    pub visible_from: TxnId,
     /// Whether it may stay prepared for as long as its client likes.
     pub detached: bool,
     /// The attempt is committed, though its register does not say so yet; see [`Intents::commit_early`].
@@ -57,8 +59,21 @@ impl Holder {
     pub fn new(record: RecordKey, header: &Header, keys: Keys) -> Holder {
         let Core { state, min_commit_id, commit_id, .. } = header.core;
         let (start, commit_id) = (header.start, (commit_id > TxnId(0)).then_some(commit_id));
+        let visible_from = header.core.only_commit_id().unwrap_or(min_commit_id);
         let (detached, is_early, siblings, fill_id) = Default::default();
-        Holder { record, start, state, min_commit_id, commit_id, detached, is_early, siblings, keys, fill_id }
+        Holder {
+            record,
+            start,
+            state,
+            min_commit_id,
+            commit_id,
+            visible_from,
+            detached,
+            is_early,
+            siblings,
+            keys,
+            fill_id,
+        }
     }
 
     /// The ID of rows that have to be undone.
@@ -66,14 +81,9 @@ impl Holder {
         self.fill_id.filter(|_| self.state == RegisterState::Aborted)
     }
 
-    /// Reads below it need not wait.
-    pub fn visible_from(&self) -> TxnId {
-        self.commit_id.unwrap_or(self.min_commit_id)
-    }
-
     /// Whether a read at `at` must wait for it.
     fn blocks(&self, at: TxnId) -> bool {
-        !self.state.is_decided() && self.visible_from() <= at && !planted("intents-unseen")
+        !self.state.is_decided() && self.visible_from <= at && !planted("intents-unseen")
     }
 }
 
@@ -183,14 +193,21 @@ impl Intents {
         self.holders.get(self.by_record.get(record)?)
     }
 
-    /// Notes the register's new state. An outcome that is known stays, whatever a terminator's ballot does to the register.
-    pub fn update(&mut self, record: &RecordKey, state: RegisterState, commit_id: Option<TxnId>) {
+    /// Notes the new state of an undecided register. An outcome that is known stays, whatever a terminator's ballot does to the register.
+    pub fn update(&mut self, record: &RecordKey, core: &Core) {
         let holder = self.by_record.get(record).and_then(|id| self.holders.get_mut(id));
-        if let Some(holder) = holder.filter(|holder| state.is_decided() || !holder.is_early) {
+        if let Some(holder) = holder.filter(|holder| !holder.is_early) {
+            holder.state = core.state;
+            holder.commit_id = (core.state == RegisterState::PreCommit).then_some(core.commit_id);
+            holder.visible_from = core.only_commit_id().unwrap_or(holder.min_commit_id);
+        }
+    }
+
+    /// Notes the outcome that the register now holds.
+    pub fn decide(&mut self, record: &RecordKey, state: RegisterState, commit_id: Option<TxnId>) {
+        if let Some(holder) = self.by_record.get(record).and_then(|id| self.holders.get_mut(id)) {
             (holder.state, holder.commit_id, holder.is_early) = (state, commit_id, false);
-            if state.is_decided() {
-                self.tell_readers();
-            }
+            self.tell_readers();
         }
     }
 
@@ -336,6 +353,7 @@ mod tests {
             state,
             min_commit_id: TxnId(10),
             commit_id: None,
+            visible_from: TxnId(10),
             detached: false,
             is_early: false,
             siblings: None,
@@ -362,7 +380,7 @@ mod tests {
         assert_eq!((blocks(&intents, 9), blocks(&intents, 10)), (0, 5));
         assert!(intents.unresolved(std::iter::empty()).is_none());
 
-        intents.update(&record, RegisterState::Committed, Some(TxnId(20)));
+        intents.decide(&record, RegisterState::Committed, Some(TxnId(20)));
         assert_eq!(blocks(&intents, 30), 2, "readers apply the decision themselves");
         assert!(intents.unresolved(std::iter::empty()).is_some() && who(&intents, 2) == Some(1), "writers do not");
         intents.want(&[key(8), key(9)]);
@@ -385,7 +403,7 @@ mod tests {
             let record = early.record.clone();
             intents.hold(early);
             intents.commit_early(&record, TxnId(20));
-            intents.update(&record, RegisterState::PreCommit, Some(TxnId(20)));
+            intents.update(&record, &Core { state: RegisterState::PreCommit, commit_id: TxnId(20), ..Core::default() });
             let told = |at| intents.unresolved([crate::lock::point(&key(at))].into_iter()).is_some();
             assert!(told(1) && !told(5) && !intents.blocks_key(&key(1), TxnId(30), Attempt::default()));
             intents.hold(holder(2, RegisterState::Prepared, 0..next_keys));

@@ -156,8 +156,7 @@ impl Participant {
         let siblings = voted.filter(|_| core.state == RegisterState::PreCommit).map(Siblings::next);
         let entry = Entry { siblings, ..Entry::new(generation, batch) };
         self.propose(entry, move |state| {
-            let commit_id = (core.state == RegisterState::PreCommit).then_some(core.commit_id);
-            state.intents.update(&record, core.state, commit_id);
+            state.intents.update(&record, &core);
             state.saw(core.commit_id);
             // Readers below the commit ID may pass now.
             state.wake_for(&record);

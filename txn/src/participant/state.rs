@@ -296,7 +296,7 @@ impl State {
 
     /// A holder is decided, and has more intents than one entry resolves: readers apply the decision themselves from now on.
     pub fn decided(&mut self, record: &RecordKey, state: RegisterState, wrote: Option<TxnId>) {
-        self.intents.update(record, state, wrote);
+        self.intents.decide(record, state, wrote);
         if let Some(id) = wrote {
             if !planted("committed-unnoted") {
                 let keys = self.intents.get(record).and_then(|holder| holder.keys.first().zip(holder.keys.last()));

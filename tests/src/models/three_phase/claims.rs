@@ -18,6 +18,13 @@ impl ThreePhase {
         committed == 0 || holding >= quorum(acceptors().count())
     }
 
+    /// Readers pass the intents of a participant below the ID that its register proves: the attempt commits at no other.
+    pub(super) fn readers_pass_below_the_commit(&self, state: &State) -> bool {
+        let committed = state.history.committed;
+        let mut proven = self.registers(state).take(self.participants).filter_map(Cell::only_commit_id);
+        committed == 0 || proven.all(|id| id == committed)
+    }
+
     /// No commit is proposed while a participant may still refuse it.
     pub(super) fn commit_is_voted(&self, state: &State) -> bool {
         state.processes.iter().all(|process| !process.sent.is_commit())

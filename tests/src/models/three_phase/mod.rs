@@ -67,6 +67,8 @@ pub enum Mutant {
     NoneIsForgotten,
     /// The coordinator takes Forgotten for a NO.
     ForgottenTold,
+    /// Readers pass below the ID of any proposal that a participant has accepted.
+    ProposalTrusted,
 }
 
 impl Mutant {
@@ -76,6 +78,7 @@ impl Mutant {
             Mutant::FenceIgnored => "fence-ignored",
             Mutant::NoQuorum => "decided-without-quorum",
             Mutant::ArbiterRefuses => "arbiter-refuses",
+            Mutant::ProposalTrusted => "proposal-trusted",
             _ => "",
         }
     }
@@ -159,6 +162,7 @@ impl Model for ThreePhase {
             Property::always("one outcome", |_, state: &State| !state.history.torn),
             Property::always("a commit lies in a quorum", ThreePhase::commit_lies_in_a_quorum),
             Property::always("a commit is proposed after every vote", ThreePhase::commit_is_voted),
+            Property::always("readers pass only below the commit", ThreePhase::readers_pass_below_the_commit),
             Property::always("one more recovery ends it", ThreePhase::recovery_ends),
             Property::sometimes("the coordinator commits", |_, state: &State| state.concluded(0, Verdict::Commit(1))),
             Property::sometimes("a terminator commits at its own ID", |_, state: &State| {

@@ -49,6 +49,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("asks_an_arbiter_late_as_long_as_it_can_be_asked"),
     },
     Mutation {
+        name: "proposal-trusted",
+        what: "readers pass below the ID that a terminator proposed, though a lower one may still be chosen",
+        finder: Finder::Test("lets_no_reader_pass_below_a_proposal_that_an_arbiter_can_undo"),
+    },
+    Mutation {
         name: "arbiters-unfenced",
         what: "a commit is forgotten while its arbiter could still be asked about it",
         finder: Finder::Seed { workload: "bank", seed: 4, within: Some(200) },

@@ -54,6 +54,24 @@ async fn readers_wait_for_a_prepared_key_only_from_its_lower_bound_on() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn readers_wait_below_a_terminators_proposal_which_an_earlier_one_may_replace() {
+    let world = World::new(1).await;
+    world.put(LEFT, 0x20, "old").await;
+    let (txn, _) = prepared(&world, 0x20, 1).await;
+    let coordinators = world.commit_id();
+    let between = world.begin(10);
+    let (ballot, commit_id) = (Ballot { round: 1, terminator: (1, 1) }, world.commit_id());
+    let proposal = Request::PreCommit { record: record(&txn), ballot, commit_id };
+    assert_eq!(state(world.ask(LEFT, proposal).await), RegisterState::PreCommit);
+
+    let reader = world.start(LEFT, get(between, 0x20)).await;
+    assert!(!reader.is_finished());
+    let do_commit = Request::DoCommit { record: record(&txn), commit_id: coordinators };
+    assert_eq!(state(world.ask(LEFT, do_commit).await), RegisterState::Committed);
+    assert_eq!(reader.await.unwrap(), rows(Some("new"), None));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_no_vote_is_for_ever() {
     let world = World::new(1).await;
     let txn = prepare(world.begin(1), 0x20, "new");
