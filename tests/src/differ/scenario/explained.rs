@@ -42,10 +42,10 @@ impl Situation<'_> {
         self.has_level("REPEATABLE READ") || self.has_level("SERIALIZABLE")
     }
 
-    /// Whether the action of a foreign key may mend the rows of another key, or those of another part of WITH.
+    /// Whether the action of a foreign key may mend the rows of another key, or those of another part of WITH or MERGE.
     fn has_mending_action(&self) -> bool {
         let keys: Vec<&String> = self.story.iter().filter(|sql| has_form(sql, "ALTER TABLE % REFERENCES ")).collect();
-        (keys.len() > 1 || self.sql.starts_with("WITH w AS (DELETE"))
+        (keys.len() > 1 || self.sql.starts_with("WITH w AS (DELETE") || has_form(self.sql, "MERGE % THEN DELETE"))
             && keys.iter().any(|sql| sql.contains(" CASCADE") || sql.contains(" SET "))
     }
 
