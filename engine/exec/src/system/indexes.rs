@@ -41,7 +41,11 @@ fn indexes(rows: &mut Rows<'_>, table: &Table) {
             kept if ShownExpression::can_be_shown_twice(&kept) => shown_stored(rows.env, table, stored, false),
             kept => kept.to_string(),
         };
-        let expressions: Vec<String> = index.expressions.iter().map(|key| shown(&key.sql)).collect();
+        // `pg_get_expr` shows a single expression again, and a list as it is.
+        let expressions: Vec<String> = match &index.expressions[..] {
+            [key] => vec![shown(&key.sql)],
+            keys => keys.iter().map(|key| shown_stored(rows.env, table, &key.sql, false)).collect(),
+        };
         let predicate = index.predicate.as_ref().map_or(Value::Null, |stored| text(shown(stored)));
         rows.push([
             ("indexrelid", oid(index.id.0)),

@@ -566,3 +566,11 @@ INSERT 0 1
 generated | policy | predicate
 (c ~~ ANY (ARRAY['a'::text])) | (c !~~ ALL (ARRAY['a_%'::text])) | (c ~~ ANY (ARRAY['a%'::text]))
 SELECT 1
+
+CREATE INDEX spaced_both ON spaced ((c LIKE ANY (ARRAY['a'])), abs(n));
+SELECT pg_get_expr(indexprs, indrelid) FROM pg_index WHERE indexrelid = 'spaced_both'::regclass
+----
+CREATE INDEX
+pg_get_expr
+(c ~~ ANY (ARRAY['a'::text])), abs(n)
+SELECT 1
