@@ -111,7 +111,7 @@ impl Cell {
 
     /// The ID below which a participant lets readers pass its intents, if that is more than its lower bound.
     pub fn only_commit_id(self) -> Option<u8> {
-        self.core().only_commit_id().map(|id| id.0 as u8)
+        self.core().only_commit_id(false).map(|id| id.0 as u8)
     }
 
     /// The ballot whose proposal it accepted, if it did.

@@ -28,10 +28,12 @@ impl Core {
     /// The only ID at which the attempt can commit, if a participant's register proves one.
     ///
     /// A terminator's proposal proves none: an earlier one with another ID may lie at an arbiter that it did not reach, and still
-    /// be chosen. The coordinator's does, since a terminator draws an ID only after fencing it at every participant.
-    pub fn only_commit_id(&self) -> Option<TxnId> {
+    /// be chosen. The coordinator's does, since a terminator draws an ID only after fencing it at every participant. For a
+    /// detached attempt no terminator draws one.
+    pub fn only_commit_id(&self, is_detached: bool) -> Option<TxnId> {
         let is_terminators = self.state == RegisterState::PreCommit && self.accepted != Ballot::default();
-        (self.commit_id > TxnId(0) && (!is_terminators || planted("proposal-trusted"))).then_some(self.commit_id)
+        let is_proven = !is_terminators || is_detached || planted("proposal-trusted");
+        (self.commit_id > TxnId(0) && is_proven).then_some(self.commit_id)
     }
 }
 

@@ -38,10 +38,8 @@ pub struct Holder {
     pub state: RegisterState,
     /// Lower bound of its commit ID.
     pub min_commit_id: TxnId,
-    /// The commit ID that its register holds, if any.
+    /// The only ID at which it can commit, if that is known. From then on its commit waits for no other attempt.
     pub commit_id: Option<TxnId>,
-    /// While it is undecided, reads below this ID need not wait.
-    pub visible_from: TxnId,
     /// Whether it may stay prepared for as long as its client likes.
     pub detached: bool,
     /// The attempt is committed, though its register does not say so yet; see [`Intents::commit_early`].
@@ -57,23 +55,10 @@ pub struct Holder {
 impl Holder {
     /// The holder of `keys` whose register is as in `header`.
     pub fn new(record: RecordKey, header: &Header, keys: Keys) -> Holder {
-        let Core { state, min_commit_id, commit_id, .. } = header.core;
-        let (start, commit_id) = (header.start, (commit_id > TxnId(0)).then_some(commit_id));
-        let visible_from = header.core.only_commit_id().unwrap_or(min_commit_id);
+        let Core { state, min_commit_id, .. } = header.core;
         let (detached, is_early, siblings, fill_id) = Default::default();
-        Holder {
-            record,
-            start,
-            state,
-            min_commit_id,
-            commit_id,
-            visible_from,
-            detached,
-            is_early,
-            siblings,
-            keys,
-            fill_id,
-        }
+        let (start, commit_id) = (header.start, header.core.only_commit_id(detached));
+        Holder { record, start, state, min_commit_id, commit_id, detached, is_early, siblings, keys, fill_id }
     }
 
     /// The ID of rows that have to be undone.
@@ -81,9 +66,14 @@ impl Holder {
         self.fill_id.filter(|_| self.state == RegisterState::Aborted)
     }
 
+    /// Reads below it need not wait.
+    pub fn visible_from(&self) -> TxnId {
+        self.commit_id.unwrap_or(self.min_commit_id)
+    }
+
     /// Whether a read at `at` must wait for it.
     fn blocks(&self, at: TxnId) -> bool {
-        !self.state.is_decided() && self.visible_from <= at && !planted("intents-unseen")
+        !self.state.is_decided() && self.visible_from() <= at && !planted("intents-unseen")
     }
 }
 
@@ -197,9 +187,7 @@ impl Intents {
     pub fn update(&mut self, record: &RecordKey, core: &Core) {
         let holder = self.by_record.get(record).and_then(|id| self.holders.get_mut(id));
         if let Some(holder) = holder.filter(|holder| !holder.is_early) {
-            holder.state = core.state;
-            holder.commit_id = (core.state == RegisterState::PreCommit).then_some(core.commit_id);
-            holder.visible_from = core.only_commit_id().unwrap_or(holder.min_commit_id);
+            (holder.state, holder.commit_id) = (core.state, core.only_commit_id(holder.detached));
         }
     }
 
@@ -353,7 +341,6 @@ mod tests {
             state,
             min_commit_id: TxnId(10),
             commit_id: None,
-            visible_from: TxnId(10),
             detached: false,
             is_early: false,
             siblings: None,

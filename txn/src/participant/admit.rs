@@ -411,5 +411,5 @@ fn intent_block(key: &[u8], holder: &Holder, patience: Patience<'_>) -> Block {
         Patience::Older(meta) => holder.commit_id.is_some() || (holder.start <= meta.start && !holder.detached),
         Patience::Below(at) => holder.commit_id.is_some_and(|id| id < at),
     };
-    if may_wait { Block::Intent(key.to_vec()) } else { Block::Held(key.to_vec(), holder.visible_from) }
+    if may_wait { Block::Intent(key.to_vec()) } else { Block::Held(key.to_vec(), holder.visible_from()) }
 }

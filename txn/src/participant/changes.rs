@@ -57,12 +57,12 @@ impl Participant {
         state.saw(upto);
         let in_the_way = |holder: &&Holder| {
             !holder.state.is_decided()
-                && holder.visible_from <= upto
+                && holder.visible_from() <= upto
                 && spans.iter().any(|span| holder.keys.within(span).next().is_some())
         };
-        match state.intents.holders().filter(in_the_way).min_by_key(|holder| holder.visible_from) {
+        match state.intents.holders().filter(in_the_way).min_by_key(|holder| holder.visible_from()) {
             Some(holder) => Reply::Frontier {
-                reached: TxnId(holder.visible_from.0.saturating_sub(1)),
+                reached: TxnId(holder.visible_from().0.saturating_sub(1)),
                 prepared: holder.detached.then_some(holder.record.attempt),
             },
             None => Reply::Frontier { reached: upto, prepared: None },

@@ -141,7 +141,8 @@ impl Participant {
             return Err(Error::Damaged(format!("{}: intents without a record", record.attempt)));
         };
         let (detached, fill_id) = (self.plan(&record)?.detached.is_some(), self.stored_fill_id(&record)?);
-        Ok(Holder { detached, fill_id, ..Holder::new(record, &header, keys) })
+        let commit_id = header.core.only_commit_id(detached);
+        Ok(Holder { detached, commit_id, fill_id, ..Holder::new(record, &header, keys) })
     }
 
     fn install(&self, floor: TxnId, floors: Floors, holders: Vec<Holder>, locks: Vec<Travelling>) {

@@ -57,12 +57,18 @@ async fn readers_wait_for_a_prepared_key_only_from_its_lower_bound_on() {
 async fn readers_wait_below_a_terminators_proposal_which_an_earlier_one_may_replace() {
     let world = World::new(1).await;
     world.put(LEFT, 0x20, "old").await;
-    let (txn, _) = prepared(&world, 0x20, 1).await;
+    let older = world.begin(1);
+    let (txn, _) = prepared(&world, 0x20, 5).await;
     let coordinators = world.commit_id();
     let between = world.begin(10);
     let (ballot, commit_id) = (Ballot { round: 1, terminator: (1, 1) }, world.commit_id());
     let proposal = Request::PreCommit { record: record(&txn), ballot, commit_id };
     assert_eq!(state(world.ask(LEFT, proposal).await), RegisterState::PreCommit);
+
+    // Another terminator may still refresh the attempt's reads, and wait for the older one.
+    let spans = vec![Span::new([0x20], [0x21]).into()];
+    let refresh = Request::Refresh { meta: older, spans, from: older.read_id, to: commit_id, prepared: true };
+    assert_eq!(world.ask(LEFT, refresh).await, Reply::ReadInvalid { key: vec![0x20] });
 
     let reader = world.start(LEFT, get(between, 0x20)).await;
     assert!(!reader.is_finished());
