@@ -13,6 +13,7 @@ use crate::inspect::{InDoubt, Inspection, Locked, MOST};
 use crate::lock::Holder;
 use crate::timing::{PENDING_SILENCE, PREPARED_SILENCE, PROPOSED_SILENCE};
 use quorate_net::runtime::Instant;
+use quorate_storage::mutation::planted;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -154,7 +155,9 @@ impl Participant {
             }
         };
         // Recovery could only abort such an attempt, which is often a long one, and its gateway says that it goes on.
-        if plan.foreign_reads && plan.detached.is_none() && self.gateways.names(record.attempt) {
+        // Votes on path FAST, which has no acceptors, are never spared: see `admit::Patience`.
+        let is_spared = plan.foreign_reads && (!plan.acceptors.is_empty() || planted("refused-spared"));
+        if is_spared && plan.detached.is_none() && self.gateways.names(record.attempt) {
             return Ended::Perhaps;
         }
         if plan.participants.is_empty() {

@@ -64,6 +64,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Seed { workload: "prepared", seed: 0, within: Some(200) },
     },
     Mutation {
+        name: "refused-spared",
+        what: "the votes of a pushed attempt are not recovered while its gateway holds locks, so that commits wait for ever",
+        finder: Finder::Test("a_circle_of_waits_over_the_votes_of_a_pushed_attempt_ends"),
+    },
+    Mutation {
         name: "recovery-rejuvenates",
         what: "recovery acts under another age than the coordinator did, so that two of them wait for each other",
         finder: Finder::Test("the_recoveries_of_two_attempts_do_not_wait_for_each_other"),

@@ -20,6 +20,11 @@ fn recovery_rejuvenates() {
 }
 
 #[test]
+fn refused_spared() {
+    assert_noticed("refused-spared", recovery::a_circle_of_waits_over_the_votes_of_a_pushed_attempt_ends);
+}
+
+#[test]
 fn hold_ignored() {
     assert_noticed("hold-ignored", history::a_hold_keeps_changes_until_it_is_older_than_the_limit);
 }
