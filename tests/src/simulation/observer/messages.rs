@@ -39,8 +39,8 @@ struct State {
     stores: BTreeMap<u64, StoreHandle>,
     /// The newest index of each range that was found on a quorum.
     committed: BTreeMap<RangeId, u64>,
-    /// The newest entry that each node has acknowledged in a range, when that entry was durable there.
-    acknowledged: BTreeMap<(RangeId, u64), u64>,
+    /// The newest entry that each node has acknowledged in a range, or called committed, when that entry was durable there.
+    held: BTreeMap<(RangeId, u64), u64>,
     /// Commit IDs that were given out: first and end.
     given: BTreeMap<u64, u64>,
     findings: Vec<String>,
@@ -128,10 +128,7 @@ impl State {
             RaftBody::AppendReply { index, reject: None, .. } if !self.holds(observer, from, range, index) => {
                 self.found(format!("n{from} acknowledges entry {index} of {range}, which is not durable there"));
             }
-            RaftBody::AppendReply { index, reject: None, .. } => {
-                let newest = self.acknowledged.entry((range, from)).or_default();
-                *newest = index.max(*newest);
-            }
+            RaftBody::AppendReply { index, reject: None, .. } => self.note_held(from, range, index),
             RaftBody::VoteReply { pre: false, reject: false, .. } if !self.has_term(from, range, term) => {
                 self.found(format!("n{from} votes in term {term} of {range}, which is not durable there"));
             }
@@ -139,10 +136,19 @@ impl State {
                 self.found(format!("n{from} acknowledges the bound {granted} of {range}, which is not durable there"));
             }
             RaftBody::Append { commit, .. } | RaftBody::Heartbeat { commit, .. } => {
+                // A leader acknowledges nothing, and its copy counts too.
+                if self.holds(observer, from, range, commit) {
+                    self.note_held(from, range, commit);
+                }
                 self.committed(observer, from, range, commit);
             }
             _ => {}
         }
+    }
+
+    fn note_held(&mut self, node: u64, range: RangeId, index: u64) {
+        let newest = self.held.entry((range, node)).or_default();
+        *newest = index.max(*newest);
     }
 
     fn disk(&self, node: u64) -> Option<&Disk> {
@@ -171,10 +177,10 @@ impl State {
             return;
         }
         let Some(voters) = observer.voters(leader, range) else { return };
-        // A leader that was asleep may first name its commit index after a merge has deleted the other replicas.
+        // After a sleep or a change of members, the first check of an index may follow a merge that has deleted other replicas.
         let has_held = |node: u64| {
             observer.tombstone(node, range).is_some()
-                && self.acknowledged.get(&(range, node)).is_some_and(|index| *index >= commit)
+                && self.held.get(&(range, node)).is_some_and(|index| *index >= commit)
         };
         let holding =
             voters.iter().filter(|node| self.holds(observer, node.0, range, commit) || has_held(node.0)).count();
@@ -323,15 +329,33 @@ mod tests {
         finds(&say(&message_observer, 1, beat(12)), "durable on 0 of 3 voters");
     }
 
+    fn delete_replica(disk: &Disk) {
+        disk.engine().write(vec![put_tombstone(RANGE, ReplicaId(4))]).unwrap();
+        let groups = vec![GroupAppend { reset: true, ..GroupAppend::new(RANGE) }];
+        disk.log().append(LogBatch { groups, ..LogBatch::default() }, true).unwrap();
+        disk.settle();
+    }
+
+    #[test]
+    fn a_deleted_leader_counts_for_what_it_had_committed_during_a_change_of_members() {
+        let (message_observer, disks) = cluster();
+        disks[1].settle();
+        let mut joint =
+            message_observer.observer.replicas.lock().here(1, RANGE).unwrap().local.descriptor.clone().unwrap();
+        (joint.conf_ver, joint.replicas[2].role) = (2, ReplicaRole::Incoming);
+        disks[0].engine().write(vec![put_descriptor(&joint)]).unwrap();
+        let beat = || RaftBody::Heartbeat { commit: 11, round: None, grant: 0 };
+        say(&message_observer, 1, beat());
+        delete_replica(&disks[0]);
+        assert_eq!(say(&message_observer, 2, beat()), Vec::<String>::new());
+    }
+
     #[test]
     fn a_deleted_replica_counts_for_what_it_had_acknowledged() {
         let (message_observer, disks) = cluster();
         disks[1].settle();
         say(&message_observer, 2, RaftBody::AppendReply { index: 11, commit: 0, reject: None });
-        disks[1..].iter().for_each(|disk| disk.engine().write(vec![put_tombstone(RANGE, ReplicaId(4))]).unwrap());
-        let groups = vec![GroupAppend { reset: true, ..GroupAppend::new(RANGE) }];
-        disks[1].log().append(LogBatch { groups, ..LogBatch::default() }, true).unwrap();
-        disks[1].settle();
+        disks[1..].iter().for_each(delete_replica);
         let beat = |commit| RaftBody::Heartbeat { commit, round: None, grant: 0 };
         assert_eq!(say(&message_observer, 1, beat(11)), Vec::<String>::new());
         finds(&say(&message_observer, 1, beat(12)), "durable on 0 of 3 voters");
