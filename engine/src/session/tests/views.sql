@@ -609,3 +609,33 @@ INSERT INTO loud_id VALUES (1)
 ----
 ERROR 0A000: cannot insert into column "shout" of view "loud"
 DETAIL: View columns that are not columns of their base relation are not updatable.
+
+-- The default of a domain is that of a view's column, so it goes before the table's and that of a view further down.
+CREATE DOMAIN grade AS int DEFAULT 4; CREATE TABLE mark (id int, grade grade DEFAULT 1); CREATE VIEW graded AS SELECT * FROM mark;
+ALTER VIEW graded ALTER grade SET DEFAULT 2; CREATE VIEW regraded AS SELECT * FROM graded; CREATE VIEW ungraded AS SELECT id FROM mark
+----
+CREATE DOMAIN
+CREATE TABLE
+CREATE VIEW
+ALTER VIEW
+CREATE VIEW
+CREATE VIEW
+
+INSERT INTO ungraded VALUES (1); INSERT INTO graded VALUES (2); INSERT INTO regraded VALUES (3); INSERT INTO regraded VALUES (4, DEFAULT), (5, 0);
+UPDATE regraded SET grade = DEFAULT WHERE id = 5; ALTER DOMAIN grade DROP DEFAULT; INSERT INTO regraded VALUES (6); SELECT * FROM mark ORDER BY id
+----
+INSERT 0 1
+INSERT 0 1
+INSERT 0 1
+INSERT 0 2
+UPDATE 1
+ALTER DOMAIN
+INSERT 0 1
+id | grade
+1 | 1
+2 | 2
+3 | 4
+4 | 4
+5 | 4
+6 | 2
+SELECT 6

@@ -111,15 +111,16 @@ impl Written {
         columns.find(|(_, col)| self.place_of(col) == Some(place)).map(|((_, column), _)| column.id)
     }
 
-    /// The copy of the table, in which the default of a view's column goes before those below it.
-    fn with_defaults(&self) -> Table {
+    /// The copy of the table, in which the default of a view's column goes before those below it. As in PostgreSQL, that is the
+    /// default of its domain if the column has none.
+    fn with_defaults(&self, catalog: &CatalogView) -> Table {
         let mut table = Table::clone(&self.table);
         for level in self.levels.iter().rev() {
             for ((_, own), col) in level.view.visible_columns().zip(&level.columns) {
-                let place =
-                    self.place_of(col).filter(|place| own.default.is_some() && !table.columns[*place].generated);
-                if let Some(place) = place {
-                    table.columns[place].default.clone_from(&own.default);
+                let Some(column) = self.place_of(col).map(|place| &mut table.columns[place]) else { continue };
+                let domain_has_one = || catalog.user_type(column.ty.oid()).is_some_and(|ty| ty.default.is_some());
+                if !column.generated && (own.default.is_some() || domain_has_one()) {
+                    column.default.clone_from(&own.default);
                 }
             }
         }
@@ -319,7 +320,7 @@ impl Binder<'_> {
         let has_ctes = self.cte_queries.len() > ctes;
         let (table, cols, made) = (table.clone(), columns.clone(), first..self.next_col);
         let mut written = Written { table, levels, made, cols, steps, computed, reading, has_ctes, right };
-        written.table = Arc::new(written.with_defaults());
+        written.table = Arc::new(written.with_defaults(self.context.catalog));
         Ok(written)
     }
 
