@@ -38,7 +38,7 @@ pub struct Holder {
     pub state: RegisterState,
     /// Lower bound of its commit ID.
     pub min_commit_id: TxnId,
-    /// The only ID at which it can commit, if that is known. From then on its commit waits for no other attempt.
+    /// The only ID at which it can commit, if that is known. From then on it waits for no attempt without one.
     pub commit_id: Option<TxnId>,
     /// Whether it may stay prepared for as long as its client likes.
     pub detached: bool,

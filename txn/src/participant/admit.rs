@@ -48,8 +48,8 @@ impl Block {
 /// they never wait for each other: FAST for smaller commit IDs, three-phase commit for older attempts and for all that
 /// have a commit ID. A FAST attempt never waits for one that has no commit ID yet, so no circle leads over both.
 ///
-/// The exception is a pushed FAST attempt. Its votes stay while its successor refreshes reads as `Unprepared`, which may wait
-/// for an attempt that waits for those votes. Recovery of the votes breaks such a circle.
+/// The exception is a pushed FAST attempt, whose votes stay while its successor waits, perhaps for an attempt that waits for
+/// them. The time-out of the successor's votes breaks such a circle; while it refreshes reads, recovery of the old votes does.
 #[derive(Clone, Copy, Debug)]
 enum Patience<'a> {
     /// It has no intents itself, so it waits for any holder except a detached one, which could block an uncancellable

@@ -8,8 +8,9 @@
 //!   both          below the floor of what is collected: for ever, nothing is written
 //! ```
 //! A vote may supersede an earlier one of the same transaction, which was refused elsewhere: one entry makes that ABORTED
-//! and lays the intents anew, under the latches of both records. An attempt that is refused because of a promise claims its
-//! keys for a moment, so that the next attempt is not refused for a later one.
+//! and lays the intents anew, under the latches of both records. If recovery has aborted the earlier vote, the new one is
+//! refused: that vote had replaced row locks, and others may have had the rows since. An attempt that is refused because of a
+//! promise claims its keys for a moment, so that the next attempt is not refused for a later one.
 //!
 //! A promise refuses for ever only once this leadership was confirmed after it: every later leader's floor is then above
 //! it. Otherwise a copy of the same prepare might still be taken by another leader.
@@ -24,6 +25,7 @@ use crate::lock::Holder;
 use crate::mvcc::Batch;
 use crate::record::{self, Header, Intent, Plan};
 use crate::{Attempt, TxnId};
+use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Expect, Keyspace, Span};
 use std::sync::Arc;
@@ -227,7 +229,7 @@ impl Participant {
         batch.guard(Keyspace::Record, header_key.clone(), Header::guard(before));
         batch.put(Keyspace::Record, header_key, header.encode());
         self.name_newest(&mut batch, prepare)?;
-        if let Some(record) = prepare.superseded() {
+        if let Some(record) = prepare.superseded().filter(|_| before.is_none()) {
             self.supersede(&mut batch, &record)?;
         }
         if header.core.state == RegisterState::Prepared {
@@ -281,7 +283,11 @@ impl Participant {
                 batch.delete(Keyspace::Record, record::plan_key(record));
                 Ok(())
             }
-            Step::Keep if before.is_some_and(|header| header.core.state == RegisterState::Aborted) => Ok(()),
+            Step::Keep if before.is_some_and(|header| header.core.state == RegisterState::Aborted) => {
+                // A register that never voted was aborted by its first entry.
+                let had_voted = before.is_some_and(|header| header.seq > 1) && !planted("aborted-vote-superseded");
+                if had_voted { Err(Box::new(Reply::Aborted)) } else { Ok(()) }
+            }
             Step::Keep | Step::Corrupt => Err(corrupt(record, before.as_ref(), message)),
         }
     }

@@ -102,7 +102,11 @@ impl Transaction {
             let (mut parts, outside) = self.cut().await?;
             let participants = parts.len();
             let way = self.way(&parts, past);
-            refused = refused.filter(|refused| way != Way::One && refused.is_of(parts.iter().map(Part::part_key)));
+            let is_useless =
+                |refused: &mut Refused| way == Way::One || !refused.is_of(parts.iter().map(Part::part_key));
+            if refused.take_if(is_useless).is_some() {
+                self.give_up_votes()?;
+            }
             for part in &mut parts {
                 part.supersedes = refused.as_ref().map(Refused::attempt);
             }
@@ -138,9 +142,8 @@ impl Transaction {
                 Decision::Aborted(Abort::Pushed { above }) => past.pushed(way == Way::One, above),
             }
             refused = left;
-            if way != Way::One && refused.is_none() && self.needs_locks() {
-                // The votes had taken the place of some locks, and are gone.
-                return Err(Error::Retry(RetryReason::LocksLost));
+            if way != Way::One && refused.is_none() {
+                self.give_up_votes()?;
             }
             if let Way::ThreePhase(_) = way {
                 // Chunks of its intents may be left; they are not cleared away while it counts as one that goes on.
@@ -154,6 +157,11 @@ impl Transaction {
     /// Whether the transaction relies on its locks: below SERIALIZABLE, where not everything that it has read is validated.
     fn needs_locks(&self) -> bool {
         self.keeps_out && self.options.isolation != Isolation::Serializable && self.holdings().next().is_some()
+    }
+
+    /// Votes have replaced some locks, and no attempt will supersede them: fails if the transaction relies on its locks.
+    pub(super) fn give_up_votes(&self) -> Result<()> {
+        if self.needs_locks() { Err(Error::Retry(RetryReason::LocksLost)) } else { Ok(()) }
     }
 
     /// Tells the observer, if there is one, what this attempt is about to write.
@@ -173,6 +181,8 @@ impl Transaction {
         match choose(&loads, past, self.protocol, self.changes_catalog, suspicion) {
             // Recovery of one round would begin before its votes are given up.
             Way::Fast if self.patience(parts).is_extended() => Way::ThreePhase(Reason::Size),
+            // A second push could abort the first votes before they are superseded, and with them the locks that they replaced.
+            Way::Fast if past.pushes > 0 && self.needs_locks() => Way::ThreePhase(Reason::Pushed),
             way => way,
         }
     }

@@ -134,7 +134,7 @@ impl Transaction {
                 Err(Abort::Conflict(reason)) => return Err(Error::Retry(reason)),
                 Err(Abort::TooOld { floor }) => return Err(Error::TooOld { read_id: self.read_id, floor }),
                 // The next commit ID is drawn after the next votes, so it is above whatever was met here.
-                Err(Abort::Moved | Abort::Pushed { .. } | Abort::TooMuch | Abort::Slow) => {}
+                Err(Abort::Moved | Abort::Pushed { .. } | Abort::TooMuch | Abort::Slow) => self.give_up_votes()?,
             }
             self.release().await;
             self.become_attempt(self.client.next_attempt(self.attempt.birth));

@@ -14,6 +14,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Seed { workload: "mutex", seed: 2, within: Some(200) },
     },
     Mutation {
+        name: "aborted-vote-superseded",
+        what: "a pushed transaction commits although recovery has aborted the vote that had replaced its row locks",
+        finder: Finder::Test("locks_end_with_the_vote_that_replaced_them"),
+    },
+    Mutation {
         name: "grant-unchecked",
         what: "a lock is told that was lost while its request waited",
         finder: Finder::Test("a_lock_that_came_and_went_is_not_told"),

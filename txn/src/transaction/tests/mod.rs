@@ -22,4 +22,5 @@ mod sizes;
 mod slow;
 mod statements;
 mod token;
+mod votes;
 mod world;

@@ -1,6 +1,6 @@
 //! Tests of this folder fail when the bug that they guard against is planted.
 
-use super::{history, ranges, recovery};
+use super::{history, ranges, recovery, votes};
 use quorate_storage::mutation::assert_noticed;
 
 #[test]
@@ -21,7 +21,12 @@ fn recovery_rejuvenates() {
 
 #[test]
 fn refused_spared() {
-    assert_noticed("refused-spared", recovery::a_circle_of_waits_over_the_votes_of_a_pushed_attempt_ends);
+    assert_noticed("refused-spared", votes::a_circle_of_waits_over_the_votes_of_a_pushed_attempt_ends);
+}
+
+#[test]
+fn aborted_vote_superseded() {
+    assert_noticed("aborted-vote-superseded", votes::locks_end_with_the_vote_that_replaced_them);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use super::world::{World, key, poll_some, vote};
 use crate::api::{Reply, Request};
-use crate::{CommitPath, CommitProtocol, Error, LockMode, LockWait, Reason, TxnStatus};
+use crate::{CommitPath, CommitProtocol, Reason, TxnStatus};
 use bytes::Bytes;
 use quorate_storage::Span;
 use std::pin::pin;
@@ -158,34 +158,4 @@ pub(super) async fn the_recoveries_of_two_attempts_do_not_wait_for_each_other() 
     let both = async { [world.value(&key(0, "a")).await, world.value(&key(0, "b")).await] };
     let values = world.runtime.timeout(Duration::from_secs(1), both).await;
     assert_eq!(values, Some([None, Some(Bytes::from_static(b"new"))]), "the older one gives way");
-}
-
-/// Each transaction has read what the other writes. One waits for the votes of the other's first attempt, and the second attempt
-/// waits for it.
-#[tokio::test(start_paused = true)]
-pub(super) async fn a_circle_of_waits_over_the_votes_of_a_pushed_attempt_ends() {
-    let world = World::with_all_ranges_apart(28).await;
-    let announcing = world.clients[0].clone();
-    world.runtime.spawn(async move { announcing.run().await });
-    let (voted, refused, outside) = (key(0, "a"), key(1, "b"), key(2, "c"));
-    let (mut phased, mut pushed) = (world.begin().await, world.begin().await);
-    phased.set_commit_protocol(CommitProtocol::ThreePhase);
-    phased.get(&voted, None).await.unwrap();
-    [outside.clone(), key(1, "d")].into_iter().for_each(|key| phased.put(key, b"new".to_vec()));
-    pushed.get(&voted, Some((LockMode::Update, LockWait::Wait))).await.unwrap();
-    pushed.get(&outside, None).await.unwrap();
-    [&voted, &refused].into_iter().for_each(|key| pushed.put(key.clone(), b"new".to_vec()));
-
-    world.delay_votes(3, Duration::from_millis(200));
-    let push_and_commit = async {
-        world.runtime.sleep(Duration::from_millis(50)).await;
-        world.write(&[(&key(0, "x"), "")]).await;
-        world.value(&refused).await;
-        phased.commit().await
-    };
-    let both = async { tokio::join!(pushed.commit(), push_and_commit) };
-    let (pushed, phased) = world.runtime.timeout(Duration::from_secs(5), both).await.expect("both end");
-    assert!(matches!(pushed, Err(Error::Retry(_))), "{pushed:?}");
-    phased.unwrap();
-    assert_eq!([world.value(&voted).await, world.value(&outside).await], [None, Some("new".into())]);
 }

@@ -1,0 +1,98 @@
+//! Votes of an attempt that has failed, while its transaction goes on with another.
+
+use super::world::{World, key};
+use crate::{
+    CommitPath, CommitProtocol, Error, Isolation, LockMode, LockWait, Reason, RetryReason, Transaction, TxnOptions,
+};
+use std::time::Duration;
+
+const LOCK: Option<(LockMode, LockWait)> = Some((LockMode::Update, LockWait::Wait));
+/// How long a slow node takes to vote.
+const DELAY: Duration = Duration::from_millis(200);
+
+/// Reads a key above the ID of a commit whose vote there is delayed.
+async fn push(world: &World, written: &[u8]) {
+    world.runtime.sleep(DELAY / 4).await;
+    world.write(&[(&key(0, "other"), "")]).await;
+    world.value(written).await;
+}
+
+/// A transaction at READ COMMITTED that has locked the first key as `FOR UPDATE` does, and writes both.
+async fn relying_on_a_lock(world: &World, keys: &[Vec<u8>; 2]) -> Transaction {
+    let options = TxnOptions { isolation: Isolation::ReadCommitted, ..TxnOptions::default() };
+    let mut txn = world.clients[0].begin(options).await.unwrap();
+    txn.get(&keys[0], LOCK).await.unwrap();
+    txn.must_be_held(&keys[0], &None);
+    keys.iter().for_each(|key| txn.put(key.clone(), b"new".to_vec()));
+    txn
+}
+
+/// Each transaction has read what the other writes. One waits for the votes of the other's first attempt, and the second attempt
+/// waits for it.
+#[tokio::test(start_paused = true)]
+pub(super) async fn a_circle_of_waits_over_the_votes_of_a_pushed_attempt_ends() {
+    let world = World::with_all_ranges_apart(28).await;
+    let announcing = world.clients[0].clone();
+    world.runtime.spawn(async move { announcing.run().await });
+    let (voted, refused, outside) = (key(0, "a"), key(1, "b"), key(2, "c"));
+    let (mut phased, mut pushed) = (world.begin().await, world.begin().await);
+    phased.set_commit_protocol(CommitProtocol::ThreePhase);
+    phased.get(&voted, None).await.unwrap();
+    [outside.clone(), key(1, "d")].into_iter().for_each(|key| phased.put(key, b"new".to_vec()));
+    pushed.get(&voted, LOCK).await.unwrap();
+    pushed.get(&outside, None).await.unwrap();
+    [&voted, &refused].into_iter().for_each(|key| pushed.put(key.clone(), b"new".to_vec()));
+
+    world.delay_votes(3, DELAY);
+    let push_and_commit = async {
+        push(&world, &refused).await;
+        phased.commit().await
+    };
+    let both = async { tokio::join!(pushed.commit(), push_and_commit) };
+    let (pushed, phased) = world.runtime.timeout(Duration::from_secs(5), both).await.expect("both end");
+    assert!(matches!(pushed, Err(Error::Retry(_))), "{pushed:?}");
+    phased.unwrap();
+    assert_eq!([world.value(&voted).await, world.value(&outside).await], [None, Some("new".into())]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_transaction_that_relies_on_locks_is_pushed_once_at_most() {
+    let world = World::with_all_ranges_apart(29).await;
+    let keys = [key(0, "a"), key(1, "b")];
+    let mut txn = relying_on_a_lock(&world, &keys).await;
+    world.delay_votes(3, DELAY);
+    let (committed, ()) = tokio::join!(txn.commit(), push(&world, &keys[1]));
+    assert_eq!(committed.unwrap().path, CommitPath::ThreePhase { participants: 2, reason: Reason::Pushed });
+}
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn locks_end_with_the_vote_that_replaced_them() {
+    let world = World::with_all_ranges_apart(30).await;
+    let keys = [key(0, "a"), key(1, "b")];
+    let mut txn = relying_on_a_lock(&world, &keys).await;
+    let first = txn.meta().attempt;
+    world.delay_votes(3, DELAY);
+    let recover_and_lock = async {
+        push(&world, &keys[1]).await;
+        // The first attempt has voted on this node; the second is late.
+        world.delay_votes(2, 3 * DELAY);
+        world.runtime.sleep(DELAY).await;
+        world.clients[0].coordinator().terminate(first, &keys, &[]).await.unwrap();
+        let mut other = world.begin().await;
+        assert_eq!(other.get(&keys[0], LOCK).await, Ok(None));
+        other.commit().await.unwrap();
+    };
+    let (committed, ()) = tokio::join!(txn.commit(), recover_and_lock);
+    assert_eq!(committed.err(), Some(Error::Retry(RetryReason::Aborted)));
+    assert_eq!(world.value(&keys[1]).await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_transaction_that_relies_on_locks_is_not_prepared_after_it_has_released_them() {
+    let world = World::with_all_ranges_apart(31).await;
+    let announcing = world.clients[0].clone();
+    world.runtime.spawn(async move { announcing.run().await });
+    let mut txn = relying_on_a_lock(&world, &[key(0, "a"), key(1, "b")]).await;
+    world.delay_votes(3, Duration::from_secs(2));
+    assert_eq!(txn.detach(b"\x03bx", Vec::new()).await.err(), Some(Error::Retry(RetryReason::LocksLost)));
+}
