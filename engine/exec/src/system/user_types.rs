@@ -91,7 +91,7 @@ fn constraint_rows(rows: &mut Rows<'_>, known: &UserType) {
 
 /// The default of a domain as the session would write it.
 pub fn domain_default(env: &Env, domain: &UserType) -> Option<String> {
-    let text = domain.default.as_ref()?.sql(&env.facts.catalog, None);
+    let text = domain.shown_default()?.sql(&env.facts.catalog, None);
     let target = Some(domain.ty.base());
     Some(shown_expression(env, ShownExpression { text: &text, table: None, target, pretty: false }))
 }

@@ -109,7 +109,7 @@ impl Binder<'_> {
             if is_pseudo { Error::new(SqlState::DATATYPE_MISMATCH, message) } else { error }
         })?;
         refuse_conflicting(clauses)?;
-        let default = self.context.catalog.user_type(base.oid()).and_then(|below| below.default.clone());
+        let default = self.context.catalog.user_type(base.oid()).and_then(|below| below.shown_default().cloned());
         let mut domain = UserType { default, ..self.new_type(name, UserType::unnamed(Form::Domain(base)))? };
         for clause in clauses {
             self.add_clause(&mut domain, clause)?;

@@ -214,13 +214,16 @@ impl Column {
         self.default = default;
     }
 
-    /// The default that PostgreSQL's catalog shows: that of an identity column goes without saying, and so does NULL unless
-    /// it is cast to a length or precision, or overrides the default of a domain.
+    /// The default that PostgreSQL's catalog shows: that of an identity column goes without saying.
     pub fn shown_default(&self) -> Option<&Stored> {
-        let is_plain = self.ty.typmod() < 0 && !self.ty.is_domain();
-        let is_implied = |text: &Stored| text.written().eq_ignore_ascii_case("null") && is_plain;
-        self.default.as_ref().filter(|text| self.identity.is_none() && !is_implied(text))
+        self.default.as_ref().filter(|text| self.identity.is_none() && !is_no_default(text.written(), &self.ty))
     }
+}
+
+/// Whether PostgreSQL takes this default of a value of `ty` for none: NULL, unless it is cast to a length or precision, or
+/// overrides the default of a domain.
+pub(super) fn is_no_default(text: &str, ty: &Type) -> bool {
+    text.eq_ignore_ascii_case("null") && ty.typmod() < 0 && !ty.is_domain()
 }
 
 /// GENERATED ... AS IDENTITY.

@@ -100,6 +100,14 @@ impl UserType {
         }
     }
 
+    /// The default of a domain as PostgreSQL's catalog shows it.
+    pub fn shown_default(&self) -> Option<&Stored> {
+        let (default, base) = (self.default.as_ref()?, self.domain_base()?);
+        let uncast = default.written().split_once("::").filter(|(_, ty)| ty.chars().all(char::is_alphanumeric));
+        let text = uncast.map_or(default.written(), |(value, _)| value);
+        (!super::descriptor::is_no_default(text, base)).then_some(default)
+    }
+
     /// The attributes of a composite type.
     pub fn attributes(&self) -> Option<&[(String, Type)]> {
         match &self.ty {

@@ -639,3 +639,19 @@ id | grade
 5 | 4
 6 | 2
 SELECT 6
+
+-- NULL is no default of a domain, nor of one that is made from it.
+ALTER DOMAIN grade SET DEFAULT NULL; CREATE DOMAIN rank AS grade; ALTER TABLE mark ADD rank rank DEFAULT 7; CREATE VIEW ranked AS SELECT * FROM mark;
+INSERT INTO ranked VALUES (7) RETURNING *; ALTER DOMAIN grade SET DEFAULT NULL::int; INSERT INTO ranked VALUES (8) RETURNING *
+----
+ALTER DOMAIN
+CREATE DOMAIN
+ALTER TABLE
+CREATE VIEW
+id | grade | rank
+7 | 1 | 7
+INSERT 0 1
+ALTER DOMAIN
+id | grade | rank
+8 | 1 | 7
+INSERT 0 1

@@ -116,10 +116,13 @@ impl Written {
     fn with_defaults(&self, catalog: &CatalogView) -> Table {
         let mut table = Table::clone(&self.table);
         for level in self.levels.iter().rev() {
-            for ((_, own), col) in level.view.visible_columns().zip(&level.columns) {
+            let mut shown: Vec<_> = level.view.visible_columns().zip(&level.columns).collect();
+            // Of a column that is shown twice, a default of its own counts.
+            shown.sort_by_key(|((_, own), _)| own.default.is_some());
+            for ((_, own), col) in shown {
                 let Some(column) = self.place_of(col).map(|place| &mut table.columns[place]) else { continue };
-                let domain_has_one = || catalog.user_type(column.ty.oid()).is_some_and(|ty| ty.default.is_some());
-                if !column.generated && (own.default.is_some() || domain_has_one()) {
+                let of_domain = catalog.user_type(column.ty.oid()).and_then(|domain| domain.shown_default());
+                if !column.generated && (own.default.is_some() || of_domain.is_some()) {
                     column.default.clone_from(&own.default);
                 }
             }
