@@ -8,9 +8,11 @@
 //!   both          below the floor of what is collected: for ever, nothing is written
 //! ```
 //! A vote may supersede an earlier one of the same transaction, which was refused elsewhere: one entry makes that ABORTED
-//! and lays the intents anew, under the latches of both records. If recovery has aborted the earlier vote, the new one is
-//! refused: that vote had replaced row locks, and others may have had the rows since. An attempt that is refused because of a
-//! promise claims its keys for a moment, so that the next attempt is not refused for a later one.
+//! and lays the intents anew, under the latches of both records. An attempt that is refused because of a promise claims its
+//! keys for a moment, so that the next attempt is not refused for a later one.
+//!
+//! A vote replaces the row locks on its keys. A transaction that relies on these supersedes it by CanCommit, which is refused if
+//! recovery has aborted the vote: others may have had the rows since.
 //!
 //! A promise refuses for ever only once this leadership was confirmed after it: every later leader's floor is then above
 //! it. Otherwise a copy of the same prepare might still be taken by another leader.
@@ -230,7 +232,7 @@ impl Participant {
         batch.put(Keyspace::Record, header_key, header.encode());
         self.name_newest(&mut batch, prepare)?;
         if let Some(record) = prepare.superseded().filter(|_| before.is_none()) {
-            self.supersede(&mut batch, &record)?;
+            self.supersede(&mut batch, &record, header.core.is_fast())?;
         }
         if header.core.state == RegisterState::Prepared {
             batch.put(Keyspace::Record, record::plan_key(record), plan_of(prepare, header).encode());
@@ -272,7 +274,7 @@ impl Participant {
     }
 
     /// Ends an attempt that was refused for ever; its intents, if there are any, are replaced by the same entry.
-    fn supersede(&self, batch: &mut Batch, record: &RecordKey) -> Result<(), Halt> {
+    fn supersede(&self, batch: &mut Batch, record: &RecordKey, is_by_fast: bool) -> Result<(), Halt> {
         let before = self.header(record).map_err(|error| self.failed(error))?;
         let (key, message) = (record::header_key(record), Message::DoAbort);
         batch.guard(Keyspace::Record, key.clone(), Header::guard(before.as_ref()));
@@ -284,9 +286,9 @@ impl Participant {
                 Ok(())
             }
             Step::Keep if before.is_some_and(|header| header.core.state == RegisterState::Aborted) => {
-                // A register that never voted was aborted by its first entry.
+                // On path FAST, a register that never voted was aborted by its first entry.
                 let had_voted = before.is_some_and(|header| header.seq > 1) && !planted("aborted-vote-superseded");
-                if had_voted { Err(Box::new(Reply::Aborted)) } else { Ok(()) }
+                if had_voted && !is_by_fast { Err(Box::new(Reply::Aborted)) } else { Ok(()) }
             }
             Step::Keep | Step::Corrupt => Err(corrupt(record, before.as_ref(), message)),
         }

@@ -181,7 +181,7 @@ impl Transaction {
         match choose(&loads, past, self.protocol, self.changes_catalog, suspicion) {
             // Recovery of one round would begin before its votes are given up.
             Way::Fast if self.patience(parts).is_extended() => Way::ThreePhase(Reason::Size),
-            // A second push could abort the first votes before they are superseded, and with them the locks that they replaced.
+            // The first votes have replaced its locks. CanCommit checks that they still stand, and is not pushed again.
             Way::Fast if past.pushes > 0 && self.needs_locks() => Way::ThreePhase(Reason::Pushed),
             way => way,
         }

@@ -25,7 +25,8 @@ pub enum CommitProtocol {
     /// In one round if nothing speaks against it.
     #[default]
     Auto,
-    /// In one round whenever that is possible at all: not if the catalog changes, or too much is written.
+    /// In one round whenever that is possible at all: not if the catalog changes, too much is written, or a transaction that
+    /// relies on its row locks needs a second attempt.
     OneRound,
     /// By three-phase commit.
     ThreePhase,
