@@ -216,14 +216,16 @@ impl Column {
 
     /// The default that PostgreSQL's catalog shows: that of an identity column goes without saying.
     pub fn shown_default(&self) -> Option<&Stored> {
-        self.default.as_ref().filter(|text| self.identity.is_none() && !is_no_default(text.written(), &self.ty))
+        self.default
+            .as_ref()
+            .filter(|text| self.identity.is_none() && !(text.is_null() && null_is_no_default(&self.ty)))
     }
 }
 
-/// Whether PostgreSQL takes this default of a value of `ty` for none: NULL, unless it is cast to a length or precision, or
-/// overrides the default of a domain.
-pub(super) fn is_no_default(text: &str, ty: &Type) -> bool {
-    text.eq_ignore_ascii_case("null") && ty.typmod() < 0 && !ty.is_domain()
+/// Whether PostgreSQL takes a default of NULL for none: unless it is cast to a length or precision, or overrides the default
+/// of a domain.
+pub fn null_is_no_default(ty: &Type) -> bool {
+    ty.typmod() < 0 && !ty.is_domain()
 }
 
 /// GENERATED ... AS IDENTITY.

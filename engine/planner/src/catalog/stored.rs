@@ -262,6 +262,11 @@ impl Stored {
         &self.sql
     }
 
+    /// Whether it is the word NULL alone.
+    pub(super) fn is_null(&self) -> bool {
+        self.written().eq_ignore_ascii_case("null")
+    }
+
     /// The names in [`Stored::written`].
     pub fn places(&self) -> &[Place] {
         self.places.as_deref().unwrap_or_default()

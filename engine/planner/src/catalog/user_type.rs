@@ -100,12 +100,10 @@ impl UserType {
         }
     }
 
-    /// The default of a domain as PostgreSQL's catalog shows it.
+    /// The default of a domain as PostgreSQL's catalog shows it. Release 0.3.0 stored one of NULL too.
     pub fn shown_default(&self) -> Option<&Stored> {
-        let (default, base) = (self.default.as_ref()?, self.domain_base()?);
-        let uncast = default.written().split_once("::").filter(|(_, ty)| ty.chars().all(char::is_alphanumeric));
-        let text = uncast.map_or(default.written(), |(value, _)| value);
-        (!super::descriptor::is_no_default(text, base)).then_some(default)
+        let base = self.domain_base()?;
+        self.default.as_ref().filter(|text| !(text.is_null() && super::null_is_no_default(base)))
     }
 
     /// The attributes of a composite type.
