@@ -98,7 +98,9 @@ impl Store {
             }
         }
         let can_repair = self.settings.version.has(Feature::Repair);
-        let is_fatal = |range: &RangeId| !can_repair || self.peers.get(range).is_some_and(Peer::votes_alone);
+        // A replay may stall before the other voters were added. Such a replica does not lead, since it has changes to apply.
+        let is_alone = |peer: &Peer| peer.votes_alone() && peer.lead.is_some();
+        let is_fatal = |range: &RangeId| !can_repair || self.peers.get(range).is_some_and(is_alone);
         if let Some((_, (error, _))) = unreadable.iter().find(|(range, _)| is_fatal(range)) {
             return self.poison(error);
         }

@@ -281,7 +281,9 @@ async fn rest(world: &Arc<World>) -> Result<(), String> {
     while began.elapsed() < REST {
         tokio::time::sleep(Duration::from_millis(500)).await;
         if let Some(at) = world.states().iter().position(|state| state.has_rot()) {
-            why = format!("the damage on n{} is not repaired", at + 1);
+            let failure = world.running(at).and_then(|(node, _)| node.failure());
+            let stopped = failure.map(|error| format!(", and the node has stopped: {error}")).unwrap_or_default();
+            why = format!("the damage on n{} is not repaired{stopped}", at + 1);
             continue;
         }
         let state = State::read(&world.states()).map_err(|error| error.to_string())?;

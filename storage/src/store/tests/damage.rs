@@ -108,6 +108,24 @@ fn a_failed_read_ends_the_leadership_or_stops_a_store_that_cannot_be_repaired() 
 }
 
 #[test]
+fn a_replay_that_stalls_before_the_range_had_other_voters_stops_no_store() {
+    let mut world = led_by_1(3, &[1], settings());
+    world.node(1).engine.persist().unwrap();
+    update_bad(&mut world);
+    (2..=3).for_each(|node| world.grow(node));
+    rot(&mut world, 1);
+    world.crash(NodeId(1), 0);
+    world.tick(150);
+    assert!(world.node(1).store.failure().is_none());
+    assert_eq!(world.node(1).handle.view(R).unwrap().descriptor.replicas.len(), 1, "it is stalled");
+    assert_eq!(world.node(1).handle.damaged_replicas(), [(R, ReplicaId(1))]);
+    remove(&mut world, 1);
+    assert!(!world.node(1).engine.has_rot());
+    world.grow(1);
+    world.assert_equal(R, 3);
+}
+
+#[test]
 fn the_right_side_of_a_split_that_cannot_be_replayed_never_votes_again() {
     let mut world = led_by_1(3, &[1, 2, 3], settings());
     world.node(3).engine.persist().unwrap();
