@@ -98,12 +98,14 @@ impl Inner {
         let token = self.runtime.random_u64();
         let nodes: Vec<NodeId> = range.replicas.iter().map(|it| it.node).filter(|it| answering.contains(it)).collect();
         let ask_all = |request| join_all(Vec::from_iter(nodes.iter().map(|node| self.ask_replica(*node, request))));
-        ask_all(Request::Expect(token)).await;
+        let expecting = ask_all(Request::Expect(token)).await;
         if !ask_all(Request::Propose(range.id, token)).await.contains(&Reply::Done) {
             return BTreeMap::new();
         }
         let replies = ask_all(Request::Digest(token)).await;
-        nodes.iter().copied().zip(replies).filter(|(_, reply)| *reply != Reply::NotNow).collect()
+        // One that heard of the token late may have missed its entry, and kept the view of a repeated one.
+        let replies = nodes.iter().copied().zip(replies).zip(expecting).filter(|(_, expects)| *expects == Reply::Done);
+        replies.map(|(reply, _)| reply).filter(|(_, reply)| *reply != Reply::NotNow).collect()
     }
 
     /// Compares the replicas of the ranges that share a key with `span`.

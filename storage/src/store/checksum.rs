@@ -29,9 +29,16 @@ impl Captured {
     }
 }
 
-/// The expected tokens, each with its view once the entry is applied. The lock is held for one look-up.
+/// The expected tokens. The lock is held for one look-up.
 #[derive(Default)]
-pub(super) struct Captures(Mutex<BTreeMap<u64, Option<Captured>>>);
+pub(super) struct Captures(Mutex<BTreeMap<u64, Capture>>);
+
+#[derive(Default)]
+struct Capture {
+    /// Stays set when the view is taken: a later entry with the same token shows other data.
+    is_reached: bool,
+    view: Option<Captured>,
+}
 
 impl std::fmt::Debug for Captures {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -42,8 +49,8 @@ impl std::fmt::Debug for Captures {
 impl Captures {
     /// Keeps the first view of an expected token: a proposal may be repeated.
     pub(super) fn reach(&self, token: u64, span: &Span, engine: &dyn Engine) {
-        if let Some(expected) = self.0.lock().get_mut(&token) {
-            expected.get_or_insert_with(|| Captured { span: span.clone(), view: engine.view() });
+        if let Some(capture) = self.0.lock().get_mut(&token).filter(|capture| !capture.is_reached) {
+            *capture = Capture { is_reached: true, view: Some(Captured { span: span.clone(), view: engine.view() }) };
         }
     }
 }
@@ -56,11 +63,28 @@ impl StoreHandle {
 
     /// Takes the view of a token, if its entry has been applied.
     pub fn captured(&self, token: u64) -> Option<Captured> {
-        self.views.captures.0.lock().get_mut(&token)?.take()
+        self.views.captures.0.lock().get_mut(&token)?.view.take()
     }
 
     /// Drops a token and its view.
     pub fn forget_checksum(&self, token: u64) {
         self.views.captures.0.lock().remove(&token);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::MemoryEngine;
+
+    #[test]
+    fn a_repeated_entry_keeps_nothing_after_the_first_view_was_taken() {
+        let (captures, engine) = (Captures::default(), MemoryEngine::new());
+        captures.0.lock().insert(7, Capture::default());
+        let reach_and_take = || {
+            captures.reach(7, &Span::all(), &engine);
+            captures.0.lock().get_mut(&7).unwrap().view.take().is_some()
+        };
+        assert_eq!([reach_and_take(), reach_and_take()], [true, false]);
     }
 }
