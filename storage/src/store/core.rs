@@ -461,9 +461,11 @@ impl Store {
             }
         }
         let Some(peer) = self.touch(range).filter(|_| current) else { return Ok(()) };
+        // A campaign reads all entries that are not applied, so a stalled replica leaves it to the election timer.
+        let has_advanced = applied.index > peer.node.raft.raft_log.applied;
         peer.node.advance_apply_to(applied.index);
         peer.observe();
-        if peer.votes_alone() && peer.lead.is_none() {
+        if has_advanced && peer.votes_alone() && peer.lead.is_none() {
             peer.campaign();
         }
         Ok(())

@@ -9,6 +9,7 @@
 //! The log of a damaged replica is sound. So it votes and acknowledges until it is removed, and Raft sees in it a replica that
 //! applies slowly. That keeps a range available whose third node is down, and leaves it to a change of members, which needs the
 //! other replicas, when the data is deleted. The only voter of a range has none to hand over to: its store stops.
+//! If it has stalled before a change of members it cannot know that it is alone, and stays without a leader.
 //!
 //! A crash may take a split out of the engine whose right side has already acknowledged entries (`splits.rs`). If the left side
 //! stalls before it, the right side has a log and never gets its state. That replica is *lost*: it gets a tombstone when the left

@@ -246,7 +246,10 @@ impl Peer {
             return false;
         }
         let leads = self.lead.is_some();
-        if !leads && self.votes_alone() {
+        // Entries that are not applied may add other voters. If their replay stalls, a leader's lease must still run out.
+        let log = &self.node.raft.raft_log;
+        let lags = log.applied < log.committed && log.persisted == raft_last(&self.node);
+        if !leads && self.votes_alone() && !lags {
             self.campaign();
             return true;
         }

@@ -119,6 +119,12 @@ fn a_replay_that_stalls_before_the_range_had_other_voters_stops_no_store() {
     assert!(world.node(1).store.failure().is_none());
     assert_eq!(world.node(1).handle.view(R).unwrap().descriptor.replicas.len(), 1, "it is stalled");
     assert_eq!(world.node(1).handle.damaged_replicas(), [(R, ReplicaId(1))]);
+    let leader = world.leader(R).unwrap();
+    world.cut.insert(leader);
+    world.tick(150);
+    assert!(world.leader(R).is_some_and(|next| next != leader), "it still votes");
+    world.cut.clear();
+    world.tick(20);
     remove(&mut world, 1);
     assert!(!world.node(1).engine.has_rot());
     world.grow(1);
