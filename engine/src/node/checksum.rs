@@ -25,7 +25,7 @@ const HASHING: Duration = Duration::from_secs(600);
 /// A view that is not asked for is dropped after this time.
 const KEPT: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(5);
-/// Rounds for a range whose leader or members change meanwhile.
+/// Rounds for a range whose leader or members change meanwhile, or whose replicas differ.
 const ROUNDS: usize = 3;
 
 /// Known since `Feature::Backups`.
@@ -98,14 +98,12 @@ impl Inner {
         let token = self.runtime.random_u64();
         let nodes: Vec<NodeId> = range.replicas.iter().map(|it| it.node).filter(|it| answering.contains(it)).collect();
         let ask_all = |request| join_all(Vec::from_iter(nodes.iter().map(|node| self.ask_replica(*node, request))));
-        let expecting = ask_all(Request::Expect(token)).await;
+        ask_all(Request::Expect(token)).await;
         if !ask_all(Request::Propose(range.id, token)).await.contains(&Reply::Done) {
             return BTreeMap::new();
         }
         let replies = ask_all(Request::Digest(token)).await;
-        // One that heard of the token late may have missed its entry, and kept the view of a repeated one.
-        let replies = nodes.iter().copied().zip(replies).zip(expecting).filter(|(_, expects)| *expects == Reply::Done);
-        replies.map(|(reply, _)| reply).filter(|(_, reply)| *reply != Reply::NotNow).collect()
+        nodes.iter().copied().zip(replies).filter(|(_, reply)| *reply != Reply::NotNow).collect()
     }
 
     /// Compares the replicas of the ranges that share a key with `span`.
@@ -126,11 +124,14 @@ impl Inner {
             let digests = self.digests(&range, &census.answering).await;
             let expected = range.replicas.iter().filter(|it| census.answering.contains(&it.node)).count();
             let has_split = digests.values().any(|it| matches!(it, Reply::Digest(span, _) if *span != range.span));
-            if (digests.len() < expected || has_split) && round < ROUNDS {
+            let judged = judge(&range, &digests);
+            // A proposal may be repeated, and a replica that gets an image in between keeps the view of the second entry.
+            let differs = judged.iter().any(|finding| matches!(finding.verdict, Verdict::Failed));
+            if (digests.len() < expected || has_split || differs) && round < ROUNDS {
                 (census, round) = (self.census().await?, round + 1);
                 continue;
             }
-            findings.extend(judge(&range, &digests));
+            findings.extend(judged);
             (ranges, replicas, round, from) = (ranges + 1, replicas + digests.len(), 1, range.span.end);
         }
         if findings.is_empty() {
