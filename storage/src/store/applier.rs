@@ -22,9 +22,9 @@ use crate::mutation::planted;
 use crate::range::local::{self, Position};
 use crate::range::merge::{self, Sealed};
 use crate::range::{self, Admin, MemberChange, create_right, raft_change};
-use crate::{Command, Engine, Error, LogStore, NodeId, Op, Outcome, RangeDescriptor, RangeId, codec};
+use crate::{Command, Engine, Error, LogStore, NodeId, Op, Outcome, RangeDescriptor, RangeId, ReplicaId, codec};
 use raft::eraftpb::ConfChangeV2;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot::Sender;
 
@@ -55,8 +55,8 @@ pub struct Applier {
     pub(super) views: Arc<Views>,
     pub(super) ranges: BTreeMap<RangeId, RangeState>,
     pub(super) jobs: Vec<Job>,
-    /// Ranges whose next entry needs a block that cannot be read.
-    pub(super) stalled: BTreeSet<RangeId>,
+    /// Ranges whose next entry needs a block that cannot be read, each with the replicas that are lost behind it (`damage.rs`).
+    pub(super) stalled: BTreeMap<RangeId, Vec<(RangeId, ReplicaId)>>,
     batch: Batch,
     parked: BTreeMap<RangeId, Parked>,
 }
@@ -147,7 +147,7 @@ impl Applier {
         let mut applied = self.state(range)?.applied;
         let mut entries = entries.into_iter();
         while let Some(mut entry) = entries.next() {
-            if self.stalled.contains(&range) {
+            if self.stalled.contains_key(&range) {
                 entry.waiting.into_iter().for_each(Waiting::ambiguous);
                 continue;
             }
@@ -168,7 +168,7 @@ impl Applier {
                 }
                 let (outcome, change) = match self.evaluate(range, position, command) {
                     Err(error @ Error::DamagedTable(_)) => {
-                        self.stall(range, error);
+                        self.stall(range, error)?;
                         self.batch.replies.extend(reply.map(|reply| (reply, Outcome::Ambiguous)));
                         continue;
                     }

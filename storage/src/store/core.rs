@@ -495,8 +495,7 @@ impl Store {
     /// Removes a replica: from memory now, from the engine and the log when the applier gets to it.
     pub(super) fn destroy(&mut self, range: RangeId, smallest: ReplicaId) {
         // The message that asks for it will come again.
-        let replays = |peer: &Peer| peer.is_replaying() && !self.views.damage.is_stalled(range);
-        if self.peers.get(&range).is_some_and(|peer| peer.is_installing() || replays(peer)) {
+        if self.peers.get(&range).is_some_and(|peer| peer.is_installing() || self.may_replay_split(peer)) {
             return;
         }
         self.wake_members(range);

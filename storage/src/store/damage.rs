@@ -12,8 +12,8 @@
 //! If it has stalled before a change of members it cannot know that it is alone, and stays without a leader.
 //!
 //! A crash may take a split out of the engine whose right side has already acknowledged entries (`splits.rs`). If the left side
-//! stalls before it, the right side has a log and never gets its state. That replica is *lost*: it gets a tombstone when the left
-//! side is deleted, and counts as damaged as long as its group calls for it.
+//! stalls before it, the right side has a log and never gets its state. That replica is *lost*: it is silent, and counts as
+//! damaged. It gets a tombstone when the left side is deleted or takes an image, and still counts as long as its group calls for it.
 //!
 //! Invariant: a replica never begins anew under its old id, which would let it vote without the entries that it has acknowledged.
 //! Invariant: the data of a damaged table is discarded only where no replica is.
@@ -134,16 +134,24 @@ impl Peer {
 
 impl Applier {
     /// Applies no more entries of `range`, until the replica gets an image or is deleted.
-    pub(super) fn stall(&mut self, range: RangeId, error: Error) {
+    pub(super) fn stall(&mut self, range: RangeId, error: Error) -> Result<(), Error> {
         tracing::warn!(%range, %error, "a damaged replica applies no more entries");
-        self.stalled.insert(range);
+        self.flush()?;
+        let lost = self.lost_behind(range)?;
+        self.stalled.insert(range, lost);
         self.views.damage.0.lock().stalled.insert(range, error);
+        Ok(())
     }
 
-    /// The data of `range` is about to be replaced or deleted; whether the replica was stalled.
-    pub(super) fn end_stall(&mut self, range: RangeId) -> bool {
+    /// The data of `range` is about to be replaced or deleted. If it was stalled, the replicas that it has lost are deleted.
+    pub(super) fn end_stall(&mut self, range: RangeId) -> Result<(), Error> {
         self.views.damage.0.lock().stalled.remove(&range);
-        self.stalled.remove(&range)
+        // The last ones first: after a crash, the logs that lead to the others must still be there.
+        for (right, replica) in self.stalled.remove(&range).into_iter().flatten().rev() {
+            self.engine.write(vec![local::put_lost(right, replica)])?;
+            self.destroy(right, ReplicaId(replica.0 + 1))?;
+        }
+        Ok(())
     }
 
     /// Lists the damaged replicas, and discards the parts of damaged tables that lie between replicas.
@@ -155,10 +163,10 @@ impl Applier {
             return Ok(());
         }
         let states = local::load_all(self.engine.as_ref())?;
-        let mut listed = Vec::new();
+        let mut listed = Vec::from_iter(self.stalled.values().flatten().copied());
         for (range, state) in &states {
             let (Some(replica), Some(descriptor)) = (state.replica, &state.descriptor) else { continue };
-            if self.stalled.contains(range) || damage.iter().any(|table| table.concerns(&descriptor.span)) {
+            if self.stalled.contains_key(range) || damage.iter().any(|table| table.concerns(&descriptor.span)) {
                 listed.push((*range, replica));
                 if planted("damaged-votes") {
                     self.engine.write(vec![local::put_unfinished(*range, &descriptor.span)])?;
@@ -178,10 +186,10 @@ impl Applier {
         Ok(())
     }
 
-    /// Deletes the lost replicas that the stalled replica of `range` would have split off.
-    pub(super) fn abandon_splits(&mut self, range: RangeId) -> Result<(), Error> {
+    /// The lost replicas that the stalled replica of `range` would have split off, and those that they would.
+    fn lost_behind(&self, range: RangeId) -> Result<Vec<(RangeId, ReplicaId)>, Error> {
         let left = local::load(self.engine.as_ref(), range)?;
-        let (Some(replica), Some(descriptor)) = (left.replica, left.descriptor) else { return Ok(()) };
+        let (Some(replica), Some(descriptor)) = (left.replica, left.descriptor) else { return Ok(Vec::new()) };
         let mut lost = self.lost_by(range, left.applied.index + 1, &descriptor.span)?;
         let mut searched = 0;
         while let Some(right) = lost.get(searched).copied() {
@@ -189,13 +197,8 @@ impl Applier {
             lost.extend(Vec::from_iter(more.into_iter().filter(|it| !lost.contains(it))));
             searched += 1;
         }
-        // The last ones first: after a crash, the logs that lead to the others must still be there.
-        for right in lost.into_iter().rev() {
-            // Both sides of a split have the same replica ids.
-            self.engine.write(vec![local::put_lost(right, replica)])?;
-            self.destroy(right, ReplicaId(replica.0 + 1))?;
-        }
-        Ok(())
+        // Both sides of a split have the same replica ids.
+        Ok(lost.into_iter().map(|right| (right, replica)).collect())
     }
 
     /// The ranges with a log and without a state that the committed entries of `range` from `next` on split off `span`.

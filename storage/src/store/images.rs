@@ -94,7 +94,7 @@ impl Store {
         if header.to != peer.replica || peer.incoming.is_some() {
             return Err("for another replica, or beside another image");
         }
-        if peer.is_replaying() {
+        if self.may_replay_split(peer) {
             return Err("a split may have to be applied again first");
         }
         if !matches!(self.log.hard_state(descriptor.id), Ok(Some(_))) {

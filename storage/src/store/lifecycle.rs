@@ -46,7 +46,7 @@ impl Applier {
     /// Begins to replace the replica's data by an image.
     pub(super) fn install(&mut self, range: RangeId, serial: u64, image: Box<Image>) -> Result<(), Error> {
         self.flush()?;
-        self.end_stall(range);
+        self.end_stall(range)?;
         let new = &image.header.descriptor.span;
         let old = local::load(self.engine.as_ref(), range)?.descriptor;
         let span = old.map_or_else(|| new.clone(), |old| hull(&old.span, new));
@@ -61,9 +61,7 @@ impl Applier {
     /// Begins to delete the replica and its data; replicas with an id below `smallest` never come back.
     pub(super) fn destroy(&mut self, range: RangeId, smallest: ReplicaId) -> Result<(), Error> {
         self.flush()?;
-        if self.end_stall(range) {
-            self.abandon_splits(range)?;
-        }
+        self.end_stall(range)?;
         let known = local::load(self.engine.as_ref(), range)?;
         let smallest = known.tombstone.map_or(smallest, |before| before.max(smallest));
         let span = known.descriptor.map(|descriptor| descriptor.span);

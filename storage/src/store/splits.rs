@@ -4,12 +4,14 @@
 //! split must then be applied again, or that log would have no state to go with. Two rules make sure of it:
 //!
 //! 1. the left side's commit index, at or above the split, is in the log ahead of the right side's first write;
-//! 2. a replica is neither replaced by an image nor deleted until it has applied what was committed when it started.
+//! 2. a replica is neither replaced by an image nor deleted until it has applied what was committed when it started, unless it is
+//!    stalled and never will (`damage.rs`).
 //!
 //! The leader of the left side campaigns for the right side at once. Its requests for votes may overtake the split on a
 //! follower, which keeps them and answers as soon as it has applied the split.
 
 use super::Store;
+use super::peer::Peer;
 use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
 use crate::{Error, RangeDescriptor, RangeId};
@@ -19,6 +21,11 @@ use std::sync::Arc;
 const SPLITS_PER_CHECKPOINT: u64 = 128;
 
 impl Store {
+    /// Whether the second rule protects the replica.
+    pub(super) fn may_replay_split(&self, peer: &Peer) -> bool {
+        peer.is_replaying() && !self.views.damage.is_stalled(peer.range)
+    }
+
     /// Logs that `range` is committed up to `index`. The next fsync of any group covers it.
     pub(super) fn log_split(&mut self, range: RangeId, index: u64) -> Result<(), Error> {
         self.checkpoints.logged += self.settings.checkpoint_bytes / SPLITS_PER_CHECKPOINT;

@@ -131,9 +131,10 @@ fn a_replay_that_stalls_before_the_range_had_other_voters_stops_no_store() {
     world.assert_equal(R, 3);
 }
 
-#[test]
-fn the_right_side_of_a_split_that_cannot_be_replayed_never_votes_again() {
-    let mut world = led_by_1(3, &[1, 2, 3], settings());
+/// Node 3 has acknowledged entries of the right side of a split, and stalls before that split after a crash.
+fn stalled_before_a_split() -> World {
+    let mut world =
+        led_by_1(3, &[1, 2, 3], StoreSettings { checkpoint_bytes: 16 << 10, follower_budget: 20, ..settings() });
     world.node(3).engine.persist().unwrap();
     update_bad(&mut world);
     world.split("m", RIGHT);
@@ -142,9 +143,55 @@ fn the_right_side_of_a_split_that_cannot_be_replayed_never_votes_again() {
     world.crash(NodeId(3), 0);
     world.tick(20);
     assert!(world.node(3).handle.view(RIGHT).is_none() && world.node(3).log.bounds(RIGHT).unwrap().is_some());
-    remove(&mut world, 3);
-    assert_eq!(world.node(3).handle.damaged_replicas(), [(RIGHT, ReplicaId(3))]);
+    world
+}
+
+fn assert_right_side_is_gone(world: &mut World) {
+    assert!(world.node(3).handle.damaged_replicas().contains(&(RIGHT, ReplicaId(3))));
     let state = local::load(world.node(3).engine.as_ref(), RIGHT).unwrap();
     assert_eq!((state.replica, state.tombstone), (None, Some(ReplicaId(4))));
     assert_eq!(world.node(3).log.bounds(RIGHT).unwrap(), None);
+}
+
+#[test]
+fn the_right_side_of_a_split_that_cannot_be_replayed_never_votes_again() {
+    let mut world = stalled_before_a_split();
+    assert_eq!(world.node(3).handle.damaged_replicas(), [(RIGHT, ReplicaId(3)), (R, ReplicaId(3))]);
+    remove(&mut world, 3);
+    assert_eq!(world.node(3).handle.damaged_replicas().len(), 1);
+    assert_right_side_is_gone(&mut world);
+}
+
+#[test]
+fn a_replica_that_stalls_in_its_replay_takes_an_image() {
+    let mut world = stalled_before_a_split();
+    world.cut.insert(NodeId(3));
+    (0..600).for_each(|_| world.write(R, vec![put("filler", &"v".repeat(100))]));
+    world.write(R, vec![put("good", "2")]);
+    world.tick(100);
+    world.cut = [NodeId(2)].into();
+    world.tick(200);
+    assert_eq!(world.value(NodeId(3), "good").as_deref(), Some("2"));
+    world.write(R, vec![put("good", "with two voters")]);
+    assert_right_side_is_gone(&mut world);
+}
+
+#[test]
+fn a_lone_voter_that_stalls_in_its_replay_stops_its_store() {
+    let mut world = led_by_1(1, &[1], settings());
+    world.node(1).engine.persist().unwrap();
+    update_bad(&mut world);
+    world.write(R, vec![put("good", "2")]);
+    rot(&mut world, 1);
+    world.crash(NodeId(1), 0);
+    let stops = |_| {
+        world.node(1).store.handle(Event::Tick);
+        let failure = world.node(1).store.failure();
+        failure.or_else(|| {
+            world.give(NodeId(1), Vec::new());
+            world.settle();
+            None
+        })
+    };
+    assert!(matches!((0..150).find_map(stops), Some(Error::DamagedTable(_))));
 }
