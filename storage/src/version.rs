@@ -11,7 +11,7 @@
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
 //!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
-//!   5         after 0.3.0           ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts
+//!   5         after 0.3.0           ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
@@ -81,6 +81,8 @@ pub enum Feature {
     ExactKeys,
     /// The oracle's note of IDs that have no time yet. An older leader would leave it for a later one to misread.
     Bursts,
+    /// Digests of replicas that name the entry at which they were taken.
+    DigestIndex,
 }
 
 impl Feature {
@@ -107,7 +109,8 @@ impl Feature {
             | Feature::DerivedLinks
             | Feature::Reliance
             | Feature::ExactKeys
-            | Feature::Bursts => 5,
+            | Feature::Bursts
+            | Feature::DigestIndex => 5,
         }
     }
 }

@@ -3,7 +3,10 @@
 //! ```text
 //!   Expect(token) to all replicas ─► Propose(token) to the leader ─► Digest(token) to all: each hashes the view that it kept
 //! ```
-//! Invariant: a difference is reported and stops no node. A replica that does not answer is "not checked".
+//! A proposal may be repeated, and a replica that gets an image in between keeps its view at the second entry. So only digests of
+//! one index are compared, and the range gets another round.
+//!
+//! Invariant: a difference is reported, whatever later rounds find, and stops no node. A replica without a digest is "not checked".
 
 use super::Inner;
 use super::dispatch::CHECKSUM;
@@ -25,7 +28,7 @@ const HASHING: Duration = Duration::from_secs(600);
 /// A view that is not asked for is dropped after this time.
 const KEPT: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(5);
-/// Rounds for a range whose leader or members change meanwhile, or whose replicas differ.
+/// Rounds for a range whose leader or members change meanwhile.
 const ROUNDS: usize = 3;
 
 /// Known since `Feature::Backups`.
@@ -34,16 +37,22 @@ pub(super) enum Request {
     Expect(u64),
     Propose(RangeId, u64),
     Digest(u64),
+    /// Since `Feature::DigestIndex`.
+    IndexedDigest(u64),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) enum Reply {
     Done,
     NotNow,
-    /// The span, and for each keyspace the number of its pairs and their SHA-256.
-    Digest(Span, Vec<(u64, Vec<u8>)>),
+    Digest(Span, Sums),
     Unreadable(String),
+    /// With the index of the entry.
+    IndexedDigest(u64, Span, Sums),
 }
+
+/// For each keyspace the number of its pairs and their SHA-256.
+type Sums = Vec<(u64, Vec<u8>)>;
 
 impl Inner {
     pub(super) async fn serve_checksum(&self, request: Request) -> Reply {
@@ -69,7 +78,7 @@ impl Inner {
                     _ => Reply::NotNow,
                 }
             }
-            Request::Digest(token) => {
+            Request::Digest(token) | Request::IndexedDigest(token) => {
                 let applied = async {
                     loop {
                         match store.captured(token) {
@@ -79,7 +88,13 @@ impl Inner {
                     }
                 };
                 let Some(captured) = self.runtime.timeout(PATIENCE, applied).await else { return Reply::NotNow };
-                self.runtime.blocking(move || digest(&captured)).await.unwrap_or(Reply::NotNow)
+                let (index, span) = (captured.index, captured.span.clone());
+                match (self.runtime.blocking(move || sums(&captured)).await, request) {
+                    (Some(Ok(sums)), Request::Digest(_)) => Reply::Digest(span, sums),
+                    (Some(Ok(sums)), _) => Reply::IndexedDigest(index, span, sums),
+                    (Some(Err(error)), _) => Reply::Unreadable(error.to_string()),
+                    (None, _) => Reply::NotNow,
+                }
             }
         }
     }
@@ -88,7 +103,8 @@ impl Inner {
         if node == self.id {
             return self.serve_checksum(request).await;
         }
-        let deadline = if matches!(request, Request::Digest(_)) { HASHING } else { PATIENCE };
+        let deadline =
+            if matches!(request, Request::Digest(_) | Request::IndexedDigest(_)) { HASHING } else { PATIENCE };
         let answer = self.call(node, CHECKSUM, codec::encode(&request), deadline).await;
         answer.and_then(|answer| codec::decode(&answer).ok()).unwrap_or(Reply::NotNow)
     }
@@ -102,8 +118,9 @@ impl Inner {
         if !ask_all(Request::Propose(range.id, token)).await.contains(&Reply::Done) {
             return BTreeMap::new();
         }
-        let replies = ask_all(Request::Digest(token)).await;
-        nodes.iter().copied().zip(replies).filter(|(_, reply)| *reply != Reply::NotNow).collect()
+        let is_indexed = self.running.store.version().has(Feature::DigestIndex);
+        let replies = ask_all(if is_indexed { Request::IndexedDigest(token) } else { Request::Digest(token) }).await;
+        comparable(nodes.iter().copied().zip(replies).collect())
     }
 
     /// Compares the replicas of the ranges that share a key with `span`.
@@ -114,7 +131,7 @@ impl Inner {
             return Ok(vec![finding("ranges".to_owned(), Verdict::NotChecked, detail)]);
         }
         let (mut census, mut findings, mut from) = (self.census().await?, Vec::new(), span.start.clone());
-        let (mut ranges, mut replicas, mut round) = (0, 0, 1);
+        let (mut ranges, mut replicas, mut round, mut judged) = (0, 0, 1, BTreeMap::new());
         while from < span.end {
             let found = census.ranges.iter().rfind(|range| range.descriptor.span.start <= from);
             let Some(range) = found.map(|range| range.descriptor.clone()).filter(|it| it.span.contains(&from)) else {
@@ -124,16 +141,15 @@ impl Inner {
             let digests = self.digests(&range, &census.answering).await;
             let expected = range.replicas.iter().filter(|it| census.answering.contains(&it.node)).count();
             let has_split = digests.values().any(|it| matches!(it, Reply::Digest(span, _) if *span != range.span));
-            let judged = judge(&range, &digests);
-            // A proposal may be repeated, and a replica that gets an image in between keeps the view of the second entry.
-            let differs = judged.iter().any(|finding| matches!(finding.verdict, Verdict::Failed));
-            if (digests.len() < expected || has_split || differs) && round < ROUNDS {
+            judge(&range, &digests, &mut judged);
+            if (digests.len() < expected || has_split) && round < ROUNDS {
                 (census, round) = (self.census().await?, round + 1);
                 continue;
             }
-            findings.extend(judged);
+            findings.extend(std::mem::take(&mut judged).into_values());
             (ranges, replicas, round, from) = (ranges + 1, replicas + digests.len(), 1, range.span.end);
         }
+        findings.extend(judged.into_values());
         if findings.is_empty() {
             findings.push(finding(
                 "ranges".to_owned(),
@@ -149,26 +165,35 @@ fn finding(object: String, verdict: Verdict, detail: String) -> Finding {
     Finding { object, subject: "replicas".to_owned(), verdict, detail }
 }
 
-fn digest(captured: &Captured) -> Reply {
-    let mut digests = Vec::new();
-    for keyspace in Keyspace::BY_KEY {
+fn sums(captured: &Captured) -> Result<Sums, quorate_storage::Error> {
+    let of_keyspace = |keyspace| {
         let (mut count, mut hash) = (0, Context::new(&SHA256));
-        let read = captured.read(keyspace, &mut |key, value| {
+        captured.read(keyspace, &mut |key, value| {
             count += 1;
             hash.update(&((key.len() as u64) << 32 | value.len() as u64).to_le_bytes());
             hash.update(key);
             hash.update(value);
-        });
-        if let Err(error) = read {
-            return Reply::Unreadable(error.to_string());
-        }
-        digests.push((count, hash.finish().as_ref().to_vec()));
-    }
-    Reply::Digest(captured.span.clone(), digests)
+        })?;
+        Ok((count, hash.finish().as_ref().to_vec()))
+    };
+    Keyspace::BY_KEY.into_iter().map(of_keyspace).collect()
 }
 
-/// Names the replicas that are silent, unreadable, or differ from most others.
-fn judge(range: &RangeDescriptor, digests: &BTreeMap<NodeId, Reply>) -> Vec<Finding> {
+/// The replies that say something, without the digests of another index than most have.
+fn comparable(replies: Vec<(NodeId, Reply)>) -> BTreeMap<NodeId, Reply> {
+    let index = |(_, reply): &(NodeId, Reply)| if let Reply::IndexedDigest(at, ..) = reply { Some(*at) } else { None };
+    let indexes = || replies.iter().filter_map(index);
+    let common = indexes().max_by_key(|index| indexes().filter(|other| other == index).count());
+    let kept = replies.into_iter().filter_map(|(node, reply)| match reply {
+        Reply::IndexedDigest(index, span, sums) => (Some(index) == common).then_some((node, Reply::Digest(span, sums))),
+        Reply::NotNow => None,
+        reply => Some((node, reply)),
+    });
+    kept.collect()
+}
+
+/// Names the replicas that are silent, unreadable, or differ from most others. Of earlier rounds, the failures stay in `judged`.
+fn judge(range: &RangeDescriptor, digests: &BTreeMap<NodeId, Reply>, judged: &mut BTreeMap<NodeId, Finding>) {
     let readable =
         digests.iter().filter_map(|(node, it)| if let Reply::Digest(_, sums) = it { Some((node, sums)) } else { None });
     let readable: Vec<_> = readable.collect();
@@ -187,16 +212,48 @@ fn judge(range: &RangeDescriptor, digests: &BTreeMap<NodeId, Reply>) -> Vec<Find
         }
         _ => Some((Verdict::NotChecked, format!("the replica on node {} did not answer", node.0))),
     };
-    let verdicts = range.replicas.iter().filter_map(|replica| of_replica(replica.node));
-    verdicts.map(|(verdict, detail)| finding(format!("range {}", range.id.0), verdict, detail)).collect()
+    judged.retain(|_, finding| matches!(finding.verdict, Verdict::Failed));
+    for node in range.replicas.iter().map(|replica| replica.node) {
+        if let Some((verdict, detail)) = of_replica(node) {
+            judged.entry(node).or_insert_with(|| finding(format!("range {}", range.id.0), verdict, detail));
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::*;
     use crate::node::{MemoryStorage, Network, Node, NodeOptions, Storage};
     use quorate_storage::keys::USER_PREFIX;
-    use quorate_storage::{Engine, Keyspace, Op, Span};
+    use quorate_storage::{Engine, Op, ReplicaDescriptor, ReplicaId, ReplicaRole};
     use std::sync::Arc;
+
+    /// The findings after rounds in which the nodes 1 to 3 answer with an index and a number of keys, or not at all.
+    fn found(rounds: &[[Option<(u64, u64)>; 3]]) -> Vec<String> {
+        let voter = |id| ReplicaDescriptor { node: NodeId(id), replica: ReplicaId(id), role: ReplicaRole::Voter };
+        let (span, replicas, next_replica) = (Span::all(), (1..=3).map(voter).collect(), ReplicaId(4));
+        let range = RangeDescriptor { id: RangeId(4), span, generation: 1, conf_ver: 1, replicas, next_replica };
+        let digest = |(index, keys)| Reply::IndexedDigest(index, Span::all(), vec![(keys, Vec::new())]);
+        let mut judged = BTreeMap::new();
+        for round in rounds {
+            let replies = (1..).map(NodeId).zip(round.map(|answer| answer.map_or(Reply::NotNow, digest)));
+            judge(&range, &comparable(replies.collect()), &mut judged);
+        }
+        judged.into_values().map(|finding| finding.detail).collect()
+    }
+
+    #[test]
+    fn digests_of_different_entries_are_not_compared() {
+        let repeated = [Some((20, 5)), Some((22, 6)), Some((20, 5))];
+        assert_eq!(found(&[repeated]), ["the replica on node 2 did not answer"]);
+        assert!(found(&[repeated, [Some((30, 6)); 3]]).is_empty());
+    }
+
+    #[test]
+    fn a_difference_outlasts_the_rounds_in_which_its_replica_is_silent() {
+        let found = found(&[[Some((20, 4)), Some((20, 5)), None], [None, Some((30, 5)), Some((30, 5))]]);
+        assert!(found.len() == 1 && found[0].starts_with("the replica on node 1 differs"), "{found:?}");
+    }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn the_replica_that_lost_a_row_is_named() {

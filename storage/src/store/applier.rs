@@ -261,7 +261,7 @@ impl Applier {
         }
         if let Some(Admin::Checksum(token)) = &command.admin {
             self.flush()?;
-            self.views.captures.reach(*token, &descriptor.span, self.engine.as_ref());
+            self.views.captures.reach(*token, position.index, &descriptor.span, self.engine.as_ref());
         }
         let change = match command.admin {
             Some(Admin::Split { key, right }) => {

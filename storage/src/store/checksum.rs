@@ -13,6 +13,8 @@ use std::collections::BTreeMap;
 
 /// A replica as it was at the entry of a token.
 pub struct Captured {
+    /// The index of that entry. A proposal may be repeated, so replicas may keep their views at different ones.
+    pub index: u64,
     /// The keys of its range at that entry.
     pub span: Span,
     view: Box<dyn EngineView>,
@@ -31,14 +33,7 @@ impl Captured {
 
 /// The expected tokens. The lock is held for one look-up.
 #[derive(Default)]
-pub(super) struct Captures(Mutex<BTreeMap<u64, Capture>>);
-
-#[derive(Default)]
-struct Capture {
-    /// Stays set when the view is taken: a later entry with the same token shows other data.
-    is_reached: bool,
-    view: Option<Captured>,
-}
+pub(super) struct Captures(Mutex<BTreeMap<u64, Option<Captured>>>);
 
 impl std::fmt::Debug for Captures {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -47,10 +42,10 @@ impl std::fmt::Debug for Captures {
 }
 
 impl Captures {
-    /// Keeps the first view of an expected token: a proposal may be repeated.
-    pub(super) fn reach(&self, token: u64, span: &Span, engine: &dyn Engine) {
-        if let Some(capture) = self.0.lock().get_mut(&token).filter(|capture| !capture.is_reached) {
-            *capture = Capture { is_reached: true, view: Some(Captured { span: span.clone(), view: engine.view() }) };
+    /// Keeps a view if the token is expected and has none.
+    pub(super) fn reach(&self, token: u64, index: u64, span: &Span, engine: &dyn Engine) {
+        if let Some(capture) = self.0.lock().get_mut(&token) {
+            capture.get_or_insert_with(|| Captured { index, span: span.clone(), view: engine.view() });
         }
     }
 }
@@ -63,28 +58,11 @@ impl StoreHandle {
 
     /// Takes the view of a token, if its entry has been applied.
     pub fn captured(&self, token: u64) -> Option<Captured> {
-        self.views.captures.0.lock().get_mut(&token)?.view.take()
+        self.views.captures.0.lock().get_mut(&token)?.take()
     }
 
     /// Drops a token and its view.
     pub fn forget_checksum(&self, token: u64) {
         self.views.captures.0.lock().remove(&token);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::engine::MemoryEngine;
-
-    #[test]
-    fn a_repeated_entry_keeps_nothing_after_the_first_view_was_taken() {
-        let (captures, engine) = (Captures::default(), MemoryEngine::new());
-        captures.0.lock().insert(7, Capture::default());
-        let reach_and_take = || {
-            captures.reach(7, &Span::all(), &engine);
-            captures.0.lock().get_mut(&7).unwrap().view.take().is_some()
-        };
-        assert_eq!([reach_and_take(), reach_and_take()], [true, false]);
     }
 }
