@@ -114,9 +114,12 @@ impl Inner {
         let reports = self.reports().await;
         let answering: BTreeSet<NodeId> = reports.keys().copied().collect();
         let draining = reports.iter().filter(|(_, report)| report.draining).map(|(node, _)| *node).collect();
+        // A follower also knows an elected leader that cannot commit an entry. Only one that serves reports the range.
+        let are_reported = self.running.store.version().has(Feature::Planner);
         let local = self.running.store.all_views().into_iter().map(|view| {
             let leader = if let Role::Follower(leader) = view.role { leader } else { None };
-            (Arc::unwrap_or_clone(view.descriptor), leader.filter(|leader| answering.contains(leader)), None)
+            let leader = leader.filter(|leader| !are_reported && answering.contains(leader));
+            (Arc::unwrap_or_clone(view.descriptor), leader, None)
         });
         let reported = reports.into_values().flat_map(|report| report.ranges);
         let reported = reported.map(|range| (range.descriptor, Some(range.leader), Some(range.bytes)));
@@ -126,7 +129,7 @@ impl Inner {
                 known.insert(descriptor.id, KnownRange { descriptor, leader, bytes });
             }
         }
-        if !self.running.store.version().has(Feature::Planner) {
+        if !are_reported {
             self.inspect_leaders(&mut known).await;
         }
         let mut ranges: Vec<KnownRange> = known.into_values().collect();

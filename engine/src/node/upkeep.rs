@@ -73,7 +73,8 @@ pub(super) async fn directory(node: Weak<Inner>) {
 }
 
 /// Sends the current membership to replicas that stay without a leader or a vote: all members that they knew may be gone.
-/// Those of ranges that were absorbed are destroyed.
+/// Those of ranges that were absorbed are destroyed. A range that has lost its leader before the directory heard of it is
+/// noted there, or nodes without a replica would not know that it exists, and that it has stopped.
 pub(super) async fn orphans(node: Weak<Inner>) {
     let mut before = BTreeSet::new();
     while let Some(inner) = node.upgrade() {
@@ -86,14 +87,21 @@ pub(super) async fn orphans(node: Weak<Inner>) {
         if !now.is_disjoint(&before)
             && let Ok(listed) = inner.listed_ranges().await
         {
+            let mut unlisted = Vec::new();
             for held in suspects.iter().map(|view| &view.descriptor) {
                 let holder = listed.get(listed.partition_point(|range| range.span.end <= held.span.start));
                 if holder.is_some_and(|holder| holder.supersedes(held)) {
                     tell(&inner.running.store, Event::Absorbed { range: held.id });
+                } else if holder.is_none_or(|holder| held.is_newer_than(holder)) {
+                    unlisted.push(held.as_ref().clone());
                 }
             }
             for descriptor in listed.into_iter().filter(|range| now.contains(&range.id)) {
                 tell(&inner.running.store, Event::Removed { descriptor });
+            }
+            for ranges in unlisted.chunks(DESCRIPTORS_PER_ENTRY) {
+                // What fails is tried again in the next round.
+                drop(inner.router.ask_directory(&DirectoryRequest::Update(ranges.to_vec())).await);
             }
         }
         before = now;

@@ -163,7 +163,8 @@ mod tests {
     use super::*;
     use crate::simulation::Plan;
     use quorate_storage::engine::Damage;
-    use quorate_storage::{Engine, FIRST_USER_RANGE, Keyspace, Span};
+    use quorate_storage::keys::DIRECTORY_PREFIX;
+    use quorate_storage::{Engine, FIRST_USER_RANGE, Keyspace, Op, Span};
     use tokio::time::sleep;
 
     /// One voter of `range` misses so many `writes` that it needs an image. Of the other two, one is lost and the other damaged.
@@ -188,6 +189,12 @@ mod tests {
         engine.begin_scrub(0);
         world.note_rot();
         world.start(absent).await.unwrap();
+        sleep(ASKING / 2).await;
+        // The directory lacks a range that stops right after its split.
+        let entry = [&[DIRECTORY_PREFIX, b'd'], held.span.end.as_slice()].concat();
+        for at in (0..4).filter(|at| *at != lost) {
+            world.disk(at).state().write(vec![Op::Delete { keyspace: Keyspace::Data, key: entry.clone() }]).unwrap();
+        }
         sleep(ASKING / 2).await;
         let wreck = examine(&world, "it has healed".to_owned()).await.unwrap();
         assert_eq!(wreck.ranges, [range]);
