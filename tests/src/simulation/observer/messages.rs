@@ -135,14 +135,20 @@ impl State {
             RaftBody::HeartbeatReply { granted, .. } if granted > self.granted(from) => {
                 self.found(format!("n{from} acknowledges the bound {granted} of {range}, which is not durable there"));
             }
-            RaftBody::Append { commit, .. } | RaftBody::Heartbeat { commit, .. } => {
-                // A leader acknowledges nothing, and its copy counts too.
-                if self.holds(observer, from, range, commit) {
-                    self.note_held(from, range, commit);
-                }
+            RaftBody::Append { commit, .. } | RaftBody::Heartbeat { commit, .. } | RaftBody::Sleep { commit } => {
                 self.committed(observer, from, range, commit);
             }
             _ => {}
+        }
+        // A leader acknowledges nothing, and its copy counts too. Others learn from these messages what it has committed.
+        if let RaftBody::Append { commit, .. }
+        | RaftBody::Heartbeat { commit, .. }
+        | RaftBody::Sleep { commit }
+        | RaftBody::Vote { commit, .. }
+        | RaftBody::VoteReply { commit, .. } = message.body
+            && self.holds(observer, from, range, commit)
+        {
+            self.note_held(from, range, commit);
         }
     }
 
@@ -324,6 +330,7 @@ mod tests {
         let (message_observer, disks) = cluster();
         let beat = |commit| RaftBody::Heartbeat { commit, round: None, grant: 0 };
         finds(&say(&message_observer, 1, beat(11)), "durable on 1 of 3 voters");
+        finds(&say(&message_observer, 1, RaftBody::Sleep { commit: 11 }), "durable on 1 of 3 voters");
         disks[1].settle();
         assert_eq!(say(&message_observer, 1, beat(11)), Vec::<String>::new());
         finds(&say(&message_observer, 1, beat(12)), "durable on 0 of 3 voters");
@@ -348,6 +355,19 @@ mod tests {
         say(&message_observer, 1, beat());
         delete_replica(&disks[0]);
         assert_eq!(say(&message_observer, 2, beat()), Vec::<String>::new());
+    }
+
+    #[test]
+    fn a_deleted_leader_counts_for_what_it_has_told_by_any_message() {
+        let vote = RaftBody::Vote { pre: true, index: 11, log_term: 6, commit: 11, commit_term: 6, transfer: false };
+        for told in [RaftBody::Sleep { commit: 11 }, vote] {
+            let (message_observer, disks) = cluster();
+            disks[1].settle();
+            assert_eq!(say(&message_observer, 1, told), Vec::<String>::new());
+            delete_replica(&disks[0]);
+            let beat = RaftBody::Heartbeat { commit: 11, round: None, grant: 0 };
+            assert_eq!(say(&message_observer, 2, beat), Vec::<String>::new());
+        }
     }
 
     #[test]
