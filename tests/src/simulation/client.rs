@@ -10,6 +10,9 @@ use quorate_net::runtime::Runtime;
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 
+/// Errors that no fault and no race explains. A workload takes them for an abort, and would go on without testing anything.
+const NEVER_TOLD: [&str; 7] = ["0A000", "22P02", "42601", "42804", "42846", "42883", "XX000"];
+
 enum Ask {
     Run(&'static Statement, Vec<Param>),
     Query(String),
@@ -92,6 +95,9 @@ impl Remote {
             Ok(()) => answer.await.unwrap_or_else(|_| Err(gone())),
             Err(_) => Err(gone()),
         };
+        if let Some(error) = answer.as_ref().err().filter(|error| NEVER_TOLD.contains(&error.sqlstate.as_str())) {
+            self.world.found(format!("a client is told {error}"));
+        }
         let text = match &answer {
             Ok(rows) => format!("{rows:?}"),
             Err(error) => error.to_string(),

@@ -57,8 +57,8 @@ pub struct World {
     doomed: OnceLock<usize>,
     /// Set when the first block rots.
     rotted: OnceLock<()>,
-    /// Nodes that have stopped for lost data although they had lost none.
-    false_alarms: Mutex<Vec<String>>,
+    /// Violations that neither observer sees.
+    findings: Mutex<Vec<String>>,
 }
 
 /// What stays when a node dies.
@@ -128,7 +128,7 @@ impl World {
             given_up: OnceLock::new(),
             doomed: OnceLock::new(),
             rotted: OnceLock::new(),
-            false_alarms: Mutex::default(),
+            findings: Mutex::default(),
         });
         world.clone().add(release).await?;
         for _ in 1..nodes {
@@ -290,7 +290,7 @@ impl World {
         if let Some(alarm @ (Error::Forgotten(_) | Error::Diverged(_))) = life.node.store().failure()
             && self.doomed.get() != Some(&at)
         {
-            self.false_alarms.lock().push(format!("n{} has lost nothing, and stops: {alarm}", at + 1));
+            self.found(format!("n{} has lost nothing, and stops: {alarm}", at + 1));
         }
         self.trace.event("crash", [at as u64 + 1, 0], &[], || format!("n{}        crashes", at + 1));
         life.process.kill();
@@ -407,12 +407,20 @@ impl World {
         &self.witnessed
     }
 
-    /// Describes each violation seen on the disks or in messages.
+    /// Notes a violation, once.
+    pub(super) fn found(&self, finding: String) {
+        let mut findings = self.findings.lock();
+        if !findings.contains(&finding) {
+            findings.push(finding);
+        }
+    }
+
+    /// Describes each violation seen on the disks, in messages or in answers.
     #[must_use]
     pub fn observed(&self) -> Vec<String> {
         let mut findings = self.observer.take();
         findings.extend(self.message_observer.take());
-        findings.append(&mut self.false_alarms.lock());
+        findings.append(&mut self.findings.lock());
         findings
     }
 

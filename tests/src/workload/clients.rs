@@ -201,7 +201,7 @@ impl Client {
             self.outcome_of(answer).await
         };
         let token = self.token.lock().take();
-        match token.filter(|_| outcome == Outcome::Unknown) {
+        match token.filter(|token| outcome == Outcome::Unknown && !token.is_empty()) {
             Some(token) => self.ask_how_it_ended(&token).await,
             None => outcome,
         }

@@ -210,3 +210,15 @@ ROLLBACK
 id
 2
 INSERT 0 1
+
+-- The result of a function that returns void can be cast to text.
+SELECT pg_advisory_xact_lock(77)::text = '' AS empty, length(pg_sleep(0)::varchar)
+----
+empty | length
+t | 0
+SELECT 1
+
+SELECT pg_sleep(0)::int
+----
+ERROR 42846: cannot cast type void to integer
+POSITION: 8

@@ -30,7 +30,7 @@ fn weakest(from: &Type, to: &Type) -> Option<CastKind> {
         }
         (Type::Record | Type::Row(_), Type::Record | Type::Row(_)) => Some(Implicit),
         (_, Type::Row(_)) if to.is_composite() => by_text(from, to),
-        (Type::Void, _) | (_, Type::Void | Type::Record | Type::Row(_) | Type::Unknown) => None,
+        (_, Type::Void | Type::Record | Type::Row(_) | Type::Unknown) => None,
         (Type::Int4, Type::Bool) | (Type::Bool, Type::Int4) => Some(Explicit),
         (from, to) if from.is_oid() || to.is_oid() => oid_cast(from, to),
         (Type::InternalChar, Type::Int4) | (Type::Int4, Type::InternalChar) => Some(Explicit),
