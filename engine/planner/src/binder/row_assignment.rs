@@ -72,7 +72,7 @@ impl Binder<'_> {
 }
 
 /// The fields of `(a, b)` or `ROW(a, b)`, unless a star stands among them.
-fn row_fields(row: &ast::Expr) -> Option<Vec<&ast::Expr>> {
+pub(super) fn row_fields(row: &ast::Expr) -> Option<Vec<&ast::Expr>> {
     match row {
         ast::Expr::Tuple(fields) => Some(fields.iter().collect()),
         ast::Expr::Function(call)

@@ -574,3 +574,38 @@ CREATE INDEX
 pg_get_expr
 (c ~~ ANY (ARRAY['a'::text])), abs(n)
 SELECT 1
+
+-- Fields, slices and rows are shown as in PostgreSQL, so that a comparison of `citext` beside them keeps its schema in a dump.
+CREATE SCHEMA parts; SET search_path = parts, public; CREATE TYPE contact AS (n int, "Mail" citext); CREATE TYPE card AS (own contact, others contact[]);
+CREATE TABLE holder (mail citext, card card, list int[], CHECK ((card).own."Mail" = 'a' OR (card).others[1].n > 0),
+CHECK (mail = 'b' OR list[1][2:] <> holder.list[:2]), CHECK (mail = 'c' OR (card).own <> (1, 'c')::contact));
+CREATE INDEX ON holder (((card).own.n), (CASE WHEN mail = 'd' THEN (card).own.n END));
+CREATE VIEW holders AS SELECT (card).own.n, list[1:2], ROW(2, mail)::contact AS made FROM holder WHERE mail = 'e'; SET search_path = ''
+----
+CREATE SCHEMA
+SET
+CREATE TYPE
+CREATE TYPE
+CREATE TABLE
+CREATE INDEX
+CREATE VIEW
+SET
+
+SELECT pg_get_constraintdef(oid) COLLATE "C" AS shown FROM pg_constraint WHERE conrelid = 'parts.holder'::regclass
+UNION ALL SELECT indexdef FROM pg_indexes WHERE tablename = 'holder' UNION ALL SELECT pg_get_viewdef('parts.holders') ORDER BY 1
+----
+shown
+ SELECT (holder.card).own.n AS n,
+    holder.list[1:2] AS list,
+    ROW(2, holder.mail)::parts.contact AS made
+   FROM parts.holder
+  WHERE (holder.mail OPERATOR(public.=) 'e'::public.citext);
+CHECK ((((card).own."Mail" OPERATOR(public.=) 'a'::public.citext) OR ((card).others[1].n > 0)))
+CHECK (((mail OPERATOR(public.=) 'b'::public.citext) OR (list[1:1][2:] <> list[:2])))
+CHECK (((mail OPERATOR(public.=) 'c'::public.citext) OR ((card).own <> ROW(1, 'c'::public.citext)::parts.contact)))
+CREATE INDEX holder_n_case_idx ON parts.holder USING btree (((card).own.n), (
+CASE
+    WHEN (mail OPERATOR(public.=) 'd'::public.citext) THEN (card).own.n
+    ELSE NULL::integer
+END))
+SELECT 5

@@ -64,6 +64,9 @@ impl Binder<'_> {
                 false => Ok((tree, ty)),
             };
         }
+        if let Some(row) = self.shown_row_as(input, &ty)? {
+            return Ok((row, ty));
+        }
         let (tree, from) = self.shown(input)?;
         if self.leaves_domain(input, &from, &ty)? {
             return Ok((cast(tree, &from, &ty, self.spelled(&ty)), ty));

@@ -8,12 +8,13 @@
 //! ```
 //! PostgreSQL keeps the tree that binding makes, with the types of all literals and the casts that operators and
 //! functions ask for. Here the text is bound again to learn them: `tree` adds what goes without saying, `print` writes.
-//! `quantified` has IN, ANY and ALL. `query`, `from` and `in_query` do the same for the query of a view.
+//! `quantified` has IN, ANY and ALL, `parts` subscripts and fields. `query`, `from` and `in_query` do the same for the query of a view.
 
 mod cast;
 mod from;
 mod in_query;
 mod layout;
+mod parts;
 mod print;
 mod quantified;
 mod query;

@@ -54,12 +54,25 @@ impl Printer {
             }
             Tree::Subscript { array, indexes } => {
                 match **array {
-                    Tree::Word(_) => self.tree(array),
+                    Tree::Word(_) | Tree::Field { .. } => self.tree(array),
                     _ => self.list("(", std::slice::from_ref(array), ")"),
                 }
                 for index in indexes {
                     self.list("[", std::slice::from_ref(index), "]");
                 }
+            }
+            Tree::Slice([lower, upper]) => {
+                lower.iter().for_each(|bound| self.tree(bound));
+                self.out.push(':');
+                upper.iter().for_each(|bound| self.tree(bound));
+            }
+            Tree::Field { row, name } => {
+                match **row {
+                    Tree::Subscript { .. } | Tree::Field { .. } => self.tree(row),
+                    _ => self.list("(", std::slice::from_ref(row), ")"),
+                }
+                self.out.push('.');
+                self.out.push_str(name);
             }
             Tree::Case { operand, branches, otherwise } => self.case(operand.as_deref(), branches, otherwise),
             _ => {

@@ -73,6 +73,13 @@ pub enum Tree {
         array: Box<Tree>,
         indexes: Vec<Tree>,
     },
+    /// `lower:upper` as a subscript.
+    Slice([Option<Box<Tree>>; 2]),
+    /// `(row).name`
+    Field {
+        row: Box<Tree>,
+        name: String,
+    },
     Case {
         operand: Option<Box<Tree>>,
         branches: Vec<(Tree, Tree)>,
@@ -150,7 +157,7 @@ impl Binder<'_> {
                 let target = if ty.element().is_some_and(Type::is_domain) { &Type::Unknown } else { &ty };
                 Ok((self.shown_array(&array.elem, target)?, ty))
             }
-            E::CompoundFieldAccess { root, access_chain } => self.shown_subscripts(root, access_chain, expr),
+            E::CompoundFieldAccess { root, access_chain } => self.shown_parts(root, access_chain),
             E::Function(function) => self.shown_call(function, expr),
             E::Collate { expr: input, collation } => {
                 let (input, name) = (self.shown(input)?, quote_ident(self.collation(collation)?.name()));
@@ -289,20 +296,6 @@ impl Binder<'_> {
             parts.push(self.shown_operator(input, symbol, bound, &whole)?.0);
         }
         Ok((Tree::Chain { word, parts }, Type::Bool))
-    }
-
-    fn shown_subscripts(&mut self, root: &ast::Expr, chain: &[ast::AccessExpr], whole: &ast::Expr) -> Result<Typed> {
-        let ty = self.expr(whole)?.ty().clone();
-        let (array, of_array) = self.shown(root)?;
-        let mut indexes = Vec::with_capacity(chain.len());
-        for access in chain {
-            let ast::AccessExpr::Subscript(ast::Subscript::Index { index }) = access else {
-                return Err(without_form());
-            };
-            let shown = self.shown(index)?;
-            indexes.push(self.as_type(shown, if of_array == Type::Jsonb { &Type::Unknown } else { &Type::Int4 }));
-        }
-        Ok((Tree::Subscript { array: Box::new(array), indexes }, ty))
     }
 
     fn shown_case(
