@@ -70,6 +70,11 @@ pub fn refuse_with_open_checks(env: &Env, ddl: &Ddl) -> Result<()> {
         AlterAction::Reindex(index) => !index.deferral.is_deferrable(),
         _ => matches!(action, AlterAction::RenameConstraint { .. }),
     };
+    // The rows of a partitioned table are in its partitions, which these leave as they are.
+    let spares_partitions = |action: &AlterAction| {
+        use AlterAction::{EnableRowSecurity, ForceRowSecurity, SetLogged, SetOwner};
+        is_harmless(action) || matches!(action, EnableRowSecurity(_) | ForceRowSecurity(_) | SetLogged(_) | SetOwner(_))
+    };
     let (statement, tables) = match ddl {
         Ddl::AlterTable { actions, .. } if actions.iter().all(is_harmless) => return Ok(()),
         Ddl::AlterTable { table, .. } => ("ALTER TABLE", std::slice::from_ref(table)),
@@ -77,7 +82,7 @@ pub fn refuse_with_open_checks(env: &Env, ddl: &Ddl) -> Result<()> {
         Ddl::Truncate { tables, .. } => ("TRUNCATE", tables.as_slice()),
         Ddl::Partition(change) if env.facts.deferred.has_checks() => {
             let (statement, table) = match &**change {
-                PartitionDdl::Alter { steps, .. } if steps.iter().flat_map(|it| &it.1).all(is_harmless) => {
+                PartitionDdl::Alter { steps, .. } if steps.iter().flat_map(|it| &it.1).all(spares_partitions) => {
                     return Ok(());
                 }
                 PartitionDdl::Alter { steps, .. } if let Some((table, _)) = steps.first() => ("ALTER TABLE", table),
