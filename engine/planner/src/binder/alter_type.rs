@@ -42,9 +42,14 @@ impl Binder<'_> {
             after.columns[place].ty = ty.clone();
             types.push((id, ty.clone()));
             places.push(place);
-            if let Some(default) = self.typed_default(&table.columns[place], &ty)? {
+            let old = &table.columns[place];
+            if let Some(default) = self.typed_default(old, &ty)? {
                 after.columns[place].default = Some(default.clone());
                 following.push(AlterAction::SetDefault { column: id, default: Some(default) });
+            } else if old.default.is_some() && old.identity.is_none() && old.shown_default().is_none() {
+                // A NULL that was no default must not become one of the new type.
+                after.columns[place].default = None;
+                following.push(AlterAction::SetDefault { column: id, default: None });
             }
             let column = &after.columns[place];
             let default =

@@ -7,12 +7,12 @@ use super::Binder;
 use super::scope::ident;
 use super::user_type::changed;
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::{Column, DomainCheck, UserType, null_is_no_default};
+use crate::catalog::{Column, DomainCheck, UserType};
 use crate::parser::{Attribute, DomainClause};
 use crate::plan::{Ddl, Expr, Need, TypeChange, Validation, ValueRule};
+use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::named::Form;
-use quorate_types::{Type, Value};
 use sqlparser::ast;
 
 /// Domains whose constraints are bound inside each other.
@@ -123,13 +123,7 @@ impl Binder<'_> {
             DomainClause::Default(None) => domain.default = None,
             DomainClause::Default(Some(tree)) => {
                 let column = Column::new(&domain.name, domain.ty.base().clone());
-                let text = self.default_text(&column, tree)?;
-                let is_null = matches!(
-                    self.expr_without_columns(tree, "DEFAULT expressions")?,
-                    Expr::Literal { value: Value::Null, ty } if ty == Type::Unknown || ty == column.ty
-                );
-                let is_none = is_null && domain.domain_base().is_some_and(null_is_no_default);
-                domain.default = (!is_none).then_some(text);
+                domain.default = Some(self.default_text(&column, tree)?);
             }
             DomainClause::NotNull(not_null) => {
                 let is_new = *not_null && !domain.not_null;

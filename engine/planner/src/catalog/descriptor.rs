@@ -214,18 +214,12 @@ impl Column {
         self.default = default;
     }
 
-    /// The default that PostgreSQL's catalog shows: that of an identity column goes without saying.
+    /// The default that PostgreSQL's catalog shows: that of an identity column goes without saying, and so may NULL.
     pub fn shown_default(&self) -> Option<&Stored> {
         self.default
             .as_ref()
-            .filter(|text| self.identity.is_none() && !(text.is_null() && null_is_no_default(&self.ty)))
+            .filter(|text| self.identity.is_none() && (self.generated || !text.is_no_default_of(&self.ty)))
     }
-}
-
-/// Whether PostgreSQL takes a default of NULL for none: unless it is cast to a length or precision, or overrides the default
-/// of a domain.
-pub fn null_is_no_default(ty: &Type) -> bool {
-    ty.typmod() < 0 && !ty.is_domain()
 }
 
 /// GENERATED ... AS IDENTITY.

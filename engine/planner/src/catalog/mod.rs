@@ -39,6 +39,7 @@ pub mod trigger;
 pub mod user_type;
 mod view;
 pub mod view_definition;
+pub(crate) mod written_type;
 
 pub use crate::parser::PartitionStrategy;
 pub use crate::parser::PolicyCommand;
@@ -48,7 +49,6 @@ pub use descriptor::{
     Check, Column, ColumnId, Database, DatabaseId, FIRST_USER_OID, ForeignKey, ForeignKeyRule, Identity, Index,
     IndexColumn, IndexId, Locale, OF_CONSTRAINT, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, Persistence,
     ROOT_ROLE, ROWID, Reference, RoleId, Schema, SchemaId, Sequence, SequenceId, SequenceOptions, Table, TableId,
-    null_is_no_default,
 };
 pub use extension::Extension;
 pub use index::{Deferral, IndexMethod, KeyExpression};

@@ -21,9 +21,12 @@
 
 use super::codec::{Field, Unreadable, tagged};
 use super::user_type::definer;
+use super::written_type::built_in_type;
 use super::{ColumnId, FIRST_USER_OID, definition, id_within};
+use crate::parser::parse_expr;
 use quorate_types::error::Error;
 use quorate_types::{Type, TypeContext, Value, row};
+use sqlparser::ast;
 use std::any::Any;
 use std::ops::Range;
 
@@ -262,9 +265,36 @@ impl Stored {
         &self.sql
     }
 
-    /// Whether it is the word NULL alone.
-    pub(super) fn is_null(&self) -> bool {
-        self.written().eq_ignore_ascii_case("null")
+    /// Whether PostgreSQL takes it for no default of a value of `ty`: it is NULL, and needs no conversion to become one. So NULL
+    /// counts for a type with a length or precision, and overrides the default of a domain.
+    pub(super) fn is_no_default_of(&self, ty: &Type) -> bool {
+        let has_null = self.sql.as_bytes().windows(4).any(|word| word.eq_ignore_ascii_case(b"null"));
+        if !has_null || ty.typmod() >= 0 || ty.is_domain() {
+            return false;
+        }
+        let Ok(tree) = parse_expr(&self.sql) else { return false };
+        let mut rest = &tree;
+        loop {
+            rest = match rest {
+                ast::Expr::Nested(inner) => inner,
+                ast::Expr::Cast { kind: _, expr, data_type, format: _ } if self.names_type(data_type, ty) => expr,
+                ast::Expr::Value(value) => return value.value == ast::Value::Null,
+                _ => return false,
+            };
+        }
+    }
+
+    /// Whether a type in the text is `ty`, without modifiers.
+    fn names_type(&self, written: &ast::DataType, ty: &Type) -> bool {
+        use ast::ArrayElemTypeDef::{Qualified, SquareBracket};
+        if let ast::DataType::Array(SquareBracket(written, _) | Qualified(written, _)) = written {
+            return matches!(ty, Type::Array(element) if self.names_type(written, element));
+        }
+        match built_in_type(written) {
+            Some(named) => named.same_base(ty) && named.typmod() < 0,
+            None if self.places().is_empty() => written.to_string().eq_ignore_ascii_case(&ty.to_string()),
+            None => self.places().iter().all(|place| place.name == Name::Type(ty.oid())),
+        }
     }
 
     /// The names in [`Stored::written`].

@@ -100,10 +100,10 @@ impl UserType {
         }
     }
 
-    /// The default of a domain as PostgreSQL's catalog shows it. Release 0.3.0 stored one of NULL too.
+    /// The default of a domain as PostgreSQL's catalog shows it.
     pub fn shown_default(&self) -> Option<&Stored> {
         let base = self.domain_base()?;
-        self.default.as_ref().filter(|text| !(text.is_null() && super::null_is_no_default(base)))
+        self.default.as_ref().filter(|text| !text.is_no_default_of(base))
     }
 
     /// The attributes of a composite type.

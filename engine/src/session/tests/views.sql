@@ -655,3 +655,30 @@ ALTER DOMAIN
 id | grade | rank
 8 | 1 | 7
 INSERT 0 1
+
+-- Nor is it one of a view's column, unless it needs a conversion. It does not outlast a change of the type.
+CREATE TYPE tone AS ENUM ('soft'); CREATE DOMAIN weight AS double precision DEFAULT (NULL::double precision); CREATE DOMAIN span AS bigint DEFAULT NULL::int;
+CREATE TABLE parcel (n int DEFAULT 5, tone tone DEFAULT 'soft', weight weight DEFAULT 2, span span DEFAULT 3, tags text[] DEFAULT NULL::text[]);
+CREATE VIEW parcels AS SELECT * FROM parcel; ALTER VIEW parcels ALTER n SET DEFAULT NULL; ALTER VIEW parcels ALTER tone SET DEFAULT NULL::tone;
+INSERT INTO parcels DEFAULT VALUES RETURNING *
+----
+CREATE TYPE
+CREATE DOMAIN
+CREATE DOMAIN
+CREATE TABLE
+CREATE VIEW
+ALTER VIEW
+ALTER VIEW
+n | tone | weight | span | tags
+5 | soft | 2 | NULL | NULL
+INSERT 0 1
+
+DROP VIEW parcels; ALTER TABLE parcel ALTER tags TYPE int USING 1, ADD empty int GENERATED ALWAYS AS (NULL) STORED;
+SELECT attname, atthasdef FROM pg_attribute WHERE attrelid = 'parcel'::regclass AND attnum > 4 ORDER BY attnum
+----
+DROP VIEW
+ALTER TABLE
+attname | atthasdef
+tags | f
+empty | t
+SELECT 2

@@ -118,12 +118,12 @@ impl Written {
         for level in self.levels.iter().rev() {
             let mut shown: Vec<_> = level.view.visible_columns().zip(&level.columns).collect();
             // Of a column that is shown twice, a default of its own counts.
-            shown.sort_by_key(|((_, own), _)| own.default.is_some());
+            shown.sort_by_key(|((_, own), _)| own.shown_default().is_some());
             for ((_, own), col) in shown {
                 let Some(column) = self.place_of(col).map(|place| &mut table.columns[place]) else { continue };
                 let of_domain = catalog.user_type(column.ty.oid()).and_then(|domain| domain.shown_default());
-                if !column.generated && (own.default.is_some() || of_domain.is_some()) {
-                    column.default.clone_from(&own.default);
+                if !column.generated && (own.shown_default().is_some() || of_domain.is_some()) {
+                    column.default = own.shown_default().cloned();
                 }
             }
         }
@@ -134,7 +134,7 @@ impl Written {
     fn refuse_lost_defaults(&self) -> Result<()> {
         for level in &self.levels {
             for ((_, own), col) in level.view.visible_columns().zip(&level.columns) {
-                if own.default.is_some() && self.place_of(col).is_none() {
+                if own.shown_default().is_some() && self.place_of(col).is_none() {
                     return Err(not_writable(&level.view, &own.name, self.right));
                 }
             }
