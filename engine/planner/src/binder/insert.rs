@@ -178,16 +178,30 @@ impl Binder<'_> {
     ) -> Result<(Vec<usize>, Vec<Vec<ast::AccessExpr>>)> {
         let mut places: Vec<usize> = Vec::with_capacity(named.len());
         let mut steps: Vec<Vec<ast::AccessExpr>> = Vec::with_capacity(named.len());
+        // The places in the relation that is named. A view may show one column of the table at several.
+        let (mut shown, mut assigned_twice) = (Vec::with_capacity(named.len()), None);
+        let relation = self.named(table);
         for name in named {
             let place = self.written_column(table, alias, name)?;
-            let own = steps_of(self.named(table), alias, name)?;
-            if places.iter().zip(&steps).any(|(known, theirs)| *known == place && (own.is_empty() || theirs.is_empty()))
-            {
-                let message = format!("column \"{}\" specified more than once", table.columns[place].name);
+            let above = if std::ptr::eq(relation, table) { place } else { self.written_column(relation, alias, name)? };
+            let own = steps_of(relation, alias, name)?;
+            let is_taken = |known: &[usize], place: usize| {
+                known.iter().zip(&steps).any(|(known, theirs)| *known == place && (own.is_empty() || theirs.is_empty()))
+            };
+            if is_taken(&shown, above) {
+                let message = format!("column \"{}\" specified more than once", relation.columns[above].name);
                 return self.fail(SqlState::DUPLICATE_COLUMN, message, name_span(name));
             }
+            if is_taken(&places, place) {
+                assigned_twice.get_or_insert((place, name));
+            }
             places.push(place);
+            shown.push(above);
             steps.push(own);
+        }
+        if let Some((place, name)) = assigned_twice {
+            let message = format!("multiple assignments to same column \"{}\"", table.columns[place].name);
+            return self.fail(SqlState::SYNTAX_ERROR, message, name_span(name));
         }
         if named.is_empty() {
             places = match self.through(table) {

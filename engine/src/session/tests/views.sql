@@ -682,3 +682,18 @@ attname | atthasdef
 tags | f
 empty | t
 SELECT 2
+
+-- A column that is shown twice takes one value.
+CREATE VIEW doubled AS SELECT n, n AS again FROM parcel
+----
+CREATE VIEW
+
+INSERT INTO doubled (n, again) VALUES (1, 2)
+----
+ERROR 42601: multiple assignments to same column "n"
+POSITION: 25
+
+INSERT INTO doubled (n, again, again) VALUES (1, 2, 3)
+----
+ERROR 42701: column "again" specified more than once
+POSITION: 32
