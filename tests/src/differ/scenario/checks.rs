@@ -6,6 +6,7 @@ use super::explained;
 use super::player::{Player, Stop};
 use super::step::{Check, begins};
 use crate::differ::answer::Answer;
+use std::collections::BTreeSet;
 
 /// Conditions on `pg_class`. A partition is read through its root.
 pub(super) const TABLES: &str = "relkind IN ('r', 'p') AND NOT relispartition";
@@ -14,16 +15,22 @@ const STORED: &str = "relkind IN ('r', 'p', 'm') AND NOT relispartition";
 const ALL: &str = "relkind IN ('r', 'p', 'm', 'v') AND NOT relispartition";
 pub(super) const LEAVES: &str = "relkind = 'r'";
 
-/// Fails with 23503 if the rows break a valid foreign key, and else with another error, which leaves all as it was.
-const VALIDATE_KEYS: &str = "DO $$DECLARE again text; BEGIN FOR again IN \
-    SELECT format('ALTER TABLE %s ADD %s', conrelid::regclass, pg_get_constraintdef(oid)) FROM pg_constraint \
-    WHERE contype = 'f' AND convalidated AND conparentid = 0 LOOP EXECUTE again; END LOOP; RAISE 'all hold'; END$$";
+/// Adds the valid constraints that meet a condition once more. It fails with their error if the rows break one, and else with
+/// another, which leaves all as it was.
+fn validation(condition: &str) -> String {
+    format!(
+        "DO $$DECLARE again text; BEGIN FOR again IN \
+         SELECT format('ALTER TABLE %s ADD %s', conrelid::regclass, pg_get_constraintdef(oid)) FROM pg_constraint \
+         WHERE {condition} AND convalidated AND conparentid = 0 LOOP EXECUTE again; END LOOP; RAISE 'all hold'; END$$"
+    )
+}
 
 /// A relation of the story.
 pub(super) struct Relation {
     /// With its schema.
     pub name: String,
     is_partitioned: bool,
+    is_view: bool,
 }
 
 /// The ID of Quorate's newest state.
@@ -34,7 +41,7 @@ pub(super) async fn newest_id(quorate: &Connection) -> Result<String, String> {
 /// All rows of some relations, each as a line with the names of its relation and columns.
 pub(super) async fn contents(connection: &Connection, relations: &[Relation]) -> Answer {
     let mut lines = Vec::new();
-    for Relation { name, is_partitioned } in relations {
+    for Relation { name, is_partitioned, .. } in relations {
         let place = if *is_partitioned { "tableoid::regclass AS partition, " } else { "" };
         lines.extend(lines_of(name, connection.ask(&format!("SELECT {place}* FROM {name}")).await));
     }
@@ -77,7 +84,8 @@ impl Player<'_> {
         );
         let rows = self.observer.postgres.rows(&query).await?.into_iter();
         let relation = |row: Vec<Option<String>>| {
-            Some(Relation { name: row.first()?.clone()?, is_partitioned: row.get(1)?.as_deref() == Some("p") })
+            let kind = row.get(1)?.as_deref()?;
+            Some(Relation { name: row.first()?.clone()?, is_partitioned: kind == "p", is_view: kind == "v" })
         };
         Ok(rows.filter_map(relation).collect())
     }
@@ -86,7 +94,10 @@ impl Player<'_> {
         let mut relations = self.relations(condition).await?;
         // PostgreSQL keeps the plans inside a function when an overload is added.
         self.observer.postgres.rows("DISCARD PLANS").await?;
-        for at in (0..relations.len()).rev().filter(|_| condition == VIEWS) {
+        for at in (0..relations.len()).rev() {
+            if !relations[at].is_view {
+                continue;
+            }
             let planned = self.observer.postgres.ask(&format!("EXPLAIN TABLE {}", relations[at].name)).await;
             if matches!(planned, Answer::Failed { message, .. } if message.contains("during inlining")) {
                 self.count(explained::BODY_READ_BY_PLANNER);
@@ -121,10 +132,29 @@ impl Player<'_> {
             }
         }
         let are_orphans = !failures.is_empty() && failures.iter().all(|line| line.contains("has no parent"));
-        if are_orphans && self.observer.postgres.ask(VALIDATE_KEYS).await.state() == Some("23503") {
+        if are_orphans && self.observer.postgres.ask(&validation("contype = 'f'")).await.state() == Some("23503") {
             return Err(Stop::Explained(explained::UNDONE_ACTION.to_owned()));
         }
+        if !failures.is_empty() && self.are_of_new_attribute(&failures).await {
+            return Err(Stop::Explained(explained::NEW_ATTRIBUTE.to_owned()));
+        }
         self.same(subject, Answer::lines([]), Answer::lines(failures))
+    }
+
+    /// Whether a type has got an attribute, and each failure is of a check that PostgreSQL's rows break too.
+    async fn are_of_new_attribute(&self, failures: &[String]) -> bool {
+        if !self.record.succeeded.iter().any(|sql| sql.contains(" ADD ATTRIBUTE ")) {
+            return false;
+        }
+        let name = |line: &String| Some(line.split_once(" subject=constraint ")?.1.split_once(' ')?.0.to_owned());
+        let Some(names) = failures.iter().map(name).collect::<Option<BTreeSet<_>>>() else { return false };
+        for name in names {
+            let again = validation(&format!("contype = 'c' AND conrelid <> 0 AND conname = '{name}'"));
+            if self.observer.postgres.ask(&again).await.state() != Some("23514") {
+                return false;
+            }
+        }
+        true
     }
 
     async fn backup(&mut self) -> Result<(), Stop> {

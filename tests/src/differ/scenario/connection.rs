@@ -111,6 +111,10 @@ impl Connection {
             plan if sql.starts_with("EXPLAIN") => *plan = Answer::Done(0),
             _ => {}
         }
+        // The same holds for an error that a block has caught.
+        if let Some(caught) = reply.log.iter().rposition(|line| line == "undone") {
+            reply.log.drain(..caught);
+        }
         reply
     }
 }

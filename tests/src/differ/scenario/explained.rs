@@ -15,6 +15,7 @@ pub(super) const ORDER_OF_SESSIONS: &str =
 pub(super) const CHANGED_WHILE_DROPPED: &str = "UNDROP is refused after a type has changed or a routine has gone";
 pub(super) const UNDONE_ACTION: &str =
     "a trigger has undone a referential action, so PostgreSQL has rows without parent too";
+pub(super) const NEW_ATTRIBUTE: &str = "a new attribute is NULL in old rows, which break a check in PostgreSQL too";
 pub(super) const BODY_READ_BY_PLANNER: &str = "PostgreSQL cannot plan a view that calls a function with a broken body";
 pub(super) const OLD_NAME_AS_ALIAS: &str = "stored SQL keeps the old name of a renamed relation as its alias";
 
@@ -57,6 +58,24 @@ impl Situation<'_> {
             && children.any(|table| self.other.iter().any(|sql| sql.contains(&format!(" {table} "))))
     }
 
+    /// Whether the statement takes keys from a table, while the other session has deleted rows of one that refers to it.
+    fn meets_deleted_children(&self) -> bool {
+        let is_of_both = |key: &String| {
+            let (child, parent) = (key.split(' ').nth(2)?, key.split_once(" REFERENCES ")?.1.split(' ').next()?);
+            let takes_keys = self.sql.starts_with(&format!("DELETE FROM {parent} "))
+                || self.sql.starts_with(&format!("UPDATE {parent} ")) && self.sql.contains(" SET id = ");
+            Some(takes_keys && self.other.iter().any(|sql| sql.contains(&format!("DELETE FROM {child} "))))
+        };
+        self.story.iter().any(|sql| sql.starts_with("ALTER TABLE ") && is_of_both(sql) == Some(true))
+    }
+
+    /// Whether both sessions have commented on one object.
+    fn has_two_comments(&self) -> bool {
+        let comments = self.own.iter().filter(|sql| sql.starts_with("COMMENT ON "));
+        let mut objects = comments.filter_map(|sql| Some(sql.split_once(" IS ")?.0));
+        objects.any(|object| self.other.iter().any(|sql| sql.starts_with(&format!("{object} IS "))))
+    }
+
     /// The reason that `refusals.txt` gives for an error of one side.
     fn listed(&self, side: &str, answer: &Answer) -> Option<String> {
         let Answer::Failed { state, message } = answer else { return None };
@@ -89,6 +108,9 @@ pub(super) fn refusal(situation: &Situation<'_>, actual: &Answer) -> Option<Stri
     if actual.state() == Some("40001") && situation.has_search_of_children() {
         return Some("40001 after a search for children without an index, beside their writer".to_owned());
     }
+    if actual.state() == Some("40001") && situation.sql == "COMMIT" && situation.has_two_comments() {
+        return Some("40001 for one of two transactions that comment on one object".to_owned());
+    }
     situation.listed("Quorate", actual)
 }
 
@@ -113,6 +135,9 @@ pub(super) fn wait(situation: &Situation<'_>, expected: &Reply) -> Option<&'stat
         return Some(
             "a table lock holds up each statement that may reach the table through partitions or foreign keys",
         );
+    }
+    if situation.meets_deleted_children() {
+        return Some("a search for children without an index waits for the deletion of any row of their table");
     }
     let keeps_keys = other_has("REPEATABLE READ") || other_has("SERIALIZABLE");
     (keeps_keys && (misses_its_row || sql.starts_with("INSERT")))

@@ -178,6 +178,10 @@ impl<'a> Player<'a> {
             pair.postgres.ask(if self.open[session] { FAILURE } else { "ROLLBACK" }).await;
             return Ok(());
         }
+        if sql.starts_with("SET ROLE") || sql.starts_with("SET LOCAL ROLE") {
+            // PostgreSQL asks for the right on a schema only when it reads a statement, not when it runs a plan that it has kept.
+            pair.postgres.ask("DISCARD PLANS").await;
+        }
         let expected = pair.postgres.start(sql);
         let postgres_waits = may_wait && waits(&self.observer.postgres, &pair.postgres, &expected, usize::MAX).await?;
         if !(postgres_waits
