@@ -478,6 +478,8 @@ impl Binder<'_> {
         self.note_derived(&columns);
         let scope = self.aliased(None, "", columns, alias)?;
         if let Some(table) = scope.tables.first() {
+            // It may have the alias and the columns of a relation inside it, but never that relation's type.
+            self.row_types.extend(table.columns.first().map(|first| ((table.alias.clone(), first.col.id), None)));
             for column in &table.columns {
                 self.facts.entry(column.col.id).or_insert_with(|| super::ColumnFacts {
                     table: table.alias.clone(),

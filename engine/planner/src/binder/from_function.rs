@@ -127,6 +127,10 @@ impl Binder<'_> {
             columns.push(ScopeColumn { name, col, hidden: false });
         }
         self.note_function_columns(&ty, &columns, alias, span);
+        // A list of names after the alias makes another row.
+        if ty.base().is_composite() && alias.is_none_or(|alias| alias.columns.is_empty()) {
+            self.row_types.extend(columns.first().map(|it| ((table.to_owned(), it.col.id), Some(ty.base().clone()))));
+        }
         let cols = columns.iter().map(|column| column.col.clone()).collect();
         let untyped = alias.map(|alias| Alias {
             name: alias.name.clone(),

@@ -41,6 +41,12 @@ impl Binder<'_> {
         if *value.ty() == Type::Unknown {
             value = self.decided(value)?;
         }
+        if let (ast::Expr::Nested(inner), [AccessExpr::Dot(ast::Expr::Identifier(name)), rest @ ..]) = (root, chain)
+            && let ast::Expr::Identifier(alias) = inner.as_ref()
+            && let Some(column) = self.field_as_column(&value, alias, name)
+        {
+            (value, chain) = (column, rest);
+        }
         loop {
             let length = chain.iter().take_while(|access| matches!(access, AccessExpr::Subscript(_))).count();
             (value, chain) = match chain {

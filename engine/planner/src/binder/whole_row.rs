@@ -97,7 +97,7 @@ impl Binder<'_> {
         Some(self.where_found(table, row))
     }
 
-    /// The row has the type of its table if its columns are that table's.
+    /// The row has the type of its table or function if its columns are theirs.
     fn row_of_columns(&self, table: &ScopeTable) -> Expr {
         if let Some(at) = table.columns.iter().position(|column| column.name == WHOLE) {
             let fields = table.columns[at + 1..].iter().map(|column| column.col.expr()).collect();
@@ -106,9 +106,13 @@ impl Binder<'_> {
         let shown = table.columns.iter().filter(|column| !column.hidden);
         let (names, fields): (Vec<_>, Vec<_>) =
             shown.map(|column| ((column.name.clone(), column.col.ty.clone()), column.col.expr())).unzip();
-        let facts = table.columns.first().and_then(|column| self.facts.get(&column.col.id));
-        let origin = facts.filter(|facts| facts.table == table.alias).and_then(|facts| facts.origin);
-        let own = origin.and_then(|(id, _)| self.context.catalog.relation(id.0)?.row_type());
+        let own = table.columns.first().and_then(|first| {
+            if let Some(known) = self.row_types.get(&(table.alias.clone(), first.col.id)) {
+                return known.clone();
+            }
+            let (id, _) = self.facts.get(&first.col.id).filter(|facts| facts.table == table.alias)?.origin?;
+            self.context.catalog.relation(id.0)?.row_type()
+        });
         let is_whole = |row: &RowType| row.fields.iter().map(|(_, ty)| ty).eq(names.iter().map(|(_, ty)| ty));
         let own = own.filter(|ty| matches!(ty, Type::Row(row) if is_whole(row)));
         let row = RowType { table: table.schema.as_ref().map(|_| table.alias.clone()), oids: None, fields: names };
@@ -145,6 +149,32 @@ impl Binder<'_> {
         fields = kept.iter().filter_map(field).collect();
         self.note_name(star, Name::Attributes(holder, kept));
         Ok(fields)
+    }
+
+    /// The column that `(alias).name` means under a list of names or beside an ordinality, which the row's type does not tell.
+    pub(super) fn field_as_column(&self, row: &Expr, alias: &ast::Ident, name: &ast::Ident) -> Option<Expr> {
+        let table = self.scope_table(None, &ident(alias))?;
+        let fields = match row {
+            Expr::Case { otherwise: Some(found), .. } => found.as_ref(),
+            row => row,
+        };
+        if *fields != self.row_of_columns(table) {
+            return None;
+        }
+        let wanted = self.attribute_named(name);
+        let mut shown = table.columns.iter().filter(|column| !column.hidden).enumerate();
+        let (at, column) = shown.find(|(_, column)| column.name == wanted)?;
+        let is_attribute = matches!(row.ty(), Type::Row(it) if it.fields.get(at).is_some_and(|it| it.0 == wanted));
+        if row.ty().is_composite() && (is_attribute || self.placed_attribute(name.span).is_some()) {
+            return None;
+        }
+        self.reads(column.col.id);
+        self.note(|notes| {
+            let is_of_function =
+                notes.attributes.contains_key(&column.col.id) && !notes.derived.contains(&column.col.id);
+            notes.fields.extend(is_of_function.then_some((column.col.id, name.span)));
+        });
+        Some(column.col.expr())
     }
 
     /// `(row).name`

@@ -298,3 +298,49 @@ DO
 to_json | y | g
 {"x":1,"y":2} | 2 | (1,2)
 SELECT 1
+
+-- A subquery has its own names, also under the alias of a table inside it. A function has the type that it returns.
+CREATE TABLE duo (a int, b int); INSERT INTO duo VALUES (1, 2); CREATE FUNCTION duos() RETURNS SETOF duo LANGUAGE sql AS 'SELECT 1, 2'
+----
+CREATE TABLE
+INSERT 0 1
+CREATE FUNCTION
+
+SELECT to_json(duo), (duo).z, pg_typeof(duo) FROM (SELECT a AS z, b FROM duo) duo
+----
+to_json | z | pg_typeof
+{"z":1,"b":2} | 1 | record
+SELECT 1
+
+SELECT to_json(r), pg_typeof(r) FROM duos() r
+----
+to_json | pg_typeof
+{"a":1,"b":2} | duo
+SELECT 1
+
+SELECT to_json(r), pg_typeof(r) FROM (SELECT a AS z, b FROM duos() r) r
+----
+to_json | pg_typeof
+{"z":1,"b":2} | record
+SELECT 1
+
+SELECT (d).a, (d).b, to_json(d) FROM duo d(b, a)
+----
+a | b | to_json
+2 | 1 | {"a":1,"b":2}
+SELECT 1
+
+CREATE VIEW duo_fields AS SELECT (r).a, (o).a AS counted, (d).z FROM duos() r, duos() WITH ORDINALITY o LEFT JOIN duo d(z) ON true; CREATE VIEW duo_star AS SELECT (r).* FROM duos() r; ALTER TABLE duo RENAME a TO renamed
+----
+CREATE VIEW
+CREATE VIEW
+ALTER TABLE
+
+TABLE duo_fields; TABLE duo_star
+----
+a | counted | z
+1 | 1 | 1
+SELECT 1
+a | b
+1 | 2
+SELECT 1
