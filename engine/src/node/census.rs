@@ -111,12 +111,14 @@ impl Inner {
     /// Asks the directory, this node's replicas and all leaders; of each range the newest descriptor counts.
     pub(super) async fn census(&self) -> Result<Census> {
         let listed = self.listed_ranges().await?.into_iter().map(|descriptor| (descriptor, None, None));
+        // Read first, so that none is newer than the report of its leader.
+        let views = self.running.store.all_views();
         let reports = self.reports().await;
         let answering: BTreeSet<NodeId> = reports.keys().copied().collect();
         let draining = reports.iter().filter(|(_, report)| report.draining).map(|(node, _)| *node).collect();
         // A follower also knows an elected leader that cannot commit an entry. Only one that serves reports the range.
         let are_reported = self.running.store.version().has(Feature::Planner);
-        let local = self.running.store.all_views().into_iter().map(|view| {
+        let local = views.into_iter().map(|view| {
             let leader = if let Role::Follower(leader) = view.role { leader } else { None };
             let leader = leader.filter(|leader| !are_reported && answering.contains(leader));
             (Arc::unwrap_or_clone(view.descriptor), leader, None)

@@ -92,7 +92,7 @@ pub(super) async fn orphans(node: Weak<Inner>) {
                 let holder = listed.get(listed.partition_point(|range| range.span.end <= held.span.start));
                 if holder.is_some_and(|holder| holder.supersedes(held)) {
                     tell(&inner.running.store, Event::Absorbed { range: held.id });
-                } else if holder.is_none_or(|holder| held.is_newer_than(holder)) {
+                } else if holder.is_none_or(|it| !it.span.contains(&held.span.start) || held.is_newer_than(it)) {
                     unlisted.push(held.as_ref().clone());
                 }
             }

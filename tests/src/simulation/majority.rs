@@ -172,6 +172,7 @@ mod tests {
         let world = World::form(&Plan::of(1, "counter", 4, 0, &[])).await.unwrap();
         let ask = async |at, sql: &str| Nodes::new(world.clone()).connect(at).await.unwrap().batch(sql).await.unwrap();
         ask(0, "CREATE TABLE t (id int PRIMARY KEY, filler text)").await;
+        ask(0, "ALTER TABLE t SPLIT AT VALUES (1000)").await;
         sleep(ASKING / 6).await;
         assert_eq!(examine(&world, "no excuse".to_owned()).await.err().unwrap(), "no excuse");
         let held = (0..4).find_map(|at| world.running(at)?.0.store().view(range)).unwrap().descriptor;
