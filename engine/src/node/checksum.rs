@@ -147,6 +147,10 @@ impl Inner {
                 continue;
             }
             findings.extend(std::mem::take(&mut judged).into_values());
+            if has_split {
+                let detail = "its boundaries keep changing".to_owned();
+                findings.push(finding(format!("range {}", range.id.0), Verdict::NotChecked, detail));
+            }
             (ranges, replicas, round, from) = (ranges + 1, replicas + digests.len(), 1, range.span.end);
         }
         findings.extend(judged.into_values());
@@ -192,31 +196,37 @@ fn comparable(replies: Vec<(NodeId, Reply)>) -> BTreeMap<NodeId, Reply> {
     kept.collect()
 }
 
-/// Names the replicas that are silent, unreadable, or differ from most others. Of earlier rounds, the failures stay in `judged`.
+/// Names the replicas that are silent, unreadable, or differ from most others. Of earlier rounds, the failures stay in `judged`
+/// until a round finds a failure with all replicas answering.
 fn judge(range: &RangeDescriptor, digests: &BTreeMap<NodeId, Reply>, judged: &mut BTreeMap<NodeId, Finding>) {
     let readable =
         digests.iter().filter_map(|(node, it)| if let Reply::Digest(_, sums) = it { Some((node, sums)) } else { None });
     let readable: Vec<_> = readable.collect();
-    let common = readable.iter().max_by_key(|(_, sums)| readable.iter().filter(|(_, other)| other == sums).count());
+    let shared = |sums: &Sums| readable.iter().filter(|(_, other)| *other == sums).count();
+    let common = readable.iter().max_by_key(|(_, sums)| shared(sums));
     let of_replica = |node: NodeId| match digests.get(&node) {
         Some(Reply::Unreadable(error)) => {
             Some((Verdict::Failed, format!("node {} cannot read its replica: {error}", node.0)))
         }
         Some(Reply::Digest(_, own)) => {
             let (other, usual) = common?;
+            let is_tie = shared(own) == shared(usual);
             let mut pairs = Keyspace::BY_KEY.iter().zip(own.iter().zip(usual.iter()));
             let (keyspace, (own, usual)) = pairs.find(|(_, (own, usual))| own != usual)?;
             let (keyspace, other) = (keyspace.name(), other.0);
             let counts = format!("{} keys there, {} on node {other}", own.0, usual.0);
-            Some((Verdict::Failed, format!("the replica on node {} differs in keyspace {keyspace}: {counts}", node.0)))
+            let detail = format!("the replica on node {} differs in keyspace {keyspace}: {counts}", node.0);
+            Some((Verdict::Failed, if is_tie { format!("{detail}; either may be the sound one") } else { detail }))
         }
         _ => Some((Verdict::NotChecked, format!("the replica on node {} did not answer", node.0))),
     };
-    judged.retain(|_, finding| matches!(finding.verdict, Verdict::Failed));
-    for node in range.replicas.iter().map(|replica| replica.node) {
-        if let Some((verdict, detail)) = of_replica(node) {
-            judged.entry(node).or_insert_with(|| finding(format!("range {}", range.id.0), verdict, detail));
-        }
+    let found: Vec<_> = range.replicas.iter().filter_map(|it| Some((it.node, of_replica(it.node)?))).collect();
+    let is_whole = !found.is_empty() && digests.len() == range.replicas.len();
+    judged.retain(|node, finding| {
+        matches!(finding.verdict, Verdict::Failed) && !(is_whole && digests.contains_key(node))
+    });
+    for (node, (verdict, detail)) in found {
+        judged.entry(node).or_insert_with(|| finding(format!("range {}", range.id.0), verdict, detail));
     }
 }
 
@@ -253,6 +263,13 @@ mod tests {
     fn a_difference_outlasts_the_rounds_in_which_its_replica_is_silent() {
         let found = found(&[[Some((20, 4)), Some((20, 5)), None], [None, Some((30, 5)), Some((30, 5))]]);
         assert!(found.len() == 1 && found[0].starts_with("the replica on node 1 differs"), "{found:?}");
+        assert!(found[0].ends_with("either may be the sound one"), "{found:?}");
+    }
+
+    #[test]
+    fn a_round_with_all_replicas_decides_a_tie() {
+        let found = found(&[[Some((20, 5)), Some((20, 4)), None], [Some((30, 5)), Some((30, 4)), Some((30, 5))]]);
+        assert_eq!(found, ["the replica on node 2 differs in keyspace data: 4 keys there, 5 on node 3"]);
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
