@@ -13,7 +13,8 @@
 //!
 //! A crash may take a split out of the engine whose right side has already acknowledged entries (`splits.rs`). If the left side
 //! stalls before it, the right side has a log and never gets its state. That replica is *lost*: it is silent, and counts as
-//! damaged. It gets a tombstone when the left side is deleted or takes an image, and still counts as long as its group calls for it.
+//! damaged. Its log is of no use without a state, so it gets a tombstone when the left side is deleted or takes an image, whatever
+//! its own group has left. It still counts as long as that group calls for it.
 //!
 //! Invariant: a replica never begins anew under its old id, which would let it vote without the entries that it has acknowledged.
 //! Invariant: the data of a damaged table is discarded only where no replica is.
@@ -137,7 +138,11 @@ impl Applier {
     pub(super) fn stall(&mut self, range: RangeId, error: Error) -> Result<(), Error> {
         tracing::warn!(%range, %error, "a damaged replica applies no more entries");
         self.flush()?;
-        let lost = self.lost_behind(range)?;
+        let lost = match self.lost_behind(range) {
+            // With damage in the keyspace Local nothing is listed, and the replica still votes.
+            Err(Error::DamagedTable(_)) => Vec::new(),
+            lost => lost?,
+        };
         self.stalled.insert(range, lost);
         self.views.damage.0.lock().stalled.insert(range, error);
         Ok(())
@@ -146,8 +151,11 @@ impl Applier {
     /// The data of `range` is about to be replaced or deleted. If it was stalled, the replicas that it has lost are deleted.
     pub(super) fn end_stall(&mut self, range: RangeId) -> Result<(), Error> {
         self.views.damage.0.lock().stalled.remove(&range);
+        if self.stalled.remove(&range).is_none() {
+            return Ok(());
+        }
         // The last ones first: after a crash, the logs that lead to the others must still be there.
-        for (right, replica) in self.stalled.remove(&range).into_iter().flatten().rev() {
+        for (right, replica) in self.lost_behind(range)?.into_iter().rev() {
             self.engine.write(vec![local::put_lost(right, replica)])?;
             self.destroy(right, ReplicaId(replica.0 + 1))?;
         }
