@@ -95,7 +95,9 @@ impl Remote {
             Ok(()) => answer.await.unwrap_or_else(|_| Err(gone())),
             Err(_) => Err(gone()),
         };
-        if let Some(error) = answer.as_ref().err().filter(|error| NEVER_TOLD.contains(&error.sqlstate.as_str())) {
+        // The transaction that an UNDO means may have changed the catalog.
+        let is_possible = |state: &str| !NEVER_TOLD.contains(&state) || (state == "0A000" && text.starts_with("UNDO"));
+        if let Some(error) = answer.as_ref().err().filter(|error| !is_possible(&error.sqlstate)) {
             self.world.found(format!("a client is told {error}"));
         }
         let text = match &answer {
