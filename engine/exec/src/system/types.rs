@@ -4,6 +4,7 @@ use super::{Rows, letter, oid, rights, text};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{Relation, SchemaId, system};
 use quorate_types::{Type, Value};
+use std::collections::BTreeSet;
 
 /// A relation with a row type, or a type that a user made.
 pub struct Owner<'a> {
@@ -19,8 +20,9 @@ pub fn fill(rows: &mut Rows<'_>) {
     if let Some(oids) = rows.asked.values_of("oid") {
         let catalog = &rows.env.facts.catalog;
         let oids = oids.iter().filter_map(|oid| if let Value::Oid(oid) = oid { Some(*oid) } else { None });
-        let relations: Vec<Relation> =
-            oids.filter_map(|oid| catalog.relation(system::relation_of_type(oid)?.0)).collect();
+        // A row type and its array lead to the same relation.
+        let ids: BTreeSet<u32> = oids.filter_map(|oid| Some(system::relation_of_type(oid)?.0)).collect();
+        let relations: Vec<Relation> = ids.into_iter().filter_map(|id| catalog.relation(id)).collect();
         for relation in relations {
             let is_table = matches!(relation, Relation::Table(_) | Relation::Virtual(_));
             if is_table {
