@@ -40,7 +40,7 @@ impl Binder<'_> {
             columns.push(ScopeColumn { name: column.name.clone(), col, hidden: column.hidden });
         }
         let cols = columns.iter().map(|column| column.col.clone()).collect();
-        RowScope { cols, table: ScopeTable { schema, alias: alias.to_string(), columns } }
+        RowScope { cols, table: ScopeTable { schema, alias: alias.to_string(), columns, row_type: None } }
     }
 
     /// The row of the table that a statement writes. Without an alias, its schema may stand before its name.

@@ -8,7 +8,7 @@ use crate::catalog::{ColumnId, Relation, TableId, VirtualTable, system};
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{CompareOp, Expr, JoinKind};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{meter, stack};
+use quorate_types::{Type, meter, stack};
 use sqlparser::ast::{self, Spanned, TableFactor};
 use sqlparser::tokenizer::Span;
 use std::collections::BTreeSet;
@@ -162,7 +162,7 @@ impl Binder<'_> {
                 let (rel, mut scope) = self.using_names(left, right, kind, names, join.span(), lateral)?;
                 // The alias means the merged columns, which come first.
                 let columns = scope.columns.iter().take(names.len()).cloned().collect();
-                let table = ScopeTable { schema: None, alias: ident(alias), columns };
+                let table = ScopeTable { schema: None, alias: ident(alias), columns, row_type: None };
                 if scope.tables.iter().any(|other| other.alias == table.alias) {
                     let message = format!("table name \"{}\" specified more than once", table.alias);
                     return self.fail(SqlState::DUPLICATE_ALIAS, message, alias.span);
@@ -284,7 +284,7 @@ impl Binder<'_> {
         let (rel, scope) = self.joined(table_with_joins, outside)?;
         match alias {
             None => Ok((rel, scope)),
-            Some(alias) => Ok((rel, self.aliased(None, "", scope.columns, Some(&alias))?)),
+            Some(alias) => Ok((rel, self.aliased(None, "", scope.columns, Some(&alias))?.with_row_type(Type::Record))),
         }
     }
 
@@ -444,7 +444,7 @@ impl Binder<'_> {
         alias: Option<&Alias>,
     ) -> Result<Scope> {
         let Some(alias) = alias else {
-            return Ok(Scope::of_table(ScopeTable { schema, alias: name.to_string(), columns }));
+            return Ok(Scope::of_table(ScopeTable { schema, alias: name.to_string(), columns, row_type: None }));
         };
         self.refuse_types(alias)?;
         let shown = columns.iter().filter(|column| !column.hidden).count();
@@ -459,7 +459,7 @@ impl Binder<'_> {
         for (column, renamed) in columns.iter_mut().filter(|column| !column.hidden).zip(&alias.columns) {
             column.name = renamed.clone();
         }
-        Ok(Scope::of_table(ScopeTable { schema: None, alias: alias.name.clone(), columns }))
+        Ok(Scope::of_table(ScopeTable { schema: None, alias: alias.name.clone(), columns, row_type: None }))
     }
 
     /// A subquery or CTE in FROM.
@@ -476,10 +476,8 @@ impl Binder<'_> {
             .map(|(name, col)| ScopeColumn { name, col: col.clone(), hidden: false })
             .collect();
         self.note_derived(&columns);
-        let scope = self.aliased(None, "", columns, alias)?;
+        let scope = self.aliased(None, "", columns, alias)?.with_row_type(Type::Record);
         if let Some(table) = scope.tables.first() {
-            // It may have the alias and the columns of a relation inside it, but never that relation's type.
-            self.row_types.extend(table.columns.first().map(|first| ((table.alias.clone(), first.col.id), None)));
             for column in &table.columns {
                 self.facts.entry(column.col.id).or_insert_with(|| super::ColumnFacts {
                     table: table.alias.clone(),

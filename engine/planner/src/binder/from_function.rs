@@ -127,10 +127,6 @@ impl Binder<'_> {
             columns.push(ScopeColumn { name, col, hidden: false });
         }
         self.note_function_columns(&ty, &columns, alias, span);
-        // A list of names after the alias makes another row.
-        if ty.base().is_composite() && alias.is_none_or(|alias| alias.columns.is_empty()) {
-            self.row_types.extend(columns.first().map(|it| ((table.to_owned(), it.col.id), Some(ty.base().clone()))));
-        }
         let cols = columns.iter().map(|column| column.col.clone()).collect();
         let untyped = alias.map(|alias| Alias {
             name: alias.name.clone(),
@@ -138,7 +134,7 @@ impl Binder<'_> {
             types: Vec::new(),
             span: alias.span,
         });
-        let mut scope = self.aliased(None, name, columns, untyped.as_ref())?;
+        let mut scope = self.aliased(None, name, columns, untyped.as_ref())?.with_row_type(ty.base().clone());
         let (is_named, is_row) = (column.is_some() && alias.is_some(), matches!(ty.base(), Type::Row(_)));
         if let Some(value) = scope.columns.first().filter(|_| is_named || !is_row) {
             let is_field = is_row && self.is_new_text();

@@ -214,8 +214,6 @@ struct Binder<'a> {
     unread_markers: RefCell<std::collections::BTreeSet<ColId>>,
     next_col: ColId,
     facts: BTreeMap<ColId, ColumnFacts>,
-    /// The row types of functions and subqueries in FROM, by their aliases and first columns; `None` for `record`.
-    row_types: BTreeMap<(String, ColId), Option<Type>>,
     /// Columns and where they were named, in order.
     seen: Vec<(ColId, Span)>,
     result: Option<Vec<OutputColumn>>,
@@ -264,7 +262,6 @@ impl<'a> Binder<'a> {
             unread_markers: RefCell::default(),
             next_col: 0,
             facts: BTreeMap::new(),
-            row_types: BTreeMap::new(),
             seen: Vec::new(),
             result: None,
             tag: "SELECT",

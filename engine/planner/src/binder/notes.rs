@@ -36,6 +36,8 @@ pub(super) struct Notes {
     pub(super) sources: Vec<(Span, Source, Vec<(ColId, ColumnId)>)>,
     /// Names and stars, spelled out with their relations.
     pub(super) spelled: Vec<(Span, String)>,
+    /// The alias and the name of each `(alias).name` that means a column.
+    pub(super) columns_as_fields: Vec<(Span, Span)>,
     /// The stars among the fields of rows: where their relations are named, and their columns spelled out.
     pub(super) listed: Vec<(Span, String)>,
     /// The columns of functions in FROM that are called like attributes of their rows.
@@ -353,6 +355,12 @@ impl Notes {
             Some((name.start..star.bytes.end, columns.clone()))
         };
         let mut edits: Edits = self.listed.iter().filter_map(edit).collect();
+        let column = |(alias, name): &(Span, Span)| {
+            let (alias, name) = (bytes_of(*alias)?, bytes_of(*name)?);
+            let closed = (outline.at_byte(alias.end)..outline.at_byte(name.start)).filter(|at| outline.is(*at, ")"));
+            Some([(alias.end..name.start, ".".to_owned()), (name.end..name.end, ")".repeat(closed.count()))])
+        };
+        edits.extend(self.columns_as_fields.iter().filter_map(column).flatten());
         let cast = |(span, ty): &(Span, String)| bytes_of(*span).map(|it| (it.end..it.end, format!("::{ty}")));
         edits.extend(self.casts.citext_strings.iter().filter_map(cast));
         edits.sort_by_key(|(bytes, _)| bytes.start);

@@ -185,7 +185,7 @@ impl Binder<'_> {
             .zip(&query.columns)
             .map(|(name, col)| ScopeColumn { name: name.clone(), col: col.clone(), hidden: false })
             .collect();
-        let scope = Scope::of_table(ScopeTable { schema: None, alias: String::new(), columns });
+        let scope = Scope::of_table(ScopeTable { schema: None, alias: String::new(), columns, row_type: None });
         self.levels.push(Level::with_scope("ORDER BY", scope));
         let sort = self.output_keys(&query, keys);
         self.levels.pop();

@@ -33,6 +33,8 @@ pub(super) struct ScopeTable {
     pub(super) schema: Option<String>,
     pub(super) alias: String,
     pub(super) columns: Vec<ScopeColumn>,
+    /// The type of the whole row of a function, subquery or join. That of a relation follows from its columns.
+    pub(super) row_type: Option<Type>,
 }
 
 /// The names of one FROM clause.
@@ -76,6 +78,14 @@ impl Optional {
 }
 
 impl Scope {
+    /// Gives the only table the type of its whole row.
+    pub(super) fn with_row_type(mut self, ty: Type) -> Scope {
+        if let [table] = self.tables.as_mut_slice() {
+            table.row_type = Some(ty);
+        }
+        self
+    }
+
     pub(super) fn of_table(table: ScopeTable) -> Scope {
         Scope { columns: table.columns.clone(), tables: vec![table], ..Scope::default() }
     }

@@ -32,7 +32,13 @@ impl Binder<'_> {
         });
         let more: Vec<ast::Ident> = more.collect();
         let mut chain = &chain[more.len()..];
-        let mut value = if more.is_empty() {
+        let mut value = if let (ast::Expr::Nested(_), [AccessExpr::Dot(ast::Expr::Identifier(name)), rest @ ..]) =
+            (root, chain)
+            && let Some(column) = self.field_as_column(root, name)?
+        {
+            chain = rest;
+            column
+        } else if more.is_empty() {
             self.expr(root)?
         } else {
             names.extend(more);
@@ -40,12 +46,6 @@ impl Binder<'_> {
         };
         if *value.ty() == Type::Unknown {
             value = self.decided(value)?;
-        }
-        if let (ast::Expr::Nested(inner), [AccessExpr::Dot(ast::Expr::Identifier(name)), rest @ ..]) = (root, chain)
-            && let ast::Expr::Identifier(alias) = inner.as_ref()
-            && let Some(column) = self.field_as_column(&value, alias, name)
-        {
-            (value, chain) = (column, rest);
         }
         loop {
             let length = chain.iter().take_while(|access| matches!(access, AccessExpr::Subscript(_))).count();

@@ -106,15 +106,11 @@ impl Binder<'_> {
         let shown = table.columns.iter().filter(|column| !column.hidden);
         let (names, fields): (Vec<_>, Vec<_>) =
             shown.map(|column| ((column.name.clone(), column.col.ty.clone()), column.col.expr())).unzip();
-        let own = table.columns.first().and_then(|first| {
-            if let Some(known) = self.row_types.get(&(table.alias.clone(), first.col.id)) {
-                return known.clone();
-            }
-            let (id, _) = self.facts.get(&first.col.id).filter(|facts| facts.table == table.alias)?.origin?;
-            self.context.catalog.relation(id.0)?.row_type()
-        });
+        let facts = table.columns.first().and_then(|column| self.facts.get(&column.col.id));
+        let origin = facts.filter(|facts| facts.table == table.alias).and_then(|facts| facts.origin);
+        let own = table.row_type.clone().or_else(|| self.context.catalog.relation(origin?.0.0)?.row_type());
         let is_whole = |row: &RowType| row.fields.iter().map(|(_, ty)| ty).eq(names.iter().map(|(_, ty)| ty));
-        let own = own.filter(|ty| matches!(ty, Type::Row(row) if is_whole(row)));
+        let own = own.filter(|ty| ty.is_composite() && matches!(ty, Type::Row(row) if is_whole(row)));
         let row = RowType { table: table.schema.as_ref().map(|_| table.alias.clone()), oids: None, fields: names };
         Expr::Row { fields, ty: own.unwrap_or_else(|| Type::Row(Arc::new(row))) }
     }
@@ -151,30 +147,40 @@ impl Binder<'_> {
         Ok(fields)
     }
 
-    /// The column that `(alias).name` means under a list of names or beside an ordinality, which the row's type does not tell.
-    pub(super) fn field_as_column(&self, row: &Expr, alias: &ast::Ident, name: &ast::Ident) -> Option<Expr> {
-        let table = self.scope_table(None, &ident(alias))?;
-        let fields = match row {
-            Expr::Case { otherwise: Some(found), .. } => found.as_ref(),
-            row => row,
+    /// `(alias).name` and `(alias.*).name` mean the column of that name, which under a list of names is not the field of the row's
+    /// type. A text is stored with `(alias.name)` instead; an older one keeps the field.
+    pub(super) fn field_as_column(&mut self, mut root: &ast::Expr, name: &ast::Ident) -> Result<Option<Expr>> {
+        while let ast::Expr::Nested(inner) = root {
+            root = inner;
+        }
+        let alias = match root {
+            ast::Expr::Identifier(alias) => Some(alias),
+            ast::Expr::QualifiedWildcard(table, _) if table.0.len() == 1 => table.0[0].as_ident(),
+            _ => None,
         };
-        if *fields != self.row_of_columns(table) {
-            return None;
+        let Some(alias) = alias.filter(|it| self.is_new_text() && self.scope_table(None, &ident(it)).is_some()) else {
+            return Ok(None);
+        };
+        // A column or variable may have the name of the table. The row itself leaves no trace in a stored text.
+        let notes = self.notes.take();
+        let row = self.expr(root);
+        self.notes.replace(notes);
+        let (row, wanted) = (row?, ident(name));
+        let table = self.scope_table(None, &ident(alias));
+        let Some(table) = table.filter(|table| row == self.where_found(table, self.row_of_columns(table))) else {
+            return Ok(None);
+        };
+        let mut named = table.columns.iter().filter(|column| !column.hidden && column.name == wanted);
+        let Some(column) = named.next() else { return Ok(None) };
+        if named.next().is_some() {
+            return self.fail(
+                SqlState::AMBIGUOUS_COLUMN,
+                format!("column reference \"{wanted}\" is ambiguous"),
+                name.span,
+            );
         }
-        let wanted = self.attribute_named(name);
-        let mut shown = table.columns.iter().filter(|column| !column.hidden).enumerate();
-        let (at, column) = shown.find(|(_, column)| column.name == wanted)?;
-        let is_attribute = matches!(row.ty(), Type::Row(it) if it.fields.get(at).is_some_and(|it| it.0 == wanted));
-        if row.ty().is_composite() && (is_attribute || self.placed_attribute(name.span).is_some()) {
-            return None;
-        }
-        self.reads(column.col.id);
-        self.note(|notes| {
-            let is_of_function =
-                notes.attributes.contains_key(&column.col.id) && !notes.derived.contains(&column.col.id);
-            notes.fields.extend(is_of_function.then_some((column.col.id, name.span)));
-        });
-        Some(column.col.expr())
+        self.note(|notes| notes.columns_as_fields.push((alias.span, name.span)));
+        Ok(Some(column.col.expr()))
     }
 
     /// `(row).name`

@@ -697,3 +697,16 @@ INSERT INTO doubled (n, again, again) VALUES (1, 2, 3)
 ----
 ERROR 42701: column "again" specified more than once
 POSITION: 32
+
+-- NULL as the default of a view's column hides the table's from an UPDATE alone.
+CREATE TABLE seven (h int DEFAULT 7); CREATE VIEW of_seven AS TABLE seven; ALTER VIEW of_seven ALTER h SET DEFAULT NULL; INSERT INTO of_seven DEFAULT VALUES RETURNING h; UPDATE of_seven SET h = DEFAULT RETURNING h IS NULL AS is_null
+----
+CREATE TABLE
+CREATE VIEW
+ALTER VIEW
+h
+7
+INSERT 0 1
+is_null
+t
+UPDATE 1

@@ -344,3 +344,57 @@ SELECT 1
 a | b
 1 | 2
 SELECT 1
+
+-- A view or join does not take the row type of what is inside it.
+CREATE VIEW duo_named AS SELECT renamed AS x, b AS y FROM duos() r; SELECT to_json(r) FROM duo_named r; SELECT to_json(duo) FROM (duo CROSS JOIN (SELECT) q) duo(x); SELECT to_json(r), pg_typeof(r), (r).x FROM duos() r(x)
+----
+CREATE VIEW
+to_json
+{"x":1,"y":2}
+SELECT 1
+to_json
+{"x":1,"b":2}
+SELECT 1
+to_json | pg_typeof | x
+{"renamed":1,"b":2} | duo | 1
+SELECT 1
+
+SELECT (d.*).b, ((d)).b FROM duo d(b, renamed)
+----
+b | b
+1 | 1
+SELECT 1
+
+SELECT (s).a FROM (SELECT 1 AS a, 2 AS a) s
+----
+ERROR 42702: column reference "a" is ambiguous
+POSITION: 12
+
+-- A field of a relation's row is stored as its column.
+CREATE TABLE swapped (a int CHECK ((swapped).a < 2), b int); CREATE VIEW swapped_fields AS SELECT (swapped).a, ((swapped.*)).b FROM swapped; ALTER TABLE swapped RENAME a TO z; ALTER TABLE swapped RENAME b TO a; ALTER TABLE swapped RENAME z TO b; INSERT INTO swapped VALUES (1, 2)
+----
+CREATE TABLE
+CREATE VIEW
+ALTER TABLE
+ALTER TABLE
+ALTER TABLE
+INSERT 0 1
+
+TABLE swapped_fields; SELECT pg_get_viewdef('swapped_fields', true), pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = 'swapped'::regclass
+----
+a | b
+1 | 2
+SELECT 1
+pg_get_viewdef | pg_get_constraintdef
+ SELECT swapped.b AS a,
+    swapped.a AS b
+   FROM swapped; | CHECK ((b < 2))
+SELECT 1
+
+-- Looked up together, as pg_dump does, a row type and its array are each found once.
+SELECT typname FROM pg_type WHERE oid IN ('duo'::regtype, 'duo[]'::regtype) ORDER BY 1
+----
+typname
+_duo
+duo
+SELECT 2

@@ -75,6 +75,7 @@ impl Binder<'_> {
             schema: source.schema.clone(),
             alias: source.alias.clone(),
             columns: named.collect(),
+            row_type: None,
         });
         if let Some(relation) = self.context.catalog.relation(table.id.0) {
             let shown = table.visible_columns().filter_map(|(place, _)| columns.get(place).cloned());

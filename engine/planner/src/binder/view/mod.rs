@@ -213,7 +213,8 @@ impl Binder<'_> {
         });
         let (hidden, shown): (Vec<_>, Vec<_>) = now.columns.into_iter().partition(|column| column.hidden);
         let columns = columns.chain(hidden).collect();
-        let mut scope = Scope::of_table(ScopeTable { schema: source.schema.clone(), alias: alias.name, columns });
+        let mut scope =
+            Scope::of_table(ScopeTable { schema: source.schema.clone(), alias: alias.name, columns, row_type: None });
         self.note_source(name, source.relation, &scope);
         self.add_whole_row(&mut scope.tables[0], &relation, shown.into_iter().map(|column| column.col));
         Ok(Some((rel, scope)))

@@ -122,7 +122,9 @@ impl Written {
             for ((_, own), col) in shown {
                 let Some(column) = self.place_of(col).map(|place| &mut table.columns[place]) else { continue };
                 let of_domain = catalog.user_type(column.ty.oid()).and_then(|domain| domain.shown_default());
-                if !column.generated && (own.shown_default().is_some() || of_domain.is_some()) {
+                // NULL is no default, but what an UPDATE of PostgreSQL takes without one.
+                let has_own = own.shown_default().is_some() || (self.right == Rights::UPDATE && own.default.is_some());
+                if !column.generated && (has_own || of_domain.is_some()) {
                     column.default = own.shown_default().cloned();
                 }
             }
@@ -356,7 +358,7 @@ impl Binder<'_> {
         }
         RowScope {
             cols: written.cols.iter().map(moved).collect(),
-            table: ScopeTable { schema, alias: alias.to_owned(), columns },
+            table: ScopeTable { schema, alias: alias.to_owned(), columns, row_type: None },
         }
     }
 
