@@ -95,9 +95,11 @@ impl Remote {
             Ok(()) => answer.await.unwrap_or_else(|_| Err(gone())),
             Err(_) => Err(gone()),
         };
-        // The transaction that an UNDO means may have changed the catalog.
-        let is_possible = |state: &str| !NEVER_TOLD.contains(&state) || (state == "0A000" && text.starts_with("UNDO"));
-        if let Some(error) = answer.as_ref().err().filter(|error| !is_possible(&error.sqlstate)) {
+        if let Err(error) = &answer
+            && NEVER_TOLD.contains(&error.sqlstate.as_str())
+            // Workloads undo their last transaction, whatever it was.
+            && !error.to_string().ends_with("changed the catalog and cannot be undone")
+        {
             self.world.found(format!("a client is told {error}"));
         }
         let text = match &answer {
