@@ -131,7 +131,9 @@ impl Player<'_> {
                 failures.extend(lines_of(&name, answer).into_iter().filter(|line| !line.contains(" status=ok ")));
             }
         }
-        let are_orphans = !failures.is_empty() && failures.iter().all(|line| line.contains("has no parent"));
+        // After its first findings of one subject, CHECK only counts them.
+        let is_orphan = |line: &String| line.contains("has no parent") || line.contains(" detail=and ");
+        let are_orphans = !failures.is_empty() && failures.iter().all(is_orphan);
         if are_orphans && self.observer.postgres.ask(&validation("contype = 'f'")).await.state() == Some("23503") {
             return Err(Stop::Explained(explained::UNDONE_ACTION.to_owned()));
         }
