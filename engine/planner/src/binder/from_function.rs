@@ -134,7 +134,9 @@ impl Binder<'_> {
             types: Vec::new(),
             span: alias.span,
         });
-        let mut scope = self.aliased(None, name, columns, untyped.as_ref())?.with_row_type(ty.base().clone());
+        // Under a list of names the row has those names: stored texts of 0.3.0 mean them by `(alias).name`.
+        let row_type = if alias.is_some_and(|it| !it.columns.is_empty()) { Type::Record } else { ty.base().clone() };
+        let mut scope = self.aliased(None, name, columns, untyped.as_ref())?.with_row_type(row_type);
         let (is_named, is_row) = (column.is_some() && alias.is_some(), matches!(ty.base(), Type::Row(_)));
         if let Some(value) = scope.columns.first().filter(|_| is_named || !is_row) {
             let is_field = is_row && self.is_new_text();

@@ -356,7 +356,7 @@ to_json
 {"x":1,"b":2}
 SELECT 1
 to_json | pg_typeof | x
-{"renamed":1,"b":2} | duo | 1
+{"x":1,"b":2} | record | 1
 SELECT 1
 
 SELECT (d.*).b, ((d)).b FROM duo d(b, renamed)
