@@ -85,7 +85,7 @@ impl Binder<'_> {
             Some("must be declared NOT NULL before identity can be added")
         } else if column.identity.is_some() {
             Some("is already an identity column")
-        } else if column.shown_default().is_some() || column.generated {
+        } else if column.shown_default().is_some() {
             Some("already has a default value")
         } else {
             None
