@@ -6,7 +6,7 @@
 //! A proposal may be repeated, and a replica that gets an image in between keeps its view at the second entry. So only digests of
 //! one index are compared, and the range gets another round.
 //!
-//! Invariant: a difference is reported, whatever later rounds find, and stops no node. A replica without a digest is "not checked".
+//! Invariant: a range that fails in one round is reported as failed, and stops no node. A replica without a digest is "not checked".
 
 use super::Inner;
 use super::dispatch::CHECKSUM;
