@@ -80,6 +80,17 @@ impl Cascade {
         Arc::ptr_eq(&self.actions, &other.actions) && self.action == other.action
     }
 
+    /// Whether later keys of this action may be followed before `other`, which stands ahead of them in the queue.
+    fn may_pass(&self, other: &Cascade) -> bool {
+        let (own, others) = (&self.action().link, &other.action().link);
+        let may_share_children =
+            own.child.id == others.child.id || own.child.partition_of.is_some() || others.child.partition_of.is_some();
+        // Of two foreign keys to one parent, the older one decides the fate of a child that both reach.
+        let is_older = own.parent.id == others.parent.id && other.action < self.action;
+        let both_fire = self.action().fires_triggers && other.action().fires_triggers;
+        !(self.has_action_of(other) || both_fire || is_older && may_share_children)
+    }
+
     fn search(&self) -> Option<u64> {
         self.family.as_ref().map(|family| family.search)
     }
@@ -189,9 +200,7 @@ fn take_batch(env: &mut Env, first: Cascade) -> Vec<Cascade> {
                 batch.push(next);
                 continue;
             }
-            Work::Cascade(ref next) => {
-                !(next.has_action_of(&batch[0]) || next.action().fires_triggers && batch[0].action().fires_triggers)
-            }
+            Work::Cascade(ref next) => batch[0].may_pass(next),
             Work::Check(_) => true,
             Work::Trigger(ref queued) => events.statements.is_replaced(queued),
         };

@@ -191,3 +191,24 @@ conname
 twice_k_fkey
 twice_k_fkey2
 SELECT 2
+
+-- Of two keys on one column the older acts first, also if its children have a trigger that makes it go parent by parent.
+CREATE TABLE host (k int PRIMARY KEY); CREATE TABLE guest (id int, k int REFERENCES host ON DELETE SET NULL);
+ALTER TABLE guest ADD FOREIGN KEY (k) REFERENCES host ON DELETE CASCADE;
+CREATE FUNCTION let_pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+CREATE TRIGGER let_pass BEFORE UPDATE ON guest FOR EACH ROW EXECUTE FUNCTION let_pass();
+INSERT INTO host VALUES (1), (2), (3); INSERT INTO guest VALUES (1, 1), (2, 2), (3, 3); DELETE FROM host; TABLE guest ORDER BY id
+----
+CREATE TABLE
+CREATE TABLE
+ALTER TABLE
+CREATE FUNCTION
+CREATE TRIGGER
+INSERT 0 3
+INSERT 0 3
+DELETE 3
+id | k
+1 | NULL
+2 | NULL
+3 | NULL
+SELECT 3
