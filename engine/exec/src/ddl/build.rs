@@ -151,7 +151,9 @@ pub async fn renew_index_ids(writer: &mut Writer<'_, '_>, table: &mut Table) -> 
     }
     let has_shapes = writer.context.client.version().has(Feature::ExactKeys);
     for index in std::iter::once(&mut table.primary).chain(&mut table.indexes) {
-        (index.id, index.has_shapes) = (IndexId(writer.id().await?), index.has_shapes || has_shapes);
+        let id = IndexId(writer.id().await?);
+        writer.context.env.facts.deferred.renew(index.id, id);
+        (index.id, index.has_shapes) = (id, index.has_shapes || has_shapes);
     }
     Ok(())
 }

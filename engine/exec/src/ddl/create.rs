@@ -161,6 +161,7 @@ pub async fn create_index(writer: &mut Writer<'_, '_>, table: TableId, index: &N
     let (interrupted, index) = (index.id, new_index(writer, index).await?);
     let mut table = writer.table(table)?.as_ref().clone();
     table.indexes.retain(|known| known.id != interrupted);
+    writer.context.env.facts.deferred.renew(interrupted, index.id);
     table.indexes.push(index.clone());
     build::build_index(writer, &table, &index).await?;
     writer.put_table(table).await

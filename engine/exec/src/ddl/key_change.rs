@@ -65,16 +65,10 @@ pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, key: &Ind
 
 /// Fails if a statement would change a table whose rows still have deferred checks before them.
 pub fn refuse_with_open_checks(env: &Env, ddl: &Ddl) -> Result<()> {
-    let is_harmless = |action: &AlterAction| match action {
-        // A check names its index by an id, which REINDEX renews.
-        AlterAction::Reindex(index) => !index.deferral.is_deferrable(),
-        _ => matches!(action, AlterAction::RenameConstraint { .. }),
-    };
+    // REINDEX of a deferrable key checks all rows itself.
+    let is_harmless = |it: &AlterAction| matches!(it, AlterAction::Reindex(_) | AlterAction::RenameConstraint { .. });
     // The rows of a partitioned table are in its partitions, which these leave as they are.
-    let spares_partitions = |action: &AlterAction| {
-        use AlterAction::{EnableRowSecurity, ForceRowSecurity, SetLogged, SetOwner};
-        is_harmless(action) || matches!(action, EnableRowSecurity(_) | ForceRowSecurity(_) | SetLogged(_) | SetOwner(_))
-    };
+    let spares_partitions = |action: &AlterAction| is_harmless(action) || action.spares_partitions();
     let (statement, tables) = match ddl {
         Ddl::AlterTable { actions, .. } if actions.iter().all(is_harmless) => return Ok(()),
         Ddl::AlterTable { table, .. } => ("ALTER TABLE", std::slice::from_ref(table)),

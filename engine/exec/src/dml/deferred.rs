@@ -9,7 +9,7 @@ use super::super::Env;
 use super::super::memory::{LISTED, MemoryCharge};
 use super::events::{Cause, Check, Work, all_hold, verify};
 use parking_lot::Mutex;
-use quorate_planner::catalog::{CatalogView, Deferral, SchemaId, SearchPath, Table};
+use quorate_planner::catalog::{CatalogView, Deferral, IndexId, SchemaId, SearchPath, Table};
 use quorate_txn::Transaction;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
@@ -203,6 +203,13 @@ impl Deferred {
         let log = self.log.lock();
         let covers = |setting: &&Setting| setting.constraints.as_ref().is_none_or(|ids| ids.contains(&constraint));
         log.settings.iter().rfind(covers).map_or(deferral == Deferral::Deferred, |setting| setting.deferred)
+    }
+
+    /// Extends what SET CONSTRAINTS has said of a key to the index that replaces its own. The old id may return by ROLLBACK TO.
+    pub(crate) fn renew(&self, old: IndexId, new: IndexId) {
+        let mut log = self.log.lock();
+        let lists = log.settings.iter_mut().filter_map(|setting| setting.constraints.as_mut());
+        lists.filter(|ids| ids.contains(&old.0)).for_each(|ids| ids.push(new.0));
     }
 
     /// Whether so many keys may wait without being looked at first.

@@ -262,6 +262,14 @@ pub fn sequence_default(quoted_name: &str) -> Stored {
 /// An index to be made. The executor gives it its id, and fixes the constants of its expressions.
 pub type NewIndex = Index;
 
+impl AlterAction {
+    /// Whether it leaves the partitions of its table as they are.
+    pub fn spares_partitions(&self) -> bool {
+        use AlterAction::{EnableRowSecurity, ForceRowSecurity, SetLogged, SetOwner};
+        matches!(self, EnableRowSecurity(_) | ForceRowSecurity(_) | SetLogged(_) | SetOwner(_))
+    }
+}
+
 /// A change in how the keys of a table are enforced.
 #[derive(Clone, Debug)]
 pub enum KeyChange {

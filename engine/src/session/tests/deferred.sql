@@ -489,3 +489,39 @@ SET CONSTRAINTS
 INSERT 0 1
 ERROR 23503: insert or update on table "book" violates foreign key constraint "book_author_fkey"
 DETAIL: Key (author)=(30) is not present in table "author".
+
+-- SET CONSTRAINTS holds for a key whose index is built anew, and REINDEX need not wait for the checks of other constraints.
+CREATE TABLE bench (id int PRIMARY KEY, place int UNIQUE DEFERRABLE, beside int REFERENCES bench INITIALLY DEFERRED)
+----
+CREATE TABLE
+
+BEGIN; SET CONSTRAINTS bench_place_key DEFERRED; TRUNCATE bench; INSERT INTO bench VALUES (1, 1, 3), (2, 1, 3); UPDATE bench SET place = id;
+REINDEX TABLE bench; INSERT INTO bench VALUES (3, 1, 1); UPDATE bench SET place = id; COMMIT
+----
+BEGIN
+SET CONSTRAINTS
+TRUNCATE TABLE
+INSERT 0 2
+UPDATE 2
+REINDEX
+INSERT 0 1
+UPDATE 3
+COMMIT
+
+BEGIN; SET CONSTRAINTS bench_place_key DEFERRED; UPDATE bench SET place = 1; REINDEX TABLE bench
+----
+BEGIN
+SET CONSTRAINTS
+UPDATE 3
+ERROR 23505: could not create unique index "bench_place_key"
+DETAIL: Key (place)=(1) is duplicated.
+
+ROLLBACK; BEGIN; SET CONSTRAINTS bench_place_key DEFERRED; REINDEX TABLE bench; UPDATE bench SET place = 1; COMMIT
+----
+ROLLBACK
+BEGIN
+SET CONSTRAINTS
+REINDEX
+UPDATE 3
+ERROR 23505: duplicate key value violates unique constraint "bench_place_key"
+DETAIL: Key (place)=(1) already exists.
