@@ -46,6 +46,10 @@ fn vec_of_locks<T>(count: usize) -> Vec<OnceLock<T>> {
 pub(super) fn route(env: &Env, rules: &WriteRules, change: &Change) -> Result<usize> {
     match (&rules.routing, change) {
         (None, _) => Ok(0),
+        // Refused before a trigger of the partition can see it.
+        (Some(_), Change::Insert(new)) if !belongs(env, rules.table.id, &rules.above, new)? => {
+            Err(violation::partition(env, &rules.table, new))
+        }
         (Some(routing), Change::Insert(new)) => leaf_of(env, routing, new),
         (Some(routing), Change::Update { old, .. } | Change::Delete(old)) => leaf_of_stored(env, routing, old),
     }

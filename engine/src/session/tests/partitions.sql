@@ -610,3 +610,38 @@ ERROR 42710: trigger "above" for relation "tour_1" already exists
 ALTER TABLE tour ATTACH PARTITION tour_2 FOR VALUES IN (2)
 ----
 ERROR 42710: trigger "above" for relation "tour_2" already exists
+
+-- A row that is not for the named table is refused before a trigger of one of its partitions could leave it out.
+CREATE TABLE tier (k int) PARTITION BY LIST (k); CREATE TABLE tier1 PARTITION OF tier FOR VALUES IN (1) PARTITION BY LIST (k);
+CREATE TABLE tier11 PARTITION OF tier1 DEFAULT; CREATE FUNCTION leave_out() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+CREATE TRIGGER leave_out BEFORE INSERT ON tier1 FOR EACH ROW EXECUTE FUNCTION leave_out()
+----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE FUNCTION
+CREATE TRIGGER
+
+INSERT INTO tier1 VALUES (2)
+----
+ERROR 23514: new row for relation "tier1" violates partition constraint
+DETAIL: Failing row contains (2).
+
+-- The triggers and the row security of a partitioned table are its owner's, whoever owns the partitions. Their columns are not.
+CREATE ROLE tier_owner; ALTER TABLE tier1 OWNER TO tier_owner; SET ROLE tier_owner
+----
+CREATE ROLE
+ALTER TABLE
+SET
+
+ALTER TABLE tier1 DISABLE TRIGGER leave_out, ENABLE ROW LEVEL SECURITY
+----
+ALTER TABLE
+
+ALTER TABLE tier1 ENABLE TRIGGER leave_out, ADD CHECK (k > 0)
+----
+ERROR 42501: must be owner of table tier11
+
+RESET ROLE
+----
+RESET

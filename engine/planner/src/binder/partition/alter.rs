@@ -8,7 +8,7 @@ use super::super::{Binder, data_type};
 use crate::catalog::{CatalogView, ColumnId, Table};
 use crate::parser::TableAction;
 use crate::plan::Ddl;
-use crate::plan::ddl::AlterAction;
+use crate::plan::ddl::{AlterAction, KeyChange};
 use crate::plan::partition::PartitionDdl;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, AlterTableOperation as Op, ColumnOption};
@@ -49,8 +49,12 @@ impl Binder<'_> {
                 refuse_only(action)?;
             }
         }
+        // A trigger is stored with the partitioned table alone. All other changes need the owner of each partition too.
+        let stays_here =
+            |it: &AlterAction| it.spares_partitions() || matches!(it, AlterAction::Keys(KeyChange::Triggers(..)));
+        let recurses = !only && !actions.iter().all(stays_here);
         let (mut steps, notices) = (vec![(table.clone(), actions)], self.notices.len());
-        for below in tree.iter().skip(1).filter(|_| !only) {
+        for below in tree.iter().skip(1).filter(|_| recurses) {
             let own = written.iter().filter_map(|action| for_partition(catalog, (&table, below), action).transpose());
             let own = own.collect::<Result<Vec<_>>>()?;
             let parts = [catalog.schema_name(below.schema).unwrap_or_default(), below.name.as_str()];
