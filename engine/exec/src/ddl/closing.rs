@@ -58,7 +58,7 @@ fn checked_parent(action: &AlterAction, table: &Table) -> Option<TableId> {
 
 /// Whether the value of a new column is the same in all rows, and the descriptor may keep it in their place.
 pub fn is_constant(column: &Column, fill: &Expr, client: &Client) -> bool {
-    !column.generated && !fill.is_volatile() && client.version().has(Feature::TaggedDescriptors)
+    !column.generated && !fill.has_effects() && client.version().has(Feature::TaggedDescriptors)
 }
 
 /// Whether an action looks at all rows of its table.

@@ -113,3 +113,25 @@ SELECT count(DISTINCT at), bool_and(at < now()) FROM u
 count | bool_and
 1 | t
 SELECT 1
+
+-- A stable routine is called once, whatever the number of rows. A volatile one is called for each.
+CREATE TABLE tenancy (k int); INSERT INTO tenancy VALUES (1), (2);
+CREATE FUNCTION tenants() RETURNS bigint STABLE LANGUAGE plpgsql AS $$BEGIN RAISE NOTICE 'asked'; RETURN (SELECT count(*) FROM tenancy); END$$;
+ALTER TABLE tenancy ADD once bigint DEFAULT tenants()
+----
+CREATE TABLE
+INSERT 0 2
+CREATE FUNCTION
+NOTICE: asked
+ALTER TABLE
+
+ALTER FUNCTION tenants VOLATILE; ALTER TABLE tenancy ADD twice bigint DEFAULT tenants(); TABLE tenancy ORDER BY k
+----
+ALTER FUNCTION
+NOTICE: asked
+NOTICE: asked
+ALTER TABLE
+k | once | twice
+1 | 2 | 2
+2 | 2 | 2
+SELECT 2
