@@ -102,12 +102,13 @@ impl Binder<'_> {
     }
 
     /// The default of a column with the type that it has had so far, if it is a string that `ty` would read in its own way.
+    /// The checks of a domain do not stay with it.
     fn typed_default(&mut self, column: &Column, ty: &Type) -> Result<Option<Stored>> {
         let Some(default) = column.shown_default().filter(|_| !column.generated && !column.ty.same_base(ty)) else {
             return Ok(None);
         };
         let is_string = *self.stored_expr(None, default)?.ty() == Type::Unknown;
-        Ok(is_string.then(|| default.cast(&column.ty.without_modifiers())))
+        Ok(is_string.then(|| default.cast(&column.ty.base().without_modifiers())))
     }
 
     /// The sequence of an identity column gets the new type too.

@@ -326,3 +326,15 @@ has_cast
 f
 SELECT 1
 ERROR 42P16: cannot change data type of view column "id" from badge to integer
+
+-- A default does not keep the domain that its column has left.
+CREATE DOMAIN short_word AS text NOT NULL; CREATE TABLE left_domain (a short_word DEFAULT NULL, b short_word DEFAULT 'x');
+ALTER TABLE left_domain ALTER a TYPE text, ALTER b TYPE varchar; DROP DOMAIN short_word; INSERT INTO left_domain DEFAULT VALUES RETURNING *
+----
+CREATE DOMAIN
+CREATE TABLE
+ALTER TABLE
+DROP DOMAIN
+a | b
+NULL | x
+INSERT 0 1
