@@ -376,3 +376,27 @@ own
 SELECT 2
 DROP OWNED
 DROP ROLE
+
+-- Without a permissive policy the restrictive ones are not read, so one that reads its own table is no error.
+RESET ROLE; CREATE ROLE shut_out; CREATE TABLE shut (k int); INSERT INTO shut VALUES (1); GRANT ALL ON shut TO shut_out;
+ALTER TABLE shut ENABLE ROW LEVEL SECURITY; CREATE POLICY only_known ON shut AS RESTRICTIVE USING (k IN (SELECT k FROM shut));
+SET ROLE shut_out; TABLE shut
+----
+RESET
+CREATE ROLE
+CREATE TABLE
+INSERT 0 1
+GRANT
+ALTER TABLE
+CREATE POLICY
+SET
+k
+SELECT 0
+
+INSERT INTO shut VALUES (1)
+----
+ERROR 42501: new row violates row-level security policy for table "shut"
+
+RESET ROLE
+----
+RESET

@@ -180,8 +180,11 @@ impl Binder<'_> {
         of_new: bool,
     ) -> Result<Conditions> {
         let (mut permissive, mut restrictive) = (Vec::new(), Vec::new());
-        for policy in policies.iter().filter(|policy| [command, PolicyCommand::All].contains(&policy.command)) {
-            let Some(text) = policy.check.as_ref().filter(|_| of_new).or(policy.using.as_ref()) else { continue };
+        let of_command = policies.iter().filter(|policy| [command, PolicyCommand::All].contains(&policy.command));
+        let texts = of_command.filter_map(|it| Some((it, it.check.as_ref().filter(|_| of_new).or(it.using.as_ref())?)));
+        // Without a permissive policy no row passes, so the others are not even read.
+        let admits_rows = texts.clone().any(|(policy, _)| !policy.restrictive);
+        for (policy, text) in texts.filter(|_| admits_rows) {
             if text.sources().nth(1).is_some() && self.security.open.iter().any(|(open, _)| *open == table.id) {
                 let message = format!("infinite recursion detected in policy for relation \"{}\"", table.name);
                 return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, message));
