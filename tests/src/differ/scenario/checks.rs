@@ -15,6 +15,10 @@ const STORED: &str = "relkind IN ('r', 'p', 'm') AND NOT relispartition";
 const ALL: &str = "relkind IN ('r', 'p', 'm', 'v') AND NOT relispartition";
 pub(super) const LEAVES: &str = "relkind = 'r'";
 
+/// Keeps PostgreSQL from taking rows in the order of an index or of a hash table.
+const PLANS_IN_STORED_ORDER: &str =
+    "SET enable_indexscan = off; SET enable_indexonlyscan = off; SET enable_hashagg = off";
+
 /// Adds the valid constraints that meet a condition once more. It fails with their error if the rows break one, and else with
 /// another, which leaves all as it was.
 fn validation(condition: &str) -> String {
@@ -277,7 +281,7 @@ impl Player<'_> {
             self.observer.postgres.ask(&sql).await;
         }
         for pair in &self.sessions {
-            pair.postgres.rows("SET enable_indexscan = off; SET enable_indexonlyscan = off").await?;
+            pair.postgres.rows(PLANS_IN_STORED_ORDER).await?;
         }
         Ok(())
     }

@@ -83,11 +83,12 @@ fn unqualified(definitions: &Answer) -> Answer {
             let name = word.trim_end_matches(|c| !is_in_name(c));
             let is_relation = name.starts_with(['t', 'v', 'm']) && name[1..].starts_with(|c: char| c.is_ascii_digit());
             // A relation itself follows its schema.
-            kept.push_str(if is_relation && !kept.ends_with('.') {
-                word[name.len()..].trim_matches('.')
+            if is_relation && !kept.ends_with('.') {
+                kept.truncate(kept.strip_suffix(" AS ").map_or(kept.len(), str::len));
+                kept.push_str(word[name.len()..].trim_matches('.'));
             } else {
-                word
-            });
+                kept.push_str(word);
+            }
         }
         kept.replace([' ', '\n'], "")
     };

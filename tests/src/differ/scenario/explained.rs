@@ -44,9 +44,13 @@ impl Situation<'_> {
     }
 
     /// Whether the action of a foreign key may mend the rows of another key, or those of another part of WITH or MERGE.
+    /// In a table that refers to itself, PostgreSQL checks a row that moves, or is written again, before its parent's action runs.
     fn has_mending_action(&self) -> bool {
         let keys: Vec<&String> = self.story.iter().filter(|sql| has_form(sql, "ALTER TABLE % REFERENCES ")).collect();
-        (keys.len() > 1 || self.sql.starts_with("WITH w AS (DELETE") || has_form(self.sql, "MERGE % THEN DELETE"))
+        let is_to_itself =
+            |sql: &&String| sql.split(' ').nth(2).is_some_and(|it| sql.contains(&format!("REFERENCES {it} ")));
+        let has_parts = self.sql.starts_with("WITH w AS (DELETE") || has_form(self.sql, "MERGE % THEN DELETE");
+        (keys.len() > 1 || has_parts || self.sql.contains(" SET id = ") && keys.iter().any(is_to_itself))
             && keys.iter().any(|sql| sql.contains(" CASCADE") || sql.contains(" SET "))
     }
 
@@ -58,13 +62,16 @@ impl Situation<'_> {
             && children.any(|table| self.other.iter().any(|sql| sql.contains(&format!(" {table} "))))
     }
 
-    /// Whether the statement takes keys from a table, while the other session has deleted rows of one that refers to it.
+    /// Whether one session takes keys from a table, and the other deletes rows of one that refers to it.
     fn meets_deleted_children(&self) -> bool {
         let is_of_both = |key: &String| {
             let (child, parent) = (key.split(' ').nth(2)?, key.split_once(" REFERENCES ")?.1.split(' ').next()?);
-            let takes_keys = self.sql.starts_with(&format!("DELETE FROM {parent} "))
-                || self.sql.starts_with(&format!("UPDATE {parent} ")) && self.sql.contains(" SET id = ");
-            Some(takes_keys && self.other.iter().any(|sql| sql.contains(&format!("DELETE FROM {child} "))))
+            let takes_keys = |sql: &str| {
+                sql.starts_with(&format!("DELETE FROM {parent} "))
+                    || sql.starts_with(&format!("UPDATE {parent} ")) && sql.contains(" SET id = ")
+            };
+            let deletes = |sql: &str| sql.contains(&format!("DELETE FROM {child} "));
+            Some(self.other.iter().any(|it| takes_keys(self.sql) && deletes(it) || deletes(self.sql) && takes_keys(it)))
         };
         self.story.iter().any(|sql| sql.starts_with("ALTER TABLE ") && is_of_both(sql) == Some(true))
     }
@@ -137,7 +144,9 @@ pub(super) fn wait(situation: &Situation<'_>, expected: &Reply) -> Option<&'stat
         );
     }
     if situation.meets_deleted_children() {
-        return Some("a search for children without an index waits for the deletion of any row of their table");
+        return Some(
+            "a search for children without an index and the deletion of any row of their table wait for each other",
+        );
     }
     let keeps_keys = other_has("REPEATABLE READ") || other_has("SERIALIZABLE");
     (keeps_keys && (misses_its_row || sql.starts_with("INSERT")))
@@ -186,7 +195,9 @@ pub(super) fn replies(situation: &Situation<'_>, expected: &Reply, actual: &Repl
 
 /// The reason that `refusals.txt` gives for a difference that has its cause earlier in the story.
 pub(super) fn aftermath(refusals: &Rules, difference: &Difference, story: &[String]) -> Option<String> {
-    let (shown, story) = (format!("{difference}{}", difference.sql), story.join("\n"));
+    // A check has no statement of its own, and is shown with the one before it.
+    let sql = story.last().filter(|_| difference.sql.is_empty()).unwrap_or(&difference.sql);
+    let (shown, story) = (format!("{difference}{sql}"), story.join("\n"));
     reason(refusals, "Later ", |forms| {
         forms.split_once(" | ").is_some_and(|(effect, cause)| has_form(&shown, effect) && has_form(&story, cause))
     })
