@@ -49,9 +49,11 @@ impl Binder<'_> {
                 refuse_only(action)?;
             }
         }
-        // A trigger is stored with the partitioned table alone. All other changes need the owner of each partition too.
-        let stays_here =
-            |it: &AlterAction| it.spares_partitions() || matches!(it, AlterAction::Keys(KeyChange::Triggers(..)));
+        // A trigger is stored with the partitioned table alone, and only superusers suspend keys. Other changes need the owner
+        // of each partition too.
+        let stays_here = |it: &AlterAction| {
+            it.spares_partitions() || matches!(it, AlterAction::Keys(KeyChange::Triggers(..) | KeyChange::Suspend(_)))
+        };
         let recurses = !only && !actions.iter().all(stays_here);
         let (mut steps, notices) = (vec![(table.clone(), actions)], self.notices.len());
         for below in tree.iter().skip(1).filter(|_| recurses) {
