@@ -29,6 +29,10 @@ pub(super) fn not_writable(column: &Column, message: String) -> Error {
     Error::new(SqlState::GENERATED_ALWAYS, message).with_detail(detail)
 }
 
+pub(super) fn not_insertable(column: &Column) -> Error {
+    not_writable(column, format!("cannot insert a non-DEFAULT value into column \"{}\"", column.name))
+}
+
 impl Binder<'_> {
     /// The expression of the generated column at `place`, as the catalog keeps it.
     pub(super) fn store_generation(&mut self, table: &Table, place: usize, tree: &ast::Expr) -> Result<Stored> {

@@ -345,8 +345,7 @@ impl Binder<'_> {
     /// Whether a value of the user's goes before that of an identity column; fails if there may be none.
     fn value_counts(&self, column: &Column, overriding: Option<&ast::InsertOverriding>, span: Span) -> Result<bool> {
         if column.generated {
-            let message = format!("cannot insert a non-DEFAULT value into column \"{}\"", column.name);
-            return Err(super::generated::not_writable(column, message));
+            return Err(super::generated::not_insertable(column));
         }
         match (column.identity, overriding) {
             (None, _) | (Some(_), Some(ast::InsertOverriding::System)) | (Some(Identity::ByDefault), None) => Ok(true),

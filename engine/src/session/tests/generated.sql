@@ -290,3 +290,16 @@ twice
 2
 4
 SELECT 2
+
+-- The default of a view is a value like any other.
+CREATE TABLE side (len int, area int GENERATED ALWAYS AS (len * len) STORED); CREATE VIEW sides AS SELECT * FROM side;
+ALTER VIEW sides ALTER area SET DEFAULT 3
+----
+CREATE TABLE
+CREATE VIEW
+ALTER VIEW
+
+INSERT INTO sides (len) VALUES (2)
+----
+ERROR 428C9: cannot insert a non-DEFAULT value into column "area"
+DETAIL: Column "area" is a generated column.

@@ -10,7 +10,7 @@
 use super::super::conflict::{RowScope, slots};
 use super::super::refuse::Limit;
 use super::super::scope::{ScopeColumn, ScopeTable, name_span};
-use super::super::{BindContext, Binder, ColumnFacts};
+use super::super::{BindContext, Binder, ColumnFacts, generated};
 use super::{Expanded, checked_as, with_room};
 use crate::catalog::acl::Rights;
 use crate::catalog::{CatalogView, CheckOption, ColumnId, SearchPath, Table};
@@ -136,8 +136,12 @@ impl Written {
     fn refuse_lost_defaults(&self) -> Result<()> {
         for level in &self.levels {
             for ((_, own), col) in level.view.visible_columns().zip(&level.columns) {
-                if own.shown_default().is_some() && self.place_of(col).is_none() {
-                    return Err(not_writable(&level.view, &own.name, self.right));
+                if own.shown_default().is_none() {
+                    continue;
+                }
+                let place = self.place_of(col).ok_or_else(|| not_writable(&level.view, &own.name, self.right))?;
+                if self.table.columns[place].generated {
+                    return Err(generated::not_insertable(&self.table.columns[place]));
                 }
             }
         }
