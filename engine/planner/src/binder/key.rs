@@ -193,6 +193,8 @@ impl Binder<'_> {
     pub(super) fn choose_foreign_key_name(&self, table: &Table, columns: &[ColumnId], taken: &[String]) -> String {
         let (catalog, names) = (self.context.catalog, column_names(table, columns.iter().copied()));
         let earlier = table.foreign_keys.iter().filter(|key| key.columns == columns);
+        // A partition spends none for the keys that it inherits.
+        let earlier = earlier.filter(|key| catalog.inherited_constraint(table, &key.name).is_none());
         let parents = earlier.filter_map(|key| catalog.table(key.parent));
         let spent = Cell::new(parents.map(|parent| catalog.partition_tree(parent).len() - 1).sum::<usize>());
         let is_taken = |name: &str| {

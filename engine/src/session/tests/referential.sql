@@ -212,3 +212,14 @@ id | k
 2 | NULL
 3 | NULL
 SELECT 3
+
+-- A partition spends none of these on a key that it inherits.
+CREATE TABLE slice (k int REFERENCES cut) PARTITION BY LIST (k); CREATE TABLE slice1 PARTITION OF slice DEFAULT;
+ALTER TABLE slice1 ADD FOREIGN KEY (k) REFERENCES host; SELECT conname FROM pg_constraint WHERE conrelid = 'slice1'::regclass AND conparentid = 0
+----
+CREATE TABLE
+CREATE TABLE
+ALTER TABLE
+conname
+slice1_k_fkey
+SELECT 1
