@@ -210,10 +210,19 @@ impl Player<'_> {
                 done if done.state().is_none() => self.record.succeeded.push("UNDO LAST TRANSACTION".to_owned()),
                 // Triggers may have taken the change back; the rows will tell.
                 Answer::Failed { message, .. } if message.contains("changed no rows") => {}
+                Answer::Failed { message, .. } if self.names_unvalidated(&message).await? => {
+                    return Err(Stop::Explained(explained::NOT_VALID.to_owned()));
+                }
                 refused => self.same("answer of UNDO", Answer::Done(0), refused)?,
             }
         }
         self.same_rows("rows after UNDO", &quorate, STORED).await
+    }
+
+    /// Whether a message names a constraint that the old rows need not meet.
+    async fn names_unvalidated(&self, message: &str) -> Result<bool, String> {
+        let names = self.observer.postgres.column("SELECT conname FROM pg_constraint WHERE NOT convalidated").await?;
+        Ok(names.iter().any(|name| message.contains(&format!("constraint \"{name}\""))))
     }
 
     /// PostgreSQL keeps its tables while the statements `meanwhile` run. If they succeed there too, it has the rows that must

@@ -17,6 +17,7 @@ pub(super) const UNDONE_ACTION: &str =
     "a trigger has undone a referential action, so PostgreSQL has rows without parent too";
 pub(super) const NEW_ATTRIBUTE: &str = "a new attribute is NULL in old rows, which break a check in PostgreSQL too";
 pub(super) const BODY_READ_BY_PLANNER: &str = "PostgreSQL cannot plan a view that calls a function with a broken body";
+pub(super) const NOT_VALID: &str = "UNDO does not bring back a row that breaks a constraint which is NOT VALID";
 pub(super) const OLD_NAME_AS_ALIAS: &str = "stored SQL keeps the old name of a renamed relation as its alias";
 
 /// The statements that change definitions.
@@ -62,7 +63,7 @@ impl Situation<'_> {
             && children.any(|table| self.other.iter().any(|sql| sql.contains(&format!(" {table} "))))
     }
 
-    /// Whether one session takes keys from a table, and the other deletes rows of one that refers to it.
+    /// Whether one session takes keys from a table, and the other deletes or locks rows of one that refers to it.
     fn meets_deleted_children(&self) -> bool {
         let is_of_both = |key: &String| {
             let (child, parent) = (key.split(' ').nth(2)?, key.split_once(" REFERENCES ")?.1.split(' ').next()?);
@@ -70,7 +71,9 @@ impl Situation<'_> {
                 sql.starts_with(&format!("DELETE FROM {parent} "))
                     || sql.starts_with(&format!("UPDATE {parent} ")) && sql.contains(" SET id = ")
             };
-            let deletes = |sql: &str| sql.contains(&format!("DELETE FROM {child} "));
+            let deletes = |sql: &str| {
+                sql.contains(&format!("DELETE FROM {child} ")) || has_form(sql, &format!("% FROM {child} %FOR UPDATE"))
+            };
             Some(self.other.iter().any(|it| takes_keys(self.sql) && deletes(it) || deletes(self.sql) && takes_keys(it)))
         };
         self.story.iter().any(|sql| sql.starts_with("ALTER TABLE ") && is_of_both(sql) == Some(true))
@@ -81,6 +84,19 @@ impl Situation<'_> {
         let comments = self.own.iter().filter(|sql| sql.starts_with("COMMENT ON "));
         let mut objects = comments.filter_map(|sql| Some(sql.split_once(" IS ")?.0));
         objects.any(|object| self.other.iter().any(|sql| sql.starts_with(&format!("{object} IS "))))
+    }
+
+    /// Whether an error has passed twice through a function that a policy calls.
+    fn is_of_policy(&self, error: &Answer) -> bool {
+        let Answer::Failed { message, .. } = error else { return false };
+        let policies = self.story.iter().filter(|sql| sql.contains(" POLICY "));
+        let words = policies.flat_map(|sql| sql.split(|c: char| !c.is_ascii_alphanumeric()));
+        let mut functions = words.filter(|word| word.starts_with('f'));
+        functions.any(|it| {
+            [format!("function {it}("), format!("function \"{it}\"")]
+                .iter()
+                .any(|call| message.matches(call).count() > 1)
+        })
     }
 
     /// The reason that `refusals.txt` gives for an error of one side.
@@ -179,6 +195,9 @@ pub(super) fn replies(situation: &Situation<'_>, expected: &Reply, actual: &Repl
         }
         (Some("23503"), None) if situation.has_mending_action() && !begins(sql, &["ALTER", "COMMIT"]) => {
             "a foreign key is checked after all cascades of its statement, and holds then"
+        }
+        (None, Some("54001")) if situation.is_of_policy(&actual.answer) => {
+            "a policy calls itself without end, where PostgreSQL evaluates another condition first"
         }
         _ if is_of_a_row(expected) && is_of_a_row(actual) && !has_one_row => {
             "several rows of a statement are wrong, and each side names another"
