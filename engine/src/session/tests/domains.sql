@@ -338,3 +338,19 @@ DROP DOMAIN
 a | b
 NULL | x
 INSERT 0 1
+
+-- A function for a domain goes before the built-in one for its base, but not in a view that was there first.
+CREATE DOMAIN offset_value AS int; CREATE TABLE shifted (v offset_value); INSERT INTO shifted VALUES (-1);
+CREATE VIEW shifted_before AS SELECT abs(v) FROM shifted; CREATE FUNCTION abs(offset_value) RETURNS int IMMUTABLE RETURN 8;
+CREATE VIEW shifted_after AS SELECT abs(v) FROM shifted;
+SELECT abs(v) AS own, abs(v + 0) AS built_in, (TABLE shifted_before) AS older, (TABLE shifted_after) AS newer FROM shifted
+----
+CREATE DOMAIN
+CREATE TABLE
+INSERT 0 1
+CREATE VIEW
+CREATE FUNCTION
+CREATE VIEW
+own | built_in | older | newer
+8 | 1 | 1 | 8
+SELECT 1

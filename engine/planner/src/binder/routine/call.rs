@@ -154,6 +154,8 @@ impl Binder<'_> {
         });
         let aggregate = functions::aggregate(built_in).and_then(|function| function.typing(&types)).map(|_| true);
         let fits = choose(self.context.catalog, candidates, arguments);
+        // A built-in function fits only the base of a domain exactly. Texts of earlier releases have chosen it all the same.
+        let rival = rival.filter(|_| !(self.is_new_text() && fits.iter().any(|fit| fit.is_for_domains(arguments))));
         match rival.or(aggregate) {
             Some(is_exact) if is_exact || !fits.iter().any(Fit::is_exact) => Ok(None),
             _ => self.only_fit(fits, name, arguments, false).map(Some),

@@ -36,6 +36,13 @@ impl Fit {
         self.score[0] == self.places.len()
     }
 
+    /// Whether some arguments are of domains, and each parameter has the very type of its argument.
+    pub fn is_for_domains(&self, arguments: &Arguments) -> bool {
+        let mut pairs = arguments.values.iter().zip(&self.places);
+        arguments.values.iter().any(|value| !value.declared_ty().same_base(value.ty()))
+            && pairs.all(|(value, place)| self.routine.parameters[*place].ty == value.declared_ty().oid())
+    }
+
     /// The routine with the types that it has in this call.
     pub fn call(&self, catalog: &CatalogView) -> Result<RoutineCall> {
         typed(catalog, &self.routine, &self.elements)
