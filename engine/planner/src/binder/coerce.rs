@@ -74,6 +74,16 @@ impl Binder<'_> {
         Ok(Expr::Cast { input: Box::new(expr), to: to.clone(), kind: if is_plain { CastKind::Explicit } else { kind } })
     }
 
+    /// Whether a value of a domain is written as a cast to its base. That changes no value, so `bound` still has the domain.
+    pub(super) fn is_cast_to_base(&mut self, written: &ast::Expr, bound: &Expr) -> Result<bool> {
+        match super::shown::strip(written) {
+            ast::Expr::Cast { kind: _, expr: _, data_type, format: _ } if bound.declared_ty().is_domain() => {
+                Ok(!self.data_type(data_type)?.is_domain())
+            }
+            _ => Ok(false),
+        }
+    }
+
     /// A parameter without type takes the one asked for (without modifiers); one that stands for a number widens.
     fn coerce_parameter(&mut self, index: usize, ty: Type, to: &Type) -> Expr {
         let current = self.parameters[index].clone();

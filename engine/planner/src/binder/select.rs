@@ -394,12 +394,7 @@ impl Binder<'_> {
 
     fn item(&mut self, name: String, written: &ast::Expr) -> Result<Item> {
         let expr = self.expr(written)?;
-        let leaves_domain = match super::shown::strip(written) {
-            ast::Expr::Cast { kind: _, expr: _, data_type, format: _ } if expr.declared_ty().is_domain() => {
-                !self.data_type(data_type)?.is_domain()
-            }
-            _ => false,
-        };
+        let leaves_domain = self.is_cast_to_base(written, &expr)?;
         Ok(Item { expr, name, leaves_domain })
     }
 

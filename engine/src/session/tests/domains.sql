@@ -354,3 +354,23 @@ CREATE VIEW
 own | built_in | older | newer
 8 | 1 | 1 | 8
 SELECT 1
+
+-- A cast to the base leaves the domain behind, for built-in functions and others alike.
+CREATE FUNCTION sign(v offset_value) RETURNS float8 IMMUTABLE LANGUAGE sql AS 'SELECT 10 * sign(v::int)';
+CREATE FUNCTION kind_of(offset_value) RETURNS text RETURN 'domain'; CREATE FUNCTION kind_of(int) RETURNS text RETURN 'base';
+SELECT sign(v), abs(v::int), abs(-v) AS negated, kind_of(v) AS plain, kind_of(CAST(v AS int)) AS cast FROM shifted
+----
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
+sign | abs | negated | plain | cast
+-10 | 1 | 1 | domain | base
+SELECT 1
+
+-- A check that is bound again for another column's new type keeps the built-in function.
+CREATE TABLE shifted_pair (v offset_value, n int, CHECK (pg_catalog.abs(v) < n));
+ALTER TABLE shifted_pair ALTER n TYPE bigint; INSERT INTO shifted_pair VALUES (1, 2)
+----
+CREATE TABLE
+ALTER TABLE
+INSERT 0 1

@@ -99,8 +99,7 @@ impl Binder<'_> {
         if candidates.is_empty() {
             return Ok(None);
         }
-        let arguments =
-            Arguments { values: types.iter().cloned().map(Expr::null).collect(), names: Vec::new(), is_spread: false };
+        let arguments = Arguments { values: types.iter().cloned().map(Expr::null).collect(), ..Arguments::default() };
         let Some(fit) = self.best_function(&candidates, name, &arguments)? else { return Ok(None) };
         let parameters = fit.call(catalog)?.parameters;
         let wanted = |place: &usize| {
@@ -114,7 +113,7 @@ impl Binder<'_> {
         if let Some((_, twice)) = names.iter().enumerate().find(|(at, name)| names[..*at].contains(name)) {
             return self.fail(SqlState::SYNTAX_ERROR, format!("argument name \"{twice}\" used more than once"), span);
         }
-        let mut arguments = Arguments { values: Vec::new(), names: names.to_vec(), is_spread: false };
+        let mut arguments = Arguments { names: names.to_vec(), ..Arguments::default() };
         for tree in trees {
             if arguments.is_spread {
                 return self.fail(SqlState::SYNTAX_ERROR, "VARIADIC must come before the last argument".into(), span);
@@ -129,7 +128,12 @@ impl Binder<'_> {
             match self.expr(value)? {
                 // JDBC sends the result of `{? = call f(?)}` as one more argument, of this type.
                 Expr::Parameter { ty: Type::Void, .. } if names.is_empty() => {}
-                bound => arguments.values.push(bound),
+                bound => {
+                    if self.is_new_text() && self.is_cast_to_base(value, &bound)? {
+                        arguments.cast_to_base.push(arguments.values.len());
+                    }
+                    arguments.values.push(bound);
+                }
             }
         }
         Ok(arguments)

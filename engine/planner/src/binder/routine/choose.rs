@@ -9,12 +9,23 @@ use quorate_types::{CastKind, Category, RowType, Type, can_cast, common_type};
 use std::sync::Arc;
 
 /// The arguments of a call.
+#[derive(Default)]
 pub(super) struct Arguments {
     pub values: Vec<Expr>,
     /// The names of the last ones.
     pub names: Vec<String>,
     /// The last one is `VARIADIC array`.
     pub is_spread: bool,
+    /// The places of those that are cast from a domain to its base.
+    pub cast_to_base: Vec<usize>,
+}
+
+impl Arguments {
+    /// The types that count for the choice.
+    fn declared(&self) -> impl Iterator<Item = &Type> {
+        let values = self.values.iter().enumerate();
+        values.map(|(at, value)| if self.cast_to_base.contains(&at) { value.ty() } else { value.declared_ty() })
+    }
 }
 
 /// A routine that can take the arguments.
@@ -38,9 +49,8 @@ impl Fit {
 
     /// Whether some arguments are of domains, and each parameter has the very type of its argument.
     pub fn is_for_domains(&self, arguments: &Arguments) -> bool {
-        let mut pairs = arguments.values.iter().zip(&self.places);
-        arguments.values.iter().any(|value| !value.declared_ty().same_base(value.ty()))
-            && pairs.all(|(value, place)| self.routine.parameters[*place].ty == value.declared_ty().oid())
+        arguments.declared().any(Type::is_domain)
+            && arguments.declared().zip(&self.places).all(|(ty, place)| self.routine.parameters[*place].ty == ty.oid())
     }
 
     /// The routine with the types that it has in this call.
@@ -109,7 +119,7 @@ fn places(routine: &Routine, arguments: &Arguments) -> Option<(Vec<usize>, bool)
 fn fit(catalog: &CatalogView, routine: &Arc<Routine>, arguments: &Arguments) -> Option<Fit> {
     let (places, gathers) = places(routine, arguments)?;
     let (mut score, mut seen) = ([0, 0, 0, 0, usize::from(!gathers)], [Vec::new(), Vec::new()]);
-    for (value, place) in arguments.values.iter().zip(&places) {
+    for ((value, written), place) in arguments.values.iter().zip(arguments.declared()).zip(&places) {
         let (parameter, given) = (&routine.parameters[*place], value.ty());
         let is_element = gathers && parameter.mode == Mode::Variadic;
         if let Some(kind) = polymorphic(parameter.ty) {
@@ -129,11 +139,11 @@ fn fit(catalog: &CatalogView, routine: &Arc<Routine>, arguments: &Arguments) -> 
             return None;
         }
         let is_unknown = *given == Type::Unknown;
-        let is_exact = value.declared_ty().same_base(wanted) || given.same_base(wanted);
+        let is_exact = written.same_base(wanted) || given.same_base(wanted);
         score[0] += usize::from(is_exact);
         score[1] += usize::from(is_exact || wanted.is_preferred() && wanted.category() == given.category());
         score[2] += usize::from(is_unknown && wanted.category() == Category::String);
-        score[3] += usize::from(is_unknown && wanted.is_preferred() || value.declared_ty().same_base(wanted));
+        score[3] += usize::from(is_unknown && wanted.is_preferred() || written.same_base(wanted));
     }
     let [same, compatible] = seen;
     if same.iter().any(|ty| !ty.base().same_base(same[0].base())) {

@@ -345,6 +345,7 @@ impl Binder<'_> {
         let declared = self.extension_function(None, &name).unwrap_or(&name);
         let schema =
             declared.split_once('.').map(|(extension, _)| self.context.catalog.qualifier(self.context.path, extension));
+        let schema = schema.or_else(|| self.has_domain_rival(&name, list).then(|| format!("{}.", system::PG_CATALOG)));
         let choice = functions::scalar(declared).and_then(|found| functions::choose(found, &types));
         let choice = choice.filter(|choice| choice.args.len() >= args.len()).ok_or_else(without_form)?;
         let cast = |(shown, to): (Typed, &Option<Type>)| match (shown, to) {
@@ -356,6 +357,17 @@ impl Binder<'_> {
         };
         let args = args.into_iter().zip(&choice.args).map(cast).collect();
         Ok((Tree::Call { name: schema.unwrap_or_default() + &quote_ident(&name), args }, ty))
+    }
+
+    /// Whether a function on the path might take a call of a built-in one for a domain, if the text were read again.
+    fn has_domain_rival(&mut self, name: &str, list: &ast::FunctionArgumentList) -> bool {
+        !self.context.catalog.routines_named(self.context.path, None, name).is_empty()
+            && list.args.iter().any(|arg| match arg {
+                ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(value)) => {
+                    self.expr(value).is_ok_and(|value| value.declared_ty().is_domain())
+                }
+                _ => false,
+            })
     }
 
     /// Functions that the standard spells with words between their arguments.
