@@ -294,23 +294,24 @@ async fn change_children(
             context.txn.get_many_columns(rows, Some((mode, LockWait::Wait)), &None).await?;
         }
     }
-    let (mut changes, mut doubted) = (Vec::new(), Vec::new());
+    let (mut changes, mut followed) = (Vec::new(), Vec::new());
     for Cascade { key, family, .. } in batch {
         let Some(family) = family.filter(|family| !family.children.is_empty()) else { continue };
+        let first = changes.len();
         for (_, child) in family.children {
             changes.push(follow(context, action, &key, child).await?);
         }
-        // The default may be the very key that is gone, and rounding may leave a child with it.
-        let rule = key.rule(link);
-        if rule == ForeignKeyRule::SetDefault || rule == ForeignKeyRule::Cascade && link.converts {
-            doubted.push(key.old);
-        }
+        followed.push((key, first..changes.len()));
     }
     let layout = Arc::new(TableLayout::new(link.child.clone()));
     TableWriter::new(layout, rules).within(actions).apply(context, &mut changes).await?;
     let queued = context.env.events.len();
-    for key in doubted {
-        parts(actions, link).into_iter().try_for_each(|part| check_key(context.env, 0, part, key.clone()))?;
+    for (key, children) in followed {
+        // The default may be the very key that is gone, and rounding or a trigger may leave a child with it.
+        let is_kept = changes[children].iter().any(|change| change.keeps(&link.child_columns));
+        if is_kept || key.rule(link) == ForeignKeyRule::SetDefault {
+            parts(actions, link).into_iter().try_for_each(|part| check_key(context.env, 0, part, key.old.clone()))?;
+        }
     }
     context.env.events.put_in_order(queued, &context.env.facts.deferred);
     match &rules.triggers {

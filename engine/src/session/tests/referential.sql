@@ -223,3 +223,17 @@ ALTER TABLE
 conname
 slice1_k_fkey
 SELECT 1
+
+-- A trigger cannot give a child back the key that is gone.
+CREATE TABLE lodger (k int REFERENCES host ON DELETE SET NULL); INSERT INTO host VALUES (7); INSERT INTO lodger VALUES (7);
+CREATE FUNCTION stay() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN OLD; END';
+CREATE TRIGGER stay BEFORE UPDATE ON lodger FOR EACH ROW EXECUTE FUNCTION stay()
+----
+CREATE TABLE
+INSERT 0 1
+INSERT 0 1
+CREATE FUNCTION
+CREATE TRIGGER
+
+DELETE FROM host
+----

@@ -138,13 +138,17 @@ impl Player<'_> {
         // After its first findings of one subject, CHECK only counts them.
         let is_orphan = |line: &String| line.contains("has no parent") || line.contains(" detail=and ");
         let are_orphans = !failures.is_empty() && failures.iter().all(is_orphan);
-        if are_orphans && self.observer.postgres.ask(&validation("contype = 'f'")).await.state() == Some("23503") {
+        if are_orphans && self.postgres_has_orphans().await {
             return Err(Stop::Explained(explained::UNDONE_ACTION.to_owned()));
         }
         if !failures.is_empty() && self.are_of_new_attribute(&failures).await {
             return Err(Stop::Explained(explained::NEW_ATTRIBUTE.to_owned()));
         }
         self.same(subject, Answer::lines([]), Answer::lines(failures))
+    }
+
+    pub async fn postgres_has_orphans(&self) -> bool {
+        self.observer.postgres.ask(&validation("contype = 'f'")).await.state() == Some("23503")
     }
 
     /// Whether a type has got an attribute, and each failure is of a check that PostgreSQL's rows break too.

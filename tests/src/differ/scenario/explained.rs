@@ -14,7 +14,7 @@ pub(super) const ORDER_OF_SESSIONS: &str =
     "PostgreSQL answers as Quorate does if the statement that waited runs before or after the other transaction";
 pub(super) const CHANGED_WHILE_DROPPED: &str = "UNDROP is refused after a type has changed or a routine has gone";
 pub(super) const UNDONE_ACTION: &str =
-    "a trigger has undone a referential action, so PostgreSQL has rows without parent too";
+    "a trigger has undone a referential action, so PostgreSQL has rows without parent";
 pub(super) const NEW_ATTRIBUTE: &str = "a new attribute is NULL in old rows, which break a check in PostgreSQL too";
 pub(super) const BODY_READ_BY_PLANNER: &str = "PostgreSQL cannot plan a view that calls a function with a broken body";
 pub(super) const NOT_VALID: &str = "UNDO does not bring back a row that breaks a constraint which is NOT VALID";

@@ -213,6 +213,10 @@ impl<'a> Player<'a> {
 
     async fn compare(&mut self, session: usize, sql: &str, expected: Reply, actual: Reply) -> Result<(), Stop> {
         let failures = (expected.answer.state().is_some(), actual.answer.state().is_some());
+        if !failures.0 && actual.answer.state() == Some("23503") && self.is_idle() && self.postgres_has_orphans().await
+        {
+            return Err(Stop::Explained(explained::UNDONE_ACTION.to_owned()));
+        }
         let situation = self.situation(session, sql);
         // After a wait, a refusal comes too late to keep PostgreSQL from running the statement.
         let explanation = || {
