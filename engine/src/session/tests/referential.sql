@@ -237,3 +237,5 @@ CREATE TRIGGER
 
 DELETE FROM host
 ----
+ERROR 23503: update or delete on table "host" violates foreign key constraint "lodger_k_fkey" on table "lodger"
+DETAIL: Key (k)=(7) is still referenced from table "lodger".
