@@ -301,7 +301,10 @@ async fn change_children(
         for (_, child) in family.children {
             changes.push(follow(context, action, &key, child).await?);
         }
-        followed.push((key, first..changes.len()));
+        // A key that has only changed its form still has its parent.
+        if key.new.as_ref() != Some(&key.old) {
+            followed.push((key, first..changes.len()));
+        }
     }
     let layout = Arc::new(TableLayout::new(link.child.clone()));
     TableWriter::new(layout, rules).within(actions).apply(context, &mut changes).await?;

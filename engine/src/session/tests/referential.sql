@@ -239,3 +239,26 @@ DELETE FROM host
 ----
 ERROR 23503: update or delete on table "host" violates foreign key constraint "lodger_k_fkey" on table "lodger"
 DETAIL: Key (k)=(7) is still referenced from table "lodger".
+
+-- Nor can rounding.
+CREATE TABLE gauge (k numeric PRIMARY KEY); CREATE TABLE reading (k numeric(5, 1) REFERENCES gauge ON UPDATE CASCADE DEFERRABLE);
+INSERT INTO gauge VALUES (1); INSERT INTO reading VALUES (1)
+----
+CREATE TABLE
+CREATE TABLE
+INSERT 0 1
+INSERT 0 1
+
+UPDATE gauge SET k = 1.01
+----
+ERROR 23503: update or delete on table "gauge" violates foreign key constraint "reading_k_fkey" on table "reading"
+DETAIL: Key (k)=(1) is still referenced from table "reading".
+
+-- A key that changes only its form leaves no check behind, which would be in the way of DDL.
+BEGIN; SET CONSTRAINTS ALL DEFERRED; UPDATE gauge SET k = 1.00; ALTER TABLE gauge ADD unit text; COMMIT
+----
+BEGIN
+SET CONSTRAINTS
+UPDATE 1
+ALTER TABLE
+COMMIT
