@@ -7,7 +7,7 @@ use super::ending::{Ending, Flow};
 use super::frontend::{Format, Formats};
 use super::output::Output;
 use crate::error::{Error, ErrorKind, SqlState};
-use crate::session::{ColumnDesc, CommandTag, CopyRows, Declared, Notice, TransactionStatus};
+use crate::session::{ColumnDesc, CommandTag, CopyRows, Declared, Notice, TransactionStatus, column_type};
 use bytes::BytesMut;
 use pgwire::messages::copy::{CopyInResponse, CopyOutResponse, MESSAGE_TYPE_BYTE_COPY_DATA};
 use pgwire::messages::data::{MESSAGE_TYPE_BYTE_NO_DATA, MESSAGE_TYPE_BYTE_ROW_DESCRITION, ParameterDescription};
@@ -74,7 +74,7 @@ impl Output {
         let at = self.begin(MESSAGE_TYPE_BYTE_ROW_DESCRITION);
         self.put_u16(columns.len());
         for (index, column) in columns.iter().enumerate() {
-            let ty = super::encode::column_type(column, declared, index);
+            let ty = column_type(column, declared, index);
             self.put_string(&column.name);
             self.buffer.extend_from_slice(&column.origin.0.to_be_bytes());
             self.buffer.extend_from_slice(&column.origin.1.to_be_bytes());

@@ -3,10 +3,9 @@
 use super::encoding::Encoding;
 use super::frontend::{Format, Formats};
 use super::output::Output;
-use crate::session::{ColumnDesc, Declared};
+use crate::session::{ColumnDesc, Declared, column_type};
 use pgwire::messages::data::MESSAGE_TYPE_BYTE_DATA_ROW;
-use quorate_types::{AsType, Type, TypeContext, Value};
-use std::borrow::Cow;
+use quorate_types::{Type, TypeContext, Value};
 
 impl Output {
     /// One row. A row has as many values as there are `columns`.
@@ -69,11 +68,6 @@ impl Output {
         let length = (self.buffer.len() - start - 4) as u32;
         self.buffer[start..start + 4].copy_from_slice(&length.to_be_bytes());
     }
-}
-
-/// The type of the column at `index` of a result.
-pub(super) fn column_type<'a>(column: &'a ColumnDesc, declared: &'a Declared, index: usize) -> Cow<'a, Type> {
-    declared.as_ref().and_then(|types| types.get(index)).map_or_else(|| column.ty.as_type(), Cow::Borrowed)
 }
 
 /// Whether the text of such values depends on more of the session than its style.

@@ -9,7 +9,7 @@ use super::ending::Flow;
 use super::frontend::{self, FunctionCall, violation};
 use super::params;
 use crate::error::{Error, Result, SqlState};
-use crate::session::{ExecuteMode, TransactionStatus, failed_transaction};
+use crate::session::{ExecuteMode, TransactionStatus, column_type, failed_transaction};
 use quorate_types::{Type, Value};
 
 const MESSAGE_TYPE_BYTE_FUNCTION_CALL_RESPONSE: u8 = b'V';
@@ -56,7 +56,7 @@ impl Connection {
         let columns = execution.columns().cloned().unwrap_or_default();
         match (rows.pop().and_then(|mut row| row.pop()), &columns[..]) {
             (Some(value), [column]) if rows.is_empty() => {
-                Ok((super::encode::column_type(column, &execution.declared, 0).into_owned(), value))
+                Ok((column_type(column, &execution.declared, 0).into_owned(), value))
             }
             _ => Err(violation("a function that is called by its OID returns one value")),
         }

@@ -1,14 +1,15 @@
 //! Named types (enums, domains, composite types) at the edge of a session.
 //!
-//! [`ColumnDesc`](super::ColumnDesc) and [`Prepared::param_types`] hold the exported `Type`, which has no variant for them: a
+//! [`ColumnDesc`] and [`Prepared::param_types`] hold the exported `Type`, which has no variant for them: a
 //! program gets and gives a label as text. The listener needs their OIDs and binary forms, so its sessions exchange values as
 //! they are stored, with the declared types beside them.
 
-use super::{ExecuteMode, Execution, Prepared, Row, Session};
+use super::prepared::Planned;
+use super::{ColumnDesc, ExecuteMode, Execution, Prepared, Row, Session};
 use crate::error::{Error, SqlState};
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::OutputColumn;
-use quorate_types::{Type, Value};
+use quorate_types::{AsType, Type, Value};
 use std::borrow::Cow;
 use std::sync::Arc;
 
@@ -19,6 +20,11 @@ pub(crate) type Declared = Option<Arc<[Type]>>;
 pub(super) fn declared(columns: Option<&[OutputColumn]>) -> Declared {
     let columns = columns.filter(|columns| columns.iter().any(|column| column.ty.has_named()))?;
     Some(columns.iter().map(|column| column.ty.base().clone()).collect())
+}
+
+/// The type of the column at `index` of a result.
+pub(crate) fn column_type<'a>(column: &'a ColumnDesc, declared: &'a Declared, index: usize) -> Cow<'a, Type> {
+    declared.as_ref().and_then(|types| types.get(index)).map_or_else(|| column.ty.as_type(), Cow::Borrowed)
 }
 
 impl Session {
@@ -35,6 +41,16 @@ impl Session {
             *value = ty.export(value, &context)?;
         }
         Ok(())
+    }
+
+    /// Whether the caller, who knows the columns of `prepared`, would misread the stored values that come from `planned`.
+    pub(super) fn would_misread(&self, prepared: &Prepared, planned: &Planned) -> bool {
+        let has_named = prepared.declared.is_some() || planned.declared.is_some();
+        let differs = |(at, column)| {
+            column_type(column, &prepared.declared, at).oid() != column_type(column, &planned.declared, at).oid()
+        };
+        let mut columns = prepared.columns.as_deref().unwrap_or_default().iter().enumerate();
+        has_named && self.stored_values && !prepared.literals && columns.any(differs)
     }
 
     /// Whether the caller gives parameters of named types as text.

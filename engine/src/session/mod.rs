@@ -104,7 +104,7 @@ pub(crate) use cancel::terminated;
 pub use copy::CopyIn;
 pub use copy_out::CopyRows;
 pub(crate) use cursor::Progress;
-pub(crate) use declared::Declared;
+pub(crate) use declared::{Declared, column_type};
 pub(crate) use execution::failed_transaction;
 pub use execution::{ExecuteMode, Execution};
 pub use gateway::{ClusterInfo, Gateway, NodeStatus, RangeStatus};

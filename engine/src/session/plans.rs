@@ -9,7 +9,7 @@
 //!
 //! Invariant: EXPLAIN takes the same way, so it shows the plan that runs.
 
-use super::prepared::Planned;
+use super::prepared::{Planned, replanned};
 use super::{Prepared, Session};
 use crate::error::Error;
 use quorate_exec::statistics::Evaluator;
@@ -73,7 +73,9 @@ impl Session {
 
     /// The plan of a statement for the catalog of the open transaction, made without values.
     pub(super) fn plan_of(&self, prepared: &Prepared) -> Result<Arc<Planned>, Error> {
-        self.kept_plan(prepared, None, Values::Unknown)
+        let planned = self.kept_plan(prepared, None, Values::Unknown)?;
+        // A kept plan may be that of an embedded session, for which such types are all text.
+        if self.would_misread(prepared, &planned) { Err(replanned()) } else { Ok(planned) }
     }
 
     fn kept_plan(&self, prepared: &Prepared, class: Option<u64>, values: Values<'_>) -> Result<Arc<Planned>, Error> {

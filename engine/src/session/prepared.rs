@@ -487,7 +487,7 @@ impl Session {
 }
 
 /// Drivers know it by its routine, and prepare the statement again.
-fn replanned() -> Error {
+pub(super) fn replanned() -> Error {
     Error::new(SqlState::FEATURE_NOT_SUPPORTED, REPLANNED).with_routine("RevalidateCachedQuery")
 }
 

@@ -191,6 +191,32 @@ async fn both_protocols_write_values_in_the_style_of_the_session() {
 }
 
 #[tokio::test]
+async fn a_change_between_text_and_a_named_type_is_a_change_of_the_result() {
+    let server = Server::start().await;
+    let mut raw = Raw::connect(&server).await;
+    let create = "CREATE DOMAIN word AS text; CREATE TABLE t (a text); INSERT INTO t VALUES ('10.0.0.1')";
+    let parse = message(b'P', b"s\0SELECT a FROM t\0\0\0");
+    let retype = |ty: &str| [query(&format!("ALTER TABLE t ALTER a TYPE {ty} USING a::{ty}"))];
+    let again = [message(b'B', b"\0s\0\0\0\0\0\0\0"), execute(0), SYNC.to_vec()];
+    let refused = "E(0A000 cached plan must not change result type) Z(I)";
+    converse(
+        &mut raw,
+        &[
+            (&[query(create)], "C(CREATE DOMAIN) C(CREATE TABLE) C(INSERT 0 1) Z(I)"),
+            (&[parse, SYNC.to_vec()], "1 Z(I)"),
+            (&retype("word"), "C(ALTER TABLE) Z(I)"),
+            (&again, "2 D(10.0.0.1) C(SELECT 1) Z(I)"),
+            (&retype("inet"), "C(ALTER TABLE) Z(I)"),
+            (&again, refused),
+            // By now the new plan is kept.
+            (&again, &format!("2 {refused}")),
+        ],
+    )
+    .await;
+    server.stop().await;
+}
+
+#[tokio::test]
 async fn a_statement_whose_result_has_changed_is_refused_when_it_is_bound() {
     let server = Server::start().await;
     let mut raw = Raw::connect(&server).await;
