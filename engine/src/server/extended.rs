@@ -84,7 +84,10 @@ impl Connection {
     async fn bind(&mut self, body: &[u8]) -> Outcome {
         let bind = frontend::bind(body)?;
         self.session.hold_statement();
-        let statement = self.names.statement(bind.statement, &self.session)?;
+        let mut statement = self.names.statement(bind.statement, &self.session)?;
+        if let Some(prepared) = statement.prepared.as_ref().and_then(|it| self.session.described_again(it)) {
+            statement = Arc::new(Statement::new(prepared));
+        }
         if let Some(prepared) = statement.prepared.as_ref().filter(|prepared| self.session.is_outdated(prepared)) {
             self.session.revalidate(prepared).await?;
         }

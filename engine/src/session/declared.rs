@@ -47,7 +47,10 @@ impl Session {
     pub(super) fn would_misread(&self, prepared: &Prepared, planned: &Planned) -> bool {
         let has_named = prepared.declared.is_some() || planned.declared.is_some();
         let differs = |(at, column)| {
-            column_type(column, &prepared.declared, at).oid() != column_type(column, &planned.declared, at).oid()
+            let (known, now) =
+                (column_type(column, &prepared.declared, at), column_type(column, &planned.declared, at));
+            // The values of a type that was dropped and made again have the same form.
+            known.oid() != now.oid() && known.sql_name() != now.sql_name()
         };
         let mut columns = prepared.columns.as_deref().unwrap_or_default().iter().enumerate();
         has_named && self.stored_values && !prepared.literals && columns.any(differs)

@@ -238,10 +238,21 @@ impl Session {
         };
         self.refuse_in_failed(&statement.kind)?;
         if !is_planned(&statement.kind) {
-            let (columns, declared) = (self.session_columns(&statement.kind), self.session_declared(&statement.kind));
-            return Ok(Arc::new(Prepared { declared, ..Prepared::of_session(sql.into(), statement, columns) }));
+            return Ok(self.described(sql.into(), statement));
         }
         self.analyse(sql.into(), statement, param_types.to_vec(), false).await
+    }
+
+    /// A statement of the session with the columns that it would return now.
+    fn described(&self, sql: Arc<str>, statement: Statement) -> Arc<Prepared> {
+        let (columns, declared) = (self.session_columns(&statement.kind), self.session_declared(&statement.kind));
+        Arc::new(Prepared { declared, ..Prepared::of_session(sql, statement, columns) })
+    }
+
+    /// The same once more for EXECUTE and FETCH, whose names may mean another statement or cursor by now.
+    pub(crate) fn described_again(&self, prepared: &Prepared) -> Option<Arc<Prepared>> {
+        matches!(prepared.statement.kind, StatementKind::Execute { .. } | StatementKind::Fetch { .. })
+            .then(|| self.described(prepared.sql.clone(), prepared.statement.clone()))
     }
 
     /// Plans a statement in a transaction, which is not kept if none was open.
@@ -412,9 +423,12 @@ impl Session {
     /// Whether types and columns are those of the catalog that the open transaction keeps to, else of the newest one known here;
     /// the transaction looks again.
     fn is_fresh(&self, prepared: &Prepared) -> bool {
-        let keeping = self.block.as_ref().filter(|block| block.isolation != Isolation::ReadCommitted);
-        let kept = keeping.and_then(|block| block.view.as_ref());
-        let holds = |basis: &Basis| kept.map_or_else(|| self.holds_in_newest(basis), |view| basis.holds_in(view));
+        let is_past = self.block.as_ref().is_some_and(|block| block.as_of.is_some());
+        let keeping = self.block.as_ref().filter(|block| is_past || block.isolation != Isolation::ReadCommitted);
+        let holds = |basis: &Basis| match keeping.and_then(|block| block.view.as_ref()) {
+            Some(view) => basis.holds_in(view),
+            None => !is_past && self.holds_in_newest(basis),
+        };
         prepared.analysed.1.as_deref().is_some_and(holds)
     }
 
@@ -497,8 +511,7 @@ impl Prepared {
     /// Whether an error says that the literals of a text have other types by now. Its client has prepared nothing, so the text is
     /// planned again as it was written.
     pub(super) fn has_outdated_literals(&self, error: &Error) -> bool {
-        self.literals
-            && self.explains.is_none()
+        self.explains.as_deref().unwrap_or(self).literals
             && error.is(SqlState::FEATURE_NOT_SUPPORTED)
             && error.message() == REPLANNED
     }

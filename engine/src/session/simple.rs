@@ -68,8 +68,11 @@ impl Session {
             && matches!(statement.kind, parser::StatementKind::Explain { .. })
             && let Some((prepared, values)) = Box::pin(self.explain_by_fingerprint(sql, statement)).await
         {
-            let execution = Box::pin(self.execute_planned(&prepared, values, ExecuteMode::Autocommit)).await?;
-            return self.send(execution, sink).await;
+            match Box::pin(self.execute_planned(&prepared, values, ExecuteMode::Autocommit)).await {
+                Ok(execution) => return self.send(execution, sink).await,
+                Err(error) if prepared.has_outdated_literals(&error) => self.end_left_statement().await?,
+                Err(error) => return Err(error),
+            }
         }
         self.run_statements(sql.into(), statements, sink).await
     }

@@ -217,6 +217,32 @@ async fn a_change_between_text_and_a_named_type_is_a_change_of_the_result() {
 }
 
 #[tokio::test]
+async fn a_statement_outlives_a_type_that_is_made_again() {
+    let server = Server::start().await;
+    let client = server.connect().await;
+    let create = "CREATE TYPE tone AS ENUM ('low'); CREATE TABLE t AS SELECT 'low'::tone AS a";
+    client.batch_execute(create).await.unwrap();
+    let statement = client.prepare("SELECT a FROM t").await.unwrap();
+    client.batch_execute(&format!("DROP TABLE t; DROP TYPE tone; {create}")).await.unwrap();
+    assert_eq!(client.query(&statement, &[]).await.unwrap().len(), 1);
+    server.stop().await;
+}
+
+#[tokio::test]
+async fn a_fetch_is_described_by_the_cursor_that_it_finds_when_it_is_bound() {
+    let server = Server::start().await;
+    let mut raw = Raw::connect(&server).await;
+    let fetch = [message(b'B', b"\0s\0\0\0\0\0\0\0"), message(b'D', b"P\0"), execute(0), SYNC.to_vec()];
+    let talk: [(&[Vec<u8>], &str); 2] = [
+        (&[message(b'P', b"s\0FETCH c\0\0\0"), SYNC.to_vec()], "1 Z(I)"),
+        (&[query("BEGIN; DECLARE c CURSOR FOR SELECT 7")], "C(BEGIN) C(DECLARE CURSOR) Z(T)"),
+    ];
+    converse(&mut raw, &talk).await;
+    converse(&mut raw, &[(&fetch, "2 T D(7) C(FETCH 1) Z(T)")]).await;
+    server.stop().await;
+}
+
+#[tokio::test]
 async fn a_statement_whose_result_has_changed_is_refused_when_it_is_bound() {
     let server = Server::start().await;
     let mut raw = Raw::connect(&server).await;

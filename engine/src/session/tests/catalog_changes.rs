@@ -69,6 +69,34 @@ async fn a_plan_outlives_the_changes_of_other_tables_and_its_rights_do_not() {
     node.shutdown().await.unwrap();
 }
 
+#[tokio::test]
+async fn a_statement_is_prepared_for_the_past_that_its_transaction_reads() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    run_all(&mut session, &["create table t (a int)"]).await;
+    let past = node.gateway().client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await.unwrap();
+    run_all(&mut session, &["alter table t add b int"]).await;
+    assert_eq!(session.prepare("select * from t", &[]).await.unwrap().columns.as_deref().unwrap().len(), 2);
+    run_all(&mut session, &[&format!("begin as of system time {}", past.read_id().0)]).await;
+    assert_eq!(session.prepare("select * from t", &[]).await.unwrap().columns.as_deref().unwrap().len(), 1);
+    drop(past);
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_text_is_explained_by_a_gateway_that_has_not_heard_of_its_new_types() {
+    let node = node().await;
+    let near = node.gateway();
+    let far = Arc::new(Gateway::new(near.client.clone(), near.runtime.clone(), near.cluster.clone()));
+    let (mut owner, mut reader) = (connect(near, "postgres").await.unwrap(), connect(far, "postgres").await.unwrap());
+    let explain = "explain select a from t where a = '1'";
+    run_all(&mut reader, &["create table t (a text)", explain]).await;
+    run_all(&mut owner, &["alter table t alter a type int using a::int"]).await;
+    let plan = answer(&mut reader, explain).await;
+    assert!(plan.contains("a = 1"), "{plan}");
+    node.shutdown().await.unwrap();
+}
+
 async fn keys_of(gateway: &Gateway, table: u32) -> usize {
     let mut txn = gateway.client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await.unwrap();
     let keys = txn.scan(Scan::all(TableKey::table_span(table))).await.unwrap().pairs.len();
