@@ -115,8 +115,8 @@ impl Connection {
         let prepared = statement.prepared.as_ref();
         let types = prepared.map(|prepared| self.session.parameter_types(prepared)).unwrap_or_default();
         let values = params::decode(bind, &types, self.output.encoding, context)?;
-        let columns = prepared.and_then(|prepared| prepared.columns.as_ref()).map_or(0, |columns| columns.len());
-        if let Some(formats) = bind.result_formats.count()
+        if let Some(columns) = prepared.and_then(|prepared| prepared.columns.as_ref()).map(|columns| columns.len())
+            && let Some(formats) = bind.result_formats.count()
             && formats != columns
         {
             let message = format!("bind message has {formats} result formats but query has {columns} columns");

@@ -27,6 +27,18 @@ pub(crate) fn column_type<'a>(column: &'a ColumnDesc, declared: &'a Declared, in
     declared.as_ref().and_then(|types| types.get(index)).map_or_else(|| column.ty.as_type(), Cow::Borrowed)
 }
 
+/// Whether the values of two types are written alike.
+fn have_one_form(left: &Type, right: &Type) -> bool {
+    match (left.base(), right.base()) {
+        (Type::Array(left), Type::Array(right)) => have_one_form(left, right),
+        (Type::Row(left), Type::Row(right)) => {
+            let mut pairs = left.fields.iter().zip(&right.fields);
+            left.fields.len() == right.fields.len() && pairs.all(|(left, right)| have_one_form(&left.1, &right.1))
+        }
+        (left, right) => left.oid() == right.oid() || left.labels().is_some() && right.labels().is_some(),
+    }
+}
+
 impl Session {
     /// From now on, parameters and rows hold values of named types as they are stored.
     pub(crate) fn exchange_stored_values(&mut self) {
@@ -49,8 +61,8 @@ impl Session {
         let differs = |(at, column)| {
             let (known, now) =
                 (column_type(column, &prepared.declared, at), column_type(column, &planned.declared, at));
-            // The values of a type that was dropped and made again have the same form.
-            known.oid() != now.oid() && known.sql_name() != now.sql_name()
+            // A type may have been dropped and made again.
+            known.oid() != now.oid() && !(known.sql_name() == now.sql_name() && have_one_form(&known, &now))
         };
         let mut columns = prepared.columns.as_deref().unwrap_or_default().iter().enumerate();
         has_named && self.stored_values && !prepared.literals && columns.any(differs)

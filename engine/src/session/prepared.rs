@@ -502,18 +502,16 @@ impl Session {
 
 /// Drivers know it by its routine, and prepare the statement again.
 pub(super) fn replanned() -> Error {
-    Error::new(SqlState::FEATURE_NOT_SUPPORTED, REPLANNED).with_routine("RevalidateCachedQuery")
+    Error::new(SqlState::FEATURE_NOT_SUPPORTED, "cached plan must not change result type").with_routine(REVALIDATION)
 }
 
-const REPLANNED: &str = "cached plan must not change result type";
+const REVALIDATION: &str = "RevalidateCachedQuery";
 
 impl Prepared {
     /// Whether an error says that the literals of a text have other types by now. Its client has prepared nothing, so the text is
     /// planned again as it was written.
     pub(super) fn has_outdated_literals(&self, error: &Error) -> bool {
-        self.explains.as_deref().unwrap_or(self).literals
-            && error.is(SqlState::FEATURE_NOT_SUPPORTED)
-            && error.message() == REPLANNED
+        self.explains.as_deref().unwrap_or(self).literals && error.routine() == Some(REVALIDATION)
     }
 }
 

@@ -217,14 +217,17 @@ async fn a_change_between_text_and_a_named_type_is_a_change_of_the_result() {
 }
 
 #[tokio::test]
-async fn a_statement_outlives_a_type_that_is_made_again() {
+async fn a_statement_outlives_a_type_that_is_made_again_in_the_same_form() {
     let server = Server::start().await;
     let client = server.connect().await;
-    let create = "CREATE TYPE tone AS ENUM ('low'); CREATE TABLE t AS SELECT 'low'::tone AS a";
+    let create = "CREATE TYPE tone AS ENUM ('low'); CREATE TABLE t AS SELECT '{low}'::tone[] AS a";
     client.batch_execute(create).await.unwrap();
     let statement = client.prepare("SELECT a FROM t").await.unwrap();
     client.batch_execute(&format!("DROP TABLE t; DROP TYPE tone; {create}")).await.unwrap();
     assert_eq!(client.query(&statement, &[]).await.unwrap().len(), 1);
+    let other = "DROP TABLE t; DROP TYPE tone; CREATE DOMAIN tone AS inet; CREATE TABLE t (a tone[])";
+    client.batch_execute(other).await.unwrap();
+    assert_eq!(told(&client.query(&statement, &[]).await.unwrap_err()).0, "0A000");
     server.stop().await;
 }
 
@@ -238,7 +241,9 @@ async fn a_fetch_is_described_by_the_cursor_that_it_finds_when_it_is_bound() {
         (&[query("BEGIN; DECLARE c CURSOR FOR SELECT 7")], "C(BEGIN) C(DECLARE CURSOR) Z(T)"),
     ];
     converse(&mut raw, &talk).await;
-    converse(&mut raw, &[(&fetch, "2 T D(7) C(FETCH 1) Z(T)")]).await;
+    converse(&mut raw, &[(&fetch, "2 T D(7) C(FETCH 1) Z(T)"), (&[query("COMMIT")], "C(COMMIT) Z(I)")]).await;
+    let two_formats = [message(b'B', b"\0s\0\0\0\0\0\0\x02\0\x01\0\x01"), execute(0), SYNC.to_vec()];
+    converse(&mut raw, &[(&two_formats, "2 E(34000 cursor \"c\" does not exist) Z(I)")]).await;
     server.stop().await;
 }
 
