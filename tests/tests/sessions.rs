@@ -94,6 +94,34 @@ fn a_deadlock_between_an_advisory_lock_and_a_row_is_found() {
 }
 
 #[test]
+fn a_deadlock_of_two_upgrades_is_found_after_their_locks_were_lost() {
+    let play = async |world: &Arc<World>, mut late: Session, mut early: Session| {
+        for session in [&mut early, &mut late] {
+            session.run("SELECT pg_advisory_lock_shared(1); SET lock_timeout = '60s'").await;
+        }
+        let upgrade = async |session: &mut Session| {
+            let code = session.code("SELECT pg_advisory_xact_lock(1)").await;
+            session.run("SELECT pg_advisory_unlock_all()").await;
+            code
+        };
+        // One session has locked the name again at the new leader when the other one asks for more.
+        let paused = world.process(2).unwrap();
+        paused.pause();
+        world.crash(0).await;
+        world.start(0).await.unwrap();
+        sleep(Duration::from_secs(8)).await;
+        paused.resume();
+        let later = async {
+            sleep(Duration::from_secs(5)).await;
+            upgrade(&mut late).await
+        };
+        let codes: [String; 2] = tokio::join!(upgrade(&mut early), later).into();
+        codes.iter().any(|code| code == "40P01")
+    };
+    assert_eq!(["upgrade-unmended", ""].map(|bug| scene(bug, play)), [false, true]);
+}
+
+#[test]
 fn a_table_lock_waits_for_writers_of_other_nodes_and_holds_off_those_that_start_later() {
     scene("", async |world, mut locker, mut writer| {
         writer.run("BEGIN; INSERT INTO t (n) VALUES (1)").await;

@@ -34,6 +34,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("a_lock_of_a_session_outlives_the_leader_that_granted_it"),
     },
     Mutation {
+        name: "upgrade-unmended",
+        what: "a session that waits for a stronger lock does not get its lost one back, which hides a deadlock",
+        finder: Finder::Test("a_deadlock_of_two_upgrades_is_found_after_their_locks_were_lost"),
+    },
+    Mutation {
         name: "speculation-unchecked",
         what: "a row that was read before it was applied is written whether it was ever applied or not",
         finder: Finder::Test("nothing_is_committed_on_top_of_what_was_lost"),
