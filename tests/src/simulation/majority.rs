@@ -147,6 +147,10 @@ impl Wreck {
 
 /// Reads every table and every replica whole. Indexes may disagree with rows, as the plan has warned.
 async fn read_and_write(connection: &mut dyn Connection) -> Result<(), TargetError> {
+    // Prepared transactions outlive a recovery, and readers wait for them.
+    for prepared in connection.query("SELECT gid FROM pg_prepared_xacts").await? {
+        connection.batch(&format!("ROLLBACK PREPARED '{}'", prepared[0].text())).await?;
+    }
     for table in connection.query("SELECT tablename::text FROM pg_tables WHERE schemaname = 'public'").await? {
         connection.query(&format!("SELECT count(t.*) FROM {} t", table[0].text())).await?;
     }

@@ -16,11 +16,11 @@ impl Coordinator {
             return true;
         }
         match self.drive(attempt, members, Some(word)).await {
-            Some((value, participants)) if value == word => {
-                self.tell_all(attempt, participants, commit_id_of(word)).await
+            // The record of a commit may be gone when a paused leader looks for it, or a participant that a recovery from a lost
+            // quorum has taken back in time. Its absence reads as a rollback, but the registers know better.
+            Some((value, participants)) if value == word || word == Value::Abort => {
+                self.tell_all(attempt, participants, commit_id_of(value)).await
             }
-            // A paused leader may look for the record of a commit after that has gone, and take its absence for a rollback.
-            Some((Value::Commit(_), _)) if word == Value::Abort => true,
             Some((value, _)) => {
                 tracing::error!(%attempt, ?word, outcome = ?value, "the registers contradict the record of an attempt");
                 false
