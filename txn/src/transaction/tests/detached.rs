@@ -1,7 +1,7 @@
 //! Detached transactions survive their session and any node, and are ended by their record alone.
 
 use super::world::{World, key, poll_some};
-use crate::api::{Reply, Request};
+use crate::api::{RecordKey, Reply, Request};
 use crate::detached::{Detached, Stage};
 use crate::{Attempt, CommitProtocol, Detach, Error, Finish, RetryReason, Transaction, TxnOptions};
 use bytes::Bytes;
@@ -100,6 +100,22 @@ async fn it_is_rolled_back_and_its_name_is_free() {
     let next = prepared(&world, 0, "").await;
     assert_eq!(world.clients[1].end_detached(NAME, attempt, true).await, Ok(Finish::Unknown), "another has the name");
     assert_eq!(world.clients[1].end_detached(NAME, next, true).await, Ok(Finish::Done));
+}
+
+/// A recovery from a lost quorum leaves this state if it takes participants back to before the commit.
+#[tokio::test(start_paused = true)]
+async fn participants_learn_of_a_commit_whose_record_is_gone() {
+    let world = world(80, 3).await;
+    let attempt = prepared(&world, 3, "new").await;
+    let Some(Detached { stage: Stage::Prepared(commit_id), participants, .. }) = record(&world).await else { panic!() };
+    let told = RecordKey { part_key: participants[0].clone(), attempt };
+    let commit = || Request::DoCommit { record: told.clone(), commit_id };
+    world.clients[0].router().send_to_key(&told.part_key, commit).await.unwrap();
+    let mut txn = world.begin().await;
+    txn.delete(NAME.to_vec());
+    txn.commit().await.unwrap();
+    world.runtime.sleep(LONG).await;
+    assert_eq!(values(&world, 3).await, Some(vec![value("new"); 3]));
 }
 
 /// The gateway dies while it prepares: afterwards the transaction is prepared, with everything locked, or nothing is left.
