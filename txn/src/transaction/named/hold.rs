@@ -82,6 +82,17 @@ impl Hold {
         }
     }
 
+    /// Asks for a lock that was lost, ahead of a stronger request of this attempt that may wait in the queue.
+    pub async fn lock_again(&self, sharing: Sharing, read_id: TxnId) -> Result<()> {
+        let asked = self.lock(sharing, LockWait::NoWait, StartId::default(), read_id).await;
+        // A release may have overtaken the request.
+        if self.state.lock().released {
+            let attempt = self.attempt;
+            unlock(self.client.router(), Span::point(&self.key), || Request::Unlock { attempt }).await;
+        }
+        asked.map(drop)
+    }
+
     /// Turns an exclusive lock into a shared one, without a moment in which the key is free.
     pub async fn share(&self) -> Result<()> {
         let read_id = self.client.oracle().read_id().await?.read_id;

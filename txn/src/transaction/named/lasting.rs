@@ -11,11 +11,11 @@
 use super::hold::Hold;
 use super::keeper::{Kept, Shared};
 use super::{Claim, Keeper, Scope, Sharing, key};
+use crate::Attempt;
 use crate::api::{LockMode, LockWait};
 use crate::error::{Error, Result};
 use crate::timing::{HOLDER_CHECK, HOLDER_SILENCE};
 use crate::transaction::{Client, Isolation, Scan, Transaction, TxnOptions};
-use crate::{Attempt, StartId};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Span, codec};
 use std::sync::{Arc, Weak};
@@ -216,9 +216,9 @@ async fn mend(keeper: &Keeper, name: &[u8]) -> Result<()> {
     // The row excludes others meanwhile; the volatile lock lets them queue, and shows deadlocks.
     if !keeper.is_lost() && hold.is_lost().await {
         let read_id = keeper.0.client.oracle().read_id().await?.read_id;
-        // A stronger request keeps its attempt, which would wait for a new one. The lock goes before that request in the queue.
+        // A stronger request keeps its attempt, which would wait for a new one.
         if asked > sharing && !planted("upgrade-unmended") {
-            return hold.lock(sharing, LockWait::NoWait, StartId::default(), read_id).await.map(drop);
+            return hold.lock_again(sharing, read_id).await;
         }
         let again = Hold::new(&keeper.0.client, key(b'l', name), read_id);
         if again.lock(sharing, LockWait::NoWait, again.foremost(), read_id).await? {
