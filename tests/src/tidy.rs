@@ -115,8 +115,7 @@ fn sources(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
 
 /// Tests beside the code may assemble what they need.
 fn is_test(file: &Path) -> bool {
-    file.iter().any(|part| part == "tests" || part == "tests.rs" || part == "front_tests.rs")
-        && !file.starts_with("tests")
+    file.iter().any(|part| part == "tests" || part == "tests.rs") && !file.starts_with("tests")
 }
 
 fn check_head(file: &Path, text: &str, found: &mut Vec<Finding>) {

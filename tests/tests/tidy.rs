@@ -39,7 +39,7 @@ fn a_broken_rule_is_found() {
     let found = findings(root.path()).unwrap();
     let places: Vec<(PathBuf, usize)> = found.iter().map(|finding| (finding.file.clone(), finding.line)).collect();
     let keys = PathBuf::from("storage/src/keys.rs");
-    let insert = PathBuf::from("engine/planner/src/binder/insert.rs");
+    let insert = PathBuf::from("engine/planner/src/binder/dml/insert.rs");
     assert_eq!(places, [(insert, 3), (keys.clone(), 1), (keys, 1), (PathBuf::from("txn/src/mvcc.rs"), 2)]);
 }
 

@@ -1,6 +1,6 @@
 //! UNDO TRANSACTION and UNDROP TABLE. Their tables are known only when they run, so the executor checks the rights.
 
-use super::rules::Writes;
+use super::dml::rules::Writes;
 use super::scope::{ident, name_span};
 use super::{BindContext, Binder};
 use crate::catalog::acl::Rights;

@@ -23,85 +23,21 @@
 //! Invariant: what the tree holds and is not looked at here does not exist: every clause is bound or refused.
 
 mod access;
-mod alter;
-mod alter_type;
-mod arbiter;
-mod arguments;
-mod call;
-mod changes;
-mod coerce;
-mod collation;
-mod column_name;
-mod comment;
-mod composite;
-mod conflict;
-mod constraint;
-mod copy;
-mod create;
-mod current_of;
-mod data_type;
 mod ddl;
-mod domain;
-mod drop;
+mod deparse;
+mod dml;
 mod expr;
-mod extension;
-mod foresee;
-mod from;
-mod from_function;
-mod functions;
-mod generated;
-mod group;
-mod grouping;
 mod history;
-mod identity;
-mod index;
-mod index_class;
-mod index_keys;
-mod insert;
-mod key;
-mod key_change;
-mod like;
-mod literal;
 mod lock;
-mod merge;
-mod notes;
-mod operator;
-mod operator_schema;
-mod outer_join;
-mod part;
 mod partition;
 mod query;
-mod recursion;
-mod refuse;
-mod resolve;
 mod routine;
-mod row_assignment;
-mod row_ops;
-mod row_rules;
-mod rows_from;
-mod rules;
 mod scope;
 mod security;
-mod select;
-mod sequence;
-mod set_calls;
-mod shown;
-mod special;
 mod stored;
-mod subquery;
-mod subscript;
-mod system_column;
-mod temporary;
-mod update;
-mod user_type;
 mod view;
-mod whole_row;
-mod window;
-mod window_frame;
-mod with;
-mod within_group;
 
-pub use current_of::add_keys;
+pub use dml::current_of::add_keys;
 
 use crate::catalog::acl::Rights;
 use crate::catalog::system;
@@ -119,15 +55,15 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+pub use ddl::index_class::fit_indexes;
+pub use ddl::index_keys::bind_indexes;
+pub use ddl::key::index_name;
+pub use deparse::ShownExpression;
+pub use dml::row_rules::{bind_domain_rules, bind_row_rules};
 pub use history::{UndoRules, bind_undo_rules};
-pub use index_class::fit_indexes;
-pub use index_keys::bind_indexes;
-pub use key::index_name;
 pub use partition::{bind_condition, splits_above};
-pub use resolve::resolve_again;
 pub use routine::{Variables, bind_in_routine, bind_triggers, body_text, resolve_body, rules_of, variable_types};
-pub use row_rules::{bind_domain_rules, bind_row_rules};
-pub use shown::ShownExpression;
+pub use stored::resolve::resolve_again;
 pub use view::{condition_text, updatable_columns, view_text};
 
 /// The protocol counts the columns of a result in 16 bits.
@@ -203,11 +139,11 @@ struct Binder<'a> {
     /// Parameters whose type must not change any more.
     pinned: std::collections::BTreeSet<usize>,
     /// WITH queries in sight, the nearest last.
-    ctes: Vec<with::CteName>,
+    ctes: Vec<query::with::CteName>,
     cte_queries: Vec<Query>,
     /// The place in `ctes` of a query that was named before it was bound, as WITH RECURSIVE allows.
     named_early: Option<usize>,
-    changes: changes::Changes,
+    changes: dml::changes::Changes,
     /// Columns that JOIN ... USING computes, with their values.
     merged: BTreeMap<ColId, Expr>,
     /// The markers of optional sides of joins that no expression has read so far.
@@ -227,7 +163,7 @@ struct Binder<'a> {
     /// The domains whose constraints are being bound.
     domains: Vec<u32>,
     /// Set while a text is bound that the catalog is to keep.
-    notes: RefCell<Option<Box<notes::Notes>>>,
+    notes: RefCell<Option<Box<stored::notes::Notes>>>,
     names: stored::Names,
     /// The bytes of the statement in its text, and its expressions once one of them is stored.
     statement_bytes: std::ops::Range<usize>,
@@ -258,7 +194,7 @@ impl<'a> Binder<'a> {
             cte_queries: Vec::new(),
             named_early: None,
             merged: BTreeMap::new(),
-            changes: changes::Changes::default(),
+            changes: dml::changes::Changes::default(),
             unread_markers: RefCell::default(),
             next_col: 0,
             facts: BTreeMap::new(),
@@ -380,7 +316,7 @@ impl<'a> Binder<'a> {
 
     fn query_statement(&mut self, query: &ast::Query) -> Result<Bound> {
         self.changes.allowed = self.query_clauses(query)?.with.is_some();
-        if let Some(statement) = changes::data_changing(query) {
+        if let Some(statement) = dml::changes::data_changing(query) {
             return self.change_under_with(query, statement);
         }
         let (query, names) = self.query(query)?;

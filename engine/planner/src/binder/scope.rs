@@ -6,7 +6,7 @@
 //! ```
 //! A bare name is looked for among `columns`, a qualified one in `tables`; then one level further out.
 
-use super::window::Windows;
+use super::expr::window::Windows;
 use super::{Binder, ColumnFacts};
 use crate::catalog::acl::Rights;
 use crate::catalog::stored::Name;

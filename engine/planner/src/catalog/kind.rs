@@ -1,6 +1,7 @@
 //! The kinds of descriptors, and the questions that each answers so that storing, naming and dropping are written once.
 
 use super::acl::ObjectClass;
+use super::catalog_view::CatalogView;
 use super::codec::{parts_of, tagged};
 use super::depend;
 use super::descriptor::{Database, DatabaseId, Schema, SchemaId, Sequence, Table};
@@ -10,7 +11,6 @@ use super::role::Role;
 use super::routine::Routine;
 use super::stored::Stored;
 use super::user_type::UserType;
-use super::view::CatalogView;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 

@@ -12,6 +12,7 @@
 
 pub mod acl;
 mod basis;
+mod catalog_view;
 pub mod codec;
 pub mod definition;
 pub mod depend;
@@ -37,13 +38,13 @@ pub mod stored;
 pub mod system;
 pub mod trigger;
 pub mod user_type;
-mod view;
 pub mod view_definition;
 pub(crate) mod written_type;
 
 pub use crate::parser::PartitionStrategy;
 pub use crate::parser::PolicyCommand;
 pub use basis::Basis;
+pub use catalog_view::{CatalogView, Entries, Relation};
 pub use codec::Record;
 pub use descriptor::{
     Check, Column, ColumnId, Database, DatabaseId, FIRST_USER_OID, ForeignKey, ForeignKeyRule, Identity, Index,
@@ -68,5 +69,4 @@ pub use role::{DefaultAcl, Membership, Ownership, Role, RoleRecord, Settings};
 pub use stored::Stored;
 pub use system::VirtualTable;
 pub use user_type::{DomainCheck, UserType};
-pub use view::{CatalogView, Entries, Relation};
 pub use view_definition::{CheckOption, View};

@@ -3,8 +3,8 @@
 //! A condition on keys that are plain columns holds for whole groups and goes below. MIN or MAX of a column alone reads
 //! one row, if an index gives the rows in its order.
 
-use super::access::{self, Order};
 use super::build::{Built, Planner, Want, has_subquery};
+use super::scan::access::{self, Order};
 use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::{AggregateCall, AggregateFunction, Expr, Node, NodeKind};

@@ -7,12 +7,11 @@
 //! Invariant: the rows of a `Built` satisfy all conjuncts that were passed in.
 //! Invariant: a layout holds every wanted column that the relation makes.
 
-use super::Options;
-use super::access::{self, Order};
-use super::cost;
 use super::estimate::Estimator;
 use super::rewrite::conjuncts_of;
+use super::scan::access::{self, Order};
 use super::scan::{locking_scan, relaid};
+use super::{Options, cost};
 use crate::plan::choices::{Rule, RuleSet};
 use crate::plan::logical::{Col, ColId, Query, Rel, collect_columns, columns_of};
 use crate::plan::node::SetOperation;
@@ -70,7 +69,7 @@ pub(super) struct Planner {
     /// Projections that guards may still add. Each makes the plan deeper, and the stack is reserved only for subqueries.
     pub(super) spare_projections: usize,
     pub(super) init: Vec<InitPlan>,
-    pub(super) indexes: super::computed::Indexes,
+    pub(super) indexes: super::scan::computed::Indexes,
     pub(super) splits: crate::plan::partition::Splits,
     pub(super) cte_queries: Vec<Option<Query>>,
     /// Those that stay where they are and have been rewritten.

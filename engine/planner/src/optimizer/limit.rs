@@ -4,9 +4,8 @@
 //!
 //! A limit without numbers is a fence: the rows below are made as if they were asked for alone.
 
-use super::access;
 use super::build::{Built, Planner, Want, nothing};
-use super::scan::locking_scan;
+use super::scan::{access, locking_scan};
 use crate::plan::choices::Rule;
 use crate::plan::logical::Rel;
 use crate::plan::{Expr, IndexSpan, JoinKind, Node, NodeKind, Operator, Scan, SortKey};

@@ -27,37 +27,24 @@
 //! Invariant: a plan gives the same rows as the tree it came from; only the order of rows that is not asked for and
 //! the time when an error is met may differ.
 
-mod access;
 mod aggregate;
 mod build;
-mod computed;
 mod constants;
 mod cost;
 mod dates;
-mod decorrelate;
-mod dependent;
 mod derive;
 mod estimate;
 mod extend;
 mod extremes;
 mod fold;
 mod join;
-mod keyset;
-mod lift;
 mod limit;
-mod memoize;
-mod partition;
 mod parts;
-mod probe;
-mod prune;
 mod recursion;
 mod rewrite;
 mod scan;
-mod search;
 mod set;
-mod skip;
-mod union;
-mod virtual_scan;
+mod subquery;
 mod window;
 
 use crate::plan::bound::{Bound, BoundStatement};
@@ -114,7 +101,7 @@ pub(crate) fn optimize(
     let writes = !matches!(bound, Bound::Query(_) | Bound::CopyTo(..) | Bound::Ddl(..));
     let mut planner = Planner::new(next_col, ctes, Options { may_write: options.may_write || writes, ..options }, room);
     planner.estimator = estimate::Estimator::new(knowledge.clone(), options, &tables);
-    planner.indexes = computed::Indexes::new(indexes, values);
+    planner.indexes = scan::computed::Indexes::new(indexes, values);
     planner.splits = splits;
     planner.count_uses(&bound);
     let body = planner.body(bound)?;

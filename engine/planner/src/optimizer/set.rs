@@ -1,7 +1,7 @@
 //! DISTINCT and the set operations.
 
-use super::access::Order;
 use super::build::{Built, Planner, Want, has_subquery, leaf};
+use super::scan::access::Order;
 use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of, renumber};
 use crate::plan::{Expr, Node, NodeKind, SetOperation};

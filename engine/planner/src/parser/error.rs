@@ -1,6 +1,6 @@
 //! Syntax errors as PostgreSQL words them, with the place and a hint for misspelt keywords.
 
-use super::place::Places;
+use super::lex::place::Places;
 use super::words;
 use quorate_types::error::{Error, SqlState};
 use sqlparser::parser::ParserError;
@@ -52,7 +52,7 @@ pub(super) fn lacking(error: &Error) -> Error {
 /// The error of sqlparser's parser over `tokens`, which stopped before `next`.
 pub(super) fn of_parser(places: &Places<'_>, error: ParserError, tokens: &[TokenWithSpan], next: usize) -> Error {
     let message = match error {
-        ParserError::RecursionLimitExceeded => return too_deep("nesting", super::depth::MAX_NESTED),
+        ParserError::RecursionLimitExceeded => return too_deep("nesting", super::lex::depth::MAX_NESTED),
         ParserError::TokenizerError(message) | ParserError::ParserError(message) => message,
     };
     let named = location_in(&message);

@@ -16,7 +16,6 @@
 //! Invariant: a plan depends on the catalog version it was made for, the types of its parameters, and nothing else,
 //! so that it may be cached and shared by sessions. Statistics and the values of parameters decide only how fast it is.
 
-pub mod actual;
 pub mod bound;
 pub mod choices;
 pub mod collation;
@@ -26,7 +25,6 @@ pub mod dml;
 mod domain;
 mod equality;
 pub mod explain;
-mod explain_json;
 pub mod expr;
 pub mod fragment;
 pub mod function;
@@ -43,7 +41,6 @@ mod safety;
 pub mod search;
 pub mod security;
 mod set_function;
-mod show;
 mod visit;
 mod volatility;
 pub mod walk;
@@ -53,6 +50,7 @@ pub use ddl::Ddl;
 pub use dml::{Delete, Insert, Merge, MergeAction, OnConflict, Part, TableCheck, Update};
 pub use domain::{TypeChange, Validation, ValueRule};
 pub use equality::is_identical;
+pub use explain::actual;
 pub use expr::{AggregateCall, Expr, SortKey};
 pub use function::{
     AggregateFunction, ArrayMatch, CatalogFn, Function, PrivilegeFn, SessionFn, TableFunction, Volatility,

@@ -3,7 +3,7 @@
 //! The operands may be parameters, so only the executor knows which terms are looked for. If they turn out not to narrow the
 //! search, as in `LIKE '%a%'`, it reads the table.
 
-use super::show::{Names, show};
+use super::explain::show::{Names, show};
 use super::{Expr, Scan};
 use crate::catalog::IndexId;
 use quorate_function::inverted::{Class, Test};

@@ -3,8 +3,9 @@
 //! An action on a column is bound again for each table below. New indexes and constraints reach those in the executor, and
 //! dropped ones through the graph of dependencies.
 
+use super::super::Binder;
 use super::super::scope::ident;
-use super::super::{Binder, data_type};
+use crate::binder::expr::data_type;
 use crate::catalog::{CatalogView, ColumnId, Table};
 use crate::parser::TableAction;
 use crate::plan::Ddl;

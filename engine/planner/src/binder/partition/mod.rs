@@ -10,7 +10,7 @@
 mod alter;
 mod create;
 
-use super::rules::Writes;
+use super::dml::rules::Writes;
 use super::scope::ScopeTable;
 use super::{BindContext, Binder, Bound};
 use crate::catalog::acl::{ObjectClass, Rights};

@@ -1,10 +1,11 @@
 //! Calls of routines: in expressions, in FROM, and by CALL and DO.
 
-use super::super::call::Call;
-use super::super::from_function::Rows;
 use super::super::scope::{Level, name_parts, name_span};
-use super::super::{BindContext, Binder, functions};
+use super::super::{BindContext, Binder};
 use super::choose::{Arguments, Fit, choose};
+use crate::binder::expr::call::Call;
+use crate::binder::expr::functions;
+use crate::binder::query::from_function::Rows;
 use crate::catalog::SchemaId;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::routine::{Language, Mode, Routine, TRIGGER};
@@ -348,7 +349,7 @@ impl Binder<'_> {
                 }
             }
         }
-        super::super::select::extended(side, keys)
+        crate::binder::query::select::extended(side, keys)
     }
 
     /// Computes the keys and arguments that call routines below an aggregation, which cannot wait for them.
@@ -379,7 +380,7 @@ impl Binder<'_> {
                 *part = self.computed(value, &mut values).expr();
             }
         }
-        [filters, values].into_iter().fold(rel, super::super::select::extended)
+        [filters, values].into_iter().fold(rel, crate::binder::query::select::extended)
     }
 
     /// CALL: a query of one row, whose columns are the outputs.

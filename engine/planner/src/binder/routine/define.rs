@@ -1,9 +1,9 @@
 //! CREATE, ALTER and DROP of functions and procedures.
 
 use super::super::Binder;
-use super::super::drop::dropping;
 use super::super::scope::{ident, name_parts, name_span};
 use super::choose::typed;
+use crate::binder::ddl::drop::dropping;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::routine::{Language, Mode, Parameter, Routine, TRIGGER, own_types, polymorphic};
 use crate::catalog::{Described, NameKind, SchemaId, system};

@@ -1,9 +1,9 @@
 //! CREATE, ALTER and DROP TRIGGER, and the triggers that a statement fires.
 
-use super::super::conflict::slots;
-use super::super::rules::Writes;
 use super::super::scope::{Level, Scope, ident, name_parts, name_span};
 use super::super::{BindContext, Binder};
+use crate::binder::dml::conflict::slots;
+use crate::binder::dml::rules::Writes;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::routine::TRIGGER;
 use crate::catalog::trigger::{Events, Firing, Timing, Trigger};
@@ -262,7 +262,7 @@ impl Binder<'_> {
     pub(super) fn drop_trigger(&mut self, name: &ast::Ident, table: &ast::ObjectName, if_exists: bool) -> Result<Ddl> {
         self.tag = "DROP TRIGGER";
         let error = match self.owned_trigger(name, table) {
-            Ok((table, at)) => return Ok(super::super::drop::dropping(vec![table.triggers[at].id], false)),
+            Ok((table, at)) => return Ok(crate::binder::ddl::drop::dropping(vec![table.triggers[at].id], false)),
             Err(error) => error,
         };
         let message = match error.sqlstate() {

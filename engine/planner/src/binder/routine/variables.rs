@@ -1,16 +1,15 @@
 //! SQL inside a body. Its variables are the parameters of the statement, by their slots.
 
-use super::super::from::Source;
-use super::super::refuse::Alias;
 use super::super::scope::{ident, name_parts};
 use super::super::stored::Names;
 use super::super::{BindContext, Binder, view};
+use crate::binder::query::from::Source;
+use crate::binder::query::refuse::Alias;
 use crate::catalog::routine::{Language, Routine};
 use crate::catalog::stored::{Name, Place};
 use crate::catalog::{CatalogView, SearchPath};
-use crate::parser::bytes_of;
 use crate::parser::plpgsql::{Code, Conflict, Purpose, Scope, SqlId, VariableType};
-use crate::parser::{Definition, RoutineStatement, Statement, StatementKind};
+use crate::parser::{Definition, RoutineStatement, Statement, StatementKind, bytes_of};
 use crate::plan::bound::{Bound, BoundStatement};
 use crate::plan::collation::Derivation;
 use crate::plan::logical::{Query, Rel};

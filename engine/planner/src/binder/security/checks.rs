@@ -4,7 +4,7 @@
 //! that reads the table's columns is bound by the policies for SELECT as well.
 
 use super::super::Binder;
-use super::super::conflict::slots;
+use crate::binder::dml::conflict::slots;
 use crate::catalog::PolicyCommand::{self, Delete, Insert, Select, Update};
 use crate::catalog::Table;
 use crate::plan::logical::{Col, Query, Rel};

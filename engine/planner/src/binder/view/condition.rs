@@ -4,7 +4,8 @@
 use super::super::Binder;
 use super::super::scope::{Level, Scope, ScopeColumn, ScopeTable};
 use super::super::stored::Names;
-use super::{checked_as, text, with_query};
+use super::{checked_as, with_query};
+use crate::binder::deparse::view as text;
 use crate::catalog::stored::{Name, Place};
 use crate::catalog::{CatalogView, Column, SearchPath, Stored, Table, TableId, View, quote_ident};
 use crate::parser::Outline;

@@ -77,7 +77,10 @@ impl Binder<'_> {
 
     fn refuse_changes(&self, tree: &ast::Query) -> Result<()> {
         let ctes = tree.with.iter().flat_map(|with| &with.cte_tables);
-        if ctes.map(|cte| &*cte.query).chain([tree]).all(|query| super::super::changes::data_changing(query).is_none())
+        if ctes
+            .map(|cte| &*cte.query)
+            .chain([tree])
+            .all(|query| crate::binder::dml::changes::data_changing(query).is_none())
         {
             return Ok(());
         }

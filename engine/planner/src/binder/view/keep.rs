@@ -7,12 +7,12 @@
 //! With `*` spelled out and columns named with their relation, the text stays right when a table gets another column.
 
 use super::super::Binder;
-use super::super::notes::{Notes, enclosed_stars, implicit_alias, plain_operators};
-use super::super::refuse::Alias;
 use super::super::scope::{Scope, ScopeColumn, name_span};
 use super::super::stored::Names;
-use super::text::name_of_item;
 use super::with_query;
+use crate::binder::deparse::view::name_of_item;
+use crate::binder::query::refuse::Alias;
+use crate::binder::stored::notes::{Notes, enclosed_stars, implicit_alias, plain_operators};
 use crate::catalog::spelling::Edits;
 use crate::catalog::stored::{Name, Place, Source};
 use crate::catalog::{ColumnId, Stored, Table, TableId, quote_ident};

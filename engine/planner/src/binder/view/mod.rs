@@ -13,11 +13,10 @@
 mod condition;
 mod create;
 mod keep;
-mod text;
 mod written;
 
-use super::from::Source;
-use super::refuse::Alias;
+use super::query::from::Source;
+use super::query::refuse::Alias;
 use super::scope::{Scope, ScopeColumn, ScopeTable, name_span};
 use super::stored::Names;
 use super::{BindContext, Binder, ColumnFacts};
@@ -35,9 +34,9 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 
+pub(super) use super::deparse::view::statement_text;
+pub use super::deparse::view::view_text;
 pub use condition::condition_text;
-pub(super) use text::statement_text;
-pub use text::view_text;
 pub use written::updatable_columns;
 
 /// References to views in one statement, those inside other views included. Each is bound anew, so a chain of views that name
@@ -101,7 +100,7 @@ pub(super) fn with_room<'a, T>(
 }
 
 /// Runs `bind` on the tree of a query that the catalog keeps, and tells it the stack that the tree takes.
-fn with_query<T>(text: &str, bind: impl FnOnce(&ast::Query, Room) -> Result<T>) -> Result<T> {
+pub(super) fn with_query<T>(text: &str, bind: impl FnOnce(&ast::Query, Room) -> Result<T>) -> Result<T> {
     let statements = parser::parse(text)?;
     if let [statement] = statements.as_slice()
         && let StatementKind::Sql(sql) = &statement.kind

@@ -7,11 +7,12 @@
 //! The statement is bound for a copy of the table's descriptor, which has the defaults of the views. Wherever the binder asks
 //! that copy for names, rights or rules, it gets those of the view ([`Binder::through`]).
 
-use super::super::conflict::{RowScope, slots};
-use super::super::refuse::Limit;
 use super::super::scope::{ScopeColumn, ScopeTable, name_span};
-use super::super::{BindContext, Binder, ColumnFacts, generated};
+use super::super::{BindContext, Binder, ColumnFacts};
 use super::{Expanded, checked_as, with_room};
+use crate::binder::ddl::generated;
+use crate::binder::dml::conflict::{RowScope, slots};
+use crate::binder::query::refuse::Limit;
 use crate::catalog::acl::Rights;
 use crate::catalog::{CatalogView, CheckOption, ColumnId, SearchPath, Table};
 use crate::plan::logical::{Col, ColId, Query, Rel, renumber};

@@ -22,11 +22,11 @@ mod pull_up;
 mod search;
 mod shares;
 
-use super::access::{self, Order};
 use super::build::{Built, Planner, Want, has_subquery};
 use super::cost;
-use super::memoize::Shareable;
 use super::rewrite::{conjuncts_of, rejects_null};
+use super::scan::access::{self, Order};
+use super::subquery::memoize::Shareable;
 use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
 use crate::plan::{CompareOp, Expr, JoinKind};

@@ -3,11 +3,11 @@
 use super::equal_sides;
 use super::graph::{Graph, Set, single};
 use super::search::{self, Method, Shape};
-use crate::optimizer::access::{self, Order, Path, Wish};
 use crate::optimizer::build::{Built, Planner, Want};
 use crate::optimizer::cost;
-use crate::optimizer::probe::{is_fixed, is_fixed_value};
+use crate::optimizer::scan::access::{self, Order, Path, Wish};
 use crate::optimizer::scan::{TableAccess, TableSource};
+use crate::optimizer::subquery::probe::{is_fixed, is_fixed_value};
 use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId};
 use crate::plan::{Expr, JoinKind, Node, NodeKind};
@@ -57,7 +57,7 @@ impl Planner {
         let may_rerun = source.profile.statistics.is_some() && source.lock.is_none();
         let ranges = may_rerun.then(|| cost(false)).flatten().map(|cost| (Method::Ranges, cost + cost::RERUN));
         let (local, order) = (source.ids(), Order::new());
-        let searched = crate::optimizer::search::choose(&self.wish(source, &all, &local, &graph.needed, &order))
+        let searched = crate::optimizer::scan::search::choose(&self.wish(source, &all, &local, &graph.needed, &order))
             .filter(|searched| source.lock.is_none() && searched.serves_from(leaf.own.len()))
             .map(|searched| (Method::Ranges, searched.path.whole + cost::RERUN));
         lookup.into_iter().chain(ranges).chain(searched).min_by(|one, other| one.1.total_cmp(&other.1))

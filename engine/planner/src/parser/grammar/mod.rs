@@ -12,9 +12,9 @@
 
 mod rules;
 
-use super::cursor::is_word;
 use super::error::is_significant;
-use super::lexer::is_operator;
+use super::lex::lexer::is_operator;
+use super::lex::token_cursor::is_word;
 use quorate_types::identifier::is_reserved_word;
 use quorate_types::stack::deeper;
 use rules::{Node, RULES};

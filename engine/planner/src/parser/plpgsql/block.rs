@@ -2,8 +2,9 @@
 
 use super::code::{Code, Conflict, Handler, Heading, Op, Purpose, Target, VariableType};
 use super::reader::{Construct, Reader, pieces, syntax};
+use crate::parser::TypeClause;
 use crate::parser::front::read_part;
-use crate::parser::{TypeClause, routine};
+use crate::parser::statement::routine;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, interrupt, stack};
 
@@ -13,7 +14,7 @@ const MAX_DEPTH: usize = 1_000;
 /// Reads a body in PL/pgSQL.
 pub fn parse(body: &str, heading: &Heading<'_>) -> Result<Code> {
     quorate_types::meter::run(|| {
-        crate::parser::weight::charge(body);
+        crate::parser::lex::weight::charge(body);
         read(body, heading)
     })
 }

@@ -1,7 +1,7 @@
 //! The tokens of a body, and the code that has been made of them so far.
 
 use super::code::{Code, Heading, Op, Purpose, Scope, Sql, SqlId, Step, Target};
-use crate::parser::lexer::{Lexer, Rare, Token};
+use crate::parser::lex::lexer::{Lexer, Rare, Token};
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeMap;
 

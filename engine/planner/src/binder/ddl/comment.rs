@@ -1,0 +1,116 @@
+//! COMMENT ON: finds the object.
+
+use crate::binder::Binder;
+use crate::binder::scope::{ident, name_span};
+use crate::catalog::acl::ObjectClass;
+use crate::catalog::{OF_CONSTRAINT, Relation, Table};
+use crate::parser::Commented;
+use crate::plan::{Ddl, Need};
+use quorate_types::error::{Result, SqlState};
+use sqlparser::ast;
+
+impl Binder<'_> {
+    pub(in crate::binder) fn comment(&mut self, object: &Commented, text: Option<&str>) -> Result<Ddl> {
+        self.tag = "COMMENT";
+        let catalog = self.context.catalog;
+        let (object, column) = match object {
+            Commented::Relation(kind, name) => {
+                let relation = self.relation(name)?;
+                self.need_relation(&relation, false);
+                if relation.kind() != *kind {
+                    let article = if *kind == "index" { "an" } else { "a" };
+                    let message = format!("\"{}\" is not {article} {kind}", relation.name());
+                    return self.fail(SqlState::WRONG_OBJECT_TYPE, message, name_span(name));
+                }
+                (relation.oid(), 0)
+            }
+            Commented::Column(name) => {
+                let mut parts = name.0.clone();
+                let (Some(ast::ObjectNamePart::Identifier(column)), false) = (parts.pop(), parts.is_empty()) else {
+                    let message = "column name must be qualified".to_string();
+                    return self.fail(SqlState::SYNTAX_ERROR, message, name_span(name));
+                };
+                let table = self.table_or_view(&ast::ObjectName(parts))?;
+                self.need(Need::Column(table.id.0));
+                let place = self.target_column(&table, &ident(&column), column.span)?;
+                (table.id.0, table.columns[place].id.0)
+            }
+            Commented::Constraint(name, table) => {
+                let table = self.table_named(table)?;
+                self.need_relation(&Relation::Table(table.clone()), false);
+                self.constraint_id(&table, name)?
+            }
+            Commented::Policy(name, table) => (self.commented_policy(name, table)?, 0),
+            Commented::Type(name, is_domain) => {
+                let known = self.user_type(name, *is_domain)?;
+                self.need(Need::Owner(ObjectClass::Type, known.id));
+                (known.id, 0)
+            }
+            Commented::DomainConstraint(name, domain) => {
+                let domain = self.user_type(domain, true)?;
+                self.need(Need::Owner(ObjectClass::Type, domain.id));
+                (domain.checks[super::domain::place_of(&domain, name)?].id, 0)
+            }
+            Commented::Routine(name) => (self.owned_routine(name)?.id, 0),
+            Commented::Trigger(name, table) => {
+                let (table, at) = self.owned_trigger(name, table)?;
+                (table.triggers[at].id, 0)
+            }
+            Commented::Schema(name) => {
+                let wanted = ident(name);
+                match catalog.schema_named(self.context.path.database, &wanted) {
+                    Some(schema) => {
+                        self.need(Need::Owner(ObjectClass::Schema, schema.0));
+                        (schema.0, 0)
+                    }
+                    None => {
+                        let message = format!("schema \"{wanted}\" does not exist");
+                        return self.fail(SqlState::INVALID_SCHEMA_NAME, message, name.span);
+                    }
+                }
+            }
+            Commented::Database(name) => {
+                let wanted = ident(name);
+                match catalog.database_named(&wanted) {
+                    Some(database) => {
+                        self.need(Need::Owner(ObjectClass::Database, database.id.0));
+                        (database.id.0, 0)
+                    }
+                    None => {
+                        let message = format!("database \"{wanted}\" does not exist");
+                        return self.fail(SqlState::INVALID_CATALOG_NAME, message, name.span);
+                    }
+                }
+            }
+            Commented::Extension(name) => return self.comment_on_extension(name, text),
+            Commented::Role(name) => {
+                let wanted = ident(name);
+                let Some(role) = catalog.role_named(&wanted) else {
+                    return self.fail(
+                        SqlState::UNDEFINED_OBJECT,
+                        format!("role \"{wanted}\" does not exist"),
+                        name.span,
+                    );
+                };
+                self.need(Need::Comment(role.id));
+                (role.id.0, 0)
+            }
+        };
+        Ok(Ddl::Comment { object, column, text: text.map(str::to_owned) })
+    }
+
+    fn constraint_id(&self, table: &Table, name: &ast::Ident) -> Result<(u32, u32)> {
+        let wanted = ident(name);
+        let index = table.all_indexes().find(|index| index.constraint && index.name == wanted);
+        let index = index.map(|index| (index.id.0, OF_CONSTRAINT));
+        let check = || table.checks.iter().find(|check| check.name == wanted).map(|check| (check.id, 0));
+        let key = || table.foreign_keys.iter().find(|key| key.name == wanted).map(|key| (key.id, 0));
+        match index.or_else(check).or_else(key) {
+            Some(found) => Ok(found),
+            None => {
+                let message = format!("constraint \"{wanted}\" for table \"{}\" does not exist", table.name);
+                self.fail(SqlState::UNDEFINED_OBJECT, message, name.span)
+            }
+        }
+    }
+}

@@ -1,0 +1,257 @@
+//! Domains: their definition, and the checks that a cast into one makes.
+//!
+//! [`Expr::ty`] looks through domains, so operators and functions see the base type. A value becomes one of a domain only in
+//! [`Binder::checked`].
+
+use super::user_type::changed;
+use crate::binder::Binder;
+use crate::binder::scope::ident;
+use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::{Column, DomainCheck, UserType};
+use crate::parser::{Attribute, DomainClause};
+use crate::plan::{Ddl, Expr, Need, TypeChange, Validation, ValueRule};
+use quorate_types::Type;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::named::Form;
+use sqlparser::ast;
+
+/// Domains whose constraints are bound inside each other.
+const MAX_CHECKED: usize = 100;
+
+impl Binder<'_> {
+    /// A value of the base type of `ty` as one of `ty`, which is or contains a domain.
+    pub(in crate::binder) fn checked(&mut self, input: Expr, ty: &Type) -> Result<Expr> {
+        if !ty.has_domain() {
+            return Ok(input);
+        }
+        let rules = rules_within(ty, &mut |oid| self.domain_rules(oid))?;
+        Ok(Expr::Checked { input: Box::new(input), rules: rules.into(), ty: ty.clone() })
+    }
+
+    /// A call with the check of its result, if it builds rows of JSON: functions do not know the constraints of domains.
+    pub(in crate::binder) fn checked_call(&mut self, call: Expr) -> Result<Expr> {
+        match &call {
+            Expr::Call { function, args: _, ty } if ty.has_domain() && function.name().starts_with("json") => {
+                let ty = ty.clone();
+                self.checked(call, &ty)
+            }
+            _ => Ok(call),
+        }
+    }
+
+    /// As [`Binder::checked`], without the constraints that are NOT VALID.
+    pub(in crate::binder) fn checked_as_stored(&mut self, input: Expr, ty: &Type) -> Result<Expr> {
+        let rules = rules_within(ty, &mut |oid| self.validated_rules(oid))?;
+        Ok(Expr::Checked { input: Box::new(input), rules: rules.into(), ty: ty.clone() })
+    }
+
+    /// The rules that one domain sets for the stored values of a type that is or contains it.
+    pub(in crate::binder) fn stored_rules(&mut self, ty: &Type, domain: u32) -> Result<Vec<ValueRule>> {
+        rules_within(ty, &mut |oid| if oid == domain { self.validated_rules(oid) } else { Ok(Vec::new()) })
+    }
+
+    fn validated_rules(&mut self, oid: u32) -> Result<Vec<ValueRule>> {
+        let (catalog, mut rules) = (self.context.catalog, self.domain_rules(oid)?);
+        for check in catalog.user_type(oid).iter().flat_map(|it| &it.checks).filter(|it| !it.validated) {
+            rules.retain(|rule| !matches!(rule, ValueRule::Check { name, .. } if *name == check.name));
+        }
+        Ok(rules)
+    }
+
+    /// The constraints of the domain with this OID, without those of the domains below it.
+    fn domain_rules(&mut self, oid: u32) -> Result<Vec<ValueRule>> {
+        let Some(domain) = self.context.catalog.user_type(oid).cloned() else { return Ok(Vec::new()) };
+        // Needs no right, but makes the plan rely on the constraints.
+        self.needs.borrow_mut().add(Need::Object {
+            class: ObjectClass::Type,
+            id: oid,
+            rights: Rights::NONE,
+            any: false,
+        });
+        if self.domains.contains(&oid) {
+            let message = format!("a constraint of domain {} casts to that domain", domain.ty);
+            return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, message));
+        }
+        if self.domains.len() >= MAX_CHECKED {
+            let message =
+                format!("the constraints of domains may cast to other domains in at most {MAX_CHECKED} levels");
+            return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, message));
+        }
+        self.domains.push(oid);
+        let checks: Result<Vec<_>> = domain.checks.iter().map(|check| self.check_rule(&domain, check)).collect();
+        self.domains.pop();
+        Ok(domain.not_null.then(|| ValueRule::NotNull(domain.ty.clone())).into_iter().chain(checks?).collect())
+    }
+
+    fn check_rule(&mut self, domain: &UserType, check: &DomainCheck) -> Result<ValueRule> {
+        let condition = self.stored_condition(&domain.value_table(), &check.condition)?;
+        Ok(ValueRule::Check { domain: domain.ty.clone(), name: check.name.clone(), condition })
+    }
+
+    /// The value of a column of this type that has no default of its own.
+    pub(in crate::binder) fn type_default(&mut self, ty: &Type) -> Result<Expr> {
+        let Some(default) = self.context.catalog.user_type(ty.oid()).and_then(|domain| domain.default.as_ref()) else {
+            return self.checked(Expr::null(ty.base().clone()), ty);
+        };
+        self.with_stored(None, default, |binder, tree| binder.parameter_default(Some(ty), tree))
+    }
+
+    pub(super) fn create_domain(
+        &mut self,
+        name: &ast::ObjectName,
+        base: &Attribute,
+        clauses: &[DomainClause],
+    ) -> Result<Ddl> {
+        self.tag = "CREATE DOMAIN";
+        let base = self.attribute_type(base).map_err(|error| {
+            let message = format!("\"{}\" is not a valid base type for a domain", base.data_type);
+            let is_pseudo = error.is(SqlState::INVALID_TABLE_DEFINITION);
+            if is_pseudo { Error::new(SqlState::DATATYPE_MISMATCH, message) } else { error }
+        })?;
+        refuse_conflicting(clauses)?;
+        let default = self.context.catalog.user_type(base.oid()).and_then(|below| below.shown_default().cloned());
+        let mut domain = UserType { default, ..self.new_type(name, UserType::unnamed(Form::Domain(base)))? };
+        for clause in clauses {
+            self.add_clause(&mut domain, clause)?;
+        }
+        Ok(changed(domain))
+    }
+
+    /// Changes the domain; returns the rule that its stored values must now satisfy.
+    fn add_clause(&mut self, domain: &mut UserType, clause: &DomainClause) -> Result<Option<ValueRule>> {
+        match clause {
+            DomainClause::Default(None) => domain.default = None,
+            DomainClause::Default(Some(tree)) => {
+                let column = Column::new(&domain.name, domain.ty.base().clone());
+                domain.default = Some(self.default_text(&column, tree)?);
+            }
+            DomainClause::NotNull(not_null) => {
+                let is_new = *not_null && !domain.not_null;
+                domain.not_null = *not_null;
+                return Ok(is_new.then(|| ValueRule::NotNull(domain.ty.clone())));
+            }
+            DomainClause::Check { name, condition, not_valid } => {
+                let name = check_name(domain, name.as_ref())?;
+                let (stored, condition) = self.store_condition(&domain.value_table(), condition, "CHECK")?;
+                domain.checks.push(DomainCheck { id: 0, name: name.clone(), condition: stored, validated: !not_valid });
+                domain.checks.sort_by(|a, b| a.name.cmp(&b.name));
+                return Ok((!not_valid).then(|| ValueRule::Check { domain: domain.ty.clone(), name, condition }));
+            }
+        }
+        Ok(None)
+    }
+
+    pub(super) fn alter_domain(&mut self, mut domain: UserType, clause: &DomainClause) -> Result<Ddl> {
+        match self.add_clause(&mut domain, clause)? {
+            Some(rule) => self.validated(domain, &rule),
+            None => Ok(changed(domain)),
+        }
+    }
+
+    pub(super) fn drop_domain_check(
+        &mut self,
+        mut domain: UserType,
+        name: &ast::Ident,
+        if_exists: bool,
+    ) -> Result<Ddl> {
+        match place_of(&domain, name) {
+            Ok(at) => {
+                domain.checks.remove(at);
+                Ok(changed(domain))
+            }
+            Err(error) if if_exists => Ok(self.skip(SqlState::SUCCESSFUL_COMPLETION, error.message().to_owned())),
+            Err(error) => Err(error),
+        }
+    }
+
+    pub(super) fn validate_domain_check(&mut self, mut domain: UserType, name: &ast::Ident) -> Result<Ddl> {
+        let at = place_of(&domain, name)?;
+        domain.checks[at].validated = true;
+        let rule = self.check_rule(&domain, &domain.checks[at])?;
+        self.validated(domain, &rule)
+    }
+
+    /// The statement that stores a domain once all its stored values satisfy a rule.
+    fn validated(&self, after: UserType, rule: &ValueRule) -> Result<Ddl> {
+        let mut validate = Vec::new();
+        for (table, place) in self.columns_holding(after.id) {
+            let mut own = |oid| Ok(if oid == after.id { vec![rule.clone()] } else { Vec::new() });
+            validate.push(Validation {
+                table: table.id,
+                place,
+                rules: rules_within(&table.columns[place].ty, &mut own)?,
+            });
+        }
+        Ok(Ddl::Type(Box::new(TypeChange { after, validate, is_rename: false })))
+    }
+}
+
+/// The rules for a value of a type, given those of each domain by its OID. Those of inner types come first.
+fn rules_within(ty: &Type, of_domain: &mut dyn FnMut(u32) -> Result<Vec<ValueRule>>) -> Result<Vec<ValueRule>> {
+    let mut rules = Vec::new();
+    match (ty, ty.form()) {
+        (_, Some(Form::Domain(base))) => {
+            rules = rules_within(base, of_domain)?;
+            rules.extend(of_domain(ty.oid())?);
+            // Errors name the outermost domain, also for the constraints of those below it.
+            for rule in &mut rules {
+                if let ValueRule::NotNull(domain) | ValueRule::Check { domain, name: _, condition: _ } = rule {
+                    domain.clone_from(ty);
+                }
+            }
+        }
+        (_, Some(Form::Collated(base, _))) => rules = rules_within(base, of_domain)?,
+        (Type::Array(element), _) if element.has_domain() => {
+            rules.push(ValueRule::Elements(rules_within(element, of_domain)?));
+        }
+        (Type::Row(row), _) => {
+            for (at, (_, field)) in row.fields.iter().enumerate().filter(|(_, (_, field))| field.has_domain()) {
+                rules.push(ValueRule::Field(at, rules_within(field, of_domain)?));
+            }
+        }
+        _ => {}
+    }
+    Ok(rules)
+}
+
+fn refuse_conflicting(clauses: &[DomainClause]) -> Result<()> {
+    let has = |wanted: bool| clauses.iter().any(|clause| matches!(clause, DomainClause::NotNull(it) if *it == wanted));
+    if has(true) && has(false) {
+        return Err(Error::new(SqlState::SYNTAX_ERROR, "conflicting NULL/NOT NULL constraints"));
+    }
+    if clauses.iter().filter(|clause| matches!(clause, DomainClause::Default(_))).count() > 1 {
+        return Err(Error::new(SqlState::SYNTAX_ERROR, "multiple default expressions"));
+    }
+    Ok(())
+}
+
+/// The name of a new constraint: the given one if it is free, else the first free one of `d_check`, `d_check1` and so on.
+fn check_name(domain: &UserType, given: Option<&ast::Ident>) -> Result<String> {
+    let is_free = |name: &String| domain.checks.iter().all(|check| check.name != *name);
+    let Some(name) = given.map(ident) else {
+        let numbered = (1..).map(|number: u32| format!("{}_check{number}", domain.name));
+        return Ok(std::iter::once(format!("{}_check", domain.name)).chain(numbered).find(is_free).unwrap_or_default());
+    };
+    if is_free(&name) {
+        return Ok(name);
+    }
+    let message = format!("constraint \"{name}\" for domain \"{}\" already exists", domain.name);
+    Err(Error::new(SqlState::DUPLICATE_OBJECT, message))
+}
+
+/// The place of a constraint among those of its domain.
+pub(in crate::binder) fn place_of(domain: &UserType, name: &ast::Ident) -> Result<usize> {
+    let name = ident(name);
+    domain.checks.iter().position(|check| check.name == name).ok_or_else(|| {
+        let message = format!("constraint \"{name}\" of domain \"{}\" does not exist", domain.name);
+        Error::new(SqlState::UNDEFINED_OBJECT, message)
+    })
+}
+
+/// ALTER DOMAIN ... RENAME CONSTRAINT.
+pub(super) fn rename_check(mut domain: UserType, name: &ast::Ident, to: &ast::Ident) -> Result<Ddl> {
+    let (at, name) = (place_of(&domain, name)?, check_name(&domain, Some(to))?);
+    domain.checks[at].name = name;
+    domain.checks.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(changed(domain))
+}

@@ -1,0 +1,217 @@
+//! Statements about extensions, and the names that extensions bring.
+//!
+//! A bare name is found if the database has the extension, whether or not its schema is on the search path. So stored SQL needs no
+//! places for these names.
+
+use crate::binder::Binder;
+use crate::binder::expr::functions;
+use crate::binder::scope::ident;
+use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::{Extension, system};
+use crate::parser::ExtensionStatement;
+use crate::plan::{Ddl, Expr, Need, Operator};
+use quorate_function::extension::{self, AVAILABLE, Available};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Type};
+use sqlparser::ast;
+use sqlparser::tokenizer::Span;
+
+/// The extension that every database has.
+const ALWAYS: &str = "plpgsql";
+
+impl Binder<'_> {
+    pub(super) fn extension_statement(&mut self, statement: &ExtensionStatement) -> Result<Ddl> {
+        match statement {
+            ExtensionStatement::Create { name, if_not_exists, schema, version } => {
+                self.tag = "CREATE EXTENSION";
+                let available = self.available(name, version.as_deref())?;
+                if !self.has_extension(available.name) {
+                    return self.create_extension(available, schema.as_deref(), name.span);
+                }
+                let message = format!("extension \"{}\" already exists", available.name);
+                if *if_not_exists {
+                    return Ok(self.skip(SqlState::DUPLICATE_OBJECT, message));
+                }
+                self.fail(SqlState::DUPLICATE_OBJECT, message, name.span)
+            }
+            ExtensionStatement::Update { name, version } => {
+                self.tag = "ALTER EXTENSION";
+                self.installed(name)?;
+                let Available { name, version, comment: _ } = self.available(name, version.as_deref())?;
+                let message = format!("version \"{version}\" of extension \"{name}\" is already installed");
+                self.notices.push((SqlState::SUCCESSFUL_COMPLETION, message));
+                Ok(Ddl::Nothing)
+            }
+            ExtensionStatement::Drop { names, if_exists, cascade } => {
+                self.tag = "DROP EXTENSION";
+                let database = self.context.path.database;
+                let ids = self.each(names, *if_exists, "extension", |binder, name| {
+                    let bare = binder.bare_name(name)?;
+                    if bare == ALWAYS {
+                        let message = "cannot drop extension plpgsql because it is required by the database system";
+                        return Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message));
+                    }
+                    let found = binder.context.catalog.extension(database, &bare);
+                    Ok(found.inspect(|_| binder.need(Need::Owner(ObjectClass::Database, database.0))).map(|it| it.id))
+                })?;
+                Ok(super::drop::dropping(ids, *cascade))
+            }
+        }
+    }
+
+    fn available(&self, name: &ast::Ident, version: Option<&str>) -> Result<&'static Available> {
+        let wanted = ident(name);
+        let Some(available) = extension::named(&wanted) else {
+            let names: Vec<&str> = AVAILABLE.iter().map(|known| known.name).collect();
+            let hint = format!("These extensions are built in: {}.", names.join(", "));
+            return Err(
+                self.at(Error::unsupported(format!("extension \"{wanted}\" is not supported"), hint), name.span)
+            );
+        };
+        match version {
+            Some(version) if version != available.version && wanted != ALWAYS => {
+                let message = format!("extension \"{wanted}\" has no installation script for version \"{version}\"");
+                let error = Error::new(SqlState::INVALID_PARAMETER_VALUE, message);
+                Err(error.with_hint(format!("Its version is {}.", available.version)))
+            }
+            _ => Ok(available),
+        }
+    }
+
+    fn create_extension(&mut self, available: &Available, schema: Option<&str>, span: Span) -> Result<Ddl> {
+        let (catalog, database) = (self.context.catalog, self.context.path.database);
+        let found =
+            schema.map_or_else(|| catalog.current_schema(self.context.path), |it| catalog.schema_named(database, it));
+        let Some(schema) = found.filter(|found| !catalog.is_temporary(*found)) else {
+            let missing = schema.map(|name| format!("schema \"{name}\" does not exist"));
+            let message = missing.unwrap_or_else(|| "no schema has been selected to create in".to_owned());
+            return self.fail(SqlState::INVALID_SCHEMA_NAME, message, span);
+        };
+        self.need_to_create();
+        self.need_on_schema(schema, if schema == system::PG_CATALOG_ID { Rights::USAGE } else { Rights::CREATE });
+        if available.name == "citext" && catalog.type_in(schema, "citext").is_some() {
+            return self.fail(SqlState::DUPLICATE_OBJECT, "type \"citext\" already exists".to_owned(), span);
+        }
+        Ok(Ddl::CreateExtension(Extension { id: 0, database, schema, name: available.name.to_owned() }))
+    }
+
+    pub(super) fn has_extension(&self, name: &str) -> bool {
+        name == ALWAYS || self.context.catalog.extension(self.context.path.database, name).is_some()
+    }
+
+    /// The id of an extension of the database; `None` for the one that has no descriptor.
+    fn installed(&self, name: &ast::Ident) -> Result<Option<u32>> {
+        let wanted = ident(name);
+        if !self.has_extension(&wanted) {
+            return self.fail(SqlState::UNDEFINED_OBJECT, format!("extension \"{wanted}\" does not exist"), name.span);
+        }
+        Ok(self.context.catalog.extension(self.context.path.database, &wanted).map(|known| known.id))
+    }
+
+    /// COMMENT ON EXTENSION. Dumps repeat the comment that it comes with.
+    pub(super) fn comment_on_extension(&self, name: &ast::Ident, text: Option<&str>) -> Result<Ddl> {
+        let Some(object) = self.installed(name)? else {
+            let is_changed = text != Some(self.available(name, None)?.comment);
+            return self
+                .refuse(is_changed, "another comment on plpgsql", "Leave it out.", name.span)
+                .map(|()| Ddl::Nothing);
+        };
+        self.need_to_create();
+        Ok(Ddl::Comment { object, column: 0, text: text.map(str::to_owned) })
+    }
+
+    /// The name under which a function of an installed extension is declared.
+    pub(in crate::binder) fn extension_function(&self, schema: Option<&str>, name: &str) -> Option<&'static str> {
+        if functions::scalar(name).is_some() && schema.is_none_or(|schema| schema == system::PG_CATALOG) {
+            return None;
+        }
+        let (available, declared) = extension::declaring(name)?;
+        let (catalog, database) = (self.context.catalog, self.context.path.database);
+        let own = catalog.extension(database, available.name)?.schema;
+        // Stored SQL may name a schema that has been renamed since.
+        schema
+            .filter(|_| !self.is_stored())
+            .and_then(|schema| catalog.schema_named(database, schema))
+            .is_none_or(|named| named == own)
+            .then_some(declared)
+    }
+
+    /// The call of a function that an installed extension has in PostgreSQL, and that has no declaration here.
+    pub(in crate::binder) fn undeclared_in_extension(
+        &mut self,
+        name: &str,
+        args: &[Expr],
+        span: Span,
+    ) -> Result<Option<Expr>> {
+        match (name.rsplit('.').next().unwrap_or(name), args) {
+            ("set_limit", [limit]) if self.has_extension("pg_trgm") => {
+                let limit = self.coerce(limit.clone(), &Type::Float4, CastKind::Implicit, span)?;
+                let limit = self.coerce(limit, &Type::Text, CastKind::Explicit, span)?;
+                let setting = Expr::literal("pg_trgm.similarity_threshold".into(), Type::Text);
+                let set = self.call("set_config", vec![setting, limit, Expr::bool(false)], span)?;
+                self.coerce(set, &Type::Float4, CastKind::Explicit, span).map(Some)
+            }
+            (bare, _) if is_cipher(bare) && self.has_extension("pgcrypto") => {
+                let hint = "pgcrypto has digest, hmac and gen_random_bytes here. Hash passwords and encrypt in the application.";
+                Err(self.at(Error::unsupported(format!("function {bare} is not supported"), hint), span))
+            }
+            _ => Ok(None),
+        }
+    }
+
+    /// Whether a function is built in, or belongs to an installed extension.
+    pub(in crate::binder) fn has_function(&self, declared: &str) -> bool {
+        declared.split_once('.').is_none_or(|(extension, _)| self.has_extension(extension))
+    }
+
+    /// The type of this name from an extension whose schema is not on the search path.
+    pub(in crate::binder) fn extension_type(&self, name: &str) -> Option<Type> {
+        (name == "citext" && self.has_extension(name)).then(|| quorate_types::named::base::citext::CITEXT.ty())
+    }
+
+    /// The function to call for `name`, which ignores case if it searches a `citext`.
+    pub(in crate::binder) fn ignoring_case<'n>(
+        &mut self,
+        name: &'n str,
+        args: &mut Vec<Expr>,
+        span: Span,
+    ) -> Result<&'n str> {
+        if !args.first().is_some_and(|first| first.ty().is_citext()) {
+            return Ok(name);
+        }
+        let Some(place) = flags_of(name) else {
+            return Ok(extension::declaring(name).filter(|(it, _)| it.name == "citext").map_or(name, |(_, own)| own));
+        };
+        let flag = Expr::literal("i".into(), Type::Text);
+        match args.pop() {
+            Some(flags) if args.len() == place && flags.ty().is_string() => {
+                args.push(self.binary(Operator::Concat, flag, flags, span)?);
+            }
+            last => {
+                args.extend(last);
+                args.extend((args.len() == place).then_some(flag));
+            }
+        }
+        Ok(name)
+    }
+}
+
+/// Whether a name is that of one of pgcrypto's functions for passwords and encryption.
+fn is_cipher(name: &str) -> bool {
+    name.starts_with("pgp_")
+        || matches!(name.trim_end_matches("_iv"), "crypt" | "gen_salt" | "encrypt" | "decrypt" | "armor" | "dearmor")
+}
+
+/// The place of the flags of a function of regular expressions that `citext` changes.
+fn flags_of(name: &str) -> Option<usize> {
+    match name {
+        "regexp_match" | "regexp_matches" | "regexp_split_to_array" | "regexp_split_to_table" => Some(2),
+        "regexp_replace" => Some(3),
+        _ => None,
+    }
+}
+
+/// Whether a function treats a `citext` otherwise than a text.
+pub(in crate::binder) fn has_citext_form(name: &str) -> bool {
+    flags_of(name).is_some() || extension::declaring(name).is_some_and(|(it, _)| it.name == "citext")
+}

@@ -1,0 +1,128 @@
+//! Generated columns: `GENERATED ALWAYS AS (expression) STORED`.
+//!
+//! A statement gives such a column NULL, and the row writer computes it over the finished row (`WriteRules::generated`).
+
+use crate::binder::Binder;
+use crate::catalog::{Column, ForeignKeyRule, Stored, Table};
+use crate::plan::Expr;
+use crate::plan::ddl::{AlterAction, NewForeignKey};
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast::{self, Spanned};
+
+/// The expression of a column that is declared as generated.
+pub(in crate::binder) fn generation(definition: &ast::ColumnDef) -> Option<&ast::Expr> {
+    definition.options.iter().find_map(|option| match &option.option {
+        ast::ColumnOption::Generated {
+            generated_as: _,
+            sequence_options: _,
+            generation_expr,
+            generation_expr_mode: _,
+            generated_keyword: _,
+        } => generation_expr.as_ref(),
+        _ => None,
+    })
+}
+
+/// The error of a value that a statement gives to a generated column.
+pub(in crate::binder) fn not_writable(column: &Column, message: String) -> Error {
+    let detail = format!("Column \"{}\" is a generated column.", column.name);
+    Error::new(SqlState::GENERATED_ALWAYS, message).with_detail(detail)
+}
+
+pub(in crate::binder) fn not_insertable(column: &Column) -> Error {
+    not_writable(column, format!("cannot insert a non-DEFAULT value into column \"{}\"", column.name))
+}
+
+impl Binder<'_> {
+    /// The expression of the generated column at `place`, as the catalog keeps it.
+    pub(super) fn store_generation(&mut self, table: &Table, place: usize, tree: &ast::Expr) -> Result<Stored> {
+        let column = &table.columns[place];
+        let bound = self.row_expr(table, tree, "column generation expressions")?;
+        let mut used = None;
+        bound.walk(&mut |part| {
+            if let Expr::Column { slot, .. } = part {
+                used = used.or(table.columns.get(*slot).filter(|other| other.generated));
+            }
+        });
+        if let Some(used) = used {
+            let message = format!("cannot use generated column \"{}\" in column generation expression", used.name);
+            let error = Error::new(SqlState::INVALID_OBJECT_DEFINITION, message);
+            return Err(self
+                .at(error.with_detail("A generated column cannot reference another generated column."), tree.span()));
+        }
+        if !self.assign_named(bound, &column.ty, Some(&column.name), tree.span())?.is_immutable() {
+            return self.fail(
+                SqlState::INVALID_OBJECT_DEFINITION,
+                "generation expression is not immutable".into(),
+                tree.span(),
+            );
+        }
+        self.store(tree, &|binder, tree| binder.column_value(Some(table), column, tree))
+    }
+
+    /// The value of a generated column over a row of its table.
+    pub(super) fn generated_value(&mut self, table: &Table, column: &Column) -> Result<Expr> {
+        let stored = column.default.as_ref().ok_or_else(|| Error::internal("a generated column has no expression"))?;
+        self.with_stored(Some(table), stored, |binder, tree| binder.column_value(Some(table), column, tree))
+    }
+
+    /// The places and values of all generated columns of a table.
+    pub(in crate::binder) fn generated_values(&mut self, table: &Table) -> Result<Vec<(usize, Expr)>> {
+        let generated = table.visible_columns().filter(|(_, column)| column.generated);
+        generated.map(|(place, column)| Ok((place, self.generated_value(table, column)?))).collect()
+    }
+
+    /// ALTER COLUMN ... DROP EXPRESSION: the values stay.
+    pub(super) fn drop_expression(
+        &mut self,
+        table: &Table,
+        name: &ast::Ident,
+        if_exists: bool,
+    ) -> Result<Option<AlterAction>> {
+        let column = &table.columns[self.altered(table, name)?];
+        if column.generated {
+            return Ok(Some(AlterAction::SetDefault { column: column.id, default: None }));
+        }
+        let message =
+            format!("column \"{}\" of relation \"{}\" is not a stored generated column", column.name, table.name);
+        if !if_exists {
+            return self.fail(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message, name.span);
+        }
+        self.skip(SqlState::SUCCESSFUL_COMPLETION, message);
+        Ok(None)
+    }
+}
+
+/// Adds to the SET of an UPDATE the generated columns that change with it, so that their keys and constraints are looked after.
+pub(in crate::binder) fn add_changed(table: &Table, set: &mut Vec<(usize, Expr)>) {
+    for (place, column) in table.visible_columns().filter(|(_, column)| column.generated) {
+        let inputs = column.default.as_ref().map(Stored::columns).unwrap_or_default();
+        let follows = set.iter().any(|(changed, _)| inputs.contains(&table.columns[*changed].id));
+        if follows && set.iter().all(|(changed, _)| *changed != place) {
+            set.push((place, Expr::null(column.ty.clone())));
+        }
+    }
+}
+
+/// A foreign key cannot set a generated column.
+pub(super) fn refuse_actions(table: &Table, key: &NewForeignKey) -> Result<()> {
+    use ForeignKeyRule as R;
+    let event = match (key.on_update, key.on_delete) {
+        _ if !key.columns.iter().filter_map(|id| table.column(*id)).any(|column| column.generated) => return Ok(()),
+        (R::SetNull | R::SetDefault | R::Cascade, _) => "UPDATE",
+        (_, R::SetNull | R::SetDefault) => "DELETE",
+        _ => return Ok(()),
+    };
+    let message = format!("invalid ON {event} action for foreign key constraint containing generated column");
+    Err(Error::new(SqlState::SYNTAX_ERROR, message))
+}
+
+/// The type of a column that a generated column reads is fixed.
+pub(super) fn refuse_new_type(table: &Table, column: &Column) -> Result<()> {
+    let reads =
+        |other: &&Column| other.generated && other.default.as_ref().is_some_and(|it| it.columns().contains(&column.id));
+    let Some(user) = table.columns.iter().find(reads) else { return Ok(()) };
+    let detail = format!("Column \"{}\" is used by generated column \"{}\".", column.name, user.name);
+    Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, "cannot alter type of a column used by a generated column")
+        .with_detail(detail))
+}

@@ -1,0 +1,133 @@
+//! CREATE INDEX.
+
+use super::index_keys::lacking;
+use super::key::{KeyKind, index_column_names};
+use crate::binder::Binder;
+use crate::binder::scope::{ident, name_span};
+use crate::catalog::acl::Rights;
+use crate::catalog::{IndexMethod, Relation};
+use crate::plan::Ddl;
+use crate::plan::ddl::NewIndex;
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast::{self, Spanned};
+
+/// Storage hints that only indexes have.
+const OF_INDEXES: [&str; 4] = ["pages_per_range", "autosummarize", "fastupdate", "gin_pending_list_limit"];
+
+impl Binder<'_> {
+    pub(super) fn create_index(&mut self, create: &ast::CreateIndex) -> Result<Ddl> {
+        self.tag = "CREATE INDEX";
+        let ast::CreateIndex {
+            name,
+            table_name,
+            using,
+            columns,
+            unique,
+            concurrently,
+            r#async,
+            if_not_exists,
+            include,
+            nulls_distinct,
+            with,
+            predicate,
+            index_options,
+            alter_options,
+        } = create;
+        let span = name_span(table_name);
+        let method = index_method(using.as_ref()).map_err(|error| self.at(error, span))?;
+        let foreign = [
+            (*r#async, "ASYNC"),
+            (!index_options.is_empty(), "an option after the columns"),
+            (!alter_options.is_empty(), "ALGORITHM or LOCK"),
+        ];
+        self.refuse_foreign("CREATE INDEX", &foreign, span)?;
+        with.iter().try_for_each(|option| self.index_option(option))?;
+        let table = self.table_or_view(table_name)?;
+        if table.plain_view().is_some() {
+            return self.fail(
+                SqlState::WRONG_OBJECT_TYPE,
+                format!("cannot create index on relation \"{}\"", table.name),
+                span,
+            );
+        }
+        self.need_relation(&Relation::Table(table.clone()), false);
+        self.need_on_schema(table.schema, Rights::CREATE);
+        let name = match name {
+            None => None,
+            Some(name) => {
+                let bare = self.bare_name(name)?;
+                if let Some(known) = self.context.catalog.relation_in(table.schema, &bare) {
+                    if let Relation::Index(owner, id) = &known
+                        && let Some(index) = owner.index(*id).filter(|index| *if_not_exists && !index.ready)
+                    {
+                        self.need_relation(&known, false);
+                        let message = format!("index \"{bare}\" exists but is not valid, finishing its build");
+                        self.notices.push((SqlState::DUPLICATE_TABLE, message));
+                        return Ok(Ddl::CreateIndex {
+                            table: owner.clone(),
+                            index: index.clone(),
+                            concurrently: *concurrently,
+                        });
+                    }
+                    let message = format!("relation \"{bare}\" already exists");
+                    if *if_not_exists {
+                        return Ok(self.skip(SqlState::DUPLICATE_TABLE, message));
+                    }
+                    return self.fail(SqlState::DUPLICATE_TABLE, message, name_span(name));
+                }
+                Some(bare)
+            }
+        };
+        let nulls_equal = *nulls_distinct == Some(false);
+        let mut index = NewIndex { unique: *unique, ready: true, nulls_equal, method, ..NewIndex::default() };
+        index.predicate = predicate.as_ref().map(|tree| self.index_predicate(&table, tree)).transpose()?;
+        index.include = self.included(&table, include, KeyKind::Index)?;
+        for key in columns {
+            self.add_index_key(&table, &mut index, key)?;
+        }
+        refuse_beyond_method(&index)?;
+        self.fit_keys(&table, &mut index, span)?;
+        index.name = name.unwrap_or_else(|| {
+            let names = index_column_names(&table, &index);
+            self.choose_name(table.schema, &table.name, Some(&names), "idx", &[])
+        });
+        Ok(Ddl::CreateIndex { table, index, concurrently: *concurrently })
+    }
+
+    /// `fillfactor = 70`: a storage hint.
+    fn index_option(&self, option: &ast::Expr) -> Result<()> {
+        let name = match option {
+            ast::Expr::BinaryOp { left, op: ast::BinaryOperator::Eq, right: _ } => left,
+            name => name,
+        };
+        match name {
+            ast::Expr::Identifier(name) if OF_INDEXES.contains(&ident(name).as_str()) => Ok(()),
+            ast::Expr::Identifier(name) => self.storage_hint(&name.value, name.span),
+            other => Err(self.at(Error::new(SqlState::SYNTAX_ERROR, "an index option has a name"), other.span())),
+        }
+    }
+}
+
+fn index_method(using: Option<&ast::IndexType>) -> Result<IndexMethod> {
+    let name = using.map_or_else(|| "btree".to_owned(), |method| method.to_string().to_lowercase());
+    let known = [IndexMethod::Btree, IndexMethod::Hash, IndexMethod::Brin, IndexMethod::Gin, IndexMethod::Gist];
+    known.into_iter().find(|method| method.name() == name.trim_matches('"')).ok_or_else(|| match name.as_str() {
+        "spgist" | "bloom" => {
+            Error::unsupported(format!("USING {name} is not supported"), "Use btree, hash, brin, gin or gist.")
+        }
+        _ => Error::new(SqlState::UNDEFINED_OBJECT, format!("access method \"{name}\" does not exist")),
+    })
+}
+
+/// Refuses an index that PostgreSQL could not restore from a dump, though it would work here.
+fn refuse_beyond_method(index: &NewIndex) -> Result<()> {
+    let clauses = [
+        (index.unique, "unique indexes"),
+        (!index.include.is_empty(), "included columns"),
+        (index.columns.len() > 1 && index.method == IndexMethod::Hash, "multicolumn indexes"),
+    ];
+    match clauses.into_iter().find(|(is_used, _)| *is_used && index.method != IndexMethod::Btree) {
+        Some((_, clause)) => Err(lacking(index.method, clause)),
+        None => Ok(()),
+    }
+}

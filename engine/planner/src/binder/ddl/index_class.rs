@@ -1,0 +1,146 @@
+//! The operator classes of inverted indexes, the collations of ordered ones, and the version of the keys that these give.
+
+use crate::binder::scope::{name_parts, name_span};
+use crate::binder::{BindContext, Binder};
+use crate::catalog::{
+    CatalogView, DatabaseId, Index, IndexColumn, IndexMethod, OperatorClass, Relation, SearchPath, Table,
+};
+use crate::plan::ddl::AlterAction;
+use crate::plan::partition::PartitionDdl;
+use crate::plan::{Ddl, Expr};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Collation, Type, collation, interrupt};
+use sqlparser::ast::{self, Spanned};
+use sqlparser::tokenizer::Span;
+use std::collections::BTreeSet;
+
+/// Gives the keys of a table's indexes the classes and collations that follow from new types of its columns.
+pub fn fit_indexes(catalog: &CatalogView, table: &mut Table) -> Result<()> {
+    let database = catalog.schema(table.schema).map_or(DatabaseId::default(), |schema| schema.database);
+    let path = SearchPath::new(database, Vec::new());
+    let context = BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: None };
+    let (mut binder, mut indexes) = (Binder::new(context), table.indexes.clone());
+    let fit = |binder: &mut Binder<'_>| indexes.iter_mut().try_for_each(|it| binder.fit_keys(table, it, Span::empty()));
+    binder.evaluated_if(false, fit)?;
+    table.indexes = indexes;
+    Ok(())
+}
+
+impl Binder<'_> {
+    /// The OID of the class of a key of an inverted index.
+    pub(super) fn inverted_class(&self, method: IndexMethod, name: Option<&str>, ty: &Type, span: Span) -> Result<u32> {
+        let of_method = OperatorClass::all().iter().filter(|class| class.method == method);
+        let mut fitting =
+            of_method.filter(|class| name.map_or(class.is_default && class.accepts(ty), |it| class.name == it));
+        let (found, method) = (fitting.next(), method.name());
+        let missing = found.and_then(|class| class.extension).filter(|extension| !self.has_extension(extension));
+        let message = match (found, name) {
+            (Some(class), _) if missing.is_none() && class.accepts(ty) => return Ok(class.oid),
+            (Some(class), _) if missing.is_none() => {
+                let message = format!("operator class \"{}\" does not accept data type {}", class.name, ty.sql_name());
+                return self.fail(SqlState::DATATYPE_MISMATCH, message, span);
+            }
+            (None, _) if method == "gist" => {
+                let message = format!("USING gist is not supported for type {}", ty.sql_name());
+                let hint = "It takes tsvector, and text with gist_trgm_ops. Use gin or btree.";
+                return Err(self.at(Error::unsupported(message, hint), span));
+            }
+            (_, Some(name)) => format!("operator class \"{name}\" does not exist for access method \"{method}\""),
+            (_, None) => {
+                format!("data type {} has no default operator class for access method \"{method}\"", ty.sql_name())
+            }
+        };
+        let hint = match missing {
+            Some(extension) => format!("It comes with CREATE EXTENSION {extension}."),
+            None => {
+                "You must specify an operator class for the index or define a default operator class for the data type."
+                    .into()
+            }
+        };
+        Err(self.at(Error::new(SqlState::UNDEFINED_OBJECT, message).with_hint(hint), span))
+    }
+
+    /// Notes the COLLATE of the newest key of an index, unless its value has that collation anyway.
+    pub(super) fn key_collation(&self, index: &mut Index, value: &Expr, key: &ast::IndexColumn) -> Result<()> {
+        let ast::Expr::Collate { expr: _, collation } = crate::binder::deparse::strip(&key.column.expr) else {
+            return Ok(());
+        };
+        let own = value.collated_ty().collation().unwrap_or(Collation::DEFAULT);
+        let named =
+            self.collation_for(value.ty(), collation).map_err(|error| self.at(error, key.column.expr.span()))?;
+        if let (Some(key), Some(named)) = (index.columns.last_mut(), named.filter(|named| *named != own)) {
+            (key.collation, key.collate) = (self.effective(named).oid(), true);
+        }
+        Ok(())
+    }
+
+    /// Fits the classes and collations of an index to the values of its keys, and notes the version that its entries will have.
+    /// The indexes of constraints only tell values apart, which their bytes do.
+    pub(super) fn fit_keys(&mut self, table: &Table, index: &mut Index, span: Span) -> Result<()> {
+        let bound = self.bound_index(table, index)?;
+        let mut expressions = bound.keys.iter().cloned();
+        for key in &mut index.columns {
+            let column = table.place(key.column).map(|place| Expr::column(place, table.columns[place].ty.clone()));
+            let Some(value) = column.or_else(|| expressions.next()) else { continue };
+            if let Some(class) = key.operator_class().filter(|class| !class.accepts(value.ty())) {
+                let name = (!class.is_default).then_some(class.name.as_str());
+                key.class = self.inverted_class(index.method, name, value.ty(), span)?;
+            }
+            if !key.collate || !value.ty().is_collatable() {
+                let is_ordered = index.method == IndexMethod::Btree && key.class == 0 && !index.constraint;
+                let language = if is_ordered { self.language_of(&[&value], span)? } else { None };
+                *key = IndexColumn { collation: language.map_or(0, Collation::oid), collate: false, ..*key };
+            }
+        }
+        let compares = bound.keys.iter().chain(&bound.predicate).any(|it| it.any(&mut Expr::is_sort_key));
+        index.key_version = match index.method.is_inverted() {
+            true => quorate_function::inverted::VERSION,
+            false if compares || index.is_collated() => collation::KEY_VERSION,
+            false => 0,
+        };
+        Ok(())
+    }
+
+    /// Fails if a table has an index whose entries this build would make differently.
+    pub(in crate::binder) fn refuse_stale(&self, table: &Table) -> Result<()> {
+        let Some(index) = table.indexes.iter().find(|index| index.is_stale()) else { return Ok(()) };
+        let message =
+            format!("index \"{}\" has keys of version {}, which this build cannot make", index.name, index.key_version);
+        Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("REINDEX it, or drop it."))
+    }
+
+    /// REINDEX. The primary index is the table itself, and is left as it is.
+    pub(super) fn reindex(&mut self, name: &ast::ObjectName, of_table: bool) -> Result<Ddl> {
+        self.tag = "REINDEX";
+        let relation = self.relation(name)?;
+        self.need_relation(&relation, false);
+        let (table, only) = match relation {
+            Relation::Table(table) if of_table && table.plain_view().is_none() => (table, None),
+            Relation::Index(table, id) if !of_table => (table, Some(id)),
+            _ => {
+                let kind = if of_table { "a table or materialized view" } else { "an index" };
+                let message = format!("\"{}\" is not {kind}", name_parts(name)?.join("."));
+                return self.fail(SqlState::WRONG_OBJECT_TYPE, message, name_span(name));
+            }
+        };
+        // The named index, and its parts in the partitions so far.
+        let (mut named, mut steps) = (BTreeSet::from_iter(only), Vec::new());
+        for below in self.context.catalog.partition_tree(&table) {
+            interrupt::spend(1 + below.indexes.len())?;
+            let mut actions = Vec::new();
+            for index in &below.indexes {
+                if only.is_none() || named.contains(&index.id) || index.parent.is_some_and(|id| named.contains(&id)) {
+                    let mut index = index.clone();
+                    self.fit_keys(&below, &mut index, name_span(name))?;
+                    named.insert(index.id);
+                    actions.push(AlterAction::Reindex(index));
+                }
+            }
+            steps.push((below, actions));
+        }
+        Ok(match table.partitioning {
+            Some(_) => Ddl::Partition(Box::new(PartitionDdl::Alter { steps, only: false })),
+            None => Ddl::AlterTable { table, actions: steps.into_iter().flat_map(|(_, actions)| actions).collect() },
+        })
+    }
+}

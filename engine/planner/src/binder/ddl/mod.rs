@@ -1,0 +1,392 @@
+//! DDL: what each statement of the catalog is about, and schemas and databases.
+//!
+//! ```text
+//!   create, alter    tables          index, sequence         what their names say
+//!   key, constraint  their keys, checks and foreign keys        drop    DROP and TRUNCATE
+//!   stored           texts of defaults and checks               comment COMMENT ON
+//! ```
+//! **Accepted without effect**, because there is nothing here that they could change: storage hints (UNLOGGED, fillfactor and
+//! the like, SET STORAGE, STATISTICS and COMPRESSION, CLUSTER ON, TABLESPACE pg_default, REPLICA IDENTITY), CONCURRENTLY,
+//! NO INHERIT, and the template of an empty database.
+//!
+//! Invariant: patterns over sqlparser's tree name every field, so that a new one does not compile until it is decided about.
+
+mod alter;
+mod alter_type;
+mod comment;
+pub(super) mod constraint;
+mod create;
+mod domain;
+pub(super) mod drop;
+pub(super) mod extension;
+mod foresee;
+pub(super) mod generated;
+mod identity;
+mod index;
+pub(super) mod index_class;
+pub(super) mod index_keys;
+pub(super) mod key;
+mod key_change;
+mod like;
+mod sequence;
+mod temporary;
+mod user_type;
+
+use super::access::role_spec;
+use super::scope::{ident, name_span};
+use super::{Binder, Bound};
+use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::{Relation, SchemaId, system};
+use crate::parser::{Change, Definition, RoleSpec};
+use crate::plan::{Ddl, Need};
+use drop::Drop;
+use quorate_types::Type;
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast::{self, Statement as S};
+use sqlparser::tokenizer::Span;
+
+impl Binder<'_> {
+    pub(super) fn ddl(&mut self, statement: &ast::Statement) -> Result<Bound> {
+        let ddl = match statement {
+            S::CreateTable(create) => return self.create_any_table(create, &[]),
+            S::CreateIndex(create) => super::partition::index_of_all(self.create_index(create)?)?,
+            S::CreateSchema { schema_name, or_replace, if_not_exists, with, options, default_collate_spec, clone } => {
+                let foreign = [
+                    (*or_replace, "OR REPLACE"),
+                    (with.is_some() || options.is_some(), "an option"),
+                    (default_collate_spec.is_some(), "DEFAULT COLLATE"),
+                    (clone.is_some(), "CLONE"),
+                ];
+                self.refuse_foreign("CREATE SCHEMA", &foreign, Span::empty())?;
+                self.create_schema(schema_name, *if_not_exists)?
+            }
+            S::AlterSchema(alter) => self.alter_schema(alter)?,
+            S::CreateSequence { temporary, if_not_exists, name, sequence_options } => {
+                self.create_sequence(name, *temporary, *if_not_exists, sequence_options)?
+            }
+            S::Drop { object_type, if_exists, names, cascade, restrict: _, purge, temporary, table } => {
+                let span = names.first().map_or(Span::empty(), name_span);
+                self.refuse(*temporary, "DROP TEMPORARY", "Leave TEMPORARY out.", span)?;
+                self.refuse_foreign("DROP", &[(*purge, "PURGE"), (table.is_some(), "ON")], span)?;
+                self.drop(&Drop { kind: *object_type, if_exists: *if_exists, names, cascade: *cascade })?
+            }
+            S::Truncate(truncate) => self.truncate(truncate)?,
+            _ => {
+                return Err(Error::unsupported(
+                    "this statement is not supported",
+                    "docs/sql.md lists what is supported.",
+                ));
+            }
+        };
+        Ok(Bound::Ddl(Box::new(ddl), None))
+    }
+
+    /// DDL that our own parser has read.
+    pub(super) fn definition(&mut self, definition: &Definition) -> Result<Bound> {
+        let ddl = match definition {
+            Definition::CreateTable { create, likes } => return self.create_any_table(create, likes),
+            Definition::CreateSchema { schema, elements } => match self.ddl(schema)? {
+                Bound::Ddl(schema, None) if !matches!(*schema, Ddl::Nothing) => {
+                    Ddl::SchemaWith { schema, elements: elements.clone() }
+                }
+                _ => {
+                    let message = "CREATE SCHEMA IF NOT EXISTS cannot include schema elements";
+                    return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
+                }
+            },
+            Definition::Routine(statement) => return self.routine_statement(statement),
+            Definition::CreateView(create) => return self.create_view(create),
+            Definition::Refresh(refresh) => return self.refresh(refresh),
+            Definition::Partition(statement) => self.partition_statement(statement)?,
+            Definition::AlterTable { kind, name, if_exists, only, actions } => {
+                let ddl = self.alter_table(kind, name, *if_exists, actions)?;
+                self.alter_partitions(ddl, actions, *only)?
+            }
+            Definition::AlterSequence { name, if_exists, clauses } => self.alter_sequence(name, *if_exists, clauses)?,
+            Definition::AlterRelation { kind, name, if_exists, change } => {
+                self.alter_relation(kind, name, *if_exists, change)?
+            }
+            Definition::AlterDatabase { name, change } => self.alter_database(name, change)?,
+            Definition::CreateDatabase { name, if_not_exists, options } => {
+                self.create_database(name, *if_not_exists, options)?
+            }
+            Definition::Type(statement) => self.type_statement(statement)?,
+            Definition::Policy(statement) => self.policy_statement(statement)?,
+            Definition::DropDatabase { name, if_exists, force } => self.drop_database(name, *if_exists, *force)?,
+            Definition::Undo { id, skip_changed } => self.undo(id.as_deref(), *skip_changed)?,
+            Definition::Undrop { name, new_name } => self.undrop(name, new_name.as_ref())?,
+            Definition::Extension(statement) => self.extension_statement(statement)?,
+            Definition::Reindex { name, of_table } => self.reindex(name, *of_table)?,
+            Definition::Access(statement) => self.access(statement)?,
+            Definition::Comment { object, text } => self.comment(object, text.as_deref())?,
+        };
+        Ok(Bound::Ddl(Box::new(ddl), None))
+    }
+
+    /// Tells the client that something is left out.
+    pub(super) fn skip(&mut self, state: SqlState, message: String) -> Ddl {
+        self.notices.push((state, format!("{message}, skipping")));
+        Ddl::Nothing
+    }
+
+    /// The schema and bare name of an object to be made.
+    pub(super) fn new_name(&self, name: &ast::ObjectName) -> Result<(SchemaId, String)> {
+        let (schema, bare) = self.qualified(name)?;
+        let span = name_span(name);
+        let id = match &schema {
+            Some(schema) => self.context.catalog.schema_named(self.context.path.database, schema),
+            None => self.context.catalog.current_schema(self.context.path),
+        };
+        let Some(id) = id else {
+            let message = match schema {
+                Some(schema) => format!("schema \"{schema}\" does not exist"),
+                None => "no schema has been selected to create in".to_string(),
+            };
+            return self.fail(SqlState::INVALID_SCHEMA_NAME, message, span);
+        };
+        if let Some(system) = system::schema_name(id) {
+            let message = format!("permission denied to create \"{system}.{bare}\"");
+            let error = Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message);
+            return Err(self.at(error.with_detail("System catalog modifications are currently disallowed."), span));
+        }
+        self.need_on_schema(id, Rights::CREATE);
+        Ok((id, bare))
+    }
+
+    /// RENAME TO, SET SCHEMA and OWNER TO of tables, indexes and sequences.
+    fn alter_relation(&mut self, kind: &str, name: &ast::ObjectName, if_exists: bool, change: &Change) -> Result<Ddl> {
+        self.tag = alter::tag_of(kind);
+        let Some(relation) = self.relation_to_alter(name, if_exists)? else { return Ok(Ddl::Nothing) };
+        // ALTER TABLE takes them all.
+        let fits = match &relation {
+            Relation::Virtual(_) => false,
+            relation => kind == "TABLE" || kind.eq_ignore_ascii_case(relation.kind()),
+        };
+        if !fits {
+            let article = if kind == "INDEX" { "an" } else { "a" };
+            let message = format!("\"{}\" is not {article} {}", relation.name(), kind.to_lowercase());
+            return self.fail(SqlState::WRONG_OBJECT_TYPE, message, name_span(name));
+        }
+        match change {
+            Change::Owner(owner) => {
+                let is_sequence = matches!(relation, Relation::Sequence(_));
+                let class = if is_sequence { ObjectClass::Sequence } else { ObjectClass::Table };
+                Ok(self.set_owner(class, relation.oid(), owner))
+            }
+            Change::Rename(new) => {
+                let bare = ident(new);
+                self.need_on_schema(relation.schema(), Rights::CREATE);
+                self.refuse_taken(relation.schema(), &bare, new.span)?;
+                let checks = match &relation {
+                    // Conditions may name columns with the table's name in front: only the bare names stay.
+                    Relation::Table(table) => self.renamed_checks(table, table)?,
+                    _ => Vec::new(),
+                };
+                Ok(Ddl::RenameRelation { relation, name: bare, checks })
+            }
+            Change::SetSchema(new) => {
+                if let Relation::Index(..) = relation {
+                    let hint = "An index is in the schema of its table.";
+                    return Err(Error::unsupported("SET SCHEMA of an index is not supported", hint));
+                }
+                let wanted = ident(new);
+                let schema = self.context.catalog.schema_on(self.context.path, &wanted);
+                if schema.into_iter().chain([relation.schema()]).any(|it| self.context.catalog.is_temporary(it)) {
+                    let message = "cannot move objects into or out of temporary schemas";
+                    return Err(Error::unsupported(message, "Use CREATE TABLE ... AS."));
+                }
+                let Some(schema) = schema.filter(|schema| system::schema_name(*schema).is_none()) else {
+                    let message = format!("schema \"{wanted}\" does not exist");
+                    return self.fail(SqlState::INVALID_SCHEMA_NAME, message, new.span);
+                };
+                if schema == relation.schema() {
+                    return Ok(Ddl::Nothing);
+                }
+                self.need_on_schema(schema, Rights::CREATE);
+                self.refuse_taken(schema, relation.name(), name_span(name))?;
+                self.refuse_moving_owned(&relation)?;
+                Ok(Ddl::SetSchema { id: relation.oid(), schema })
+            }
+        }
+    }
+
+    /// The sequence of a column stays in the schema of its table.
+    fn refuse_moving_owned(&self, relation: &Relation) -> Result<()> {
+        let Relation::Sequence(sequence) = relation else { return Ok(()) };
+        let Some(owner) = sequence.owned_by.and_then(|(table, _)| self.context.catalog.table(table)) else {
+            return Ok(());
+        };
+        let detail = format!("Sequence \"{}\" is linked to table \"{}\".", sequence.name, owner.name);
+        let message = "cannot move an owned sequence into another schema";
+        Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message).with_detail(detail))
+    }
+
+    fn create_database(
+        &mut self,
+        name: &ast::Ident,
+        if_not_exists: bool,
+        options: &[(String, Option<String>)],
+    ) -> Result<Ddl> {
+        self.tag = "CREATE DATABASE";
+        self.need(Need::CreateDatabases("permission denied to create database"));
+        let mut owner = None;
+        for (option, value) in options {
+            match value {
+                Some(value) if option == "owner" => {
+                    owner = Some(role_spec(&ast::Ident::with_quote('"', value.as_str())))
+                }
+                value => self.database_option(name, option, value.as_deref())?,
+            }
+        }
+        let bare = ident(name);
+        if self.context.catalog.database_named(&bare).is_some() {
+            let message = format!("database \"{bare}\" already exists");
+            if if_not_exists {
+                return Ok(self.skip(SqlState::DUPLICATE_DATABASE, message));
+            }
+            return self.fail(SqlState::DUPLICATE_DATABASE, message, name.span);
+        }
+        Ok(Ddl::CreateDatabase { name: bare, owner, locale: super::expr::collation::database_locale(options)? })
+    }
+
+    /// An option of CREATE DATABASE must ask for what a database is anyway, or for a locale.
+    fn database_option(&self, name: &ast::Ident, option: &str, value: Option<&str>) -> Result<()> {
+        let Some(value) = value else { return Ok(()) };
+        let lower = value.to_lowercase();
+        let (fits, hint) = match option {
+            "template" => (["template0", "template1"].contains(&value), "Use template0: copy the data with pg_dump."),
+            "encoding" => (["utf8", "utf-8", "unicode", "6"].contains(&lower.as_str()), "Use UTF8."),
+            "tablespace" => (value == "pg_default", "There is one place for data."),
+            "strategy" | "locale" | "lc_collate" | "lc_ctype" | "icu_locale" => (true, ""),
+            "locale_provider" => (lower == "libc" || lower == "icu", "Use libc or icu."),
+            "allow_connections" => (["true", "on", "1"].contains(&lower.as_str()), "Leave it out."),
+            "is_template" => (["false", "off", "0"].contains(&lower.as_str()), "Leave it out."),
+            "connection_limit" => (value == "-1", "Leave it out."),
+            _ => (false, "Leave it out."),
+        };
+        self.refuse(!fits, &format!("{} {value} of a database", option.to_uppercase()), hint, name.span)
+    }
+
+    fn alter_database(&mut self, name: &ast::Ident, change: &Change) -> Result<Ddl> {
+        self.tag = "ALTER DATABASE";
+        let wanted = ident(name);
+        let Some(database) = self.context.catalog.database_named(&wanted).cloned() else {
+            return self.fail(
+                SqlState::INVALID_CATALOG_NAME,
+                format!("database \"{wanted}\" does not exist"),
+                name.span,
+            );
+        };
+        self.need(Need::Owner(ObjectClass::Database, database.id.0));
+        match change {
+            Change::Owner(owner) => {
+                self.need(Need::CreateDatabases("permission denied to change owner of database"));
+                Ok(self.set_owner(ObjectClass::Database, database.id.0, owner))
+            }
+            Change::Rename(_) if database.id == self.context.path.database => {
+                Err(Error::unsupported("current database cannot be renamed", "Connect to another one."))
+            }
+            Change::Rename(new) => {
+                let new_name = ident(new);
+                self.need(Need::CreateDatabases("permission denied to rename database"));
+                if self.context.catalog.database_named(&new_name).is_some() {
+                    let message = format!("database \"{new_name}\" already exists");
+                    return self.fail(SqlState::DUPLICATE_DATABASE, message, new.span);
+                }
+                Ok(Ddl::Rename { id: database.id.0, name: new_name })
+            }
+            Change::SetSchema(new) => self.fail(SqlState::SYNTAX_ERROR, "a database has no schema".into(), new.span),
+        }
+    }
+
+    fn create_schema(&mut self, name: &ast::SchemaName, if_not_exists: bool) -> Result<Ddl> {
+        self.tag = "CREATE SCHEMA";
+        self.need_to_create();
+        let database = self.context.path.database;
+        let (bare, owner) = match name {
+            ast::SchemaName::Simple(name) => (self.bare_name(name)?, None),
+            ast::SchemaName::NamedAuthorization(name, owner) => (self.bare_name(name)?, Some(role_spec(owner))),
+            ast::SchemaName::UnnamedAuthorization(owner) => match role_spec(owner) {
+                RoleSpec::Named(name) => (name.clone(), Some(RoleSpec::Named(name))),
+                // The schema is named after the session's role.
+                owner => return Ok(Ddl::CreateSchema { database, name: None, owner: Some(owner) }),
+            },
+        };
+        if self.context.catalog.schema_named(self.context.path.database, &bare).is_some() {
+            let message = format!("schema \"{bare}\" already exists");
+            if if_not_exists {
+                return Ok(self.skip(SqlState::DUPLICATE_SCHEMA, message));
+            }
+            return Err(Error::new(SqlState::DUPLICATE_SCHEMA, message));
+        }
+        refuse_reserved(&bare)?;
+        Ok(Ddl::CreateSchema { database, name: Some(bare), owner })
+    }
+
+    fn alter_schema(&mut self, alter: &ast::AlterSchema) -> Result<Ddl> {
+        self.tag = "ALTER SCHEMA";
+        let ast::AlterSchema { name, if_exists, operations } = alter;
+        self.refuse_foreign("ALTER SCHEMA", &[(*if_exists, "IF EXISTS")], name_span(name))?;
+        let wanted = self.bare_name(name)?;
+        let database = self.context.path.database;
+        let found = self.context.catalog.schema_named(database, &wanted);
+        let Some(schema) = found.and_then(|id| self.context.catalog.schema(id).cloned()) else {
+            let message = format!("schema \"{wanted}\" does not exist");
+            return self.fail(SqlState::INVALID_SCHEMA_NAME, message, name_span(name));
+        };
+        self.need(Need::Owner(ObjectClass::Schema, schema.id.0));
+        self.need_to_create();
+        match operations.as_slice() {
+            [ast::AlterSchemaOperation::OwnerTo { owner }] => {
+                Ok(self.set_owner(ObjectClass::Schema, schema.id.0, owner))
+            }
+            [ast::AlterSchemaOperation::Rename { name: new }] => {
+                let bare = self.bare_name(new)?;
+                if self.context.catalog.schema_named(database, &bare).is_some() {
+                    let message = format!("schema \"{bare}\" already exists");
+                    return self.fail(SqlState::DUPLICATE_SCHEMA, message, name_span(new));
+                }
+                refuse_reserved(&bare)?;
+                Ok(Ddl::Rename { id: schema.id.0, name: bare })
+            }
+            _ => Err(Error::unsupported("this form of ALTER SCHEMA is not supported", "Use RENAME TO.")),
+        }
+    }
+
+    /// ALTER TABLE t SPLIT AT VALUES: keys of the primary index, or the first columns of them.
+    pub(super) fn split_at(&mut self, name: &ast::ObjectName, rows: &[Vec<ast::Expr>], unpins: bool) -> Result<Bound> {
+        self.tag = "ALTER TABLE";
+        let table = self.table_named(name)?;
+        self.need_relation(&Relation::Table(table.clone()), false);
+        let types: Vec<Type> = table
+            .primary
+            .columns
+            .iter()
+            .filter_map(|key| table.column(key.column))
+            .map(|column| column.ty.clone())
+            .collect();
+        let mut bound = Vec::with_capacity(rows.len());
+        for row in rows {
+            if row.len() > types.len() {
+                let message = format!("SPLIT AT takes at most {} values for table \"{}\"", types.len(), table.name);
+                return self.fail(SqlState::SYNTAX_ERROR, message, name_span(name));
+            }
+            let mut values = Vec::with_capacity(row.len());
+            for (value, ty) in row.iter().zip(&types) {
+                let expr = self.expr_without_columns(value, "SPLIT AT")?;
+                values.push(self.assign(expr, ty, value)?);
+            }
+            bound.push(values);
+        }
+        let index = table.primary.id;
+        Ok(Bound::Ddl(Box::new(Ddl::SplitAt { table, index, rows: bound, unpins }), None))
+    }
+}
+
+fn refuse_reserved(schema: &str) -> Result<()> {
+    if !schema.starts_with("pg_") {
+        return Ok(());
+    }
+    let error = Error::new(SqlState::RESERVED_NAME, format!("unacceptable schema name \"{schema}\""));
+    Err(error.with_detail("The prefix \"pg_\" is reserved for system schemas."))
+}

@@ -1,0 +1,123 @@
+//! Casts and constants as PostgreSQL writes them.
+
+use super::tree::{Tree, Typed, strip};
+use crate::binder::Binder;
+use quorate_types::error::Result;
+use quorate_types::{Type, Value, is_binary_coercible};
+use sqlparser::ast;
+
+impl Binder<'_> {
+    /// A tree where the type `to` is asked for: literals are read as that type, other values cast.
+    pub(super) fn as_type(&self, (tree, from): Typed, to: &Type) -> Tree {
+        let to = to.without_modifiers();
+        match tree {
+            Tree::Null => {
+                let to = if to == Type::Unknown { Type::Text } else { to };
+                Tree::Constant { text: "NULL".to_owned(), label: Some(self.spelled(&to)), ty: to }
+            }
+            Tree::Constant { text, ty: Type::Unknown, .. } => {
+                let to = if to == Type::Unknown { Type::Text } else { to };
+                constant(&self.canonical(&text, &to), &to, self.spelled(&to))
+            }
+            tree if to == Type::Unknown || from.same_base(&to) => tree,
+            tree => cast(tree, &from, &to, self.spelled(&to)),
+        }
+    }
+
+    pub(super) fn spelled(&self, ty: &Type) -> String {
+        self.context.catalog.spelled_type(Some(self.context.path), ty)
+    }
+
+    /// The text that a value has once it is read. Words such as `now` stay what they are.
+    fn canonical(&self, text: &str, ty: &Type) -> String {
+        let moves = matches!(ty, Type::Date | Type::Time(_) | Type::Timestamp(_) | Type::Timestamptz(_))
+            && !text.starts_with(|c: char| c.is_ascii_digit());
+        let Some(value) = Value::parse(text, ty, &self.types).ok().filter(|_| !moves) else { return text.to_owned() };
+        let mut out = String::new();
+        value.write_text(ty, &self.types, &mut out);
+        out
+    }
+
+    /// An explicit cast.
+    pub(super) fn cast_to(&self, (tree, from): Typed, to: &Type) -> Tree {
+        let plain = to.without_modifiers();
+        let literal = matches!(tree, Tree::Null)
+            || matches!(&tree, Tree::Constant { ty, .. } if *ty == Type::Unknown || ty.same_base(to));
+        if literal {
+            let read = self.as_type((tree, from), &plain);
+            return match read {
+                Tree::Constant { text, ty, .. } if *to != plain => {
+                    Tree::Constant { text, label: Some(to.to_string()), ty }
+                }
+                read => read,
+            };
+        }
+        if from.same_base(to) && (*to == plain || from == *to) { tree } else { cast(tree, &from, to, self.spelled(to)) }
+    }
+
+    pub(super) fn shown_cast(&mut self, input: &ast::Expr, data_type: &ast::DataType) -> Result<Typed> {
+        let ty = self.data_type(data_type)?;
+        if let (ast::Expr::Array(array), Type::Array(_)) = (strip(input), &ty) {
+            let tree = self.shown_array(&array.elem, &ty)?;
+            return match array.elem.is_empty() {
+                true => Ok((Tree::Word(format!("ARRAY[]::{}", self.spelled(&ty))), ty)),
+                false => Ok((tree, ty)),
+            };
+        }
+        if let Some(row) = self.shown_row_as(input, &ty)? {
+            return Ok((row, ty));
+        }
+        let (tree, from) = self.shown(input)?;
+        if self.leaves_domain(input, &from, &ty)? {
+            return Ok((cast(tree, &from, &ty, self.spelled(&ty)), ty));
+        }
+        Ok((self.cast_to((tree, from), &ty), ty))
+    }
+
+    pub(super) fn shown_array(&mut self, elements: &[ast::Expr], ty: &Type) -> Result<Tree> {
+        let element = ty.element().cloned().unwrap_or(Type::Unknown);
+        let mut trees = Vec::with_capacity(elements.len());
+        for expr in elements {
+            trees.push(match expr {
+                ast::Expr::Array(inner) => self.shown_array(&inner.elem, ty)?,
+                other => {
+                    let (tree, from) = self.shown(other)?;
+                    match self.leaves_domain(other, &from, &element)? {
+                        true => cast(tree, &from, &element, self.spelled(&element)),
+                        false => self.as_type((tree, from), &element),
+                    }
+                }
+            });
+        }
+        Ok(Tree::Array(trees))
+    }
+
+    /// Whether a value of a domain becomes one of its base type. That changes no value, but the operators that PostgreSQL finds.
+    fn leaves_domain(&mut self, input: &ast::Expr, from: &Type, to: &Type) -> Result<bool> {
+        let is_same = *to != Type::Unknown && from.same_base(to) && !to.is_domain();
+        Ok(is_same && self.expr(input)?.declared_ty().is_domain())
+    }
+}
+
+fn cast(tree: Tree, from: &Type, to: &Type, spelled: String) -> Tree {
+    let relabels = is_binary_coercible(from, to) || to.is_string() != from.is_string();
+    Tree::Cast { input: Box::new(tree), ty: spelled, relabels }
+}
+
+/// A value of a known type as text: quoted and labelled unless it would be read as that type anyway.
+pub(super) fn constant(text: &str, ty: &Type, spelled: String) -> Tree {
+    let bare = match ty {
+        Type::Bool => {
+            let text = if text == "t" { "true" } else { "false" };
+            return Tree::Constant { text: text.to_owned(), label: None, ty: ty.clone() };
+        }
+        Type::Int4 => !text.starts_with('-'),
+        Type::Numeric(_) => text.starts_with(|c: char| c.is_ascii_digit()) && text.contains(['e', 'E', '.']),
+        _ => false,
+    };
+    if bare {
+        return Tree::Constant { text: text.to_owned(), label: None, ty: ty.clone() };
+    }
+    let quoted = format!("'{}'", text.replace('\'', "''"));
+    Tree::Constant { text: quoted, label: Some(spelled), ty: ty.clone() }
+}

@@ -1,0 +1,205 @@
+//! The FROM clause of a query that is shown.
+
+use super::layout::{Layout, Part};
+use super::query::{Output, column_list};
+use super::without_form;
+use crate::binder::Binder;
+use crate::binder::expr::arguments;
+use crate::binder::query::refuse::Alias;
+use crate::binder::scope::{Scope, name_parts};
+use crate::catalog::quote_ident;
+use crate::plan::logical::columns_of;
+use quorate_types::error::Result;
+use sqlparser::ast::{self, JoinConstraint, JoinOperator as J, TableFactor};
+
+impl Binder<'_> {
+    /// The relations of a FROM, each with a name that no relation of the queries around it has.
+    pub(super) fn unique_names(&self, scope: &Scope) -> Result<Vec<(String, String)>> {
+        let mut names: Vec<(String, String)> = Vec::new();
+        for table in &scope.tables {
+            if table.alias.is_empty() || names.iter().any(|(alias, _)| *alias == table.alias) {
+                return Err(without_form());
+            }
+            let is_free =
+                |name: &String| self.shown_aliases.iter().flatten().chain(&names).all(|(_, shown)| shown != name);
+            let mut numbered =
+                std::iter::once(table.alias.clone()).chain((1..).map(|number| format!("{}_{number}", table.alias)));
+            let name = numbered.find(is_free).unwrap_or_default();
+            names.push((table.alias.clone(), name));
+        }
+        Ok(names)
+    }
+
+    /// The name by which the nearest relation of this alias is shown.
+    pub(super) fn shown_alias(&self, alias: &str) -> Result<String> {
+        let found = self.shown_aliases.iter().rev().flatten().find(|(known, _)| known == alias);
+        found.map(|(_, shown)| quote_ident(shown)).ok_or_else(without_form)
+    }
+
+    pub(super) fn shown_from(&mut self, from: &[ast::TableWithJoins], out: &mut Layout) -> Result<()> {
+        if !from.is_empty() {
+            out.clause(" FROM ", 2);
+        }
+        for (place, joined) in from.iter().enumerate() {
+            let mut item = Layout::default();
+            self.shown_joins(joined, &mut item)?;
+            out.item(place, item);
+        }
+        Ok(())
+    }
+
+    fn shown_joins(&mut self, joined: &ast::TableWithJoins, out: &mut Layout) -> Result<()> {
+        let plain = |text| Part::Styled { text, pretty: false };
+        joined.joins.iter().for_each(|_| out.push(plain("(")));
+        self.shown_factor(&joined.relation, out)?;
+        for ast::Join { relation, global: _, join_operator } in &joined.joins {
+            let (words, constraint) = match join_operator {
+                J::CrossJoin(constraint) => (" CROSS JOIN ", constraint),
+                J::Join(constraint) | J::Inner(constraint) => (" JOIN ", constraint),
+                J::Left(constraint) | J::LeftOuter(constraint) => (" LEFT JOIN ", constraint),
+                J::Right(constraint) | J::RightOuter(constraint) => (" RIGHT JOIN ", constraint),
+                J::FullOuter(constraint) => (" FULL JOIN ", constraint),
+                _ => return Err(without_form()),
+            };
+            let is_join = matches!(relation, TableFactor::NestedJoin { table_with_joins: _, alias: _ });
+            out.clause(words, 4);
+            out.push(Part::Styled { text: if is_join { "(" } else { "" }, pretty: true });
+            self.shown_factor(relation, out)?;
+            out.push(Part::Styled { text: if is_join { ")" } else { "" }, pretty: true });
+            match constraint {
+                JoinConstraint::None => {}
+                JoinConstraint::On(condition) => {
+                    out.text(" ON ");
+                    out.0.extend([plain("("), Part::Expr(self.shown_condition(condition)?), plain(")")]);
+                }
+                JoinConstraint::Using(names) => {
+                    let names = names.iter().map(name_parts).collect::<Result<Vec<_>>>()?;
+                    out.text(format!(" USING {}", column_list(&names.concat())));
+                }
+                JoinConstraint::Natural | JoinConstraint::UsingAlias(_, _) => return Err(without_form()),
+            }
+            out.push(plain(")"));
+        }
+        Ok(())
+    }
+
+    fn shown_factor(&mut self, factor: &TableFactor, out: &mut Layout) -> Result<()> {
+        let named = |alias: &Option<ast::TableAlias>| alias.as_ref().map(|alias| self.alias(alias)).transpose();
+        match factor {
+            TableFactor::NestedJoin { table_with_joins, alias: None } => self.shown_joins(table_with_joins, out),
+            TableFactor::Table {
+                name,
+                alias,
+                args,
+                with_ordinality,
+                // The query was bound, so it has none of these.
+                with_hints: _,
+                version: _,
+                partitions: _,
+                json_path: _,
+                sample: _,
+                index_directives: _,
+                inheritance,
+            } => match (args, named(alias)?) {
+                (None, alias) => {
+                    out.text(if matches!(inheritance, Some(ast::TableInheritance::Only { parenthesized: _ })) {
+                        "ONLY "
+                    } else {
+                        ""
+                    });
+                    self.shown_relation(name, alias, out)
+                }
+                (Some(args), alias) => {
+                    self.shown_function_source((name, false), &args.args, *with_ordinality, alias, out)
+                }
+            },
+            TableFactor::Function { lateral, name, args, with_ordinality, alias } => {
+                let alias = named(alias)?;
+                self.shown_function_source((name, *lateral), args, *with_ordinality, alias, out)
+            }
+            TableFactor::UNNEST { alias, array_exprs, with_offset: _, with_offset_alias: _, with_ordinality } => {
+                let (alias, name) = (named(alias)?, ast::ObjectName::from(vec![ast::Ident::new("unnest")]));
+                let args: Vec<_> = array_exprs
+                    .iter()
+                    .cloned()
+                    .map(ast::FunctionArgExpr::Expr)
+                    .map(ast::FunctionArg::Unnamed)
+                    .collect();
+                self.shown_function_source((&name, false), &args, *with_ordinality, alias, out)
+            }
+            TableFactor::Derived { lateral, subquery, alias, sample: _ } => {
+                let alias = named(alias)?.ok_or_else(without_form)?;
+                out.text(if *lateral { "LATERAL (" } else { "(" });
+                out.push(self.shown_derived(subquery, *lateral)?);
+                out.text(format!(") {}{}", self.shown_alias(&alias.name)?, self.listed_columns(&alias)));
+                Ok(())
+            }
+            _ => Err(without_form()),
+        }
+    }
+
+    /// A subquery in FROM. Without LATERAL it does not see the relations beside it, though their names are taken.
+    fn shown_derived(&mut self, query: &ast::Query, lateral: bool) -> Result<Part> {
+        if lateral {
+            return self.shown_query(query, Output::VISIBLE);
+        }
+        let (level, aliases) = (self.levels.pop(), self.shown_aliases.pop().unwrap_or_default());
+        self.shown_aliases.push(aliases.iter().map(|(_, shown)| (String::new(), shown.clone())).collect());
+        let shown = self.shown_query(query, Output::VISIBLE);
+        self.shown_aliases.pop();
+        self.shown_aliases.push(aliases);
+        self.levels.extend(level);
+        shown
+    }
+
+    fn shown_relation(&mut self, name: &ast::ObjectName, alias: Option<Alias>, out: &mut Layout) -> Result<()> {
+        let parts = name_parts(name)?;
+        let own = parts.last().ok_or_else(without_form)?;
+        out.text(parts.iter().map(|part| quote_ident(part)).collect::<Vec<_>>().join("."));
+        let shown = self.shown_alias(alias.as_ref().map_or(own, |alias| &alias.name))?;
+        if alias.is_some() || shown != quote_ident(own) {
+            out.text(format!(" {shown}{}", alias.map(|alias| self.listed_columns(&alias)).unwrap_or_default()));
+        }
+        Ok(())
+    }
+
+    /// A function in FROM, which always has an alias with all its columns. It is LATERAL if it was written so, or if it reads a
+    /// relation beside it.
+    fn shown_function_source(
+        &mut self,
+        (name, mut lateral): (&ast::ObjectName, bool),
+        args: &[ast::FunctionArg],
+        ordinality: bool,
+        alias: Option<Alias>,
+        out: &mut Layout,
+    ) -> Result<()> {
+        let own =
+            self.routines_named(name)?.first().map(|it| self.context.catalog.spelled_call(Some(self.context.path), it));
+        let name = name_parts(name)?.pop().unwrap_or_default();
+        if name == crate::parser::ROWS_FROM || alias.as_ref().is_some_and(|alias| !alias.types.is_empty()) {
+            return Err(without_form());
+        }
+        let mut call = Layout::default();
+        self.shown_arguments(args, false, &mut call)?;
+        for arg in args.iter().filter_map(arguments::positional) {
+            let read = columns_of(&self.expr(&arg)?);
+            lateral |= self.levels.last().is_some_and(|level| read.iter().any(|id| level.makes(*id)));
+        }
+        out.text(format!("{}{}(", if lateral { "LATERAL " } else { "" }, own.unwrap_or_else(|| quote_ident(&name))));
+        out.0.extend(call.0);
+        let alias = alias.map_or(name, |alias| alias.name);
+        out.text(if ordinality { ") WITH ORDINALITY " } else { ") " });
+        out.text(format!("{}{}", self.shown_alias(&alias)?, column_list(&self.columns_of_alias(&alias))));
+        Ok(())
+    }
+
+    /// All columns of a relation whose alias names any.
+    fn listed_columns(&self, alias: &Alias) -> String {
+        if alias.columns.is_empty() { String::new() } else { column_list(&self.columns_of_alias(&alias.name)) }
+    }
+
+    fn columns_of_alias(&self, alias: &str) -> Vec<String> {
+        let columns = self.scope_table(None, alias).into_iter().flat_map(|table| &table.columns);
+        columns.filter(|column| !column.hidden).map(|column| column.name.clone()).collect()
+    }
+}

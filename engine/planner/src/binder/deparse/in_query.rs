@@ -1,0 +1,268 @@
+//! The expressions that only a query has, or shows in its own way: columns with their relations, subqueries, aggregates and windows.
+
+use super::layout::{Layout, Part};
+use super::quantified::Quantified;
+use super::query::Output;
+use super::tree::{Tree, Typed, negated, strip};
+use super::without_form;
+use crate::binder::Binder;
+use crate::binder::expr::functions;
+use crate::binder::expr::operator_schema::is_of_citext;
+use crate::binder::scope::{ident, name_parts};
+use crate::catalog::quote_ident;
+use crate::catalog::stored::quoted;
+use crate::plan::Expr;
+use crate::plan::logical::ColId;
+use quorate_types::Type;
+use quorate_types::error::Result;
+use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments, WindowFrameBound};
+use sqlparser::tokenizer::Span;
+
+impl Binder<'_> {
+    /// The tree of such an expression; `None` for all others, and outside of queries.
+    pub(super) fn shown_in_query(&mut self, expr: &ast::Expr) -> Result<Option<Typed>> {
+        use ast::Expr as E;
+        if self.shown_aliases.is_empty() {
+            return Ok(None);
+        }
+        let tree = match expr {
+            E::Identifier(name) => match self.expr(expr)? {
+                Expr::Column { slot, .. } => Tree::Word(self.shown_bare_column(&ident(name), slot)?),
+                // The row of a relation.
+                _ if self.scope_table(None, &ident(name)).is_some() => return Err(without_form()),
+                _ => return Ok(None),
+            },
+            E::CompoundIdentifier(names) => match names.as_slice() {
+                [alias, column] => {
+                    Tree::Word(format!("{}.{}", self.shown_alias(&ident(alias))?, quote_ident(&ident(column))))
+                }
+                _ => return Err(without_form()),
+            },
+            E::Subquery(query) => self.shown_subquery(Layout(vec![Part::Text("(".into())]), query, ")")?,
+            E::Exists { subquery, negated: not } => {
+                let tree = self.shown_subquery(Layout(vec![Part::Text("(EXISTS (".into())]), subquery, "))")?;
+                return Ok(Some(negated((tree, Type::Bool), *not)));
+            }
+            E::In { expr: left, target: ast::InTarget::Subquery(query), negated: not, global: _ } => {
+                return Ok(Some(negated((self.shown_against(left, "=".to_owned(), "ANY", query)?, Type::Bool), *not)));
+            }
+            _ if let Some(Quantified { left, symbol, word, right }) = Quantified::of(expr) => {
+                let E::Subquery(query) = strip(right) else { return Ok(None) };
+                self.shown_against(left, symbol, word, query)?
+            }
+            E::Function(function) => match self.shown_with_clauses(function)? {
+                Some(tree) => tree,
+                None => return Ok(None),
+            },
+            _ => return Ok(None),
+        };
+        Ok(Some((tree, self.expr(expr)?.ty().clone())))
+    }
+
+    /// A column that is named without its relation. The alias of a function may be shown as another, so its value is spelled out.
+    fn shown_bare_column(&self, name: &str, id: ColId) -> Result<String> {
+        if !self.levels.iter().any(|level| level.scope.named_value(name).is_some_and(|col| col.id == id)) {
+            return Ok(quote_ident(name));
+        }
+        let mut columns = self.scope_table(None, name).into_iter().flat_map(|table| &table.columns);
+        let column = columns.find(|column| column.col.id == id).ok_or_else(without_form)?;
+        Ok(format!("{}.{}", self.shown_alias(name)?, quote_ident(&column.name)))
+    }
+
+    fn shown_subquery(&mut self, mut out: Layout, query: &ast::Query, end: &str) -> Result<Tree> {
+        out.push(self.shown_query(query, Output::default())?);
+        out.text(end);
+        Ok(out.into_tree(true))
+    }
+
+    /// `(left IN (query))` and its relatives.
+    fn shown_against(&mut self, left: &ast::Expr, symbol: String, word: &str, query: &ast::Query) -> Result<Tree> {
+        let (left, ty) = self.shown_left(left, &symbol)?;
+        // Binding the query again is costly, and only with these types can its column make the operator that of `citext`.
+        let columns = if ty.is_citext() || ty == Type::Unknown { self.subquery(query)?.0.columns } else { Vec::new() };
+        let right = columns.first().map(|col| &col.ty).filter(|right| is_of_citext(&symbol, &ty, right));
+        let left = match (right, &ty) {
+            (Some(right), Type::Unknown) => self.as_type((left, ty), right.base()),
+            (None, _) if ty.is_citext() || matches!(ty, Type::Varchar(_)) => self.as_type((left, ty), &Type::Text),
+            _ => loose(left),
+        };
+        let symbol = self.shown_symbol(symbol, right.map(|_| "citext"));
+        let words = if (symbol.as_str(), word) == ("=", "ANY") { "IN".to_owned() } else { format!("{symbol} {word}") };
+        let (open, close) = match left {
+            Tree::Operator { .. } | Tree::Chain { .. } | Tree::Not(_) | Tree::Test { .. } | Tree::Quantified { .. } => {
+                ("(", ")")
+            }
+            _ => ("", ""),
+        };
+        let pretty = |text| Part::Styled { text, pretty: true };
+        let parts = vec![
+            Part::Text("(".into()),
+            pretty(open),
+            Part::Expr(left),
+            pretty(close),
+            Part::Text(format!(" {words} (")),
+        ];
+        self.shown_subquery(Layout(parts), query, "))")
+    }
+
+    /// An expression whose literal, if it is one, takes its type from its place again.
+    pub(super) fn shown_loose(&mut self, expr: &ast::Expr) -> Result<Tree> {
+        Ok(loose(self.shown(expr)?.0))
+    }
+
+    /// A call that is no plain one of a scalar function.
+    fn shown_with_clauses(&mut self, function: &ast::Function) -> Result<Option<Tree>> {
+        let ast::Function {
+            name,
+            uses_odbc_syntax: _,
+            parameters: _,
+            args,
+            within_group,
+            filter,
+            null_treatment: _,
+            over,
+        } = function;
+        let is_routine = !self.routines_named(name)?.is_empty();
+        let name = name_parts(name)?.pop().unwrap_or_default();
+        let list = match args {
+            FunctionArguments::None => return Ok(None),
+            FunctionArguments::Subquery(query) if name == "array" => {
+                return self.shown_subquery(Layout(vec![Part::Text("ARRAY(".into())]), query, ")").map(Some);
+            }
+            FunctionArguments::Subquery(_) => return Err(without_form()),
+            FunctionArguments::List(list) => list,
+        };
+        let is_spelled = matches!(name.as_str(), "coalesce" | "greatest" | "least" | "nullif");
+        let is_aggregate = functions::aggregate(&name).is_some();
+        if is_spelled || is_routine || over.is_none() && !is_aggregate && functions::scalar(&name).is_some() {
+            return Ok(None);
+        }
+        // These are syntax, not names of functions.
+        if matches!(name.as_str(), "any" | "all" | "some" | "symmetric" | "grouping" | "rollup" | "cube") {
+            return Err(without_form());
+        }
+        // In a ROW, `alias.*` would stand for the fields.
+        for arg in list.args.iter().filter(|_| name == "row") {
+            let FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) = arg else { return Err(without_form()) };
+            if self.shown_row_name(expr)?.is_some() {
+                return Err(without_form());
+            }
+        }
+        let mut out = Layout::default();
+        out.text(if name == "row" { "ROW(".to_owned() } else { format!("{}(", quote_ident(&name)) });
+        out.text(if list.duplicate_treatment == Some(ast::DuplicateTreatment::Distinct) { "DISTINCT " } else { "" });
+        let takes_text = matches!(name.as_str(), "min" | "max" | "string_agg");
+        self.shown_arguments(&list.args, takes_text, &mut out)?;
+        for clause in &list.clauses {
+            let ast::FunctionArgumentClause::OrderBy(keys) = clause else { return Err(without_form()) };
+            out.text(" ORDER BY ");
+            // A key that is also an argument has the cast of that, as DISTINCT demands.
+            self.shown_sorting(&self.sort_by(keys)?, &mut out, |binder, key| {
+                let is_key =
+                    |arg: &FunctionArg| matches!(arg, FunctionArg::Unnamed(FunctionArgExpr::Expr(arg)) if arg == key);
+                let (tree, ty) = binder.shown(key)?;
+                let is_cast = takes_text && matches!(ty, Type::Varchar(_)) && list.args.iter().any(is_key);
+                Ok(if is_cast { binder.as_type((tree, ty), &Type::Text) } else { loose(tree) })
+            })?;
+        }
+        self.shown_order_by(") WITHIN GROUP (ORDER BY ", within_group, &mut out)?;
+        if let Some(filter) = filter {
+            out.text(") FILTER (WHERE ");
+            out.push(Part::Expr(self.shown_condition(filter)?));
+        }
+        match over {
+            Some(ast::WindowType::WindowSpec(window)) => self.shown_window(window, &mut out)?,
+            Some(ast::WindowType::NamedWindow(_)) => return Err(without_form()),
+            None => {}
+        }
+        out.text(")");
+        Ok(Some(out.into_tree(false)))
+    }
+
+    /// The arguments of a call; `takes_text`: its strings are of the type `text`.
+    pub(super) fn shown_arguments(&mut self, args: &[FunctionArg], takes_text: bool, out: &mut Layout) -> Result<()> {
+        let mut are_strings = takes_text;
+        for (place, arg) in args.iter().enumerate() {
+            out.separate(place, ", ");
+            match arg {
+                FunctionArg::Unnamed(FunctionArgExpr::Wildcard) => out.text("*"),
+                _ => {
+                    let shown = self.shown_argument(arg)?;
+                    are_strings &= matches!(shown.1, Type::Text | Type::Varchar(_) | Type::Unknown);
+                    out.push(Part::Expr(if are_strings { self.as_type(shown, &Type::Text) } else { loose(shown.0) }));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// An argument of a call. The row of a relation is `alias.*`, which a column of that name cannot hide.
+    pub(super) fn shown_argument(&mut self, arg: &FunctionArg) -> Result<Typed> {
+        let alias = match arg {
+            FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => match self.shown_row_name(expr)? {
+                Some(alias) => alias,
+                None => return self.shown(expr),
+            },
+            FunctionArg::Unnamed(FunctionArgExpr::QualifiedWildcard(name)) if name.0.len() == 1 => {
+                name_parts(name)?.concat()
+            }
+            _ => return Err(without_form()),
+        };
+        let shown = self.shown_alias(&alias)?;
+        let row = self.whole_row(None, &alias, Span::empty()).ok_or_else(without_form)?;
+        Ok((Tree::Word(shown + ".*"), row.ty().clone()))
+    }
+
+    /// The alias, if an expression of a query stands for the row of a relation.
+    fn shown_row_name(&mut self, expr: &ast::Expr) -> Result<Option<String>> {
+        Ok(match strip(expr) {
+            _ if self.shown_aliases.is_empty() => None,
+            ast::Expr::Identifier(name) if self.scope_table(None, &ident(name)).is_some() => {
+                let is_column = matches!(self.expr(expr)?, Expr::Column { .. } | Expr::Outer { .. });
+                (!is_column).then(|| ident(name))
+            }
+            ast::Expr::QualifiedWildcard(name, _) if name.0.len() == 1 => Some(name_parts(name)?.concat()),
+            _ => None,
+        })
+    }
+
+    fn shown_order_by(&mut self, words: &str, keys: &[ast::OrderByExpr], out: &mut Layout) -> Result<()> {
+        out.text(if keys.is_empty() { "" } else { words });
+        self.shown_sorting(&self.sort_by(keys)?, out, Self::shown_loose)
+    }
+
+    fn shown_window(&mut self, window: &ast::WindowSpec, out: &mut Layout) -> Result<()> {
+        let ast::WindowSpec { window_name: None, partition_by, order_by, window_frame } = window else {
+            return Err(without_form());
+        };
+        out.text(if partition_by.is_empty() { ") OVER (" } else { ") OVER (PARTITION BY " });
+        for (place, key) in partition_by.iter().enumerate() {
+            out.separate(place, ", ");
+            out.push(Part::Key(self.shown_loose(key)?));
+        }
+        self.shown_order_by(if partition_by.is_empty() { "ORDER BY " } else { " ORDER BY " }, order_by, out)?;
+        let Some(ast::WindowFrame { units, start_bound, end_bound }) = window_frame else { return Ok(()) };
+        let space = if partition_by.is_empty() && order_by.is_empty() { "" } else { " " };
+        out.text(format!("{space}{units} {}", if end_bound.is_some() { "BETWEEN " } else { "" }));
+        for (place, bound) in std::iter::once(start_bound).chain(end_bound).enumerate() {
+            out.separate(place, " AND ");
+            match bound {
+                WindowFrameBound::Preceding(Some(offset)) | WindowFrameBound::Following(Some(offset)) => {
+                    out.push(Part::Expr(self.shown_loose(offset)?));
+                    out.text(if matches!(bound, WindowFrameBound::Preceding(_)) { " PRECEDING" } else { " FOLLOWING" });
+                }
+                other => out.text(other.to_string()),
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The tree with a string that has no type yet in quotes.
+fn loose(tree: Tree) -> Tree {
+    match tree {
+        Tree::Constant { text, label: None, ty: Type::Unknown } => Tree::Word(quoted(&text)),
+        Tree::Null => Tree::Word("NULL".to_owned()),
+        other => other,
+    }
+}

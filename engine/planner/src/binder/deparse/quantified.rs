@@ -1,0 +1,143 @@
+//! IN, ANY and ALL over lists and arrays.
+
+use super::tree::{Tree, Typed, like_symbol, operand_types, strip, symbol_of};
+use crate::binder::Binder;
+use crate::binder::expr::operator_schema::{is_of_citext, is_pattern};
+use crate::binder::expr::quantified_pattern;
+use crate::binder::expr::row_ops::{compares_unlike_text, keeps_padding};
+use crate::plan::Expr;
+use crate::plan::logical::columns_of;
+use quorate_types::error::Result;
+use quorate_types::{Type, common_type};
+use sqlparser::ast::{self, BinaryOperator as B};
+
+/// `left symbol word (right)`, where the word is ANY or ALL.
+pub(super) struct Quantified<'e> {
+    pub(super) left: &'e ast::Expr,
+    pub(super) symbol: String,
+    pub(super) word: &'static str,
+    pub(super) right: &'e ast::Expr,
+}
+
+impl Quantified<'_> {
+    pub(super) fn of(expr: &ast::Expr) -> Option<Quantified<'_>> {
+        use ast::Expr as E;
+        let (left, symbol, (right, all)) = match expr {
+            E::AnyOp { left, compare_op, right, is_some: _ } => (left, symbol_of(compare_op), (&**right, false)),
+            E::AllOp { left, compare_op, right } => (left, symbol_of(compare_op), (&**right, true)),
+            E::Like { negated, any, expr: left, pattern, escape_char: None }
+            | E::ILike { negated, any, expr: left, pattern, escape_char: None } => {
+                let right = if *any { (&**pattern, false) } else { quantified_pattern(pattern)? };
+                let ignores_case = matches!(expr, E::ILike { negated: _, any: _, expr: _, pattern: _, escape_char: _ });
+                (left, like_symbol(*negated, ignores_case), right)
+            }
+            _ => return None,
+        };
+        Some(Quantified { left, symbol, word: if all { "ALL" } else { "ANY" }, right })
+    }
+}
+
+impl Binder<'_> {
+    /// `x IN (a, b)` is `x = ANY (ARRAY[a, b])`, with the type that all of them have in common.
+    pub(super) fn shown_in(
+        &mut self,
+        input: &ast::Expr,
+        list: &[ast::Expr],
+        negated: bool,
+        whole: &ast::Expr,
+    ) -> Result<Typed> {
+        let symbol = if negated { "<>" } else { "=" };
+        if let [only] = list {
+            return self.shown_operator(input, symbol.to_owned(), only, whole);
+        }
+        self.expr(whole)?;
+        let left = self.shown(input)?;
+        let elements = list.iter().map(|expr| self.shown(expr)).collect::<Result<Vec<_>>>()?;
+        let types: Vec<Type> = std::iter::once(&left).chain(&elements).map(|(_, ty)| ty.clone()).collect();
+        let element = common_type(&types, "IN")?.without_modifiers();
+        if left.1.is_citext()
+            && !element.is_citext()
+            && let Some(tree) = self.shown_one_by_one(input, list, negated, whole)?
+        {
+            return Ok((tree, Type::Bool));
+        }
+        let elements = elements.into_iter().map(|shown| self.as_type(shown, &element)).collect();
+        let array = (Tree::Array(elements), Type::array_of(element));
+        let word = if negated { "ALL" } else { "ANY" };
+        Ok((self.quantified_tree(left, symbol.to_owned(), word, array), Type::Bool))
+    }
+
+    /// IN as a chain of comparisons, of which only some ignore case. Two or more constants share their type; `None` if the list
+    /// has nothing else.
+    fn shown_one_by_one(
+        &mut self,
+        input: &ast::Expr,
+        list: &[ast::Expr],
+        negated: bool,
+        whole: &ast::Expr,
+    ) -> Result<Option<Tree>> {
+        let (mut constants, mut others, mut parts) = (Vec::new(), Vec::new(), Vec::new());
+        for item in list {
+            if columns_of(&self.expr(item)?).is_empty() { constants.push(item.clone()) } else { others.push(item) }
+        }
+        match constants.len() {
+            _ if others.is_empty() => return Ok(None),
+            0 | 1 => others = list.iter().collect(),
+            _ => parts.push(self.shown_in(input, &constants, negated, whole)?.0),
+        }
+        let op = if negated { B::NotEq } else { B::Eq };
+        for item in others {
+            let test =
+                ast::Expr::BinaryOp { left: Box::new(input.clone()), op: op.clone(), right: Box::new(item.clone()) };
+            parts.push(self.shown(&test)?.0);
+        }
+        Ok(Some(Tree::Chain { word: if negated { "AND" } else { "OR" }, parts }))
+    }
+
+    pub(super) fn shown_quantified(
+        &mut self,
+        Quantified { left, symbol, word, right }: Quantified<'_>,
+    ) -> Result<Typed> {
+        let left = self.shown_left(left, &symbol)?;
+        let array = match strip(right) {
+            // In a stored text, these strings have the type of the left side.
+            ast::Expr::Array(array)
+                if (symbol.as_str(), word) == ("=", "ANY")
+                    && compares_unlike_text(&left.1)
+                    && self.exprs(&array.elem)?.iter().all(|element| *element.ty() == Type::Unknown) =>
+            {
+                let ty = Type::array_of(left.1.base().without_modifiers());
+                (self.shown_array(&array.elem, &ty)?, ty)
+            }
+            _ => self.shown(right)?,
+        };
+        Ok((self.quantified_tree(left, symbol, word, array), Type::Bool))
+    }
+
+    /// The operand before ANY or ALL. In a stored text, patterns see a `char(n)` as `text` unless it is marked.
+    pub(super) fn shown_left(&mut self, left: &ast::Expr, symbol: &str) -> Result<Typed> {
+        let shown = self.shown(left)?;
+        let is_cut = is_pattern(symbol) && matches!(shown.1.base(), Type::Char(_)) && !keeps_padding(left);
+        Ok(if is_cut { (self.as_type(shown, &Type::Text), Type::Text) } else { shown })
+    }
+
+    fn quantified_tree(&self, left: Typed, symbol: String, word: &'static str, array: Typed) -> Tree {
+        let element = array.1.element().cloned().unwrap_or(Type::Unknown);
+        let (left_type, element) = if !is_pattern(&symbol) {
+            operand_types(&symbol, &left.1, &element, &Expr::null(Type::Bool))
+        } else if !is_of_citext(&symbol, &left.1, &element) {
+            (
+                if matches!(left.1.base(), Type::Name | Type::Char(_)) { left.1.base().clone() } else { Type::Text },
+                Type::Text,
+            )
+        } else if element.is_citext() || element == Type::Unknown {
+            (left.1.clone(), left.1.clone())
+        } else {
+            (left.1.clone(), Type::Text)
+        };
+        let symbol = self.shown_symbol(symbol, left_type.is_citext().then_some("citext"));
+        let left = Box::new(self.as_type(left, &left_type));
+        let array = Box::new(self.as_type(array, &Type::array_of(element)));
+        Tree::Quantified { left, symbol, word, array }
+    }
+}

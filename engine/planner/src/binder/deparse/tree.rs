@@ -1,0 +1,489 @@
+//! From the tree of the parser to one that says the types of literals and the casts that operators and functions ask for.
+
+use super::cast::constant;
+use super::quantified::Quantified;
+use super::without_form;
+use crate::binder::Binder;
+use crate::binder::expr::{functions, operator, symmetric_bound};
+use crate::binder::scope::ident;
+use crate::catalog::{quote_ident, system};
+use crate::plan::Expr;
+use quorate_types::error::{Error, Result};
+use quorate_types::{Type, common_type};
+use sqlparser::ast::{self, BinaryOperator as B};
+
+/// An expression to be written.
+#[derive(Clone, Debug)]
+pub enum Tree {
+    /// A column, or a function without parentheses.
+    Word(String),
+    /// NULL without a type.
+    Null,
+    /// A query, or a call with clauses.
+    Clauses {
+        parts: Vec<super::layout::Part>,
+        is_subquery: bool,
+    },
+    /// A literal with the name of its type where the reader could not tell it.
+    Constant {
+        text: String,
+        label: Option<String>,
+        ty: Type,
+    },
+    Call {
+        name: String,
+        args: Vec<Tree>,
+    },
+    /// `NAME(a FROM b)`: words before the parts.
+    Spelled {
+        name: &'static str,
+        parts: Vec<(String, Tree)>,
+    },
+    /// `relabels`: no function is called for it.
+    Cast {
+        input: Box<Tree>,
+        ty: String,
+        relabels: bool,
+    },
+    Operator {
+        left: Option<Box<Tree>>,
+        symbol: String,
+        right: Box<Tree>,
+    },
+    /// AND, OR.
+    Chain {
+        word: &'static str,
+        parts: Vec<Tree>,
+    },
+    Not(Box<Tree>),
+    /// `IS NULL` and the like.
+    Test {
+        input: Box<Tree>,
+        test: &'static str,
+    },
+    /// `= ANY (array)`
+    Quantified {
+        left: Box<Tree>,
+        symbol: String,
+        word: &'static str,
+        array: Box<Tree>,
+    },
+    Array(Vec<Tree>),
+    Subscript {
+        array: Box<Tree>,
+        indexes: Vec<Tree>,
+    },
+    /// `lower:upper` as a subscript.
+    Slice([Option<Box<Tree>>; 2]),
+    /// `(row).name`
+    Field {
+        row: Box<Tree>,
+        name: String,
+    },
+    Case {
+        operand: Option<Box<Tree>>,
+        branches: Vec<(Tree, Tree)>,
+        otherwise: Box<Tree>,
+    },
+}
+
+/// A tree with its type; `Unknown` of a literal that has none yet.
+pub type Typed = (Tree, Type);
+
+impl Binder<'_> {
+    /// The tree of an expression in the current level.
+    pub(super) fn shown(&mut self, expr: &ast::Expr) -> Result<Typed> {
+        use ast::Expr as E;
+        if let Some(shown) = self.shown_in_query(expr)? {
+            return Ok(shown);
+        }
+        if let Some(quantified) = Quantified::of(expr) {
+            return self.shown_quantified(quantified);
+        }
+        match expr {
+            E::Nested(inner) => self.shown(inner),
+            E::Identifier(_) | E::QualifiedWildcard(_, _) if self.clause() == super::TRIGGER_CONDITION => {
+                let row = expr.to_string().trim_end_matches(".*").replace('"', "").to_lowercase();
+                let ty = self.expr(expr)?.ty().clone();
+                if matches!(row.as_str(), "old" | "new") {
+                    Ok((Tree::Word(row + ".*"), ty))
+                } else {
+                    Err(without_form())
+                }
+            }
+            E::Identifier(name) => self.shown_name(expr, name),
+            E::CompoundIdentifier(names) => match names.last() {
+                Some(name) => self.shown_name(expr, name),
+                None => Err(without_form()),
+            },
+            E::Value(_) | E::Interval(_) => self.shown_literal(expr),
+            E::TypedString(typed) => {
+                let ty = self.data_type(&typed.data_type)?;
+                let text = ast::Expr::Value(typed.value.clone());
+                let literal = self.shown_literal(&text)?;
+                Ok((self.cast_to(literal, &ty), ty))
+            }
+            E::Cast { kind: _, expr: input, data_type, format: _ } => self.shown_cast(input, data_type),
+            E::BinaryOp { left: _, op: B::And, right: _ } => self.shown_chain(expr, &B::And, "AND"),
+            E::BinaryOp { left: _, op: B::Or, right: _ } => self.shown_chain(expr, &B::Or, "OR"),
+            E::BinaryOp { left, op, right } => self.shown_operator(left, symbol_of(op), right, expr),
+            E::UnaryOp { op, expr: input } => self.shown_unary(*op, input, expr),
+            E::IsNull(input) => self.shown_test(input, "IS NULL"),
+            E::IsNotNull(input) => self.shown_test(input, "IS NOT NULL"),
+            E::IsTrue(input) => self.shown_test(input, "IS TRUE"),
+            E::IsNotTrue(input) => self.shown_test(input, "IS NOT TRUE"),
+            E::IsFalse(input) => self.shown_test(input, "IS FALSE"),
+            E::IsNotFalse(input) => self.shown_test(input, "IS NOT FALSE"),
+            E::IsUnknown(input) => self.shown_test(input, "IS UNKNOWN"),
+            E::IsNotUnknown(input) => self.shown_test(input, "IS NOT UNKNOWN"),
+            E::IsDistinctFrom(left, right) => self.shown_distinct(left, right),
+            E::IsNotDistinctFrom(left, right) => Ok(negated(self.shown_distinct(left, right)?, true)),
+            E::Between { expr: input, negated: not, low, high } => self.shown_between(input, *not, low, high),
+            E::Like { negated, any: false, expr: input, pattern, escape_char: None } => {
+                self.shown_operator(input, like_symbol(*negated, false), pattern, expr)
+            }
+            E::ILike { negated, any: false, expr: input, pattern, escape_char: None } => {
+                self.shown_operator(input, like_symbol(*negated, true), pattern, expr)
+            }
+            E::In { expr: input, target: ast::InTarget::List(list), negated, global: _ } => {
+                self.shown_in(input, list, *negated, expr)
+            }
+            E::Case { case_token: _, end_token: _, operand, conditions, else_result } => {
+                self.shown_case(operand.as_deref(), conditions, else_result.as_deref(), expr)
+            }
+            E::Array(array) => {
+                let ty = self.expr(expr)?.ty().clone();
+                // A cast to their own domain would check the elements again, and refuse the NULLs of an outer join.
+                let target = if ty.element().is_some_and(Type::is_domain) { &Type::Unknown } else { &ty };
+                Ok((self.shown_array(&array.elem, target)?, ty))
+            }
+            E::CompoundFieldAccess { root, access_chain } => self.shown_parts(root, access_chain),
+            E::Function(function) => self.shown_call(function, expr),
+            E::Collate { expr: input, collation } => {
+                let (input, name) = (self.shown(input)?, quote_ident(self.collation(collation)?.name()));
+                let ty = if input.1 == Type::Unknown { Type::Text } else { input.1.clone() };
+                let left = Some(Box::new(self.as_type(input, &ty)));
+                Ok((Tree::Operator { left, symbol: "COLLATE".to_owned(), right: Box::new(Tree::Word(name)) }, ty))
+            }
+            other => self.shown_spelled(other),
+        }
+    }
+
+    fn shown_name(&mut self, expr: &ast::Expr, name: &ast::Ident) -> Result<Typed> {
+        let bound = self.expr(expr)?;
+        let ty = bound.ty().clone();
+        match bound {
+            Expr::Column { .. } if self.clause() == super::TRIGGER_CONDITION => {
+                let row = if let ast::Expr::CompoundIdentifier(names) = expr {
+                    ident(&names[0])
+                } else {
+                    return Err(without_form());
+                };
+                Ok((Tree::Word(format!("{row}.{}", quote_ident(&ident(name)))), ty))
+            }
+            // The table of a domain's constraints has no name.
+            Expr::Column { .. } if self.facts.values().all(|column| column.table.is_empty()) => {
+                Ok((Tree::Word("VALUE".to_owned()), ty))
+            }
+            Expr::Column { .. } => Ok((Tree::Word(quote_ident(&ident(name))), ty)),
+            Expr::Row { .. } => Ok((Tree::Word(quote_ident(&ident(name))), ty)),
+            _ => Ok((Tree::Word(name.value.to_uppercase()), ty)),
+        }
+    }
+
+    fn shown_literal(&mut self, expr: &ast::Expr) -> Result<Typed> {
+        let Expr::Literal { value, ty } = self.expr(expr)? else { return Err(without_form()) };
+        if value.is_null() {
+            return Ok((Tree::Null, Type::Unknown));
+        }
+        let mut text = String::new();
+        value.write_text(&ty, &self.types, &mut text);
+        match ty {
+            Type::Unknown => Ok((Tree::Constant { text, label: None, ty: Type::Unknown }, Type::Unknown)),
+            ty => Ok((constant(&text, &ty, self.spelled(&ty)), ty)),
+        }
+    }
+
+    fn shown_chain(&mut self, whole: &ast::Expr, own: &B, word: &'static str) -> Result<Typed> {
+        let mut parts = Vec::new();
+        let mut rest = whole;
+        while let ast::Expr::BinaryOp { left, op, right } = strip(rest)
+            && op == own
+        {
+            parts.push(&**right);
+            rest = left;
+        }
+        parts.push(rest);
+        let mut trees = Vec::with_capacity(parts.len());
+        for part in parts.into_iter().rev() {
+            trees.push(self.shown_condition(part)?);
+        }
+        Ok((Tree::Chain { word, parts: trees }, Type::Bool))
+    }
+
+    pub(super) fn shown_condition(&mut self, expr: &ast::Expr) -> Result<Tree> {
+        let shown = self.shown(expr)?;
+        Ok(self.as_type(shown, &Type::Bool))
+    }
+
+    pub(super) fn shown_operator(
+        &mut self,
+        left: &ast::Expr,
+        symbol: String,
+        right: &ast::Expr,
+        whole: &ast::Expr,
+    ) -> Result<Typed> {
+        let bound = self.expr(whole)?;
+        let (left, right) = (self.shown(left)?, self.shown(right)?);
+        let (left_type, right_type) = operand_types(&symbol, &left.1, &right.1, &bound);
+        let extension = match &bound {
+            Expr::Call { function, args: _, ty: _ } => function.name().split_once('.').map(|(extension, _)| extension),
+            _ => left_type.is_citext().then_some("citext"),
+        };
+        let symbol = self.shown_symbol(symbol, extension);
+        let (left, right) = (self.as_type(left, &left_type), self.as_type(right, &right_type));
+        Ok((Tree::Operator { left: Some(Box::new(left)), symbol, right: Box::new(right) }, bound.ty().clone()))
+    }
+
+    /// Without its schema, PostgreSQL would take a built-in operator for that of an extension outside of the search path.
+    pub(super) fn shown_symbol(&self, symbol: String, extension: Option<&str>) -> String {
+        match extension.map(|extension| self.context.catalog.qualifier(self.context.path, extension)) {
+            Some(schema) if !schema.is_empty() => format!("OPERATOR({schema}{symbol})"),
+            _ => symbol,
+        }
+    }
+
+    fn shown_unary(&mut self, op: ast::UnaryOperator, input: &ast::Expr, whole: &ast::Expr) -> Result<Typed> {
+        if op == ast::UnaryOperator::Not {
+            let input = self.shown_condition(input)?;
+            return Ok((Tree::Not(Box::new(input)), Type::Bool));
+        }
+        // The sign of a number is part of it.
+        if matches!(self.expr(whole)?, Expr::Literal { .. }) {
+            return self.shown_literal(whole);
+        }
+        let (right, ty) = self.shown(input)?;
+        Ok((Tree::Operator { left: None, symbol: op.to_string(), right: Box::new(right) }, ty))
+    }
+
+    fn shown_test(&mut self, input: &ast::Expr, test: &'static str) -> Result<Typed> {
+        let asked = if test.ends_with("NULL") { Type::Unknown } else { Type::Bool };
+        let shown = self.shown(input)?;
+        Ok((Tree::Test { input: Box::new(self.as_type(shown, &asked)), test }, Type::Bool))
+    }
+
+    fn shown_distinct(&mut self, left: &ast::Expr, right: &ast::Expr) -> Result<Typed> {
+        let equal = ast::Expr::BinaryOp { left: Box::new(left.clone()), op: B::Eq, right: Box::new(right.clone()) };
+        match self.shown_operator(left, "=".to_owned(), right, &equal)? {
+            (Tree::Operator { left, right, .. }, ty) => {
+                Ok((Tree::Operator { left, symbol: "IS DISTINCT FROM".to_owned(), right }, ty))
+            }
+            other => Ok(other),
+        }
+    }
+
+    fn shown_between(&mut self, input: &ast::Expr, not: bool, low: &ast::Expr, high: &ast::Expr) -> Result<Typed> {
+        if let Some(low) = symmetric_bound(low) {
+            let (one, ty) = self.shown_between(input, not, low, high)?;
+            let (other, _) = self.shown_between(input, not, high, low)?;
+            return Ok((Tree::Chain { word: if not { "AND" } else { "OR" }, parts: vec![one, other] }, ty));
+        }
+        let (below, above, word) = if not { (B::Lt, B::Gt, "OR") } else { (B::GtEq, B::LtEq, "AND") };
+        let mut parts = Vec::with_capacity(2);
+        for (op, bound) in [(below, low), (above, high)] {
+            let symbol = symbol_of(&op);
+            let whole = ast::Expr::BinaryOp { left: Box::new(input.clone()), op, right: Box::new(bound.clone()) };
+            parts.push(self.shown_operator(input, symbol, bound, &whole)?.0);
+        }
+        Ok((Tree::Chain { word, parts }, Type::Bool))
+    }
+
+    fn shown_case(
+        &mut self,
+        operand: Option<&ast::Expr>,
+        conditions: &[ast::CaseWhen],
+        otherwise: Option<&ast::Expr>,
+        whole: &ast::Expr,
+    ) -> Result<Typed> {
+        let ty = self.expr(whole)?.ty().clone();
+        let operand = operand.map(|operand| self.shown(operand)).transpose()?;
+        let tested = operand.as_ref().map_or(Type::Bool, |(_, ty)| ty.clone());
+        let mut branches = Vec::with_capacity(conditions.len());
+        for when in conditions {
+            let (condition, result) = (self.shown(&when.condition)?, self.shown(&when.result)?);
+            branches.push((self.as_type(condition, &tested), self.as_type(result, &ty)));
+        }
+        let otherwise = match otherwise {
+            Some(otherwise) => self.shown(otherwise)?,
+            None => (Tree::Null, Type::Unknown),
+        };
+        let otherwise = Box::new(self.as_type(otherwise, &ty));
+        Ok((Tree::Case { operand: operand.map(|(tree, _)| Box::new(tree)), branches, otherwise }, ty))
+    }
+
+    fn shown_call(&mut self, function: &ast::Function, whole: &ast::Expr) -> Result<Typed> {
+        let ty = self.expr(whole)?.ty().clone();
+        let name = crate::binder::scope::name_parts(&function.name)?.pop().unwrap_or_default();
+        let ast::FunctionArguments::List(list) = &function.args else {
+            let is_word = function.args == ast::FunctionArguments::None;
+            return if is_word { Ok((Tree::Word(name.to_uppercase()), ty)) } else { Err(without_form()) };
+        };
+        let args = list.args.iter().map(|arg| self.shown_argument(arg)).collect::<Result<Vec<_>>>()?;
+        let types: Vec<Type> = args.iter().map(|(_, ty)| ty.clone()).collect();
+        if let Some((name, wanted)) = self.routine_to_show(&function.name, &types)? {
+            let args = args.into_iter().zip(&wanted).map(|(shown, to)| self.as_type(shown, to)).collect();
+            return Ok((Tree::Call { name, args }, ty));
+        }
+        if matches!(name.as_str(), "coalesce" | "greatest" | "least" | "nullif") {
+            let common = common_type(&types, "COALESCE")?;
+            let args = args.into_iter().map(|shown| self.as_type(shown, &common)).collect();
+            return Ok((Tree::Call { name: name.to_uppercase(), args }, ty));
+        }
+        if types.first().is_some_and(Type::is_citext) && crate::binder::ddl::extension::has_citext_form(&name) {
+            return Err(without_form());
+        }
+        let declared = self.extension_function(None, &name).unwrap_or(&name);
+        let schema =
+            declared.split_once('.').map(|(extension, _)| self.context.catalog.qualifier(self.context.path, extension));
+        let schema = schema.or_else(|| self.has_domain_rival(&name, list).then(|| format!("{}.", system::PG_CATALOG)));
+        let choice = functions::scalar(declared).and_then(|found| functions::choose(found, &types));
+        let choice = choice.filter(|choice| choice.args.len() >= args.len()).ok_or_else(without_form)?;
+        let cast = |(shown, to): (Typed, &Option<Type>)| match (shown, to) {
+            // A parameter that takes any type gives a string none.
+            ((Tree::Constant { text, ty: Type::Unknown, .. }, _), None) => {
+                Tree::Word(format!("'{}'", text.replace('\'', "''")))
+            }
+            (shown, to) => self.as_type(shown, to.as_ref().unwrap_or(&Type::Unknown)),
+        };
+        let args = args.into_iter().zip(&choice.args).map(cast).collect();
+        Ok((Tree::Call { name: schema.unwrap_or_default() + &quote_ident(&name), args }, ty))
+    }
+
+    /// Whether a function on the path might take a call of a built-in one for a domain, if the text were read again.
+    fn has_domain_rival(&mut self, name: &str, list: &ast::FunctionArgumentList) -> bool {
+        !self.context.catalog.routines_named(self.context.path, None, name).is_empty()
+            && list.args.iter().any(|arg| match arg {
+                ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(value)) => {
+                    self.expr(value).is_ok_and(|value| value.declared_ty().is_domain())
+                }
+                _ => false,
+            })
+    }
+
+    /// Functions that the standard spells with words between their arguments.
+    fn shown_spelled(&mut self, expr: &ast::Expr) -> Result<Typed> {
+        use ast::Expr as E;
+        let ty = self.expr(expr)?.ty().clone();
+        let mut text = |expr: &ast::Expr| {
+            let shown = self.shown(expr)?;
+            let to = if shown.1.is_string() { Type::Text } else { Type::Unknown };
+            Ok::<Tree, Error>(self.as_type(shown, &to))
+        };
+        let (name, parts) = match expr {
+            E::Extract { field, syntax: _, expr: input } => {
+                ("EXTRACT", vec![(format!("{} FROM ", field.to_string().to_lowercase()), text(input)?)])
+            }
+            E::AtTimeZone { timestamp, time_zone } => {
+                ("", vec![(String::new(), text(timestamp)?), (" AT TIME ZONE ".to_owned(), text(time_zone)?)])
+            }
+            E::Substring { expr: input, substring_from: Some(from), substring_for, special: false, shorthand: _ } => {
+                let mut parts = vec![(String::new(), text(input)?), (" FROM ".to_owned(), text(from)?)];
+                if let Some(length) = substring_for {
+                    parts.push((" FOR ".to_owned(), text(length)?));
+                }
+                ("SUBSTRING", parts)
+            }
+            E::Position { expr: part, r#in: whole } => {
+                let end = (")".to_owned(), Tree::Word(String::new()));
+                ("POSITION", vec![("(".to_owned(), text(part)?), (") IN (".to_owned(), text(whole)?), end])
+            }
+            E::Trim { trim_where, trim_what, expr: input, trim_characters: None } => {
+                let side = trim_where.map_or("BOTH".to_owned(), |side| side.to_string());
+                match trim_what {
+                    Some(what) => {
+                        ("TRIM", vec![(format!("{side} "), text(what)?), (" FROM ".to_owned(), text(input)?)])
+                    }
+                    None => ("TRIM", vec![(format!("{side} FROM "), text(input)?)]),
+                }
+            }
+            E::Ceil { expr: input, field: _ } => return self.shown_function_word("ceil", input, ty),
+            E::Floor { expr: input, field: _ } => return self.shown_function_word("floor", input, ty),
+            _ => return Err(without_form()),
+        };
+        Ok((Tree::Spelled { name, parts }, ty))
+    }
+
+    fn shown_function_word(&mut self, name: &str, input: &ast::Expr, ty: Type) -> Result<Typed> {
+        let shown = self.shown(input)?;
+        let choice = functions::scalar(name).and_then(|found| functions::choose(found, std::slice::from_ref(&shown.1)));
+        let to = choice.and_then(|choice| choice.args.into_iter().next().flatten()).unwrap_or(Type::Unknown);
+        Ok((Tree::Call { name: name.to_owned(), args: vec![self.as_type(shown, &to)] }, ty))
+    }
+}
+
+pub fn strip(expr: &ast::Expr) -> &ast::Expr {
+    match expr {
+        ast::Expr::Nested(inner) => strip(inner),
+        other => other,
+    }
+}
+
+pub(super) fn negated((tree, ty): Typed, not: bool) -> Typed {
+    if not { (Tree::Not(Box::new(tree)), ty) } else { (tree, ty) }
+}
+
+/// The types of the operands of the operator that PostgreSQL takes: one for these very types if there is any, else that
+/// of the types in which the two were bound.
+pub(super) fn operand_types(symbol: &str, left: &Type, right: &Type, bound: &Expr) -> (Type, Type) {
+    if matches!(bound, Expr::Like { .. } | Expr::Regex { .. }) {
+        match left {
+            // A cast to `text` would take the padding off.
+            Type::Char(_) => return (left.clone(), Type::Text),
+            Type::Unknown => return (Type::Text, Type::Text),
+            _ => {}
+        }
+    }
+    let or = |own: &Type, other: &Type| if *own == Type::Unknown { other.clone() } else { own.clone() };
+    let (own_left, own_right) = (or(left, right), or(right, left));
+    if own_left == Type::Unknown {
+        return (Type::Text, Type::Text);
+    }
+    // varchar has no operators of its own.
+    let text = |ty: &Type| if matches!(ty, Type::Varchar(_)) { Type::Text } else { ty.clone() };
+    let is_array = |ty: &Type| matches!(ty, Type::Array(_));
+    for (left, right) in [(own_left.clone(), own_right.clone()), (text(&own_left), text(&own_right))] {
+        if system::has_operator(symbol, &left, &right) || is_array(&left) && left.same_base(&right) {
+            return (left, right);
+        }
+    }
+    if symbol == "||" && (left.is_string() != right.is_string()) {
+        return (text(left), text(right));
+    }
+    match bound {
+        Expr::Compare { left, right, .. } | Expr::Binary { left, right, .. } | Expr::Distinct { left, right, .. } => {
+            (text(left.ty()), text(right.ty()))
+        }
+        Expr::Like { .. } | Expr::Regex { .. } if left.is_citext() => (own_left, own_right),
+        Expr::Like { .. } | Expr::Regex { .. } => (Type::Text, Type::Text),
+        Expr::Call { function: _, args, ty: _ } if let [left, right, ..] = args.as_slice() => {
+            (text(left.ty()), text(right.ty()))
+        }
+        _ => match operator::comparison_type(&own_left, &own_right) {
+            Some(ty) => (text(&ty), text(&ty)),
+            None => (own_left, own_right),
+        },
+    }
+}
+
+/// The operator behind LIKE and ILIKE.
+pub(super) fn like_symbol(negated: bool, ignores_case: bool) -> String {
+    format!("{}~~{}", if negated { "!" } else { "" }, if ignores_case { "*" } else { "" })
+}
+
+/// The operator as it is written between its operands, without the schema of `OPERATOR(pg_catalog.~)`.
+pub(super) fn symbol_of(op: &B) -> String {
+    match op {
+        B::PGCustomBinaryOperator(name) => name.last().cloned().unwrap_or_default(),
+        other => other.to_string(),
+    }
+}

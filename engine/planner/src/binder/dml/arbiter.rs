@@ -1,0 +1,139 @@
+//! The target of ON CONFLICT: the unique indexes whose conflicts are meant.
+
+use crate::binder::Binder;
+use crate::binder::scope::{ident, name_parts, name_span};
+use crate::binder::stored::notes::Casts;
+use crate::catalog::acl::Rights;
+use crate::catalog::{Index, IndexId, Table};
+use crate::parser;
+use crate::plan::Expr;
+use crate::plan::implication::{Constants, as_condition, comparable, implies};
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast;
+use sqlparser::tokenizer::Span;
+
+/// The constants of a target are read like those of the index that it repeats.
+const AS_WRITTEN: Constants<'static> = Constants::Stored;
+
+impl Binder<'_> {
+    /// The indexes that a target names; without one, all unique indexes.
+    pub(in crate::binder) fn arbiters(
+        &mut self,
+        table: &Table,
+        alias: &str,
+        target: Option<&ast::ConflictTarget>,
+    ) -> Result<Vec<IndexId>> {
+        let found = match target {
+            None => table.all_indexes().filter(|index| index.unique).collect(),
+            Some(ast::ConflictTarget::Columns { columns, predicate }) => {
+                self.inferred(table, alias, columns, predicate.as_ref())?
+            }
+            Some(ast::ConflictTarget::OnConstraint(name)) => vec![self.named_arbiter(table, name)?],
+        };
+        if found.iter().any(|index| index.deferral.is_deferrable()) {
+            let message =
+                "ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters";
+            return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+        }
+        for column in found.iter().filter(|_| target.is_some()).flat_map(|index| index.used_columns()) {
+            self.need_column(table.id.0, Rights::SELECT, column);
+        }
+        Ok(found.iter().map(|index| index.id).collect())
+    }
+
+    /// The indexes that match a target. One that repeats an index of an earlier release is read as the text of that index is.
+    fn inferred<'t>(
+        &mut self,
+        table: &'t Table,
+        alias: &str,
+        keys: &[ast::Ident],
+        predicate: Option<&ast::Expr>,
+    ) -> Result<Vec<&'t Index>> {
+        let mut casts = Casts::default();
+        self.note(|notes| casts = notes.casts.clone());
+        let mut found = self.matching(table, alias, keys, predicate)?;
+        if found.is_empty() && self.is_new_text() {
+            self.note(|notes| notes.casts = casts);
+            self.reads_as_stored = true;
+            found = self.matching(table, alias, keys, predicate).unwrap_or_default();
+            self.reads_as_stored = false;
+        }
+        if found.is_empty() {
+            let message = "there is no unique or exclusion constraint matching the ON CONFLICT specification";
+            let span = keys.first().map_or(Span::empty(), |key| key.span);
+            return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message.to_owned(), span);
+        }
+        Ok(found)
+    }
+
+    /// The unique indexes with exactly these keys, in any order, whose predicates follow from that of the target.
+    fn matching<'t>(
+        &mut self,
+        table: &'t Table,
+        alias: &str,
+        keys: &[ast::Ident],
+        predicate: Option<&ast::Expr>,
+    ) -> Result<Vec<&'t Index>> {
+        let wanted = keys.iter().map(|key| self.target_key(table, key)).collect::<Result<Vec<Expr>>>()?;
+        let aliased = |table: &Table| Table { name: alias.to_owned(), ..table.clone() };
+        let fact = match predicate {
+            Some(tree) => as_condition(&self.row_condition(&aliased(table), tree)?, AS_WRITTEN),
+            None => Expr::bool(true),
+        };
+        let mut found = Vec::new();
+        for index in table.all_indexes().filter(|index| index.unique && index.ready) {
+            let bound = self.bound_index(table, index)?;
+            let columns = table.key_places(index).into_iter().map(|place| column_at(table, place));
+            let own: Vec<Expr> = columns.chain(bound.keys.iter().map(|key| comparable(key, AS_WRITTEN))).collect();
+            if own.iter().all(|key| wanted.contains(key))
+                && wanted.iter().all(|key| own.contains(key))
+                && bound.predicate.is_none_or(|predicate| implies(&fact, &as_condition(&predicate, AS_WRITTEN)))
+            {
+                found.push(index);
+            }
+        }
+        Ok(found)
+    }
+
+    fn target_key(&mut self, table: &Table, key: &ast::Ident) -> Result<Expr> {
+        let Some(parsed) = parser::conflict_key(self.places, key)? else {
+            return Ok(column_at(
+                table,
+                self.target_column(table, self.written_name(table, &ident(key), key.span), key.span)?,
+            ));
+        };
+        let ast::OrderByOptions { sort, nulls_first } = &parsed.column.options;
+        if sort.is_some() || nulls_first.is_some() {
+            let words = if sort.is_some() { "ASC/DESC" } else { "NULLS FIRST/LAST" };
+            let message = format!("{words} is not allowed in ON CONFLICT clause");
+            return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, key.span);
+        }
+        // Operator classes and collations tell no indexes apart here: all order alike.
+        let bound = self.key_tree(&parsed).and_then(|tree| self.row_expr(table, tree, "index expressions"));
+        let bound = bound.and_then(|bound| self.decided(bound)).map_err(|error| match self.places.span(key.span) {
+            Some((start, end)) => error.with_span(start, end),
+            None => error,
+        })?;
+        Ok(comparable(&bound, AS_WRITTEN))
+    }
+
+    fn named_arbiter<'t>(&self, table: &'t Table, name: &ast::ObjectName) -> Result<&'t Index> {
+        let span = name_span(name);
+        let [wanted] = name_parts(name)?
+            .try_into()
+            .or_else(|_| self.fail(SqlState::SYNTAX_ERROR, "a constraint has a name without schema".into(), span))?;
+        if let Some(index) = table.all_indexes().find(|index| index.name == wanted && index.unique) {
+            return Ok(index);
+        }
+        if crate::binder::ddl::key::has_constraint(table, &wanted) {
+            let message = "constraint in ON CONFLICT clause has no associated index".to_owned();
+            return self.fail(SqlState::WRONG_OBJECT_TYPE, message, span);
+        }
+        let message = format!("constraint \"{wanted}\" for table \"{}\" does not exist", table.name);
+        self.fail(SqlState::UNDEFINED_OBJECT, message, span)
+    }
+}
+
+fn column_at(table: &Table, place: usize) -> Expr {
+    Expr::column(place, table.columns[place].ty.clone())
+}

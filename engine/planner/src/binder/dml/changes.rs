@@ -1,0 +1,115 @@
+//! WITH queries that change rows, and RETURNING with subqueries, which is a query over such a one:
+//!
+//! ```text
+//!   DELETE FROM t RETURNING (SELECT f(t.a))      WITH d AS (DELETE FROM t RETURNING a) SELECT (SELECT f(d.a)) FROM d
+//! ```
+
+use crate::binder::query::group::columns_in;
+use crate::binder::{Binder, Bound};
+use crate::plan::Expr;
+use crate::plan::logical::{Col, Query, Rel};
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast::{self, SetExpr};
+use std::collections::BTreeMap;
+
+/// The changes of rows that a statement makes beside its main part.
+#[derive(Default)]
+pub(in crate::binder) struct Changes {
+    /// The next WITH clause is that of the whole statement, where alone they may stand.
+    pub(in crate::binder) allowed: bool,
+    /// Each with its place among the WITH queries.
+    bound: Vec<(usize, Bound)>,
+    /// A RETURNING with subqueries: the columns that the change returns instead, and the expressions over them.
+    returning: Option<(Vec<Col>, Vec<Expr>)>,
+}
+
+/// The statement of `WITH ... INSERT` and its kin.
+pub(in crate::binder) fn data_changing(query: &ast::Query) -> Option<&ast::Statement> {
+    match &*query.body {
+        SetExpr::Insert(statement)
+        | SetExpr::Update(statement)
+        | SetExpr::Delete(statement)
+        | SetExpr::Merge(statement) => Some(statement),
+        _ => None,
+    }
+}
+
+impl Binder<'_> {
+    /// Binds the change of rows that is the body of `query`.
+    pub(in crate::binder) fn change_under_with(
+        &mut self,
+        query: &ast::Query,
+        statement: &ast::Statement,
+    ) -> Result<Bound> {
+        let visible = self.ctes.len();
+        if let Some(with) = self.query_clauses(query)?.with {
+            if with.recursive && matches!(statement, ast::Statement::Merge(_)) {
+                return Err(Error::new(SqlState::SYNTAX_ERROR, "WITH RECURSIVE is not supported for MERGE statement"));
+            }
+            self.with(with)?;
+        }
+        let bound = self.sql(statement);
+        self.ctes.truncate(visible);
+        bound
+    }
+
+    /// Binds a WITH query that changes rows. Returns the rows of its RETURNING and their names, if it has one.
+    pub(in crate::binder) fn changing_cte(
+        &mut self,
+        query: &ast::Query,
+        statement: &ast::Statement,
+    ) -> Result<Option<(Query, Vec<String>)>> {
+        if matches!(statement, ast::Statement::Merge(_)) {
+            return Err(Error::unsupported("MERGE not supported in WITH query", "Run it as a statement of its own."));
+        }
+        let tag = self.tag;
+        let bound = self.change_under_with(query, statement);
+        self.tag = tag;
+        let result = self.result.take();
+        let bound = bound.inspect_err(|_| self.changes.returning = None)?;
+        let rows = self.rows_of_change(bound, result.iter().flatten().map(|column| column.ty.clone()).collect());
+        Ok(result.map(|columns| (rows, columns.into_iter().map(|column| column.name).collect())))
+    }
+
+    /// Makes a change a part of the statement; returns its rows, which have these types.
+    fn rows_of_change(&mut self, change: Bound, types: Vec<quorate_types::Type>) -> Query {
+        let (columns, exprs) = self.changes.returning.take().unwrap_or_else(|| {
+            let columns: Vec<Col> = types.into_iter().map(|ty| self.new_col(ty)).collect();
+            let exprs = columns.iter().map(Col::expr).collect();
+            (columns, exprs)
+        });
+        // The change only takes a place here: the executor fills in its rows.
+        let index = self.cte_queries.len();
+        self.cte_queries
+            .push(Query { rel: Rel::Values { rows: Vec::new(), columns: Vec::new() }, columns: Vec::new() });
+        self.changes.bound.push((index, change));
+        let rel = Rel::Cte { index, name: format!("change {}", index + 1), columns: columns.clone() };
+        self.extend_query(Query { rel, columns }, exprs)
+    }
+
+    /// The expressions that the change itself computes for RETURNING: only the columns that they read, if they have subqueries.
+    pub(super) fn returned_by_change(&mut self, exprs: Vec<Expr>) -> Vec<Expr> {
+        if !exprs.iter().any(|expr| expr.any(&mut |part| matches!(part, Expr::Subquery(_)))) {
+            return exprs;
+        }
+        let mut read = BTreeMap::new();
+        for expr in &exprs {
+            columns_in(expr, &mut |id, ty| drop(read.insert(id, Col { id, ty: ty.clone() })));
+        }
+        let columns: Vec<Col> = read.into_values().collect();
+        let returned = columns.iter().map(Col::expr).collect();
+        self.changes.returning = Some((columns, exprs));
+        returned
+    }
+
+    /// The whole statement of which `main` is the main part.
+    pub(in crate::binder) fn with_changes(&mut self, mut main: Bound) -> Bound {
+        if self.changes.returning.is_some() {
+            main = Bound::Query(self.rows_of_change(main, Vec::new()));
+        }
+        match std::mem::take(&mut self.changes.bound) {
+            changes if changes.is_empty() => main,
+            changes => Bound::With(Box::new(main), changes),
+        }
+    }
+}

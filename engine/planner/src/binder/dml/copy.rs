@@ -1,0 +1,125 @@
+//! COPY: a line of FROM STDIN is a row of parameters for an INSERT; TO STDOUT is a query.
+
+use super::insert;
+use super::rules::Writes;
+use crate::binder::scope::{Level, Scope, ident};
+use crate::binder::{Binder, Bound};
+use crate::catalog::acl::Rights;
+use crate::parser::{CopyFormat, CopySource};
+use crate::plan::logical::{Query, Rel};
+use crate::plan::{self, Expr};
+use quorate_types::error::{Result, SqlState};
+use sqlparser::ast::{self, Spanned};
+use sqlparser::tokenizer::Span;
+
+impl Binder<'_> {
+    pub(in crate::binder) fn copy_from(
+        &mut self,
+        name: &ast::ObjectName,
+        columns: &[ast::Ident],
+        filter: Option<&ast::Expr>,
+        format: &CopyFormat,
+    ) -> Result<Bound> {
+        self.tag = "COPY";
+        let table = self.copied_table(name)?;
+        let places = self.copy_columns(&table, columns)?;
+        self.secure_copy(&table)?;
+        self.need_columns(&table, Rights::INSERT, &places);
+        let mut row = self.defaults(&table, |place| !places.contains(&place))?;
+        let (mut types, mut names) = (Vec::new(), Vec::new());
+        for (field, place) in places.iter().enumerate() {
+            let column = &table.columns[*place];
+            row[*place] = self.checked(Expr::Parameter { index: field, ty: column.ty.clone() }, &column.ty)?;
+            types.push(column.ty.clone());
+            names.push(column.name.clone());
+        }
+        self.check_forced(&table, &names, format)?;
+        let scope = self.row_scope(&table, &table.name, None);
+        let mut rel = Rel::Values { rows: vec![row], columns: scope.cols.clone() };
+        if let Some(filter) = filter {
+            self.levels.push(Level::with_scope("COPY FROM WHERE conditions", Scope::of_table(scope.table)));
+            let bound = self.expr(filter).and_then(|bound| self.condition(bound, "WHERE", filter.span()));
+            self.levels.pop();
+            rel = Rel::Filter { input: Box::new(rel), predicate: bound? };
+        }
+        let query = Query { rel, columns: scope.cols };
+        let insert = plan::Insert {
+            source: insert::no_source(),
+            on_conflict: None,
+            rules: self.write_rules(&table, Writes { inserts: true, updates: &[], deletes: false })?,
+            returning: None,
+            table,
+        };
+        Ok(Bound::CopyFrom(Box::new(insert), query, types, names))
+    }
+
+    fn copy_columns(&self, table: &crate::catalog::Table, columns: &[ast::Ident]) -> Result<Vec<usize>> {
+        if columns.is_empty() {
+            return Ok(table
+                .visible_columns()
+                .filter(|(_, column)| !column.generated)
+                .map(|(place, _)| place)
+                .collect());
+        }
+        let mut places = Vec::with_capacity(columns.len());
+        for column in columns {
+            let place = self.target_column(table, &ident(column), column.span)?;
+            if table.columns[place].generated {
+                let message = format!("column \"{}\" is a generated column", ident(column));
+                let error = quorate_types::error::Error::new(SqlState::INVALID_COLUMN_REFERENCE, message);
+                return Err(error.with_detail("Generated columns cannot be used in COPY."));
+            }
+            if places.contains(&place) {
+                let message = format!("column \"{}\" specified more than once", ident(column));
+                return self.fail(SqlState::DUPLICATE_COLUMN, message, column.span);
+            }
+            places.push(place);
+        }
+        Ok(places)
+    }
+
+    /// The columns of FORCE_QUOTE and its relatives must be among those that are copied.
+    fn check_forced(&self, table: &crate::catalog::Table, names: &[String], format: &CopyFormat) -> Result<()> {
+        let lists = [
+            ("FORCE_QUOTE", &format.force_quote),
+            ("FORCE_NOT_NULL", &format.force_not_null),
+            ("FORCE_NULL", &format.force_null),
+        ];
+        for (option, list) in lists {
+            for column in list {
+                self.target_column(table, column, Span::empty())?;
+                if !names.contains(column) {
+                    let message = format!("{option} column \"{column}\" not referenced by COPY");
+                    return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, Span::empty());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    pub(in crate::binder) fn copy_to(&mut self, source: &CopySource, format: &CopyFormat) -> Result<Bound> {
+        self.tag = "COPY";
+        match source {
+            CopySource::Query(query) => {
+                let (query, names) = self.subquery(query)?;
+                if let Some(missing) = format.force_quote.iter().find(|column| !names.contains(column)) {
+                    let message = format!("column \"{missing}\" does not exist");
+                    return self.fail(SqlState::UNDEFINED_COLUMN, message, Span::empty());
+                }
+                Ok(Bound::CopyTo(query, names))
+            }
+            CopySource::Table { name, columns } => {
+                let table = self.table_named(name)?;
+                let places = self.copy_columns(&table, columns)?;
+                self.need_columns(&table, Rights::SELECT, &places);
+                let row = self.row_scope(&table, &table.name, None);
+                let shown = places.iter().map(|place| row.cols[*place].clone()).collect();
+                let names: Vec<String> = places.iter().map(|place| table.columns[*place].name.clone()).collect();
+                self.check_forced(&table, &names, format)?;
+                let alias = table.name.clone();
+                let rel = Rel::Table { table, columns: row.cols, alias, lock: None };
+                Ok(Bound::CopyTo(Query { rel, columns: shown }, names))
+            }
+        }
+    }
+}

@@ -1,0 +1,477 @@
+//! INSERT: rows for every column of the table, defaults filled in, assignment casts done.
+
+use super::part::{qualifiers, steps_of};
+use super::rules::Writes;
+use crate::binder::query::set_calls::multiplied;
+use crate::binder::scope::{Level, ident, name_parts, name_span};
+use crate::binder::{Binder, Bound};
+use crate::catalog::acl::Rights;
+use crate::catalog::{Column, Identity, Table};
+use crate::plan::logical::{Query, Rel};
+use crate::plan::{self, Expr, Node, NodeKind};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Type};
+use sqlparser::ast::{self, Spanned};
+use sqlparser::tokenizer::Span;
+use std::sync::Arc;
+
+/// The source of a plan before the optimizer fills it in.
+pub(super) fn no_source() -> Node {
+    Node { kind: NodeKind::Values { rows: Vec::new() }, types: Vec::new(), rows: 0.0 }
+}
+
+/// Where the values of one column come from.
+enum Cell {
+    /// The value at this place of the source.
+    Given(usize),
+    /// The values at these places of the source are parts of it.
+    Parts(Vec<usize>),
+    /// The column's default.
+    Default,
+}
+
+/// An INSERT's table, and what its rows are given for.
+struct Target<'i> {
+    table: Arc<Table>,
+    /// Places of the columns that values are given for.
+    places: Vec<usize>,
+    /// For each of them, the fields and subscripts behind it.
+    steps: Vec<Vec<ast::AccessExpr>>,
+    /// The columns as written; none: all of them, in order.
+    named: &'i [ast::ObjectName],
+    overriding: Option<&'i ast::InsertOverriding>,
+}
+
+impl Binder<'_> {
+    pub(in crate::binder) fn insert(&mut self, insert: &ast::Insert) -> Result<Bound> {
+        self.tag = "INSERT";
+        let (name, alias) = self.insert_table(insert)?;
+        let table = self.written_table(name, Rights::INSERT)?;
+        let alias = alias.map_or_else(|| self.named(&table).name.clone(), ident);
+        let named = insert.columns.as_slice();
+        let (places, steps) = self.insert_places(&table, &alias, named)?;
+        let overriding = insert.overriding.as_ref();
+        let target = Target { table, places, steps, named, overriding };
+        let query = match insert.source.as_deref() {
+            None => {
+                let nothing = Target { places: Vec::new(), named: &[], ..target };
+                let query = self.insert_rows(&nothing, &[ast::Parens::with_empty_span(Vec::new())])?;
+                return self.insert_of(nothing.table, &alias, insert, query);
+            }
+            Some(source) => match plain_values(source) {
+                Some(rows) => {
+                    let spread = self.spread_variables(rows)?;
+                    self.insert_rows(&target, spread.as_deref().unwrap_or(rows))?
+                }
+                None => self.insert_query(&target, source)?,
+            },
+        };
+        self.insert_of(target.table, &alias, insert, query)
+    }
+
+    /// The new row of an INSERT action of MERGE, with a value for each column of the table.
+    pub(super) fn merged_row(
+        &mut self,
+        table: &Arc<Table>,
+        named: &[ast::ObjectName],
+        overriding: Option<&ast::InsertOverriding>,
+        values: &ast::Values,
+    ) -> Result<Vec<Expr>> {
+        self.need_rows(table.id.0, Rights::INSERT);
+        let (places, steps) = self.insert_places(table, &table.name, named)?;
+        let target = Target { table: table.clone(), places, steps, named, overriding };
+        match self.insert_rows(&target, &values.rows)?.rel {
+            Rel::Values { mut rows, columns: _ } if rows.len() == 1 => Ok(rows.remove(0)),
+            _ => self.fail(
+                SqlState::SYNTAX_ERROR,
+                "MERGE inserts one row for each row of its source".into(),
+                values.span(),
+            ),
+        }
+    }
+
+    /// What happens to the rows of `query`.
+    fn insert_of(&mut self, table: Arc<Table>, alias: &str, insert: &ast::Insert, query: Query) -> Result<Bound> {
+        self.refuse(
+            insert.on.is_some() && table.view.is_some(),
+            "ON CONFLICT on a view with triggers",
+            "Name the table.",
+            Span::empty(),
+        )?;
+        let on_conflict = match &insert.on {
+            None => None,
+            Some(ast::OnInsert::OnConflict(conflict)) => Some(self.on_conflict(&table, alias, conflict)?),
+            Some(_) => return Err(Error::unsupported("ON DUPLICATE KEY is not supported", "Use ON CONFLICT.")),
+        };
+        let returning = self.returning(&table, alias, insert.returning.as_deref())?;
+        let set = on_conflict.iter().flat_map(|conflict| &conflict.update).flat_map(|update| &update.set);
+        let changed: Vec<usize> = set.map(|(place, _)| *place).collect();
+        let mut rules = self.write_rules(&table, Writes { inserts: true, updates: &changed, deletes: false })?;
+        self.secure_insert(&mut rules, on_conflict.as_ref())?;
+        let insert = plan::Insert { source: no_source(), on_conflict, rules, returning, table };
+        Ok(Bound::Insert(Box::new(insert), query))
+    }
+
+    /// The table's name and alias; refuses the clauses that PostgreSQL's INSERT has not.
+    fn insert_table<'i>(&self, insert: &'i ast::Insert) -> Result<(&'i ast::ObjectName, Option<&'i ast::Ident>)> {
+        let ast::Insert {
+            insert_token,
+            optimizer_hints: _, // comments
+            or,
+            ignore,
+            into: _,
+            table,
+            table_alias,
+            columns: _, // bound by the caller, like the source and the clauses after it
+            by_name,
+            overwrite,
+            source: _,
+            assignments,
+            partitioned,
+            after_columns,
+            overriding: _,
+            has_table_keyword,
+            on: _,
+            returning: _,
+            output,
+            replace_into,
+            priority,
+            insert_alias,
+            settings,
+            format_clause,
+            multi_table_insert_type,
+            multi_table_into_clauses,
+            multi_table_when_clauses,
+            multi_table_else_clause,
+        } = insert;
+        let foreign = [
+            (or.is_some(), "OR"),
+            (*ignore, "IGNORE"),
+            (*by_name, "BY NAME"),
+            (*overwrite, "OVERWRITE"),
+            (!assignments.is_empty(), "SET"),
+            (partitioned.is_some() || !after_columns.is_empty(), "PARTITION"),
+            (*has_table_keyword, "TABLE"),
+            (output.is_some(), "OUTPUT"),
+            (*replace_into, "REPLACE"),
+            (priority.is_some(), "a priority"),
+            (insert_alias.is_some(), "an alias of the rows"),
+            (settings.is_some(), "SETTINGS"),
+            (format_clause.is_some(), "FORMAT"),
+            (multi_table_insert_type.is_some() || !multi_table_into_clauses.is_empty(), "ALL"),
+            (!multi_table_when_clauses.is_empty() || multi_table_else_clause.is_some(), "WHEN"),
+        ];
+        self.refuse_foreign("INSERT", &foreign, insert_token.0.span)?;
+        let ast::TableObject::TableName(name) = table else {
+            return Err(Error::unsupported("INSERT into this is not supported", "Name a table."));
+        };
+        let alias = table_alias.as_ref().map(|ast::TableAliasWithoutColumns { explicit: _, alias }| alias);
+        Ok((name, alias))
+    }
+
+    /// Places of the columns that values are given for, and the steps to the parts of them that are meant.
+    fn insert_places(
+        &mut self,
+        table: &Table,
+        alias: &str,
+        named: &[ast::ObjectName],
+    ) -> Result<(Vec<usize>, Vec<Vec<ast::AccessExpr>>)> {
+        let mut places: Vec<usize> = Vec::with_capacity(named.len());
+        let mut steps: Vec<Vec<ast::AccessExpr>> = Vec::with_capacity(named.len());
+        // The places in the relation that is named. A view may show one column of the table at several.
+        let (mut shown, mut assigned_twice) = (Vec::with_capacity(named.len()), None);
+        let relation = self.named(table);
+        for name in named {
+            let place = self.written_column(table, alias, name)?;
+            let above = if std::ptr::eq(relation, table) { place } else { self.written_column(relation, alias, name)? };
+            let own = steps_of(relation, alias, name)?;
+            let is_taken = |known: &[usize], place: usize| {
+                known.iter().zip(&steps).any(|(known, theirs)| *known == place && (own.is_empty() || theirs.is_empty()))
+            };
+            if is_taken(&shown, above) {
+                let message = format!("column \"{}\" specified more than once", relation.columns[above].name);
+                return self.fail(SqlState::DUPLICATE_COLUMN, message, name_span(name));
+            }
+            if is_taken(&places, place) {
+                assigned_twice.get_or_insert((place, name));
+            }
+            places.push(place);
+            shown.push(above);
+            steps.push(own);
+        }
+        if let Some((place, name)) = assigned_twice {
+            let message = format!("multiple assignments to same column \"{}\"", table.columns[place].name);
+            return self.fail(SqlState::SYNTAX_ERROR, message, name_span(name));
+        }
+        if named.is_empty() {
+            places = match self.through(table) {
+                Some(written) => self.first_places(&written),
+                None => table.visible_columns().map(|(place, _)| place).collect(),
+            };
+        }
+        Ok((places, steps))
+    }
+
+    /// The place of a column that is to be written; the name of the table may stand before it.
+    pub(super) fn written_column(&self, table: &Table, alias: &str, name: &ast::ObjectName) -> Result<usize> {
+        let parts = name_parts(name)?;
+        let at = qualifiers(self.named(table), alias, &parts);
+        let span = name.0.get(at).map_or(Span::empty(), Spanned::span);
+        let column = self.written_name(table, parts.get(at).map_or("", String::as_str), span);
+        self.target_column(table, column, name_span(name))
+    }
+
+    /// The place of a column that is to be written.
+    pub(in crate::binder) fn target_column(&self, table: &Table, name: &str, span: Span) -> Result<usize> {
+        if let Some(written) = self.through(table) {
+            return self.place_below(&written, self.target_column(self.named(table), name, span)?, span);
+        }
+        table.place_of_name(name).ok_or_else(|| {
+            let message = format!("column \"{name}\" of relation \"{}\" does not exist", table.name);
+            let error = Error::new(SqlState::UNDEFINED_COLUMN, message);
+            let names = table.visible_columns().map(|(_, column)| column.name.as_str());
+            let error = match crate::catalog::closest(name, names) {
+                Some(near) => error.with_hint(format!("Did you mean \"{near}\"?")),
+                None => error,
+            };
+            self.at(error, span)
+        })
+    }
+
+    fn insert_rows(&mut self, target: &Target<'_>, rows: &[ast::Parens<Vec<ast::Expr>>]) -> Result<Query> {
+        let table = &target.table;
+        let given = rows.first().map_or(0, |row| row.content.len());
+        self.refuse_missing(target.named, given)?;
+        let places = &target.places[..given.min(target.places.len())];
+        let has_values = |at: &usize| !rows.iter().any(|row| row.content.get(*at).is_some_and(is_default));
+        let defaults =
+            self.defaults(table, |place| places.iter().position(|it| *it == place).filter(has_values).is_none())?;
+        self.need_columns(table, Rights::INSERT, places);
+        self.note_unnamed_columns(table, target.named, given);
+        let cells = cells(target, places);
+        let mut bound_rows = Vec::with_capacity(rows.len());
+        // One row may call set-returning functions, like a select list.
+        self.levels.push(Level { sets: (rows.len() == 1).then(Vec::new), ..Level::new("VALUES") });
+        for row in rows {
+            let bound = self.insert_row(target, &cells, &defaults, &row.content, given);
+            match bound {
+                Ok(bound) => bound_rows.push(bound),
+                Err(error) => {
+                    self.levels.pop();
+                    return Err(error);
+                }
+            }
+        }
+        let sets = self.levels.pop().and_then(|level| level.sets).unwrap_or_default();
+        if !sets.is_empty() {
+            self.refuse_guarded_sets(&sets, bound_rows.iter().flatten())?;
+            let rel = multiplied(Rel::Values { rows: vec![Vec::new()], columns: Vec::new() }, sets);
+            return Ok(self.extend_query(Query { rel, columns: Vec::new() }, bound_rows.concat()));
+        }
+        let columns: Vec<_> = table.columns.iter().map(|column| column.ty.clone()).collect();
+        let columns: Vec<_> = columns.into_iter().map(|ty| self.new_col(ty)).collect();
+        Ok(Query { rel: Rel::Values { rows: bound_rows, columns: columns.clone() }, columns })
+    }
+
+    fn insert_row(
+        &mut self,
+        target: &Target<'_>,
+        cells: &[Cell],
+        defaults: &[Expr],
+        row: &[ast::Expr],
+        given: usize,
+    ) -> Result<Vec<Expr>> {
+        if row.len() != given {
+            let message = "VALUES lists must all be the same length".to_string();
+            return self.fail(SqlState::SYNTAX_ERROR, message, row.first().map_or(Span::empty(), |cell| cell.span()));
+        }
+        if let Some(extra) = row.get(target.places.len()) {
+            return self.too_many_values(target, extra.span());
+        }
+        let mut bound = Vec::with_capacity(target.table.columns.len());
+        for (column, (cell, default)) in target.table.columns.iter().zip(cells.iter().zip(defaults)) {
+            bound.push(match cell {
+                Cell::Default => default.clone(),
+                Cell::Parts(places) => {
+                    let (values, span) = (places.iter().map(|place| &row[*place]), row[places[0]].span());
+                    self.refuse(
+                        values.clone().any(is_default),
+                        "DEFAULT for a part of a column",
+                        "Give a value.",
+                        span,
+                    )?;
+                    let values = self.exprs(values)?;
+                    self.of_parts(target, column, places, values, span)?
+                }
+                Cell::Given(place) => self.cell(column, &row[*place], default, target.overriding)?,
+            });
+        }
+        Ok(bound)
+    }
+
+    fn cell(
+        &mut self,
+        column: &Column,
+        cell: &ast::Expr,
+        default: &Expr,
+        overriding: Option<&ast::InsertOverriding>,
+    ) -> Result<Expr> {
+        if is_default(cell) {
+            return Ok(default.clone());
+        }
+        let counts = self.value_counts(column, overriding, cell.span())?;
+        let expr = self.expr(cell)?;
+        let expr = self.assign_named(expr, &column.ty, Some(&column.name), cell.span())?;
+        Ok(if counts { expr } else { default.clone() })
+    }
+
+    /// The value of a column whose parts are given at these places; the rest of it is NULL.
+    fn of_parts(
+        &mut self,
+        target: &Target<'_>,
+        column: &Column,
+        places: &[usize],
+        values: Vec<Expr>,
+        span: Span,
+    ) -> Result<Expr> {
+        self.value_counts(column, None, span)?;
+        let mut whole = Expr::null(column.ty.base().clone());
+        for (place, value) in places.iter().zip(values) {
+            whole = self.with_part(whole, &target.steps[*place], value, &column.name, span)?;
+        }
+        self.checked(whole, &column.ty)
+    }
+
+    /// Whether a value of the user's goes before that of an identity column; fails if there may be none.
+    fn value_counts(&self, column: &Column, overriding: Option<&ast::InsertOverriding>, span: Span) -> Result<bool> {
+        if column.generated {
+            return Err(crate::binder::ddl::generated::not_insertable(column));
+        }
+        match (column.identity, overriding) {
+            (None, _) | (Some(_), Some(ast::InsertOverriding::System)) | (Some(Identity::ByDefault), None) => Ok(true),
+            (Some(_), Some(ast::InsertOverriding::User)) => Ok(false),
+            (Some(Identity::Always), None) => {
+                let message = format!("cannot insert a non-DEFAULT value into column \"{}\"", column.name);
+                let detail = format!("Column \"{}\" is an identity column defined as GENERATED ALWAYS.", column.name);
+                let error = Error::new(SqlState::GENERATED_ALWAYS, message).with_detail(detail);
+                Err(self.at(error.with_hint("Use OVERRIDING SYSTEM VALUE to override."), span))
+            }
+        }
+    }
+
+    /// The error of a value beyond the columns. The next column of a view may be one that cannot be written.
+    fn too_many_values<T>(&self, target: &Target<'_>, span: Span) -> Result<T> {
+        let is_there =
+            target.named.is_empty() && target.places.len() < self.named(&target.table).visible_columns().count();
+        if let Some(written) = self.through(&target.table).filter(|_| is_there) {
+            self.place_below(&written, target.places.len(), span)?;
+        }
+        self.fail(SqlState::SYNTAX_ERROR, "INSERT has more expressions than target columns".to_owned(), span)
+    }
+
+    /// Columns that are named get a value each.
+    fn refuse_missing(&self, named: &[ast::ObjectName], given: usize) -> Result<()> {
+        let Some(missing) = named.get(given) else { return Ok(()) };
+        let message = "INSERT has more target columns than expressions".to_string();
+        self.fail(SqlState::SYNTAX_ERROR, message, name_span(missing))
+    }
+
+    fn insert_query(&mut self, target: &Target<'_>, source: &ast::Query) -> Result<Query> {
+        let table = &target.table;
+        let (query, _) = self.query(source)?;
+        let span = source.span();
+        if query.columns.len() > target.places.len() {
+            return self.too_many_values(target, span);
+        }
+        self.refuse_missing(target.named, query.columns.len())?;
+        let defaults =
+            self.defaults(table, |place| !target.places.iter().take(query.columns.len()).any(|it| *it == place))?;
+        self.need_columns(table, Rights::INSERT, &target.places[..query.columns.len()]);
+        self.note_unnamed_columns(table, target.named, query.columns.len());
+        let cells = cells(target, &target.places[..query.columns.len()]);
+        let mut exprs = Vec::with_capacity(table.columns.len());
+        for (column, (cell, default)) in table.columns.iter().zip(cells.iter().zip(defaults)) {
+            exprs.push(match cell {
+                Cell::Given(place) if self.value_counts(column, target.overriding, span)? => {
+                    let given = query.columns[*place].expr();
+                    if *given.ty() == Type::Unknown {
+                        let value = self.coerce_unknown(given, &column.ty);
+                        self.checked(value, &column.ty)?
+                    } else {
+                        self.assign_named(given, &column.ty, Some(&column.name), span)?
+                    }
+                }
+                Cell::Parts(places) => {
+                    let values = places.iter().map(|place| query.columns[*place].expr()).collect();
+                    self.of_parts(target, column, places, values, span)?
+                }
+                Cell::Given(_) | Cell::Default => default,
+            });
+        }
+        Ok(self.extend_query(query, exprs))
+    }
+
+    /// A column of untyped literals takes the type of the target column when it is read.
+    fn coerce_unknown(&mut self, given: Expr, ty: &Type) -> Expr {
+        let given = self.note_read_as(given, ty.base(), CastKind::Assignment);
+        Expr::Cast { input: Box::new(given), to: ty.clone(), kind: CastKind::Assignment }
+    }
+
+    /// The default of every column; NULL where there is none. `is_used` tells the places whose defaults are evaluated.
+    pub(in crate::binder) fn defaults(&mut self, table: &Table, is_used: impl Fn(usize) -> bool) -> Result<Vec<Expr>> {
+        let columns = table.columns.iter().enumerate();
+        columns
+            .map(|(place, column)| self.evaluated_if(is_used(place), |binder| binder.default_of(table, column)))
+            .collect()
+    }
+
+    pub(in crate::binder) fn default_of(&mut self, table: &Table, column: &Column) -> Result<Expr> {
+        let Some(default) = column.default.as_ref().filter(|_| !column.generated) else {
+            return if column.generated { Ok(Expr::null(column.ty.clone())) } else { self.type_default(&column.ty) };
+        };
+        self.with_stored(Some(table), default, |binder, tree| binder.column_value(None, column, tree))
+    }
+}
+
+/// For each column of the table, where its value comes from.
+fn cells(target: &Target<'_>, targets: &[usize]) -> Vec<Cell> {
+    (0..target.table.columns.len())
+        .map(|column| match targets.iter().position(|target| *target == column) {
+            Some(place) if target.steps.get(place).is_some_and(|steps| !steps.is_empty()) => {
+                Cell::Parts((place..targets.len()).filter(|place| targets[*place] == column).collect())
+            }
+            Some(place) => Cell::Given(place),
+            None => Cell::Default,
+        })
+        .collect()
+}
+
+/// The rows of VALUES without anything around them; all others are a query like any.
+fn plain_values(query: &ast::Query) -> Option<&[ast::Parens<Vec<ast::Expr>>]> {
+    let ast::Query {
+        with: None,
+        body,
+        order_by: None,
+        limit_clause: None,
+        fetch: None,
+        locks,
+        for_clause: None,
+        settings: None,
+        format_clause: None,
+        pipe_operators,
+    } = query
+    else {
+        return None;
+    };
+    match &**body {
+        ast::SetExpr::Values(ast::Values { explicit_row: false, value_keyword: false, rows }) => {
+            (locks.is_empty() && pipe_operators.is_empty()).then_some(rows)
+        }
+        _ => None,
+    }
+}
+
+/// The word DEFAULT in the place of a value.
+pub(in crate::binder) fn is_default(expr: &ast::Expr) -> bool {
+    matches!(expr, ast::Expr::Identifier(name) if name.quote_style.is_none() && name.value.eq_ignore_ascii_case("default"))
+}

@@ -1,0 +1,241 @@
+//! MERGE: one query joins the source to the table, chooses an action for each row, and computes the new values.
+//!
+//! ```text
+//!   source LEFT JOIN table ─► action := CASE WHEN matched AND a THEN 0 WHEN NOT matched THEN 1 END
+//!                          ─► CASE WHEN action = 0 THEN value END, ...
+//! ```
+//! So the defaults and subqueries of an action are evaluated only for the rows that take it.
+
+use super::insert::no_source;
+use super::rules::Writes;
+use crate::binder::query::select::extended;
+use crate::binder::scope::{Level, Scope};
+use crate::binder::{Binder, Bound};
+use crate::catalog::Table;
+use crate::catalog::acl::Rights;
+use crate::plan::logical::{Col, Query, Rel};
+use crate::plan::{self, CompareOp, Expr, JoinKind, Lock, MergeAction};
+use quorate_txn::{LockMode, LockWait};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, Value};
+use sqlparser::ast::{self, Spanned};
+use std::sync::Arc;
+
+/// The WHEN clauses as far as they are bound.
+struct Clauses {
+    table: Arc<Table>,
+    alias: String,
+    /// Whether a row of the source has a partner in the table.
+    is_matched: Expr,
+    /// The place of the action that a row takes.
+    chosen: Col,
+    conditions: Vec<Expr>,
+    actions: Vec<MergeAction>,
+    /// Subqueries that set several columns.
+    rows: Vec<(Col, Expr)>,
+    values: Vec<(Col, Expr)>,
+    /// For unmatched and for matched rows: a clause without a condition has taken all that were left.
+    exhausted: [bool; 2],
+}
+
+impl Binder<'_> {
+    pub(in crate::binder) fn merge(&mut self, merge: &ast::Merge) -> Result<Bound> {
+        self.tag = "MERGE";
+        let ast::Merge { merge_token, optimizer_hints: _, into: _, table, source, on, clauses: given, output } = merge;
+        let span = merge_token.0.span;
+        self.refuse(output.is_some(), "RETURNING in MERGE", "Use INSERT ... ON CONFLICT ... RETURNING.", span)?;
+        if given.is_empty() {
+            return self.fail(SqlState::SYNTAX_ERROR, "MERGE needs a WHEN clause".into(), span);
+        }
+        let named = table;
+        let (table, alias, columns, own) = self.merge_target(named)?;
+        let (source, of_source) = self.factor(source, None)?;
+        self.unique_aliases(&own, &of_source, span)?;
+        let both = own.join(of_source.clone());
+        let on = self.in_scope("JOIN conditions", &both, |binder| binder.merge_condition(on, "JOIN/ON"))?;
+        // A partitioned table has no rows of its own that could match.
+        let on =
+            if crate::binder::partition::is_only(named, &table) { Expr::And(vec![Expr::bool(false), on]) } else { on };
+        let key = table.primary.columns.first().and_then(|key| table.place(key.column));
+        let key = key.ok_or_else(|| Error::internal("a table without a key"))?;
+        let mut clauses = Clauses {
+            is_matched: Expr::Distinct {
+                left: Box::new(columns[key].expr()),
+                right: Box::new(Expr::null(columns[key].ty.clone())),
+                negated: false,
+            },
+            chosen: self.new_col(Type::Int4),
+            table,
+            alias,
+            conditions: Vec::new(),
+            actions: Vec::new(),
+            rows: Vec::new(),
+            values: Vec::new(),
+            exhausted: [false; 2],
+        };
+        for clause in given {
+            let scope = if clause.clause_kind == ast::MergeClauseKind::Matched { &both } else { &of_source };
+            self.in_scope("MERGE WHEN conditions", scope, |binder| binder.merge_clause(clause, &mut clauses))?;
+        }
+        self.merge_of(clauses, columns, source, on)
+    }
+
+    /// The table, the name that the statement calls it by, its columns and their names.
+    fn merge_target(&mut self, target: &ast::TableFactor) -> Result<(Arc<Table>, String, Vec<Col>, Scope)> {
+        self.refuse_factor(target)?;
+        let ast::TableFactor::Table {
+            name,
+            alias,
+            args: None,
+            with_hints: _, // refused with the others by `refuse_factor`
+            version: _,
+            with_ordinality: _,
+            partitions: _,
+            json_path: _,
+            sample: _,
+            index_directives: _,
+            inheritance: _,
+        } = target
+        else {
+            return Err(self.at(Error::unsupported("only tables can be changed", "Name a table."), target.span()));
+        };
+        let alias = alias.as_ref().map(|alias| self.alias(alias)).transpose()?;
+        let has_columns = alias.as_ref().is_some_and(|alias| !alias.columns.is_empty());
+        self.refuse(has_columns, "an alias with columns", "Use the names of the table's columns.", target.span())?;
+        let is_view = matches!(self.relation(name)?, crate::catalog::Relation::Table(table) if table.view.is_some());
+        self.refuse(is_view, "MERGE into a view", "Name a table.", target.span())?;
+        let table = self.table_named(name)?;
+        self.note(|notes| notes.targets.push((table.id.0, name.span())));
+        let alias = alias.map_or_else(|| table.name.clone(), |alias| alias.name);
+        let row = self.written_row(&table, &alias);
+        Ok((table, alias, row.cols, Scope::of_table(row.table)))
+    }
+
+    fn in_scope<T>(
+        &mut self,
+        clause: &'static str,
+        scope: &Scope,
+        bind: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<T> {
+        self.levels.push(Level::with_scope(clause, scope.clone()));
+        let bound = bind(self);
+        self.levels.pop();
+        bound
+    }
+
+    fn merge_condition(&mut self, condition: &ast::Expr, clause: &str) -> Result<Expr> {
+        let bound = self.expr(condition)?;
+        self.condition(bound, clause, condition.span())
+    }
+
+    fn merge_clause(&mut self, clause: &ast::MergeClause, clauses: &mut Clauses) -> Result<()> {
+        use ast::MergeClauseKind as K;
+        let ast::MergeClause { when_token, clause_kind, predicate, action } = clause;
+        let span = when_token.0.span;
+        self.refuse(
+            *clause_kind == K::NotMatchedBySource,
+            "WHEN NOT MATCHED BY SOURCE",
+            "Use UPDATE or DELETE with NOT EXISTS.",
+            span,
+        )?;
+        let is_matched = *clause_kind == K::Matched;
+        if std::mem::replace(&mut clauses.exhausted[usize::from(is_matched)], predicate.is_none()) {
+            let message = "unreachable WHEN clause specified after unconditional WHEN clause".to_string();
+            return self.fail(SqlState::SYNTAX_ERROR, message, span);
+        }
+        let side =
+            Expr::IsTruth { input: Box::new(clauses.is_matched.clone()), value: Some(is_matched), negated: false };
+        let predicate = predicate.as_ref().map(|predicate| self.merge_condition(predicate, "WHEN")).transpose()?;
+        let action = self.merge_action(action, clauses)?;
+        clauses.conditions.push(Expr::and([side].into_iter().chain(predicate).collect()));
+        clauses.actions.push(action);
+        Ok(())
+    }
+
+    fn merge_action(&mut self, action: &ast::MergeAction, clauses: &mut Clauses) -> Result<MergeAction> {
+        let table = clauses.table.clone();
+        // Behind the old row and the place of the action.
+        let first = table.columns.len() + 1 + clauses.values.len();
+        let is_chosen = Expr::compare(CompareOp::Eq, clauses.chosen.expr(), number(clauses.actions.len()));
+        let if_chosen = |value: Expr| Expr::Case {
+            ty: value.ty().clone(),
+            branches: vec![(is_chosen.clone(), value)],
+            otherwise: None,
+        };
+        let (action, values) = match action {
+            ast::MergeAction::Insert(ast::MergeInsertExpr {
+                insert_token: _,
+                columns,
+                kind_token: _,
+                kind: ast::MergeInsertKind::Values(values),
+                insert_predicate: overriding @ (None | Some(ast::Expr::Identifier(_))),
+            }) => {
+                // See `parser::merge`.
+                let overriding = overriding.as_ref().map(|whose| match whose.to_string().as_str() {
+                    "USER" => ast::InsertOverriding::User,
+                    _ => ast::InsertOverriding::System,
+                });
+                (MergeAction::Insert(first), self.merged_row(&table, columns, overriding.as_ref(), values)?)
+            }
+            ast::MergeAction::Update(ast::MergeUpdateExpr {
+                update_token: _,
+                kind: ast::MergeUpdateKind::Set(assignments),
+                update_predicate: None,
+                delete_predicate: None,
+            }) => {
+                let mut set = self.assignments(&table, &clauses.alias, assignments)?;
+                clauses.rows.extend(self.shared_rows(&mut set).into_iter().map(|(col, row)| (col, if_chosen(row))));
+                let (places, values): (Vec<usize>, Vec<Expr>) = set.into_iter().unzip();
+                (MergeAction::Update(places.into_iter().zip(first..).collect()), values)
+            }
+            ast::MergeAction::Delete { delete_token: _ } => {
+                self.need_rows(table.id.0, Rights::DELETE);
+                (MergeAction::Delete, Vec::new())
+            }
+            ast::MergeAction::DoNothing { do_token: _, nothing_token: _ } => {
+                self.need_rows(table.id.0, Rights::SELECT);
+                (MergeAction::Nothing, Vec::new())
+            }
+            other => {
+                let hint = "Use INSERT ... VALUES, UPDATE SET, DELETE or DO NOTHING.";
+                return Err(self.at(Error::unsupported("this action of MERGE is not supported", hint), other.span()));
+            }
+        };
+        for value in values {
+            self.computed(if_chosen(value), &mut clauses.values);
+        }
+        Ok(action)
+    }
+
+    /// The statement of the bound clauses; `columns` are those of the table.
+    fn merge_of(&mut self, clauses: Clauses, columns: Vec<Col>, source: Rel, on: Expr) -> Result<Bound> {
+        let Clauses { table, alias, is_matched: _, chosen, conditions, actions, rows, values, exhausted: _ } = clauses;
+        let (mut inserts, mut updates, mut deletes) = (false, Vec::new(), false);
+        for action in &actions {
+            match action {
+                MergeAction::Insert(_) => inserts = true,
+                MergeAction::Update(set) => updates.extend(set.iter().map(|(place, _)| *place)),
+                MergeAction::Delete => deletes = true,
+                MergeAction::Nothing => {}
+            }
+        }
+        let mode =
+            if deletes || self.locks_keys_at_once(&table, &updates) { LockMode::Update } else { LockMode::NoKeyUpdate };
+        let lock = (deletes || !updates.is_empty()).then_some(Lock { mode, wait: LockWait::Wait, must_hold: false });
+        let first = columns.first().map(|col| col.id);
+        let target = Box::new(Rel::Table { table: table.clone(), columns: columns.clone(), alias, lock });
+        let kind = if inserts { JoinKind::Left } else { JoinKind::Inner };
+        let joined = Rel::Join { left: Box::new(source), right: target, kind, on, lateral: false };
+        let branches = conditions.into_iter().zip((0..).map(number)).collect();
+        let choice = vec![(chosen.clone(), Expr::Case { branches, otherwise: None, ty: Type::Int4 })];
+        let columns = columns.into_iter().chain([chosen]).chain(values.iter().map(|(col, _)| col.clone())).collect();
+        let rel = [choice, rows, values].into_iter().fold(joined, extended);
+        let mut rules = self.write_rules(&table, Writes { inserts, updates: &updates, deletes })?;
+        self.secure_merge(&mut rules, first, &actions)?;
+        Ok(Bound::Merge(Box::new(plan::Merge { table, source: no_source(), actions, rules }), Query { rel, columns }))
+    }
+}
+
+fn number(place: usize) -> Expr {
+    Expr::literal(Value::Int4(place as i32), Type::Int4)
+}

@@ -1,0 +1,25 @@
+//! The conditions that the stored rows of a table must meet, bound for CHECK TABLE and for rows that return from the past.
+
+use crate::binder::partition::outside;
+use crate::catalog::{CatalogView, Table};
+use crate::plan::{Expr, TableCheck, ValueRule};
+use quorate_types::error::Result;
+
+/// The validated CHECK constraints of a table, and the places and values of its generated columns. The value of a column of a
+/// domain is its own, cast to the domain.
+pub fn bind_row_rules(catalog: &CatalogView, table: &Table) -> Result<(Vec<TableCheck>, Vec<(usize, Expr)>)> {
+    outside(catalog, table, |binder| {
+        let mut checks = binder.checks(table)?;
+        checks.retain(|bound| !table.checks.iter().any(|check| check.name == bound.name && !check.validated));
+        let mut values = binder.generated_values(table)?;
+        for (place, column) in table.columns.iter().enumerate().filter(|(_, column)| column.ty.has_domain()) {
+            values.push((place, binder.checked_as_stored(Expr::column(place, column.ty.clone()), &column.ty)?));
+        }
+        Ok((checks, values))
+    })
+}
+
+/// The validated constraints of one domain, for the values of the column at `place`.
+pub fn bind_domain_rules(catalog: &CatalogView, table: &Table, place: usize, domain: u32) -> Result<Vec<ValueRule>> {
+    outside(catalog, table, |binder| binder.stored_rules(&table.columns[place].ty, domain))
+}

@@ -1,0 +1,269 @@
+//! UPDATE and DELETE: a query for the old rows, locked, and what becomes of them.
+
+use super::conflict::slots;
+use super::rules::Writes;
+use crate::binder::query::group::columns_in;
+use crate::binder::query::lock_tables;
+use crate::binder::scope::{Level, ident};
+use crate::binder::{Binder, Bound};
+use crate::catalog::acl::Rights;
+use crate::catalog::{PolicyCommand, Table};
+use crate::plan::logical::{Col, Query, Rel};
+use crate::plan::{self, Expr, JoinKind, Lock};
+use quorate_txn::{LockMode, LockWait};
+use quorate_types::error::{Error, Result};
+use sqlparser::ast::{self, Spanned};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The rows to change: the table's own columns, and the relation that finds them.
+struct Target {
+    table: Arc<Table>,
+    /// What the table is called in the statement.
+    alias: String,
+    cols: Vec<Col>,
+    rel: Rel,
+}
+
+impl Binder<'_> {
+    pub(in crate::binder) fn update(&mut self, update: &ast::Update) -> Result<Bound> {
+        self.tag = "UPDATE";
+        let ast::Update {
+            update_token,
+            optimizer_hints: _, // comments
+            table,
+            on_cluster,
+            assignments,
+            from,
+            selection,
+            returning,
+            output,
+            or,
+            order_by,
+            limit,
+            settings,
+        } = update;
+        let foreign = [
+            (on_cluster.is_some(), "ON CLUSTER"),
+            (output.is_some(), "OUTPUT"),
+            (or.is_some(), "OR"),
+            (!order_by.is_empty(), "ORDER BY"),
+            (limit.is_some(), "LIMIT"),
+            (settings.is_some(), "SETTINGS"),
+        ];
+        self.refuse_foreign("UPDATE", &foreign, update_token.0.span)?;
+        let from: &[ast::TableWithJoins] = match from {
+            None => &[],
+            Some(ast::UpdateTableFromKind::AfterSet(from) | ast::UpdateTableFromKind::BeforeSet(from)) => from,
+        };
+        let target = self.target(table, Rights::UPDATE, from, selection.as_ref())?;
+        let set = self.assignments(&target.table.clone(), &target.alias, assignments);
+        let returning = set.and_then(|set| {
+            let returning = returning.as_deref().map(|list| self.in_returning(list)).transpose()?;
+            Ok((set, returning))
+        });
+        self.levels.pop();
+        let (set, returning) = returning?;
+        let changed: Vec<usize> = set.iter().map(|(place, _)| *place).collect();
+        let Target { table, alias, cols, mut rel } = target;
+        if table.view.is_none() && !self.locks_keys_at_once(&table, &changed) {
+            // This mode does not conflict with locks on the key alone.
+            let lock = Lock { mode: LockMode::NoKeyUpdate, wait: LockWait::Wait, must_hold: false };
+            lock_tables(&mut rel, Some(&alias), lock);
+        }
+        let first = cols.first().map(|col| col.id);
+        let (query, set, returning) = self.change_query(cols, rel, set, returning)?;
+        let mut update = plan::Update {
+            source: super::insert::no_source(),
+            set,
+            rules: self.write_rules(&table, Writes { inserts: false, updates: &changed, deletes: false })?,
+            returning,
+            table,
+        };
+        self.secure_change(&mut update.rules, first, PolicyCommand::Update)?;
+        Ok(Bound::Update(Box::new(update), query))
+    }
+
+    pub(in crate::binder) fn delete(&mut self, delete: &ast::Delete) -> Result<Bound> {
+        self.tag = "DELETE";
+        let ast::Delete {
+            delete_token,
+            optimizer_hints: _, // comments
+            tables,
+            from,
+            on_cluster,
+            using,
+            selection,
+            returning,
+            output,
+            order_by,
+            limit,
+            settings,
+        } = delete;
+        let span = delete_token.0.span;
+        let foreign = [
+            (!tables.is_empty(), "a list of tables"),
+            (on_cluster.is_some(), "ON CLUSTER"),
+            (output.is_some(), "OUTPUT"),
+            (!order_by.is_empty(), "ORDER BY"),
+            (limit.is_some(), "LIMIT"),
+            (settings.is_some(), "SETTINGS"),
+        ];
+        self.refuse_foreign("DELETE", &foreign, span)?;
+        let (ast::FromTable::WithFromKeyword(from) | ast::FromTable::WithoutKeyword(from)) = from;
+        let [only] = from.as_slice() else {
+            let error = Error::unsupported("DELETE from several tables is not supported", "Use USING for the others.");
+            return Err(self.at(error, span));
+        };
+        let target = self.target(only, Rights::DELETE, using.as_deref().unwrap_or(&[]), selection.as_ref())?;
+        let returning = returning.as_deref().map(|list| self.in_returning(list)).transpose();
+        self.levels.pop();
+        let Target { table, alias: _, cols, rel } = target;
+        let first = cols.first().map(|col| col.id);
+        let (query, _, returning) = self.change_query(cols, rel, Vec::new(), returning?)?;
+        let mut delete = plan::Delete {
+            source: super::insert::no_source(),
+            rules: self.write_rules(&table, Writes { inserts: false, updates: &[], deletes: true })?,
+            returning,
+            table,
+        };
+        self.secure_change(&mut delete.rules, first, PolicyCommand::Delete)?;
+        Ok(Bound::Delete(Box::new(delete), query))
+    }
+
+    fn in_returning(&mut self, list: &[ast::SelectItem]) -> Result<Vec<Expr>> {
+        if let Some(level) = self.levels.last_mut() {
+            level.clause = "RETURNING";
+        }
+        self.returning_items(list)
+    }
+
+    /// Binds the table, FROM or USING, and WHERE. The level stays, for SET and RETURNING; the caller takes it off.
+    fn target(
+        &mut self,
+        item: &ast::TableWithJoins,
+        right: Rights,
+        from: &[ast::TableWithJoins],
+        filter: Option<&ast::Expr>,
+    ) -> Result<Target> {
+        let ast::TableWithJoins { relation, joins } = item;
+        let ast::TableFactor::Table {
+            name,
+            alias,
+            args: None,
+            with_hints: _, // refused with the others by `refuse_factor`
+            version: _,
+            with_ordinality,
+            partitions: _,
+            json_path: _,
+            sample: _,
+            index_directives: _,
+            inheritance,
+        } = relation
+        else {
+            let error = Error::unsupported("only tables can be changed", "Name a table.");
+            return Err(self.at(error, item.span()));
+        };
+        self.refuse_factor(relation)?;
+        self.refuse(*with_ordinality, "WITH ORDINALITY", "Name a table.", item.span())?;
+        self.refuse(!joins.is_empty(), "a join after the table to change", "Use FROM or USING.", item.span())?;
+        let alias = match alias {
+            None => None,
+            Some(ast::TableAlias { explicit: _, name, columns, at }) => {
+                let more = !columns.is_empty() || at.is_some();
+                self.refuse(more, "an alias with columns", "Use the names of the table's columns.", item.span())?;
+                Some(name)
+            }
+        };
+        let table = self.written_table(name, right)?;
+        let shown = alias.map_or(self.named(&table).name.clone(), ident);
+        let schema = match alias {
+            None => self.context.catalog.schema_name(self.named(&table).schema).map(str::to_string),
+            Some(_) => None,
+        };
+        let row = self.row_scope(&table, &shown, schema);
+        let lock = Some(Lock { mode: LockMode::Update, wait: LockWait::Wait, must_hold: false });
+        let rel = match table.view {
+            None => Rel::Table { table: table.clone(), columns: row.cols.clone(), alias: shown.clone(), lock },
+            Some(_) => self.rows_instead(&table, &row.cols)?,
+        };
+        let mut rel = crate::binder::partition::only(self.shown_rows(&table, &row.cols, rel), inheritance.as_ref());
+        let mut scope = crate::binder::scope::Scope::of_table(row.table);
+        if !from.is_empty() {
+            let (other, names) = self.bind_from(from)?;
+            self.unique_aliases(&scope, &names, item.span())?;
+            scope = scope.join(names);
+            rel = Rel::Join {
+                left: Box::new(rel),
+                right: Box::new(other),
+                kind: JoinKind::Inner,
+                on: Expr::bool(true),
+                lateral: false,
+            };
+        }
+        self.levels.push(Level::with_scope("WHERE", scope));
+        if let Some(filter) = filter {
+            let bound = match Binder::current_of(filter, &table, &row.cols) {
+                Some(_) if table.partitioning.is_some() && !table.has_primary_key() => Err(Error::unsupported(
+                    "WHERE CURRENT OF is not supported for a partitioned table without a primary key",
+                    "Declare the cursor for a partition.",
+                )),
+                Some(is_current) => Ok(is_current),
+                None => self.expr(filter).and_then(|bound| self.condition(bound, "WHERE", filter.span())),
+            };
+            let predicate = match bound {
+                Ok(predicate) => predicate,
+                Err(error) => {
+                    self.levels.pop();
+                    return Err(error);
+                }
+            };
+            rel = Rel::Filter { input: Box::new(rel), predicate };
+        }
+        if let Some(level) = self.levels.last_mut() {
+            level.clause = "UPDATE";
+        }
+        Ok(Target { table, alias: shown, cols: row.cols, rel })
+    }
+
+    /// The query that yields the old row, then what else SET and RETURNING read; these over its slots.
+    fn change_query(
+        &mut self,
+        cols: Vec<Col>,
+        mut rel: Rel,
+        mut set: Vec<(usize, Expr)>,
+        mut returning: Option<Vec<Expr>>,
+    ) -> Result<(Query, Vec<(usize, Expr)>, Option<Vec<Expr>>)> {
+        self.drop_unread_markers(&mut rel, cols.first().map_or(0, |col| col.id));
+        let mut columns = cols;
+        let rel = crate::binder::query::select::extended(rel, self.shared_rows(&mut set));
+        let mut computed = Vec::new();
+        // The query computes what has subqueries in it.
+        let lifted = set.iter_mut().map(|(_, expr)| expr);
+        for expr in lifted {
+            if expr.any(&mut |part| matches!(part, Expr::Subquery(_))) {
+                let col = self.new_col(expr.ty().clone());
+                computed.push((col.clone(), std::mem::replace(expr, col.expr())));
+            }
+        }
+        let rel = match computed.is_empty() {
+            true => rel,
+            false => Rel::Extend { input: Box::new(rel), columns: computed },
+        };
+        let all = set.iter().map(|(_, expr)| expr).chain(returning.iter().flatten());
+        let mut others: BTreeMap<usize, Col> = BTreeMap::new();
+        for expr in all {
+            columns_in(expr, &mut |id, ty| {
+                if columns.iter().all(|col| col.id != id) {
+                    others.insert(id, Col { id, ty: ty.clone() });
+                }
+            });
+        }
+        columns.extend(others.into_values());
+        let slots = slots(columns.iter());
+        for expr in set.iter_mut().map(|(_, expr)| expr).chain(returning.iter_mut().flatten()) {
+            self.to_slots(expr, &slots)?;
+        }
+        Ok((Query { rel, columns }, set, returning))
+    }
+}

@@ -1,0 +1,455 @@
+//! Function calls: scalar functions, aggregates, and set-returning functions in the select list.
+
+use super::collation::from_sort_key;
+use super::functions::{self, Choice};
+use crate::binder::query::group::columns_in;
+use crate::binder::query::refuse::SortBy;
+use crate::binder::stored::notes::RowPlace;
+use crate::binder::{Binder, scope};
+use crate::catalog::acl::Rights;
+use crate::catalog::closest;
+use crate::catalog::stored::Name;
+use crate::catalog::system::QUORATE;
+use crate::plan::collation::Derivation;
+use crate::plan::{AggregateCall, AggregateFunction, Expr, SortKey};
+use quorate_function::syntax;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Type};
+use sqlparser::ast::{self, Spanned};
+use sqlparser::tokenizer::Span;
+use std::borrow::Cow;
+
+/// The parts of a call that we take.
+pub(in crate::binder) struct Call<'a> {
+    pub(in crate::binder) name: String,
+    /// Without parentheses, as `current_date`.
+    bare: bool,
+    pub(in crate::binder) args: Vec<Cow<'a, ast::Expr>>,
+    /// Names of arguments that were given by name: the last ones.
+    pub(in crate::binder) names: Vec<String>,
+    /// `count(*)`
+    pub(in crate::binder) star: bool,
+    pub(in crate::binder) distinct: bool,
+    pub(in crate::binder) order_by: Vec<SortBy<'a>>,
+    pub(in crate::binder) filter: Option<&'a ast::Expr>,
+    pub(in crate::binder) span: Span,
+}
+
+impl Binder<'_> {
+    pub(in crate::binder) fn function(&mut self, function: &ast::Function) -> Result<Expr> {
+        if let ast::FunctionArguments::Subquery(query) = &function.args {
+            return match scope::name_parts(&function.name)?.as_slice() {
+                [name] if name == "array" => self.array_subquery(query),
+                _ => Err(Error::new(SqlState::SYNTAX_ERROR, "a subquery cannot be an argument list")),
+            };
+        }
+        let call = self.call_parts(function)?;
+        if let Some(value) = self.routine_in_expression(function, &call)? {
+            return Ok(value);
+        }
+        if let Some(value) = self.call_with_clause(function, &call)? {
+            return Ok(value);
+        }
+        if let Some(value) = self.time_or_name(&call)? {
+            return Ok(value);
+        }
+        if let Some(aggregate) = functions::aggregate(&call.name) {
+            return self.aggregate(aggregate, &call);
+        }
+        if call.distinct || call.star || call.filter.is_some() || !call.order_by.is_empty() {
+            let message = format!("{}(...) is not an aggregate function", call.name);
+            return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
+        }
+        if functions::table_function(&call.name).is_some() {
+            return self.set_in_select(&call);
+        }
+        match call.name.as_str() {
+            "coalesce" => return self.coalesce(&call),
+            "nullif" if call.args.len() == 2 && call.names.is_empty() => return self.nullif(&call),
+            "row" => return self.row_of(&call),
+            _ => {}
+        }
+        let args = self.args(&call)?;
+        self.call(&call.name, args, call.span)
+    }
+
+    pub(in crate::binder) fn args(&mut self, call: &Call<'_>) -> Result<Vec<Expr>> {
+        let args: Vec<&ast::Expr> = call.args.iter().map(|arg| &**arg).collect();
+        self.arguments(&call.name, &args, &call.names, call.span)
+    }
+
+    /// Functions of the standard that are called without parentheses, or with a number of digits only.
+    fn time_or_name(&mut self, call: &Call<'_>) -> Result<Option<Expr>> {
+        if call.bare {
+            return self.call_without_parentheses(&call.name);
+        }
+        let [arg] = call.args.as_slice() else { return Ok(None) };
+        let ast::Expr::Value(digits) = &**arg else { return Ok(None) };
+        let is_time =
+            matches!(call.name.as_str(), "current_timestamp" | "localtimestamp" | "current_time" | "localtime");
+        let (true, ast::Value::Number(digits, _)) = (is_time, &digits.value) else { return Ok(None) };
+        let Some(value) = self.call_without_parentheses(&call.name)? else { return Ok(None) };
+        let ty = value.ty().clone().with_modifiers(&[digits.parse().unwrap_or(i64::MAX)]);
+        let ty = ty.map_err(|error| self.at(error, call.span))?;
+        self.coerce(value, &ty, CastKind::Explicit, call.span).map(Some)
+    }
+
+    fn row_of(&mut self, call: &Call<'_>) -> Result<Expr> {
+        let fields = self.spread_fields(call.args.iter().map(Cow::as_ref))?;
+        self.row_of_values(fields, RowPlace::After(call.span))
+    }
+
+    fn coalesce(&mut self, call: &Call<'_>) -> Result<Expr> {
+        let args = self.args(call)?;
+        let (args, ty) = self.unify(args, "COALESCE", call.span)?;
+        Ok(Expr::Coalesce { args, ty })
+    }
+
+    /// `NULLIF(a, b)` has the type that the left side of `a = b` has.
+    fn nullif(&mut self, call: &Call<'_>) -> Result<Expr> {
+        let [left, right] = [&call.args[0], &call.args[1]];
+        let (left, right) = (self.expr(left)?, self.expr(right)?);
+        let given = left.ty().without_modifiers();
+        let has_own_operator =
+            [Type::is_integer, is_float, is_moment].iter().any(|kind| kind(&given) && kind(right.ty()))
+                || given == Type::Name && right.ty().is_string();
+        let (left, right) = self.comparable("=", left, right, call.span)?;
+        let ty = match left.ty() {
+            Type::Varchar(_) => Type::Text,
+            ty => ty.clone(),
+        };
+        let left = self.coerce(left, &ty, CastKind::Implicit, call.span)?;
+        let right = self.coerce(right, &ty, CastKind::Implicit, call.span)?;
+        let value = Expr::Call { function: &syntax::NULLIF, args: vec![left, right], ty: ty.clone() };
+        if has_own_operator && given != ty {
+            return self.coerce(value, &given, CastKind::Explicit, call.span);
+        }
+        Ok(value)
+    }
+
+    /// A scalar function by name over bound arguments.
+    pub(in crate::binder) fn call(&mut self, name: &str, mut args: Vec<Expr>, span: Span) -> Result<Expr> {
+        // These return the type of their first argument, also if that is a domain.
+        let populated =
+            args.first().filter(|_| name.ends_with("_populate_record")).map(|row| row.declared_ty().clone());
+        let Some(choice) = self.resolve_call(name, &mut args, span)? else {
+            let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
+            if let Some(cast) = self.cast_call(name, &args, span)? {
+                return Ok(cast);
+            }
+            if let Some(value) = self.undeclared_in_extension(name, &args, span)? {
+                return Ok(value);
+            }
+            return Err(self.no_function(name, &types, span));
+        };
+        let mut ty = populated.filter(|row| *row.base() == choice.result).unwrap_or(choice.result);
+        let chooses = matches!(name, "greatest" | "least");
+        let of_strings = if chooses { self.collate_candidates(&mut args, &mut ty, span)? } else { None };
+        self.checked_call(from_sort_key(Expr::Call { function: choice.function, args, ty }, of_strings))
+    }
+
+    pub(super) fn cast_args(&mut self, choice: &Choice, args: Vec<Expr>, span: Span) -> Result<Vec<Expr>> {
+        let mut cast = Vec::with_capacity(args.len());
+        for (arg, ty) in args.into_iter().zip(&choice.args) {
+            cast.push(match ty {
+                _ if arg.is_variadic() => arg,
+                Some(ty) => self.coerce(arg, &ty.without_modifiers(), CastKind::Implicit, span)?,
+                None => self.decided(arg)?,
+            });
+        }
+        Ok(cast)
+    }
+
+    /// `text(x)`, `int4(x)`: a type's name called like a function is a cast.
+    fn cast_call(&mut self, name: &str, args: &[Expr], span: Span) -> Result<Option<Expr>> {
+        let [arg] = args else { return Ok(None) };
+        let Some(ty) = Type::by_name(name).or_else(|| self.called_type(name, span)) else { return Ok(None) };
+        self.coerce(arg.clone(), &ty, CastKind::Explicit, span).map(Some)
+    }
+
+    /// The type of a user that is called like a function.
+    fn called_type(&self, name: &str, span: Span) -> Option<Type> {
+        let (schema, bare) = name.split_once('.').map_or((None, name), |(schema, bare)| (Some(schema), bare));
+        let found = match self.is_stored() {
+            true => self.stored_type(bare, span),
+            false => self.context.catalog.resolve_type(self.context.path, schema, bare),
+        };
+        let ty = found.filter(|ty| !ty.is_composite())?;
+        if schema.is_some() && !self.is_stored() {
+            self.need_on_schema(self.context.catalog.schema_of_type(&ty), Rights::USAGE);
+        }
+        self.note_name(span, Name::Cast(ty.oid()));
+        Some(ty)
+    }
+
+    pub(in crate::binder) fn no_function(&self, name: &str, types: &[Type], span: Span) -> Error {
+        let shown: Vec<String> = types.iter().map(Type::sql_name).collect();
+        let message = format!("function {name}({}) does not exist", shown.join(", "));
+        let known = functions::scalar(name).is_some() || functions::aggregate(name).is_some();
+        if let Some(error) = self.missing_builtin(name, span).filter(|_| !known) {
+            return error;
+        }
+        let near = if known { None } else { closest(name, functions::names()) };
+        let hint = match near {
+            Some(near) => format!("Did you mean \"{near}\"?"),
+            None => "No function matches the given name and argument types. You might need to add explicit type casts."
+                .to_string(),
+        };
+        self.at(Error::new(SqlState::UNDEFINED_FUNCTION, message).with_hint(hint), span)
+    }
+
+    /// CURRENT_TIMESTAMP, CURRENT_USER and the like.
+    pub(in crate::binder) fn call_without_parentheses(&mut self, name: &str) -> Result<Option<Expr>> {
+        let (function, ty) = match name {
+            "current_timestamp" => (&syntax::CURRENT_TIMESTAMP, Type::TIMESTAMPTZ),
+            "localtimestamp" => (&syntax::LOCALTIMESTAMP, Type::TIMESTAMP),
+            "current_date" => (&syntax::CURRENT_DATE, Type::Date),
+            "localtime" => (&syntax::LOCALTIME, Type::TIME),
+            "current_time" => (&syntax::CURRENT_TIME, quorate_types::named::base::timetz::TIMETZ.ty()),
+            "current_user" | "user" | "current_role" => (&syntax::CURRENT_USER, Type::Name),
+            "session_user" => (&syntax::SESSION_USER, Type::Name),
+            "current_catalog" => (&syntax::CURRENT_CATALOG, Type::Name),
+            "current_schema" => (&syntax::CURRENT_SCHEMA, Type::Name),
+            _ => return Ok(None),
+        };
+        Ok(Some(Expr::Call { function, args: Vec::new(), ty }))
+    }
+
+    /// An aggregate becomes a column of the query that it belongs to: the innermost one whose columns its arguments read,
+    /// or the one that it stands in if they read none.
+    fn aggregate(&mut self, function: AggregateFunction, call: &Call<'_>) -> Result<Expr> {
+        let mut bound = self.aggregate_call(function, call)?;
+        let of_strings = self.collate_aggregate(&mut bound, call.span)?;
+        Ok(from_sort_key(self.gather_aggregate(bound, call.span)?, of_strings))
+    }
+
+    /// Fails unless `*` stands for the arguments of `count` alone.
+    fn check_star(&self, function: AggregateFunction, call: &Call<'_>) -> Result<()> {
+        let name = function.name();
+        if call.star && function != AggregateFunction::Count {
+            let message = format!("{name}(*) specified, but {name} is not a parameterless aggregate");
+            return self.fail(SqlState::UNDEFINED_FUNCTION, message, call.span);
+        }
+        if !call.star && call.args.is_empty() && function == AggregateFunction::Count {
+            let message = "count(*) must be used to call a parameterless aggregate function".to_string();
+            return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
+        }
+        Ok(())
+    }
+
+    /// The column of a bound aggregate, which is added to those of its query.
+    pub(super) fn gather_aggregate(&mut self, bound: AggregateCall, span: Span) -> Result<Expr> {
+        let home = self.home_of(&bound, span)?;
+        let Some(aggregates) = self.levels.get(home).and_then(|level| level.aggregates.as_ref()) else {
+            let clause = self.levels.get(home).map_or("FROM", |level| level.clause);
+            let message = format!("aggregate functions are not allowed in {clause}");
+            return self.fail(SqlState::GROUPING_ERROR, message, span);
+        };
+        // Each call has its own volatile arguments, but a sort key means the column that it repeats.
+        let is_own =
+            bound.args.iter().any(Expr::has_effects) && matches!(self.levels[home].clause, "SELECT" | "HAVING");
+        if let Some((col, _)) = aggregates.iter().find(|(_, known)| !is_own && *known == bound) {
+            return Ok(col.expr());
+        }
+        let col = self.new_col(Derivation::of(&bound.args).carried_by(&bound.ty));
+        if let Some(aggregates) = self.levels[home].aggregates.as_mut() {
+            aggregates.push((col.clone(), bound));
+        }
+        Ok(col.expr())
+    }
+
+    /// The place in `levels` of the query that an aggregate belongs to.
+    fn home_of(&self, call: &AggregateCall, span: Span) -> Result<usize> {
+        let mut read = Vec::new();
+        let parts = call.args.iter().chain(&call.filter).chain(call.order_by.iter().map(|key| &key.expr));
+        parts.for_each(|part| columns_in(part, &mut |id, _| read.push(id)));
+        let home = read.iter().filter_map(|id| self.levels.iter().rposition(|level| level.makes(*id))).max();
+        let home = home.unwrap_or(self.levels.len().saturating_sub(1));
+        let Some(level) = self.levels.get(home) else { return Ok(home) };
+        if read.iter().any(|id| level.aggregates_hold(*id)) {
+            return self.fail(SqlState::GROUPING_ERROR, "aggregate function calls cannot be nested".into(), span);
+        }
+        if read.iter().any(|id| level.windows.makes(*id)) {
+            let message = "aggregate function calls cannot contain window function calls".to_string();
+            return self.fail(SqlState::GROUPING_ERROR, message, span);
+        }
+        if read.iter().any(|id| level.sets.iter().flatten().any(|(col, ..)| col.id == *id)) {
+            let message = "aggregate function calls cannot contain set-returning function calls".to_string();
+            return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, span);
+        }
+        Ok(home)
+    }
+
+    pub(super) fn aggregate_call(&mut self, function: AggregateFunction, call: &Call<'_>) -> Result<AggregateCall> {
+        self.check_star(function, call)?;
+        let args = self.args(call)?;
+        let mut order_by = Vec::with_capacity(call.order_by.len());
+        for SortBy { expr, descending, nulls_first } in &call.order_by {
+            let expr = self.expr(expr)?;
+            let expr = self.decided(expr)?;
+            order_by.push(SortKey { expr, descending: *descending, nulls_first: *nulls_first });
+        }
+        let filter = match call.filter {
+            Some(filter) => {
+                let bound = self.expr(filter)?;
+                Some(self.condition(bound, "FILTER", filter.span())?)
+            }
+            None => None,
+        };
+        let function = if call.star { AggregateFunction::CountRows } else { function };
+        let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
+        let Some((targets, ty)) = function.typing(&types) else {
+            return Err(self.no_function(function.name(), &types, call.span));
+        };
+        let mut cast = Vec::with_capacity(args.len());
+        for (arg, target) in args.into_iter().zip(&targets) {
+            cast.push(self.coerce(arg, target, CastKind::Implicit, call.span)?);
+        }
+        if call.distinct && order_by.iter().any(|key| !cast.contains(&key.expr)) {
+            let message =
+                "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list".to_string();
+            return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, call.span);
+        }
+        use AggregateFunction as A;
+        let collects = matches!(function, A::ArrayAgg | A::StringAgg | A::JsonAgg | A::JsonbAgg);
+        if collects && call.distinct && order_by.is_empty() && cast.first().is_some_and(|arg| arg.ty().is_orderable()) {
+            // PostgreSQL finds equal values by sorting, and many rely on it.
+            order_by.extend(cast.first().map(|arg| SortKey {
+                expr: arg.clone(),
+                descending: false,
+                nulls_first: false,
+            }));
+        }
+        Ok(AggregateCall { function, args: cast, distinct: call.distinct, order_by, filter, ty })
+    }
+
+    /// A set-returning function in the select list becomes a column of `ExtendSet`.
+    fn set_in_select(&mut self, call: &Call<'_>) -> Result<Expr> {
+        self.refuse_set(call.span)?;
+        let args = self.args(call)?;
+        if call.name == "unnest" && args.len() > 1 {
+            let error = Error::unsupported("unnest(...) returns several columns", "Call it in FROM.");
+            return Err(self.at(error, call.span));
+        }
+        let rows = self.rows_of(&call.name, args, call.span)?;
+        self.set_column(rows, call.span)
+    }
+
+    fn refuse_set(&self, span: Span) -> Result<()> {
+        if self.levels.last().is_none_or(|level| level.sets.is_none()) {
+            let message = format!("set-returning functions are not allowed in {}", self.clause());
+            return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, span);
+        }
+        Ok(())
+    }
+
+    /// The column for the rows of a call in the select list.
+    pub(in crate::binder) fn set_column(
+        &mut self,
+        rows: crate::binder::query::from_function::Rows,
+        span: Span,
+    ) -> Result<Expr> {
+        self.refuse_set(span)?;
+        let crate::binder::query::from_function::Rows { function, args, ty, column: _ } = rows;
+        let mut known = self.levels.last().into_iter().flat_map(|level| level.sets.iter().flatten());
+        if let Some((col, ..)) = known.find(|known| known.1 == function && known.2 == args)
+            && !args.iter().any(Expr::is_volatile)
+        {
+            return Ok(col.expr());
+        }
+        let col = self.new_col(ty);
+        if let Some(sets) = self.levels.last_mut().and_then(|level| level.sets.as_mut()) {
+            sets.push((col.clone(), function, args));
+        }
+        Ok(col.expr())
+    }
+
+    pub(in crate::binder) fn call_parts<'a>(&self, function: &'a ast::Function) -> Result<Call<'a>> {
+        let ast::Function {
+            name,
+            uses_odbc_syntax: _, // {fn f(x)} means f(x)
+            parameters,
+            args,
+            within_group: _, // bound by the caller, like OVER
+            filter,
+            null_treatment,
+            over: _,
+        } = function;
+        let span = scope::name_span(name);
+        let name = self.function_name(name)?;
+        let refused = |what: &'static str, hint: &'static str| Err(self.at(Error::unsupported(what, hint), span));
+        const CLAUSE: &str = "this clause is not supported in a function call";
+        if null_treatment.is_some() || *parameters != ast::FunctionArguments::None {
+            return refused(CLAUSE, "Leave it out.");
+        }
+        let mut call = Call {
+            name,
+            bare: false,
+            args: Vec::new(),
+            names: Vec::new(),
+            star: false,
+            distinct: false,
+            order_by: Vec::new(),
+            filter: filter.as_deref(),
+            span,
+        };
+        let ast::FunctionArguments::List(list) = args else {
+            call.bare = true;
+            return Ok(call);
+        };
+        let ast::FunctionArgumentList { duplicate_treatment, args, clauses } = list;
+        call.distinct = *duplicate_treatment == Some(ast::DuplicateTreatment::Distinct);
+        for clause in clauses {
+            match clause {
+                ast::FunctionArgumentClause::OrderBy(keys) => call.order_by = self.sort_by(keys)?,
+                _ => return refused(CLAUSE, "Leave it out."),
+            }
+        }
+        use ast::{FunctionArg::Unnamed, FunctionArgExpr as A};
+        for arg in args {
+            if let Some((name, expr)) = super::arguments::named(arg) {
+                call.names.push(name);
+                call.args.push(Cow::Borrowed(expr));
+                continue;
+            }
+            match arg {
+                _ if let Some(value) = super::arguments::positional(arg).filter(|_| call.names.is_empty()) => {
+                    call.args.push(value);
+                }
+                Unnamed(A::Expr(_)) => {
+                    return self.fail(
+                        SqlState::SYNTAX_ERROR,
+                        "positional argument cannot follow named argument".into(),
+                        span,
+                    );
+                }
+                Unnamed(A::Wildcard) if args.len() == 1 && !call.distinct => call.star = true,
+                Unnamed(A::Wildcard) => {
+                    return self.fail(SqlState::SYNTAX_ERROR, "syntax error at or near \"*\"".into(), span);
+                }
+                _ => return refused("this form of argument is not supported", "Give arguments by place."),
+            }
+        }
+        Ok(call)
+    }
+
+    /// The name of a function, with its schema unless that is one of PostgreSQL's own.
+    fn function_name(&self, name: &ast::ObjectName) -> Result<String> {
+        let mut parts = scope::name_parts(name)?;
+        let name = parts.pop().unwrap_or_default();
+        match parts.pop().as_deref() {
+            schema if let Some(declared) = self.extension_function(schema, &name) => Ok(declared.to_owned()),
+            None | Some("pg_catalog" | "information_schema") => Ok(name),
+            Some(QUORATE) => Ok(format!("{QUORATE}.{name}")),
+            Some(schema) => Ok(format!("{schema}.{name}")),
+        }
+    }
+}
+
+fn is_float(ty: &Type) -> bool {
+    matches!(ty, Type::Float4 | Type::Float8)
+}
+
+fn is_moment(ty: &Type) -> bool {
+    matches!(ty, Type::Date | Type::Timestamp(_) | Type::Timestamptz(_))
+}

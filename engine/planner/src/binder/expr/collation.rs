@@ -1,0 +1,231 @@
+//! Collations: their names, the locale of a database, and the sort keys that the binder puts wherever strings are ordered.
+//!
+//! ```text
+//!   a < b, ORDER BY a      sort_key(a) < sort_key(b), ORDER BY sort_key(a)
+//!   max(a), greatest(a, b)     sorted_text(max(sort_key(a)))
+//! ```
+//! Nothing is added where the collation orders by bytes.
+
+use super::whole_row::{anonymous, field_at};
+use crate::binder::Binder;
+use crate::binder::scope::{name_parts, name_span};
+use crate::catalog::Locale;
+use crate::plan::collation::Derivation;
+use crate::plan::{AggregateCall, AggregateFunction, Expr, SortKey};
+use quorate_function::syntax;
+use quorate_types::collation::HAS_LOCALES;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Collation, Type, stack};
+use sqlparser::ast;
+use sqlparser::tokenizer::Span;
+
+/// The string of a sort key, as a value of this type.
+pub(super) fn from_sort_key(key: Expr, ty: Option<Type>) -> Expr {
+    let Some(ty) = ty else { return key };
+    let plain = if ty.base().element().is_some() { Type::array_of(Type::Text) } else { Type::Text };
+    let text = Expr::Call { function: &syntax::SORTED_TEXT, args: vec![key], ty: plain };
+    let text = match ty.base() {
+        same if same == text.ty() => text,
+        other => Expr::Cast { input: Box::new(text), to: other.clone(), kind: CastKind::Explicit },
+    };
+    match ty.collation() {
+        Some(collation) => text.collate(collation),
+        None => text,
+    }
+}
+
+fn usable(collation: Collation) -> Result<Collation> {
+    if HAS_LOCALES || !collation.is_linguistic() {
+        return Ok(collation);
+    }
+    let message = format!("collation \"{}\" is not supported by this build", collation.name());
+    Err(Error::unsupported(message, "Enable the feature \"icu\" of the crate quorate."))
+}
+
+/// The locale that the options of CREATE DATABASE ask for.
+pub(in crate::binder) fn database_locale(options: &[(String, Option<String>)]) -> Result<Locale> {
+    let given = |name: &str| options.iter().find(|(option, _)| option == name).and_then(|(_, value)| value.clone());
+    let or_locale = |name: &str| given(name).or_else(|| given("locale")).unwrap_or_default();
+    let is_icu = given("locale_provider").is_some_and(|provider| provider.eq_ignore_ascii_case("icu"));
+    let icu = if is_icu { or_locale("icu_locale") } else { String::new() };
+    if is_icu && icu.is_empty() || !is_icu && given("icu_locale").is_some() {
+        return Err(Error::new(
+            SqlState::INVALID_PARAMETER_VALUE,
+            "ICU_LOCALE goes together with LOCALE_PROVIDER = icu",
+        ));
+    }
+    let known = |name: &str, collation: Option<Collation>| {
+        collation.ok_or_else(|| Error::new(SqlState::WRONG_OBJECT_TYPE, format!("invalid locale name: \"{name}\"")))
+    };
+    let of_libc = |name: &str| match name.to_lowercase().as_str() {
+        "" | "c" | "posix" => Ok(Collation::C),
+        _ => known(name, Collation::named(name)),
+    };
+    let (collate, ctype) = (or_locale("lc_collate"), or_locale("lc_ctype"));
+    of_libc(&ctype)?;
+    let tag = icu.split('.').next().unwrap_or_default().replace('_', "-");
+    let collation = if is_icu { known(&icu, Collation::named(&format!("{tag}-x-icu")))? } else { of_libc(&collate)? };
+    let collation = if usable(collation)?.is_linguistic() { collation.oid() } else { 0 };
+    Ok(Locale { collate, ctype, icu, collation })
+}
+
+impl Binder<'_> {
+    /// The collation after COLLATE.
+    pub(in crate::binder) fn collation(&self, name: &ast::ObjectName) -> Result<Collation> {
+        let bare = name_parts(name)?.pop().unwrap_or_default();
+        let missing = format!("collation \"{bare}\" for encoding \"UTF8\" does not exist");
+        let found = Collation::named(&bare).ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, missing));
+        found.and_then(usable).map_err(|error| self.at(error, name_span(name)))
+    }
+
+    /// The same for a value of a type. Earlier releases let every type have a bytewise one, which means nothing: `None`.
+    pub(in crate::binder) fn collation_for(&self, ty: &Type, name: &ast::ObjectName) -> Result<Option<Collation>> {
+        let collation = self.collation(name)?;
+        if !ty.is_collatable() && collation.is_linguistic() {
+            let message = format!("collations are not supported by type {}", ty.sql_name());
+            return self.fail(SqlState::DATATYPE_MISMATCH, message, name_span(name));
+        }
+        Ok(ty.is_collatable().then_some(collation))
+    }
+
+    /// The type of a column or domain with COLLATE.
+    pub(in crate::binder) fn collated_type(&self, ty: Type, name: &ast::ObjectName) -> Result<Type> {
+        Ok(match self.collation_for(&ty, name)? {
+            Some(collation) => Derivation::Explicit(collation).carried_by(&ty),
+            None => ty,
+        })
+    }
+
+    /// `input COLLATE name`
+    pub(in crate::binder) fn collate(&mut self, input: &ast::Expr, name: &ast::ObjectName) -> Result<Expr> {
+        let input = self.expr(input)?;
+        let input = self.decided(input)?;
+        Ok(match self.collation_for(input.ty(), name)? {
+            Some(collation) => input.collate(collation),
+            None => input,
+        })
+    }
+
+    /// The collation that `default` stands for; any other is itself.
+    pub(in crate::binder) fn effective(&self, collation: Collation) -> Collation {
+        if collation != Collation::DEFAULT {
+            return collation;
+        }
+        let database = self.context.catalog.database(self.context.path.database);
+        database.and_then(|database| Collation::from_oid(database.locale.collation)).unwrap_or(collation)
+    }
+
+    /// The collation in which strings are ordered together, unless that is the order of their bytes.
+    pub(in crate::binder) fn language_of(&self, strings: &[&Expr], span: Span) -> Result<Option<Collation>> {
+        if !strings.iter().all(|string| string.ty().is_collatable()) {
+            return Ok(None);
+        }
+        let is_name = &mut |part: &Expr| matches!(part, Expr::Column { ty: Type::Name, .. });
+        let collation = match Derivation::of(strings.iter().copied()) {
+            Derivation::Implicit(collation) | Derivation::Explicit(collation) => collation,
+            Derivation::Default if strings.iter().any(|it| *it.ty() == Type::Name || it.any(is_name)) => Collation::C,
+            Derivation::Default => Collation::DEFAULT,
+            // Earlier releases dropped the clauses that order by bytes, and so let them differ.
+            _ if !strings.iter().any(|string| self.names_language(string)) => Collation::C,
+            Derivation::Mismatch(one, other) => {
+                let (one, other) = (one.name(), other.name());
+                let message = format!("collation mismatch between explicit collations \"{one}\" and \"{other}\"");
+                return self.fail(SqlState::COLLATION_MISMATCH, message, span);
+            }
+            Derivation::Unclear => {
+                let message = "could not determine which collation to use for string comparison";
+                let error = Error::new(SqlState::INDETERMINATE_COLLATION, message);
+                return Err(self.at(error.with_hint("Use the COLLATE clause to set the collation explicitly."), span));
+            }
+        };
+        Some(self.effective(collation)).filter(|collation| collation.is_linguistic()).map(usable).transpose()
+    }
+
+    fn names_language(&self, string: &Expr) -> bool {
+        string.any(&mut |part| part.declared_ty().collation().is_some_and(|it| self.effective(it).is_linguistic()))
+    }
+
+    /// Two values of one type as an operator compares them.
+    pub(super) fn compared(&self, symbol: &str, left: Expr, right: Expr, span: Span) -> Result<(Expr, Expr)> {
+        let order = if matches!(symbol, "=" | "<>") { Order::Bytes } else { self.order_of(&[&left, &right], span)? };
+        Ok((order.key(left), order.key(right)))
+    }
+
+    /// The order of values of one type among each other.
+    fn order_of(&self, values: &[&Expr], span: Span) -> Result<Order> {
+        if !values.iter().all(|value| matches!(value.ty(), Type::Row(_))) {
+            return Ok(self.language_of(values, span)?.map_or(Order::Bytes, Order::Language));
+        }
+        // Only its type tells of a row that is not put together on the spot, so the rest need not be copied for each field.
+        let typed = |row: &&Expr| {
+            if let Expr::Row { .. } = row { fields_of(row) } else { fields_of(&Expr::null(row.ty().clone())) }
+        };
+        let (rows, mut orders) = (Vec::from_iter(values.iter().map(typed)), Vec::new());
+        for at in 0..rows.iter().map(Vec::len).min().unwrap_or(0) {
+            orders.push(stack::descend(|| self.order_of(&Vec::from_iter(rows.iter().map(|row| &row[at])), span))?);
+        }
+        Ok(if orders.iter().all(|order| matches!(order, Order::Bytes)) { Order::Bytes } else { Order::Fields(orders) })
+    }
+
+    /// Makes keys sort in the collations of their expressions.
+    pub(in crate::binder) fn collate_keys(&self, keys: &mut [SortKey]) -> Result<()> {
+        for key in keys {
+            let order = self.order_of(&[&key.expr], Span::empty())?;
+            key.expr = order.key(std::mem::replace(&mut key.expr, Expr::bool(false)));
+        }
+        Ok(())
+    }
+
+    /// Replaces strings of which the least or greatest is wanted by their sort keys; then returns the type of the strings.
+    pub(super) fn collate_candidates(&self, args: &mut Vec<Expr>, ty: &mut Type, span: Span) -> Result<Option<Type>> {
+        let Some(language) = self.language_of(&Vec::from_iter(&*args), span)? else { return Ok(None) };
+        // A key has no padding: the cast to the candidates' own type brings it back.
+        let shared =
+            args.first().map(Expr::ty).filter(|first| first.same_base(ty) && args.iter().all(|it| it.ty() == *first));
+        let of_strings = Derivation::of(&*args).carried_by(shared.unwrap_or(ty));
+        *args = std::mem::take(args).into_iter().map(|arg| Order::Language(language).key(arg)).collect();
+        *ty = args.first().map_or(Type::Bytea, |key| key.ty().clone());
+        Ok(Some(of_strings))
+    }
+
+    /// Applies collations to an aggregate. The result is for [`from_sort_key`].
+    pub(super) fn collate_aggregate(&self, call: &mut AggregateCall, span: Span) -> Result<Option<Type>> {
+        self.collate_keys(&mut call.order_by)?;
+        if !matches!(call.function, AggregateFunction::Min | AggregateFunction::Max) {
+            return Ok(None);
+        }
+        self.collate_candidates(&mut call.args, &mut call.ty, span)
+    }
+}
+
+/// The way in which values are ordered.
+enum Order {
+    Bytes,
+    Language(Collation),
+    /// Rows, of whose fields some have a language.
+    Fields(Vec<Order>),
+}
+
+impl Order {
+    /// The value that sorts bytewise as this one does in the order.
+    fn key(&self, value: Expr) -> Expr {
+        let orders = match self {
+            Order::Bytes => return value.uncollated(),
+            Order::Language(collation) => return value.uncollated().sort_key(*collation),
+            Order::Fields(orders) => orders,
+        };
+        let Ok(key) = Expr::share(value, |row| {
+            let fields: Vec<Expr> = orders.iter().zip(fields_of(row)).map(|(order, field)| order.key(field)).collect();
+            let (left, right) = (Box::new(row.clone()), Box::new(Expr::null(row.ty().clone())));
+            let ty = anonymous(&fields);
+            let branch = (Expr::Distinct { left, right, negated: false }, Expr::Row { fields, ty: ty.clone() });
+            Ok::<_, std::convert::Infallible>(Expr::Case { branches: vec![branch], otherwise: None, ty })
+        });
+        key
+    }
+}
+
+fn fields_of(row: &Expr) -> Vec<Expr> {
+    let Type::Row(of) = row.ty() else { return Vec::new() };
+    of.fields.iter().enumerate().map(|(at, (_, ty))| field_at(row, at, ty.clone())).collect()
+}

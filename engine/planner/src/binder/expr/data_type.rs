@@ -1,0 +1,135 @@
+//! Types as written in SQL.
+
+use crate::binder::{Binder, scope};
+use crate::catalog::acl::Rights;
+use crate::catalog::written_type::builtin;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{IntervalFields, Type};
+use sqlparser::ast::{self, ArrayElemTypeDef, DataType};
+
+/// `serial` and its relatives, which are types in CREATE TABLE only.
+pub(in crate::binder) fn serial(data_type: &DataType) -> Option<Type> {
+    let DataType::Custom(name, _) = data_type else { return None };
+    match name.to_string().to_lowercase().as_str() {
+        "serial" | "serial4" => Some(Type::Int4),
+        "bigserial" | "serial8" => Some(Type::Int8),
+        "smallserial" | "serial2" => Some(Type::Int2),
+        _ => None,
+    }
+}
+
+impl Binder<'_> {
+    /// The type that is written; 42704 if it is none of ours.
+    pub(in crate::binder) fn data_type(&self, data_type: &DataType) -> Result<Type> {
+        let (ty, modifiers) = match data_type {
+            DataType::Array(element) => return self.array_type(element),
+            DataType::Custom(name, modifiers) => return self.custom_type(name, modifiers),
+            DataType::Interval { fields: Some(fields), precision } => return interval_type(fields, *precision),
+            other => match builtin(other) {
+                Some(found) => found,
+                // A word that is a type in another dialect may be the name of one here.
+                None => {
+                    let name = ast::ObjectName::from(vec![ast::Ident::new(other.to_string())]);
+                    return self.custom_type(&name, &[]).map_err(|error| error.with_hint(SUPPORTED));
+                }
+            },
+        };
+        ty.with_modifiers(&modifiers)
+    }
+
+    fn array_type(&self, element: &ArrayElemTypeDef) -> Result<Type> {
+        match element {
+            ArrayElemTypeDef::SquareBracket(element, _)
+            | ArrayElemTypeDef::AngleBracket(element)
+            | ArrayElemTypeDef::Qualified(element, _)
+            | ArrayElemTypeDef::Parenthesis(element)
+            | ArrayElemTypeDef::ParenthesisNotNull(element) => Ok(Type::array_of(self.data_type(element)?)),
+            ArrayElemTypeDef::None => {
+                Err(Error::new(SqlState::UNDEFINED_OBJECT, "type \"array\" does not exist").with_hint(SUPPORTED))
+            }
+        }
+    }
+
+    /// A type by its name: built in, made by a user, or of the rows of a table.
+    pub(in crate::binder) fn custom_type(
+        &self,
+        name: &ast::ObjectName,
+        modifiers: &[ast::TypeModifier],
+    ) -> Result<Type> {
+        let parts = scope::name_parts(name)?;
+        let bare = match parts.as_slice() {
+            [name] => name,
+            [schema, name] if schema == "pg_catalog" || schema == "information_schema" => name,
+            _ => "",
+        };
+        let mut numbers = Vec::new();
+        for modifier in modifiers {
+            let parsed = modifier.to_string().parse::<i64>();
+            numbers.push(
+                parsed.map_err(|_| Error::new(SqlState::SYNTAX_ERROR, "type modifiers must be simple constants"))?,
+            );
+        }
+        let found = information_schema_type(bare).or_else(|| Type::by_name(bare));
+        match found.map_or_else(|| self.type_of_catalog(name), |ty| Ok(Some(ty)))? {
+            Some(ty) => ty.with_modifiers(&numbers),
+            None if LACKING.split(' ').any(|lacking| lacking == bare.trim_start_matches('_')) => {
+                Err(self
+                    .at(Error::unsupported(format!("type {bare} is not supported"), SUPPORTED), scope::name_span(name)))
+            }
+            None => {
+                let message = format!("type \"{}\" does not exist", parts.join("."));
+                let error = Error::new(SqlState::UNDEFINED_OBJECT, message);
+                Err(self.at(error, scope::name_span(name)))
+            }
+        }
+    }
+
+    fn type_of_catalog(&self, name: &ast::ObjectName) -> Result<Option<Type>> {
+        let (catalog, path) = (self.context.catalog, self.context.path);
+        let (schema, bare) = self.qualified(name)?;
+        let note = |ty: &Type| self.note_type(&bare, scope::name_span(name), ty);
+        if self.is_stored() {
+            return Ok(self.stored_type(&bare, scope::name_span(name)).inspect(note));
+        }
+        if let Some(schema) = &schema {
+            let Some(id) = catalog.schema_on(path, schema) else {
+                let message = format!("schema \"{schema}\" does not exist");
+                return self.fail(SqlState::INVALID_SCHEMA_NAME, message, scope::name_span(name));
+            };
+            self.need_on_schema(id, Rights::USAGE);
+        }
+        let found = catalog.resolve_type(path, schema.as_deref(), &bare);
+        let found = found.or_else(|| self.extension_type(&bare).filter(|_| schema.is_none()));
+        Ok(found.inspect(note))
+    }
+}
+
+/// PostgreSQL's built-in types that Quorate does not have.
+const LACKING: &str = "aclitem box cid circle datemultirange daterange int4multirange int4range int8multirange int8range line lseg \
+    macaddr macaddr8 money nummultirange numrange path pg_lsn pg_node_tree pg_snapshot point polygon refcursor regcollation \
+    regoper regoperator tid tsmultirange tsrange tstzmultirange tstzrange txid_snapshot \
+    xid8 xml";
+
+const SUPPORTED: &str = "Supported are smallint, integer, bigint, numeric, real, double precision, boolean, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, tsvector, tsquery, enums, domains, composite types, and arrays of these.";
+
+fn information_schema_type(name: &str) -> Option<Type> {
+    match name {
+        "sql_identifier" => Some(Type::Name),
+        "cardinal_number" => Some(Type::Int4),
+        "character_data" | "yes_or_no" => Some(Type::VARCHAR),
+        _ => None,
+    }
+}
+
+/// `interval day to second(3)`
+fn interval_type(fields: &ast::IntervalFields, precision: Option<u64>) -> Result<Type> {
+    let written = fields.to_string().to_lowercase();
+    let (first, last) = match written.split_once(" to ") {
+        Some((first, last)) => (first, Some(last)),
+        None => (written.as_str(), None),
+    };
+    let digits = precision.map(|digits| digits.min(6) as u8);
+    let kept = IntervalFields::between(first, last, digits);
+    kept.map(|kept| Type::Interval(Some(kept)))
+        .ok_or_else(|| Error::new(SqlState::SYNTAX_ERROR, format!("syntax error in interval {written}")))
+}

@@ -1,0 +1,142 @@
+//! Finds a function by its name and chooses among its signatures.
+//!
+//! Of several signatures the one with the fewest casts is taken; untyped literals prefer text.
+
+use crate::plan::{AggregateFunction as A, Function as F};
+use quorate_function::{Param, Signature};
+use quorate_types::{CastKind, Category, RowType, Type, can_cast, common_type};
+use std::sync::Arc;
+
+const ANY_COST: u32 = 20;
+
+/// A choice: types to cast the arguments to (`None`: as they are) and the type of the result.
+#[derive(Clone, Debug)]
+pub(in crate::binder) struct Choice {
+    pub(in crate::binder) function: F,
+    pub(in crate::binder) args: Vec<Option<Type>>,
+    /// The type of the value, or of each row.
+    pub(in crate::binder) result: Type,
+    /// The name of the only column of the rows, if the function gives it one.
+    pub(in crate::binder) column: Option<&'static str>,
+    /// Whether the last argument is the first of those that may be repeated.
+    pub(super) takes_variadic: bool,
+}
+
+/// Names and defaults of a function's parameters; `None` if it is called by place only.
+pub(super) fn parameter_names(name: &str) -> Option<Vec<(&'static str, Option<&'static str>)>> {
+    let signature = scalar(name)?.iter().find(|signature| !signature.names.is_empty())?;
+    Some(signature.names.clone())
+}
+
+/// The signatures of a name.
+pub(in crate::binder) fn scalar(name: &str) -> Option<&'static [Signature]> {
+    quorate_function::signatures(name)
+}
+
+/// Names of all scalar and aggregate functions, for hints.
+pub(in crate::binder) fn names() -> impl Iterator<Item = &'static str> {
+    quorate_function::names().chain(A::ALL.iter().flat_map(|function| function.names()).copied())
+}
+
+pub(in crate::binder) fn aggregate(name: &str) -> Option<A> {
+    A::named(name)
+}
+
+/// The name as it is declared, if it is that of a function that returns rows.
+pub(in crate::binder) fn table_function(name: &str) -> Option<&'static str> {
+    scalar(name)?.first().filter(|signature| signature.returns_rows).map(|signature| signature.name)
+}
+
+/// The signature that fits the arguments best, with the casts it needs.
+pub(in crate::binder) fn choose(signatures: &[Signature], args: &[Type]) -> Option<Choice> {
+    let mut best: Option<(u32, Choice)> = None;
+    for signature in signatures {
+        if let Some((cost, choice)) = fit(signature, args)
+            && best.as_ref().is_none_or(|(least, _)| cost < *least)
+        {
+            best = Some((cost, choice));
+        }
+    }
+    best.map(|(_, choice)| choice)
+}
+
+fn fit(signature: &Signature, args: &[Type]) -> Option<(u32, Choice)> {
+    let most = if signature.variadic { usize::MAX } else { signature.params.len() };
+    if args.len() < signature.required || args.len() > most {
+        return None;
+    }
+    let param = |place: usize| signature.params.get(place).or(signature.params.last());
+    let element = polymorphic(signature, args)?;
+    if signature.params.contains(&Param::Enum) && element.labels().is_none() {
+        return None;
+    }
+    let mut cost = 0;
+    let mut casts = Vec::with_capacity(args.len());
+    for (place, arg) in args.iter().enumerate() {
+        let target = match param(place)? {
+            Param::Any => None,
+            Param::Fixed(ty) => Some(ty.clone()),
+            Param::Element | Param::Same | Param::Enum => Some(element.clone()),
+            Param::Array => Some(Type::array_of(element.clone())),
+        };
+        // A signature that names the type wins over one that takes any.
+        cost += target.as_ref().map_or(Some(ANY_COST), |target| cast_cost(arg, target))?;
+        casts.push(target);
+    }
+    let result = match signature.columns.as_slice() {
+        [] | [_] => resolved(&signature.result, &element),
+        columns => {
+            let fields = columns.iter().map(|(name, ty)| (name.to_string(), resolved(ty, &element))).collect();
+            Type::Row(Arc::new(RowType { table: None, oids: None, fields }))
+        }
+    };
+    let column = signature.columns.first().filter(|_| signature.columns.len() == 1).map(|(name, _)| *name);
+    let takes_variadic = signature.variadic && signature.params.len() == args.len();
+    Some((cost, Choice { function: signature.function, args: casts, result, column, takes_variadic }))
+}
+
+fn resolved(result: &Param, element: &Type) -> Type {
+    match result {
+        Param::Fixed(ty) => ty.clone(),
+        Param::Array => Type::array_of(element.clone()),
+        _ => element.clone(),
+    }
+}
+
+/// The type that `elem`, `array` and `same` stand for; `Unknown` if the signature has none of them.
+fn polymorphic(signature: &Signature, args: &[Type]) -> Option<Type> {
+    let mut types = Vec::new();
+    for (place, arg) in args.iter().enumerate() {
+        match signature.params.get(place).or(signature.params.last())? {
+            Param::Element | Param::Same | Param::Enum => types.push(arg.clone()),
+            Param::Array => match (arg, arg.element()) {
+                (_, Some(element)) => types.push(element.clone()),
+                (Type::Unknown, _) => types.push(Type::Unknown),
+                _ => return None,
+            },
+            Param::Any | Param::Fixed(_) => {}
+        }
+    }
+    if types.is_empty() { Some(Type::Unknown) } else { common_type(&types, "").ok() }
+}
+
+/// 0 for the same type; literals of unknown type prefer text; preferred types before others.
+fn cast_cost(from: &Type, to: &Type) -> Option<u32> {
+    if from.same_base(to) {
+        return Some(0);
+    }
+    if *from == Type::Unknown {
+        return Some(if to.category() == Category::String { 1 } else { 2 + u32::from(!to.is_preferred()) });
+    }
+    // int2vector and oidvector are read as arrays.
+    if let (Some(from), Type::Array(to)) = (from.element(), to) {
+        return from.same_base(to).then_some(1).or_else(|| can_cast(from, to, CastKind::Implicit).then_some(2));
+    }
+    if !can_cast(from, to, CastKind::Implicit) {
+        return None;
+    }
+    Some(10 + u32::from(!to.is_preferred()))
+}
+
+#[cfg(test)]
+mod tests;

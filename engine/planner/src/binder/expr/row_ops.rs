@@ -1,0 +1,489 @@
+//! Rows and lists: `(a, b) = (c, d)`, IN, ANY and ALL.
+
+use super::{compare_op, is_row, named_operator};
+use crate::binder::Binder;
+use crate::plan::logical::{Query, Subquery, SubqueryKind, columns_of};
+use crate::plan::{ArrayMatch, CompareOp, Expr};
+use quorate_function::syntax;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Type, common_type};
+use sqlparser::ast::{self, Spanned};
+use sqlparser::tokenizer::Span;
+use std::borrow::Cow;
+
+/// A comparison of rows, and its operator if one was written, which may name a schema.
+type RowOp<'o> = (CompareOp, Option<&'o ast::BinaryOperator>);
+
+impl Binder<'_> {
+    /// `(a, b)` or `ROW(a, b)` as a value.
+    pub(in crate::binder) fn row(&mut self, row: &ast::Expr) -> Result<Expr> {
+        let ast::Expr::Tuple(written) = unnest(row) else { return self.expr(row) };
+        let mut span = Span::empty();
+        self.note(|_| span = Span::union_iter(written.iter().map(Spanned::span)));
+        let fields = self.spread_fields(written)?;
+        self.row_of_values(fields, crate::binder::stored::notes::RowPlace::Around(span))
+    }
+
+    /// The fields of a row, where `t.*` stands for those of `t`.
+    pub(super) fn spread_fields<'e>(&mut self, written: impl IntoIterator<Item = &'e ast::Expr>) -> Result<Vec<Expr>> {
+        let mut fields = Vec::new();
+        for field in written {
+            match field {
+                ast::Expr::QualifiedWildcard(name, _) => fields.extend(self.listed_fields(name, field)?),
+                other => fields.push(self.expr(other)?),
+            }
+        }
+        Ok(fields)
+    }
+
+    /// The fields of `(a, b)` or `ROW(a, b)`. Any other expression is its only field.
+    pub(super) fn row_parts(&mut self, row: &ast::Expr) -> Result<Vec<Expr>> {
+        match unnest(row) {
+            ast::Expr::Tuple(fields) => self.spread_fields(fields),
+            ast::Expr::Function(call) if is_row(row) => {
+                let call = self.call_parts(call)?;
+                self.spread_fields(call.args.iter().map(Cow::as_ref))
+            }
+            other => Ok(vec![self.expr(other)?]),
+        }
+    }
+
+    /// `(a, b) op (c, d)`: equality by parts; the others by the first part that differs.
+    pub(super) fn compare_rows(
+        &mut self,
+        (op, written): RowOp<'_>,
+        left: &ast::Expr,
+        right: &ast::Expr,
+        span: Span,
+    ) -> Result<Expr> {
+        if let ast::Expr::Subquery(query) = unnest(right) {
+            return self.compare_row_with_query((op, written), left, query, span);
+        }
+        if !is_row(right) {
+            // The row of a table, perhaps.
+            let (left, right) = (self.row(left)?, self.expr(right)?);
+            let left = self.field_in_schema(written, left, right.ty(), span)?;
+            return self.compare(op, left, right, span);
+        }
+        Ok(row_comparison(op, self.pairs((op, written), left, right, span)?))
+    }
+
+    /// The parts of two rows side by side, in the types that they are compared in.
+    fn pairs(&mut self, op: RowOp<'_>, left: &ast::Expr, right: &ast::Expr, span: Span) -> Result<Vec<(Expr, Expr)>> {
+        let (left, right) = (self.row_parts(left)?, self.row_parts(right)?);
+        if left.len() != right.len() {
+            return self.fail(SqlState::SYNTAX_ERROR, "unequal number of entries in row expressions".into(), span);
+        }
+        if left.is_empty() {
+            return self.fail(SqlState::FEATURE_NOT_SUPPORTED, "cannot compare rows of zero length".into(), span);
+        }
+        left.into_iter().zip(right).map(|(left, right)| self.pair(op, left, right, span)).collect()
+    }
+
+    fn pair(&mut self, (op, written): RowOp<'_>, left: Expr, right: Expr, span: Span) -> Result<(Expr, Expr)> {
+        let left = self.field_in_schema(written, left, right.ty(), span)?;
+        self.comparable(op.symbol(), left, right, span)
+    }
+
+    /// `(a, b) op (SELECT c, d ...)`: the subquery has one row at most; of none, the result is NULL.
+    fn compare_row_with_query(
+        &mut self,
+        (op, written): RowOp<'_>,
+        left: &ast::Expr,
+        query: &ast::Query,
+        span: Span,
+    ) -> Result<Expr> {
+        let (query, _) = self.subquery(query)?;
+        let left = self.row_parts(left)?;
+        let (left, query) = self.beside_query(left, (op, written), query, span)?;
+        let fields = query.columns.iter().map(|col| col.expr()).collect();
+        let query = self.extend_query(query, vec![Expr::Row { fields, ty: Type::Record }]);
+        let right = Subquery { kind: SubqueryKind::Scalar, query, ty: Type::Record };
+        let left = Expr::Row { fields: left, ty: Type::Record };
+        Ok(Expr::compare(op, left, Expr::Subquery(Box::new(right))))
+    }
+
+    /// `(a, b) BETWEEN [SYMMETRIC] low AND high`
+    pub(super) fn row_between(
+        &mut self,
+        row: &ast::Expr,
+        (low, high): (&ast::Expr, &ast::Expr),
+        symmetric: bool,
+    ) -> Result<Expr> {
+        let span = row.span();
+        let mut within = |low, high| {
+            let above = self.compare_rows((CompareOp::Ge, None), row, low, span)?;
+            Ok::<_, Error>(Expr::And(vec![above, self.compare_rows((CompareOp::Le, None), row, high, span)?]))
+        };
+        let one_way = within(low, high)?;
+        Ok(if symmetric { Expr::Or(vec![one_way, within(high, low)?]) } else { one_way })
+    }
+
+    /// `(a, b) IS [NOT] DISTINCT FROM (c, d)`
+    pub(super) fn distinct_rows(
+        &mut self,
+        left: &ast::Expr,
+        right: &ast::Expr,
+        negated: bool,
+        span: Span,
+    ) -> Result<Expr> {
+        let pairs = self.pairs((CompareOp::Eq, None), left, right, span)?;
+        let distinct = |(left, right)| Expr::Distinct { left: Box::new(left), right: Box::new(right), negated };
+        let mut parts: Vec<Expr> = pairs.into_iter().map(distinct).collect();
+        Ok(match parts.len() {
+            1 => parts.remove(0),
+            _ if negated => Expr::And(parts),
+            _ => Expr::Or(parts),
+        })
+    }
+
+    pub(in crate::binder) fn exprs<'e>(&mut self, exprs: impl IntoIterator<Item = &'e ast::Expr>) -> Result<Vec<Expr>> {
+        exprs.into_iter().map(|expr| self.expr(expr)).collect()
+    }
+
+    pub(super) fn in_target(&mut self, input: &ast::Expr, target: &ast::InTarget, negated: bool) -> Result<Expr> {
+        match target {
+            ast::InTarget::List(list) => self.in_list(input, list, negated),
+            ast::InTarget::Subquery(query) => {
+                let op = if negated { CompareOp::Ne } else { CompareOp::Eq };
+                self.quantified_subquery(input, None, op, negated, query)
+            }
+            _ => Err(Error::unsupported("this form of IN is not supported", "Use IN (list) or IN (SELECT ...).")),
+        }
+    }
+
+    fn in_list(&mut self, input: &ast::Expr, list: &[ast::Expr], negated: bool) -> Result<Expr> {
+        let span = input.span();
+        if is_row(input) {
+            return self.in_rows(input, list, negated, span);
+        }
+        let (bound, candidates) = (self.expr(input)?, self.exprs(list)?);
+        self.among(bound, (candidates, list), negated, true, span)
+    }
+
+    /// `x = ANY (ARRAY[a, b])` is a list, too. `array` is the whole right side.
+    fn in_array(
+        &mut self,
+        input: &ast::Expr,
+        op: &ast::BinaryOperator,
+        array: &ast::Expr,
+        list: &[ast::Expr],
+    ) -> Result<Expr> {
+        let span = input.span();
+        let (bound, mut candidates) = (self.expr(input)?, self.exprs(list)?);
+        let is_untyped = candidates.iter().all(|candidate| *candidate.ty() == Type::Unknown);
+        if is_untyped && compares_unlike_text(bound.ty()) && self.is_new_text() {
+            // An array of strings is a `text[]`, whatever it is compared with.
+            self.note(|notes| notes.casts.text_strings.extend(list.first().map(Spanned::span)));
+            candidates = candidates.into_iter().map(|candidate| self.decided(candidate)).collect::<Result<_>>()?;
+        }
+        let element = candidates.iter().map(Expr::ty).find(|ty| **ty != Type::Unknown).unwrap_or(&Type::Text);
+        let bound = self.operand_in_schema(op, bound, (element, Some(array)), span)?;
+        self.among(bound, (candidates, list), false, false, span)
+    }
+
+    /// Whether a value is among the candidates, which were bound from `list`. `is_in`: it was written as IN, and not as an array.
+    fn among(
+        &mut self,
+        bound: Expr,
+        (mut candidates, list): (Vec<Expr>, &[ast::Expr]),
+        negated: bool,
+        is_in: bool,
+        span: Span,
+    ) -> Result<Expr> {
+        if candidates.len() == 1 {
+            let op = if negated { CompareOp::Ne } else { CompareOp::Eq };
+            return self.compare(op, bound, candidates.remove(0), span);
+        }
+        if is_in {
+            self.unify_constants(&bound, &mut candidates, list)?;
+            if !has_one_comparison(bound.ty(), &candidates) {
+                return self.equals_any(bound, candidates, negated, span);
+            }
+        }
+        let types: Vec<Type> = candidates.iter().map(|expr| expr.ty().clone()).collect();
+        let common = common_type(&types, "IN").ok().filter(|_| types.iter().any(|ty| *ty != Type::Unknown));
+        let ty = match &common {
+            Some(common) => super::operator::comparison_type(bound.ty(), common),
+            None => super::operator::comparison_type(bound.ty(), &Type::Unknown),
+        };
+        let Some(ty) = ty else {
+            let other = types.iter().find(|ty| super::operator::comparison_type(bound.ty(), ty).is_none());
+            return Err(self.no_operator("=", bound.ty(), other.unwrap_or(&Type::Unknown), span));
+        };
+        let bound = self.coerce(bound, &ty, CastKind::Implicit, span)?;
+        let mut values = Vec::with_capacity(candidates.len());
+        for (candidate, source) in candidates.into_iter().zip(list) {
+            values.push(self.coerce(candidate, &ty, CastKind::Implicit, source.span())?);
+        }
+        Ok(Expr::InList { input: Box::new(bound), list: values, negated })
+    }
+
+    /// Gives two or more constants of an IN list the type that they have in common with its left side, as PostgreSQL does.
+    fn unify_constants(&mut self, left: &Expr, candidates: &mut [Expr], list: &[ast::Expr]) -> Result<()> {
+        let constants: Vec<_> = candidates.iter_mut().zip(list).filter(|(it, _)| columns_of(it).is_empty()).collect();
+        let types: Vec<Type> =
+            [left].into_iter().chain(constants.iter().map(|it| &*it.0)).map(|it| it.ty().clone()).collect();
+        if constants.len() < 2 || left.ty().is_row() || types.iter().all(|ty| *ty == Type::Unknown) {
+            return Ok(());
+        }
+        let Ok(common) = common_type(&types, "IN").map(|ty| ty.without_modifiers()) else { return Ok(()) };
+        for (constant, source) in constants {
+            let given = std::mem::replace(constant, Expr::bool(false));
+            *constant = self.coerce(given, &common, CastKind::Implicit, source.span())?;
+        }
+        Ok(())
+    }
+
+    /// IN as one comparison for each candidate, each in a type of its own.
+    fn equals_any(&mut self, left: Expr, candidates: Vec<Expr>, negated: bool, span: Span) -> Result<Expr> {
+        self.pin(&left);
+        let found = Expr::share(left, |left| {
+            let tests =
+                candidates.into_iter().map(|candidate| self.compare(CompareOp::Eq, left.clone(), candidate, span));
+            tests.collect::<Result<_>>().map(Expr::Or)
+        })?;
+        Ok(if negated { Expr::Not(Box::new(found)) } else { found })
+    }
+
+    /// `(a, b) IN ((1, 2), (3, 4))`.
+    fn in_rows(&mut self, row: &ast::Expr, list: &[ast::Expr], negated: bool, span: Span) -> Result<Expr> {
+        let mut any = Vec::with_capacity(list.len());
+        for candidate in list {
+            any.push(self.compare_rows((CompareOp::Eq, None), row, candidate, span)?);
+        }
+        let found = if any.len() == 1 { any.remove(0) } else { Expr::Or(any) };
+        Ok(if negated { Expr::Not(Box::new(found)) } else { found })
+    }
+
+    /// `x op ANY (...)`, `x op ALL (...)`, over an array or a subquery.
+    pub(in crate::binder) fn quantified(
+        &mut self,
+        left: &ast::Expr,
+        written: &ast::BinaryOperator,
+        right: &ast::Expr,
+        all: bool,
+    ) -> Result<Expr> {
+        let span = left.span();
+        let Some(op) = compare_op(written) else {
+            let Some(matching) = array_match(written, all) else {
+                let hint = "ANY and ALL take comparisons, LIKE and regular expressions.";
+                return Err(self.at(Error::unsupported("this operator is not supported before ANY or ALL", hint), span));
+            };
+            return self.match_array(left, (written, matching), right, span);
+        };
+        if let ast::Expr::Subquery(query) = unnest(right) {
+            return self.quantified_subquery(left, Some((written, right)), op, all, query);
+        }
+        if let (ast::Expr::Array(list), CompareOp::Eq, false) = (unnest(right), op, all)
+            && !list.elem.is_empty()
+            && !list.elem.iter().any(|elem| matches!(elem, ast::Expr::Array(_)))
+        {
+            return self.in_array(left, written, right, &list.elem);
+        }
+        let left = self.expr(left)?;
+        let array = self.expr(unnest(right))?;
+        let left =
+            self.operand_in_schema(written, left, (array.ty().element().unwrap_or(array.ty()), Some(right)), span)?;
+        let element = match array.ty() {
+            Type::Unknown => left.ty().without_modifiers(),
+            ty => match ty.element() {
+                Some(element) => element.clone(),
+                None => {
+                    let message = "op ANY/ALL (array) requires array on right side".to_string();
+                    return self.fail(SqlState::WRONG_OBJECT_TYPE, message, right.span());
+                }
+            },
+        };
+        let Some(ty) = super::operator::comparison_type(left.ty(), &element) else {
+            return Err(self.no_operator(op.symbol(), left.ty(), &element, span));
+        };
+        let left = self.coerce(left, &ty, CastKind::Implicit, span)?;
+        let array = self.coerce(array, &Type::array_of(ty), CastKind::Implicit, right.span())?;
+        let (left, array) = self.compared(op.symbol(), left, array, span)?;
+        Ok(Expr::Quantified { op, left: Box::new(left), array: Box::new(array), all })
+    }
+
+    /// `text LIKE ANY (array)`.
+    pub(super) fn like_any(
+        &mut self,
+        input: &ast::Expr,
+        array: &ast::Expr,
+        escape: Option<&ast::Expr>,
+        fold: bool,
+        negated: bool,
+    ) -> Result<Expr> {
+        self.refuse(escape.is_some(), "ESCAPE beside ANY", "Write \\ before the character.", array.span())?;
+        let span = input.span();
+        let matching = ArrayMatch { regex: false, fold, negated, all: false };
+        self.match_array(input, (&ast::BinaryOperator::PGLikeMatch, matching), array, span)
+    }
+
+    /// A text matched against each pattern of an array, or of a subquery.
+    pub(super) fn match_array(
+        &mut self,
+        left: &ast::Expr,
+        (op, matching): (&ast::BinaryOperator, ArrayMatch),
+        array: &ast::Expr,
+        span: Span,
+    ) -> Result<Expr> {
+        let input = self.expr(left)?;
+        let patterns = match unnest(array) {
+            ast::Expr::Subquery(query) => self.array_subquery(query)?,
+            other => self.expr(other)?,
+        };
+        if !input.ty().is_string() || patterns.ty().element().is_some_and(|element| !element.is_string()) {
+            return Err(self.no_operator("~~", input.ty(), patterns.ty(), span));
+        }
+        if *patterns.ty() != Type::Unknown && patterns.ty().element().is_none() {
+            let message = "op ANY/ALL (array) requires array on right side".to_string();
+            return self.fail(SqlState::WRONG_OBJECT_TYPE, message, array.span());
+        }
+        let input =
+            self.operand_in_schema(op, input, (patterns.ty().element().unwrap_or(&Type::Unknown), Some(array)), span)?;
+        let matching = ArrayMatch { fold: matching.fold || input.ty().is_citext(), ..matching };
+        let input = match input.ty() {
+            Type::Char(_) if keeps_padding(left) => without_marks(input.uncollated()),
+            Type::Char(_) if self.is_new_text() => {
+                self.note(|notes| notes.casts.padded.push(unnest(array).span()));
+                without_marks(input.uncollated())
+            }
+            _ => self.coerce(input, &Type::Text, CastKind::Implicit, span)?,
+        };
+        let patterns = self.coerce(patterns, &Type::array_of(Type::Text), CastKind::Implicit, array.span())?;
+        Ok(Expr::Call {
+            function: &syntax::MATCH_ARRAY,
+            args: [input, patterns]
+                .into_iter()
+                .chain([matching.regex, matching.fold, matching.negated, matching.all].map(Expr::bool))
+                .collect(),
+            ty: Type::Bool,
+        })
+    }
+
+    /// `written` is the operator before ANY or ALL, and the tree after it.
+    fn quantified_subquery(
+        &mut self,
+        left: &ast::Expr,
+        written: Option<(&ast::BinaryOperator, &ast::Expr)>,
+        op: CompareOp,
+        all: bool,
+        query: &ast::Query,
+    ) -> Result<Expr> {
+        // Of two errors, that of the subquery is told.
+        let (query, _) = self.subquery(query)?;
+        let span = left.span();
+        let (left, of_fields) = match (written, query.columns.as_slice()) {
+            (Some((written, right)), [only]) if !is_row(left) => {
+                let bound = self.expr(left)?;
+                (vec![self.operand_in_schema(written, bound, (&only.ty, Some(right)), span)?], None)
+            }
+            _ => (self.row_parts(left)?, written.map(|(written, _)| written)),
+        };
+        let (left, query) = self.beside_query(left, (op, of_fields), query, span)?;
+        let kind = SubqueryKind::Quantified { left, op, all };
+        Ok(Expr::Subquery(Box::new(Subquery { kind, query, ty: Type::Bool })))
+    }
+
+    /// Values and the subquery whose columns they are compared with, in the types that this is done in.
+    fn beside_query(&mut self, left: Vec<Expr>, op: RowOp<'_>, query: Query, span: Span) -> Result<(Vec<Expr>, Query)> {
+        if query.columns.len() != left.len() {
+            let what = if query.columns.len() > left.len() { "many" } else { "few" };
+            return self.fail(SqlState::SYNTAX_ERROR, format!("subquery has too {what} columns"), span);
+        }
+        let mut casts = Vec::with_capacity(left.len());
+        for (left, col) in left.into_iter().zip(query.columns.clone()) {
+            casts.push(self.pair(op, left, col.expr(), span)?);
+        }
+        let (left, right): (Vec<Expr>, Vec<Expr>) = casts.into_iter().unzip();
+        Ok((left, self.extend_query(query, right)))
+    }
+}
+
+/// Whether all candidates can be compared with `left` in one type, which changes no result.
+fn has_one_comparison(left: &Type, candidates: &[Expr]) -> bool {
+    if *left == Type::Unknown {
+        return common_type(&Vec::from_iter(candidates.iter().map(|it| it.ty().clone())), "IN").is_ok();
+    }
+    let mut types = candidates.iter().map(|candidate| super::operator::comparison_type(left, candidate.ty()));
+    let is_exact = |ty: &Option<Type>| ty.as_ref().is_some_and(|ty| ty.is_integer() || matches!(ty, Type::Numeric(_)));
+    let first = types.next().flatten();
+    types.all(|ty| ty == first || is_exact(&ty) && is_exact(&first))
+}
+
+/// Whether strings of this type are equal that differ as `text`.
+pub(in crate::binder) fn compares_unlike_text(ty: &Type) -> bool {
+    ty.is_citext() || matches!(ty.base(), Type::Char(_))
+}
+
+/// Whether an operand ends in `::bpchar::bpchar`, by which a stored text says that patterns see its padding. One cast would not
+/// do: texts of earlier releases have that, and mean the value without the padding.
+pub(in crate::binder) fn keeps_padding(operand: &ast::Expr) -> bool {
+    fn uncast(expr: &ast::Expr) -> Option<&ast::Expr> {
+        let ast::Expr::Cast { kind: _, expr: input, data_type, format: _ } = expr else { return None };
+        (data_type.to_string() == "bpchar").then_some(&**input)
+    }
+    uncast(operand).and_then(uncast).is_some()
+}
+
+/// A `char(n)` without its casts to `bpchar`, so that a statement and the index that it repeats have equal expressions.
+fn without_marks(mut operand: Expr) -> Expr {
+    while let Expr::Cast { input, to: Type::Char(None), .. } = &operand
+        && matches!(input.ty(), Type::Char(_))
+    {
+        operand = Expr::clone(input);
+    }
+    operand
+}
+
+/// The matching that an operator of patterns means.
+pub(super) fn array_match(op: &ast::BinaryOperator, all: bool) -> Option<ArrayMatch> {
+    use ast::BinaryOperator as B;
+    let (regex, fold, negated) = match op {
+        B::PGRegexMatch => (true, false, false),
+        B::PGRegexIMatch => (true, true, false),
+        B::PGRegexNotMatch => (true, false, true),
+        B::PGRegexNotIMatch => (true, true, true),
+        B::PGLikeMatch => (false, false, false),
+        B::PGILikeMatch => (false, true, false),
+        B::PGNotLikeMatch => (false, false, true),
+        B::PGNotILikeMatch => (false, true, true),
+        B::PGCustomBinaryOperator(name) => return array_match(&named_operator(name.last()?)?, all),
+        _ => return None,
+    };
+    Some(ArrayMatch { regex, fold, negated, all })
+}
+
+fn row_comparison(op: CompareOp, pairs: Vec<(Expr, Expr)>) -> Expr {
+    match op {
+        CompareOp::Eq => Expr::and(pairs.into_iter().map(|(l, r)| Expr::compare(CompareOp::Eq, l, r)).collect()),
+        CompareOp::Ne => {
+            let parts: Vec<Expr> = pairs.into_iter().map(|(l, r)| Expr::compare(CompareOp::Ne, l, r)).collect();
+            if parts.len() == 1 { Expr::and(parts) } else { Expr::Or(parts) }
+        }
+        _ if pairs.len() == 1 => Expr::and(pairs.into_iter().map(|(l, r)| Expr::compare(op, l, r)).collect()),
+        _ => {
+            // The first parts alone follow from the whole, and an index can serve them: (a, b) > (1, 2) has a >= 1.
+            let or_equal = if matches!(op, CompareOp::Lt | CompareOp::Le) { CompareOp::Le } else { CompareOp::Ge };
+            let first = pairs.first().filter(|(left, right)| is_plain(left) && is_plain(right));
+            let mut parts: Vec<Expr> =
+                first.map(|(left, right)| Expr::compare(or_equal, left.clone(), right.clone())).into_iter().collect();
+            let (left, right) = pairs.into_iter().unzip();
+            let row = |fields| Expr::Row { fields, ty: Type::Record };
+            parts.push(Expr::compare(op, row(left), row(right)));
+            Expr::and(parts)
+        }
+    }
+}
+
+/// Whether reading a value twice costs nothing and changes nothing.
+fn is_plain(expr: &Expr) -> bool {
+    matches!(expr, Expr::Column { .. } | Expr::Literal { .. } | Expr::Parameter { .. })
+}
+
+pub(in crate::binder) fn unnest(expr: &ast::Expr) -> &ast::Expr {
+    match expr {
+        ast::Expr::Nested(inner) => unnest(inner),
+        other => other,
+    }
+}

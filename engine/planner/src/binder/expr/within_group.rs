@@ -1,0 +1,150 @@
+//! WITHIN GROUP: percentiles and the mode, and the rank that a row would have among those of the group.
+//!
+//! A rank needs no sort. It is made of counts:
+//! ```text
+//!   rank(5) WITHIN GROUP (ORDER BY x)      1 + count(*) FILTER (WHERE x < 5)
+//! ```
+
+use super::call::Call;
+use crate::binder::Binder;
+use crate::plan::window::WindowFunction;
+use crate::plan::{AggregateCall, AggregateFunction, CompareOp, Expr, Operator, SortKey};
+use quorate_types::error::{Result, SqlState};
+use quorate_types::{CastKind, Type, Value};
+use sqlparser::ast;
+
+impl Binder<'_> {
+    pub(in crate::binder) fn within_group(&mut self, call: &Call<'_>, order_by: &[ast::OrderByExpr]) -> Result<Expr> {
+        if call.distinct || !call.order_by.is_empty() {
+            return self.fail(
+                SqlState::SYNTAX_ERROR,
+                "cannot use DISTINCT or ORDER BY with WITHIN GROUP".into(),
+                call.span,
+            );
+        }
+        let direct = self.args(call)?;
+        if let Some(level) = self.levels.last_mut() {
+            level.per_group.extend(direct.iter().cloned());
+        }
+        let mut keys = Vec::with_capacity(order_by.len());
+        for key in self.sort_by(order_by)? {
+            keys.push(SortKey {
+                expr: self.ordered_value(key.expr)?,
+                descending: key.descending,
+                nulls_first: key.nulls_first,
+            });
+        }
+        let filter = call
+            .filter
+            .map(|it| self.expr(it).and_then(|bound| self.condition(bound, "FILTER", call.span)))
+            .transpose()?;
+        use WindowFunction::{CumeDist, DenseRank, PercentRank, Rank};
+        match (AggregateFunction::named(&call.name), WindowFunction::named(&call.name)) {
+            (Some(function), _) if function.is_ordered_set() && keys.len() == 1 => {
+                self.ordered_set(function, direct, keys, filter, call)
+            }
+            (_, Some(rank @ (Rank | DenseRank | PercentRank | CumeDist))) if direct.len() == keys.len() => {
+                self.hypothetical(&rank, direct, keys, filter, call)
+            }
+            (Some(function), _) if !function.is_ordered_set() && direct.len() + keys.len() == 1 => {
+                let message = format!("{} is not an ordered-set aggregate, so it cannot have WITHIN GROUP", call.name);
+                self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span)
+            }
+            _ => {
+                let types: Vec<Type> =
+                    direct.iter().chain(keys.iter().map(|key| &key.expr)).map(|arg| arg.ty().clone()).collect();
+                Err(self.no_function(&call.name, &types, call.span))
+            }
+        }
+    }
+
+    /// The aggregate takes the key and then the fraction, in the order of the key.
+    fn ordered_set(
+        &mut self,
+        function: AggregateFunction,
+        direct: Vec<Expr>,
+        mut order_by: Vec<SortKey>,
+        filter: Option<Expr>,
+        call: &Call<'_>,
+    ) -> Result<Expr> {
+        let args: Vec<Expr> = order_by.iter().map(|key| key.expr.clone()).chain(direct).collect();
+        let mut types: Vec<Type> = args.iter().map(|arg| arg.ty().base().clone()).collect();
+        let Some((takes, ty)) = function.typing(&types) else {
+            types.rotate_left(1);
+            return Err(self.no_function(&call.name, &types, call.span));
+        };
+        let args = args.into_iter().zip(&takes).map(|(arg, ty)| self.coerce(arg, ty, CastKind::Implicit, call.span));
+        let args = args.collect::<Result<_>>()?;
+        self.collate_keys(&mut order_by)?;
+        self.gather_aggregate(AggregateCall { function, args, distinct: false, order_by, filter, ty }, call.span)
+    }
+
+    fn hypothetical(
+        &mut self,
+        rank: &WindowFunction,
+        direct: Vec<Expr>,
+        keys: Vec<SortKey>,
+        filter: Option<Expr>,
+        call: &Call<'_>,
+    ) -> Result<Expr> {
+        let row = Expr::Row { fields: keys.iter().map(|key| key.expr.clone()).collect(), ty: Type::Record };
+        let mut branches = Vec::with_capacity(keys.len());
+        for (key, value) in keys.iter().zip(direct) {
+            let (both, _) = self.unify(vec![key.expr.clone(), value], "WITHIN GROUP", call.span)?;
+            if let Ok([own, value]) = <[Expr; 2]>::try_from(both) {
+                let (own, value) = self.compared("<", own, value, call.span)?;
+                branches.push(comes_first(key, &own, &value));
+            }
+        }
+        let otherwise = Some(Box::new(Expr::bool(*rank == WindowFunction::CumeDist)));
+        let is_before = Expr::Case { branches, otherwise, ty: Type::Bool };
+        let is_before = Some(Expr::and(filter.iter().cloned().chain([is_before]).collect()));
+        let mut count = |distinct: Option<Expr>, filter: Option<Expr>| {
+            let function = if distinct.is_some() { AggregateFunction::Count } else { AggregateFunction::CountRows };
+            let args: Vec<Expr> = distinct.into_iter().collect();
+            let count = AggregateCall {
+                function,
+                distinct: !args.is_empty(),
+                args,
+                order_by: Vec::new(),
+                filter,
+                ty: Type::Int8,
+            };
+            self.gather_aggregate(count, call.span)
+        };
+        let before = count((*rank == WindowFunction::DenseRank).then_some(row), is_before)?;
+        Ok(match rank {
+            WindowFunction::CumeDist => ratio(plus_one(before), plus_one(count(None, filter)?)),
+            WindowFunction::PercentRank => {
+                let all = count(None, filter)?;
+                let is_empty = Expr::compare(CompareOp::Eq, all.clone(), Expr::literal(Value::Int8(0), Type::Int8));
+                let zero = Expr::literal(Value::Float8(0.0), Type::Float8);
+                Expr::Case {
+                    branches: vec![(is_empty, zero)],
+                    otherwise: Some(Box::new(ratio(before, all))),
+                    ty: Type::Float8,
+                }
+            }
+            _ => plus_one(before),
+        })
+    }
+}
+
+/// A branch of CASE: whether `own` and `value` differ, and if so whether `own` comes first in the order of `key`.
+fn comes_first(key: &SortKey, own: &Expr, value: &Expr) -> (Expr, Expr) {
+    let differ = Expr::Distinct { left: Box::new(own.clone()), right: Box::new(value.clone()), negated: false };
+    let by_value =
+        Expr::compare(if key.descending { CompareOp::Gt } else { CompareOp::Lt }, own.clone(), value.clone());
+    let by_null = Expr::IsNull { input: Box::new(own.clone()), negated: !key.nulls_first };
+    (differ, Expr::Coalesce { args: vec![by_value, by_null], ty: Type::Bool })
+}
+
+fn plus_one(count: Expr) -> Expr {
+    let one = Expr::literal(Value::Int8(1), Type::Int8);
+    Expr::Binary { op: Operator::Add, left: Box::new(count), right: Box::new(one), ty: Type::Int8 }
+}
+
+fn ratio(part: Expr, whole: Expr) -> Expr {
+    let float = |count| Box::new(Expr::Cast { input: Box::new(count), to: Type::Float8, kind: CastKind::Implicit });
+    Expr::Binary { op: Operator::Div, left: float(part), right: float(whole), ty: Type::Float8 }
+}

@@ -1,0 +1,552 @@
+//! FROM: tables, subqueries, functions and joins, as a relation and the names it brings.
+
+use super::refuse::Alias;
+use crate::binder::Binder;
+use crate::binder::scope::{Level, Scope, ScopeColumn, ScopeTable, ident, name_parts, name_span};
+use crate::catalog::acl::Rights;
+use crate::catalog::{ColumnId, Relation, TableId, VirtualTable, system};
+use crate::plan::logical::{Col, Query, Rel};
+use crate::plan::{CompareOp, Expr, JoinKind};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, meter, stack};
+use sqlparser::ast::{self, Spanned, TableFactor};
+use sqlparser::tokenizer::Span;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The memory of a column of a relation: its id and type, and its names in scopes and facts.
+const COLUMN_BYTES: usize = 256;
+
+/// A relation and its names.
+pub(in crate::binder) type Source = (Rel, Scope);
+
+impl Binder<'_> {
+    /// The items of FROM side by side; one empty row if there are none.
+    pub(in crate::binder) fn bind_from(&mut self, from: &[ast::TableWithJoins]) -> Result<Source> {
+        let mut whole: Option<Source> = None;
+        for item in from {
+            whole = Some(match whole {
+                None => self.joined(item, None)?,
+                Some(mut left) => {
+                    let right = self.joined(item, Some(&mut left.1))?;
+                    let may_reach =
+                        reaches_left(&item.relation) || item.joins.iter().any(|join| reaches_left(&join.relation));
+                    let lateral =
+                        is_lateral(&item.relation) && !is_one_value(&right) || may_reach && depends_on(&right, &left);
+                    self.distinct_aliases(&left.1, &right.1, &item.relation)?;
+                    self.join_rels(left, right, JoinKind::Inner, Expr::bool(true), lateral)
+                }
+            });
+        }
+        Ok(whole.unwrap_or_else(|| (Rel::Values { rows: vec![Vec::new()], columns: Vec::new() }, Scope::default())))
+    }
+
+    fn join_rels(
+        &mut self,
+        mut left: Source,
+        mut right: Source,
+        kind: JoinKind,
+        mut on: Expr,
+        lateral: bool,
+    ) -> Source {
+        if !lateral && on.calls_routine() {
+            left.0 = self.routine_keys(left.0, &mut on);
+            right.0 = self.routine_keys(right.0, &mut on);
+        }
+        if matches!(kind, JoinKind::Right | JoinKind::Full) {
+            left = self.optional_side(left);
+        }
+        if matches!(kind, JoinKind::Left | JoinKind::Full) {
+            right = self.optional_side(right);
+        }
+        let rel = Rel::Join { left: Box::new(left.0), right: Box::new(right.0), kind, on, lateral };
+        (rel, left.1.join(right.1))
+    }
+
+    /// As [`Binder::unique_aliases`], with the place of an item, which takes a walk through it.
+    fn distinct_aliases(&self, left: &Scope, right: &Scope, item: &TableFactor) -> Result<()> {
+        self.unique_aliases(left, right, Span::empty()).map_err(|error| self.at(error, item.span()))
+    }
+
+    pub(in crate::binder) fn unique_aliases(&self, left: &Scope, right: &Scope, span: Span) -> Result<()> {
+        for table in &right.tables {
+            meter::step(left.tables.len() / 16);
+            // Tables of two schemas may share a name.
+            let twice = |other: &ScopeTable| {
+                other.alias == table.alias
+                    && other.schema.as_ref().zip(table.schema.as_ref()).is_none_or(|(a, b)| a == b)
+            };
+            if !table.alias.is_empty() && left.tables.iter().any(twice) {
+                let message = format!("table name \"{}\" specified more than once", table.alias);
+                return self.fail(SqlState::DUPLICATE_ALIAS, message, span);
+            }
+        }
+        Ok(())
+    }
+
+    /// A table with its joins; `outside` are the names to its left, which lateral items may see, wherever they stand in it.
+    fn joined(&mut self, item: &ast::TableWithJoins, mut outside: Option<&mut Scope>) -> Result<Source> {
+        let ast::TableWithJoins { relation, joins } = item;
+        let mut left = self.factor(relation, outside.as_deref_mut())?;
+        for join in joins {
+            left = self.join(left, join, outside.as_deref())?;
+        }
+        Ok(left)
+    }
+
+    /// Runs `bind` with the names of `outside` in sight.
+    fn visible<T>(&mut self, outside: Option<&mut Scope>, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        let Some(scope) = outside else { return bind(self) };
+        self.lending("FROM", scope, bind)
+    }
+
+    /// Runs `bind` in a level that borrows a scope: a copy for each join would take quadratic time.
+    fn lending<T>(&mut self, clause: &'static str, scope: &mut Scope, bind: impl FnOnce(&mut Self) -> T) -> T {
+        let depth = self.levels.len();
+        self.levels.push(Level::with_scope(clause, std::mem::take(scope)));
+        let bound = bind(self);
+        *scope = self.levels.drain(depth..).next().map(|level| level.scope).unwrap_or_default();
+        bound
+    }
+
+    /// Binds the condition of a join, which sees both sides.
+    fn join_condition(&mut self, left: &mut Scope, right: &Scope, on: &ast::Expr) -> Result<Expr> {
+        let own = (left.tables.len(), left.columns.len(), left.values.len(), left.optional.len());
+        *left = std::mem::take(left).join(copied(right));
+        let bound = self.lending("JOIN conditions", left, |binder| {
+            binder.expr(on).and_then(|bound| binder.clause_condition(bound, "JOIN/ON", on))
+        });
+        left.tables.truncate(own.0);
+        left.columns.truncate(own.1);
+        left.values.truncate(own.2);
+        left.optional.truncate(own.3);
+        bound
+    }
+
+    fn join(&mut self, mut left: Source, join: &ast::Join, outside: Option<&Scope>) -> Result<Source> {
+        use ast::JoinOperator as J;
+        let ast::Join { relation, global, join_operator } = join;
+        self.refuse(*global, "GLOBAL JOIN", "Leave GLOBAL out.", Span::empty())
+            .map_err(|error| self.at(error, join.span()))?;
+        let (kind, constraint) = match join_operator {
+            J::Join(constraint) | J::Inner(constraint) | J::CrossJoin(constraint) => (JoinKind::Inner, constraint),
+            J::Left(constraint) | J::LeftOuter(constraint) => (JoinKind::Left, constraint),
+            J::Right(constraint) | J::RightOuter(constraint) => (JoinKind::Right, constraint),
+            J::FullOuter(constraint) => (JoinKind::Full, constraint),
+            _ => {
+                let hint = "Use INNER, LEFT, RIGHT, FULL or CROSS JOIN.";
+                return Err(self.at(Error::unsupported("this kind of join is not supported", hint), join.span()));
+            }
+        };
+        let may_reach = reaches_left(relation);
+        let mut to_the_left = outside.filter(|_| may_reach).map(|outside| copied(outside).join(copied(&left.1)));
+        let right = self.factor(relation, Some(to_the_left.as_mut().unwrap_or(&mut left.1)))?;
+        let can_be_lateral = matches!(kind, JoinKind::Inner | JoinKind::Left);
+        // A function reads the left side without the word LATERAL, but need not.
+        let lateral =
+            is_lateral(relation) && can_be_lateral && !is_one_value(&right) || may_reach && depends_on(&right, &left);
+        if lateral && !can_be_lateral {
+            let message = "The combining JOIN type must be INNER or LEFT for a LATERAL reference.";
+            let error = Error::new(SqlState::INVALID_COLUMN_REFERENCE, "invalid reference to FROM-clause entry");
+            return Err(self.at(error.with_detail(message), relation.span()));
+        }
+        self.distinct_aliases(&left.1, &right.1, relation)?;
+        match constraint {
+            ast::JoinConstraint::None => Ok(self.join_rels(left, right, kind, Expr::bool(true), lateral)),
+            ast::JoinConstraint::On(on) => {
+                let bound = self.join_condition(&mut left.1, &right.1, on)?;
+                Ok(self.join_rels(left, right, kind, bound, lateral))
+            }
+            ast::JoinConstraint::Using(names) => self.using_names(left, right, kind, names, join.span(), lateral),
+            ast::JoinConstraint::UsingAlias(names, alias) => {
+                let (rel, mut scope) = self.using_names(left, right, kind, names, join.span(), lateral)?;
+                // The alias means the merged columns, which come first.
+                let columns = scope.columns.iter().take(names.len()).cloned().collect();
+                let table = ScopeTable { schema: None, alias: ident(alias), columns, row_type: None };
+                if scope.tables.iter().any(|other| other.alias == table.alias) {
+                    let message = format!("table name \"{}\" specified more than once", table.alias);
+                    return self.fail(SqlState::DUPLICATE_ALIAS, message, alias.span);
+                }
+                scope.tables.push(table);
+                Ok((rel, scope))
+            }
+            ast::JoinConstraint::Natural => {
+                let right_names: Vec<&str> = right.1.columns.iter().map(|column| column.name.as_str()).collect();
+                let common = |column: &&ScopeColumn| !column.hidden && right_names.contains(&column.name.as_str());
+                let columns: Vec<String> =
+                    left.1.columns.iter().filter(common).map(|column| column.name.clone()).collect();
+                self.using(left, right, kind, &columns, join.span(), lateral)
+            }
+        }
+    }
+
+    fn using_names(
+        &mut self,
+        left: Source,
+        right: Source,
+        kind: JoinKind,
+        names: &[ast::ObjectName],
+        span: Span,
+        lateral: bool,
+    ) -> Result<Source> {
+        let mut columns = Vec::with_capacity(names.len());
+        for name in names {
+            columns.push(name_parts(name)?.pop().unwrap_or_default());
+        }
+        self.using(left, right, kind, &columns, span, lateral)
+    }
+
+    /// JOIN ... USING: equality of columns of the same name, which are shown once.
+    fn using(
+        &mut self,
+        left: Source,
+        right: Source,
+        kind: JoinKind,
+        names: &[String],
+        span: Span,
+        lateral: bool,
+    ) -> Result<Source> {
+        let mut sides = Vec::with_capacity(names.len());
+        let mut merged = Vec::with_capacity(names.len());
+        let mut computed = Vec::new();
+        for name in names {
+            let a = self.using_column(&left.1, name, "left", span)?;
+            let b = self.using_column(&right.1, name, "right", span)?;
+            self.reads(a.id);
+            self.reads(b.id);
+            // The column has the type that both sides have in common, whichever it comes from.
+            let (args, ty) = self.unify(vec![a.expr(), b.expr()], "JOIN/USING", span)?;
+            sides.push((a.expr(), b.expr()));
+            let shown: &[&Col] = match kind {
+                JoinKind::Right => &[&b],
+                JoinKind::Full => &[],
+                JoinKind::Left => &[&a],
+                _ => &[&a, &b],
+            };
+            let col = match shown.iter().find(|col| col.ty == ty) {
+                Some(col) => Col::clone(col),
+                None => {
+                    let expr = match kind {
+                        JoinKind::Full => Expr::Coalesce { args, ty: ty.clone() },
+                        JoinKind::Right => args.into_iter().last().unwrap_or(Expr::null(ty.clone())),
+                        _ => args.into_iter().next().unwrap_or(Expr::null(ty.clone())),
+                    };
+                    let col = self.new_col(ty);
+                    self.merged.insert(col.id, expr.clone());
+                    computed.push((col.clone(), expr));
+                    col
+                }
+            };
+            merged.push(ScopeColumn { name: name.clone(), col, hidden: false });
+        }
+        let conditions = sides.into_iter().map(|(a, b)| self.compare(CompareOp::Eq, a, b, span));
+        let conditions = conditions.collect::<Result<_>>()?;
+        let (mut rel, mut scope) = self.join_rels(left, right, kind, Expr::and(conditions), lateral);
+        if !computed.is_empty() {
+            rel = Rel::Extend { input: Box::new(rel), columns: computed };
+        }
+        meter::step(scope.columns.len() * (1 + names.len()) / 16);
+        let rest = scope.columns.into_iter().filter(|column| column.hidden || !names.contains(&column.name));
+        scope.columns = merged.into_iter().chain(rest).collect();
+        Ok((rel, scope))
+    }
+
+    fn using_column(&self, scope: &Scope, name: &str, side: &str, span: Span) -> Result<Col> {
+        let mut found = scope.columns.iter().filter(|column| column.name == name && !column.hidden);
+        match (found.next(), found.next()) {
+            (Some(column), None) => Ok(column.col.clone()),
+            (Some(_), Some(_)) => {
+                let message = format!("common column name \"{name}\" appears more than once in {side} table");
+                self.fail(SqlState::AMBIGUOUS_COLUMN, message, span)
+            }
+            (None, _) => {
+                let message = format!("column \"{name}\" specified in USING clause does not exist in {side} table");
+                self.fail(SqlState::UNDEFINED_COLUMN, message, span)
+            }
+        }
+    }
+
+    /// An item of FROM, or several in parentheses; `outside` as in [`Binder::joined`].
+    pub(in crate::binder) fn factor(&mut self, factor: &TableFactor, outside: Option<&mut Scope>) -> Result<Source> {
+        let source = stack::descend(|| self.unweighed_factor(factor, outside))?;
+        if !matches!(factor, TableFactor::NestedJoin { table_with_joins: _, alias: _ }) {
+            meter::keep(size_of::<Rel>() + source.1.columns.len() * COLUMN_BYTES);
+        }
+        Ok(source)
+    }
+
+    fn unweighed_factor(&mut self, factor: &TableFactor, outside: Option<&mut Scope>) -> Result<Source> {
+        self.refuse_factor(factor)?;
+        let TableFactor::NestedJoin { table_with_joins, alias } = factor else {
+            return self.visible(outside.filter(|_| is_lateral(factor)), |binder| binder.single(factor));
+        };
+        let alias = alias.as_ref().map(|alias| self.alias(alias)).transpose()?;
+        let (rel, scope) = self.joined(table_with_joins, outside)?;
+        match alias {
+            None => Ok((rel, scope)),
+            Some(alias) => Ok((rel, self.aliased(None, "", scope.columns, Some(&alias))?.with_row_type(Type::Record))),
+        }
+    }
+
+    fn single(&mut self, factor: &TableFactor) -> Result<Source> {
+        let named = |alias: &Option<ast::TableAlias>| alias.as_ref().map(|alias| self.alias(alias)).transpose();
+        match factor {
+            TableFactor::Table {
+                name,
+                alias,
+                args,
+                with_ordinality,
+                // What `refuse_factor` looks at.
+                with_hints: _,
+                version: _,
+                partitions: _,
+                json_path: _,
+                sample: _,
+                index_directives: _,
+                inheritance,
+            } => {
+                let alias = named(alias)?;
+                match args {
+                    None => {
+                        let (rel, scope) = self.named_table(name, alias.as_ref())?;
+                        Ok((crate::binder::partition::only(rel, inheritance.as_ref()), scope))
+                    }
+                    Some(ast::TableFunctionArgs { args, settings: _ })
+                        if args.is_empty() && name_parts(name)?.last().is_some_and(|name| name == ALL_SETTINGS) =>
+                    {
+                        let (name, of_function) = settings_view(name.span());
+                        self.named_table(&name, Some(alias.as_ref().unwrap_or(&of_function)))
+                    }
+                    Some(ast::TableFunctionArgs { args, settings: _ }) => {
+                        self.function_source(name, args, alias.as_ref(), *with_ordinality)
+                    }
+                }
+            }
+            // A function sees the items before it with and without LATERAL.
+            TableFactor::Function { lateral: _, name, args, with_ordinality, alias } => {
+                let alias = named(alias)?;
+                self.function_source(name, args, alias.as_ref(), *with_ordinality)
+            }
+            TableFactor::UNNEST { alias, array_exprs, with_offset, with_offset_alias, with_ordinality } => {
+                let foreign = *with_offset || with_offset_alias.is_some();
+                let alias = named(alias)?;
+                self.refuse(foreign, "WITH OFFSET", "Use WITH ORDINALITY.", factor.span())?;
+                let args = self.in_function(|binder| binder.exprs(array_exprs))?;
+                self.function_of("unnest", args, alias.as_ref(), *with_ordinality, factor.span())
+            }
+            TableFactor::Derived { lateral: _, subquery, alias, sample } => {
+                let alias = named(alias)?;
+                let refused =
+                    self.refuse(sample.is_some(), "TABLESAMPLE", "Use WHERE random() < fraction.", Span::empty());
+                refused.map_err(|error| self.at(error, factor.span()))?;
+                let (query, names) = self.subquery(subquery)?;
+                self.derived(query, names, alias.as_ref())
+            }
+            other => {
+                let hint = "FROM takes tables, subqueries, functions and joins.";
+                Err(self.at(Error::unsupported("this item in FROM is not supported", hint), other.span()))
+            }
+        }
+    }
+
+    /// Binds arguments of a function in FROM, where aggregates of the query itself may not stand.
+    pub(in crate::binder) fn in_function<T>(&mut self, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        self.levels.push(Level::new("functions in FROM"));
+        let bound = bind(self);
+        self.levels.pop();
+        bound
+    }
+
+    pub(super) fn named_table(&mut self, name: &ast::ObjectName, alias: Option<&Alias>) -> Result<Source> {
+        if let [ast::ObjectNamePart::Identifier(only)] = name.0.as_slice()
+            && let Some(source) = self.cte_source(&ident(only), alias, only.span)?
+        {
+            return Ok(source);
+        }
+        if let Some(source) = self.transition_table(name, alias)? {
+            return Ok(source);
+        }
+        if let Some(source) = self.kept_source(name)? {
+            return Ok(source);
+        }
+        let relation = self.relation(name)?;
+        let oid = relation.oid();
+        let source = self.relation_source(relation, name, alias)?;
+        self.note_source(name, oid, &source.1);
+        Ok(source)
+    }
+
+    /// The rows of a relation that `name` means.
+    pub(in crate::binder) fn relation_source(
+        &mut self,
+        relation: Relation,
+        name: &ast::ObjectName,
+        alias: Option<&Alias>,
+    ) -> Result<Source> {
+        self.need_rows(relation.oid(), Rights::SELECT);
+        match relation {
+            Relation::Table(table)
+                if table.plain_view().is_some() && !self.views.only_defines && !self.takes_change(&table) =>
+            {
+                self.view_source(&table, alias)
+            }
+            Relation::Table(table) => {
+                self.refuse_unpopulated(&table)?;
+                let shown = alias.map_or(table.name.clone(), |alias| alias.name.clone());
+                let mut columns = Vec::with_capacity(table.columns.len());
+                for column in &table.columns {
+                    let origin = Some((table.id, column.id));
+                    let col = self.table_col(&shown, &column.name, column.ty.clone(), origin);
+                    columns.push(ScopeColumn { name: column.name.clone(), col, hidden: column.hidden });
+                }
+                let cols = columns.iter().map(|column| column.col.clone()).collect();
+                let schema = self.context.catalog.schema_name(table.schema).map(str::to_string);
+                let scope = self.aliased(schema, &table.name, columns, alias)?;
+                Ok((Rel::Table { table, columns: cols, alias: shown, lock: None }, scope))
+            }
+            Relation::Virtual(table) => {
+                let name = table.name;
+                self.system_table(table, name, alias)
+            }
+            Relation::Index(..) => {
+                let message = format!("cannot open relation \"{name}\"");
+                let error = Error::new(SqlState::WRONG_OBJECT_TYPE, message);
+                Err(self.at(error.with_detail("This operation is not supported for indexes."), name_span(name)))
+            }
+            Relation::Sequence(sequence) => {
+                let table = Arc::new(system::sequence_table(&sequence));
+                self.system_table(table, &sequence.name, alias)
+            }
+        }
+    }
+
+    /// A system table, or a sequence read as one.
+    fn system_table(&mut self, table: Arc<VirtualTable>, name: &str, alias: Option<&Alias>) -> Result<Source> {
+        let shown = alias.map_or(name.to_string(), |alias| alias.name.clone());
+        let mut columns = Vec::with_capacity(table.columns.len());
+        for ((name, ty), number) in table.columns.iter().zip(1..) {
+            let origin = Some((TableId(table.oid), ColumnId(number)));
+            let col = self.table_col(&shown, name, ty.clone(), origin);
+            columns.push(ScopeColumn { name: name.to_string(), col, hidden: false });
+        }
+        let cols = columns.iter().map(|column| column.col.clone()).collect();
+        let schema = self.context.catalog.schema_name(table.schema).map(str::to_string);
+        let scope = self.aliased(schema, name, columns, alias)?;
+        Ok((Rel::Virtual { table, columns: cols }, scope))
+    }
+
+    /// The scope of one item of FROM under its alias, columns renamed by the alias's list.
+    pub(in crate::binder) fn aliased(
+        &self,
+        schema: Option<String>,
+        name: &str,
+        mut columns: Vec<ScopeColumn>,
+        alias: Option<&Alias>,
+    ) -> Result<Scope> {
+        let Some(alias) = alias else {
+            return Ok(Scope::of_table(ScopeTable { schema, alias: name.to_string(), columns, row_type: None }));
+        };
+        self.refuse_types(alias)?;
+        let shown = columns.iter().filter(|column| !column.hidden).count();
+        if alias.columns.len() > shown {
+            let message = format!(
+                "table \"{}\" has {shown} columns available but {} columns specified",
+                alias.name,
+                alias.columns.len()
+            );
+            return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, alias.span);
+        }
+        for (column, renamed) in columns.iter_mut().filter(|column| !column.hidden).zip(&alias.columns) {
+            column.name = renamed.clone();
+        }
+        Ok(Scope::of_table(ScopeTable { schema: None, alias: alias.name.clone(), columns, row_type: None }))
+    }
+
+    /// A subquery or CTE in FROM.
+    pub(in crate::binder) fn derived(
+        &mut self,
+        mut query: Query,
+        names: Vec<String>,
+        alias: Option<&Alias>,
+    ) -> Result<Source> {
+        // A column shown twice gets an id of its own, so that names stay apart.
+        let (mut seen, mut copies) = (BTreeSet::new(), Vec::new());
+        for col in query.columns.iter_mut().filter(|col| !seen.insert(col.id)) {
+            let original = std::mem::replace(col, self.new_col(col.ty.clone()));
+            copies.push((col.clone(), original.expr()));
+        }
+        let columns: Vec<ScopeColumn> = names
+            .into_iter()
+            .zip(&query.columns)
+            .map(|(name, col)| ScopeColumn { name, col: col.clone(), hidden: false })
+            .collect();
+        self.note_derived(&columns);
+        let scope = self.aliased(None, "", columns, alias)?.with_row_type(Type::Record);
+        if let Some(table) = scope.tables.first() {
+            for column in &table.columns {
+                self.facts.entry(column.col.id).or_insert_with(|| crate::binder::ColumnFacts {
+                    table: table.alias.clone(),
+                    name: column.name.clone(),
+                    origin: None,
+                });
+            }
+        }
+        Ok((super::select::extended(query.rel, copies), scope))
+    }
+}
+
+/// The function behind the view `pg_settings`; here the view comes first.
+const ALL_SETTINGS: &str = "pg_show_all_settings";
+
+/// The view, and the name that its rows have when they come from the function.
+fn settings_view(span: Span) -> (ast::ObjectName, Alias) {
+    let name = ["pg_catalog", "pg_settings"].map(|part| ast::Ident::with_span(span, part));
+    let alias = Alias { name: ALL_SETTINGS.to_owned(), columns: Vec::new(), types: Vec::new(), span };
+    (ast::ObjectName::from(name.to_vec()), alias)
+}
+
+/// Whether something in an item may see those to its left.
+fn reaches_left(factor: &TableFactor) -> bool {
+    is_lateral(factor) || matches!(factor, TableFactor::NestedJoin { table_with_joins: _, alias: _ })
+}
+
+/// Whether an item is the call of a scalar function. It may be joined first, as in `FROM note, to_tsquery($1) q WHERE words @@ q`.
+fn is_one_value(item: &Source) -> bool {
+    use crate::plan::TableFunction::Scalar;
+    matches!(item.0, Rel::Function { function: Scalar { fields: _ }, args: _, ordinality: _, columns: _ })
+}
+
+/// Whether an item reads columns of another one to its left.
+fn depends_on(right: &Source, left: &Source) -> bool {
+    right.0.free().into_iter().any(|id| left.0.shows(id))
+}
+
+fn copied(scope: &Scope) -> Scope {
+    meter::step(4 * scope.columns.len());
+    scope.clone()
+}
+
+/// Whether an item may see those to its left: LATERAL, and functions always.
+fn is_lateral(factor: &TableFactor) -> bool {
+    match factor {
+        TableFactor::Derived { lateral, subquery: _, alias: _, sample: _ } => *lateral,
+        TableFactor::Function { lateral: _, name: _, args: _, with_ordinality: _, alias: _ } => true,
+        TableFactor::UNNEST { alias: _, array_exprs: _, with_offset: _, with_offset_alias: _, with_ordinality: _ } => {
+            true
+        }
+        TableFactor::Table {
+            name: _,
+            alias: _,
+            args,
+            with_hints: _,
+            version: _,
+            with_ordinality: _,
+            partitions: _,
+            json_path: _,
+            sample: _,
+            index_directives: _,
+            inheritance: _,
+        } => args.is_some(),
+        _ => false,
+    }
+}

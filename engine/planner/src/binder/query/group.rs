@@ -1,0 +1,185 @@
+//! GROUP BY: what the other clauses may refer to after grouping.
+//!
+//! After grouping a row holds the keys and the aggregates. In the select list, HAVING and ORDER BY, an expression equal
+//! to a key becomes the key's column; a column of FROM that is left over is an error (42803), unless its table's whole
+//! primary key is among the keys: then it is one more key.
+
+use super::grouping::Grouping;
+use crate::binder::Binder;
+use crate::plan::logical::{Col, Rel, SubqueryKind, columns_of};
+use crate::plan::{AggregateCall, AggregateFunction, Expr};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, Value};
+use std::collections::{BTreeMap, BTreeSet};
+
+impl Binder<'_> {
+    /// Groups `rel`, and rewrites the expressions that come after, which begin with the select list.
+    pub(super) fn grouped(
+        &mut self,
+        rel: Rel,
+        grouping: Grouping,
+        mut aggregates: Vec<(Col, AggregateCall)>,
+        mut over: Vec<&mut Expr>,
+    ) -> Result<Rel> {
+        let Grouping { keys, mut sets, items } = grouping;
+        let mut groups: Vec<(Col, Expr)> = Vec::with_capacity(keys.len());
+        for (place, key) in keys.into_iter().enumerate() {
+            // Equal strings are equal in every collation.
+            let key = if items.get(place).is_some_and(Option::is_some) { key } else { key.uncollated() };
+            let col = match &key {
+                Expr::Column { slot, ty }
+                    if !self.is_outside(*slot) && groups.iter().all(|(col, _)| col.id != *slot) =>
+                {
+                    Col { id: *slot, ty: ty.clone() }
+                }
+                other => self.new_col(other.collated_ty()),
+            };
+            groups.push((col, key));
+        }
+        self.place_grouping_args(&mut aggregates, &groups)?;
+        let inside: BTreeSet<usize> = self.scope_columns();
+        // A key that some set lacks tells nothing.
+        let in_all = groups.iter().enumerate().filter(|(place, _)| sets.iter().all(|set| set.contains(place)));
+        let determined = self.determined(&in_all.map(|(_, key)| key.clone()).collect::<Vec<_>>());
+        for ((col, _), item) in groups.iter().zip(items) {
+            if let Some(expr) = item.and_then(|place| over.get_mut(place)) {
+                **expr = col.expr();
+            }
+        }
+        // Only those of this FROM: a subquery there hides the columns that they are made of.
+        let is_own = |id: &usize, value: &Expr| inside.contains(id) && columns_of(value).is_subset(&inside);
+        let merged = self.merged.iter().filter(|(id, value)| is_own(id, value));
+        let merged: BTreeMap<usize, Expr> = merged.map(|(id, value)| (*id, value.clone())).collect();
+        let mut extra: Vec<(Col, Expr)> = Vec::new();
+        for expr in &mut over {
+            let mut wrong = None;
+            replace(expr, &groups, &merged);
+            let fine = |id: usize| !inside.contains(&id) || groups.iter().any(|(col, _)| col.id == id);
+            columns_in(expr, &mut |id, ty| {
+                if !fine(id) {
+                    if determined.contains(&id) {
+                        extra.push((Col { id, ty: ty.clone() }, Expr::Column { slot: id, ty: ty.clone() }));
+                    } else {
+                        wrong = wrong.or(Some(id));
+                    }
+                }
+            });
+            if let Some(id) = wrong {
+                let is_own = expr.any(&mut |part| matches!(part, Expr::Column { slot, .. } if *slot == id));
+                return Err(self.ungrouped(id, is_own));
+            }
+        }
+        if let Some(notes) = self.notes.borrow_mut().as_mut() {
+            notes.by_key.extend(extra.iter().map(|(col, _)| col.id));
+        }
+        for (col, expr) in extra {
+            if groups.iter().all(|(known, _)| known.id != col.id) {
+                sets.iter_mut().for_each(|set| set.push(groups.len()));
+                groups.push((col, expr));
+            }
+        }
+        let rel = self.routines_first(rel, &mut groups, &mut aggregates);
+        Ok(Rel::Aggregate { input: Box::new(rel), groups, aggregates, sets })
+    }
+
+    /// The arguments of `grouping` are keys: it gets their places.
+    fn place_grouping_args(&self, aggregates: &mut [(Col, AggregateCall)], groups: &[(Col, Expr)]) -> Result<()> {
+        let calls = aggregates.iter_mut().map(|(_, call)| call);
+        for call in calls.filter(|call| call.function == AggregateFunction::Grouping) {
+            for arg in &mut call.args {
+                let Some(place) = groups.iter().position(|(_, key)| key == arg) else {
+                    let message = "arguments to GROUPING must be grouping expressions of the associated query level";
+                    return Err(Error::new(SqlState::GROUPING_ERROR, message));
+                };
+                *arg = Expr::literal(Value::Int4(place as i32), Type::Int4);
+            }
+        }
+        Ok(())
+    }
+
+    /// `is_own`: it was met outside of subqueries.
+    fn ungrouped(&self, id: usize, is_own: bool) -> Error {
+        let name = match self.facts.get(&id) {
+            Some(facts) if facts.table.is_empty() => facts.name.clone(),
+            Some(facts) => format!("{}.{}", facts.table, facts.name),
+            None => "?".to_string(),
+        };
+        let message = if is_own {
+            format!("column \"{name}\" must appear in the GROUP BY clause or be used in an aggregate function")
+        } else {
+            format!("subquery uses ungrouped column \"{name}\" from outer query")
+        };
+        let error = Error::new(SqlState::GROUPING_ERROR, message);
+        match self.seen.iter().rfind(|(seen, _)| *seen == id) {
+            Some((_, span)) => self.at(error, *span),
+            None => error,
+        }
+    }
+
+    /// Ids of all columns that FROM of this level made.
+    fn scope_columns(&self) -> BTreeSet<usize> {
+        let Some(level) = self.levels.last() else { return BTreeSet::new() };
+        let tables = level.scope.tables.iter().flat_map(|table| table.columns.iter());
+        let witnesses = level.scope.optional.iter().map(|optional| optional.witness.id);
+        tables.chain(&level.scope.columns).map(|column| column.col.id).chain(witnesses).collect()
+    }
+
+    /// Columns of tables whose primary key is among the group keys.
+    fn determined(&self, groups: &[(Col, Expr)]) -> BTreeSet<usize> {
+        let mut found = BTreeSet::new();
+        let Some(level) = self.levels.last() else { return found };
+        for table in &level.scope.tables {
+            let origin = |column: &crate::binder::scope::ScopeColumn| {
+                self.facts.get(&column.col.id).and_then(|facts| facts.origin)
+            };
+            let Some((id, _)) = table.columns.first().and_then(origin) else { continue };
+            let Some(descriptor) = self.context.catalog.table(id) else { continue };
+            let keyed = descriptor.has_primary_key()
+                && descriptor.primary.columns.iter().all(|key| {
+                    let is_key = |(col, _): &(Col, Expr)| {
+                        self.facts.get(&col.id).and_then(|facts| facts.origin) == Some((id, key.column))
+                            && table.columns.iter().any(|column| column.col.id == col.id)
+                    };
+                    groups.iter().any(is_key)
+                });
+            if keyed {
+                found.extend(table.columns.iter().map(|column| column.col.id));
+            }
+        }
+        found
+    }
+}
+
+/// Puts the columns of keys in the place of expressions equal to keys; not inside subqueries, whose references to a
+/// key that is a plain column stay right.
+fn replace(expr: &mut Expr, groups: &[(Col, Expr)], merged: &BTreeMap<usize, Expr>) {
+    if let Some((col, _)) = groups.iter().find(|(_, key)| key == expr) {
+        *expr = col.expr();
+        return;
+    }
+    // A column of JOIN ... USING is grouped if the columns that it is made of are.
+    if let Expr::Column { slot, .. } = expr
+        && let Some(value) = merged.get(slot)
+    {
+        *expr = value.clone();
+        return replace(expr, groups, merged);
+    }
+    // What is compared with a subquery stands outside of it.
+    if let Expr::Subquery(subquery) = expr
+        && let SubqueryKind::Quantified { left, .. } = &mut subquery.kind
+    {
+        left.iter_mut().for_each(|left| replace(left, groups, merged));
+    }
+    expr.children_mut(&mut |child| replace(child, groups, merged));
+}
+
+/// Visits the columns that an expression reads, those of subqueries included.
+pub(in crate::binder) fn columns_in(expr: &Expr, visit: &mut dyn FnMut(usize, &quorate_types::Type)) {
+    expr.walk(&mut |part| match part {
+        Expr::Column { slot, ty } => visit(*slot, ty),
+        Expr::Subquery(subquery) => {
+            crate::plan::logical::columns_of_subquery(subquery, &mut |id, ty| visit(id, ty));
+        }
+        _ => {}
+    });
+}

@@ -1,0 +1,178 @@
+//! The keys of GROUP BY, and the sets of them that GROUPING SETS, ROLLUP and CUBE make.
+//!
+//! ```text
+//!   GROUP BY a, ROLLUP (b, c)        a b c    a b    a
+//!   GROUP BY CUBE (a, b)             a b      a      b      none
+//! ```
+
+use super::group::columns_in;
+use super::select::{Item, holds_constant};
+use crate::binder::Binder;
+use crate::plan::logical::{Col, columns_of};
+use crate::plan::{AggregateCall, Expr};
+use quorate_types::error::{Result, SqlState};
+use sqlparser::ast::{self, Spanned};
+
+/// Most elements of CUBE, and most grouping sets: PostgreSQL's limits.
+const MAX_CUBE: usize = 12;
+const MAX_SETS: usize = 4_096;
+
+/// What GROUP BY groups by.
+#[derive(Default)]
+pub(in crate::binder) struct Grouping {
+    /// All keys.
+    pub(in crate::binder) keys: Vec<Expr>,
+    /// Places of the keys of each grouping set; none means one set of all keys.
+    pub(in crate::binder) sets: Vec<Vec<usize>>,
+    /// For each key, the output column that it is. Two columns of the same expression are two keys: a set may lack one of them.
+    pub(in crate::binder) items: Vec<Option<usize>>,
+}
+
+/// What keys are bound in: the select list, and the aggregates of the other clauses, which keys may not hold.
+pub(in crate::binder) struct Shown<'a> {
+    pub(in crate::binder) items: &'a [Item],
+    pub(in crate::binder) aggregates: &'a [(Col, AggregateCall)],
+}
+
+impl Binder<'_> {
+    /// Binds GROUP BY; `None` if there is no such clause.
+    pub(in crate::binder) fn grouping(&mut self, exprs: &[ast::Expr], shown: &Shown<'_>) -> Result<Option<Grouping>> {
+        if exprs.is_empty() {
+            return Ok(None);
+        }
+        let mut grouping = Grouping::default();
+        let (mut sets, mut is_plain) = (vec![Vec::new()], true);
+        for expr in exprs {
+            let choices = self.choices(expr, shown, &mut grouping)?;
+            is_plain &= !matches!(expr, ast::Expr::GroupingSets(_) | ast::Expr::Rollup(_) | ast::Expr::Cube(_));
+            if sets.len() * choices.len() > MAX_SETS {
+                let message = format!("too many grouping sets present (maximum {MAX_SETS})");
+                return self.fail(SqlState::PROGRAM_LIMIT_EXCEEDED, message, expr.span());
+            }
+            sets = sets.iter().flat_map(|set| choices.iter().map(|more| joined(set, more))).collect();
+        }
+        // Where a set may lack a key, it matters whether an expression is that key or merely has its value.
+        self.needs_literals(grouping.keys.iter().any(|key| (!is_plain || key.is_volatile()) && holds_constant(key)))?;
+        if !is_plain {
+            grouping.sets = sets;
+        }
+        Ok(Some(grouping))
+    }
+
+    /// The sets of keys that one element of GROUP BY stands for.
+    fn choices(&mut self, expr: &ast::Expr, shown: &Shown<'_>, grouping: &mut Grouping) -> Result<Vec<Vec<usize>>> {
+        Ok(match expr {
+            ast::Expr::GroupingSets(parts) => {
+                let mut sets = Vec::with_capacity(parts.len());
+                for part in parts {
+                    match nested(part) {
+                        Some(inner) => sets.extend(self.choices(&inner, shown, grouping)?),
+                        None => sets.push(self.places(part, shown, grouping)?),
+                    }
+                    if sets.len() > MAX_SETS {
+                        break;
+                    }
+                }
+                sets
+            }
+            ast::Expr::Rollup(parts) => {
+                let parts = self.parts(parts, shown, grouping)?;
+                (0..=parts.len()).rev().take(MAX_SETS + 1).map(|count| parts[..count].concat()).collect()
+            }
+            ast::Expr::Cube(parts) if parts.len() > MAX_CUBE => {
+                let message = format!("CUBE is limited to {MAX_CUBE} elements");
+                return self.fail(SqlState::TOO_MANY_COLUMNS, message, expr.span());
+            }
+            ast::Expr::Cube(parts) => cube(&self.parts(parts, shown, grouping)?),
+            // `(a, b)` are two keys, and `()` is none.
+            ast::Expr::Tuple(parts) => vec![self.places(parts, shown, grouping)?],
+            expr => vec![self.places(std::slice::from_ref(expr), shown, grouping)?],
+        })
+    }
+
+    fn parts(
+        &mut self,
+        parts: &[Vec<ast::Expr>],
+        shown: &Shown<'_>,
+        grouping: &mut Grouping,
+    ) -> Result<Vec<Vec<usize>>> {
+        parts.iter().map(|part| self.places(part, shown, grouping)).collect()
+    }
+
+    /// Binds keys; their places among all.
+    fn places(&mut self, exprs: &[ast::Expr], shown: &Shown<'_>, grouping: &mut Grouping) -> Result<Vec<usize>> {
+        let mut places = Vec::with_capacity(exprs.len());
+        for expr in exprs {
+            let named =
+                self.ordinal(expr, shown.items.len(), "GROUP BY")?.or_else(|| self.item_named(expr, shown.items));
+            let key = match named {
+                Some(place) => shown.items[place].expr.clone(),
+                None => self.expr(expr)?,
+            };
+            let item = named.or_else(|| shown.items.iter().position(|item| item.expr == key));
+            let key = self.decided(key)?;
+            let mut holds_aggregate = false;
+            columns_in(&key, &mut |id, _| holds_aggregate |= shown.aggregates.iter().any(|(col, _)| col.id == id));
+            if self.levels.last().is_some_and(|level| columns_of(&key).into_iter().any(|id| level.windows.makes(id))) {
+                return self.fail(
+                    SqlState::WINDOWING_ERROR,
+                    "window functions are not allowed in GROUP BY".into(),
+                    expr.span(),
+                );
+            }
+            if holds_aggregate {
+                let message = "aggregate functions are not allowed in GROUP BY".to_string();
+                return self.fail(SqlState::GROUPING_ERROR, message, expr.span());
+            }
+            places.push(match grouping.keys.iter().zip(&grouping.items).position(|known| known == (&key, &item)) {
+                Some(place) => place,
+                None => {
+                    grouping.keys.push(key);
+                    grouping.items.push(item);
+                    grouping.keys.len() - 1
+                }
+            });
+        }
+        Ok(places)
+    }
+
+    /// The output column that a bare name means, unless it is a column of FROM.
+    fn item_named(&self, expr: &ast::Expr, items: &[Item]) -> Option<usize> {
+        let ast::Expr::Identifier(name) = expr else { return None };
+        let wanted = crate::binder::scope::ident(name);
+        let is_column = self.levels.last().is_some_and(|level| level.scope.names_column(&wanted));
+        items.iter().position(|item| !is_column && item.name == wanted)
+    }
+}
+
+/// ROLLUP or CUBE inside of GROUPING SETS, which sqlparser reads as a call.
+fn nested(part: &[ast::Expr]) -> Option<ast::Expr> {
+    let [ast::Expr::Function(call)] = part else { return None };
+    let ast::FunctionArguments::List(list) = &call.args else { return None };
+    let keys = list.args.iter().map(|arg| match arg {
+        ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(ast::Expr::Tuple(keys))) => Some(keys.clone()),
+        ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(key)) => Some(vec![key.clone()]),
+        _ => None,
+    });
+    match call.name.to_string().to_ascii_lowercase().as_str() {
+        "rollup" => keys.collect::<Option<_>>().map(ast::Expr::Rollup),
+        "cube" => keys.collect::<Option<_>>().map(ast::Expr::Cube),
+        _ => None,
+    }
+}
+
+fn joined(set: &[usize], more: &[usize]) -> Vec<usize> {
+    let mut all = [set, more].concat();
+    all.sort_unstable();
+    all.dedup();
+    all
+}
+
+/// All choices among the parts, the fullest first.
+fn cube(parts: &[Vec<usize>]) -> Vec<Vec<usize>> {
+    let choose = |mask: usize| {
+        let chosen = parts.iter().enumerate().filter(|(at, _)| mask >> (parts.len() - 1 - at) & 1 == 1);
+        chosen.flat_map(|(_, part)| part.iter().copied()).collect()
+    };
+    (0..1 << parts.len()).rev().map(choose).collect()
+}

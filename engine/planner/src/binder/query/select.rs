@@ -1,0 +1,478 @@
+//! SELECT: from its clauses to a relation.
+//!
+//! ```text
+//!  FROM ─► WHERE ─► GROUP BY + aggregates ─► HAVING ─► windows ─► set-returning functions ─► select list
+//!       ─► DISTINCT ─► ORDER BY                                        (LIMIT and locks: query.rs)
+//! ```
+
+use super::column_name::name_of;
+use super::grouping::Shown;
+use super::refuse::{SelectClauses, SortBy};
+use super::set_calls::{SetCall, multiplied, reads_set, take_needed};
+use crate::binder::Binder;
+use crate::binder::scope::{Level, ident, name_parts, name_span};
+use crate::plan::logical::{Col, Query, Rel};
+use crate::plan::{AggregateCall, Expr, SortKey};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, meter};
+use sqlparser::ast::{self, SelectItem, Spanned};
+use sqlparser::tokenizer::Span;
+
+/// An output column before it has an id.
+pub(in crate::binder) struct Item {
+    pub(in crate::binder) expr: Expr,
+    pub(in crate::binder) name: String,
+    /// It is a cast of a domain to the base type, for which the expression needs no step.
+    leaves_domain: bool,
+}
+
+impl Item {
+    fn new(name: String, expr: Expr) -> Item {
+        Item { expr, name, leaves_domain: false }
+    }
+}
+
+/// The calls in the clauses of a SELECT that operators of their own compute.
+#[derive(Default)]
+struct Calls {
+    aggregates: Vec<(Col, AggregateCall)>,
+    sets: Vec<SetCall>,
+}
+
+/// What ORDER BY or DISTINCT ON sorts by.
+enum Key {
+    /// An output column.
+    Item(usize),
+    /// Something else over the rows of FROM or of the groups.
+    Expr(Expr),
+}
+
+/// How the rows of a SELECT are ordered and made distinct.
+struct Order<'a> {
+    /// For each of `order_by`.
+    keys: Vec<Key>,
+    /// DISTINCT ON.
+    on: Vec<Key>,
+    order_by: &'a [SortBy<'a>],
+    is_distinct: bool,
+    is_limited: bool,
+}
+
+impl Binder<'_> {
+    /// Binds SELECT with the ORDER BY after it; `is_limited` says that a LIMIT follows.
+    pub(in crate::binder) fn select(
+        &mut self,
+        select: &ast::Select,
+        order_by: &[SortBy<'_>],
+        is_limited: bool,
+    ) -> Result<(Query, Vec<String>)> {
+        let clauses = self.select_clauses(select)?;
+        let first = self.next_col;
+        let (rel, scope) = self.bind_from(clauses.from)?;
+        self.levels.push(Level::with_scope("SELECT", scope));
+        let bound = self.select_body(&clauses, order_by, rel, is_limited);
+        self.levels.pop();
+        let (mut query, names) = bound?;
+        self.drop_unread_markers(&mut query.rel, first);
+        Ok((query, names))
+    }
+
+    /// Begins a clause of the current level that takes neither aggregates nor set-returning functions.
+    fn in_clause(&mut self, clause: &'static str) {
+        if let Some(level) = self.levels.last_mut() {
+            (level.clause, level.aggregates, level.sets) = (clause, None, None);
+        }
+    }
+
+    /// Binds a clause that may add to the calls that other clauses have gathered.
+    fn gathering<T>(
+        &mut self,
+        clause: &'static str,
+        calls: &mut Calls,
+        bind: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<T> {
+        if let Some(level) = self.levels.last_mut() {
+            level.clause = clause;
+            level.aggregates = (clause != "GROUP BY").then(|| std::mem::take(&mut calls.aggregates));
+            level.windows.allowed = matches!(clause, "SELECT" | "ORDER BY" | "DISTINCT ON");
+            level.sets = (clause != "HAVING").then(|| std::mem::take(&mut calls.sets));
+        }
+        let bound = bind(self);
+        if let Some(level) = self.levels.last_mut() {
+            calls.aggregates.extend(level.aggregates.take().into_iter().flatten());
+            level.windows.allowed = false;
+            calls.sets.extend(level.sets.take().into_iter().flatten());
+        }
+        bound
+    }
+
+    fn select_body(
+        &mut self,
+        clauses: &SelectClauses<'_>,
+        order_by: &[SortBy<'_>],
+        mut rel: Rel,
+        is_limited: bool,
+    ) -> Result<(Query, Vec<String>)> {
+        self.in_clause("WHERE");
+        if let Some(condition) = clauses.selection {
+            let bound = self.expr(condition).and_then(|bound| self.clause_condition(bound, "WHERE", condition));
+            let predicate = bound.map_err(|error| self.error_of_items(clauses).unwrap_or(error))?;
+            rel = Rel::Filter { input: Box::new(rel), predicate };
+        }
+        let mut calls = Calls::default();
+        self.gathering("WINDOW", &mut calls, |binder| binder.window_clause(clauses.windows))?;
+        let mut items = self.gathering("SELECT", &mut calls, |binder| binder.items(clauses.projection))?;
+        let shown_sets = calls.sets.len();
+        let mut having = self.gathering("HAVING", &mut calls, |binder| binder.having(clauses.having))?;
+        let keys = order_by.iter().map(|key| key.expr);
+        let mut keys = self.gathering("ORDER BY", &mut calls, |binder| binder.keys(keys, &items, "ORDER BY"))?;
+        let on: &[ast::Expr] = match clauses.distinct {
+            Some(ast::Distinct::On(exprs)) => exprs,
+            _ => &[],
+        };
+        let mut on =
+            self.gathering("DISTINCT ON", &mut calls, |binder| binder.keys(on.iter(), &items, "DISTINCT ON"))?;
+        let aggregates = std::mem::take(&mut calls.aggregates);
+        let shown = Shown { items: &items, aggregates: &aggregates };
+        let grouping = self.gathering("GROUP BY", &mut calls, |binder| binder.grouping(clauses.group_by, &shown))?;
+        let Calls { aggregates: _, mut sets } = calls;
+        let taken = |level: &mut Level| (std::mem::take(&mut level.windows.used), std::mem::take(&mut level.per_group));
+        let (mut windows, mut per_group) = self.levels.last_mut().map(taken).unwrap_or_default();
+        // Equal calls are one call, which matters if it is a key as well.
+        self.needs_literals(sets.len() > shown_sets || sets.len() > 1 && (grouping.is_some() || !windows.is_empty()))?;
+        self.refuse_guarded_sets(&sets, items.iter().map(|item| &item.expr))?;
+        // Calls that are grouped by come before the groups.
+        rel = multiplied(rel, take_needed(&mut sets, grouping.iter().flat_map(|grouping| &grouping.keys)));
+        if grouping.is_some() || !aggregates.is_empty() || having.is_some() {
+            let over: Vec<&mut Expr> = items
+                .iter_mut()
+                .map(|item| &mut item.expr)
+                .chain(having.iter_mut())
+                .chain(keys.iter_mut().chain(on.iter_mut()).filter_map(|key| match key {
+                    Key::Expr(expr) => Some(expr),
+                    Key::Item(_) => None,
+                }))
+                .chain(sets.iter_mut().flat_map(|(_, _, args)| args.iter_mut()))
+                .chain(windows.iter_mut().flat_map(|(window, _)| window.exprs_mut()))
+                .chain(&mut per_group)
+                .collect();
+            rel = self.grouped(rel, grouping.unwrap_or_default(), aggregates, over)?;
+        }
+        if let Some(predicate) = having {
+            rel = Rel::Filter { input: Box::new(rel), predicate };
+        }
+        rel = multiplied(rel, take_needed(&mut sets, windows.iter().flat_map(|(window, _)| window.exprs())));
+        rel = self.windowed(rel, windows)?;
+        let is_distinct = matches!(clauses.distinct, Some(ast::Distinct::Distinct));
+        let order = Order { keys, on, order_by, is_distinct, is_limited };
+        let leaving: Vec<usize> = (0..items.len()).filter(|at| items[*at].leaves_domain).collect();
+        let (mut query, names) = self.finish_select(rel, items, sets, order)?;
+        for at in leaving {
+            let ty = &mut query.columns[at].ty;
+            *ty = ty.collation().map_or_else(|| ty.base().clone(), |collation| ty.base().collated(collation));
+        }
+        Ok((query, names))
+    }
+
+    fn having(&mut self, having: Option<&ast::Expr>) -> Result<Option<Expr>> {
+        let Some(having) = having else { return Ok(None) };
+        let bound = self.expr(having)?;
+        self.clause_condition(bound, "HAVING", having).map(Some)
+    }
+
+    /// A bound expression as the condition of a clause. Its place takes a walk through it, so only an error asks for that.
+    pub(super) fn clause_condition(&mut self, bound: Expr, clause: &'static str, written: &ast::Expr) -> Result<Expr> {
+        let span = if *bound.declared_ty() == Type::Bool { Span::empty() } else { written.span() };
+        self.condition(bound, clause, span)
+    }
+
+    /// Fails a statement whose literals were made parameters, if its meaning `depends` on which of them are equal. The session
+    /// then plans the text as it was written.
+    pub(in crate::binder) fn needs_literals(&self, depends: bool) -> Result<()> {
+        if depends && self.context.literals && !self.context.parameters.is_empty() {
+            return Err(Error::internal("this statement must be planned with its literals"));
+        }
+        Ok(())
+    }
+
+    /// Of a mistake in WHERE and one in the select list, PostgreSQL tells the latter, which it reads first.
+    fn error_of_items(&mut self, clauses: &SelectClauses<'_>) -> Option<Error> {
+        let mut calls = Calls::default();
+        self.gathering("WINDOW", &mut calls, |binder| binder.window_clause(clauses.windows)).ok()?;
+        self.gathering("SELECT", &mut calls, |binder| binder.items(clauses.projection)).err()
+    }
+
+    /// What comes after FROM, WHERE and the groups: the output columns, DISTINCT and ORDER BY.
+    fn finish_select(
+        &mut self,
+        mut rel: Rel,
+        items: Vec<Item>,
+        mut sets: Vec<SetCall>,
+        order: Order<'_>,
+    ) -> Result<(Query, Vec<String>)> {
+        let Order { keys, on, order_by, is_distinct, is_limited } = order;
+        let key_reads_set = |key: &Key| match key {
+            Key::Item(place) => reads_set(&items[*place].expr, &sets),
+            Key::Expr(expr) => reads_set(expr, &sets),
+        };
+        // DISTINCT ON chooses among the rows before calls multiply them, unless the order depends on these.
+        if on.is_empty() || order_by.is_empty() || keys.iter().chain(&on).any(key_reads_set) {
+            rel = multiplied(rel, std::mem::take(&mut sets));
+        }
+        let (exprs, names): (Vec<Expr>, Vec<String>) = items.into_iter().map(|item| (item.expr, item.name)).unzip();
+        let mut columns = Vec::with_capacity(exprs.len());
+        let mut computed = Vec::new();
+        for expr in exprs {
+            meter::step(self.levels.len());
+            columns.push(match expr {
+                // A column from outside is a new one here: an outer join around this query may make it NULL.
+                Expr::Column { slot, ty } if !self.is_outside(slot) => Col { id: slot, ty },
+                expr => self.computed(expr, &mut computed),
+            });
+        }
+        let is_shown =
+            |expr: &Expr| expr.as_collate().is_some_and(|(it, _)| columns.iter().any(|col| col.expr() == *it));
+        let is_hidden = |key: &Key| matches!(key, Key::Expr(expr) if !is_shown(expr));
+        if is_distinct && let Some((_, key)) = keys.iter().zip(order_by).find(|(key, _)| is_hidden(key)) {
+            let message = "for SELECT DISTINCT, ORDER BY expressions must appear in select list".to_string();
+            return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, key.expr.span());
+        }
+        let is_key =
+            |id: usize| keys.iter().chain(&on).any(|key| matches!(key, Key::Item(at) if columns[*at].id == id));
+        // What changes something or is costly is done for the rows that come out: after ORDER BY, and under LIMIT.
+        let waits =
+            |expr: &Expr| expr.is_volatile() || is_limited && expr.any(&mut |part| matches!(part, Expr::Subquery(_)));
+        let may_wait = !order_by.is_empty() && !is_distinct;
+        let (later, mut computed): (Vec<_>, Vec<_>) = computed
+            .into_iter()
+            .partition(|(col, expr)| may_wait && waits(expr) && !is_key(col.id) || reads_set(expr, &sets));
+        let mut sort = Vec::with_capacity(keys.len());
+        for (key, SortBy { expr: _, descending, nulls_first }) in keys.into_iter().zip(order_by) {
+            let expr = self.stable_key(key.expr(&columns), &mut computed);
+            sort.push(SortKey { expr, descending: *descending, nulls_first: *nulls_first });
+        }
+        let on: Vec<Expr> = on.into_iter().map(|key| self.stable_key(key.expr(&columns), &mut computed)).collect();
+        rel = extended(rel, computed);
+        if is_distinct {
+            rel = Rel::Distinct { input: Box::new(rel), columns: columns.clone(), on: None };
+        }
+        if !on.is_empty() {
+            self.check_distinct_on(&on, &mut sort, order_by)?;
+        }
+        self.collate_keys(&mut sort)?;
+        if !sort.is_empty() {
+            rel = Rel::Sort { input: Box::new(rel), keys: sort };
+        }
+        if !on.is_empty() {
+            let made =
+                |col: &&Col| later.iter().all(|(waiting, _)| waiting.id != col.id) && !reads_set(&col.expr(), &sets);
+            let columns = columns.iter().filter(made).cloned().collect();
+            rel = Rel::Distinct { input: Box::new(rel), columns, on: Some(on) };
+        }
+        Ok((Query { rel: extended(multiplied(rel, sets), later), columns }, names))
+    }
+
+    /// A key that has one value for each row, however often rows are compared.
+    fn stable_key(&mut self, key: Expr, computed: &mut Vec<(Col, Expr)>) -> Expr {
+        if !key.is_volatile() && !key.any(&mut |part| matches!(part, Expr::Subquery(_))) {
+            return key;
+        }
+        match computed.iter().find(|(_, known)| *known == key) {
+            Some((col, _)) => col.expr(),
+            None => self.computed(key, computed).expr(),
+        }
+    }
+
+    /// A new column for an expression.
+    pub(in crate::binder) fn computed(&mut self, expr: Expr, computed: &mut Vec<(Col, Expr)>) -> Col {
+        let col = self.new_col(expr.derivation().carried_by(expr.declared_ty()));
+        self.note_item(col.id, &expr);
+        computed.push((col.clone(), expr));
+        col
+    }
+
+    /// DISTINCT ON needs rows sorted by its expressions first: ORDER BY must begin with them, or they are added.
+    fn check_distinct_on(&self, on: &[Expr], sort: &mut Vec<SortKey>, order_by: &[SortBy<'_>]) -> Result<()> {
+        if let Some(wrong) = sort
+            .iter()
+            .take(on.len())
+            .position(|key| !on.contains(&key.expr) && !on.contains(&key.expr.clone().uncollated()))
+        {
+            let message = "SELECT DISTINCT ON expressions must match initial ORDER BY expressions".to_string();
+            return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, order_by[wrong].expr.span());
+        }
+        for expr in on {
+            if sort.iter().all(|key| key.expr != *expr) {
+                sort.push(SortKey { expr: expr.clone(), descending: false, nulls_first: false });
+            }
+        }
+        Ok(())
+    }
+
+    /// Resolves keys: an ordinal, the name of an output column, or an expression.
+    fn keys<'e>(
+        &mut self,
+        exprs: impl Iterator<Item = &'e ast::Expr>,
+        items: &[Item],
+        clause: &'static str,
+    ) -> Result<Vec<Key>> {
+        let mut keys = Vec::new();
+        for expr in exprs {
+            if let Some(place) = self.ordinal(expr, items.len(), clause)? {
+                keys.push(Key::Item(place));
+                continue;
+            }
+            if let Some(place) = self.output_name(expr, items, clause)? {
+                keys.push(Key::Item(place));
+                continue;
+            }
+            let bound = self.expr(expr)?;
+            let bound = self.decided(bound)?;
+            self.needs_literals(bound.is_volatile() && holds_constant(&bound))?;
+            keys.push(match items.iter().position(|item| item.expr == bound) {
+                Some(place) => Key::Item(place),
+                None => Key::Expr(bound),
+            });
+        }
+        Ok(keys)
+    }
+
+    /// The output column that a bare name means.
+    fn output_name(&self, expr: &ast::Expr, items: &[Item], clause: &str) -> Result<Option<usize>> {
+        let ast::Expr::Identifier(name) = expr else { return Ok(None) };
+        let wanted = ident(name);
+        meter::step(items.len() / 4);
+        let mut found = items.iter().enumerate().filter(|(_, item)| item.name == wanted);
+        let Some((place, first)) = found.next() else { return Ok(None) };
+        if found.any(|(_, other)| other.expr != first.expr) {
+            let message = format!("{clause} \"{wanted}\" is ambiguous");
+            return self.fail(SqlState::AMBIGUOUS_COLUMN, message, name.span);
+        }
+        Ok(Some(place))
+    }
+
+    /// The select list (also of RETURNING).
+    pub(in crate::binder) fn items(&mut self, projection: &[SelectItem]) -> Result<Vec<Item>> {
+        let mut items = Vec::with_capacity(projection.len());
+        for item in projection {
+            let before = items.len();
+            match item {
+                SelectItem::UnnamedExpr(ast::Expr::CompoundFieldAccess { root, access_chain })
+                    if is_all_fields(access_chain) =>
+                {
+                    let row = self.subscripts(root, &access_chain[..access_chain.len() - 1])?;
+                    let star = access_chain.last().map_or(root.span(), Spanned::span);
+                    let fields = self.all_fields(row, star, root.span())?;
+                    items.extend(fields.into_iter().map(|(name, expr)| Item::new(name, expr)));
+                }
+                SelectItem::UnnamedExpr(expr) => {
+                    let name = name_of(expr).unwrap_or_else(|| "?column?".to_string());
+                    items.push(self.item(name, expr)?);
+                }
+                SelectItem::ExprWithAlias { expr, alias } => {
+                    items.push(self.item(ident(alias), expr)?);
+                }
+                SelectItem::Wildcard(options) => {
+                    self.refuse_wildcard(options)?;
+                    self.wildcard(&mut items, options)?;
+                }
+                SelectItem::QualifiedWildcard(ast::SelectItemQualifiedWildcardKind::ObjectName(name), options) => {
+                    self.refuse_wildcard(options)?;
+                    self.table_wildcard(name, options.wildcard_token.0.span, &mut items)?;
+                }
+                other => {
+                    let hint = "Use expressions, aliases and *.";
+                    return Err(
+                        self.at(Error::unsupported("this item is not supported in a select list", hint), other.span())
+                    );
+                }
+            }
+            meter::keep((items.len() - before) * 2 * size_of::<Item>());
+        }
+        Ok(items)
+    }
+
+    fn item(&mut self, name: String, written: &ast::Expr) -> Result<Item> {
+        let expr = self.expr(written)?;
+        let leaves_domain = self.is_cast_to_base(written, &expr)?;
+        Ok(Item { expr, name, leaves_domain })
+    }
+
+    fn refuse_wildcard(&self, options: &ast::WildcardAdditionalOptions) -> Result<()> {
+        let ast::WildcardAdditionalOptions {
+            wildcard_token,
+            opt_ilike,
+            opt_exclude,
+            opt_except,
+            opt_replace,
+            opt_rename,
+            opt_alias,
+        } = options;
+        let foreign = opt_ilike.is_some()
+            || opt_exclude.is_some()
+            || opt_except.is_some()
+            || opt_replace.is_some()
+            || opt_rename.is_some()
+            || opt_alias.is_some();
+        self.refuse(foreign, "this clause after *", "Name the columns.", wildcard_token.0.span)
+    }
+
+    fn wildcard(&mut self, items: &mut Vec<Item>, options: &ast::WildcardAdditionalOptions) -> Result<()> {
+        let Some(level) = self.levels.last() else { return Ok(()) };
+        if level.scope.tables.is_empty() {
+            let message = "SELECT * with no tables specified is not valid".to_string();
+            return self.fail(SqlState::SYNTAX_ERROR, message, options.wildcard_token.0.span);
+        }
+        self.see_all(&level.scope.columns, options.wildcard_token.0.span);
+        let shown = level.scope.columns.iter().filter(|column| !column.hidden);
+        let shown = shown.inspect(|column| self.reads(column.col.id));
+        items.extend(shown.map(|column| Item::new(column.name.clone(), column.col.expr())));
+        Ok(())
+    }
+
+    fn table_wildcard(
+        &mut self,
+        name: &ast::ObjectName,
+        star: sqlparser::tokenizer::Span,
+        items: &mut Vec<Item>,
+    ) -> Result<()> {
+        if let Some((_, fields)) = self.variable_fields(name)? {
+            items.extend(fields.into_iter().map(|(name, expr)| Item::new(name, expr)));
+            return Ok(());
+        }
+        let mut parts = name_parts(name)?;
+        let table = parts.pop().unwrap_or_default();
+        let schema = parts.pop();
+        let Some(found) = self.scope_table(schema.as_deref(), &table) else {
+            return Err(self.no_table(schema.as_deref(), &table, name_span(name)));
+        };
+        self.see_all(&found.columns, name_span(name).union(&star));
+        let shown = found.columns.iter().filter(|column| !column.hidden);
+        let shown = shown.inspect(|column| self.reads(column.col.id));
+        items.extend(shown.map(|column| Item::new(column.name.clone(), column.col.expr())));
+        Ok(())
+    }
+}
+
+/// Whether a literal of the text stands in an expression, as itself or as a parameter.
+pub(super) fn holds_constant(expr: &Expr) -> bool {
+    expr.any(&mut |part| matches!(part, Expr::Literal { .. } | Expr::Parameter { .. } | Expr::Subquery(_)))
+}
+
+pub(in crate::binder) fn extended(rel: Rel, columns: Vec<(Col, Expr)>) -> Rel {
+    if columns.is_empty() { rel } else { Rel::Extend { input: Box::new(rel), columns } }
+}
+
+impl Key {
+    fn expr(self, columns: &[Col]) -> Expr {
+        match self {
+            Key::Item(place) => columns[place].expr(),
+            Key::Expr(expr) => expr,
+        }
+    }
+}
+
+/// `(row).*`, whose star the parser makes a name.
+fn is_all_fields(chain: &[ast::AccessExpr]) -> bool {
+    matches!(chain.last(), Some(ast::AccessExpr::Dot(ast::Expr::Identifier(name))) if name.value == "*")
+}

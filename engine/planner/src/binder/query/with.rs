@@ -1,0 +1,191 @@
+//! WITH: named queries, and references to them.
+//!
+//! After RECURSIVE a query may name those that follow it. Binding then stops, and begins again when that one is bound.
+
+use super::from::Source;
+use super::refuse::Alias;
+use crate::binder::Binder;
+use crate::binder::dml::changes::data_changing;
+use crate::binder::scope::ScopeColumn;
+use crate::plan::logical::{Col, Query, Rel};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, meter};
+use sqlparser::ast;
+use sqlparser::tokenizer::Span;
+
+/// A WITH query in sight.
+#[derive(Clone, Debug)]
+pub(in crate::binder) struct CteName {
+    pub(in crate::binder) name: String,
+    pub(super) meaning: Meaning,
+    pub(in crate::binder) columns: Vec<(String, Type)>,
+}
+
+/// The meaning of the name of a WITH query at the place that is being bound.
+#[derive(Clone, Debug)]
+pub(super) enum Meaning {
+    /// The query at this place among those of the statement.
+    Query(usize),
+    /// A change of rows without RETURNING.
+    NoRows,
+    /// A query of WITH RECURSIVE whose turn has not come.
+    Later,
+    /// A query that waits for one that it names.
+    Waiting,
+    /// The query that is being bound, at a place where it may not name itself; the reason completes the message.
+    Forbidden(&'static str),
+    /// The rows of the last round of a recursion, and the number of references to them so far.
+    WorkTable(Col, usize),
+}
+
+/// One query of a WITH clause.
+pub(in crate::binder) struct Definition<'a> {
+    pub(in crate::binder) alias: Alias,
+    pub(in crate::binder) query: &'a ast::Query,
+    pub(super) is_materialized: bool,
+}
+
+impl Binder<'_> {
+    /// Binds the queries of a WITH clause and brings their names in sight.
+    pub(in crate::binder) fn with(&mut self, with: &ast::With) -> Result<()> {
+        let ast::With { with_token: _, recursive, cte_tables } = with;
+        let definitions = self.cte_definitions(cte_tables)?;
+        let may_change = std::mem::take(&mut self.changes.allowed);
+        if let Some(change) = definitions.iter().find(|it| !may_change && data_changing(it.query).is_some()) {
+            let message = "WITH clause containing a data-modifying statement must be at the top level";
+            return Err(
+                self.at(Error::unsupported(message, "Move it to the start of the statement."), change.alias.span)
+            );
+        }
+        if *recursive {
+            return self.in_order_of_use(&definitions);
+        }
+        for definition in &definitions {
+            let rows = match data_changing(definition.query) {
+                Some(statement) => self.changing_cte(definition.query, statement)?,
+                None => Some(self.subquery(definition.query)?),
+            };
+            let cte = self.define_cte(definition, rows)?;
+            self.ctes.push(cte);
+        }
+        Ok(())
+    }
+
+    fn cte_definitions<'c>(&self, ctes: &'c [ast::Cte]) -> Result<Vec<Definition<'c>>> {
+        let mut definitions: Vec<Definition<'c>> = Vec::with_capacity(ctes.len());
+        let mut names = std::collections::BTreeSet::new();
+        for ast::Cte { alias, query, from, materialized, closing_paren_token: _ } in ctes {
+            let alias = self.alias(alias)?;
+            self.refuse_types(&alias)?;
+            self.refuse(from.is_some(), "FROM after a WITH query", "Leave it out.", alias.span)?;
+            if !names.insert(alias.name.clone()) {
+                let message = format!("WITH query name \"{}\" specified more than once", alias.name);
+                return self.fail(SqlState::DUPLICATE_ALIAS, message, alias.span);
+            }
+            // NOT MATERIALIZED changes no answer, and a query that is used once becomes a part of the whole anyway.
+            let is_materialized = *materialized == Some(ast::CteAsMaterialized::Materialized);
+            definitions.push(Definition { alias, query, is_materialized });
+        }
+        Ok(definitions)
+    }
+
+    /// Binds the queries of WITH RECURSIVE, each after those that it names.
+    fn in_order_of_use(&mut self, definitions: &[Definition<'_>]) -> Result<()> {
+        let first = self.ctes.len();
+        let later =
+            |it: &Definition<'_>| CteName { name: it.alias.name.clone(), meaning: Meaning::Later, columns: Vec::new() };
+        self.ctes.extend(definitions.iter().map(later));
+        let own = first..self.ctes.len();
+        let mut pending: Vec<usize> = own.clone().rev().collect();
+        while let Some(place) = pending.pop() {
+            meter::spend(own.len() / 16)?;
+            if matches!(self.ctes[place].meaning, Meaning::Query(_)) {
+                continue;
+            }
+            let (definition, levels, queries) =
+                (&definitions[place - first], self.levels.len(), self.cte_queries.len());
+            let bound = match data_changing(definition.query) {
+                Some(statement) => {
+                    self.ctes[place].meaning = Meaning::Forbidden("must not appear in a data-modifying statement");
+                    self.changing_cte(definition.query, statement)
+                }
+                None => self.recursive_query(place, definition).map(Some),
+            };
+            self.ctes.truncate(own.end);
+            if let Some(needed) = self.named_early.take_if(|needed| own.contains(needed)) {
+                self.levels.truncate(levels);
+                self.cte_queries.truncate(queries);
+                self.ctes[place].meaning = Meaning::Waiting;
+                pending.extend([place, needed]);
+                continue;
+            }
+            self.ctes[place] = self.define_cte(definition, bound?)?;
+        }
+        Ok(())
+    }
+
+    /// Adds a bound query to those of the statement.
+    fn define_cte(&mut self, definition: &Definition<'_>, rows: Option<(Query, Vec<String>)>) -> Result<CteName> {
+        let Some((mut query, names)) = rows else {
+            return Ok(CteName { name: definition.alias.name.clone(), meaning: Meaning::NoRows, columns: Vec::new() });
+        };
+        let columns = self.cte_columns(&definition.alias, &query, names)?;
+        if definition.is_materialized || query.rel.is_volatile() {
+            query.rel = Rel::fence(query.rel);
+        }
+        self.cte_queries.push(query);
+        let meaning = Meaning::Query(self.cte_queries.len() - 1);
+        Ok(CteName { name: definition.alias.name.clone(), meaning, columns })
+    }
+
+    /// The columns of a query under the names that its alias gives.
+    pub(super) fn cte_columns(
+        &self,
+        alias: &Alias,
+        query: &Query,
+        mut names: Vec<String>,
+    ) -> Result<Vec<(String, Type)>> {
+        if alias.columns.len() > names.len() {
+            let (name, available, given) = (&alias.name, names.len(), alias.columns.len());
+            let message =
+                format!("WITH query \"{name}\" has {available} columns available but {given} columns specified");
+            return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, alias.span);
+        }
+        names.iter_mut().zip(&alias.columns).for_each(|(name, given)| name.clone_from(given));
+        Ok(names.into_iter().zip(query.columns.iter().map(|col| col.ty.clone())).collect())
+    }
+
+    /// A reference to a WITH query, if the name is one.
+    pub(super) fn cte_source(&mut self, name: &str, alias: Option<&Alias>, span: Span) -> Result<Option<Source>> {
+        let Some(place) = self.ctes.iter().rposition(|cte| cte.name == name) else { return Ok(None) };
+        meter::step((self.ctes.len() - place) / 4);
+        let CteName { name, meaning, columns: shape } = self.ctes[place].clone();
+        let shown = alias.map_or(&name, |alias| &alias.name);
+        let mut columns = Vec::with_capacity(shape.len());
+        for (name, ty) in shape {
+            let col = self.table_col(shown, &name, ty, None);
+            columns.push(ScopeColumn { name, col, hidden: false });
+        }
+        let cols = columns.iter().map(|column| column.col.clone()).collect();
+        let rel = match meaning {
+            Meaning::Query(index) => Rel::Cte { index, name: name.clone(), columns: cols },
+            Meaning::WorkTable(work, references) => {
+                self.ctes[place].meaning = Meaning::WorkTable(work.clone(), references + 1);
+                Rel::WorkTable { name: name.clone(), work, columns: cols }
+            }
+            Meaning::NoRows => {
+                let message = format!("WITH query \"{name}\" does not have a RETURNING clause");
+                return Err(self.at(Error::unsupported(message, "Add RETURNING to it."), span));
+            }
+            Meaning::Forbidden(reason) => return self.bad_recursion(&name, reason, span),
+            Meaning::Later | Meaning::Waiting => {
+                if matches!(meaning, Meaning::Later) {
+                    self.named_early.get_or_insert(place);
+                }
+                let message = "mutual recursion between WITH items is not implemented";
+                return Err(self.at(Error::unsupported(message, "Write one query that names itself."), span));
+            }
+        };
+        Ok(Some((rel, self.aliased(None, &name, columns, alias)?)))
+    }
+}

@@ -1,0 +1,216 @@
+//! SQL that the catalog keeps ([`Stored`]): how an expression is stored, and how any text is bound again.
+//!
+//! A text is bound in isolation ([`Binder::apart`]): it sees no name of the statement that uses it.
+//!
+//! A few forms mean in a stored text what they meant in earlier releases, since indexes, checks and older nodes rely on that. A new
+//! text ([`Binder::is_new_text`]) is therefore kept in another form. Earlier releases read these forms alike, except for the last one.
+//! A body in a string is always a new text, since nothing tells its age.
+//!
+//! ```text
+//!  written                          kept                                   what the written form means in a stored text
+//!  e = ANY (ARRAY['a'])             e = ANY (ARRAY['a'::text])             the strings have the type of e
+//!  e OPERATOR(pg_catalog.=) 'a'     e::text OPERATOR(pg_catalog.=) 'a'     the schema is ignored
+//!  f(g) FROM unnest(a) g(n)         f(g.n) FROM unnest(a) g(n)             g is a row
+//!  f(g) FROM one_row_output() g     f(COALESCE(g.*)) FROM ...              g is the first field
+//!  'a' LIKE e                       'a'::citext LIKE e                     case matters
+//!  c LIKE ANY (a)                   c::bpchar::bpchar LIKE ANY (a)         a char(n) loses its padding
+//! ```
+//!
+//! Invariant: while a stored text is bound, no name is looked for on the search path.
+
+pub(super) mod notes;
+pub(super) mod resolve;
+
+use super::Binder;
+use super::ddl::constraint::parse_expr;
+use crate::catalog::stored::{Name, Place};
+use crate::catalog::{Column, SearchPath, Stored, Table};
+use crate::parser::{ExpressionTexts, bytes_of};
+use crate::plan::Expr;
+use quorate_types::Type;
+use quorate_types::error::{Error, Result};
+use sqlparser::ast::{self, Spanned};
+use sqlparser::tokenizer::Span;
+use std::rc::Rc;
+
+/// The source of the meanings of names.
+#[derive(Clone, Debug, Default)]
+pub(super) enum Names {
+    /// The search path: the text is a statement's.
+    #[default]
+    Path,
+    /// The places of a stored text. A function or type without a place is built in.
+    Stored(Rc<[Place]>),
+}
+
+impl Names {
+    pub(super) fn of(stored: &Stored) -> Names {
+        Names::Stored(stored.places().into())
+    }
+
+    /// The place that begins where `span` does.
+    pub(super) fn place_at(&self, span: Span) -> Option<&Place> {
+        let Names::Stored(places) = self else { return None };
+        let start = bytes_of(span)?.start;
+        places.get(places.binary_search_by_key(&start, |place| place.bytes.start).ok()?)
+    }
+}
+
+/// Binds the tree of an expression as it is bound when it is used.
+pub(super) type BindTree<'f, 'a> = &'f dyn Fn(&mut Binder<'a>, &ast::Expr) -> Result<Expr>;
+
+impl<'a> Binder<'a> {
+    /// Whether a stored text is being bound.
+    pub(super) fn is_stored(&self) -> bool {
+        matches!(self.names, Names::Stored(_))
+    }
+
+    /// Whether the forms in the table above have PostgreSQL's meanings, and not those of a stored text.
+    pub(super) fn is_new_text(&self) -> bool {
+        !self.is_stored() && !self.reads_as_stored
+    }
+
+    /// The place of a stored text that begins where `span` does.
+    pub(super) fn place_at(&self, span: Span) -> Option<&Place> {
+        self.names.place_at(span)
+    }
+
+    /// The meaning that was stored for the name at `span`.
+    pub(super) fn placed(&self, span: Span) -> Option<&Name> {
+        self.place_at(span).map(|place| &place.name)
+    }
+
+    /// Today's name of the attribute or column that a stored text means at `span`.
+    pub(super) fn placed_attribute(&self, span: Span) -> Option<&'a str> {
+        let Name::Attribute(holder, id) = self.placed(span)? else { return None };
+        self.context.catalog.attribute_name(*holder, *id)
+    }
+
+    /// Today's name of the attribute or column that any text names here.
+    pub(super) fn attribute_named(&self, name: &ast::Ident) -> String {
+        self.placed_attribute(name.span).map_or_else(|| super::scope::ident(name), str::to_owned)
+    }
+
+    /// The type that a stored text means by a name. Version 4 gave some names no place: those mean the oldest type so called.
+    pub(super) fn stored_type(&self, name: &str, span: Span) -> Option<Type> {
+        let catalog = self.context.catalog;
+        if let Some(Name::Type(oid) | Name::Cast(oid)) = self.placed(span)
+            && let Some(ty) = catalog.type_by_oid(*oid, -1)
+        {
+            return Some(ty);
+        }
+        self.extension_type(name).or_else(|| {
+            let named = catalog.user_types(self.context.path.database).filter(|known| known.name == name);
+            named.min_by_key(|known| known.id).map(|known| known.ty.clone())
+        })
+    }
+
+    /// The search path for a stored name that has no place, or whose object is gone, as after UNDROP TABLE. It is no reader's.
+    pub(super) fn neutral_path(&self) -> SearchPath {
+        SearchPath::new(self.context.path.database, vec!["public".to_owned()])
+    }
+
+    /// Runs `bind` with these names, with no column and no WITH query of the statement in sight, and notes nothing of it.
+    pub(super) fn apart<T>(&mut self, names: Names, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        let (levels, ctes) = (std::mem::take(&mut self.levels), std::mem::take(&mut self.ctes));
+        let (notes, seen) = (self.notes.take(), self.seen.len());
+        let (variables, names) = (self.variables.take(), std::mem::replace(&mut self.names, names));
+        let bound = bind(self);
+        (self.levels, self.ctes, self.variables, self.names) = (levels, ctes, variables, names);
+        self.notes.replace(notes);
+        self.seen.truncate(seen);
+        // An error's position lies in the stored text, and would point at the wrong place in the statement.
+        bound.map_err(Error::without_span)
+    }
+
+    /// An expression of the statement as the catalog keeps it.
+    pub(super) fn store(&mut self, tree: &ast::Expr, bind: BindTree<'_, 'a>) -> Result<Stored> {
+        let texts = match self.expression_texts.take() {
+            Some(texts) => texts,
+            None => ExpressionTexts::of(self.context.sql, self.statement_bytes.clone())?,
+        };
+        let text = self.expression_texts.insert(texts).text(tree)?;
+        self.resolved_expr(text, Names::Path, bind)
+    }
+
+    /// The text of an expression with the meanings that its names have.
+    pub(super) fn resolved_expr(&mut self, text: &str, names: Names, bind: BindTree<'_, 'a>) -> Result<Stored> {
+        let tree = crate::parser::parse_expr(text).map_err(Error::without_span)?;
+        let is_new = matches!(names, Names::Path);
+        let notes = self.noted(names, &mut |binder| bind(binder, &tree).map(drop))?;
+        let edits = notes.spelling(&crate::parser::Outline::of(text));
+        if is_new && !edits.is_empty() {
+            let spelled = Stored::bare(text).edited(edits);
+            return self.resolved_expr(spelled.written(), Names::Path, bind);
+        }
+        Ok(self.kept_expression(text, &notes))
+    }
+
+    /// An expression over a row of `table`, or over no columns: for the catalog, and bound with places as slots.
+    pub(super) fn store_expr(
+        &mut self,
+        table: Option<&Table>,
+        tree: &ast::Expr,
+        clause: &'static str,
+    ) -> Result<(Stored, Expr)> {
+        let bound = self.over(table, tree, clause)?;
+        Ok((self.store(tree, &|binder, tree| binder.over(table, tree, clause))?, bound))
+    }
+
+    /// As [`Binder::store_expr`], for a condition; `clause` names it in errors, such as `CHECK`.
+    pub(super) fn store_condition(
+        &mut self,
+        table: &Table,
+        tree: &ast::Expr,
+        clause: &'static str,
+    ) -> Result<(Stored, Expr)> {
+        let bind = |binder: &mut Binder<'a>, tree: &ast::Expr| {
+            let place = if clause == "CHECK" { "check constraints" } else { clause };
+            let bound = binder.row_expr(table, tree, place)?;
+            binder.condition(bound, if clause == "CHECK" { clause } else { "WHERE" }, tree.span())
+        };
+        let bound = bind(self, tree)?;
+        Ok((self.store(tree, &bind)?, bound))
+    }
+
+    /// The value that an expression gives to a column: its default, or over a row of `table` its generated value.
+    pub(super) fn column_value(&mut self, table: Option<&Table>, column: &Column, tree: &ast::Expr) -> Result<Expr> {
+        let clause = if table.is_some() { "column generation expressions" } else { "DEFAULT expressions" };
+        let value = self.over(table, tree, clause)?;
+        self.assign_named(value, &column.ty, Some(&column.name), Span::empty())
+    }
+
+    /// Runs `bind` on the tree of an expression of the catalog. `table` is the one that keeps it.
+    pub(super) fn with_stored(
+        &mut self,
+        table: Option<&Table>,
+        stored: &Stored,
+        bind: impl FnOnce(&mut Self, &ast::Expr) -> Result<Expr>,
+    ) -> Result<Expr> {
+        let text = stored.current(self.context.catalog, table);
+        let tree = parse_expr(text.written())?;
+        self.apart(Names::of(&text), |binder| binder.guarding_calls(|binder| bind(binder, &tree)))
+    }
+
+    /// Binds an expression of the catalog, with the places of the columns of `table` as slots.
+    pub(super) fn stored_expr(&mut self, table: Option<&Table>, stored: &Stored) -> Result<Expr> {
+        self.with_stored(table, stored, |binder, tree| binder.over(table, tree, "expressions of the catalog"))
+    }
+
+    /// As [`Binder::stored_expr`], for a condition.
+    pub(super) fn stored_condition(&mut self, table: &Table, stored: &Stored) -> Result<Expr> {
+        let bound = self.stored_expr(Some(table), stored)?;
+        self.condition(bound, "CHECK", Span::empty())
+    }
+
+    /// An expression over a row of `table`, or over no columns. It needs no rights: it is the owner's.
+    pub(super) fn over(&mut self, table: Option<&Table>, tree: &ast::Expr, clause: &'static str) -> Result<Expr> {
+        if let Some(table) = table {
+            return self.row_expr(table, tree, clause);
+        }
+        let of_catalog = std::mem::replace(&mut self.of_catalog, true);
+        let bound = self.expr_without_columns(tree, clause);
+        self.of_catalog = of_catalog;
+        bound
+    }
+}

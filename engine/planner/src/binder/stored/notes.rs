@@ -1,0 +1,435 @@
+//! The meanings that names and strings get while a text is bound, and the [`Stored`] that is made of them.
+//!
+//! A string gets its type far from where it stands, and a bound expression has no place. So while notes are taken, each string
+//! carries the number of its note behind a NUL, which no text can hold. Its coercion takes the number off again.
+
+use super::Names;
+use crate::binder::Binder;
+use crate::catalog::definition::{depends_on_session, names_object};
+use crate::catalog::spelling::Edits;
+use crate::catalog::stored::{Name, Place, Source, quoted};
+use crate::catalog::user_type::definer;
+use crate::catalog::{ColumnId, Stored, quote_ident};
+use crate::parser::{Outline, bytes_of};
+use crate::plan::Expr;
+use crate::plan::logical::ColId;
+use quorate_types::error::Result;
+use quorate_types::{CastKind, Type, Value};
+use sqlparser::tokenizer::Span;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+/// The names and constants that were met while a text was bound.
+#[derive(Debug, Default)]
+pub(in crate::binder) struct Notes {
+    /// Columns, and where they were named.
+    pub(in crate::binder) columns: Vec<(ColId, Span)>,
+    /// Those of them that are named as columns of a relation in FROM, not of a subquery.
+    pub(in crate::binder) fields: Vec<(ColId, Span)>,
+    /// The columns that subqueries in FROM have passed on.
+    pub(in crate::binder) derived: BTreeSet<ColId>,
+    /// The columns that are read, by name or by a star.
+    pub(in crate::binder) read: BTreeSet<ColId>,
+    /// The columns that are shown because their table's primary key is grouped by.
+    pub(in crate::binder) by_key: BTreeSet<ColId>,
+    /// Relations in FROM: where they are named, and the ids of their columns.
+    pub(in crate::binder) sources: Vec<(Span, Source, Vec<(ColId, ColumnId)>)>,
+    /// Names and stars, spelled out with their relations.
+    pub(in crate::binder) spelled: Vec<(Span, String)>,
+    /// The alias and the name of each `(alias).name` that means a column.
+    pub(in crate::binder) columns_as_fields: Vec<(Span, Span)>,
+    /// The stars among the fields of rows: where their relations are named, and their columns spelled out.
+    pub(in crate::binder) listed: Vec<(Span, String)>,
+    /// The columns of functions in FROM that are called like attributes of their rows.
+    pub(in crate::binder) attributes: BTreeMap<ColId, (u32, ColumnId)>,
+    /// Those functions, each with a span, whether that is of an alias or of its name, and the names of the columns.
+    pub(in crate::binder) column_lists: Vec<(Span, bool, Vec<String>)>,
+    /// The names of routines in FROM that have no alias.
+    pub(in crate::binder) unaliased: Vec<Span>,
+    /// The relations that statements change, and where they are named.
+    pub(in crate::binder) targets: Vec<(u32, Span)>,
+    /// The names of whole rows.
+    pub(in crate::binder) rows: Vec<Span>,
+    /// The aliases that stand for the values of functions in FROM.
+    pub(in crate::binder) values: Vec<(Span, String)>,
+    /// The names of the whole rows that are arguments of functions in FROM.
+    pub(in crate::binder) rows_in_from: Vec<Span>,
+    pub(in crate::binder) casts: Casts,
+    /// The columns of `old` and `new` in the condition of a trigger.
+    pub(in crate::binder) trigger_rows: BTreeSet<ColId>,
+    /// Attributes that are meant by their positions.
+    positional: BTreeSet<(u32, ColumnId)>,
+    /// All other names.
+    pub(in crate::binder) named: Vec<(Span, Name)>,
+    /// Types whose names are keywords of other dialects, which sqlparser gives no span.
+    keyword_types: BTreeMap<String, u32>,
+    strings: Vec<StringNote>,
+    /// The strings that are items of a select list, by their columns.
+    items: BTreeMap<ColId, usize>,
+    /// The rows that are put together, and the composite types of those that were cast, with their numbers of fields.
+    made_rows: Vec<RowNote>,
+    cast_rows: Vec<(RowPlace, u32, usize)>,
+}
+
+/// The casts that a new text implies and a stored text does not, which are therefore written out.
+#[derive(Clone, Debug, Default)]
+pub(in crate::binder) struct Casts {
+    /// The strings that make their array a `text[]`.
+    pub(in crate::binder) text_strings: Vec<Span>,
+    /// The right operands of each `OPERATOR(pg_catalog.op)` that takes a `citext` as `text`.
+    pub(in crate::binder) text_operators: Vec<Span>,
+    /// The patterns after ANY or ALL that a `char(n)` is matched against with its padding.
+    pub(in crate::binder) padded: Vec<Span>,
+    /// The strings that an operator takes as `citext`, with the name of that type.
+    citext_strings: Vec<(Span, String)>,
+}
+
+/// The parentheses of a row: those after the word ROW, or those around its fields.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::binder) enum RowPlace {
+    After(Span),
+    Around(Span),
+}
+
+impl RowPlace {
+    /// The piece that closes a row of `count` fields.
+    fn closing(self, outline: &Outline<'_>, count: usize) -> Option<usize> {
+        let fields = match self {
+            RowPlace::After(word) => return Some(outline.closing(outline.at_byte(bytes_of(word)?.end))),
+            RowPlace::Around(fields) => bytes_of(fields).filter(|_| count > 1)?,
+        };
+        let mut opening = (0..outline.at_byte(fields.start)).rev().filter(|at| outline.is(*at, "("));
+        let holds_all = |at: &usize| outline.pieces[outline.closing(*at)].bytes.start >= fields.end;
+        opening.find(|at| holds_all(at) && outline.arguments(*at).len() == count).map(|at| outline.closing(at))
+    }
+}
+
+#[derive(Debug)]
+struct RowNote {
+    place: RowPlace,
+    fields: Vec<Expr>,
+    /// For each field that is a string, the number of its note.
+    strings: Vec<Option<usize>>,
+}
+
+#[derive(Debug)]
+struct StringNote {
+    span: Span,
+    text: String,
+    /// The type that it is read as, if its meaning could change, and whether the text asks for that.
+    read_as: Option<(Type, bool)>,
+}
+
+/// The edits that make `= ANY` of `OPERATOR(pg_catalog.=) ANY`. Nodes of cluster version 4 read only that.
+pub(in crate::binder) fn plain_operators(outline: &Outline<'_>) -> Edits {
+    let edit = |at: usize| {
+        let close = outline.closing(at + 1);
+        let first = if outline.is(at + 3, ".") { at + 4 } else { at + 2 };
+        let is_quantified = ["any", "some", "all"].iter().any(|word| outline.is(close + 1, word));
+        let is_symbol = first < close && (first..close).all(|at| outline.name(at).is_none());
+        (is_quantified && is_symbol)
+            .then(|| (outline.bytes(at..close + 1), format!(" {} ", &outline.text[outline.bytes(first..close)])))
+    };
+    (0..outline.pieces.len())
+        .filter(|at| outline.is(*at, "operator") && outline.is(at + 1, "("))
+        .filter_map(edit)
+        .collect()
+}
+
+/// The edits that make `(t.*)` of `t.*`, for the same nodes. With `only_cast`, of `t.*::text` alone.
+pub(in crate::binder) fn enclosed_stars(outline: &Outline<'_>, rows: &[Span], only_cast: bool) -> Edits {
+    let edits = |name: Range<usize>| {
+        let dot = outline.at_byte(name.end);
+        let is_meant = outline.is(dot, ".") && outline.is(dot + 1, "*") && (!only_cast || outline.is(dot + 2, ":"));
+        let end = outline.pieces.get(dot + 1).filter(|_| is_meant)?.bytes.end;
+        Some([(name.start..name.start, "(".to_owned()), (end..end, ")".to_owned())])
+    };
+    rows.iter().filter_map(|span| edits(bytes_of(*span)?)).flatten().collect()
+}
+
+/// The end of the operand before `LIKE ANY (patterns)`, or before another operator of patterns with ANY or ALL.
+fn end_of_matched(outline: &Outline<'_>, patterns: Span) -> Option<usize> {
+    let is_among = |at: usize, words: &[&str]| words.iter().any(|word| outline.is_keyword(at, word));
+    let mut before = (0..=outline.at_byte(bytes_of(patterns)?.start)).rev();
+    let last = before.find(|at| is_among(*at, &["any", "some", "all"]) && outline.is(at + 1, "("))?.checked_sub(1)?;
+    let operand = if outline.is(last, ")") {
+        (0..last).rev().find(|at| outline.is_keyword(*at, "operator"))?.checked_sub(1)?
+    } else {
+        let is_symbol = |at: usize| outline.piece(at).chars().all(|it| "!~*".contains(it));
+        (0..last).rev().find(|at| !is_symbol(*at) && !is_among(*at, &["not"]))?
+    };
+    Some(outline.pieces.get(operand)?.bytes.end)
+}
+
+/// The edit that gives the function which is named at `span` its name as an alias.
+pub(in crate::binder) fn implicit_alias(outline: &Outline<'_>, span: Span) -> Option<(Range<usize>, String)> {
+    let open = outline.at_byte(bytes_of(span)?.end);
+    let close = outline.closing(open);
+    let last = if outline.is(close + 1, "with") && outline.is(close + 2, "ordinality") { close + 2 } else { close };
+    let end = outline.pieces.get(last)?.bytes.end;
+    Some((end..end, format!(" {}", quote_ident(&outline.name(open.checked_sub(1)?)?))))
+}
+
+/// The number of the note that a string carries.
+fn number_in(expr: &Expr) -> Option<usize> {
+    let Expr::Literal { value, ty: Type::Unknown } = expr else { return None };
+    value.as_str()?.rsplit_once('\0')?.1.parse().ok()
+}
+
+/// Whether a string of this type may come to mean another value, or none.
+fn can_change(ty: &Type, is_folded: bool) -> bool {
+    let element = ty.element().unwrap_or(ty).base();
+    let needs_session = matches!(element, Type::Interval(_)) || element.base_type().is_some_and(|it| it.needs_session);
+    element.labels().is_some()
+        || element.is_composite()
+        || !is_folded && (depends_on_session(element) || names_object(element) || needs_session)
+}
+
+impl Binder<'_> {
+    /// Takes a note, if a text is being bound for the catalog.
+    pub(in crate::binder) fn note(&self, take: impl FnOnce(&mut Notes)) {
+        if let Some(notes) = self.notes.borrow_mut().as_mut() {
+            take(notes);
+        }
+    }
+
+    /// Notes the meaning of the name at `span`.
+    pub(in crate::binder) fn note_name(&self, span: Span, name: Name) {
+        self.note(|notes| notes.named.push((span, name)));
+    }
+
+    /// Notes that a type of the catalog is named at `span`.
+    pub(in crate::binder) fn note_type(&self, name: &str, span: Span, ty: &Type) {
+        self.note(|notes| match bytes_of(span) {
+            Some(_) => notes.named.push((span, Name::Type(ty.oid()))),
+            None => drop(notes.keyword_types.insert(name.to_owned(), ty.oid())),
+        });
+    }
+
+    /// The composite type or relation that defines a row, and the ids of its attributes; `None` unless notes are taken.
+    pub(in crate::binder) fn attributes_to_note(&self, row: &Type) -> Option<(u32, Vec<ColumnId>)> {
+        let holder =
+            definer(row.base().oid()).filter(|_| row.base().is_composite() && self.notes.borrow().is_some())?;
+        Some((holder, self.context.catalog.attributes_of(holder).into_iter().map(|(id, _)| id).collect()))
+    }
+
+    /// Notes that the attribute at `place` of a row is named at `span`.
+    pub(in crate::binder) fn note_attribute(&self, row: &Type, place: usize, span: Span) {
+        if let Some((holder, ids)) = self.attributes_to_note(row)
+            && let Some(id) = ids.get(place)
+        {
+            self.note_name(span, Name::Attribute(holder, *id));
+        }
+    }
+
+    /// Notes that the first `count` attributes of a row are meant by their positions.
+    pub(in crate::binder) fn note_positional(&self, row: &Type, count: usize) {
+        if let Some((holder, ids)) = self.attributes_to_note(row) {
+            self.note(|notes| notes.positional.extend(ids.into_iter().take(count).map(|id| (holder, id))));
+        }
+    }
+
+    /// A string constant of the text, whose type is not known yet.
+    pub(in crate::binder) fn string(&self, written: &str, span: Span) -> Expr {
+        let today = self.placed(span).and_then(|name| name.string(self.context.catalog));
+        let text = today.as_deref().unwrap_or(written);
+        let value = match self.notes.borrow_mut().as_mut() {
+            None => Value::text(text),
+            Some(notes) => {
+                notes.strings.push(StringNote { span, text: text.to_owned(), read_as: None });
+                Value::text(format!("{text}\0{}", notes.strings.len() - 1))
+            }
+        };
+        Expr::literal(value, Type::Unknown)
+    }
+
+    /// Notes that an operator takes this value, if it is a string of the text, as the type `citext`.
+    pub(in crate::binder) fn note_citext(&self, value: &Expr, citext: &Type) {
+        self.note(|notes| {
+            let string = number_in(value).and_then(|number| notes.strings.get(number));
+            let name = self.context.catalog.spelled_type(Some(self.context.path), citext);
+            notes.casts.citext_strings.extend(string.map(|string| (string.span, name)));
+        });
+    }
+
+    /// Notes that an item of a select list becomes this column.
+    pub(in crate::binder) fn note_item(&self, column: ColId, item: &Expr) {
+        self.note(|notes| notes.items.extend(number_in(item).map(|number| (column, number))));
+    }
+
+    /// Notes the type that a value of unknown type is read as, and returns the value without its number.
+    pub(in crate::binder) fn note_read_as(&self, value: Expr, ty: &Type, kind: CastKind) -> Expr {
+        let mut noted = None;
+        self.note(|notes| {
+            let of_item = if let Expr::Column { slot, .. } = &value { notes.items.get(slot).copied() } else { None };
+            noted = number_in(&value)
+                .or(of_item)
+                .and_then(|number| Some((number, notes.strings.get(number)?.text.clone())));
+        });
+        let Some((number, text)) = noted else { return value };
+        let (text, is_item) = (Value::text(text), matches!(value, Expr::Column { .. }));
+        self.note_string_type(number, &text, ty, is_item || kind == CastKind::Explicit);
+        if is_item { value } else { Expr::literal(text, Type::Unknown) }
+    }
+
+    fn note_string_type(&self, number: usize, text: &Value, ty: &Type, is_written: bool) {
+        if can_change(ty, crate::binder::expr::coerce::is_foldable(text, &Type::Unknown, ty)) {
+            self.note(|notes| {
+                notes.strings[number].read_as.get_or_insert((ty.clone(), is_written));
+            });
+            self.note_nested(ty);
+        }
+    }
+
+    fn note_nested(&self, ty: &Type) {
+        let element = ty.element().unwrap_or(ty).base();
+        if let Type::Row(row) = element {
+            self.note_positional(element, row.fields.len());
+            row.fields.iter().for_each(|(_, field)| self.note_nested(field));
+        }
+    }
+
+    /// `ROW(...)` of these fields. Its strings are of the type `text`, until it is cast to a composite type.
+    pub(in crate::binder) fn row_of_values(&mut self, fields: Vec<Expr>, place: RowPlace) -> Result<Expr> {
+        let strings: Vec<_> = fields.iter().filter(|_| self.notes.borrow().is_some()).map(number_in).collect();
+        let fields = fields.into_iter().map(|field| self.decided(field)).collect::<Result<Vec<_>>>()?;
+        self.note(|notes| notes.made_rows.push(RowNote { place, fields: fields.clone(), strings }));
+        Ok(Expr::Row { ty: crate::binder::expr::whole_row::anonymous(&fields), fields })
+    }
+
+    /// Notes that a ROW with these fields is cast to a composite type.
+    pub(in crate::binder) fn note_row_as(&self, fields: &[Expr], to: &Type) {
+        self.note_positional(to, fields.len());
+        let mut numbers = Vec::new();
+        self.note(|notes| {
+            let Some(at) = notes.made_rows.iter().rposition(|known| known.fields == fields) else { return };
+            let RowNote { place, strings, .. } = notes.made_rows.remove(at);
+            notes.cast_rows.extend(definer(to.oid()).map(|holder| (place, holder, fields.len())));
+            numbers = strings;
+        });
+        let Type::Row(row) = to else { return };
+        for ((number, field), (_, ty)) in numbers.into_iter().zip(fields).zip(&row.fields) {
+            if let (Some(number), Expr::Literal { value, .. }) = (number, field) {
+                self.note_string_type(number, value, ty.base(), false);
+            }
+        }
+    }
+
+    /// Runs `bind` by itself with these names, and returns its notes.
+    pub(in crate::binder) fn noted(
+        &mut self,
+        names: Names,
+        bind: &mut dyn FnMut(&mut Self) -> Result<()>,
+    ) -> Result<Notes> {
+        self.apart(names, |binder| {
+            let (first, ctes) = (binder.seen.len(), binder.cte_queries.len());
+            binder.notes.replace(Some(Box::default()));
+            let bound = bind(binder);
+            binder.cte_queries.truncate(ctes);
+            let notes = binder.notes.take().unwrap_or_default();
+            bound.map(|()| Notes { columns: binder.seen.split_off(first), ..*notes })
+        })
+    }
+
+    /// An expression over the row of a table, or over the rows of a trigger, with its places.
+    pub(super) fn kept_expression(&self, text: &str, notes: &Notes) -> Stored {
+        let outline = Outline::of(text);
+        // The names of a trigger's rows stay.
+        let is_of_trigger = |col: &ColId| notes.trigger_rows.contains(col);
+        let columns = notes.columns.iter().filter_map(|(col, span)| {
+            let ((_, column), bytes) = (self.facts.get(col)?.origin?, bytes_of(*span)?);
+            let bytes = if is_of_trigger(col) { outline.last_in(&bytes)? } else { bytes };
+            Some(Place { bytes, name: Name::Column(column) })
+        });
+        let rows = notes.rows.iter().filter(|_| notes.trigger_rows.is_empty());
+        let rows = rows.filter_map(|span| Some(Place { bytes: bytes_of(*span)?, name: Name::OwnRow }));
+        let edits = plain_operators(&outline).into_iter().chain(enclosed_stars(&outline, &notes.rows, true));
+        notes.kept(&outline, columns.chain(rows).collect(), edits.collect())
+    }
+}
+
+impl Notes {
+    /// The edits that add names, which get their places when the text is bound again; in order and each once. As `ROW(t.a, t.b)`,
+    /// `ROW(t.*)` keeps its fields when the table gets another column.
+    pub(in crate::binder) fn spelling(&self, outline: &Outline<'_>) -> Edits {
+        let edit = |(name, columns): &(Span, String)| {
+            let name = bytes_of(*name)?;
+            let dot = outline.at_byte(name.end);
+            let star = outline.pieces.get(dot + 1).filter(|_| outline.is(dot, ".") && outline.is(dot + 1, "*"))?;
+            Some((name.start..star.bytes.end, columns.clone()))
+        };
+        let mut edits: Edits = self.listed.iter().filter_map(edit).collect();
+        let column = |(alias, name): &(Span, Span)| {
+            let (alias, name) = (bytes_of(*alias)?, bytes_of(*name)?);
+            let closed = (outline.at_byte(alias.end)..outline.at_byte(name.start)).filter(|at| outline.is(*at, ")"));
+            Some([(alias.end..name.start, ".".to_owned()), (name.end..name.end, ")".repeat(closed.count()))])
+        };
+        edits.extend(self.columns_as_fields.iter().filter_map(column).flatten());
+        let cast = |(span, ty): &(Span, String)| bytes_of(*span).map(|it| (it.end..it.end, format!("::{ty}")));
+        edits.extend(self.casts.citext_strings.iter().filter_map(cast));
+        edits.sort_by_key(|(bytes, _)| bytes.start);
+        edits.dedup();
+        edits
+    }
+
+    /// The edits that write the casts to built-in types. An operand of the type `citext` or `char(n)` is never the result of an
+    /// operator, so the cast needs no parentheses.
+    fn text_casts(&self, outline: &Outline<'_>) -> Edits {
+        let end_of_left = |right: &Span| {
+            let mut before = (0..outline.at_byte(bytes_of(*right)?.start)).rev();
+            let operator = before.find(|at| outline.is_keyword(*at, "operator") && outline.is(at + 1, "("))?;
+            Some(outline.pieces.get(operator.checked_sub(1)?)?.bytes.end)
+        };
+        let strings = self.casts.text_strings.iter().filter_map(|span| Some(bytes_of(*span)?.end));
+        let texts = strings.chain(self.casts.text_operators.iter().filter_map(end_of_left)).map(|end| (end, "::text"));
+        let padded = self.casts.padded.iter().filter_map(|patterns| end_of_matched(outline, *patterns));
+        let casts = texts.chain(padded.map(|end| (end, "::bpchar::bpchar")));
+        casts.map(|(end, cast)| (end..end, cast.to_owned())).collect()
+    }
+
+    /// The text with `places` and with those that all kinds of texts have, after `edits` and those that these places need.
+    pub(in crate::binder) fn kept(&self, outline: &Outline<'_>, mut places: Vec<Place>, mut edits: Edits) -> Stored {
+        places.extend(
+            self.named.iter().filter_map(|(span, name)| Some(Place { bytes: bytes_of(*span)?, name: name.clone() })),
+        );
+        let mut positional = self.positional.clone();
+        positional
+            .extend(self.attributes.iter().filter(|(col, _)| self.read.contains(col)).map(|(_, attribute)| *attribute));
+        for at in (0..outline.pieces.len()).filter(|_| !self.keyword_types.is_empty()) {
+            let is_cast = outline.follows(at, "as") && matches!(outline.piece(at + 1), ")" | "[");
+            let is_type = is_cast || outline.follows(at, ":") && outline.follows(at - 1, ":");
+            if let Some((name, oid)) =
+                outline.name(at).filter(|_| is_type).and_then(|it| self.keyword_types.get_key_value(&it))
+            {
+                places.push(Place { bytes: outline.bytes(at..at + 1), name: Name::Type(*oid) });
+                edits.push((outline.bytes(at..at + 1), format!("\"{name}\"")));
+            }
+        }
+        for (place, holder, count) in &self.cast_rows {
+            let end = place.closing(outline, *count).map(|at| outline.bytes(at..at + 1));
+            places.extend(end.map(|bytes| Place { bytes, name: Name::RowEnd(*holder, *count) }));
+        }
+        let mut seen = BTreeSet::new();
+        for StringNote { span, text, read_as } in &self.strings {
+            let (Some(bytes), Some((ty, is_written))) = (bytes_of(*span), read_as) else { continue };
+            if !seen.insert(bytes.start) {
+                continue;
+            }
+            // A word before the string must not become its prefix.
+            let touches = outline.text.get(..bytes.start).is_some_and(|it| it.ends_with(char::is_alphanumeric));
+            edits.extend(touches.then(|| (bytes.start..bytes.start, " ".to_owned())));
+            edits.push((bytes.clone(), quoted(text)));
+            // Bare text finds the names of relations by their type.
+            if !is_written && depends_on_session(ty) {
+                edits.push((bytes.end..bytes.end, format!("::{ty}")));
+            }
+            places.push(Place { bytes, name: Name::Unsettled(ty.clone()) });
+        }
+        edits.extend(self.text_casts(outline));
+        edits.extend(self.unaliased.iter().filter_map(|span| implicit_alias(outline, *span)));
+        places.retain(|place| outline.text.get(place.bytes.clone()).is_some());
+        edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
+        edits.dedup();
+        Stored::new(outline.text.to_owned(), places).with_positional(positional.into_iter().collect()).edited(edits)
+    }
+}

@@ -1,0 +1,593 @@
+//! How a table is read: which index, which spans of it, in which direction.
+//!
+//! A condition serves an index if it compares a key column with something that is known before the scan starts:
+//! constants, parameters, outer columns, and for a lookup join the columns of the other side. Equalities fix the first
+//! key columns, lists of values (IN, OR of equalities, `= ANY (array)`) multiply the spans, and a range bounds the next
+//! column, as does the constant beginning of a LIKE pattern. Conditions that serve exactly are used up; all others stay as a
+//! filter. An OR of such conditions, and a comparison of rows, give spans for each alternative (`keyset`).
+
+use super::computed::{Computed, Usable};
+use super::keyset::Alternatives;
+use crate::catalog::{Index, IndexId, Table};
+use crate::optimizer::cost;
+use crate::optimizer::estimate::{Estimator, Profile};
+use crate::plan::choices::{Rule, RuleSet};
+use crate::plan::implication::keeps_values;
+use crate::plan::logical::{Col, ColId, columns_of};
+use crate::plan::{Bound, CompareOp, Expr, IndexSpan};
+use quorate_types::{Type, Value};
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+/// Most spans that IN lists may make.
+pub(in crate::optimizer) const MAX_SPANS: usize = 1_000;
+
+/// Spans with fewer rows are not worth a look at the sample.
+const WORTH_SAMPLING: f64 = 2_000.0;
+
+/// A required or provided order: column and whether it is descending.
+pub(in crate::optimizer) type Order = Vec<(ColId, bool)>;
+
+/// A way to read a table.
+#[derive(Clone, Debug)]
+pub(in crate::optimizer) struct Path {
+    pub(in crate::optimizer) index: IndexId,
+    /// Expressions over columns that are known outside.
+    pub(in crate::optimizer) spans: Vec<IndexSpan>,
+    /// Places of the conditions that the spans imply.
+    pub(in crate::optimizer) used: Vec<usize>,
+    /// At most one row.
+    pub(in crate::optimizer) is_point: bool,
+    pub(in crate::optimizer) reverse: bool,
+    pub(in crate::optimizer) order: Order,
+    /// Rows out of the spans.
+    pub(in crate::optimizer) rows: f64,
+    /// Of those, the rows that satisfy all conditions.
+    pub(in crate::optimizer) passing: f64,
+    /// The cost of reading all of them.
+    pub(in crate::optimizer) whole: f64,
+    /// The cost of the rows that are wanted, in the order that is wanted.
+    pub(in crate::optimizer) cost: f64,
+    /// Its spans come from the alternatives of a condition.
+    pub(super) is_keyset: bool,
+    /// The index lacks columns that are needed.
+    pub(in crate::optimizer) fetch: bool,
+}
+
+impl Path {
+    /// Whether it reads all of its index.
+    pub(in crate::optimizer) fn is_whole(&self) -> bool {
+        self.spans.iter().any(|span| span.equal.is_empty() && span.lower.value().or(span.upper.value()).is_none())
+    }
+}
+
+/// What is wanted of a table.
+#[derive(Clone, Copy)]
+pub(in crate::optimizer) struct Wish<'a> {
+    pub(in crate::optimizer) table: &'a Table,
+    /// Ids by place.
+    pub(in crate::optimizer) columns: &'a [Col],
+    pub(in crate::optimizer) computed: &'a Computed,
+    /// The conditions.
+    pub(in crate::optimizer) conjuncts: &'a [Expr],
+    /// Columns that are known before the scan starts; columns of no relation here count as known as well.
+    pub(in crate::optimizer) local: &'a BTreeSet<ColId>,
+    /// Columns that are read by others than the conditions.
+    pub(in crate::optimizer) needed: &'a BTreeSet<ColId>,
+    pub(in crate::optimizer) order: &'a Order,
+    /// The number of rows wanted under a LIMIT.
+    pub(in crate::optimizer) first: Option<f64>,
+    /// Only equalities count (lookup joins).
+    pub(in crate::optimizer) equal_only: bool,
+    /// Of the first rows, those that OFFSET drops.
+    pub(in crate::optimizer) skipped: f64,
+    pub(in crate::optimizer) profile: &'a Profile,
+    pub(in crate::optimizer) estimator: &'a Estimator,
+    pub(in crate::optimizer) rules_off: RuleSet,
+    /// The transaction may write, so each row that it reads is a possible conflict.
+    pub(in crate::optimizer) keeps_keys: bool,
+    /// The rows that satisfy all conditions, if the sample has told.
+    pub(in crate::optimizer) passing: Option<f64>,
+}
+
+/// A condition that an index may serve.
+enum Serves {
+    Compare(CompareOp, Expr),
+    In(Vec<Expr>),
+    /// Equal to an element of an array that is not known yet.
+    Any(Expr),
+    /// Begins with this text, and has to be looked at further.
+    Prefix(String),
+    /// Is the NULL of this type.
+    Null(Type),
+}
+
+/// The cheapest way.
+pub(in crate::optimizer) fn choose(wish: &Wish<'_>) -> Path {
+    let best = cheapest(wish);
+    let is_small = wish.profile.rows < WORTH_SAMPLING && wish.estimator.chooses.get() && best.is_whole();
+    if wish.equal_only || best.rows < WORTH_SAMPLING && !is_small {
+        return best;
+    }
+    match wish.estimator.sampled_share(wish.table, wish.columns, wish.conjuncts) {
+        Some(share) => cheapest(&Wish { passing: Some(share * wish.profile.rows), ..*wish }),
+        None => best,
+    }
+}
+
+/// The way through the primary index.
+pub(super) fn primary_path(wish: &Wish<'_>) -> Path {
+    let served: Vec<Option<(usize, Serves)>> = wish.conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
+    let primary = Usable { places: wish.table.key_places(&wish.table.primary), implied: Vec::new(), share: 1.0 };
+    path(wish, &wish.table.primary, &primary, &served)
+}
+
+pub(in crate::optimizer) fn cheapest(wish: &Wish<'_>) -> Path {
+    let served: Vec<Option<(usize, Serves)>> = wish.conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
+    let facts = wish.computed.facts(wish.conjuncts);
+    let primary = Usable { places: wish.table.key_places(&wish.table.primary), implied: Vec::new(), share: 1.0 };
+    let secondary = wish.table.indexes.iter().filter(|it| it.ready && !it.method.is_inverted() && !it.is_stale());
+    let secondary = secondary.filter_map(|index| Some((index, wish.computed.usable(wish.table, index, &facts)?)));
+    let first = path(wish, &wish.table.primary, &primary, &served);
+    if first.is_point {
+        return first;
+    }
+    let mut indexes = vec![(&wish.table.primary, primary)];
+    let mut best = first;
+    let mut keep = |path: Path| {
+        if (!path.is_point, path.cost) < (!best.is_point, best.cost) {
+            best = path;
+        }
+    };
+    for (index, usable) in secondary {
+        keep(path(wish, index, &usable, &served));
+        indexes.push((index, usable));
+    }
+    if !wish.equal_only && !wish.rules_off.has(Rule::Keyset) {
+        for at in (0..served.len()).filter(|at| served[*at].is_none()) {
+            let Some(alternatives) = Alternatives::of(wish.conjuncts, at) else { continue };
+            let paths = indexes.iter().filter_map(|(index, usable)| keyset_path(wish, index, usable, &alternatives));
+            paths.for_each(&mut keep);
+        }
+    }
+    if !best.is_point {
+        wish.estimator.scans.set(true);
+        wish.estimator.chooses.set(wish.estimator.chooses.get() || indexes.len() > 1);
+    }
+    best
+}
+
+/// Whether and how a condition serves a column: its place and the comparison with the column on the left.
+fn serves(wish: &Wish<'_>, conjunct: &Expr) -> Option<(usize, Serves)> {
+    match conjunct {
+        Expr::Compare { op, left, right } if *op != CompareOp::Ne => {
+            if let Some(place) = key_column(wish, left)
+                && is_known(wish, right)
+            {
+                return Some((place, Serves::Compare(*op, Expr::clone(right))));
+            }
+            let place = key_column(wish, right)?;
+            is_known(wish, left).then(|| (place, Serves::Compare(op.flip(), Expr::clone(left))))
+        }
+        Expr::InList { input, list, negated: false } => {
+            let place = key_column(wish, input)?;
+            list.iter().all(|value| is_known(wish, value)).then(|| (place, Serves::In(list.clone())))
+        }
+        Expr::Or(parts) => serves_or(wish, parts),
+        Expr::Quantified { op: CompareOp::Eq, left, array, all: false } => {
+            let place = key_column(wish, left)?;
+            is_known(wish, array).then(|| (place, elements(array)))
+        }
+        Expr::Like { input, pattern, escape: None, case_insensitive: false, negated: false }
+            if keeps_values(input.ty(), &Type::Text) =>
+        {
+            let (place, pattern) = (key_column(wish, input)?, wish.computed.constant(pattern)?);
+            let prefix = pattern.as_str()?.split(['%', '_', '\\']).next().filter(|prefix| !prefix.is_empty())?;
+            Some((place, Serves::Prefix(prefix.to_owned())))
+        }
+        // Often most rows are NULL, so statistics must tell. A row of NULLs is NULL, too, but has another key.
+        Expr::IsNull { input, negated: false }
+            if wish.profile.statistics.is_some() && !matches!(input.ty().base(), Type::Record | Type::Row(_)) =>
+        {
+            Some((plain_column(wish.columns, input)?, Serves::Null(input.ty().clone())))
+        }
+        // A boolean column by itself.
+        Expr::Column { ty: Type::Bool, .. } => {
+            Some((key_column(wish, conjunct)?, Serves::Compare(CompareOp::Eq, Expr::bool(true))))
+        }
+        _ => None,
+    }
+}
+
+/// Alternatives serve a column together if each is a list of values of it.
+fn serves_or(wish: &Wish<'_>, parts: &[Expr]) -> Option<(usize, Serves)> {
+    let mut column = None;
+    let mut values = Vec::new();
+    for part in parts {
+        let (place, serves) = serves(wish, part)?;
+        match serves {
+            Serves::Compare(CompareOp::Eq, value) => values.push(value),
+            Serves::In(list) => values.extend(list),
+            Serves::Compare(..) | Serves::Any(_) | Serves::Prefix(_) | Serves::Null(_) => return None,
+        }
+        if *column.get_or_insert(place) != place {
+            return None;
+        }
+    }
+    Some((column?, Serves::In(values)))
+}
+
+/// The elements of an array, if they are written down.
+fn elements(array: &Expr) -> Serves {
+    let list: Vec<Expr> = match array {
+        Expr::Array { elements, .. } if elements.iter().all(|part| !matches!(part.ty(), Type::Array(_))) => {
+            elements.clone()
+        }
+        Expr::Literal { value: Value::Array(array), ty } => {
+            let element = ty.element().cloned().unwrap_or_else(|| array.element_type().into());
+            array.values().iter().map(|value| Expr::literal(value.clone(), element.clone())).collect()
+        }
+        _ => Vec::new(),
+    };
+    if list.is_empty() { Serves::Any(array.clone()) } else { Serves::In(list) }
+}
+
+/// The place of a column of the table, or of an expression that an index has.
+pub(super) fn key_column(wish: &Wish<'_>, expr: &Expr) -> Option<usize> {
+    plain_column(wish.columns, expr).or_else(|| wish.computed.place_of(expr))
+}
+
+/// The place of a column, also below a cast that keeps order and key bytes.
+pub(super) fn plain_column(columns: &[Col], expr: &Expr) -> Option<usize> {
+    match expr {
+        Expr::Column { slot, .. } => columns.iter().position(|col| col.id == *slot),
+        Expr::Cast { input, to, .. } if keeps_values(input.ty(), to) => plain_column(columns, input),
+        _ => None,
+    }
+}
+
+/// Whether the value is known before the scan starts.
+pub(in crate::optimizer) fn is_known(wish: &Wish<'_>, expr: &Expr) -> bool {
+    !expr.is_volatile() && !crate::optimizer::build::has_subquery(expr) && columns_of(expr).is_disjoint(wish.local)
+}
+
+fn path(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usize, Serves)>]) -> Path {
+    finish(wish, index, usable, parts(wish, index, usable, served))
+}
+
+/// The spans of all alternatives in one index; `None` unless it serves a term of each.
+fn keyset_path(wish: &Wish<'_>, index: &Index, usable: &Usable, alternatives: &Alternatives) -> Option<Path> {
+    let usable = Usable { places: usable.places.clone(), implied: Vec::new(), share: usable.share };
+    let mut all: Option<Parts> = None;
+    for terms in &alternatives.terms {
+        let conjuncts = [terms.as_slice(), wish.conjuncts].concat();
+        let served: Vec<Option<(usize, Serves)>> = conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
+        let mut own = parts(&Wish { conjuncts: &conjuncts, ..*wish }, index, &usable, &served);
+        let served_terms = own.used.iter().filter(|at| **at < terms.len()).count();
+        if served_terms == 0 {
+            return None;
+        }
+        own.used = own.used.iter().filter_map(|at| at.checked_sub(terms.len())).collect();
+        own.used.extend(alternatives.implied.iter().filter(|_| served_terms == terms.len()));
+        all = Some(match all {
+            Some(all) => all.or(own),
+            None => own,
+        });
+    }
+    let all = all.filter(|all| all.spans.len() <= MAX_SPANS)?;
+    let rows = all.rows.min(wish.profile.rows);
+    Some(Path { is_keyset: true, ..finish(wish, index, &usable, Parts { rows, ..all }) })
+}
+
+/// The spans that the conditions make of an index.
+fn parts(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usize, Serves)>]) -> Parts {
+    let places = &usable.places;
+    let mut spans = vec![IndexSpan::default()];
+    let mut used = Vec::new();
+    let mut equal = 0;
+    let mut fixed = 0;
+    let mut elements = None;
+    for place in places {
+        if let Some((at, value)) = find_equal(served, *place) {
+            spans.iter_mut().for_each(|span| span.equal.push(value.clone()));
+            used.push(at);
+            fixed += usize::from(fixed == equal);
+        } else if !wish.equal_only
+            && let Some((at, list)) = find_in(served, *place)
+            && spans.len() * list.len() <= MAX_SPANS
+        {
+            spans = spans.iter().flat_map(|span| list.iter().map(|value| with_equal(span, value))).collect();
+            used.push(at);
+        } else if !wish.equal_only
+            && elements.is_none()
+            && let Some((at, array, count)) = find_any(served, *place)
+        {
+            for span in &mut spans {
+                span.any = Some(span.equal.len());
+                span.equal.push(Expr::clone(&array));
+            }
+            used.push(at);
+            elements = Some(count);
+        } else if !wish.equal_only
+            && index.id != wish.table.primary.id
+            && let Some((at, ty)) = find_null(served, *place)
+        {
+            for span in &mut spans {
+                span.nulls.push(span.equal.len());
+                span.equal.push(Expr::null(ty.clone()));
+            }
+            used.push(at);
+            fixed += usize::from(fixed == equal);
+        } else {
+            break;
+        }
+        equal += 1;
+    }
+    let (mut bounds, is_blurred) = (0, |place: &usize| wish.computed.is_blurred(wish.columns, index, *place));
+    if !wish.equal_only
+        && let Some((key, place)) = index.columns.get(equal).zip(places.get(equal).filter(|it| !is_blurred(it)))
+    {
+        bounds = bound_spans(served, wish.computed.ordered_place(key, *place), &mut spans, &mut used);
+    }
+    let implied: Vec<usize> = usable.implied.iter().copied().filter(|at| !used.contains(at)).collect();
+    let seeks = spans.len() as f64 * elements.unwrap_or(1.0);
+    let all = wish.profile.rows;
+    let rows = match &wish.profile.statistics {
+        _ if index.unique && equal == places.len() && fixed == equal && !has_nulls(&spans) => 1.0,
+        None if wish.equal_only => cost::lookup_rows(all, index, equal) * usable.share,
+        None => cost::list_rows((cost::index_rows(all, index, equal, bounds) * usable.share).max(1.0), seeks),
+        Some(_) => {
+            let prefix = served.iter().position(|serves| {
+                matches!(serves, Some((place, Serves::Prefix(_))) if bounds > 0 && places.get(equal) == Some(place))
+            });
+            let conjuncts = used.iter().chain(&implied).chain(&prefix).map(|at| &wish.conjuncts[*at]);
+            let share = wish.estimator.share(conjuncts, wish.local) * dependence(wish, index, &places[..equal]);
+            all * share.min(1.0) * if implied.is_empty() { usable.share } else { 1.0 }
+        }
+    };
+    used.retain(|at| !served[*at].as_ref().is_some_and(|(place, _)| places.contains(place) && is_blurred(place)));
+    used.extend(implied);
+    Parts { spans, used, equal, fixed, rows, seeks }
+}
+
+/// How many times more rows have one value of some key columns than if these were independent.
+fn dependence(wish: &Wish<'_>, index: &Index, places: &[usize]) -> f64 {
+    let distinct = |place: &usize| wish.estimator.distinct(&wish.columns.get(*place)?.expr());
+    let together = wish.profile.prefix_values(index, places.len()).filter(|_| places.len() > 1);
+    let apart = places.iter().map(distinct).product::<Option<f64>>();
+    apart.zip(together).map_or(1.0, |(apart, together)| (apart.min(wish.profile.rows) / together.max(1.0)).max(1.0))
+}
+
+struct Parts {
+    spans: Vec<IndexSpan>,
+    used: Vec<usize>,
+    /// Key columns that every span gives a value.
+    equal: usize,
+    /// Of those, the first ones that have the same value in all spans.
+    fixed: usize,
+    rows: f64,
+    /// The spans, once each array is replaced by its elements.
+    seeks: f64,
+}
+
+impl Parts {
+    fn or(mut self, other: Parts) -> Parts {
+        let shared = match (self.spans.first(), other.spans.first()) {
+            (Some(own), Some(other)) => own.equal.iter().zip(&other.equal).take_while(|(a, b)| a == b).count(),
+            _ => 0,
+        };
+        self.used.retain(|at| other.used.contains(at));
+        self.spans.extend(other.spans);
+        let (equal, fixed) = (self.equal.min(other.equal), self.fixed.min(other.fixed).min(shared));
+        Parts { equal, fixed, rows: self.rows + other.rows, seeks: self.seeks + other.seeks, ..self }
+    }
+}
+
+fn finish(wish: &Wish<'_>, index: &Index, usable: &Usable, parts: Parts) -> Path {
+    let places = usable.places.as_slice();
+    let Parts { spans, used, equal, fixed, rows, seeks } = parts;
+    let is_primary = index.id == wish.table.primary.id;
+    let needed = needed_with(wish, &used);
+    let held = [places, &wish.table.key_places(&wish.table.primary), &wish.table.included_places(index)].concat();
+    let covers = |(place, col): (usize, &Col)| !needed.contains(&col.id) || held.contains(&place);
+    let decodes = index.is_decodable() && decodes_exactly(wish, &needed, &held);
+    let fetch = !(is_primary || decodes && wish.columns.iter().enumerate().all(covers));
+    let is_point = index.is_always_unique() && fixed == places.len() && spans.len() == 1 && !has_nulls(&spans);
+    let (order, reverse) = provided_order(wish, index, places, fixed);
+    let unused = wish.conjuncts.iter().enumerate().filter(|(at, _)| !used.contains(at)).map(|(_, conjunct)| conjunct);
+    let unused: Vec<&Expr> = unused.collect();
+    let filtered = || if is_point { 1.0 } else { rows * wish.estimator.share(unused.iter().copied(), wish.local) };
+    let passing = wish.passing.unwrap_or_else(filtered).max(1e-6);
+    let (rows, filters) = (rows.max(passing), unused.len() as f64);
+    let (prices, is_measured) = (wish.profile.prices(), wish.profile.statistics.is_some());
+    let each = if is_primary { prices.row } else { prices.entry } + if fetch { prices.key } else { 0.0 };
+    let seeks = seeks * if is_primary && equal == places.len() { prices.key } else { prices.seek };
+    let whole = seeks + rows * (each + filters * cost::CONDITION);
+    let is_keyset = false;
+    let mut path = Path {
+        index: index.id,
+        spans,
+        used,
+        is_point,
+        reverse,
+        order,
+        rows,
+        passing,
+        whole,
+        cost: 0.0,
+        is_keyset,
+        fetch,
+    };
+    if wish.keeps_keys && is_measured {
+        path.whole += prices.read_set(rows, path.is_whole());
+    }
+    path.cost = match (satisfied(&path.order, wish.order), wish.first) {
+        // The scan ends with the last row that is wanted. Those that pass a filter may all lie at the far end.
+        (true, Some(first)) => {
+            let risk = if is_measured && filters > 0.0 { 2.0 } else { 1.0 };
+            let unfetched = if fetch && filters == 0.0 { wish.skipped.min(rows) * prices.key } else { 0.0 };
+            prices.seek + (path.whole - prices.seek) * (risk * first / passing).min(1.0) - unfetched
+        }
+        (true, None) => path.whole,
+        (false, first) => path.whole + cost::sort(if is_measured { passing } else { rows }, first),
+    };
+    // Of equal costs, the primary index and the one with more fixed columns win.
+    path.cost += if is_primary { 0.0 } else { 1.0 } - 0.1 * equal as f64;
+    path
+}
+
+/// The columns that a scan must yield: those that others read, and those of the conditions that spans do not imply.
+pub(super) fn needed_with(wish: &Wish<'_>, used: &[usize]) -> BTreeSet<ColId> {
+    let mut needed = wish.needed.clone();
+    for (at, conjunct) in wish.conjuncts.iter().enumerate() {
+        if !used.contains(&at) {
+            needed.extend(columns_of(conjunct));
+        }
+    }
+    needed
+}
+
+/// Keys of char(n) and numeric do not keep the value's display form: such columns are fetched from the row.
+fn decodes_exactly(wish: &Wish<'_>, needed: &BTreeSet<ColId>, places: &[usize]) -> bool {
+    let is_needed = |place: &&usize| wish.columns.get(**place).is_some_and(|col| needed.contains(&col.id));
+    places.iter().filter(is_needed).all(|place| {
+        !matches!(
+            wish.table.columns[*place].ty,
+            Type::Char(_) | Type::Numeric(_) | Type::Json | Type::Jsonb | Type::Array(_) | Type::Record
+        )
+    })
+}
+
+fn with_equal(span: &IndexSpan, value: &Expr) -> IndexSpan {
+    let mut span = span.clone();
+    span.equal.push(value.clone());
+    span
+}
+
+fn find_equal(served: &[Option<(usize, Serves)>], place: usize) -> Option<(usize, Expr)> {
+    served.iter().enumerate().find_map(|(at, serves)| match serves {
+        Some((column, Serves::Compare(CompareOp::Eq, value))) if *column == place => Some((at, value.clone())),
+        _ => None,
+    })
+}
+
+fn find_null(served: &[Option<(usize, Serves)>], place: usize) -> Option<(usize, &Type)> {
+    served.iter().enumerate().find_map(|(at, serves)| match serves {
+        Some((column, Serves::Null(ty))) if *column == place => Some((at, ty)),
+        _ => None,
+    })
+}
+
+fn has_nulls(spans: &[IndexSpan]) -> bool {
+    spans.iter().any(|span| !span.nulls.is_empty())
+}
+
+fn find_in(served: &[Option<(usize, Serves)>], place: usize) -> Option<(usize, &[Expr])> {
+    served.iter().enumerate().find_map(|(at, serves)| match serves {
+        Some((column, Serves::In(list))) if *column == place => Some((at, list.as_slice())),
+        _ => None,
+    })
+}
+
+/// An array that the column equals an element of, and how many it has; a list too long for spans of its own is one, too.
+fn find_any(served: &[Option<(usize, Serves)>], place: usize) -> Option<(usize, Cow<'_, Expr>, f64)> {
+    served.iter().enumerate().find_map(|(at, serves)| match serves {
+        Some((column, Serves::Any(array))) if *column == place => Some((at, Cow::Borrowed(array), cost::ARRAY_VALUES)),
+        Some((column, Serves::In(list))) if *column == place => {
+            let ty = list.first().map(Expr::ty).filter(|ty| ty.element().is_none())?;
+            let ty = Type::array_of(ty.clone());
+            Some((at, Cow::Owned(Expr::Array { elements: list.clone(), ty }), list.len() as f64))
+        }
+        _ => None,
+    })
+}
+
+/// Bounds of the column at `place`: the first lower and the first upper one.
+fn bound_spans(
+    served: &[Option<(usize, Serves)>],
+    place: usize,
+    spans: &mut [IndexSpan],
+    used: &mut Vec<usize>,
+) -> usize {
+    let (mut lower, mut upper) = (Bound::Unbounded, Bound::Unbounded);
+    for (at, serves) in served.iter().enumerate() {
+        let Some((column, Serves::Compare(op, value))) = serves else { continue };
+        if *column != place {
+            continue;
+        }
+        let side = if matches!(op, CompareOp::Gt | CompareOp::Ge) { &mut lower } else { &mut upper };
+        if !matches!(side, Bound::Unbounded) {
+            continue;
+        }
+        *side = match op {
+            CompareOp::Ge | CompareOp::Le => Bound::Inclusive(value.clone()),
+            CompareOp::Gt | CompareOp::Lt => Bound::Exclusive(value.clone()),
+            CompareOp::Eq | CompareOp::Ne => continue,
+        };
+        used.push(at);
+    }
+    let prefix = served.iter().flatten().find_map(|(column, serves)| match serves {
+        Serves::Prefix(prefix) if *column == place => Some(prefix),
+        _ => None,
+    });
+    if let (Some(prefix), None, None) = (prefix, lower.value(), upper.value()) {
+        let text = |text: &str| Expr::literal(Value::text(text), Type::Text);
+        lower = Bound::Inclusive(text(prefix));
+        upper = first_behind(prefix).map_or(Bound::Unbounded, |end| Bound::Exclusive(text(&end)));
+    }
+    let bounds = usize::from(lower.value().is_some()) + usize::from(upper.value().is_some());
+    for span in spans {
+        span.lower = lower.clone();
+        span.upper = upper.clone();
+    }
+    bounds
+}
+
+/// A text above all that begin with `prefix`, and close to them.
+fn first_behind(prefix: &str) -> Option<String> {
+    let next = |(at, char): (usize, char)| Some(format!("{}{}", &prefix[..at], (char..=char::MAX).nth(1)?));
+    prefix.char_indices().rev().find_map(next)
+}
+
+/// The order in which rows come, and whether the scan must run backwards to give the wanted one.
+fn provided_order(wish: &Wish<'_>, index: &Index, places: &[usize], free_from: usize) -> (Order, bool) {
+    let id = |place: usize, nulls_flipped| wish.computed.order_id(wish.table, wish.columns, place, nulls_flipped);
+    // The columns before `free_from` have one value: they fit any order. Several spans are read in the order of the index.
+    let mut keys: Vec<_> = index.columns.iter().zip(places.to_vec()).skip(free_from).map(|key| (index, key)).collect();
+    // Entries of equal keys of an index that is not unique are in the order of the primary key.
+    if !index.is_always_unique() {
+        let primary = &wish.table.primary;
+        keys.extend(primary.columns.iter().zip(wish.table.key_places(primary)).map(|key| (primary, key)));
+    }
+    let keys = keys.into_iter().take_while(|(of, (_, place))| !wish.computed.is_blurred(wish.columns, of, *place));
+    let keys = keys.map(|(_, (key, place))| (key, wish.computed.ordered_place(key, place)));
+    let forward: Order = keys.map_while(|(key, place)| Some((id(place, key.nulls_flipped)?, key.descending))).collect();
+    let fixed = places[..free_from].iter().flat_map(|place| [id(*place, false), id(*place, true)]).flatten();
+    let fixed: Order = fixed.flat_map(|id| [(id, false), (id, true)]).collect();
+    let wanted: Order = wish.order.iter().filter(|key| !fixed.contains(key)).copied().collect();
+    let backward: Order = forward.iter().map(|(id, descending)| (*id, !descending)).collect();
+    if !wanted.is_empty() && !forward.starts_with(&wanted) && backward.starts_with(&wanted) {
+        return (with_fixed(wish.order, &fixed, backward), true);
+    }
+    (with_fixed(wish.order, &fixed, forward), false)
+}
+
+/// The provided order, with fixed columns put where the wanted order has them.
+fn with_fixed(wanted: &Order, fixed: &Order, provided: Order) -> Order {
+    let mut rest = provided.into_iter();
+    let mut order = Order::new();
+    for key in wanted {
+        if fixed.contains(key) {
+            order.push(*key);
+        } else {
+            order.extend(rest.next());
+        }
+    }
+    order.extend(rest);
+    order
+}
+
+/// Whether rows in the order `provided` are in the order `wanted`.
+pub(in crate::optimizer) fn satisfied(provided: &Order, wanted: &Order) -> bool {
+    provided.starts_with(wanted)
+}

@@ -1,0 +1,283 @@
+//! Partial indexes, and keys that are no plain columns, as a query meets them.
+//!
+//! ```text
+//!   a condition on an expression   the expression has a place behind the table's columns, and is served like one
+//!   an order by an expression,     the sort key has a column id of its own that no row holds; a scan provides that order
+//!   or with NULLs at the other end
+//!   a key in a collation           is ordered by its sort key, which has a place like an expression
+//!   a predicate                    must follow from the conditions (`plan::implication`)
+//! ```
+//! A cached plan cannot know that `status = $1` asks for the rows of `WHERE status = 'open'`. It says so instead
+//! ([`Plan::wants_values`](crate::plan::Plan::wants_values)), and each execution is planned with its values.
+
+use super::TableSource;
+use super::access::Order;
+use crate::catalog::{Index, IndexColumn, IndexId, Table};
+use crate::optimizer::build::Planner;
+use crate::optimizer::rewrite::conjuncts_of;
+use crate::plan::implication::{Constants, as_condition, comparable, implies};
+use crate::plan::logical::{Col, ColId, Rel, columns_of};
+use crate::plan::{BoundIndex, Expr, Lock, SortKey};
+use quorate_types::{Collation, Value};
+use std::sync::Arc;
+
+/// The planner's knowledge of such indexes, for a whole statement.
+#[derive(Default)]
+pub(in crate::optimizer) struct Indexes {
+    bound: Vec<BoundIndex>,
+    /// The values of the parameters, if the plan is for one execution.
+    values: Arc<[Value]>,
+    orders: Vec<OrderKey>,
+    pub(in crate::optimizer) wants_values: bool,
+}
+
+impl Indexes {
+    pub(in crate::optimizer) fn new(bound: Vec<BoundIndex>, values: &[Value]) -> Indexes {
+        Indexes { bound, values: values.into(), orders: Vec::new(), wants_values: false }
+    }
+}
+
+/// A sort key that is no column in its usual order.
+#[derive(Clone)]
+struct OrderKey {
+    expr: Expr,
+    nulls_flipped: bool,
+    id: ColId,
+}
+
+/// The same for one table of a query. Expressions are over the ids of its columns, and in comparable form.
+#[derive(Clone)]
+pub(in crate::optimizer) struct Computed {
+    width: usize,
+    /// The distinct key expressions of all indexes.
+    keys: Vec<Expr>,
+    /// For a key in a collation, the place of its value and that of its sort key.
+    collated: Vec<(usize, Collation, usize)>,
+    indexes: Vec<ComputedIndex>,
+    values: Arc<[Value]>,
+    orders: Vec<OrderKey>,
+}
+
+#[derive(Clone)]
+struct ComputedIndex {
+    id: IndexId,
+    /// The places of its expressions.
+    places: Vec<usize>,
+    /// The conjuncts of its predicate.
+    predicate: Vec<Expr>,
+}
+
+/// An index as far as it may serve a scan.
+pub(super) struct Usable {
+    /// The places of its keys.
+    pub places: Vec<usize>,
+    /// Places of the conditions that hold for all its entries.
+    pub implied: Vec<usize>,
+    /// The share of the table's rows that it has.
+    pub share: f64,
+}
+
+impl Planner {
+    /// A table of the query with its indexes.
+    pub(in crate::optimizer) fn source(
+        &self,
+        table: Arc<Table>,
+        columns: Vec<Col>,
+        alias: String,
+        lock: Option<Lock>,
+    ) -> TableSource {
+        let Indexes { bound, values, orders, wants_values: _ } = &self.indexes;
+        let (width, values, orders) = (columns.len(), values.clone(), orders.clone());
+        let mut computed =
+            Computed { width, keys: Vec::new(), collated: Vec::new(), indexes: Vec::new(), values, orders };
+        for index in bound.iter().filter(|index| table.index(index.id).is_some()) {
+            computed.add(index, &table, &columns);
+        }
+        for index in table.indexes.iter().filter(|index| index.key_version != 0) {
+            computed.add_sort_keys(index, &table, &columns);
+        }
+        let profile = self.estimator.profile(&table);
+        self.estimator.note_table(&table, &columns, &profile);
+        TableSource { table, columns, alias, lock, computed, profile }
+    }
+
+    /// The order of these keys over the rows of `input`, as a scan would provide it.
+    pub(in crate::optimizer) fn index_order(&mut self, keys: &[SortKey], input: &Rel) -> Option<Order> {
+        let defined: &[(Col, Expr)] = if let Rel::Extend { columns, .. } = input { columns } else { &[] };
+        let has_keys = self.indexes.bound.iter().any(|index| !index.keys.is_empty())
+            || keys.iter().map(|key| &key.expr).chain(defined.iter().map(|(_, expr)| expr)).any(Expr::is_sort_key);
+        let mut order = Order::new();
+        for key in keys {
+            let nulls_flipped = key.nulls_first != key.descending;
+            let definition = defined.iter().find(|(col, expr)| has_keys && col.expr() == key.expr && is_key(expr));
+            let id = match definition.map_or(&key.expr, |(_, expr)| expr) {
+                Expr::Column { slot, .. } if !nulls_flipped => *slot,
+                expr if matches!(expr, Expr::Column { .. }) || has_keys && is_key(expr) => {
+                    self.order_id(comparable(expr, Constants::Given(&[])), nulls_flipped)
+                }
+                _ => return None,
+            };
+            order.push((id, key.descending));
+        }
+        Some(order)
+    }
+
+    fn order_id(&mut self, expr: Expr, nulls_flipped: bool) -> ColId {
+        if let Some(id) = find_order(&self.indexes.orders, &expr, nulls_flipped) {
+            return id;
+        }
+        let id = self.new_col();
+        self.indexes.orders.push(OrderKey { expr, nulls_flipped, id });
+        id
+    }
+}
+
+/// Whether an index could have this expression as a key.
+fn is_key(expr: &Expr) -> bool {
+    !matches!(expr, Expr::Column { .. }) && expr.is_immutable()
+}
+
+fn find_order(orders: &[OrderKey], expr: &Expr, nulls_flipped: bool) -> Option<ColId> {
+    orders.iter().find(|key| key.nulls_flipped == nulls_flipped && key.expr == *expr).map(|key| key.id)
+}
+
+fn has_parameter(expr: &Expr) -> bool {
+    expr.any(&mut |part| matches!(part, Expr::Parameter { .. }))
+}
+
+impl Computed {
+    fn add(&mut self, index: &BoundIndex, table: &Table, columns: &[Col]) {
+        let with_ids = |expr: &Expr| {
+            let mut expr = expr.clone();
+            expr.transform(&mut |part| {
+                if let Expr::Column { slot, .. } = part {
+                    *part = columns[*slot].expr();
+                }
+            });
+            expr
+        };
+        let mut places = Vec::with_capacity(index.keys.len());
+        for key in index.keys.iter().map(|key| comparable(&with_ids(key), Constants::Stored)) {
+            let known = self.keys.iter().position(|known| *known == key);
+            places.push(self.width + known.unwrap_or(self.keys.len()));
+            self.keys.extend(known.is_none().then_some(key));
+        }
+        let conjuncts =
+            index.predicate.iter().flat_map(|it| conjuncts_of(as_condition(&with_ids(it), Constants::Stored)));
+        let predicate = conjuncts.filter(|it| !super::is_known_not_null(it, table, columns)).collect();
+        self.indexes.push(ComputedIndex { id: index.id, places, predicate });
+    }
+
+    fn add_sort_keys(&mut self, index: &Index, table: &Table, columns: &[Col]) {
+        let own = self.indexes.iter().find(|known| known.id == index.id);
+        let mut places = own.map(|own| own.places.clone()).unwrap_or_default().into_iter();
+        for key in &index.columns {
+            let place = table.place(key.column).or_else(|| places.next());
+            let Some((place, collation)) = place.zip(key.language()) else { continue };
+            let value = columns.get(place).map_or_else(|| self.keys[place - self.width].clone(), Col::expr);
+            let sort_key = comparable(&value.sort_key(collation), Constants::Stored);
+            let known = self.keys.iter().position(|known| *known == sort_key);
+            self.collated.push((place, collation, self.width + known.unwrap_or(self.keys.len())));
+            self.keys.extend(known.is_none().then_some(sort_key));
+        }
+    }
+
+    /// The place of the values in whose order an index has the key at `place`.
+    pub(super) fn ordered_place(&self, key: &IndexColumn, place: usize) -> usize {
+        let is_own = |known: &&(usize, Collation, usize)| known.0 == place && Some(known.1) == key.language();
+        self.collated.iter().find(is_own).map_or(place, |known| known.2)
+    }
+
+    /// Whether different values of the key at `place` may share their bytes in an index: those of arrays, in an old one. It then
+    /// finds more rows than an equality asks for, and has no order.
+    pub(super) fn is_blurred(&self, columns: &[Col], index: &Index, place: usize) -> bool {
+        let ty = columns.get(place).map(|col| &col.ty).or_else(|| self.keys.get(place - self.width).map(Expr::ty));
+        !index.has_shapes && ty.is_some_and(quorate_types::row::has_shapes)
+    }
+
+    /// The place of an expression that is the key of an index.
+    pub(super) fn place_of(&self, expr: &Expr) -> Option<usize> {
+        if self.keys.is_empty() {
+            return None;
+        }
+        let expr = comparable(expr, Constants::Given(&self.values));
+        self.keys.iter().position(|key| *key == expr).map(|at| self.width + at)
+    }
+
+    /// The value of an expression, if it is known by now.
+    pub(in crate::optimizer) fn constant(&self, expr: &Expr) -> Option<Value> {
+        comparable(expr, Constants::Given(&self.values)).as_literal().cloned()
+    }
+
+    /// The conditions in the form that [`Computed::usable`] takes; none if no index is partial.
+    pub(super) fn facts(&self, conjuncts: &[Expr]) -> Vec<Expr> {
+        if self.indexes.iter().all(|index| index.predicate.is_empty()) {
+            return Vec::new();
+        }
+        conjuncts.iter().map(|conjunct| as_condition(conjunct, Constants::Given(&self.values))).collect()
+    }
+
+    /// `None` if the index may lack rows for which the facts hold.
+    pub(super) fn usable(&self, table: &Table, index: &Index, facts: &[Expr]) -> Option<Usable> {
+        if !index.is_computed() {
+            return Some(Usable { places: table.key_places(index), implied: Vec::new(), share: 1.0 });
+        }
+        let ComputedIndex { id: _, places, predicate } = self.indexes.iter().find(|known| known.id == index.id)?;
+        if !predicate.iter().all(|wanted| facts.iter().any(|fact| implies(fact, wanted))) {
+            return None;
+        }
+        let mut places = places.iter().copied();
+        let places = index.columns.iter().filter_map(|key| table.place(key.column).or_else(|| places.next()));
+        Some(Usable {
+            places: places.collect(),
+            implied: (0..facts.len()).filter(|at| predicate.contains(&facts[*at])).collect(),
+            share: if predicate.is_empty() { 1.0 } else { crate::optimizer::cost::FILTERED },
+        })
+    }
+
+    /// The id under which the order of the key at `place` is asked for, if it may be.
+    pub(super) fn order_id(&self, table: &Table, columns: &[Col], place: usize, nulls_flipped: bool) -> Option<ColId> {
+        let Some(col) = columns.get(place) else {
+            return find_order(&self.orders, self.keys.get(place - self.width)?, nulls_flipped);
+        };
+        // Without NULLs, their place makes no difference.
+        let is_either = !table.columns[place].nullable;
+        let flipped = find_order(&self.orders, &col.expr(), true).filter(|_| nulls_flipped || is_either);
+        flipped.or((!nulls_flipped || is_either).then_some(col.id))
+    }
+
+    /// Whether the values of the parameters might let an index serve conditions that it does not serve without them.
+    pub(in crate::optimizer) fn wants_values(&self, table: &Table, columns: &[Col], conjuncts: &[Expr]) -> bool {
+        let open = || conjuncts.iter().filter(|conjunct| has_parameter(conjunct));
+        let is_key = |expr: &Expr| {
+            let bytewise = || table.all_indexes().filter(|index| index.key_version == 0);
+            let indexed = |place| bytewise().any(|index| table.key_places(index).contains(&place));
+            self.place_of(expr).is_some() || super::access::plain_column(columns, expr).is_some_and(indexed)
+        };
+        let may_become_key = |side: &Expr| {
+            let has_constant = |key: &Expr| key.any(&mut |part| part.as_literal().is_some());
+            has_parameter(side)
+                && self.place_of(side).is_none()
+                && self.keys.iter().any(|key| has_constant(key) && columns_of(key) == columns_of(side))
+        };
+        let may_serve = |conjunct: &Expr| match conjunct {
+            Expr::Like { input, case_insensitive: false, negated: false, .. } if is_key(input) => true,
+            other => {
+                let mut found = false;
+                other.children(&mut |side| found |= may_become_key(side));
+                found
+            }
+        };
+        let facts = self.facts(conjuncts);
+        let may_follow = |index: &ComputedIndex| {
+            let is_open = |wanted: &&Expr| !facts.iter().any(|fact| implies(fact, wanted));
+            let is_met = |wanted: &Expr| {
+                !matches!(wanted, Expr::IsNull { .. })
+                    && open().any(|conjunct| !columns_of(conjunct).is_disjoint(&columns_of(wanted)))
+            };
+            let mut unproven = index.predicate.iter().filter(is_open).peekable();
+            unproven.peek().is_some() && unproven.all(is_met)
+        };
+        open().any(may_serve) || self.indexes.iter().any(may_follow)
+    }
+}

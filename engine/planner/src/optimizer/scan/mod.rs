@@ -1,0 +1,259 @@
+//! Scans of tables: the chosen path with its spans and filter as a node.
+
+pub(super) mod access;
+pub(super) mod computed;
+mod keyset;
+mod partition;
+mod prune;
+pub(super) mod search;
+mod skip;
+mod union;
+mod virtual_scan;
+
+use super::build::{Built, Planner, Want, has_subquery, put_in};
+use super::cost;
+use crate::catalog::Table;
+use crate::plan::choices::Rule;
+use crate::plan::logical::{Col, ColId, columns_of};
+use crate::plan::{Bound, Expr, IndexSpan, JoinKind, Lock, Node, NodeKind, Scan, SortKey};
+use access::{Order, Path, Wish};
+use quorate_txn::LockWait;
+use quorate_types::error::Result;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// A table with what the query says of it.
+#[derive(Clone)]
+pub(super) struct TableSource {
+    pub(super) table: Arc<Table>,
+    pub(super) columns: Vec<Col>,
+    pub(super) alias: String,
+    pub(super) lock: Option<Lock>,
+    pub(super) computed: computed::Computed,
+    pub(super) profile: super::estimate::Profile,
+}
+
+impl TableSource {
+    /// The ids of its columns.
+    pub(super) fn ids(&self) -> BTreeSet<ColId> {
+        self.columns.iter().map(|col| col.id).collect()
+    }
+}
+
+/// A table, the conditions on it, and the path that was chosen for them.
+pub(super) struct TableAccess {
+    pub source: TableSource,
+    pub path: Path,
+    pub conjuncts: Vec<Expr>,
+}
+
+impl Planner {
+    pub(super) fn table(&mut self, source: TableSource, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+        if source.table.partitioning.is_some() {
+            return self.partitions(source, conjuncts, want);
+        }
+        let conjuncts = self.lift_constants(conjuncts)?;
+        let TableSource { table, columns, .. } = &source;
+        let holds = |conjunct: &Expr| !is_known_not_null(conjunct, table, columns);
+        // A scan filters whole pages, but a call with effects must not reach the rows behind a limit.
+        let is_later = |conjunct: &Expr| has_subquery(conjunct) || want.limit.is_some() && conjunct.is_volatile();
+        let (later, own): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().filter(holds).partition(is_later);
+        let needed = Want::columns(want.columns.clone()).and_exprs(&later).columns;
+        let local = source.ids();
+        // What reads no row is looked at once, before the first: `WHERE 1 = 0` reads nothing.
+        let (mut own, once): (Vec<Expr>, Vec<Expr>) =
+            own.into_iter().partition(|conjunct| !columns_of(conjunct).is_disjoint(&local) || conjunct.is_volatile());
+        let first = self.rows_read(want).map(|first| first / cost::FILTERED.powi(later.len() as i32));
+        let skipped = if later.is_empty() && source.lock.is_none() { want.skipped } else { 0.0 };
+        let wish = Wish { first, skipped, ..self.wish(&source, &own, &local, &needed, &want.order) };
+        if let Some(searched) = search::choose(&wish) {
+            let limit = want.limit.clone().filter(|_| later.is_empty());
+            let built = self.searching_scan((source, own), searched, &needed, limit, want)?;
+            let built = self.filter_for(built, later, want)?;
+            return self.filter(built, once);
+        }
+        let mut path = access::choose(&wish);
+        let below = Want { order: want.order.clone(), expected: first, ..Want::columns(needed) };
+        if let Some(built) = self.index_union(&source, &own, &path, &below)? {
+            let built = self.filter_for(built, later, want)?;
+            return self.filter(built, once);
+        }
+        // For one row, the scan does it by the way.
+        let once = if path.is_point {
+            own.extend(once);
+            Vec::new()
+        } else {
+            once
+        };
+        let (own, mut apart) = self.apart(&mut path, own);
+        apart.extend(later);
+        let needed = Want::columns(want.columns.clone()).and_exprs(&apart).columns;
+        let limit = if apart.is_empty() { want.limit.clone() } else { None };
+        let built = self.scan(TableAccess { source, path, conjuncts: own }, &needed, limit, want, &[])?;
+        let built = self.filter_for(built, apart, want)?;
+        self.filter(built, once)
+    }
+
+    /// The wish for all rows of a table that satisfy the conjuncts.
+    pub(super) fn wish<'a>(
+        &'a self,
+        source: &'a TableSource,
+        conjuncts: &'a [Expr],
+        local: &'a BTreeSet<ColId>,
+        needed: &'a BTreeSet<ColId>,
+        order: &'a Order,
+    ) -> Wish<'a> {
+        Wish {
+            table: &source.table,
+            columns: &source.columns,
+            computed: &source.computed,
+            conjuncts,
+            local,
+            needed,
+            order,
+            first: None,
+            equal_only: false,
+            skipped: 0.0,
+            profile: &source.profile,
+            estimator: &self.estimator,
+            rules_off: self.options.rules_off,
+            keeps_keys: self.options.may_write || source.lock.is_some(),
+            passing: None,
+        }
+    }
+
+    /// A scan that yields the `needed` columns and those of its own filter; expressions of spans read the row `known` (of a lookup join), or nothing.
+    pub(super) fn scan(
+        &mut self,
+        access: TableAccess,
+        needed: &BTreeSet<ColId>,
+        limit: Option<Expr>,
+        want: &Want,
+        known: &[ColId],
+    ) -> Result<Built> {
+        let TableAccess { source, path, conjuncts } = access;
+        let TableSource { table, columns, alias, lock, computed, profile } = source;
+        if path.is_keyset {
+            self.fire(Rule::Keyset);
+        }
+        self.indexes.wants_values |= !path.is_point && computed.wants_values(&table, &columns, &conjuncts);
+        let is_secondary = path.index != table.primary.id;
+        // SKIP LOCKED depends on no index entry: the row that it locks may be newer than the entry that led there.
+        let may_differ = is_secondary && lock.is_some_and(|lock| lock.wait == LockWait::SkipLocked);
+        let implied = if may_differ { &[][..] } else { path.used.as_slice() };
+        let unused = conjuncts.iter().enumerate().filter(|(at, _)| !implied.contains(at)).map(|(_, conjunct)| conjunct);
+        let needed = Want::columns(needed.clone()).and_exprs(unused).columns;
+        let places: Vec<usize> = (0..columns.len()).filter(|place| needed.contains(&columns[*place].id)).collect();
+        let layout: Vec<ColId> = places.iter().map(|place| columns[*place].id).collect();
+        let rest = conjuncts.into_iter().enumerate().filter(|(at, _)| !implied.contains(at));
+        let mut filter: Vec<Expr> = rest.map(|(_, conjunct)| conjunct).collect();
+        cost::cheapest_first(&mut filter);
+        let filter = self.all_slots(filter, &layout)?;
+        let mut spans = Vec::with_capacity(path.spans.len());
+        for span in path.spans {
+            spans.push(IndexSpan {
+                any: span.any,
+                nulls: span.nulls,
+                equal: self.all_slots(span.equal, known)?,
+                lower: self.bound_slots(span.lower, known)?,
+                upper: self.bound_slots(span.upper, known)?,
+            });
+        }
+        let ordered = !want.order.is_empty() && access::satisfied(&path.order, &want.order);
+        let limit = limit.filter(|_| want.order.is_empty() || ordered);
+        let rows = path.passing.max(1.0);
+        let types = places.iter().map(|place| columns[*place].ty.clone()).collect();
+        let shown = (alias != table.name).then_some(alias);
+        let scan = Scan {
+            index: path.index,
+            spans,
+            columns: places,
+            filter: (!filter.is_empty()).then(|| Expr::and(filter)),
+            reverse: path.reverse,
+            ordered,
+            sort: Vec::new(),
+            limit,
+            first: None,
+            fetch: path.fetch || (is_secondary && lock.is_some()),
+            lock,
+            is_point: path.is_point,
+            alias: shown,
+            skip: None,
+            search: None,
+            cost: path.whole,
+            table_rows: profile.statistics.map(|_| profile.rows),
+            table,
+        };
+        Ok(Built { node: Node { kind: NodeKind::Scan(Box::new(scan)), types, rows }, layout, order: path.order })
+    }
+
+    fn bound_slots(&self, bound: Bound, known: &[ColId]) -> Result<Bound> {
+        Ok(match bound {
+            Bound::Unbounded => Bound::Unbounded,
+            Bound::Inclusive(expr) => Bound::Inclusive(self.slots(expr, known)?),
+            Bound::Exclusive(expr) => Bound::Exclusive(self.slots(expr, known)?),
+        })
+    }
+}
+
+/// `x IS NOT NULL` of a column that is declared so.
+pub(super) fn is_known_not_null(conjunct: &Expr, table: &Table, columns: &[Col]) -> bool {
+    let Expr::IsNull { input, negated: true } = conjunct else { return false };
+    let Expr::Column { slot, ty } = &**input else { return false };
+    // Of a row, the test asks for each field.
+    !ty.is_row() && columns.iter().position(|col| col.id == *slot).is_some_and(|place| !table.columns[place].nullable)
+}
+
+/// The scan that locks the rows of `node` and gives them their order, and `keys` as it sees them: only rows that are wanted
+/// need to be locked then. There is none if something in between needs all rows or the keys are not its own.
+pub(super) fn locking_scan(node: &mut Node, mut keys: Vec<SortKey>) -> Option<(&mut Scan, Vec<SortKey>)> {
+    let width = node.types.len();
+    let is_beyond = |part: &Expr| matches!(part, Expr::Column { slot, .. } if *slot >= width);
+    if keys.iter().any(|key| key.expr.any(&mut |part| is_beyond(part))) {
+        return None;
+    }
+    match &mut node.kind {
+        NodeKind::Scan(scan) if scan.lock.is_some() => Some((scan, keys)),
+        NodeKind::Filter { input, .. } | NodeKind::Apply { input, .. } => locking_scan(input, keys),
+        NodeKind::Project { input, exprs } => {
+            keys.iter_mut().for_each(|key| put_in(&mut key.expr, exprs));
+            if keys.iter().any(|key| key.expr.is_volatile()) { None } else { locking_scan(input, keys) }
+        }
+        NodeKind::HashJoin { left, kind, .. }
+        | NodeKind::NestedLoop { left, kind, .. }
+        | NodeKind::LookupJoin { left, kind, .. }
+            if !matches!(kind, JoinKind::Right | JoinKind::Full) =>
+        {
+            locking_scan(left, keys)
+        }
+        _ => None,
+    }
+}
+
+/// The scan with its values in the wanted order, if none is wanted twice and it has no filter that would lose a column.
+pub(super) fn relaid(built: &Built, wanted: &[ColId]) -> Option<Built> {
+    let NodeKind::Scan(scan) = &built.node.kind else { return None };
+    if wanted.iter().collect::<BTreeSet<_>>().len() < wanted.len() {
+        return None;
+    }
+    let slots: Vec<usize> =
+        wanted.iter().map(|id| built.layout.iter().position(|known| known == id)).collect::<Option<_>>()?;
+    let own = || scan.filter.iter().chain(scan.sort.iter().map(|key| &key.expr));
+    if own().any(|expr| expr.any(&mut |part| matches!(part, Expr::Column { slot, .. } if !slots.contains(slot)))) {
+        return None;
+    }
+    let mut scan = scan.clone();
+    for expr in scan.filter.iter_mut().chain(scan.sort.iter_mut().map(|key| &mut key.expr)) {
+        expr.transform(&mut |part| {
+            if let Expr::Column { slot, .. } = part
+                && let Some(place) = slots.iter().position(|known| known == slot)
+            {
+                *slot = place;
+            }
+        });
+    }
+    let types = slots.iter().map(|slot| built.node.types[*slot].clone()).collect();
+    scan.columns = slots.iter().map(|slot| scan.columns[*slot]).collect();
+    let node = Node { kind: NodeKind::Scan(scan), types, rows: built.node.rows };
+    Some(Built { node, layout: wanted.to_vec(), order: built.order.clone() })
+}

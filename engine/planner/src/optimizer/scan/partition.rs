@@ -1,0 +1,122 @@
+//! Partitioned tables: one access for each partition, behind a gate that skips it when it cannot hold a wanted row.
+//!
+//! ```text
+//!   WHERE day >= $1        Append ─┬─ Filter '2026-01-01' > $1 ── Scan of events_2025
+//!                                  └─ Filter '2027-01-01' > $1 ── Scan of events_2026
+//! ```
+//! A gate reads no row, so it is evaluated once for each run, whether its values are parameters or come from a join. Constants
+//! decide here, and leave no trace in the plan.
+
+use super::TableSource;
+use super::access::{self, Order};
+use super::prune::Pruner;
+use crate::catalog::{PartitionStrategy, Table};
+use crate::optimizer::build::{Built, Planner, Want, has_subquery, leaf};
+use crate::plan::logical::{Col, ColId, Rel};
+use crate::plan::partition::Split;
+use crate::plan::{Expr, JoinKind, Node, NodeKind, SortKey};
+use quorate_types::Value;
+use quorate_types::error::{Error, Result};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+impl Planner {
+    /// The rows of a partitioned table.
+    pub(super) fn partitions(&mut self, source: TableSource, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+        let known = self.splits.get(&source.table.id).cloned();
+        let known = known.ok_or_else(|| Error::internal("the partitions of a table are not bound"))?;
+        let (split, partitions) = &*known;
+        let (later, own): (Vec<Expr>, Vec<Expr>) = self.lift_constants(conjuncts)?.into_iter().partition(has_subquery);
+        let mut below = Want::columns(want.columns.clone()).and_exprs(&later);
+        if want.order.iter().all(|(id, _)| source.columns.iter().any(|col| col.id == *id)) {
+            below.columns.extend(want.order.iter().map(|(id, _)| *id));
+            (below.order, below.limit) = (want.order.clone(), want.limit.clone().filter(|_| later.is_empty()));
+        }
+        let columns: Vec<Col> = source.columns.iter().filter(|col| below.columns.contains(&col.id)).cloned().collect();
+        let prunes = self.options.optimizer && split.partitioning.follows_comparisons();
+        let pruner = Pruner::new(split, &source.columns, if prunes { &own[..] } else { &[] });
+        let (mut inputs, mut are_ordered, mut rows) = (Vec::new(), true, 0.0);
+        for (partition, listed) in partitions.iter().zip(split.partitioning.partitions()) {
+            let gate = pruner.gate(&listed.bound)?;
+            if gate == Expr::bool(false) {
+                continue;
+            }
+            let rel = self.partition(&source, partition, &own, &below);
+            let built = self.build(rel, Vec::new(), &below)?;
+            are_ordered &= access::satisfied(&built.order, &below.order);
+            let mut node = self.project_to(built, &columns)?.node;
+            if gate == Expr::bool(true) {
+                rows += node.rows;
+            } else {
+                rows += node.rows / (partitions.len() as f64).sqrt();
+                let (types, rows, predicate) = (node.types.clone(), node.rows, self.slots(gate, &[])?);
+                node = Node { kind: NodeKind::Filter { input: Box::new(node), predicate }, types, rows };
+            }
+            inputs.push(node);
+        }
+        let direction = direction(split, &source.columns, &below.order).or((inputs.len() < 2).then_some(false));
+        if direction == Some(true) {
+            inputs.reverse();
+        }
+        let kind = if inputs.is_empty() { NodeKind::Values { rows: Vec::new() } } else { NodeKind::Append { inputs } };
+        let mut built = leaf(kind, &columns, f64::max(rows, 1.0));
+        if are_ordered && direction.is_some() {
+            built.order = below.order;
+        }
+        self.filter(built, later)
+    }
+
+    /// A join that looks up the rows of a partitioned table for each left row, in the partitions that can hold them.
+    pub(in crate::optimizer) fn look_up_partitions(
+        &mut self,
+        left: Built,
+        (source, conjuncts): (TableSource, Vec<Expr>),
+        needed: &BTreeSet<ColId>,
+        (kind, rows): (JoinKind, f64),
+    ) -> Result<Built> {
+        self.outer.push(left.layout.clone());
+        let right = self.partitions(source, conjuncts, &Want::columns(needed.clone()));
+        self.outer.pop();
+        self.nested(left, right?, kind, Vec::new(), rows, true)
+    }
+
+    /// The rows of one partition that meet the conditions, under the column ids of its parent.
+    fn partition(&mut self, parent: &TableSource, table: &Arc<Table>, conjuncts: &[Expr], want: &Want) -> Rel {
+        let places = table.places_in(&parent.table);
+        let mut col = |(place, column): (&Option<usize>, &crate::catalog::Column)| match place {
+            Some(place) => parent.columns[*place].clone(),
+            None => Col { id: self.new_col(), ty: column.ty.clone() },
+        };
+        let columns: Vec<Col> = places.iter().zip(&table.columns).map(&mut col).collect();
+        let lacking = parent.columns.iter().filter(|col| !columns.contains(col));
+        // A partition with a primary key of its own has no row id.
+        let lacking: Vec<_> = lacking.map(|col| (col.clone(), Expr::literal(Value::Int8(0), col.ty.clone()))).collect();
+        let alias = if parent.alias == parent.table.name { table.name.clone() } else { parent.alias.clone() };
+        let mut rel = Rel::Table { table: table.clone(), columns, alias, lock: parent.lock };
+        if !conjuncts.is_empty() {
+            rel = Rel::Filter { input: Box::new(rel), predicate: Expr::and(conjuncts.to_vec()) };
+        }
+        if !lacking.is_empty() {
+            rel = Rel::Extend { input: Box::new(rel), columns: lacking };
+        }
+        // Only the first rows of each partition are locked.
+        let (Some(limit), Some(_)) = (&want.limit, parent.lock) else { return rel };
+        let key = |&(id, descending): &(usize, bool)| {
+            let expr = parent.columns.iter().find(|col| col.id == id)?.expr();
+            Some(SortKey { expr, descending, nulls_first: descending })
+        };
+        if !want.order.is_empty() {
+            rel = Rel::Sort { input: Box::new(rel), keys: want.order.iter().filter_map(key).collect() };
+        }
+        Rel::Limit { input: Box::new(rel), limit: Some(limit.clone()), offset: None, ties: Vec::new() }
+    }
+}
+
+/// Whether the partitions give rows in this order when they are read from the last to the first; `None` if neither way does.
+fn direction(split: &Split, columns: &[Col], order: &Order) -> Option<bool> {
+    let ([Expr::Column { slot, .. }], &(first, descending)) = (split.keys.as_slice(), order.first()?) else {
+        return None;
+    };
+    let is_ranges = split.partitioning.strategy == PartitionStrategy::Range && split.partitioning.follows_comparisons();
+    (is_ranges && split.partitioning.default_partition().is_none() && columns[*slot].id == first).then_some(descending)
+}

@@ -1,0 +1,218 @@
+//! The gates of partitions: conditions on the key, with a partition's bounds in the place of the key.
+//!
+//! ```text
+//!   key < $1, FROM (10) TO (20)      10 < $1
+//!   key = $1, IN ('a', 'b')          'a' = $1 OR 'b' = $1
+//!   key = $1, MODULUS 4 REMAINDER 1  partition_remainder(4, $1) = 1
+//! ```
+//! Invariant: a gate is true for every partition that can hold a row which meets the conditions.
+
+use crate::catalog::{Datum, PartitionBound};
+use crate::plan::implication::{Constants, comparable, keeps_values};
+use crate::plan::logical::{Col, ColId, columns_of, renumber};
+use crate::plan::partition::Split;
+use crate::plan::{CompareOp, Expr};
+use quorate_function::partition::REMAINDER;
+use quorate_types::error::Result;
+use quorate_types::{CastKind, Type, Value};
+use std::collections::BTreeSet;
+
+const CONSTANTS: Constants<'static> = Constants::Given(&[]);
+
+/// A condition of a query, as far as it is about the partition key.
+enum Test {
+    /// A column of the key, compared with a value or with any element of an array.
+    Compare {
+        key: usize,
+        op: CompareOp,
+        value: Expr,
+        is_array: bool,
+    },
+    IsNull,
+    All(Vec<Test>),
+    Any(Vec<Test>),
+}
+
+/// The conditions of a query on the key of one table.
+pub(super) struct Pruner<'s> {
+    split: &'s Split,
+    tests: Vec<Test>,
+}
+
+/// Reads conditions over the columns of a table.
+struct Reader {
+    keys: Vec<Expr>,
+    own: BTreeSet<ColId>,
+}
+
+impl Reader {
+    fn test(&self, condition: &Expr) -> Option<Test> {
+        match condition {
+            Expr::And(parts) => Some(Test::All(parts.iter().filter_map(|part| self.test(part)).collect())),
+            Expr::Or(parts) => parts.iter().map(|part| self.test(part)).collect::<Option<_>>().map(Test::Any),
+            Expr::Compare { op, left, right } => {
+                self.compare(left, *op, right, false).or_else(|| self.compare(right, op.flip(), left, false))
+            }
+            Expr::InList { input, list, negated: false } => {
+                let tests = list.iter().map(|value| self.compare(input, CompareOp::Eq, value, false));
+                tests.collect::<Option<_>>().map(Test::Any)
+            }
+            Expr::Quantified { op, left, array, all: false } => self.compare(left, *op, array, true),
+            Expr::IsNull { input, negated: false } => (self.key(input)? == 0).then_some(Test::IsNull),
+            Expr::Not(input) => self.compare(input, CompareOp::Eq, &Expr::bool(false), false),
+            other => self.compare(other, CompareOp::Eq, &Expr::bool(true), false),
+        }
+    }
+
+    fn compare(&self, side: &Expr, op: CompareOp, value: &Expr, is_array: bool) -> Option<Test> {
+        let key = self.key(side)?;
+        let is_fixed = columns_of(value).is_disjoint(&self.own) && !value.is_volatile();
+        is_fixed.then(|| Test::Compare { key, op, value: value.clone(), is_array })
+    }
+
+    /// The place in the key of an expression, which may stand in a cast that keeps values apart and in order.
+    fn key(&self, expr: &Expr) -> Option<usize> {
+        let bare = match expr {
+            Expr::Cast { input, to, .. } if keeps_order(input.ty(), to) => &**input,
+            other => other,
+        };
+        let bare = comparable(bare, CONSTANTS);
+        self.keys.iter().position(|key| *key == bare)
+    }
+}
+
+fn keeps_order(from: &Type, to: &Type) -> bool {
+    matches!((from, to), (Type::Date, Type::Timestamp(None) | Type::Timestamptz(None)))
+        || from.is_integer() && matches!(to, Type::Numeric(None))
+}
+
+impl<'s> Pruner<'s> {
+    /// `columns` are those of the partitioned table.
+    pub(in crate::optimizer) fn new(split: &'s Split, columns: &[Col], conjuncts: &[Expr]) -> Pruner<'s> {
+        let key = |key: &Expr| {
+            let mut key = key.clone();
+            renumber(&mut key, &|place| columns[place].id);
+            comparable(&key, CONSTANTS)
+        };
+        let reader =
+            Reader { keys: split.keys.iter().map(key).collect(), own: columns.iter().map(|col| col.id).collect() };
+        Pruner { split, tests: conjuncts.iter().filter_map(|conjunct| reader.test(conjunct)).collect() }
+    }
+
+    /// The gate of the partition with this bound; a literal if constants decide.
+    pub(super) fn gate(&self, bound: &PartitionBound) -> Result<Expr> {
+        self.all_of(&self.tests, bound)
+    }
+
+    fn all_of(&self, tests: &[Test], bound: &PartitionBound) -> Result<Expr> {
+        let mut gates = tests.iter().map(|test| self.of_test(test, bound)).collect::<Result<Vec<Expr>>>()?;
+        if let PartitionBound::Hash { modulus, remainder } = bound
+            && self.split.keys.len() > 1
+            && let Some(values) = (0..self.split.keys.len()).map(|key| self.equal_value(tests, key)).collect()
+        {
+            gates.push(hashes_to(values, *modulus, *remainder));
+        }
+        Ok(joined(gates, false))
+    }
+
+    /// The value that the tests give to a column of the key, if it is hashed like the column's own.
+    fn equal_value(&self, tests: &[Test], wanted: usize) -> Option<Expr> {
+        tests.iter().find_map(|test| match test {
+            Test::Compare { key, op: CompareOp::Eq, value, is_array: false } if *key == wanted => {
+                let own = self.split.keys[wanted].ty();
+                (own.same_base(value.ty()) || keeps_values(own, value.ty())).then(|| value.clone())
+            }
+            _ => None,
+        })
+    }
+
+    fn of_test(&self, test: &Test, bound: &PartitionBound) -> Result<Expr> {
+        let is_single = self.split.keys.len() == 1;
+        Ok(match (test, bound) {
+            (Test::All(tests), _) => self.all_of(tests, bound)?,
+            (Test::Any(tests), _) => {
+                joined(tests.iter().map(|it| self.of_test(it, bound)).collect::<Result<_>>()?, true)
+            }
+            (Test::IsNull, PartitionBound::List(values)) => {
+                Expr::bool(values.contains(&Datum::new(&Value::Null, &self.split.partitioning)))
+            }
+            (Test::IsNull, PartitionBound::Range(..)) => Expr::bool(false),
+            (Test::Compare { op, value, is_array, .. }, PartitionBound::List(values)) => {
+                let gates = values.iter().map(|datum| self.compared(datum, *op, value, *is_array));
+                joined(gates.collect::<Result<_>>()?, true)
+            }
+            (Test::Compare { key: 0, op, value, is_array }, PartitionBound::Range(from, to)) => {
+                // With more columns, keys that begin with the upper bound's first value may still be inside.
+                let above = if is_single { CompareOp::Gt } else { CompareOp::Ge };
+                let (lower, upper) = match op {
+                    CompareOp::Eq => (Some(CompareOp::Le), Some(above)),
+                    CompareOp::Lt | CompareOp::Le => (Some(*op), None),
+                    CompareOp::Gt => (None, Some(CompareOp::Gt)),
+                    CompareOp::Ge => (None, Some(above)),
+                    CompareOp::Ne => (None, None),
+                };
+                let ends = lower.zip(from.first()).into_iter().chain(upper.zip(to.first()));
+                joined(ends.map(|(op, end)| self.compared(end, op, value, *is_array)).collect::<Result<_>>()?, false)
+            }
+            (Test::Compare { .. }, PartitionBound::Hash { modulus, remainder }) if is_single => {
+                let value = self.equal_value(std::slice::from_ref(test), 0);
+                value.map_or(Expr::bool(true), |value| hashes_to(vec![value], *modulus, *remainder))
+            }
+            (Test::Compare { op: CompareOp::Eq, is_array: false, .. }, PartitionBound::Default) if is_single => {
+                let others = self.split.partitioning.partitions().iter().filter(|other| other.bound != *bound);
+                match joined(others.map(|other| self.of_test(test, &other.bound)).collect::<Result<_>>()?, true) {
+                    Expr::Literal { value, .. } => Expr::bool(!value.is_true()),
+                    elsewhere => Expr::Not(Box::new(elsewhere)),
+                }
+            }
+            _ => Expr::bool(true),
+        })
+    }
+
+    /// A value of a bound in the place of the key's first column. MINVALUE and MAXVALUE exclude nothing.
+    fn compared(&self, datum: &Datum, op: CompareOp, value: &Expr, is_array: bool) -> Result<Expr> {
+        let ty = &self.split.partitioning.keys[0].ty;
+        let own = match datum.value(ty)? {
+            None => return Ok(Expr::bool(true)),
+            Some(Value::Null) => return Ok(Expr::bool(false)),
+            Some(own) => Expr::literal(own, ty.clone()),
+        };
+        let wanted = if is_array { value.ty().element().unwrap_or(own.ty()) } else { value.ty() }.without_modifiers();
+        let own = match own.ty().same_base(&wanted) {
+            true => own,
+            false => Expr::Cast { input: Box::new(own), to: wanted, kind: CastKind::Implicit },
+        };
+        if is_array {
+            return Ok(Expr::Quantified { op, left: Box::new(own), array: Box::new(value.clone()), all: false });
+        }
+        Ok(match (comparable(&own, CONSTANTS).as_literal(), comparable(value, CONSTANTS).as_literal()) {
+            (Some(_), Some(Value::Null)) => Expr::bool(false),
+            (Some(own), Some(other)) => Expr::bool(op.holds(own.compare(other))),
+            _ => Expr::compare(op, own, value.clone()),
+        })
+    }
+}
+
+fn hashes_to(values: Vec<Expr>, modulus: u64, remainder: u64) -> Expr {
+    let constant = |value: &Expr| comparable(value, CONSTANTS).as_literal().cloned();
+    if let Some(key) = values.iter().map(constant).collect::<Option<Vec<Value>>>() {
+        return Expr::bool(quorate_function::partition::hash_of_key(&key).checked_rem(modulus) == Some(remainder));
+    }
+    let number = |number: u64| Expr::literal(Value::Int8(number.cast_signed()), Type::Int8);
+    let args = [number(modulus)].into_iter().chain(values).collect();
+    Expr::compare(CompareOp::Eq, Expr::Call { function: &REMAINDER, args, ty: Type::Int8 }, number(remainder))
+}
+
+/// The OR of gates, or their AND, without the literals.
+fn joined(mut gates: Vec<Expr>, is_or: bool) -> Expr {
+    if gates.contains(&Expr::bool(is_or)) {
+        return Expr::bool(is_or);
+    }
+    gates.retain(|gate| *gate != Expr::bool(!is_or));
+    match gates.len() {
+        0 => Expr::bool(!is_or),
+        1 => gates.remove(0),
+        _ if is_or => Expr::Or(gates),
+        _ => Expr::And(gates),
+    }
+}

@@ -1,0 +1,98 @@
+//! Skip scans: where only the first rows of each group count, a scan in the order of the groups jumps over the others.
+//!
+//! ```text
+//!   SELECT DISTINCT status FROM orders                                       one entry for each status
+//!   SELECT DISTINCT ON (user_id) * FROM orders ORDER BY user_id, created_at  the same, in the order of the index
+//!   row_number() OVER (PARTITION BY user_id ORDER BY created_at) <= 3        three for each user
+//! ```
+//! The operators above stay, so a scan that gives more rows is right as well.
+
+use super::access::Order;
+use crate::optimizer::build::{Built, Planner, Want};
+use crate::optimizer::derive::fixed;
+use crate::optimizer::rewrite::conjuncts_of;
+use crate::plan::choices::Rule;
+use crate::plan::logical::{ColId, Rel, columns_of};
+use crate::plan::node::Skip;
+use crate::plan::{Expr, Node, NodeKind};
+use quorate_types::{Type, Value};
+use std::collections::BTreeSet;
+
+/// Entries that are read in the time of a jump.
+const JUMP: f64 = 50.0;
+
+impl Planner {
+    /// The wish for an index that begins with the columns `keys` of a table, if jumps over its groups of `each` rows would pay.
+    /// Its order is that of the index.
+    pub(in crate::optimizer) fn skipping(&self, input: &Rel, above: &[Expr], keys: &[Expr], each: f64) -> Option<Want> {
+        if !self.allows(Rule::SkipScan) || keys.is_empty() {
+            return None;
+        }
+        let (mut rel, mut conditions) = (input, above.to_vec());
+        while let Rel::Filter { input, .. } | Rel::Extend { input, .. } | Rel::Sort { input, .. } = rel {
+            if let Rel::Filter { predicate, .. } = rel {
+                conditions.extend(conjuncts_of(predicate.clone()));
+            }
+            rel = input;
+        }
+        let Rel::Table { table, columns, lock: None, .. } = rel else { return None };
+        let keys = ids(keys)?;
+        let equal: BTreeSet<ColId> = conditions.iter().filter_map(fixed).flat_map(|(it, _)| columns_of(it)).collect();
+        let profile = self.estimator.profile(table);
+        table.all_indexes().filter(|index| index.ready && index.key_version == 0 && !index.is_computed()).find_map(
+            |index| {
+                let places = index.columns.iter().zip(table.key_places(index));
+                let all: Order = places.map(|(key, place)| (columns[place].id, key.descending)).collect();
+                let before = all.iter().take_while(|(id, _)| equal.contains(id) && !keys.contains(id)).count();
+                let order = all.get(before..before + keys.len())?;
+                let is_unique = index.unique && before + keys.len() == all.len();
+                let groups = profile.prefix_values(index, before + keys.len());
+                let pays = groups.is_none_or(|groups| groups * (JUMP + each) < profile.rows);
+                let expected = Some(groups.unwrap_or(profile.rows.sqrt()) * (each + 2.0));
+                let begins_so = order.iter().all(|(id, _)| keys.contains(id));
+                (begins_so && pays && !is_unique).then(|| Want { order: order.to_vec(), expected, ..Want::default() })
+            },
+        )
+    }
+
+    /// Lets the scan of `built` stop after `rows` rows with the same `keys`; one if none are given.
+    pub(in crate::optimizer) fn skip(&mut self, built: &mut Built, keys: &[Expr], rows: Option<Expr>) -> bool {
+        let slot = |id: ColId| built.layout.iter().position(|known| *known == id);
+        let slots = ids(keys).and_then(|ids| ids.into_iter().map(slot).collect());
+        let rows = rows.unwrap_or_else(|| Expr::literal(Value::Int8(1), Type::Int8));
+        let skips = slots.and_then(|slots| set_skip(&mut built.node, slots, rows)).is_some();
+        if skips {
+            self.fire(Rule::SkipScan);
+        }
+        skips
+    }
+}
+
+fn ids(keys: &[Expr]) -> Option<BTreeSet<ColId>> {
+    keys.iter().map(slot_of).collect()
+}
+
+fn slot_of(expr: &Expr) -> Option<usize> {
+    if let Expr::Column { slot, .. } = expr { Some(*slot) } else { None }
+}
+
+/// The groups of the scan are those of the shortest prefix of its index that has all keys: none is larger than a group above.
+fn set_skip(node: &mut Node, slots: Vec<usize>, rows: Expr) -> Option<()> {
+    match &mut node.kind {
+        NodeKind::Project { input, exprs } if !exprs.iter().any(Expr::is_volatile) => {
+            set_skip(input, slots.iter().map(|slot| slot_of(&exprs[*slot])).collect::<Option<_>>()?, rows)
+        }
+        NodeKind::Scan(scan) if scan.ordered && scan.filter.is_none() && scan.lock.is_none() && !scan.is_point => {
+            let index = scan.table.index(scan.index).filter(|index| index.is_decodable())?;
+            if scan.limit.is_some() || scan.search.is_some() {
+                return None;
+            }
+            let places = scan.table.key_places(index);
+            let ends = slots.iter().map(|slot| places.iter().position(|place| *place == scan.columns[*slot]));
+            let columns = ends.collect::<Option<Vec<usize>>>()?.into_iter().max()? + 1;
+            scan.skip = Some(Skip { columns, rows });
+            Some(())
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,95 @@
+//! An OR whose alternatives are served by different indexes: one scan for each, which leaves out the rows of those before it.
+//!
+//! ```text
+//!   WHERE email = $1 OR phone = $2      Append
+//!                                         ->  Index Scan (email = $1)
+//!                                         ->  Index Scan (phone = $2), Filter: (email = $1) IS NOT TRUE
+//! ```
+
+use super::access::{self, Order, Path};
+use super::{TableAccess, TableSource};
+use crate::optimizer::build::{Built, Planner, Want, leaf};
+use crate::optimizer::cost;
+use crate::optimizer::rewrite::conjuncts_of;
+use crate::plan::choices::Rule;
+use crate::plan::logical::{Col, ColId};
+use crate::plan::{Expr, NodeKind};
+use quorate_types::error::Result;
+use quorate_types::meter;
+use std::collections::BTreeSet;
+
+/// Each scan tests all alternatives before its own.
+const MOST_SCANS: usize = 16;
+/// Each OR that is tried is planned with all other conditions.
+const MOST_TRIED: usize = 8;
+
+impl Planner {
+    /// The union for one of the conjuncts, if it is cheaper than the `best` single path.
+    pub(super) fn index_union(
+        &mut self,
+        source: &TableSource,
+        conjuncts: &[Expr],
+        best: &Path,
+        want: &Want,
+    ) -> Result<Option<Built>> {
+        // Only a single scan locks no more than its first rows.
+        let locks_first = source.lock.is_some() && self.rows_read(want).is_some();
+        if best.is_point || locks_first || !self.allows(Rule::IndexUnion) || conjuncts.iter().any(Expr::is_volatile) {
+            return Ok(None);
+        }
+        let cost = |scans: &[(Path, Vec<Expr>)]| {
+            let (cost, rows) =
+                scans.iter().fold((0.0_f64, 0.0_f64), |sum, (path, _)| (sum.0 + path.whole, sum.1 + path.passing));
+            match (want.order.is_empty(), self.rows_read(want)) {
+                (true, first) => cost * first.map_or(1.0, |first| (first / rows).min(1.0)),
+                (false, first) => cost + cost::sort(rows, first),
+            }
+        };
+        let open = (0..conjuncts.len()).filter(|at| matches!(conjuncts[*at], Expr::Or(_)) && !best.used.contains(at));
+        let unions = open
+            .take(MOST_TRIED)
+            .filter_map(|at| meter::scratch(|| self.scans_of(source, conjuncts, at, &want.columns)));
+        let cheapest = unions.map(|scans| (cost(&scans), scans)).min_by(|one, other| one.0.total_cmp(&other.0));
+        let Some((_, scans)) = cheapest.filter(|(cost, _)| *cost < best.cost) else { return Ok(None) };
+        self.fire(Rule::IndexUnion);
+        let columns: Vec<Col> = source.columns.iter().filter(|col| want.columns.contains(&col.id)).cloned().collect();
+        let mut inputs = Vec::with_capacity(scans.len());
+        for (path, conjuncts) in scans {
+            let access = TableAccess { source: source.clone(), path, conjuncts };
+            let built = self.scan(access, &want.columns, None, &Want::default(), &[])?;
+            inputs.push(self.project_to(built, &columns)?.node);
+        }
+        let rows = inputs.iter().map(|input| input.rows).sum();
+        Ok(Some(leaf(NodeKind::Append { inputs }, &columns, rows)))
+    }
+
+    /// The paths and conditions of the scans for the OR at place `at`, if an index serves each alternative.
+    fn scans_of(
+        &self,
+        source: &TableSource,
+        conjuncts: &[Expr],
+        at: usize,
+        needed: &BTreeSet<ColId>,
+    ) -> Option<Vec<(Path, Vec<Expr>)>> {
+        let Expr::Or(alternatives) = &conjuncts[at] else { return None };
+        if alternatives.len() > MOST_SCANS {
+            return None;
+        }
+        let (local, order) = (source.ids(), Order::new());
+        let mut shared = [&conjuncts[..at], &conjuncts[at + 1..]].concat();
+        let mut scans = Vec::with_capacity(alternatives.len());
+        for alternative in alternatives {
+            let terms = conjuncts_of(alternative.clone());
+            let own = [terms.as_slice(), shared.as_slice()].concat();
+            let path = access::choose(&self.wish(source, &own, &local, needed, &order));
+            // An earlier alternative may be there to keep a later one from failing.
+            let is_safe = terms.iter().enumerate().all(|(at, term)| path.used.contains(&at) || term.cannot_fail());
+            if !is_safe || path.is_whole() {
+                return None;
+            }
+            scans.push((path, own));
+            shared.push(Expr::IsTruth { input: Box::new(alternative.clone()), value: Some(true), negated: true });
+        }
+        Some(scans)
+    }
+}

@@ -1,0 +1,353 @@
+//! The dependent join of a subquery with its outer values, pushed down until the dependence is gone (Neumann and Kemper,
+//! "Unnesting Arbitrary Queries", 2015).
+//!
+//! ```text
+//!   SELECT y FROM b WHERE b.x < a.x        Filter (row_number <= 3)
+//!   ORDER BY y LIMIT 3                       Window (PARTITION BY v.number ORDER BY y)
+//!                                              Join (b.x < v.x)
+//!                                                OuterValues v (number, x)
+//!                                                b
+//! ```
+//! The executor numbers the distinct outer values. Groups, partitions, set operations and joins of two dependent sides use
+//! that number as a key, so NULLs and values without an equality need no care. An operator without a rule here becomes the
+//! lateral side of a join with the outer values.
+//!
+//! Invariant: the rows with one number are those of the subquery for its values, in the same order. That relies on sorts being
+//! stable, and on joins keeping the order of a row's partners.
+
+use crate::optimizer::build::{Planner, has_subquery};
+use crate::plan::logical::{Col, ColId, Query, Rel, columns_of, renumber};
+use crate::plan::walk::parts_mut;
+use crate::plan::window::{Frame, WindowCall, WindowFunction};
+use crate::plan::{AggregateFunction, CompareOp, Expr, JoinKind, Operator, SortKey, Window};
+use quorate_types::{Type, Value};
+use std::collections::BTreeSet;
+
+/// The rewriting of one subquery.
+pub(super) struct Pushdown<'p> {
+    planner: &'p mut Planner,
+    /// The columns that the subquery reads from the outer row.
+    outer: &'p [Col],
+    /// The expected number of distinct outer values.
+    rows: f64,
+    /// Conditions on the outer row without which the result would be wrong.
+    conditions: Vec<Expr>,
+}
+
+/// A relation for all outer values at once.
+struct Pushed {
+    rel: Rel,
+    /// The number of the outer values that a row belongs to.
+    number: Col,
+    /// Those values, if the rows still have them.
+    values: Option<Vec<Col>>,
+    /// The rows of one number stand together.
+    is_grouped: bool,
+}
+
+impl Pushed {
+    fn map(self, over: impl FnOnce(Box<Rel>) -> Rel) -> Pushed {
+        Pushed { rel: over(Box::new(self.rel)), ..self }
+    }
+
+    /// Rows that have the number but not the values.
+    fn numbered(rel: Rel, number: Col) -> Pushed {
+        Pushed { rel, number, values: None, is_grouped: false }
+    }
+
+    /// The same rows, with those of one number together.
+    fn grouped(self) -> Pushed {
+        if self.is_grouped {
+            return self;
+        }
+        let keys = vec![ascending(&self.number)];
+        Pushed { is_grouped: true, ..self.map(|input| Rel::Sort { input, keys }) }
+    }
+}
+
+/// Whether the join with the outer values can go below the top of a relation.
+pub(super) fn has_rule(rel: &Rel) -> bool {
+    match rel {
+        Rel::Filter { .. } | Rel::Extend { .. } | Rel::ExtendSet { .. } | Rel::Sort { .. } => true,
+        Rel::Window { .. } | Rel::Distinct { .. } | Rel::SetOp { .. } => true,
+        Rel::Aggregate { sets, .. } => sets.is_empty(),
+        Rel::Limit { limit, offset, .. } => limit.iter().chain(offset).all(Expr::is_harmless),
+        Rel::Join { kind, on, .. } => *kind != JoinKind::Full || !has_subquery(on),
+        _ => false,
+    }
+}
+
+impl<'p> Pushdown<'p> {
+    pub(in crate::optimizer) fn new(planner: &'p mut Planner, outer: &'p [Col], rows: f64) -> Pushdown<'p> {
+        Pushdown { planner, outer, rows, conditions: Vec::new() }
+    }
+
+    /// The query for all outer values, with their number as its last column, and the conditions that these must meet. With
+    /// `one_is_enough`, rows behind the first of a number may be missing.
+    pub(super) fn run(mut self, query: Query, one_is_enough: bool) -> (Query, Vec<Expr>) {
+        let query = match query.rel {
+            Rel::Filter { input, predicate } if one_is_enough && query.columns.is_empty() && !self.depends(&input) => {
+                let values = self.outer_values();
+                let mut on = predicate;
+                self.read_from(&values, [&mut on]);
+                Query { rel: join(values.rel, *input, JoinKind::Semi, on), columns: vec![values.number] }
+            }
+            rel => self.query(Query { rel, columns: query.columns }),
+        };
+        (query, self.conditions)
+    }
+
+    fn query(&mut self, Query { rel, columns }: Query) -> Query {
+        let pushed = self.push(rel);
+        let (pushed, columns) = self.with_columns(pushed, columns);
+        Query { rel: pushed.rel, columns }
+    }
+
+    /// A list of result columns over pushed rows, with the number at its end. A result column may be one of the outer row.
+    fn with_columns(&mut self, mut pushed: Pushed, mut columns: Vec<Col>) -> (Pushed, Vec<Col>) {
+        if columns.iter().any(|col| self.is_outer(col.id)) {
+            pushed = self.with_values(pushed);
+            columns.iter_mut().for_each(|col| col.id = self.own_id(&pushed, col.id));
+        }
+        columns.push(pushed.number.clone());
+        (pushed, columns)
+    }
+
+    fn push(&mut self, rel: Rel) -> Pushed {
+        if !self.depends(&rel) || !has_rule(&rel) {
+            return self.beside_values(rel);
+        }
+        match rel {
+            Rel::Join { left, right, kind: JoinKind::Right, on, .. } => self.join(*right, *left, JoinKind::Left, on),
+            Rel::Join { left, right, kind, on, lateral: false } => self.join(*left, *right, kind, on),
+            Rel::Join { left, mut right, kind, mut on, lateral: true } => {
+                let left = self.push(*left);
+                let left = self.with_values(left);
+                right.renumber(&|id| self.own_id(&left, id));
+                self.read_from(&left, [&mut on]);
+                Pushed { is_grouped: false, ..left.map(|left| Rel::Join { left, right, kind, on, lateral: true }) }
+            }
+            Rel::SetOp { operation, all, left, right, mut columns } => {
+                let (left, right) = (Box::new(self.query(*left)), Box::new(self.query(*right)));
+                let number = self.new_number();
+                columns.push(number.clone());
+                Pushed::numbered(Rel::SetOp { operation, all, left, right, columns }, number)
+            }
+            Rel::Distinct { input, columns, on: None } => {
+                let input = self.push(*input);
+                let (input, columns) = self.with_columns(input, columns);
+                Pushed::numbered(Rel::Distinct { input: Box::new(input.rel), columns, on: None }, input.number)
+            }
+            rel => self.over_input(rel),
+        }
+    }
+
+    /// An operator with one input, whose expressions read the outer values from the rows of that input.
+    fn over_input(&mut self, mut rel: Rel) -> Pushed {
+        if let Rel::Limit { limit, offset, .. } = &rel {
+            // NULL means no limit, and a negative count is an error: both are left to the run for one row.
+            let zero = Expr::literal(Value::Int8(0), Type::Int8);
+            let counts = limit.iter().chain(offset).cloned();
+            self.conditions.extend(counts.map(|count| Expr::compare(CompareOp::Ge, count, zero.clone())));
+        }
+        let (mut inputs, exprs) = parts_mut(&mut rel);
+        let below = inputs.pop().map_or_else(no_rows, |input| std::mem::replace(input, no_rows()));
+        let mut below = self.push(below);
+        if exprs.iter().any(|expr| self.reads_outer(expr)) {
+            below = self.with_values(below);
+            self.read_from(&below, exprs);
+        }
+        let number = below.number.clone();
+        match rel {
+            Rel::Filter { predicate, .. } => below.map(|input| Rel::Filter { input, predicate }),
+            Rel::Extend { columns, .. } => below.map(|input| Rel::Extend { input, columns }),
+            Rel::ExtendSet { functions, .. } => below.map(|input| Rel::ExtendSet { input, functions }),
+            Rel::Sort { mut keys, .. } => {
+                keys.insert(0, ascending(&number));
+                Pushed { is_grouped: true, ..below.map(|input| Rel::Sort { input, keys }) }
+            }
+            Rel::Window { mut window, columns, .. } => {
+                window.partition.insert(0, number.expr());
+                below.grouped().map(|input| Rel::Window { input, window, columns })
+            }
+            Rel::Distinct { mut columns, on, .. } => {
+                columns.retain(|col| !self.is_outer(col.id));
+                let on = Some(std::iter::once(number.expr()).chain(on.into_iter().flatten()).collect());
+                below.grouped().map(|input| Rel::Distinct { input, columns, on })
+            }
+            Rel::Limit { limit: None, offset: None, .. } => below.map(|input| Rel::fence(*input)),
+            Rel::Limit { limit, offset, ties, .. } => self.limit(below.grouped(), limit, offset, ties),
+            Rel::Aggregate { mut groups, aggregates, sets, .. } => {
+                let is_total = groups.is_empty();
+                groups.insert(0, (number.clone(), number.expr()));
+                let rel = Rel::Aggregate { input: Box::new(below.rel), groups, aggregates, sets };
+                if is_total { self.with_empty_groups(rel, &number) } else { Pushed::numbered(rel, number) }
+            }
+            _ => below,
+        }
+    }
+
+    /// An aggregate without GROUP BY has a row also for the outer values that find none. Its counts are 0, and all else is NULL.
+    fn with_empty_groups(&mut self, mut groups: Rel, number: &Col) -> Pushed {
+        use AggregateFunction::{Count, CountRows, RegrCount};
+        let mut columns = Vec::new();
+        if let Rel::Aggregate { aggregates, .. } = &mut groups {
+            for (col, _) in aggregates.iter_mut().filter(|(_, it)| matches!(it.function, Count | CountRows | RegrCount))
+            {
+                let count = std::mem::replace(col, self.new_col(Type::Int8));
+                let args = vec![col.expr(), Expr::literal(Value::Int8(0), Type::Int8)];
+                columns.push((count, Expr::Coalesce { args, ty: Type::Int8 }));
+            }
+        }
+        let values = self.outer_values();
+        let on = equal(&values.number, number);
+        let joined = values.map(|left| join(*left, groups, JoinKind::Left, on));
+        joined.map(|input| Rel::Extend { input, columns })
+    }
+
+    /// LIMIT and OFFSET within the rows of each number.
+    fn limit(&mut self, rows: Pushed, limit: Option<Expr>, offset: Option<Expr>, ties: Vec<SortKey>) -> Pushed {
+        let partition = vec![rows.number.expr()];
+        let is_one = limit.as_ref().and_then(Expr::as_literal).and_then(Value::as_i64) == Some(1);
+        if is_one && offset.is_none() && ties.is_empty() {
+            return rows.map(|input| Rel::Distinct { input, columns: Vec::new(), on: Some(partition) });
+        }
+        let (mut keys, mut order) = (Vec::new(), Vec::new());
+        for key in ties {
+            let col = self.new_col(key.expr.ty().clone());
+            order.push(SortKey { expr: col.expr(), descending: key.descending, nulls_first: key.nulls_first });
+            keys.push((col, key.expr));
+        }
+        let (place, rank) = (self.new_col(Type::Int8), self.new_col(Type::Int8));
+        let mut passes = Vec::new();
+        passes.extend(offset.clone().map(|offset| Expr::compare(CompareOp::Gt, place.expr(), offset)));
+        if let Some(limit) = limit {
+            // The ties of the last row have its rank. A limit of 0 has no last row.
+            passes.push(Expr::compare(CompareOp::Gt, limit.clone(), Expr::literal(Value::Int8(0), Type::Int8)));
+            let mut counted = if order.is_empty() { place.expr() } else { rank.expr() };
+            if let Some(offset) = offset {
+                let (left, right) = (Box::new(counted), Box::new(offset));
+                counted = Expr::Binary { op: Operator::Sub, left, right, ty: Type::Int8 };
+            }
+            passes.push(Expr::compare(CompareOp::Le, counted, limit));
+        }
+        let call = |function| WindowCall { function, args: Vec::new(), frame: Frame::default(), ty: Type::Int8 };
+        let window =
+            Window { partition, order, calls: [WindowFunction::RowNumber, WindowFunction::Rank].map(call).into() };
+        rows.map(|input| Rel::Extend { input, columns: keys })
+            .map(|input| Rel::Window { input, window, columns: vec![place, rank] })
+            .map(|input| Rel::Filter { input, predicate: Expr::and(passes) })
+    }
+
+    /// A join that is neither lateral nor RIGHT.
+    fn join(&mut self, left: Rel, right: Rel, kind: JoinKind, mut on: Expr) -> Pushed {
+        if kind == JoinKind::Inner && !self.depends(&left) && self.depends(&right) {
+            return self.join(right, left, kind, on);
+        }
+        let mut left = self.push(left);
+        if self.reads_outer(&on) {
+            left = self.with_values(left);
+            self.read_from(&left, [&mut on]);
+        }
+        left.is_grouped = false;
+        if kind != JoinKind::Full && !self.depends(&right) {
+            return left.map(|left| join(*left, right, kind, on));
+        }
+        let right = self.push(right);
+        let on = Expr::And(vec![equal(&left.number, &right.number), on]);
+        if kind != JoinKind::Full {
+            return left.map(|left| join(*left, right.rel, kind, on));
+        }
+        let number = self.new_number();
+        let either = Expr::Coalesce { args: vec![left.number.expr(), right.number.expr()], ty: Type::Int4 };
+        let input = Box::new(join(left.rel, right.rel, kind, on));
+        Pushed::numbered(Rel::Extend { input, columns: vec![(number.clone(), either)] }, number)
+    }
+
+    /// The end of the way down: all pairs of outer values and rows of `rel`, which runs for each value if it still depends on it.
+    fn beside_values(&mut self, mut rel: Rel) -> Pushed {
+        let values = self.outer_values();
+        if matches!(&rel, Rel::Values { rows, columns } if rows.len() == 1 && columns.is_empty()) {
+            return Pushed { is_grouped: true, ..values };
+        }
+        let lateral = self.depends(&rel);
+        rel.renumber(&|id| self.own_id(&values, id));
+        let (right, on) = (Box::new(rel), Expr::bool(true));
+        values.map(|left| Rel::Join { left, right, kind: JoinKind::Inner, on, lateral })
+    }
+
+    /// The outer values under new column ids.
+    fn outer_values(&mut self) -> Pushed {
+        let (number, mut values) = (self.new_number(), Vec::new());
+        for outer in self.outer {
+            let col = self.new_col(outer.ty.clone());
+            self.planner.estimator.note_copy(col.id, &outer.expr());
+            values.push(col);
+        }
+        let columns = values.iter().chain([&number]).cloned().collect();
+        Pushed { rel: Rel::OuterValues { columns, rows: self.rows }, number, values: Some(values), is_grouped: false }
+    }
+
+    /// The same rows with their outer values, which groups and set operations leave out.
+    fn with_values(&mut self, pushed: Pushed) -> Pushed {
+        if pushed.values.is_some() {
+            return pushed;
+        }
+        let values = self.outer_values();
+        let on = equal(&pushed.number, &values.number);
+        values.map(|right| join(pushed.rel, *right, JoinKind::Inner, on))
+    }
+
+    /// Makes expressions read the outer values from `rows`.
+    fn read_from<'e>(&self, rows: &Pushed, exprs: impl IntoIterator<Item = &'e mut Expr>) {
+        exprs.into_iter().for_each(|expr| renumber(expr, &|id| self.own_id(rows, id)));
+    }
+
+    /// The column of `rows` that stands for an outer column; any other column stands for itself.
+    fn own_id(&self, rows: &Pushed, id: ColId) -> ColId {
+        let mut pairs = self.outer.iter().zip(rows.values.iter().flatten());
+        pairs.find(|(outer, _)| outer.id == id).map_or(id, |(_, own)| own.id)
+    }
+
+    fn is_outer(&self, id: ColId) -> bool {
+        self.outer.iter().any(|col| col.id == id)
+    }
+
+    fn has_outer(&self, ids: &BTreeSet<ColId>) -> bool {
+        ids.iter().any(|id| self.is_outer(*id))
+    }
+
+    fn reads_outer(&self, expr: &Expr) -> bool {
+        self.has_outer(&columns_of(expr))
+    }
+
+    fn depends(&self, rel: &Rel) -> bool {
+        self.has_outer(&rel.free())
+    }
+
+    fn new_col(&mut self, ty: Type) -> Col {
+        Col { id: self.planner.new_col(), ty }
+    }
+
+    fn new_number(&mut self) -> Col {
+        let number = self.new_col(Type::Int4);
+        self.planner.estimator.note_key(number.id, self.rows);
+        number
+    }
+}
+
+fn join(left: Rel, right: Rel, kind: JoinKind, on: Expr) -> Rel {
+    Rel::Join { left: Box::new(left), right: Box::new(right), kind, on, lateral: false }
+}
+
+fn equal(one: &Col, other: &Col) -> Expr {
+    Expr::compare(CompareOp::Eq, one.expr(), other.expr())
+}
+
+fn ascending(col: &Col) -> SortKey {
+    SortKey { expr: col.expr(), descending: false, nulls_first: false }
+}
+
+fn no_rows() -> Rel {
+    Rel::Values { rows: Vec::new(), columns: Vec::new() }
+}

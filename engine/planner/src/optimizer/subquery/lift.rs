@@ -1,0 +1,301 @@
+//! Subqueries in expressions become operators.
+//!
+//! ```text
+//!  depends on nothing outside      run once before everything: InitPlan, read by Expr::Init
+//!  x = ANY (subquery)              Apply; run once if it depends on nothing outside
+//!  depends on the row              Apply: run for each row, which it sees as Expr::Outer; or less often (`decorrelate`, `memoize`)
+//! ```
+//! The conditions under which CASE, COALESCE, AND and OR reach a subquery are its guard. An Apply runs only for rows that pass
+//! it. An init plan obeys the part of the guard that reads no row; an error of its data is raised where its value is read.
+
+use super::memoize::Shareable;
+use crate::optimizer::build::{Built, Planner, has_subquery, no_row, nothing};
+use crate::plan::logical::{Subquery, SubqueryKind, subqueries_of};
+use crate::plan::{ApplyKind, Expr, InitPlan, Node, NodeKind};
+use quorate_types::error::{Error, Result};
+use quorate_types::{Type, Value, meter};
+
+/// A guard of more conditions becomes a column, so that a long CASE does not repeat all of them for each branch.
+const LONG_GUARD: usize = 16;
+
+impl Planner {
+    /// The expression with its subqueries replaced by init plans, and by columns of Apply operators over `built`.
+    pub(in crate::optimizer) fn lift(&mut self, mut expr: Expr, built: &mut Built) -> Result<Expr> {
+        self.lift_under(&mut expr, &[], Some(built))?;
+        Ok(expr)
+    }
+
+    /// Conditions with all subqueries that depend on nothing as init plans: an index can serve their values.
+    pub(in crate::optimizer) fn lift_constants(&mut self, mut conjuncts: Vec<Expr>) -> Result<Vec<Expr>> {
+        for conjunct in &mut conjuncts {
+            let mut guards_effect = false;
+            conjunct.walk(&mut |part| {
+                if matches!(part, Expr::Case { .. } | Expr::Coalesce { .. } | Expr::And(_) | Expr::Or(_)) {
+                    subqueries_of(part, &mut |subquery| guards_effect |= subquery.query.rel.is_volatile());
+                }
+            });
+            if !guards_effect && !needs_apply(conjunct) {
+                self.lift_under(conjunct, &[], None)?;
+            }
+        }
+        Ok(conjuncts)
+    }
+
+    /// Lifts the subqueries of an expression that is evaluated only where all of `guard` is true. Without `rows`, they must
+    /// depend on nothing.
+    pub(in crate::optimizer) fn lift_under(
+        &mut self,
+        expr: &mut Expr,
+        guard: &[Expr],
+        rows: Option<&mut Built>,
+    ) -> Result<()> {
+        if !has_subquery(expr) {
+            return Ok(());
+        }
+        self.room.descend(|| self.lift_parts(expr, guard, rows))
+    }
+
+    fn lift_parts(&mut self, expr: &mut Expr, guard: &[Expr], mut rows: Option<&mut Built>) -> Result<()> {
+        match expr {
+            Expr::Subquery(_) => {
+                if let Expr::Subquery(subquery) = std::mem::replace(expr, Expr::bool(true)) {
+                    *expr = self.lift_one(*subquery, guard, rows)?;
+                }
+                Ok(())
+            }
+            Expr::And(parts) => self.lift_in_turn(alone(parts), |part| is_not(part, false), guard, rows),
+            Expr::Or(parts) => self.lift_in_turn(alone(parts), |part| is_not(part, true), guard, rows),
+            Expr::Coalesce { args, .. } => self.lift_in_turn(alone(args), is_null, guard, rows),
+            Expr::Case { branches, otherwise, .. } => {
+                let branches = branches.iter_mut().map(|(condition, result)| (condition, Some(result)));
+                let steps = branches.chain(otherwise.iter_mut().map(|result| (&mut **result, None))).collect();
+                self.lift_in_turn(steps, |condition| is_not(condition, true), guard, rows)
+            }
+            Expr::Share { value, body } => {
+                self.lift_under(value, guard, rows.as_deref_mut())?;
+                // Guards are evaluated apart from the expression, where the shared value is not at hand.
+                if let Some(built) = rows.as_deref_mut().filter(|_| has_subquery(body)) {
+                    self.make_column(value, guard, built)?;
+                    put_shared(body, value);
+                }
+                self.lift_under(body, guard, rows)
+            }
+            _ => {
+                let mut lifted = Ok(());
+                expr.children_mut(&mut |child| {
+                    if lifted.is_ok() {
+                        lifted = self.lift_under(child, guard, rows.as_deref_mut());
+                    }
+                });
+                lifted
+            }
+        }
+    }
+
+    /// Lifts tests, each of which is reached if `goes_on` held for those before, and the results that they select.
+    fn lift_in_turn(
+        &mut self,
+        mut steps: Vec<(&mut Expr, Option<&mut Expr>)>,
+        goes_on: fn(Expr) -> Expr,
+        guard: &[Expr],
+        mut rows: Option<&mut Built>,
+    ) -> Result<()> {
+        let is_plain = |(test, result): &mut (&mut Expr, Option<&mut Expr>)| {
+            !has_subquery(test) && !result.as_deref().is_some_and(has_subquery)
+        };
+        while steps.pop_if(is_plain).is_some() {}
+        let (mut guard, count) = (guard.to_vec(), steps.len());
+        let mut is_guarded = true;
+        for (at, (test, result)) in steps.into_iter().enumerate() {
+            meter::spend(1 + guard.len())?;
+            is_guarded &= self.spare_projections > 1 || rows.is_none();
+            if !is_guarded {
+                // The rest of a very long expression runs its subqueries for every row.
+                for part in [Some(test), result].into_iter().flatten() {
+                    self.lift_under(part, &[], rows.as_deref_mut())?;
+                }
+                continue;
+            }
+            self.lift_under(test, &guard, rows.as_deref_mut())?;
+            // The guard and the expression must see the same value.
+            if let Some(built) =
+                rows.as_deref_mut().filter(|_| test.is_volatile() && (at + 1 < count || result.is_some()))
+            {
+                self.make_column(test, &guard, built)?;
+            }
+            if let Some(result) = result {
+                guard.push(Expr::IsTruth { input: Box::new(test.clone()), value: Some(true), negated: false });
+                self.lift_under(result, &guard, rows.as_deref_mut())?;
+                guard.pop();
+            }
+            guard.push(goes_on(test.clone()));
+            if guard.len() > LONG_GUARD {
+                let mut all = Expr::And(std::mem::take(&mut guard));
+                if let Some(built) = rows.as_deref_mut() {
+                    self.make_column(&mut all, &[], built)?;
+                    guard.push(all);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Replaces an expression by a new column of `built`, which is NULL for rows that fail the guard.
+    fn make_column(&mut self, expr: &mut Expr, guard: &[Expr], built: &mut Built) -> Result<()> {
+        self.spare_projections = self.spare_projections.saturating_sub(1);
+        let (id, ty) = (self.new_col(), expr.ty().clone());
+        let mut value = std::mem::replace(expr, Expr::column(id, ty.clone()));
+        if !guard.is_empty() {
+            value = Expr::Case { branches: vec![(Expr::and(guard.to_vec()), value)], otherwise: None, ty: ty.clone() };
+        }
+        let kept = built.node.types.iter().enumerate().map(|(slot, ty)| Expr::column(slot, ty.clone()));
+        let exprs = kept.chain([self.slots(value, &built.layout)?]).collect();
+        append(built, id, ty, |input| NodeKind::Project { input, exprs });
+        Ok(())
+    }
+
+    fn lift_one(&mut self, subquery: Subquery, guard: &[Expr], mut rows: Option<&mut Built>) -> Result<Expr> {
+        let Subquery { kind, query, ty } = subquery;
+        self.spare_projections += 2;
+        let correlated = !query.free().is_empty();
+        let kind = match kind {
+            SubqueryKind::Scalar => ApplyKind::Scalar,
+            SubqueryKind::Exists => ApplyKind::Exists,
+            SubqueryKind::Array => ApplyKind::Array,
+            SubqueryKind::Quantified { mut left, op, all } => {
+                left.iter_mut().try_for_each(|expr| self.lift_under(expr, guard, rows.as_deref_mut()))?;
+                let layout = rows.as_deref().map_or(&[][..], |built| &built.layout);
+                ApplyKind::Quantified { left: self.all_slots(left, layout)?, op, all }
+            }
+        };
+        // Whether there is a row takes no more than one.
+        let limit = matches!(kind, ApplyKind::Exists).then(|| Expr::literal(Value::Int8(1), Type::Int8));
+        let per_row = correlated || matches!(kind, ApplyKind::Quantified { .. });
+        // Inside of another subquery, an Apply would run anew for each row outside.
+        let is_lazy = self.outer.is_empty() && !guard.iter().all(is_constant);
+        let Some(built) = rows.filter(|_| per_row || is_lazy) else {
+            if per_row {
+                return Err(Error::unsupported("a correlated subquery is not supported here", "Join instead."));
+            }
+            let mut node = self.apart_from_outer(|planner| planner.query(query, limit))?.node;
+            self.compute_once(&mut node);
+            self.init.push(InitPlan { kind, node: gated(node, guard), ty: ty.clone() });
+            return Ok(Expr::Init { index: self.init.len() - 1, ty });
+        };
+        let pass = if correlated { self.one_pass(&kind, &query, built) } else { None };
+        let runs = self.rows_filtered.map_or(built.node.rows, |rows| rows.min(built.node.rows));
+        let shareable = (correlated && self.may_share(&query.rel, runs)).then(|| Shareable {
+            query: query.clone(),
+            runs,
+            one_is_enough: limit.is_some(),
+        });
+        let (subquery, rules) = self.on_trial(|planner| {
+            if !correlated {
+                return planner.apart_from_outer(|planner| planner.query(query, limit));
+            }
+            planner.outer.push(built.layout.clone());
+            let subquery = planner.query(query, limit);
+            planner.outer.pop();
+            subquery
+        })?;
+        if let Some(pass) = pass
+            && let Some(value) = self.join_pass(pass, &subquery.node, built)?
+        {
+            return Ok(value);
+        }
+        self.fired = self.fired.union(rules);
+        let subquery = Box::new(match shareable {
+            Some(shareable) => self.shared(shareable, subquery.node, built, guard)?,
+            None => subquery.node,
+        });
+        let guard = (!guard.is_empty()).then(|| self.slots(Expr::and(guard.to_vec()), &built.layout)).transpose()?;
+        let id = self.new_col();
+        append(built, id, ty.clone(), |input| NodeKind::Apply { input, subquery, kind, correlated, guard });
+        Ok(Expr::column(id, ty))
+    }
+
+    /// Plans something that sees no rows outside.
+    pub(in crate::optimizer) fn apart_from_outer<T>(&mut self, plan: impl FnOnce(&mut Planner) -> T) -> T {
+        let outer = std::mem::take(&mut self.outer);
+        let planned = plan(self);
+        self.outer = outer;
+        planned
+    }
+
+    /// An expression that sees no row: its subqueries are init plans.
+    pub(in crate::optimizer) fn lifted_without_columns(&mut self, expr: Option<Expr>) -> Result<Option<Expr>> {
+        let Some(mut expr) = expr else { return Ok(None) };
+        self.lift_under(&mut expr, &[], None)?;
+        self.slots(expr, &[]).map(Some)
+    }
+
+    /// Arguments of a function in FROM. If subqueries in them need an Apply, also the one row of it, which they see outside.
+    pub(in crate::optimizer) fn lifted_without_input(
+        &mut self,
+        mut args: Vec<Expr>,
+    ) -> Result<(Option<Built>, Vec<Expr>)> {
+        let mut row = args.iter().any(needs_apply).then(no_row);
+        args.iter_mut().try_for_each(|arg| self.lift_under(arg, &[], row.as_mut()))?;
+        let depth = self.outer.len();
+        self.outer.extend(row.iter().map(|built| built.layout.clone()));
+        let args = self.all_slots(args, &[]);
+        self.outer.truncate(depth);
+        Ok((row, args?))
+    }
+}
+
+/// Whether a subquery of the expression cannot be an init plan.
+fn needs_apply(expr: &Expr) -> bool {
+    let mut found = false;
+    subqueries_of(expr, &mut |subquery| {
+        found = found || matches!(subquery.kind, SubqueryKind::Quantified { .. }) || !subquery.query.free().is_empty();
+    });
+    found
+}
+
+/// Puts an operator over `built` that adds one column.
+fn append(built: &mut Built, id: usize, ty: Type, kind: impl FnOnce(Box<Node>) -> NodeKind) {
+    let input = std::mem::replace(&mut built.node, nothing());
+    meter::keep(size_of_val(input.types.as_slice()));
+    let (types, rows) = (input.types.iter().cloned().chain([ty]).collect(), input.rows);
+    built.node = Node { kind: kind(Box::new(input)), types, rows };
+    built.layout.push(id);
+}
+
+/// The rows of an init plan, or none if the conditions of the guard fail that are known before the first row.
+fn gated(node: Node, guard: &[Expr]) -> Node {
+    // A later condition may rely on an earlier one to keep it from failing.
+    let known: Vec<Expr> = guard.iter().take_while(|condition| is_constant(condition)).cloned().collect();
+    if known.is_empty() {
+        return node;
+    }
+    let (types, rows) = (node.types.clone(), node.rows);
+    Node { kind: NodeKind::Filter { input: Box::new(node), predicate: Expr::and(known) }, types, rows }
+}
+
+fn is_constant(expr: &Expr) -> bool {
+    !expr.is_volatile() && !expr.any(&mut |part| matches!(part, Expr::Column { .. } | Expr::Shared { .. }))
+}
+
+fn alone(tests: &mut [Expr]) -> Vec<(&mut Expr, Option<&mut Expr>)> {
+    tests.iter_mut().map(|test| (test, None)).collect()
+}
+
+fn is_not(condition: Expr, value: bool) -> Expr {
+    Expr::IsTruth { input: Box::new(condition), value: Some(value), negated: true }
+}
+
+/// Unlike IS NULL, this is false for a row of NULLs.
+fn is_null(value: Expr) -> Expr {
+    let null = Expr::null(value.ty().clone());
+    Expr::Distinct { left: Box::new(value), right: Box::new(null), negated: true }
+}
+
+/// Puts `value` in the places where the body of an [`Expr::Share`] reads it.
+fn put_shared(expr: &mut Expr, value: &Expr) {
+    match expr {
+        Expr::Shared { .. } => *expr = value.clone(),
+        Expr::Share { value: inner, .. } => put_shared(inner, value),
+        _ => expr.children_mut(&mut |child| put_shared(child, value)),
+    }
+}

@@ -1,0 +1,201 @@
+//! The choice of how often a correlated subquery or a lateral side runs.
+//!
+//! ```text
+//!   for each outer row                 the plan as it is written
+//!   for each distinct outer value      that plan below a Memoize
+//!   once for all outer values          a Memoize that also has a pass (`dependent`), which fills it in advance
+//! ```
+//! The Apply or the join above gets the same rows in each case. So the check for one row, the NULLs of IN and the guards stay
+//! where they are. A pass also meets rows that no outer row asks for; if it fails, the plan for one row decides.
+//!
+//! Invariant: a subquery that locks, is volatile or calls a routine runs for each row.
+
+use super::dependent::{Pushdown, has_rule};
+use crate::optimizer::build::{Built, Planner};
+use crate::optimizer::cost;
+use crate::plan::choices::{Rule, RuleSet};
+use crate::plan::logical::{Col, Query, Rel, SubqueryKind, subqueries_of};
+use crate::plan::node::Memoize;
+use crate::plan::{Expr, Node, NodeKind, TableFunction};
+use quorate_types::error::Result;
+use quorate_types::stack::Room;
+
+/// Fewer outer rows are not worth a second plan.
+const LEAST_RUNS: f64 = 8.0;
+/// Passes inside of each other. Each level plans its subquery twice.
+const MOST_NESTED: usize = 3;
+/// Relations of a subquery that gets a pass: the rewriting takes quadratic time, and makes the plan deeper.
+const MOST_RELATIONS: usize = 64;
+/// Finding the rows of an outer row in the cache.
+const FIND: f64 = 150.0;
+/// Keeping an outer value, or a row for it.
+const KEEP: f64 = 150.0;
+/// A read that is sent by itself, beyond its price in a batch: its request, its admission and its iterators.
+const REQUEST: f64 = 4_000.0;
+/// The share of the present cost that another way must stay below, since its estimates are less sure.
+const MARGIN: f64 = 0.7;
+
+/// A subquery whose runs may be shared among outer rows.
+pub(in crate::optimizer) struct Shareable {
+    pub query: Query,
+    /// The expected outer rows.
+    pub runs: f64,
+    /// Only the existence of a row matters.
+    pub one_is_enough: bool,
+}
+
+/// A planned pass.
+struct Pass {
+    node: Node,
+    conditions: Vec<Expr>,
+    rules: RuleSet,
+}
+
+impl Planner {
+    /// Whether so many runs of a correlated relation may be shared, and statistics can tell what that costs.
+    pub(in crate::optimizer) fn may_share(&self, rel: &Rel, runs: f64) -> bool {
+        // Inside another subquery, the cache would begin anew for each row outside.
+        let is_allowed = (self.allows(Rule::Memoize) || self.allows(Rule::DependentJoin)) && self.outer.is_empty();
+        if !is_allowed || runs < LEAST_RUNS || !self.estimator.has_statistics() {
+            return false;
+        }
+        let mut fits = true;
+        rel.walk(&mut |rel| {
+            fits &= match rel {
+                Rel::Table { table, lock, .. } => lock.is_none() && self.estimator.profile(table).statistics.is_some(),
+                Rel::Virtual { .. } | Rel::Function { function: TableFunction::Changes, .. } => false,
+                _ => true,
+            };
+            rel.own_exprs(&mut |expr| fits &= is_repeatable(expr));
+        });
+        fits
+    }
+
+    /// The cheapest way to the rows of `per_row` for the rows of `outer` that pass the `guard`.
+    pub(in crate::optimizer) fn shared(
+        &mut self,
+        subquery: Shareable,
+        per_row: Node,
+        outer: &mut Built,
+        guard: &[Expr],
+    ) -> Result<Node> {
+        let Shareable { query, runs, one_is_enough } = subquery;
+        let slot_of = |id| outer.layout.iter().position(|known| *known == id);
+        let Some(keys) = query.free().into_iter().map(slot_of).collect::<Option<Vec<usize>>>() else {
+            return Ok(per_row);
+        };
+        let col = |slot: &usize| Col { id: outer.layout[*slot], ty: outer.node.types[*slot].clone() };
+        let columns: Vec<Col> = keys.iter().map(col).collect();
+        let distinct = self.estimator.groups(&columns.iter().map(Col::expr).collect::<Vec<_>>(), runs);
+        let rows = if one_is_enough { 1.0 } else { per_row.rows.max(1.0) };
+        let begin = cost::RERUN + REQUEST * requests(&per_row);
+        let each = |runs: f64| begin + cost::of(&per_row, runs).of_fraction(rows / per_row.rows.max(1.0));
+        let kept = runs * FIND + distinct * KEEP * (1.0 + rows);
+        let (mut least, mut memoizes) = (runs * each(runs), false);
+        if self.allows(Rule::Memoize) && kept + distinct * each(distinct) < MARGIN * least {
+            (least, memoizes) = (kept + distinct * each(distinct), true);
+        }
+        // A pass reads outer rows ahead, which a LIMIT or a cursor may never ask for.
+        if kept < MARGIN * least && self.may_push(&query.rel, one_is_enough) && !has_effects(&mut outer.node) {
+            let values = distinct.min(Memoize::MOST_AHEAD as f64);
+            let (inits, ctes) = (self.init.len(), self.cte_nodes.iter().flatten().count());
+            let Pass { node, conditions, rules } = self.pass(query, &columns, values, one_is_enough)?;
+            let cost = kept + distinct / values * (begin + cost::of(&node, 1.0).all + node.rows * cost::ROW);
+            if cost < MARGIN * least {
+                self.fired = self.fired.union(rules).with(Rule::DependentJoin);
+                // A later part of a guard may rely on an earlier one to keep it from failing.
+                let known = guard.iter().take_while(|part| part.is_harmless_at_run_time()).cloned();
+                let condition = self.slots(Expr::and(known.chain(conditions).collect()), &outer.layout)?;
+                return Ok(memoized(per_row, Some(node), Memoize { keys, condition, cost }));
+            }
+            // A WITH query that only the pass has planned may own some of the new init plans.
+            if ctes == self.cte_nodes.iter().flatten().count() {
+                self.init.truncate(inits);
+            }
+        }
+        if !memoizes {
+            return Ok(per_row);
+        }
+        self.fire(Rule::Memoize);
+        Ok(memoized(per_row, None, Memoize { keys, condition: Expr::bool(true), cost: least }))
+    }
+
+    /// A pass reads its sources to their end. A run that stops early may rely on not doing so with a series or a recursion, whose
+    /// rows no statistics tell.
+    fn may_push(&self, rel: &Rel, one_is_enough: bool) -> bool {
+        let (mut size, mut stops_early, mut may_be_endless) = (0, one_is_enough, false);
+        rel.walk(&mut |rel| {
+            size += 1;
+            stops_early |= matches!(rel, Rel::Limit { limit: Some(_), .. });
+            may_be_endless |=
+                matches!(rel, Rel::Function { .. } | Rel::ExtendSet { .. } | Rel::Recursive { .. } | Rel::Cte { .. });
+        });
+        let fits = self.open_passes < MOST_NESTED && size <= MOST_RELATIONS && !(stops_early && may_be_endless);
+        fits && self.allows(Rule::DependentJoin) && has_rule(rel)
+    }
+
+    /// Plans a query for so many distinct `values` of the `outer` columns at once.
+    fn pass(&mut self, mut query: Query, outer: &[Col], values: f64, one_is_enough: bool) -> Result<Pass> {
+        // The rows of a lateral side may have columns that only its own operators read.
+        let mut known = query.rel.visible();
+        known.extend(outer.iter().map(|col| col.id));
+        let unread = query.columns.iter().filter(|col| !known.contains(&col.id));
+        let columns: Vec<(Col, Expr)> = unread.map(|col| (col.clone(), Expr::null(col.ty.clone()))).collect();
+        if !columns.is_empty() {
+            query.rel = Rel::Extend { input: Box::new(query.rel), columns };
+        }
+        if one_is_enough {
+            query.columns.clear();
+        }
+        let rows_filtered = self.rows_filtered.take();
+        self.open_passes += 1;
+        let planned = self.room.plus(Room::new(2, 2 * MOST_RELATIONS)).provide(|| {
+            let (query, conditions) = Pushdown::new(self, outer, values).run(query, one_is_enough);
+            let (built, rules) = self.on_trial(|planner| planner.query(query, None))?;
+            Ok(Pass { node: built.node, conditions, rules })
+        });
+        self.open_passes -= 1;
+        self.rows_filtered = rows_filtered;
+        planned
+    }
+}
+
+fn memoized(per_row: Node, pass: Option<Node>, memoize: Memoize) -> Node {
+    let (types, rows) = (per_row.types.clone(), per_row.rows);
+    let kind = NodeKind::Memoize { input: Box::new(per_row), pass: pass.map(Box::new), memoize: Box::new(memoize) };
+    Node { kind, types, rows }
+}
+
+/// The reads of tables that each run of a plan sends at least. Hashed relations serve all runs.
+fn requests(node: &Node) -> f64 {
+    match &node.kind {
+        NodeKind::Probe { .. } => 0.0,
+        NodeKind::HashJoin { left, reuse: true, .. } => requests(left),
+        NodeKind::Scan(_) => 1.0,
+        NodeKind::LookupJoin { left, .. } => 1.0 + requests(left),
+        _ => node.inputs().into_iter().map(requests).sum(),
+    }
+}
+
+/// Whether an expression may be evaluated more or less often than the text says. The relations of subqueries are not entered.
+fn is_repeatable(expr: &Expr) -> bool {
+    let mut all = !expr.is_volatile() && !expr.calls_routine();
+    subqueries_of(expr, &mut |subquery| {
+        if let SubqueryKind::Quantified { left, .. } = &subquery.kind {
+            all &= !left.iter().any(|left| left.is_volatile() || left.calls_routine());
+        }
+    });
+    all
+}
+
+/// Whether making more rows than are read leaves a trace. UPDATE and DELETE read all rows that they lock.
+fn has_effects(node: &mut Node) -> bool {
+    let own = match &node.kind {
+        NodeKind::Scan(scan) | NodeKind::LookupJoin { scan, .. } => scan.lock.is_some_and(|lock| lock.must_hold),
+        NodeKind::FunctionScan { args, .. } => args.iter().any(Expr::is_volatile),
+        NodeKind::ProjectSet { functions, .. } => functions.iter().flat_map(|(_, args)| args).any(Expr::is_volatile),
+        NodeKind::Values { rows } => rows.iter().flatten().any(Expr::is_volatile),
+        _ => false,
+    };
+    own || node.row_exprs_mut().iter().any(|expr| expr.is_volatile()) || node.inputs_mut().into_iter().any(has_effects)
+}

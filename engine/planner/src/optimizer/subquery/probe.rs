@@ -1,0 +1,112 @@
+//! Subqueries that run for each row of the query around them, and what they read of relations without an index for it.
+//!
+//! ```text
+//!   SELECT (SELECT max(y) FROM b WHERE b.x = a.x AND b.z > a.z) FROM a
+//!
+//!   SubPlan per row            as it is written, b would be read for each row of a;
+//!     ->  Scan a               instead it is read once, and then asked by x
+//!     ->  Aggregate
+//!           ->  Filter (z > a.z)
+//!                 ->  Hash Probe (x = a.x)
+//!                       ->  Scan b
+//! ```
+//! The subquery stays what it is, so NULLs, duplicates and errors come out as written. Where an index serves the equality, it
+//! is used instead.
+
+use crate::optimizer::build::{Built, Planner, nothing};
+use crate::optimizer::join::equal_sides;
+use crate::optimizer::scan::access::Path;
+use crate::plan::logical::{ColId, columns_of};
+use crate::plan::{Expr, Node, NodeKind, Scan};
+use quorate_types::error::Result;
+use std::collections::BTreeSet;
+
+/// The share of rows that have the keys wanted, unless statistics tell.
+const FOUND: f64 = 0.001;
+
+impl Planner {
+    /// Columns of all rows outside.
+    fn outside(&self) -> BTreeSet<ColId> {
+        self.outer.iter().flatten().copied().collect()
+    }
+
+    /// Takes the conditions that depend on rows outside out of those of a scan, if a probe can serve one of them and the
+    /// path serves none. Returns those that stay, and those that were taken.
+    pub(in crate::optimizer) fn apart(&self, path: &mut Path, conjuncts: Vec<Expr>) -> (Vec<Expr>, Vec<Expr>) {
+        let outside = self.outside();
+        let depends = |conjunct: &Expr| !columns_of(conjunct).is_disjoint(&outside);
+        let is_equality = |conjunct: &Expr| {
+            let inside = columns_of(conjunct).difference(&outside).copied().collect();
+            equal_sides(conjunct, &inside, &outside).is_some() && !conjunct.is_volatile()
+        };
+        if path.used.iter().any(|at| depends(&conjuncts[*at])) || !conjuncts.iter().any(is_equality) {
+            return (conjuncts, Vec::new());
+        }
+        let (mut kept, mut taken, mut used) = (Vec::new(), Vec::new(), Vec::new());
+        for (at, conjunct) in conjuncts.into_iter().enumerate() {
+            if depends(&conjunct) {
+                taken.push(conjunct);
+                continue;
+            }
+            if path.used.contains(&at) {
+                used.push(kept.len());
+            }
+            kept.push(conjunct);
+        }
+        path.used = used;
+        let inside = taken.iter().flat_map(columns_of).filter(|id| !outside.contains(id)).collect();
+        path.passing = (path.passing / self.estimator.share(&taken, &inside)).min(path.rows);
+        (kept, taken)
+    }
+
+    /// Serves equalities with values from outside by a probe, if the rows themselves depend on nothing outside. Returns the
+    /// other conditions.
+    pub(in crate::optimizer) fn probe(&self, built: &mut Built, conjuncts: Vec<Expr>) -> Result<Vec<Expr>> {
+        if !self.options.optimizer || self.outer.is_empty() || !is_fixed(&built.node) {
+            return Ok(conjuncts);
+        }
+        let (inside, outside) = (built.layout.iter().copied().collect(), self.outside());
+        let (mut keys, mut values, mut rest) = (Vec::new(), Vec::new(), Vec::new());
+        let mut found: Option<f64> = None;
+        for conjunct in conjuncts {
+            match equal_sides(&conjunct, &inside, &outside).filter(|_| !conjunct.is_volatile()) {
+                Some((key, value)) => {
+                    if self.estimator.is_measured(&key) {
+                        found = Some(found.unwrap_or(1.0) * self.estimator.share([&conjunct], &inside));
+                    }
+                    keys.push(self.slots(key, &built.layout)?);
+                    values.push(self.slots(value, &[])?);
+                }
+                None => rest.push(conjunct),
+            }
+        }
+        if !keys.is_empty() {
+            let input = std::mem::replace(&mut built.node, nothing());
+            let (types, rows) = (input.types.clone(), (input.rows * found.unwrap_or(FOUND)).max(1.0));
+            built.node = Node { kind: NodeKind::Probe { input: Box::new(input), keys, values }, types, rows };
+        }
+        Ok(rest)
+    }
+}
+
+/// Whether a relation has the same rows each time that a subquery reads it, and reading them has no effect.
+pub(in crate::optimizer) fn is_fixed(node: &Node) -> bool {
+    let fixed = is_fixed_value;
+    match &node.kind {
+        NodeKind::Scan(scan) => scan.lock.is_none() && scan.limit.is_none() && exprs_of(scan).all(fixed),
+        NodeKind::VirtualScan { keys, .. } => keys.iter().flat_map(|(_, values)| values).all(fixed),
+        NodeKind::CteScan { .. } => true,
+        NodeKind::Filter { input, predicate } => fixed(predicate) && is_fixed(input),
+        NodeKind::Project { input, exprs } => exprs.iter().all(fixed) && is_fixed(input),
+        _ => false,
+    }
+}
+
+pub(in crate::optimizer) fn is_fixed_value(expr: &Expr) -> bool {
+    !expr.is_volatile() && !expr.any(&mut |part| matches!(part, Expr::Outer { .. }))
+}
+
+fn exprs_of(scan: &Scan) -> impl Iterator<Item = &Expr> {
+    let bounds = scan.spans.iter().flat_map(|span| span.lower.value().into_iter().chain(span.upper.value()));
+    scan.spans.iter().flat_map(|span| &span.equal).chain(bounds).chain(&scan.filter)
+}

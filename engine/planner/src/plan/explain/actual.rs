@@ -1,0 +1,96 @@
+//! The figures that EXPLAIN ANALYZE adds to each operator. As in PostgreSQL, rows and times are averages over the loops; the
+//! other figures are totals.
+//!
+//! ```text
+//!  Sort  (rows=5000) (actual time=8.102..8.377 rows=5000 loops=1)
+//!    Memory: 260 kB  Disk: 96 kB
+//!    ->  Seq Scan on t  (rows=5000) (actual time=0.093..1.420 rows=5000 loops=1)
+//!          Requests: 5  Remote Requests: 5  Entries Read: 5000
+//! ```
+
+use crate::plan::Node;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The place in [`Actuals`] of the work outside of all operators, such as writes and the checks of constraints.
+pub const STATEMENT: usize = 0;
+
+/// Figures by the [`origin`] of each node that has run.
+pub type Actuals = BTreeMap<usize, Actual>;
+
+/// Names a node for as long as its plan lives.
+pub fn origin(node: &Node) -> usize {
+    std::ptr::from_ref(node).addr()
+}
+
+/// The figures of one operator, over all its loops.
+#[derive(Clone, Debug, Default)]
+pub struct Actual {
+    /// How often it was begun.
+    pub loops: u64,
+    pub rows: u64,
+    /// To the first batch and to the last, with the time of its inputs; `None` if it ran inside of another operator.
+    pub times: Option<(Duration, Duration)>,
+    /// Its own read requests to ranges.
+    pub requests: u64,
+    /// Those of them that went to another node.
+    pub remote_requests: u64,
+    /// Entries of indexes that it has read, before any filter.
+    pub entries: u64,
+    /// The most bytes that it held in memory.
+    pub memory: u64,
+    /// The most bytes that it held on disk.
+    pub disk: u64,
+    /// Choices that it has made while it ran.
+    pub remarks: BTreeMap<&'static str, String>,
+}
+
+impl Actual {
+    /// The end of the operator's first line.
+    pub(super) fn headline(&self) -> String {
+        if self.loops == 0 {
+            return "(never executed)".to_owned();
+        }
+        let times = self.milliseconds().map(|[startup, total]| format!("time={startup}..{total} "));
+        format!("(actual {}rows={} loops={})", times.unwrap_or_default(), self.rows_per_loop(), self.loops)
+    }
+
+    /// The lines below the operator's facts; figures of zero are left out.
+    pub(super) fn lines(&self) -> Vec<String> {
+        let line = |figures: &[(&str, u64)], unit: &str| {
+            let shown = figures.iter().filter(|(_, figure)| *figure > 0);
+            shown.map(|(name, figure)| format!("{name}: {figure}{unit}")).collect::<Vec<_>>().join("  ")
+        };
+        let reads = line(&self.reads(), "");
+        let space = line(&[("Memory", kilobytes(self.memory)), ("Disk", kilobytes(self.disk))], " kB");
+        let remarks = self.remarks.iter().map(|(name, text)| format!("{name}: {text}"));
+        remarks.chain([reads, space]).filter(|line| !line.is_empty()).collect()
+    }
+
+    /// The numbers of the operator's JSON object, under PostgreSQL's names where it has them.
+    pub(in crate::plan) fn fields(&self) -> Vec<(&'static str, String)> {
+        let times =
+            ["Actual Startup Time", "Actual Total Time"].into_iter().zip(self.milliseconds().into_iter().flatten());
+        let counts = [("Actual Rows", self.rows_per_loop()), ("Actual Loops", self.loops)];
+        let space = [("Peak Memory Usage", kilobytes(self.memory)), ("Disk Usage", kilobytes(self.disk))];
+        let numbers = counts.into_iter().chain(self.reads()).chain(space);
+        times.chain(numbers.map(|(name, number)| (name, number.to_string()))).collect()
+    }
+
+    fn reads(&self) -> [(&'static str, u64); 3] {
+        [("Requests", self.requests), ("Remote Requests", self.remote_requests), ("Entries Read", self.entries)]
+    }
+
+    fn rows_per_loop(&self) -> u64 {
+        (self.rows + self.loops / 2) / self.loops.max(1)
+    }
+
+    fn milliseconds(&self) -> Option<[String; 2]> {
+        let average = |time: Duration| format!("{:.3}", time.as_secs_f64() * 1_000.0 / self.loops.max(1) as f64);
+        self.times.map(|(startup, total)| [average(startup), average(total)])
+    }
+}
+
+fn kilobytes(bytes: u64) -> u64 {
+    bytes.div_ceil(1_024)
+}

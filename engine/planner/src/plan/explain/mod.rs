@@ -1,0 +1,528 @@
+//! Plans as text, in the manner of PostgreSQL's EXPLAIN.
+//!
+//! ```text
+//!  Limit  (rows=1)
+//!    ->  Index Scan using new_orders_pkey on new_orders  (rows=68)
+//!          Index Cond: ((no_w_id = $1) AND (no_d_id = $2))
+//!          Lock: FOR UPDATE
+//! ```
+//! Slots have no names; the names of a row are found by walking down to the tables that its values come from.
+//!
+//! The operators are collected first, then written as lines or as JSON (`explain_json`).
+
+pub mod actual;
+mod json;
+pub(super) mod show;
+
+use super::fragment::{Fragment, Grouping};
+use super::{Ddl, Delete, Expr, Insert, Node, NodeKind, Plan, PlanBody, Scan, SortKey, Update};
+use crate::parser::ExplainOptions;
+use actual::{Actual, Actuals};
+use json as explain_json;
+use quorate_txn::{LockMode, LockWait};
+use quorate_types::meter;
+use quorate_types::stack::descend;
+use show::{Names, show, show_index_condition};
+
+/// Blanks for each level.
+const INDENT: usize = 6;
+/// A text is held as an entry, as a line and as a row.
+const COPIES: usize = 3;
+
+/// One operator, or something that is said like one.
+pub(super) struct Entry {
+    /// How far below the top it stands.
+    pub depth: usize,
+    /// As the text shows it: `Index Scan using t_pkey on t`.
+    pub name: String,
+    /// The same in parts, for JSON: `Node Type`, `Index Name`, ...
+    pub parts: Vec<(&'static str, String)>,
+    /// Estimated rows.
+    pub rows: Option<f64>,
+    /// `Filter`, `Output`, ... with their texts.
+    pub facts: Vec<(&'static str, Vec<String>)>,
+    /// Names its node, if it has one.
+    pub origin: Option<usize>,
+    /// The figures of EXPLAIN ANALYZE.
+    pub actual: Option<Actual>,
+}
+
+/// The lines of EXPLAIN for a plan.
+pub fn explain(plan: &Plan, options: ExplainOptions) -> Vec<String> {
+    explain_run(plan, options, None, &[], &|_| false)
+}
+
+/// The same, with what was measured while it ran. `is_false` evaluates the gates of partitions, so that pruned ones are left out.
+pub fn explain_run(
+    plan: &Plan,
+    options: ExplainOptions,
+    actuals: Option<&Actuals>,
+    measured: &[(&'static str, String)],
+    is_false: &dyn Fn(&Expr) -> bool,
+) -> Vec<String> {
+    let mut entries = plan.room.provide(|| entries(plan, options, is_false));
+    for (place, entry) in entries.iter_mut().enumerate() {
+        let origin = entry.origin.or((place == 0).then_some(actual::STATEMENT));
+        entry.actual = actuals.zip(origin).map(|(actuals, origin)| {
+            let actual = actuals.get(&origin).cloned().unwrap_or_default();
+            Actual { times: actual.times.filter(|_| !options.no_timing), ..actual }
+        });
+    }
+    let rules = plan.choices.rules.names();
+    let rules = (!rules.is_empty() && !options.no_costs).then(|| ("Rules", rules.join(", ")));
+    let measured: Vec<(&'static str, String)> = rules.into_iter().chain(measured.iter().cloned()).collect();
+    let measured = measured.as_slice();
+    if options.json {
+        // Subqueries that run before the plan are shown inside of it.
+        let own = entries.iter().skip(1).take_while(|entry| entry.depth > 0).count();
+        entries.iter_mut().skip(1 + own).for_each(|entry| entry.depth += 1);
+        return vec![explain_json::write(&entries, measured)];
+    }
+    let mut lines = Vec::new();
+    for entry in &entries {
+        let indent = match entry.depth {
+            0 => String::new(),
+            depth => format!("{}->  ", " ".repeat(INDENT * (depth - 1) + 2)),
+        };
+        let rows = entry.rows.map(|rows| format!("  (rows={rows:.0})")).unwrap_or_default();
+        let actual = entry.actual.as_ref().map(|actual| format!(" {}", actual.headline())).unwrap_or_default();
+        lines.push(format!("{indent}{}{rows}{actual}", entry.name));
+        let indent = if entry.depth == 0 { 2 } else { INDENT * entry.depth + 2 };
+        lines.extend(
+            entry.facts.iter().map(|(name, texts)| format!("{}{name}: {}", " ".repeat(indent), texts.join(", "))),
+        );
+        lines.extend(entry.actual.iter().flat_map(Actual::lines).map(|line| format!("{}{line}", " ".repeat(indent))));
+    }
+    lines.extend(measured.iter().map(|(name, value)| format!("{name}: {value}")));
+    lines
+}
+
+fn entries(plan: &Plan, options: ExplainOptions, is_false: &dyn Fn(&Expr) -> bool) -> Vec<Entry> {
+    let mut text = Text { entries: Vec::new(), options, is_false };
+    match &plan.body {
+        PlanBody::Query(node) => text.node(node, 0, &[]),
+        PlanBody::Insert(insert) => text.insert(insert),
+        PlanBody::Update(update) => text.update(update),
+        PlanBody::Delete(delete) => text.delete(delete),
+        PlanBody::Merge(merge) => {
+            text.line(0, format!("Merge on {}", merge.table.name));
+            text.node(&merge.source, 1, &[]);
+        }
+        PlanBody::With(parts) => {
+            let (main, others): (Vec<_>, Vec<_>) = parts.iter().partition(|part| part.cte.is_none());
+            for part in main.into_iter().chain(others) {
+                part.cte.iter().for_each(|cte| text.line(0, format!("CTE {}", cte.0 + 1)));
+                let below = |entry: Entry| Entry { depth: entry.depth + usize::from(part.cte.is_some()), ..entry };
+                text.entries.extend(entries(&part.plan, options, is_false).into_iter().map(below));
+            }
+        }
+        PlanBody::Ddl(ddl) => text.line(0, ddl_name(ddl)),
+        PlanBody::CopyFrom(copy) => text.line(0, format!("Copy from stdin into {}", copy.insert.table.name)),
+        PlanBody::CopyTo(copy) => text.node(&copy.source, 0, &[]),
+        PlanBody::Explain { plan, .. } => return entries(plan, options, is_false),
+        PlanBody::Declare(cursor) => return entries(&cursor.plan, options, is_false),
+        PlanBody::LockTables { .. } => text.line(0, "Lock Table"),
+        PlanBody::ShowRanges { .. } => text.line(0, "Show Ranges"),
+        PlanBody::ShowNodes => text.line(0, "Show Nodes"),
+        PlanBody::Analyze(_) => text.line(0, "Analyze"),
+        PlanBody::Notify { .. } => text.line(0, "Notify"),
+        PlanBody::Nothing => text.line(0, "Nothing"),
+    }
+    let mut constants = Vec::new();
+    for (number, init) in plan.init.iter().enumerate() {
+        if let Some(constant) = init.constant() {
+            constants.push((format!("(InitPlan {})", number + 1), show(constant, &Names::default(), &[])));
+            continue;
+        }
+        text.line(0, format!("InitPlan {}", number + 1));
+        text.node(&init.node, 1, &[]);
+    }
+    for (number, cte) in plan.ctes.iter().enumerate().filter(|(_, node)| !node.types.is_empty()) {
+        text.line(0, format!("CTE {}", number + 1));
+        text.node(cte, 1, &[]);
+    }
+    // A constant that is computed once is shown where it is read.
+    for shown in text.entries.iter_mut().flat_map(|entry| &mut entry.facts).flat_map(|(_, texts)| texts) {
+        constants.iter().for_each(|(name, constant)| *shown = shown.replace(name, constant));
+    }
+    text.entries
+}
+
+fn ddl_name(ddl: &Ddl) -> &'static str {
+    match ddl {
+        Ddl::CreateTable(create) if create.source.is_some() => "Create Table As",
+        _ => "Utility Statement",
+    }
+}
+
+struct Text<'t> {
+    is_false: &'t dyn Fn(&Expr) -> bool,
+    entries: Vec<Entry>,
+    options: ExplainOptions,
+}
+
+impl Text<'_> {
+    fn line(&mut self, depth: usize, name: impl Into<String>) {
+        let name = name.into();
+        meter::keep(size_of::<Entry>() + COPIES * (name.len() + INDENT * depth));
+        let parts = vec![("Node Type", name.clone())];
+        self.entries.push(Entry { depth, name, parts, rows: None, facts: Vec::new(), origin: None, actual: None });
+    }
+
+    /// A fact about the last operator.
+    fn fact(&mut self, name: &'static str, text: impl Into<String>) {
+        self.facts(name, vec![text.into()]);
+    }
+
+    fn facts(&mut self, name: &'static str, texts: Vec<String>) {
+        if let Some(entry) = self.entries.last_mut() {
+            meter::keep(COPIES * (texts.iter().map(String::len).sum::<usize>() + INDENT * entry.depth));
+            entry.facts.push((name, texts));
+        }
+    }
+
+    fn operator(&mut self, depth: usize, name: impl Into<String>, node: &Node) {
+        self.line(depth, name);
+        if let Some(entry) = self.entries.last_mut() {
+            entry.rows = (!self.options.no_costs).then_some(node.rows);
+            entry.origin = Some(actual::origin(node));
+        }
+    }
+
+    /// Says in parts what the last operator is.
+    fn parts(&mut self, parts: impl IntoIterator<Item = (&'static str, String)>) {
+        if let Some(entry) = self.entries.last_mut() {
+            entry.parts = parts.into_iter().collect();
+        }
+    }
+
+    fn insert(&mut self, insert: &Insert) {
+        self.line(0, format!("Insert on {}", insert.table.name));
+        if let Some(conflict) = &insert.on_conflict {
+            let resolution = if conflict.update.is_some() { "UPDATE" } else { "NOTHING" };
+            self.fact("Conflict Resolution", resolution);
+            let arbiters = conflict.arbiters.iter().flatten().filter_map(|id| insert.table.index(*id));
+            let names: Vec<String> = arbiters.map(|index| index.name.clone()).collect();
+            if !names.is_empty() {
+                self.facts("Conflict Arbiter Indexes", names);
+            }
+        }
+        self.node(&insert.source, 1, &[]);
+    }
+
+    fn update(&mut self, update: &Update) {
+        self.line(0, format!("Update on {}", update.table.name));
+        self.node(&update.source, 1, &[]);
+    }
+
+    fn delete(&mut self, delete: &Delete) {
+        self.line(0, format!("Delete on {}", delete.table.name));
+        self.node(&delete.source, 1, &[]);
+    }
+
+    fn node(&mut self, node: &Node, depth: usize, outer: &[Names]) {
+        descend(|| self.node_with_inputs(node, depth, outer));
+    }
+
+    fn node_with_inputs(&mut self, node: &Node, depth: usize, outer: &[Names]) {
+        match &node.kind {
+            NodeKind::Scan(scan) => self.scan(scan, None, node, depth, outer),
+            NodeKind::LookupJoin { left, scan, kind, filter } => {
+                let name =
+                    format!("Lookup {}Join using {} on {}", join_word(*kind), index_name(scan), table_name(scan));
+                self.operator(depth, name, node);
+                self.parts([
+                    ("Node Type", "Lookup Join".into()),
+                    ("Join Type", join_name(*kind).into()),
+                    ("Index Name", index_name(scan).into()),
+                    ("Relation Name", scan.table.name.clone()),
+                ]);
+                let known = Names::of(left);
+                self.fact("Index Cond", show_index_condition(scan, &known, outer));
+                self.scan_facts(scan, outer);
+                if let Some(filter) = filter {
+                    let both = known.join(&Names::of_scan(scan));
+                    self.fact("Join Filter", show(filter, &both, outer));
+                }
+                self.node(left, depth + 1, outer);
+            }
+            NodeKind::HashJoin { left, right, kind, left_keys, right_keys, filter, .. } => {
+                self.operator(depth, format!("Hash {}Join", join_word(*kind)), node);
+                self.parts([("Node Type", "Hash Join".into()), ("Join Type", join_name(*kind).into())]);
+                let (lefts, rights) = (Names::of(left), Names::of(right));
+                self.fact("Hash Cond", equalities((left_keys, &lefts), (right_keys, &rights), outer));
+                if let Some(filter) = filter {
+                    self.fact("Join Filter", show(filter, &lefts.join(&rights), outer));
+                }
+                self.node(left, depth + 1, outer);
+                self.node(right, depth + 1, outer);
+            }
+            NodeKind::NestedLoop { left, right, kind, filter, lateral } => {
+                self.operator(depth, format!("Nested Loop{}", loop_word(*kind)), node);
+                self.parts([("Node Type", "Nested Loop".into()), ("Join Type", join_name(*kind).into())]);
+                let (lefts, rights) = (Names::of(left), Names::of(right));
+                if let Some(filter) = filter {
+                    self.fact("Join Filter", show(filter, &lefts.join(&rights), outer));
+                }
+                self.node(left, depth + 1, outer);
+                meter::step(outer.len());
+                let mut inside = outer.to_vec();
+                if *lateral {
+                    inside.push(lefts);
+                }
+                self.node(right, depth + 1, &inside);
+            }
+            NodeKind::Apply { input, subquery, correlated, guard, .. } => {
+                self.operator(depth, if *correlated { "SubPlan per row" } else { "SubPlan" }, node);
+                if let Some(guard) = guard {
+                    self.fact("Run Condition", show(guard, &Names::of(input), outer));
+                }
+                self.node(input, depth + 1, outer);
+                let mut inside = outer.to_vec();
+                if *correlated {
+                    inside.push(Names::of(input));
+                }
+                self.node(subquery, depth + 1, &inside);
+            }
+            NodeKind::Memoize { input, pass, memoize } => {
+                self.operator(depth, if pass.is_some() { "Dependent Join" } else { "Memoize" }, node);
+                let names = outer.last().cloned().unwrap_or_default();
+                let key = |slot: &usize| show(&Expr::column(*slot, quorate_types::Type::Unknown), &names, &[]);
+                self.facts("Cache Key", memoize.keys.iter().map(key).collect());
+                if let Some(pass) = pass {
+                    self.node(pass, depth + 1, &[]);
+                    self.line(depth + 1, "Fallback per Value");
+                }
+                self.node(input, depth + 1 + usize::from(pass.is_some()), outer);
+            }
+            NodeKind::Recursive { start, step, all } => {
+                self.operator(depth, if *all { "Recursive Union All" } else { "Recursive Union" }, node);
+                self.node(start, depth + 1, outer);
+                self.node(step, depth + 1, &[outer, &[Names::default()]].concat());
+            }
+            _ => self.plain(node, depth, outer),
+        }
+    }
+
+    /// Operators with inputs that all see the same rows outside.
+    fn plain(&mut self, node: &Node, depth: usize, outer: &[Names]) {
+        self.operator(depth, plain_name(&node.kind), node);
+        match &node.kind {
+            NodeKind::Filter { input, predicate } => {
+                self.fact("Filter", show(predicate, &Names::of(input), outer));
+            }
+            NodeKind::Probe { input, keys, values } => {
+                let values = (values.as_slice(), &Names::default());
+                self.fact("Hash Cond", equalities((keys, &Names::of(input)), values, outer));
+            }
+            NodeKind::Sort { input, keys, .. } => {
+                self.facts("Sort Key", sort_keys(keys, &Names::of(input), outer));
+            }
+            NodeKind::Aggregate { input, groups, .. } if !groups.is_empty() => {
+                let names = Names::of(input);
+                let keys: Vec<String> = groups.iter().map(|key| show(key, &names, outer)).collect();
+                self.facts("Group Key", keys);
+            }
+            NodeKind::Project { input, exprs } if self.options.verbose => {
+                let names = Names::of(input);
+                let shown: Vec<String> = exprs.iter().map(|expr| show(expr, &names, outer)).collect();
+                self.facts("Output", shown);
+            }
+            NodeKind::Values { rows } if self.options.verbose && rows.len() == 1 && !rows[0].is_empty() => {
+                let shown: Vec<String> = rows[0].iter().map(|expr| show(expr, &Names::default(), outer)).collect();
+                self.facts("Output", shown);
+            }
+            _ => {}
+        }
+        let is_pruned = |input: &&Node| match (&node.kind, &input.kind) {
+            (NodeKind::Append { .. }, NodeKind::Filter { predicate, .. }) => {
+                let reads =
+                    &mut |part: &Expr| matches!(part, Expr::Column { .. } | Expr::Outer { .. } | Expr::Init { .. });
+                !predicate.any(reads) && !predicate.is_volatile() && (self.is_false)(predicate)
+            }
+            _ => false,
+        };
+        let (pruned, inputs): (Vec<&Node>, Vec<&Node>) = node.inputs().into_iter().partition(is_pruned);
+        if !pruned.is_empty() {
+            self.fact("Subplans Removed", pruned.len().to_string());
+        }
+        for input in inputs {
+            match (&node.kind, &input.kind) {
+                (NodeKind::Aggregate { groups, aggregates, sets, .. }, NodeKind::Scan(scan)) if sets.is_empty() => {
+                    self.scan(scan, Some((groups, aggregates)), input, depth + 1, outer);
+                }
+                _ => self.node(input, depth + 1, outer),
+            }
+        }
+    }
+
+    fn scan(&mut self, scan: &Scan, grouping: Option<Grouping<'_>>, node: &Node, depth: usize, outer: &[Names]) {
+        let nothing = Names::default();
+        let condition = show_index_condition(scan, &nothing, outer);
+        let is_primary = scan.index == scan.table.primary.id;
+        let direction = if scan.reverse { " Backward" } else { "" };
+        let used = scan.search.as_ref().map_or_else(|| index_name(scan).to_owned(), |search| search.index_names(scan));
+        let name = if scan.search.is_some() {
+            format!("Inverted Index Scan{direction} using {used} on {}", table_name(scan))
+        } else if is_primary && condition.is_empty() && !scan.ordered {
+            format!("Seq Scan on {}", table_name(scan))
+        } else {
+            let only = if is_primary || scan.fetch { "" } else { "Only " };
+            format!("Index {only}Scan{direction} using {} on {}", index_name(scan), table_name(scan))
+        };
+        self.operator(depth, name.as_str(), node);
+        let (kind, index) = match name.split_once(" using ") {
+            Some((kind, _)) => (kind, Some(("Index Name", used))),
+            None => ("Seq Scan", None),
+        };
+        let alias = scan.alias.clone().unwrap_or_else(|| scan.table.name.clone());
+        let relation = [("Relation Name", scan.table.name.clone()), ("Alias", alias)];
+        self.parts([("Node Type", kind.to_owned())].into_iter().chain(index).chain(relation));
+        let searched = scan.search.iter().map(|search| search.shown(scan, outer));
+        let conditions: Vec<String> = searched.chain((!condition.is_empty()).then_some(condition)).collect();
+        if !conditions.is_empty() {
+            self.fact("Index Cond", conjunction(conditions));
+        }
+        self.scan_facts(scan, outer);
+        if let Some(fragment) = Fragment::expected(scan, grouping, node.rows) {
+            let at_once = fragment.grouping.is_some() && scan.is_whole() && outer.is_empty();
+            let work = [fragment.filter.map(|_| "filter"), fragment.grouping.map(|_| "aggregate")];
+            let work = work.into_iter().flatten().collect::<Vec<_>>().join(", ");
+            self.fact("At Leaseholders", if at_once { work } else { format!("{work} (if the scan is long)") });
+        }
+    }
+
+    fn scan_facts(&mut self, scan: &Scan, outer: &[Names]) {
+        if let Some(filter) = &scan.filter {
+            self.fact("Filter", show(filter, &Names::of_scan(scan), outer));
+        }
+        if !scan.sort.is_empty() {
+            self.facts("Sort Key", sort_keys(&scan.sort, &Names::of_scan(scan), outer));
+        }
+        if let Some(skip) = &scan.skip {
+            let (rows, columns) = (show(&skip.rows, &Names::default(), outer), skip.columns);
+            self.fact("Skip", format!("after {rows} with the same first {columns} of the key"));
+        }
+        if let Some(limit) = &scan.limit {
+            self.fact("Limit", show(limit, &Names::default(), outer));
+        }
+        if let Some(lock) = scan.lock {
+            let mode = match lock.mode {
+                LockMode::Update => "FOR UPDATE",
+                LockMode::NoKeyUpdate => "FOR NO KEY UPDATE",
+                LockMode::Share => "FOR SHARE",
+                LockMode::KeyShare => "FOR KEY SHARE",
+            };
+            let wait = match lock.wait {
+                LockWait::Wait => "",
+                LockWait::NoWait => " NOWAIT",
+                LockWait::SkipLocked => " SKIP LOCKED",
+            };
+            let first = scan.first.as_ref().map(|first| show(first, &Names::default(), outer));
+            let first = first.map_or_else(String::new, |first| format!(", {first} at first"));
+            self.fact("Lock", format!("{mode}{wait}{first}"));
+        }
+    }
+}
+
+fn plain_name(kind: &NodeKind) -> String {
+    use super::SetOperation as S;
+    match kind {
+        NodeKind::VirtualScan { table, .. } => format!("Virtual Scan on {}", table.name),
+        NodeKind::WorkTableScan { name, .. } => format!("WorkTable Scan on {name}"),
+        NodeKind::OuterValues => "Outer Values".into(),
+        NodeKind::CteScan { name, .. } => format!("CTE Scan on {name}"),
+        NodeKind::FunctionScan { args, .. } if let [Expr::Routine { call, .. }] = args.as_slice() => {
+            format!("Function Scan on {}", call.routine.name)
+        }
+        NodeKind::FunctionScan { function, .. } => format!("Function Scan on {}", function.name()),
+        NodeKind::Values { rows } if rows.len() == 1 => "Result".into(),
+        NodeKind::Values { .. } => "Values Scan".into(),
+        NodeKind::Filter { .. } => "Filter".into(),
+        NodeKind::Project { .. } => "Project".into(),
+        NodeKind::ProjectSet { .. } => "ProjectSet".into(),
+        NodeKind::Aggregate { groups, .. } if groups.is_empty() => "Aggregate".into(),
+        NodeKind::Aggregate { .. } => "HashAggregate".into(),
+        NodeKind::Window { .. } => "WindowAgg".into(),
+        NodeKind::Sort { limit: Some(_), .. } => "Top-N Sort".into(),
+        NodeKind::Sort { .. } => "Sort".into(),
+        NodeKind::Limit { .. } => "Limit".into(),
+        NodeKind::Probe { .. } => "Hash Probe".into(),
+        NodeKind::Distinct { .. } => "Unique".into(),
+        NodeKind::Append { .. } => "Append".into(),
+        NodeKind::SetOp { operation, all, .. } => {
+            let name = match operation {
+                S::Union => "Union",
+                S::Except => "Except",
+                S::Intersect => "Intersect",
+            };
+            format!("SetOp {name}{}", if *all { " All" } else { "" })
+        }
+        _ => "Join".into(),
+    }
+}
+
+/// The equality of two lists of expressions, each over its own row.
+fn equalities(left: (&[Expr], &Names), right: (&[Expr], &Names), outer: &[Names]) -> String {
+    let pairs = left.0.iter().zip(right.0);
+    let shown = pairs.map(|(a, b)| format!("({} = {})", show(a, left.1, outer), show(b, right.1, outer)));
+    conjunction(shown.collect())
+}
+
+fn conjunction(parts: Vec<String>) -> String {
+    if parts.len() == 1 { parts.concat() } else { format!("({})", parts.join(" AND ")) }
+}
+
+fn index_name(scan: &Scan) -> &str {
+    match scan.table.index(scan.index) {
+        Some(index) if !index.name.is_empty() => &index.name,
+        _ => "rowid",
+    }
+}
+
+fn table_name(scan: &Scan) -> String {
+    match &scan.alias {
+        Some(alias) => format!("{} {alias}", scan.table.name),
+        None => scan.table.name.clone(),
+    }
+}
+
+fn join_word(kind: super::JoinKind) -> &'static str {
+    use super::JoinKind as J;
+    match kind {
+        J::Inner => "",
+        J::Left => "Left ",
+        J::Right => "Right ",
+        J::Full => "Full ",
+        J::Semi => "Semi ",
+        J::Anti => "Anti ",
+    }
+}
+
+/// As PostgreSQL's JSON names the kinds of joins.
+fn join_name(kind: super::JoinKind) -> &'static str {
+    match join_word(kind).trim_end() {
+        "" => "Inner",
+        word => word,
+    }
+}
+
+fn loop_word(kind: super::JoinKind) -> String {
+    match join_word(kind).trim_end() {
+        "" => String::new(),
+        word => format!(" {word} Join"),
+    }
+}
+
+fn sort_keys(keys: &[SortKey], names: &Names, outer: &[Names]) -> Vec<String> {
+    let shown = keys.iter().map(|key| {
+        let direction = if key.descending { " DESC" } else { "" };
+        let nulls = match (key.nulls_first, key.descending) {
+            (true, false) => " NULLS FIRST",
+            (false, true) => " NULLS LAST",
+            _ => "",
+        };
+        format!("{}{direction}{nulls}", show(&key.expr, names, outer))
+    });
+    shown.collect()
+}
