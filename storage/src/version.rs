@@ -13,7 +13,7 @@
 //!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
 //!   5         after 0.3.0           ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex
 //! ```
-//! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
+//! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/membership/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
 //!
 //! To add something to what nodes exchange: add a feature under [`NEWEST`], or raise that by one if a release knows it already.

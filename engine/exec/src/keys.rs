@@ -12,7 +12,7 @@
 //!
 //! Invariant: an index entry of a row is a function of the row, so that deleting it needs no search.
 
-use super::Env;
+use crate::eval::Env;
 use quorate_function::inverted::Class;
 use quorate_planner::catalog::{Index, IndexColumn, Table};
 use quorate_planner::plan::{Bound, Expr, IndexSpan, Scan};
@@ -487,4 +487,10 @@ pub fn point_key(layout: &IndexLayout, span: &IndexSpan, env: &Env) -> Result<Op
         column.encode(&mut key, &value);
     }
     Ok(Some(key))
+}
+
+/// The first bytes of all entries of a key of an inverted index.
+pub fn key_prefix(mut index_prefix: Vec<u8>, place: usize) -> Vec<u8> {
+    row::encode_key(&mut index_prefix, &Value::Int8(place as i64), false);
+    index_prefix
 }

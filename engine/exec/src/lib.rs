@@ -21,33 +21,27 @@
 //! Invariant: operators read tables through `Context::reader`, at the snapshot of their statement; constraints read the newest state.
 //! Invariant: an execution owns everything that it needs besides the transaction, so that a portal can be suspended.
 
-mod aggregate;
+pub mod backup;
+mod broadcast;
 pub mod catalog;
+mod change;
 pub mod check;
 pub mod cluster;
 mod column;
 pub mod copy;
 mod ddl;
 mod dml;
-mod domain;
-mod env;
 mod eval;
 mod function;
 pub mod history;
-mod hold;
-mod kept;
 mod keys;
-mod locked_rows;
 mod memory;
 pub mod monitor;
-mod notice;
 pub mod notify;
-mod operands;
 mod operator;
-mod operator_kernel;
-mod profile;
 mod program;
 mod pushdown;
+mod retry;
 mod routine;
 mod run;
 mod sequence;
@@ -56,24 +50,25 @@ pub mod settings;
 pub mod spill;
 pub mod statistics;
 mod system;
-mod word;
 
-pub use ddl::restore::{IndexKey, Restoration, RowSource};
+pub use backup::restore::{IndexKey, Restoration, RowSource};
+pub use broadcast::Word;
+pub use catalog::need_named_locks;
 pub use ddl::{CatalogChange, DdlContext, open_abandoned, password, run_ddl};
 pub use dml::{Deferred, DeferredMark, Inserter, begin_copy, finish_copy};
-pub use env::{Effects, Env, Facts, SessionSequences, pg_to_wall, wall_to_pg};
+pub use eval::{Authority, Context};
+pub use eval::{Effects, Env, Facts, SessionSequences, pg_to_wall, wall_to_pg};
+pub use eval::{Notice, Severity};
 pub use keys::ScanLayout;
-pub use locked_rows::LockedRows;
 pub use memory::{MemoryCharge, QueryMemory, SessionMemory};
-pub use notice::{Notice, Severity};
+pub use operator::locked_rows::LockedRows;
 pub use program::{Program, Step};
 pub use pushdown::RowReduce;
-pub use routine::Authority;
-pub use run::{Context, Outcome, Run};
-pub use sequence::{Sequences, retry};
-pub use session_call::{SessionState, need_named_locks, snapshot_id};
+pub use retry::retry;
+pub use run::{Outcome, Run};
+pub use sequence::Sequences;
+pub use session_call::{SessionState, snapshot_id};
 pub use system::session::{ListedCursor, ListedStatement, SessionLists};
-pub use word::Word;
 
 /// One row: as many values as there are columns.
 pub type Row = Vec<quorate_types::Value>;

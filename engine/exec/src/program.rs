@@ -3,10 +3,10 @@
 //! A [`Tree`] is a plan node whose inputs are shared (`Arc`), so that an operator can own its part of the plan, and
 //! with the layout of keys and rows worked out.
 
-use super::column::Suitability;
-use super::dml::TableLayout;
-use super::keys::ScanLayout;
-use super::routine::Calls;
+use crate::dml::TableLayout;
+use crate::eval::Calls;
+use crate::keys::ScanLayout;
+use crate::operator::Suitability;
 use quorate_planner::catalog::VirtualTable;
 use quorate_planner::plan::node::Memoize;
 use quorate_planner::plan::{

@@ -1,131 +1,17 @@
 //! `Run`: one execution of a program, from its first row to its tag.
 
-use super::Row;
-use super::dml;
-use super::env::Env;
-use super::kept::Kept;
-use super::memory::MemoryCharge;
-use super::operator::{Operator, Spool};
-use super::program::Program;
-use super::routine::{self, Calls};
-use super::sequence;
+use crate::Row;
+use crate::dml;
+use crate::eval::kept::Kept;
+use crate::eval::{Calls, Context, Env, abandon};
+use crate::operator::{Operator, Spool, run_init};
+use crate::program::Program;
 use quorate_net::runtime::boxed;
-use quorate_planner::plan::{ApplyKind, Expr, PlanBody};
-use quorate_txn::{Client, Reader, Transaction};
+use quorate_planner::plan::PlanBody;
+use quorate_txn::{Client, Transaction};
 use quorate_types::Value;
-use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::interrupt;
+use quorate_types::error::Result;
 use std::sync::Arc;
-
-/// What an operator works with while it is pulled.
-pub struct Context<'a> {
-    /// Reads and writes.
-    pub txn: &'a mut Transaction,
-    /// For transactions of their own (blocks of sequence values).
-    pub client: &'a Client,
-    /// What expressions see.
-    pub env: &'a mut Env,
-    /// Rows of WITH queries as far as they have run.
-    pub ctes: &'a mut Vec<Spool>,
-    /// The program.
-    pub program: &'a Program,
-}
-
-impl Context<'_> {
-    /// The transaction as the statement's snapshot shows it.
-    pub(crate) fn reader(&mut self) -> Reader<'_> {
-        self.txn.reader(self.env.snapshot)
-    }
-
-    /// Evaluates `exprs` over `row`, with all that they wait for: routines, sequences and the cluster.
-    pub async fn evaluate(&mut self, exprs: &[Expr], row: &[Value]) -> Result<Row> {
-        if self.env.nesting.calls != Calls::None && exprs.iter().any(Expr::calls_routine) {
-            return routine::values(self, exprs, row).await;
-        }
-        self.compute(|env| env.eval_all(exprs, row)).await
-    }
-
-    /// As [`Context::evaluate`], of one expression.
-    pub async fn value(&mut self, expr: &Expr, row: &[Value]) -> Result<Value> {
-        if self.env.nesting.calls != Calls::None && expr.calls_routine() {
-            return routine::value(self, expr, row).await;
-        }
-        self.compute(|env| env.operands.around(|| env.eval(expr, row))).await
-    }
-
-    /// Whether `condition` holds for `row`.
-    pub async fn holds(&mut self, condition: &Expr, row: &[Value]) -> Result<bool> {
-        if self.env.nesting.calls != Calls::None && condition.calls_routine() {
-            return Ok(routine::value(self, condition, row).await?.is_true());
-        }
-        self.compute(|env| env.holds(condition, row)).await
-    }
-
-    /// Evaluates expressions whose routines have been called, and again whenever a function has had to wait.
-    pub(crate) async fn compute<T>(&mut self, evaluate: impl Fn(&Env) -> Result<T>) -> Result<T> {
-        interrupt::turn(1).await?;
-        loop {
-            match evaluate(self.env) {
-                Ok(value) => {
-                    let effects = self.env.effects.get_mut();
-                    effects.forget_answers();
-                    if effects.sleep > 0 {
-                        boxed(|| self.sleep()).await?;
-                    }
-                    return Ok(value);
-                }
-                Err(error) => self.provide(error).await?,
-            }
-        }
-    }
-
-    /// If evaluation failed only because a sequence had no value at hand, or because the cluster must be asked, does
-    /// that; otherwise passes the error on.
-    async fn provide(&mut self, error: Error) -> Result<()> {
-        let (sequence, call) = {
-            let mut effects = self.env.effects.borrow_mut();
-            // The row is evaluated again, and is given the same again.
-            (effects.answers.1, effects.taken.1, effects.sleep) = (0, 0, 0);
-            (effects.wanted_sequence.take(), effects.wanted_call.take())
-        };
-        match (sequence, call) {
-            _ if self.env.nesting.is_detached => Err(error),
-            (Some(id), _) => {
-                let earlier = self.env.effects.get_mut().refills;
-                self.env.effects.get_mut().refills = earlier.saturating_add(1);
-                Box::pin(sequence::refill(self.client, &self.env.facts, id, earlier)).await
-            }
-            (None, Some(call)) => {
-                let answer = Box::pin(call.perform(self)).await?;
-                self.env.effects.borrow_mut().answers.0.push(answer);
-                Ok(())
-            }
-            (None, None) => Err(error),
-        }
-    }
-
-    /// Waits for the time that `pg_sleep` has asked for.
-    async fn sleep(&mut self) -> Result<()> {
-        let effects = self.env.effects.get_mut();
-        let time = std::time::Duration::from_micros(std::mem::take(&mut effects.sleep));
-        if self.env.nesting.is_detached {
-            return Err(Error::unsupported("a function that waits cannot be called here", "Use a trigger."));
-        }
-        effects.nested.is_behind = true;
-        self.env.facts.runtime.sleep(time).await;
-        Ok(())
-    }
-
-    /// An empty reservation of memory.
-    pub fn reserve(&self, purpose: &'static str) -> MemoryCharge {
-        self.env.reserve(purpose)
-    }
-
-    /// All rows of a tree, for a caller that uses them up at once: they are charged only while they are collected.
-    pub async fn collect(&mut self, tree: &Arc<super::program::Tree>) -> Result<Vec<Row>> {
-        Operator::new(tree).collect_into(&mut self.reserve("a subquery"), self).await
-    }
-}
 
 /// How far a statement has come.
 #[derive(Debug)]
@@ -201,7 +87,7 @@ impl Run {
         self.env.profile.iter_mut().for_each(|profile| profile.count_requests(txn));
         let mut outcome = self.advance(txn, client).await;
         if self.env.nesting.has_called() {
-            outcome = boxed(|| routine::finish(self, txn, client, outcome)).await;
+            outcome = boxed(|| finish(self, txn, client, outcome)).await;
         }
         self.env.profile.iter_mut().for_each(|profile| profile.count_requests(txn));
         outcome
@@ -228,105 +114,13 @@ impl Run {
         let Some(operator) = operator else { return Ok(Outcome::Done) };
         match operator.next(&mut context).await? {
             Some(rows) => {
-                rows.iter().try_for_each(|row| super::operands::check_row(row))?;
+                rows.iter().try_for_each(|row| crate::eval::operands::check_row(row))?;
                 *returned += rows.len() as u64;
                 Ok(Outcome::Rows(rows))
             }
             None => Ok(Outcome::Done),
         }
     }
-}
-
-/// Runs the subqueries that the rest reads the values of.
-pub async fn run_init(context: &mut Context<'_>) -> Result<()> {
-    // A statement of several parts runs each of them before the first part that needs it.
-    let count = if context.program.parts.is_empty() { context.program.init.len() } else { 0 };
-    run_init_up_to(context, count).await
-}
-
-/// Runs those of the first `count` of them that have not run.
-pub async fn run_init_up_to(context: &mut Context<'_>, count: usize) -> Result<()> {
-    for (kind, tree) in context.program.init.iter().take(count).skip(context.env.init.len()) {
-        let value = match subquery_value(context, kind, tree, &[]).await {
-            Ok(value) => Ok(value),
-            Err(error) => match error.sqlstate().filter(|state| is_about_data(*state)) {
-                Some(state) => {
-                    // A WITH query that failed on the way begins anew for its next reader.
-                    context.ctes.iter_mut().for_each(Spool::forget_if_broken);
-                    Err((state, error.message().to_owned()))
-                }
-                None => return Err(error),
-            },
-        };
-        context.env.memory.grow(value.as_ref().map_or(0, Value::heap_size))?;
-        context.env.init.push(value);
-    }
-    Ok(())
-}
-
-/// Whether an error lies in the values that a subquery met. It counts only if the value of the subquery is read.
-fn is_about_data(state: SqlState) -> bool {
-    state == SqlState::CARDINALITY_VIOLATION || state.as_str().starts_with("22")
-}
-
-/// Runs a subquery and makes its one value.
-pub async fn subquery_value(
-    context: &mut Context<'_>,
-    kind: &ApplyKind,
-    tree: &Arc<super::program::Tree>,
-    outer: &[Value],
-) -> Result<Value> {
-    let (mut operator, mut memory, mut rows) = (Operator::new(tree), context.reserve("a subquery"), Vec::new());
-    if let ApplyKind::Exists = kind {
-        operator.expect(1);
-    }
-    while rows.len() < enough_rows(kind)
-        && let Some(batch) = operator.next(context).await?
-    {
-        memory.charge_rows(&batch)?;
-        rows.extend(batch);
-    }
-    value_of_rows(context, kind, tree, rows, outer).await
-}
-
-/// The number of rows that decide the value of a subquery.
-pub fn enough_rows(kind: &ApplyKind) -> usize {
-    match kind {
-        ApplyKind::Exists => 1,
-        ApplyKind::Scalar => 2,
-        ApplyKind::Array | ApplyKind::Quantified { .. } => usize::MAX,
-    }
-}
-
-/// The value of a subquery that has given `rows`; the left side of a quantified comparison is over `outer`.
-pub async fn value_of_rows(
-    context: &mut Context<'_>,
-    kind: &ApplyKind,
-    tree: &super::program::Tree,
-    mut rows: Vec<Row>,
-    outer: &[Value],
-) -> Result<Value> {
-    match kind {
-        ApplyKind::Scalar if rows.len() > 1 => Err(Error::new(
-            SqlState::CARDINALITY_VIOLATION,
-            "more than one row returned by a subquery used as an expression",
-        )),
-        ApplyKind::Scalar => Ok(rows.pop().and_then(|row| row.into_iter().next()).unwrap_or_default()),
-        ApplyKind::Exists => Ok(Value::Bool(!rows.is_empty())),
-        ApplyKind::Array => {
-            let element = tree.types.first().cloned().unwrap_or(quorate_types::Type::Unknown);
-            let values: Vec<Value> = rows.into_iter().filter_map(|row| row.into_iter().next()).collect();
-            quorate_function::aggregate::array_of_rows(&element, values)
-        }
-        ApplyKind::Quantified { left, op, all } => {
-            Ok(quantified(&boxed(|| context.evaluate(left, outer)).await?, *op, *all, &rows))
-        }
-    }
-}
-
-/// `left op ANY (rows)` or ALL.
-pub fn quantified(left: &[Value], op: quorate_planner::plan::CompareOp, all: bool, rows: &[Row]) -> Value {
-    super::eval::quantify(rows.iter().map(|row| super::eval::compare_rows(op, left, row)), all)
 }
 
 /// The operators and events go first: trees that they share with the program are dropped with it, where there is the stack for them.
@@ -342,4 +136,33 @@ impl std::fmt::Debug for Run {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Run").field("started", &self.started).field("count", &self.count()).finish_non_exhaustive()
     }
+}
+
+/// Ends a step of the outermost statement, if it has called routines. A changed catalog cannot be taken back from the session,
+/// so such a statement runs to its end first; CALL without outputs and DO do so too, and give no rows.
+async fn finish(
+    run: &mut Run,
+    txn: &mut Transaction,
+    client: &Client,
+    mut outcome: Result<Outcome>,
+) -> Result<Outcome> {
+    let has_columns = run.program().plan.columns.is_some();
+    let must_end = !has_columns || run.env_mut().effects.get_mut().nested.catalog.is_some();
+    while must_end
+        && matches!(run.program().plan.body, PlanBody::Query(_))
+        && let Ok(Outcome::Rows(rows)) = &mut outcome
+    {
+        match run.advance(txn, client).await {
+            Ok(Outcome::Rows(more)) => match run.env_mut().memory.charge_rows(&more) {
+                Ok(()) => rows.extend(more),
+                Err(error) => outcome = Err(error),
+            },
+            Ok(Outcome::Done) if has_columns => break,
+            ended => outcome = ended,
+        }
+    }
+    if outcome.is_err() {
+        abandon(run.env_mut());
+    }
+    outcome
 }

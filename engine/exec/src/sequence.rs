@@ -7,13 +7,13 @@
 //! Invariant: a value is given out once, unless the sequence cycles or was set back.
 //! Invariant: a rolled back transaction does not give its values back.
 
-use super::Facts;
 use crate::catalog::store;
-use futures::future::BoxFuture;
+use crate::eval::Facts;
+use crate::retry::retry;
 use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
 use quorate_planner::catalog::{Sequence, SequenceId, SequenceOptions};
-use quorate_txn::{Client, Transaction, TxnOptions};
+use quorate_txn::{Client, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -25,9 +25,6 @@ const BLOCK: i64 = 64;
 /// beside what the statement took.
 const DOUBLING_AFTER: u32 = 16;
 const MOST_DOUBLINGS: u32 = 7;
-/// Attempts at a block before giving up.
-const ATTEMPTS: u32 = 64;
-
 /// Blocks of values on this node. The lock is held for one look-up, inside no other.
 #[derive(Debug, Default)]
 pub struct Sequences {
@@ -240,28 +237,4 @@ fn exhausted(sequence: &Sequence) -> Error {
 
 fn gone(id: SequenceId) -> Error {
     Error::new(SqlState::UNDEFINED_TABLE, format!("sequence with OID {id} does not exist"))
-}
-
-/// Runs a small transaction of its own until it commits.
-pub async fn retry<T>(
-    client: &Client,
-    body: impl for<'t> Fn(&'t mut Transaction) -> BoxFuture<'t, Result<T>>,
-) -> Result<T> {
-    let mut options = TxnOptions::default();
-    let mut attempt = 0;
-    loop {
-        attempt += 1;
-        let mut txn = client.begin(options).await?;
-        let result = match body(&mut txn).await {
-            Ok(value) => txn.commit().await.map(|_| value).map_err(Error::from),
-            Err(error) => {
-                txn.rollback().await;
-                Err(error)
-            }
-        };
-        match result {
-            Err(error) if error.is_retryable() && attempt < ATTEMPTS => options.start = Some(txn.start_id()),
-            other => return other,
-        }
-    }
 }

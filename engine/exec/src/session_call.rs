@@ -2,12 +2,14 @@
 //!
 //! Like calls of the cluster they are performed between two evaluations of their row, so each takes effect once.
 
+use crate::broadcast::Word;
+use crate::catalog::need_named_locks;
+use crate::eval::{Context, Notice};
 use crate::monitor::Activity;
+use crate::sequence;
 use crate::statistics::SessionStatistics;
-use crate::{Context, Notice, Word, sequence};
 use futures::future::BoxFuture;
 use quorate_planner::catalog::{DatabaseId, SequenceId};
-use quorate_storage::Feature;
 use quorate_txn::{Claim, Client, Keeper, LockWait, Scope, Sharing, TxnId};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
@@ -165,15 +167,6 @@ async fn lock(context: &mut Context<'_>, claim: &Claim, wait: LockWait) -> Resul
     context.env.effects.get_mut().nested.is_behind |= granted;
     context.env.row_by_row = true;
     Ok(if wait == LockWait::Wait { Value::text("") } else { Value::Bool(granted) })
-}
-
-/// Fails while nodes of an earlier release may be in the cluster.
-pub fn need_named_locks(client: &Client, what: &str) -> Result<()> {
-    if client.version().has(Feature::NamedLocks) {
-        return Ok(());
-    }
-    let message = format!("{what} need cluster version {}", Feature::NamedLocks.since());
-    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
 }
 
 /// The name of an advisory lock. One `bigint` and two `integer`s never name the same lock, nor do keys of two databases.

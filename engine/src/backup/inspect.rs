@@ -1,8 +1,8 @@
 //! Work on a store that needs no cluster: list, verify, expire.
 
-use super::archive::{Archive, PIECES};
-use super::chain::{Chain, Link};
-use super::manifest::Piece;
+use super::format::archive::{Archive, PIECES};
+use super::format::chain::{Chain, Link};
+use super::format::manifest::Piece;
 use super::read::{MANIFESTS_AHEAD, missing_manifest, read_piece};
 use super::{Expiry, Verification, Window};
 use crate::error::{Error, Result, SqlState};

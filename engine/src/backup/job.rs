@@ -7,11 +7,11 @@
 //! ```
 //! Invariant: every commit that decides something for a job reads its row, so a cancelled job or a former owner decides nothing.
 
-use super::archive::Archive;
-use super::objects::Trouble;
+use super::format::archive::Archive;
+use super::store::objects::Trouble;
 use crate::error::{Error, Result, SqlState};
 use parking_lot::Mutex;
-use quorate_exec::cluster::backups::{self, LastJob, Pulse, Stored, StoredJob, Work};
+use quorate_exec::backup::records::{self, LastJob, Pulse, Stored, StoredJob, Work};
 use quorate_exec::{Notice, Word, retry};
 use quorate_net::Runtime;
 use quorate_txn::history::holds;
@@ -44,7 +44,7 @@ impl Tenure {
 
     /// Reads the job's row, and fails unless it is still ours.
     pub(crate) async fn fence(self, txn: &mut Transaction) -> Result<StoredJob> {
-        match backups::get::<StoredJob>(txn, &self.id.to_be_bytes()).await? {
+        match records::get::<StoredJob>(txn, &self.id.to_be_bytes()).await? {
             Some(job) if job.epoch == self.epoch => Ok(job),
             Some(job) => {
                 let message = format!("job {} was taken over by node {}", self.id, job.node);
@@ -95,7 +95,7 @@ impl Job {
         let is_ours = retry(client, |txn| {
             let (seen, claimed) = (seen.clone(), claimed.clone());
             Box::pin(async move {
-                let is_unchanged = backups::get::<StoredJob>(txn, &seen.id.to_be_bytes()).await? == Some(seen);
+                let is_unchanged = records::get::<StoredJob>(txn, &seen.id.to_be_bytes()).await? == Some(seen);
                 if is_unchanged {
                     put(txn, &claimed);
                 }
@@ -218,7 +218,7 @@ impl Job {
         retry(&self.client, |txn| {
             Box::pin(async move {
                 let job = tenure.fence(txn).await?;
-                let others = backups::all::<StoredJob>(txn).await?;
+                let others = records::all::<StoredJob>(txn).await?;
                 others.iter().filter(|it| it.id != job.id && replaces(&job, it)).for_each(|it| remove(txn, it.id));
                 put(txn, &StoredJob { epoch: job.epoch + 1, incarnation: None, needs_client: false, ..job });
                 Ok(())
@@ -246,9 +246,9 @@ async fn end(client: Client, tenure: Tenure, outcome: Option<Work>) {
 }
 
 async fn insert(txn: &mut Transaction, job: StoredJob, session: i32) -> Result<StoredJob> {
-    let id = backups::get::<LastJob>(txn, &[]).await?.unwrap_or_default().0 + 1;
+    let id = records::get::<LastJob>(txn, &[]).await?.unwrap_or_default().0 + 1;
     txn.put(LastJob::key(&[]), LastJob(id).to_bytes());
-    let known = backups::all::<StoredJob>(txn).await?;
+    let known = records::all::<StoredJob>(txn).await?;
     let ended = known.iter().rev().filter(|known| matches!(known.work, Work::Ended(..)));
     ended.skip(MOST_ENDED).for_each(|old| remove(txn, old.id));
     let job = StoredJob { id, ..job };

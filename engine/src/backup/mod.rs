@@ -35,27 +35,21 @@
 //! Invariant: an object never changes, and a manifest is written after all its pieces.
 //! Invariant: nothing in here knows a session.
 
-mod archive;
-mod chain;
-mod directory;
+mod format;
 pub(crate) mod inspect;
 pub(crate) mod job;
-mod manifest;
-mod objects;
 mod options;
 pub(crate) mod read;
-mod relay;
-#[cfg(feature = "s3")]
-mod s3;
-mod seal;
 mod series;
+pub(super) mod statement;
+mod store;
 mod take;
 
-pub(crate) use archive::{Access, Archive};
-pub(crate) use chain::successor_of;
-pub(crate) use objects::{Place, shown_url};
+pub(crate) use format::archive::{Access, Archive};
+pub(crate) use format::chain::successor_of;
 pub use options::{BackupOptions, BackupReport, Expiry, RestoreOptions, RestoreReport, Store, Verification, Window};
-#[doc(hidden)]
-pub use relay::RelayClient;
-pub(crate) use relay::Relays;
 pub(crate) use series::{Series, Taken};
+pub(crate) use store::objects::{Place, shown_url};
+#[doc(hidden)]
+pub use store::relay::RelayClient;
+pub(crate) use store::relay::Relays;

@@ -1,10 +1,10 @@
 //! The public types of backups, and the statements that they stand for.
 
-use super::archive::{Access, Archive};
+use super::format::archive::{Access, Archive};
 use super::inspect;
-use super::objects::invalid;
+use super::store::objects::invalid;
 use crate::error::Result;
-use quorate_exec::cluster::backups::NamedStore;
+use quorate_exec::backup::records::NamedStore;
 use quorate_net::Runtime;
 use quorate_planner::catalog::parse_qualified;
 use quorate_planner::catalog::stored::quoted;

@@ -1,15 +1,15 @@
 //! The state that a restore brings back: from a store, or from the history of this cluster.
 
-use super::archive::{Archive, interrupted};
-use super::chain::{Chain, Link, are_related, database_of, escaped, successor_of, writer_of};
+use super::format::archive::{Archive, interrupted};
+use super::format::chain::{Chain, Link, are_related, database_of, escaped, successor_of, writer_of};
+use super::format::manifest::{Piece, versions};
 use super::job::Job;
-use super::manifest::{Piece, versions};
 use crate::error::{Error, Result, SqlState};
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::StreamExt;
-use quorate_exec::catalog::image::{Image, counters_span, read_spans, saved_spans};
-use quorate_exec::cluster::backups::{Moment, Newest};
+use quorate_exec::backup::image::{Image, counters_span, read_spans, saved_spans};
+use quorate_exec::backup::records::{Moment, Newest};
 use quorate_exec::{IndexKey, RowSource, wall_to_pg};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;

@@ -9,19 +9,19 @@
 //! Invariant: a layer is read only under a hold at or below its beginning.
 //! Invariant: a layer goes on only from a manifest whose mark this cluster has noted, never from that of a copy of the cluster.
 
-use super::archive::Archive;
-use super::chain::{Chain, Link, are_related, source_name, successor_of, writer_of};
+use super::format::archive::Archive;
+use super::format::chain::{Chain, Link, are_related, source_name, successor_of, writer_of};
 use super::inspect;
 use super::job::{Job, Tenure};
 use super::read::id_of;
 use super::take::{MARK_SPACING, Taking};
 use crate::error::{Error, Result, SqlState};
 use parking_lot::Mutex;
+use quorate_exec::backup::image::saved_spans;
+use quorate_exec::backup::records::{self, BackupWork, Moment, Newest, Stored};
 use quorate_exec::catalog::detached::detached_span;
-use quorate_exec::catalog::image::saved_spans;
 use quorate_exec::catalog::store::descriptor_key;
 use quorate_exec::cluster::ClusterInfo;
-use quorate_exec::cluster::backups::{self, BackupWork, Moment, Newest, Stored};
 use quorate_exec::{Notice, retry};
 use quorate_net::runtime::Instant;
 use quorate_planner::catalog::Descriptor;
@@ -207,7 +207,7 @@ impl<'a> Series<'a> {
                     Some(id) => Some((id, database_name(txn, id).await?)),
                     None => None,
                 };
-                let mut all: Vec<Newest> = backups::all(txn).await?;
+                let mut all: Vec<Newest> = records::all(txn).await?;
                 let of_store = || all.iter().filter(|it| it.store_id == store_id && Some(it.writer) != given_up);
                 if let Some(known) = of_store().find(|known| known.database == database) {
                     return Ok(Newest { store, ..known.clone() });
@@ -262,7 +262,7 @@ impl<'a> Series<'a> {
         let all = self.job.client.all_detached(&detached_span()).await?;
         let Some((key, _)) = all.iter().find(|(_, record)| record.attempt == attempt) else { return Ok(false) };
         let (gid, id) = (quoted(&String::from_utf8_lossy(&key[holds::PREPARED.len()..])), reached.0);
-        if reached < holds::horizon(&mut backups::reading(&self.job.client).await?).await? {
+        if reached < holds::horizon(&mut records::reading(&self.job.client).await?).await? {
             let message =
                 format!("no backup can be taken until the prepared transaction {gid} is committed or rolled back");
             return Err(Error::new(SqlState::SNAPSHOT_TOO_OLD, message)
@@ -334,7 +334,7 @@ impl<'a> Series<'a> {
         let (source, tenure) = (source(&self.series(None).await?), self.job.tenure);
         let chain = self.archive.chain(&source).await?;
         let Some(tip) = chain.tip().filter(|tip| chain.is_complete(tip)) else { return Ok(()) };
-        let hold = holds::get(&mut backups::reading(&self.job.client).await?, &tenure.hold()).await?;
+        let hold = holds::get(&mut records::reading(&self.job.client).await?, &tenure.hold()).await?;
         let Some(held) = hold.filter(|hold| !hold.lost && hold.id.0 <= tip.upto) else { return Ok(()) };
         let path = chain.path(tip);
         let Some((base, layers)) = path.split_first() else { return Ok(()) };
@@ -386,7 +386,7 @@ async fn hold_from(txn: &mut Transaction, tenure: Tenure, from: TxnId, moved: bo
 /// Holds the history that `link` needs, and notes its mark before the store can have it.
 async fn announce(txn: &mut Transaction, tenure: Tenure, suffix: Vec<u8>, link: Link) -> Result<()> {
     hold_from(txn, tenure, TxnId(if link.is_base() { link.upto } else { link.after }), link.is_base()).await?;
-    let Some(mut series) = backups::get::<Newest>(txn, &suffix).await? else {
+    let Some(mut series) = records::get::<Newest>(txn, &suffix).await? else {
         return Err(TxnError::Retry(quorate_txn::RetryReason::ReadConflict).into());
     };
     // The first mark is that of the newest backup. The others go by their last use, since jobs beside this one may rely on them.
@@ -403,7 +403,7 @@ async fn announce(txn: &mut Transaction, tenure: Tenure, suffix: Vec<u8>, link: 
 
 /// Notes that the store reaches up to `link`. The `announced` mark of an empty layer goes, so that it displaces no other.
 async fn record(txn: &mut Transaction, series: Newest, link: Link, announced: u64) -> Result<()> {
-    let stored = backups::get::<Newest>(txn, &series.suffix()).await?;
+    let stored = records::get::<Newest>(txn, &series.suffix()).await?;
     let Some(mut known) = stored.filter(|known| known.writer == series.writer && known.id <= link.upto) else {
         return Ok(());
     };

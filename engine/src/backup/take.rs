@@ -3,15 +3,15 @@
 //! Only the catalog and the primary indexes are read. An index is read whole at the ID that puts it into the catalog, because the
 //! rows of CREATE TABLE AS, of rewrites and of restores have lower IDs, perhaps those of an earlier layer.
 
-use super::archive::Archive;
-use super::chain::Link;
+use super::format::archive::Archive;
+use super::format::chain::Link;
+use super::format::manifest::{Manifest, PieceWriter};
 use super::job::Job;
-use super::manifest::{Manifest, PieceWriter};
 use crate::error::Result;
 use quorate_exec::IndexKey;
-use quorate_exec::catalog::image::{SavedKey, counters_span, read_spans, saved_spans};
+use quorate_exec::backup::image::{SavedKey, counters_span, read_spans, saved_spans};
+use quorate_exec::backup::records::reading;
 use quorate_exec::cluster::ClusterInfo;
-use quorate_exec::cluster::backups::reading;
 use quorate_net::codec;
 use quorate_planner::catalog::{Descriptor, id_within};
 use quorate_storage::Span;

@@ -1,10 +1,10 @@
 //! Dispatches incoming messages: Raft envelopes to the store, calls to the transaction layer, images.
 
-use super::gate::{GREET, Gate};
-use super::lagging::LAGGING;
-use super::members::Members;
+use super::health::lagging::LAGGING;
+use super::health::warnings::Stranger;
+use super::membership::gate::{GREET, Gate};
+use super::membership::members::Members;
 use super::placement::Order;
-use super::warnings::Stranger;
 use super::{Inner, images};
 use crate::session::Backends;
 use async_trait::async_trait;

@@ -3,9 +3,10 @@
 //! The Raft thread only hands notices over; what they ask for happens in tasks. A participant that is told late of the
 //! end of its term does no harm: it compares the published term and role with its own at every request.
 
-use super::late::LateTransport;
-use super::running::Tasks;
-use super::{gate, images};
+use super::images;
+use super::membership::gate;
+use super::start::deferred_transport::LateTransport;
+use super::start::running::Tasks;
 use quorate_net::runtime::Runtime;
 use quorate_net::{PeerId, Transport};
 use quorate_storage::store::{EffectSink, Marks, Notice, RaftMessage};

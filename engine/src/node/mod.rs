@@ -22,67 +22,42 @@
 //! Invariant: only this module knows all layers; it holds no protocol logic of its own.
 //! Invariant: every task and thread of a node ends before [`Node::shutdown`] returns.
 
-mod aging;
-mod census;
-mod checksum;
-mod damage;
 mod dispatch;
-mod gate;
 mod health;
-mod identity;
 mod images;
-mod info;
-mod lagging;
-mod late;
 mod leases;
-mod machine;
-mod members;
 mod membership;
-mod metrics;
-mod monitor;
 mod options;
 mod passwords;
 mod placement;
-mod records;
-mod recover;
-mod rejoin;
-mod running;
 mod settings;
-mod simulated;
-mod space;
 mod start;
-mod statistics;
-mod storage;
-mod temporary;
-mod threads;
 mod upkeep;
-mod version;
-mod warnings;
 
-pub use census::Outage;
-#[doc(hidden)]
-pub use gate::raft_messages;
+pub use health::census::Outage;
+pub use health::metrics::Metrics;
 #[doc(hidden)]
 pub use health::{Health, Voters};
 pub use images::RAFT as RAFT_MESSAGE;
 pub use membership::TokenStatus;
-pub use metrics::Metrics;
+#[doc(hidden)]
+pub use membership::gate::raft_messages;
+pub use membership::recover::{Recovery, RecoveryPlan};
 pub use options::{MemoryStorage, Network, NodeOptions, Storage};
 pub use placement::Locality;
 pub use quorate_net::token::JoinToken;
-pub use recover::{Recovery, RecoveryPlan};
 pub use settings::ClusterSettings;
-pub use simulated::Simulated;
+pub use start::simulated::Simulated;
 
 use crate::error::{Error, Result};
 use crate::session::Gateway;
-use members::Members;
 use membership::Membership;
+use membership::members::Members;
 use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
 use quorate_storage::{NodeId, StoreHandle};
 use quorate_txn::router::Router;
-use running::Lives;
+use start::running::Lives;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -121,23 +96,23 @@ pub(crate) struct Inner {
     cluster_name: Option<String>,
     founded: bool,
     pub(crate) members: Arc<Members>,
-    gate: Arc<gate::Gate>,
+    gate: Arc<membership::gate::Gate>,
     /// The values that this node was started with.
     own_settings: ClusterSettings,
     /// The settings in effect. Held for a copy.
     settings: Mutex<ClusterSettings>,
     /// Held for moments only.
     passwords: Mutex<passwords::Passwords>,
-    stranger: watch::Receiver<Option<warnings::Stranger>>,
+    stranger: watch::Receiver<Option<health::warnings::Stranger>>,
     locality: Locality,
     /// See [`NodeOptions::peers`].
     peers: BTreeMap<u64, SocketAddr>,
     sizes: Arc<placement::Sizes>,
-    scrubber: damage::Scrubber,
+    scrubber: health::damage::Scrubber,
     engine: Arc<dyn quorate_storage::Engine>,
     monitor: Arc<quorate_exec::monitor::Monitor>,
     /// Held for a copy.
-    stored: Mutex<metrics::Stored>,
+    stored: Mutex<health::metrics::Stored>,
     /// Held while the planner's orders are carried out.
     ordered: Arc<tokio::sync::Mutex<()>>,
     /// Cancelled once the node is about to stop.
@@ -311,12 +286,12 @@ impl Node {
     /// Why the node stopped itself, if it did: a failed or full disk (58030, 53100), damage (XX001).
     #[must_use]
     pub fn failure(&self) -> Option<Error> {
-        self.inner.running.store.failure().map(storage::storage_error)
+        self.inner.running.store.failure().map(start::storage::storage_error)
     }
 
     /// Resolves when the node has stopped itself after a failure.
     pub async fn failed(&self) -> Error {
-        storage::storage_error(self.inner.running.store.failed().await)
+        start::storage::storage_error(self.inner.running.store.failed().await)
     }
 
     /// Whether the node has stopped itself in order to rejoin its cluster, because it has lost data that it had acknowledged.
@@ -350,9 +325,5 @@ impl Node {
     }
 }
 
-#[cfg(test)]
-mod aging_tests;
-#[cfg(test)]
-mod stored_sql_tests;
 #[cfg(test)]
 mod tests;

@@ -1,9 +1,9 @@
 //! The options of a node.
 
-use super::rejoin::{Rejoin, Stage};
+use super::membership::rejoin::{Rejoin, Stage};
+use super::membership::version::Noted;
 use super::settings::Values;
-use super::storage::Cluster;
-use super::version::Noted;
+use super::start::storage::Cluster;
 use super::{ClusterSettings, Locality};
 use parking_lot::Mutex;
 use quorate_net::identity::Identity;

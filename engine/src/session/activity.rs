@@ -6,7 +6,7 @@
 //! ```
 //! A portal that is suspended counts as a statement that ends there.
 
-use super::execution::{ExecuteMode, Execution};
+use super::statement::execution::{ExecuteMode, Execution};
 use super::{Prepared, Session, TransactionStatus};
 use crate::error::{Error, SqlState};
 use crate::sql::types::Value;

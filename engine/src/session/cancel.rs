@@ -131,7 +131,7 @@ pub(crate) fn terminated() -> Error {
 
 impl Session {
     /// Why the session can run no more statements, if that is so.
-    pub(super) fn end_reason(&self) -> Option<Error> {
+    pub(crate) fn end_reason(&self) -> Option<Error> {
         let expelled = self.cancel.inner.expelled.load(Ordering::Acquire);
         expelled.then(terminated).or_else(|| self.state.keeper.is_lost().then(lock_lost))
     }
@@ -158,7 +158,7 @@ fn lock_lost() -> Error {
 }
 
 /// The result of `work`, unless it is cancelled or takes longer than what is `left`, which becomes less by what it took.
-pub(super) async fn unless_stopped<T>(
+pub(crate) async fn unless_stopped<T>(
     cancel: &CancelHandle,
     runtime: &Runtime,
     left: &mut Option<Duration>,
@@ -204,4 +204,11 @@ pub(super) async fn unless_stopped<T>(
 /// Work that found out by itself that it was cancelled does not know why.
 pub(super) fn told_why(error: Error, cancel: &CancelHandle) -> Error {
     if error.is(SqlState::QUERY_CANCELED) && cancel.is_requested() { cancel.reason() } else { error }
+}
+
+/// The means to end the work of a statement early.
+#[derive(Default)]
+pub(crate) struct Stop {
+    pub cancel: CancelHandle,
+    pub left: Option<Duration>,
 }

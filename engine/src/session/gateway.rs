@@ -1,7 +1,7 @@
 //! The state that all sessions of a node share, and their access to the cluster.
 
 use super::backends::{Backends, gives_out};
-use super::plan_cache::PlanCache;
+use super::statement::plan_cache::PlanCache;
 use crate::error::{Error, SqlState};
 use quorate_exec::catalog::CatalogCache;
 pub use quorate_exec::cluster::{ClusterInfo, NodeStatus, RangeStatus};
@@ -33,7 +33,7 @@ pub struct Gateway {
     /// The temporary schemas that the sessions hold.
     pub(crate) temporaries: Arc<super::temporary::Temporaries>,
     /// The runner of durable jobs, and the relays to clients that keep a backup store.
-    pub(crate) jobs: Arc<super::jobs::Jobs>,
+    pub(crate) jobs: Arc<crate::backup::statement::runner::Jobs>,
     /// The statistics of tables.
     pub(crate) statistics: Arc<Statistics>,
     /// The listeners of the sessions.
@@ -50,7 +50,7 @@ pub struct Gateway {
 struct Words {
     statistics: Arc<Statistics>,
     hub: std::sync::Weak<Hub>,
-    jobs: Arc<super::jobs::Jobs>,
+    jobs: Arc<crate::backup::statement::runner::Jobs>,
     sequences: Arc<Sequences>,
     backends: Arc<Backends>,
     monitor: std::sync::Weak<Monitor>,
@@ -78,7 +78,7 @@ impl Listener for Words {
 impl Gateway {
     /// The gateway of a node.
     pub fn new(client: quorate_txn::Client, runtime: Runtime, cluster: Arc<dyn ClusterInfo>) -> Gateway {
-        let jobs = Arc::<super::jobs::Jobs>::default();
+        let jobs = Arc::<crate::backup::statement::runner::Jobs>::default();
         let sequences = Arc::<Sequences>::default();
         let statistics = Arc::<Statistics>::default();
         let backends = Arc::new(Backends::new(cluster.node_id(), &runtime));

@@ -22,7 +22,7 @@ const ROLE: &str = "role";
 const AUTHORIZATION: &str = "session_authorization";
 
 /// The roles of a session.
-pub(super) struct Identity {
+pub(crate) struct Identity {
     /// The role that logged in.
     pub login: RoleId,
     /// The role after SET SESSION AUTHORIZATION, with the value of that setting.

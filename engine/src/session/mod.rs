@@ -52,68 +52,40 @@
 //! Invariant: in the Failed state only the end of the block (or of a savepoint) is accepted.
 
 mod activity;
+mod admin;
 mod backends;
-mod block;
-mod cancel;
-mod check;
-mod closed;
-mod cluster;
-mod command;
-mod commit_trace;
-mod constraints;
+pub(crate) mod cancel;
 mod copy;
-mod copy_out;
 mod cursor;
-mod deadline;
-mod declared;
-mod effects;
-mod environment;
-mod execution;
 mod gateway;
 mod identity;
-mod jobs;
 mod listen;
 mod login;
-mod maintenance;
-mod named;
-mod plan_cache;
-mod plans;
-mod prepared;
-mod restore;
 mod result;
-mod rights;
-mod savepoint;
-mod scroll;
 mod settings;
-mod simple;
-mod snapshot;
-mod special;
-mod standalone;
 mod state;
-mod stream;
-mod table_lock;
+pub(super) mod statement;
 mod temporary;
-mod token;
-mod two_phase;
+mod transaction;
 
+pub(crate) use crate::backup::statement::runner::run_jobs;
 pub(crate) use backends::Backends;
 #[doc(hidden)]
 pub use backends::gives_out;
 pub use cancel::CancelHandle;
 pub(crate) use cancel::terminated;
 pub use copy::CopyIn;
-pub use copy_out::CopyRows;
+pub use copy::out::CopyRows;
 pub(crate) use cursor::Progress;
-pub(crate) use declared::{Declared, column_type};
-pub(crate) use execution::failed_transaction;
-pub use execution::{ExecuteMode, Execution};
 pub use gateway::{ClusterInfo, Gateway, NodeStatus, RangeStatus};
-pub(crate) use jobs::run_jobs;
 pub(crate) use login::Standing;
-pub use prepared::Prepared;
 pub use quorate_exec::notify::Notification;
 pub use result::{ColumnDesc, CommandTag, CopyFormat, Fetch, Notice, ResultSink, Row, Severity};
 pub use state::{Session, StartupParams, TransactionStatus};
+pub(crate) use statement::declared::{Declared, column_type};
+pub(crate) use statement::execution::failed_transaction;
+pub use statement::execution::{ExecuteMode, Execution};
+pub use statement::prepared::Prepared;
 
 #[cfg(test)]
 mod tests;

@@ -3,8 +3,8 @@
 //! A setting is undone with the transaction that set it. A statement that stands alone commits with itself; the others of
 //! a pipeline or of a text share one transaction, which the first of them opens.
 
-use super::execution::{ExecuteMode, Execution};
-use super::prepared::describe;
+use super::statement::execution::{ExecuteMode, Execution};
+use super::statement::prepared::describe;
 use super::{ColumnDesc, CommandTag, Notice, Row, Session};
 use crate::error::{Error, SqlState};
 use quorate_exec::settings::{Setter, boolean, joined, names, needs_rights, unknown_setting};

@@ -2,14 +2,14 @@
 
 use super::activity::Measure;
 use super::backends::Backend;
-use super::block::Block;
-use super::commit_trace::LastCommit;
 use super::cursor::SqlCursor;
-use super::environment::Environment;
 use super::identity::Identity;
 use super::login::too_many;
-use super::named::NamedStatement;
+use super::statement::environment::Environment;
+use super::statement::named::NamedStatement;
 use super::temporary::Temporary;
+use super::transaction::block::Block;
+use super::transaction::commit_trace::LastCommit;
 use super::{CancelHandle, Gateway, Notice};
 use crate::error::{Error, SqlState};
 use crate::sql::types::{ObjectKind, TextStyle};
@@ -60,27 +60,27 @@ pub enum TransactionStatus {
 /// A client's session.
 #[derive(quorate_derive::SendSync)]
 pub struct Session {
-    pub(super) gateway: Arc<Gateway>,
+    pub(crate) gateway: Arc<Gateway>,
     /// The login role.
-    pub(super) user: Arc<str>,
-    pub(super) identity: Identity,
-    pub(super) database: Arc<str>,
+    pub(crate) user: Arc<str>,
+    pub(crate) identity: Identity,
+    pub(crate) database: Arc<str>,
     pub(super) database_id: DatabaseId,
-    pub(super) process_id: i32,
+    pub(crate) process_id: i32,
     /// Holds the process id, if it is the session's own.
     pub(super) backend: Option<Backend>,
     startup: Vec<(String, String)>,
     pub(super) settings: Arc<Settings>,
     /// The open transaction, implicit or not.
-    pub(super) block: Option<Block>,
+    pub(crate) block: Option<Block>,
     /// Named statements, from PREPARE or from the wire protocol.
     pub(super) prepared: BTreeMap<String, NamedStatement>,
-    pub(super) notices: Vec<Notice>,
+    pub(crate) notices: Vec<Notice>,
     /// The cursors and statements as the running statement sees them, if it may look.
     pub(super) lists: Option<Arc<SessionLists>>,
     /// Cursors of DECLARE, and named portals.
     pub(super) cursors: BTreeMap<String, SqlCursor>,
-    pub(super) cancel: CancelHandle,
+    pub(crate) cancel: CancelHandle,
     pub(super) sequences: Arc<SessionSequences>,
     /// The deferred constraints of the open transaction.
     pub(super) deferred: Arc<quorate_exec::Deferred>,
@@ -89,14 +89,14 @@ pub struct Session {
     pub(super) job: Arc<Job>,
     pub(super) measure: Measure,
     pub(super) memory: Arc<SessionMemory>,
-    pub(super) path: Arc<SearchPath>,
+    pub(crate) path: Arc<SearchPath>,
     pub(super) temporary: Option<Temporary>,
     pub(super) environment: Environment,
     /// The settings that the client was told of last.
     told: Option<Arc<Settings>>,
     /// The last transaction that committed.
     pub(super) last_commit: Option<LastCommit>,
-    pub(super) deadline: super::deadline::Deadline,
+    pub(super) deadline: super::statement::deadline::Deadline,
     /// The token that the client was told last.
     pub(super) told_token: Option<String>,
     /// Whether the last transaction block that ended was committed or prepared.
@@ -200,7 +200,7 @@ impl Session {
     }
 
     /// The catalog as a transaction that begins now sees it.
-    pub(super) async fn current_catalog(&self) -> Result<Arc<CatalogView>, Error> {
+    pub(crate) async fn current_catalog(&self) -> Result<Arc<CatalogView>, Error> {
         let options = quorate_txn::TxnOptions { read_only: true, ..Default::default() };
         let mut txn = self.gateway.client.begin(options).await?;
         let view = self.gateway.catalog.at(&txn).await;

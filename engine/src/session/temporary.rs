@@ -5,7 +5,7 @@
 //!
 //! Invariant: a schema is held before the transaction that makes it commits.
 
-use super::execution::ExecuteMode;
+use super::statement::execution::ExecuteMode;
 use super::{Gateway, Session, StartupParams};
 use crate::error::Error;
 use parking_lot::Mutex;
@@ -51,7 +51,7 @@ impl Drop for Temporary {
 
 impl Session {
     /// Lets the open transaction go on with the catalog that its DDL has made.
-    pub(super) fn adopt(&mut self, change: &mut CatalogChange) {
+    pub(crate) fn adopt(&mut self, change: &mut CatalogChange) {
         if let (Some(block), Some(view)) = (&mut self.block, change.view.take()) {
             block.change_view(view);
         }
@@ -132,7 +132,7 @@ impl Session {
     }
 
     /// A run that gives a context to work without a plan, in the open transaction. Any program will do.
-    pub(super) fn bare_run(&mut self) -> Result<Run, Error> {
+    pub(crate) fn bare_run(&mut self) -> Result<Run, Error> {
         let env = self.env(Vec::new())?;
         let (catalog, path, sql) = (&*env.facts.catalog, &*self.path, "SELECT");
         let context = BindContext { catalog, path, sql, parameters: &[], literals: false, actor: None };

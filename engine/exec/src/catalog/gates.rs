@@ -1,7 +1,7 @@
 //! The gates that a statement passes, and LOCK TABLE or a schema change may close: one for each object that it relies on.
 
 use super::relied::uses;
-use crate::Program;
+use crate::program::Program;
 use quorate_planner::plan::PlanBody;
 use quorate_txn::{Gate, Reliance};
 use std::collections::BTreeMap;

@@ -15,8 +15,8 @@
 //! What system tables show is not among them, as in PostgreSQL, whose SERIALIZABLE does not watch the catalog either.
 
 use super::gates::gate;
-use crate::Env;
 use crate::catalog::store::descriptor_key;
+use crate::eval::Env;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Table, TableId};
 use quorate_planner::plan::partition::Route;

@@ -1,7 +1,7 @@
 //! The keys of the catalog in the map, and its first rows.
 //!
 //! ```text
-//!   03 'B' ...                                  backup stores and durable jobs (see `cluster::backups`)
+//!   03 'B' ...                                  backup stores and durable jobs (see `backup::records`)
 //!   03 'b' gid                                  a prepared transaction (see `detached`)
 //!   03 'c' 'a'                                  the next id (4, BE)
 //!   03 'c' 'b' sequence id (4, BE)              state of a sequence
@@ -16,7 +16,7 @@
 //! from its first catalog key to its last row, and must not meet the counters that it moved itself.
 
 use super::stamp;
-use crate::retry;
+use crate::retry::retry;
 pub use quorate_planner::catalog::NameKind;
 use quorate_planner::catalog::{
     Database, Descriptor, FIRST_USER_OID, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, ROOT_ROLE, Role, RoleRecord,
@@ -29,11 +29,11 @@ use quorate_types::error::{Error, Result, SqlState};
 
 const CATALOG: u8 = b'c';
 pub(super) const STAMP: u8 = b'c';
-pub(super) const DESCRIPTOR: u8 = b'd';
-pub(super) const COMMENT: u8 = b'e';
-pub(super) const RECORD: u8 = b'f';
+pub(crate) const DESCRIPTOR: u8 = b'd';
+pub(crate) const COMMENT: u8 = b'e';
+pub(crate) const RECORD: u8 = b'f';
 
-pub(super) fn key(kind: u8, id: u32) -> Vec<u8> {
+pub(crate) fn key(kind: u8, id: u32) -> Vec<u8> {
     let mut key = vec![CATALOG_PREFIX, CATALOG, kind];
     key.extend_from_slice(&id.to_be_bytes());
     key
@@ -114,7 +114,7 @@ pub async fn skip_ids(client: &Client, end: u32) -> Result<u32> {
     .await
 }
 
-pub(super) fn read_id(bytes: &[u8]) -> Result<u32> {
+pub(crate) fn read_id(bytes: &[u8]) -> Result<u32> {
     let bytes = bytes.try_into().map_err(|_| Error::new(SqlState::DATA_CORRUPTED, "the counter of ids is damaged"))?;
     Ok(u32::from_be_bytes(bytes))
 }

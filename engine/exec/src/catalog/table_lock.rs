@@ -18,9 +18,9 @@
 
 use super::gates::{GATE_OF_READS, GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
 use super::store::descriptor_key;
-use crate::need_named_locks;
 use quorate_planner::catalog::{CatalogView, TableId};
 use quorate_planner::parser::TableLock;
+use quorate_storage::Feature;
 use quorate_storage::Span;
 use quorate_txn::{Client, Error as TxnError, Gate, LockWait, Sharing, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
@@ -89,4 +89,13 @@ impl Locked {
         txn.goes_before_changes(table.0);
         Ok(())
     }
+}
+
+/// Fails while nodes of an earlier release may be in the cluster.
+pub fn need_named_locks(client: &Client, what: &str) -> Result<()> {
+    if client.version().has(Feature::NamedLocks) {
+        return Ok(());
+    }
+    let message = format!("{what} need cluster version {}", Feature::NamedLocks.since());
+    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
 }

@@ -1,8 +1,8 @@
 //! A secondary index against the rows. Sums of hashes tell in one scan whether they agree; only if not are entries looked up.
 
 use super::Checker;
-use crate::Context;
 use crate::dml::TableLayout;
+use crate::eval::Context;
 use quorate_storage::Span;
 use quorate_txn::Scan;
 use quorate_types::error::Result;

@@ -9,8 +9,10 @@
 
 mod index;
 
+use crate::Row;
+use crate::ddl;
 use crate::dml::{TableLayout, belongs, check_children};
-use crate::{Context, Row, ddl};
+use crate::eval::Context;
 use index::Sum;
 use quorate_planner::binder::{bind_indexes, bind_row_rules, splits_above};
 use quorate_planner::catalog::{CatalogView, Table};
@@ -63,7 +65,7 @@ struct Checker {
 /// Checks a table that stores rows. The result has at least one finding.
 pub async fn check_table(context: &mut Context<'_>, table: &Table) -> Result<Vec<Finding>> {
     let catalog = context.env.facts.catalog.clone();
-    let context = &mut *ddl::restore::as_table_owner(context, &catalog, table)?;
+    let context = &mut *crate::eval::as_table_owner(context, &catalog, table)?;
     Checker::new(&catalog, table)?.run(context).await
 }
 

@@ -3,8 +3,10 @@
 //!
 //! Invariant: a role without `pg_read_all_stats` sees only the sessions of users whose rights it has.
 
-use super::{Layout, backups, number};
-use crate::{Facts, Row};
+use super::{Layout, number};
+use crate::Row;
+use crate::backup::records;
+use crate::eval::Facts;
 use quorate_storage::NodeId;
 use quorate_txn::Client;
 use quorate_txn::jobs::{JobStatus, Unit};
@@ -19,10 +21,10 @@ pub async fn rows(client: &Client, facts: &Facts) -> Result<Vec<Row>> {
     jobs.retain(|(_, job)| job.session != facts.process_id && (facts.actor.sees_others() || is_own(&job.user)));
     jobs.sort_by_key(|(_, job)| Reverse(job.elapsed));
     let layout = Layout::of("jobs");
-    let mut durable = backups::jobs(client).await?;
+    let mut durable = records::jobs(client).await?;
     durable.retain(|(job, _)| facts.actor.sees_others() || is_own(&job.user));
     let now = facts.runtime.wall();
-    let durable = durable.into_iter().map(|(job, pulse)| backups::job_row(&layout, now, job, pulse));
+    let durable = durable.into_iter().map(|(job, pulse)| records::job_row(&layout, now, job, pulse));
     Ok(durable.chain(jobs.into_iter().map(|(node, job)| row(&layout, node, job))).collect())
 }
 

@@ -21,7 +21,7 @@ pub struct Viewer<'a> {
 
 impl<'a> Viewer<'a> {
     /// The role of a statement.
-    pub fn of(facts: &'a crate::Facts) -> Viewer<'a> {
+    pub fn of(facts: &'a crate::eval::Facts) -> Viewer<'a> {
         Viewer { actor: &facts.actor, catalog: &facts.catalog, rights: &facts.rights }
     }
 

@@ -14,17 +14,17 @@
 //!
 //! Invariant: rows have the columns that the catalog defines for the table, in its order.
 
-pub mod backups;
 pub(crate) mod jobs;
 mod keys;
 
 pub use keys::{Viewer, key_text, recorded_key_text};
 
+use crate::Row;
 use crate::catalog::detached::PreparedTransaction;
+use crate::eval::{Context, Env, wall_to_pg};
 use crate::monitor::call::MonitorCall;
 use crate::monitor::{Answers, HIDDEN, Monitor, Question, SessionStatus, ask_all};
 use crate::session_call::SessionCall;
-use crate::{Context, Env, Row, wall_to_pg};
 use async_trait::async_trait;
 use keys::tables_of;
 use quorate_net::identity::ServerCertificate;

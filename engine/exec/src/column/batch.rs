@@ -1,7 +1,7 @@
 //! `Batch`: some rows as one vector for each column. A selection is a list of ascending row numbers.
 
-use super::super::Row;
 use super::vector::Vector;
+use crate::Row;
 use std::borrow::Cow;
 use std::cell::OnceCell;
 

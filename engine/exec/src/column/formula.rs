@@ -1,10 +1,10 @@
 //! `Formula`: an expression over batches at the gateway. Its kernel runs if it has one; if it has none, or the kernel gives up,
 //! the row evaluator takes the batch.
 
-use super::super::{Context, Env};
 use super::batch::Batch;
 use super::kernel::{Kernel, KernelReader, member};
 use super::vector::Vector;
+use crate::eval::{Context, Env};
 use quorate_planner::plan::Expr;
 use quorate_planner::plan::fragment::Compiler;
 use quorate_types::Value;

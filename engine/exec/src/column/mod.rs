@@ -13,30 +13,23 @@
 //! Invariant: nothing here spills. An operator that runs out of memory leaves its node to the row operator.
 
 mod batch;
-mod formula;
+pub(crate) mod formula;
 mod groups;
 mod kernel;
 mod key_filter;
-mod operator;
 mod partial;
 mod ranking;
 mod stored;
 mod texts;
-mod vector;
+pub(crate) mod vector;
 
 pub use batch::{Batch, Columns, Selected, all_rows};
 pub use formula::mark_slots;
 pub use groups::GroupTable;
 pub use kernel::{Kernel, KernelReader, type_of};
 pub use key_filter::KeyFilter;
-pub use operator::{ColumnOperator, Suitability};
 pub use partial::Partials;
 pub use ranking::{Direction, MOST_RANKED, Ranking};
 pub use stored::{StoredColumn, StoredPairs};
 pub use texts::Texts;
 pub use vector::{Vector, Words};
-
-/// Rows of a batch, unless the setting `column_batch_rows` says otherwise.
-pub const BATCH_ROWS: usize = 1_024;
-/// The greatest value of that setting.
-pub const MOST_BATCH_ROWS: usize = 8_192;

@@ -2,8 +2,8 @@
 //!
 //! A piece of a scan sends each as a count and a value, which the gateway adds to its own with the count as a weight.
 
-use super::super::aggregate::keep_best;
 use super::vector::{Kind, Vector, Words};
+use quorate_function::aggregate::keep_best;
 use quorate_planner::plan::fragment::Fold;
 use quorate_types::error::{Error, Result};
 use quorate_types::{Numeric, Value};

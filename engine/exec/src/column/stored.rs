@@ -1,10 +1,10 @@
 //! Stored pairs as columns. The fields of a batch are first only located; a column is decoded when a kernel asks for it,
 //! and only in the rows that have passed the conditions so far.
 
-use super::super::keys::{KeyPart, decode_parts};
 use super::batch::{Batch, Columns};
 use super::texts::Texts;
 use super::vector::{Kind, Vector, Words};
+use crate::keys::{KeyPart, decode_parts};
 use quorate_types::json_text::{plain_member, plain_string};
 use quorate_types::row::{Field, TableKey, locate_fields, locate_in_rows};
 use quorate_types::{Type, Value};

@@ -13,7 +13,7 @@ mod diagnose;
 mod lines;
 mod text;
 
-use crate::Notice;
+use crate::eval::Notice;
 pub use csv::split as split_csv;
 use lines::LineScanner;
 pub use quorate_planner::parser::CopyFormat as Layout;

@@ -1,12 +1,13 @@
 //! ALTER TABLE and ALTER INDEX.
 
-use super::super::dml::{TableLayout, check_children, check_parents};
-use super::super::sequence::SequenceState;
-use super::super::{Context, Row};
 use super::build::{self, Rows};
 use super::closing::is_constant;
 use super::writer::Writer;
 use super::{constraint, create, definition, drop, object, owner};
+use crate::Row;
+use crate::dml::{TableLayout, check_children, check_parents};
+use crate::eval::Context;
+use crate::sequence::SequenceState;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
     Column, ColumnId, Described, MissingValue, Object, Part, Relation, Sequence, SequenceOptions, Table, TableId,

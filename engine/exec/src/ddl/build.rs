@@ -3,13 +3,12 @@
 //! The keys of a unique index are not looked up at first: the index is new, so a key that is taken makes the commit of its chunk fail.
 //! The next attempt looks them up, and finds the duplicate.
 
-use super::super::dml::{TableLayout, are_new, find_keys};
-use super::super::keys::{IndexLayout, UniqueKey};
-use super::super::sequence::retry;
-use super::super::{Env, Row};
 use super::writer::Writer;
-use crate::dml::duplicated_key;
-use crate::routine::{Authority, as_owner};
+use crate::Row;
+use crate::dml::{TableLayout, are_new, duplicated_key, find_keys};
+use crate::eval::{Authority, Env, as_owner};
+use crate::keys::{IndexLayout, UniqueKey};
+use crate::retry::retry;
 use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::stored::Used;

@@ -12,10 +12,10 @@
 //!
 //! A change that fails opens the table again. If its node is gone, a waiting statement does so ([`open_abandoned`]).
 
-use super::super::run::Context;
 use super::apart::change_table;
 use super::lull;
 use crate::catalog::store::descriptor_key;
+use crate::eval::Context;
 use quorate_planner::catalog::{CatalogView, Column, Descriptor, Table, TableId};
 use quorate_planner::plan::ddl::AlterAction;
 use quorate_planner::plan::{Ddl, Expr};
@@ -120,7 +120,7 @@ pub async fn is_quick(context: &mut Context<'_>, table: &Table) -> Result<bool> 
 }
 
 async fn has_few_rows(context: &mut Context<'_>, table: &Table) -> Result<bool> {
-    let span = Span::prefix(&super::super::keys::IndexLayout::new(table, &table.primary).prefix);
+    let span = Span::prefix(&crate::keys::IndexLayout::new(table, &table.primary).prefix);
     let page = context.txn.scan(Scan { limit: Some(FEW + 1), looks_only: true, ..Scan::all(span) }).await?;
     Ok(page.pairs.len() as u64 <= FEW && page.resume.is_none())
 }

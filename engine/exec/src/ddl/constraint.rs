@@ -1,10 +1,11 @@
 //! Foreign keys and checks of tables that exist.
 
-use super::super::dml::{TableLayout, check_children_in};
-use super::super::{Context, Row};
 use super::build::Rows;
 use super::definition;
 use super::writer::Writer;
+use crate::Row;
+use crate::dml::{TableLayout, check_children_in};
+use crate::eval::Context;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{ForeignKey, Reference, Table, TableId};
 use quorate_planner::plan::ddl::{NewCheck, NewForeignKey};

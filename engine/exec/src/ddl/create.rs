@@ -1,10 +1,11 @@
 //! CREATE TABLE and CREATE INDEX.
 
-use super::super::dml::{Change, TableLayout, TableWriter};
-use super::super::operator::Operator;
-use super::super::sequence::SequenceState;
 use super::writer::Writer;
 use super::{build, constraint, definition};
+use crate::change::Change;
+use crate::dml::{TableLayout, TableWriter};
+use crate::operator::Operator;
+use crate::sequence::SequenceState;
 use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::definition::for_all;
 use quorate_planner::catalog::quote_ident;

@@ -4,7 +4,7 @@
 
 use super::writer::Writer;
 use super::{alter, constraint, object, role};
-use crate::Notice;
+use crate::eval::Notice;
 use quorate_planner::catalog::{CatalogView, Dependency, NameKind, Object, Part, SequenceId, Shared, TableId, Tie};
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::{BTreeMap, BTreeSet};

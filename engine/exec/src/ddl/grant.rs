@@ -5,7 +5,7 @@
 
 use super::role::{role_of, roles_of};
 use super::writer::Writer;
-use crate::Notice;
+use crate::eval::Notice;
 use quorate_planner::catalog::acl::{Acl, AclChange, GrantRoles, ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::{ColumnId, DefaultAcl, Descriptor, Ownership, Relation, RoleId, SchemaId};
 use quorate_planner::parser::{Grant, GrantedOn, RoleSpec};

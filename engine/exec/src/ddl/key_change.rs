@@ -2,7 +2,7 @@
 
 use super::writer::Writer;
 use super::{alter, create};
-use crate::Env;
+use crate::eval::Env;
 use quorate_planner::catalog::trigger::Firing;
 use quorate_planner::catalog::{Index, TableId};
 use quorate_planner::plan::Ddl;

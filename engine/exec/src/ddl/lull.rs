@@ -8,9 +8,9 @@
 //! ```
 //! Invariant: the wait only spares transactions a 40001. The change is right without it, also if a node does not answer.
 
-use super::super::run::Context;
 use crate::catalog::store::descriptor_key;
 use crate::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
+use crate::eval::Context;
 use quorate_planner::catalog::{Table, TableId};
 use quorate_planner::plan::Ddl;
 use quorate_planner::plan::ddl::AlterAction;

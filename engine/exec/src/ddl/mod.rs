@@ -15,7 +15,7 @@
 
 mod alter;
 mod apart;
-mod build;
+pub(crate) mod build;
 mod closing;
 mod constraint;
 mod create;
@@ -25,29 +25,28 @@ mod grant;
 mod key_change;
 mod lull;
 mod name;
-mod object;
+pub(crate) mod object;
 mod online;
 mod owner;
 mod partition;
 pub mod password;
 mod policy;
-mod readmit;
+pub(crate) mod readmit;
 mod refresh;
 mod resolve;
-pub(crate) mod restore;
 mod role;
 mod routine;
 mod schema_elements;
 mod temporary;
 mod truncate;
 mod undrop;
-mod user_type;
-mod writer;
+pub(crate) mod user_type;
+pub(crate) mod writer;
 
-use super::Row;
-use super::run::{Context, run_init};
+use crate::Row;
 use crate::cluster::Boundary;
-use crate::routine::{Authority, HasEnv, as_owner};
+use crate::eval::{Authority, Context, HasEnv, as_owner};
+use crate::operator::run_init;
 pub(crate) use build::compute_again;
 pub use closing::open_abandoned;
 use quorate_planner::catalog::acl::ObjectClass;
@@ -57,6 +56,7 @@ use quorate_planner::plan::Ddl;
 use quorate_storage::Feature;
 use quorate_txn::Isolation;
 use quorate_types::error::{Error, Result};
+pub use routine::adopt;
 use std::sync::Arc;
 use writer::Writer;
 
@@ -69,7 +69,7 @@ pub struct DdlContext<'a> {
 }
 
 impl HasEnv for DdlContext<'_> {
-    fn env(&mut self) -> &mut crate::Env {
+    fn env(&mut self) -> &mut crate::eval::Env {
         self.context.env
     }
 }
@@ -101,7 +101,7 @@ pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cata
         _ if with_triggers.is_empty() => run_plainly(ddl_context, ddl).await,
         _ => Box::pin(routine::truncate(ddl_context, ddl, &with_triggers)).await,
     };
-    changed.inspect_err(|_| crate::routine::abandon(ddl_context.context.env))
+    changed.inspect_err(|_| crate::eval::abandon(ddl_context.context.env))
 }
 
 /// The query of a materialized view runs as its owner. It is restricted at CREATE too, so that it does not fail later.
@@ -295,7 +295,7 @@ fn boundaries(
         return Ok(table.all_indexes().map(|index| Boundary::Unpin(span(index.id.0))).collect());
     }
     let index = table.index(index).ok_or_else(|| Error::internal("a plan names an index that is gone"))?;
-    let layout = super::keys::IndexLayout::new(table, index);
+    let layout = crate::keys::IndexLayout::new(table, index);
     let key = |row: &Vec<quorate_planner::plan::Expr>| {
         let values: Row = context.env.eval_all(row, &[])?;
         let key = layout.prefix_key(&values);

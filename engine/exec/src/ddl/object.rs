@@ -1,12 +1,11 @@
 //! Databases, schemas, extensions and sequences.
 
-use super::super::sequence::{self, SequenceState};
 use super::drop;
 use super::role::role_of;
 use super::writer::{Writer, name_taken};
-use crate::Word;
-use crate::catalog::store;
-use crate::catalog::store::NameKind;
+use crate::broadcast::Word;
+use crate::catalog::store::{self, NameKind};
+use crate::sequence::{self, SequenceState};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::rights::DATABASE_OWNER;
 use quorate_planner::catalog::{

@@ -15,13 +15,13 @@
 //! If the statement fails or its client goes, the index goes with it. If the node is lost, it stays as one that is not ready:
 //! `\d` shows it as invalid, and it can be dropped. CREATE INDEX IF NOT EXISTS takes its build up again.
 
-use super::super::dml::{TableLayout, are_new};
-use super::super::keys::IndexLayout;
-use super::super::run::Context;
-use super::super::{Env, Row};
 use super::apart::change_table;
 use super::build::{LOOKUPS, compute, not_unique, write_unread};
+use crate::Row;
 use crate::catalog::{GATE_OF_WRITES, store};
+use crate::dml::{TableLayout, are_new};
+use crate::eval::{Context, Env};
+use crate::keys::IndexLayout;
 use quorate_net::runtime::Runtime;
 use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::definition::for_all;

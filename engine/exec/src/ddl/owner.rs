@@ -3,7 +3,7 @@
 use super::drop;
 use super::role::{role_of, roles_of};
 use super::writer::Writer;
-use crate::Notice;
+use crate::eval::Notice;
 use quorate_planner::catalog::acl::{Acl, ObjectClass, Rights};
 use quorate_planner::catalog::{
     Actor, CatalogView, DatabaseId, Descriptor, Object, Ownership, POSTGRES_ROLE, Relation, Role, RoleId, TableId,

@@ -3,7 +3,7 @@
 use super::definition;
 use super::role::role_of;
 use super::writer::Writer;
-use crate::Notice;
+use crate::eval::Notice;
 use quorate_planner::catalog::acl::PUBLIC;
 use quorate_planner::catalog::{Policy, RoleId, Table, TableId};
 use quorate_planner::parser::RoleSpec;

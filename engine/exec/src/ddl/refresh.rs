@@ -3,10 +3,11 @@
 //! A plain refresh writes the rows under new index ids, as TRUNCATE and INSERT would. CONCURRENTLY replaces them in place and
 //! leaves the definition as it is, so plans and open transactions that read the view go on. Readers never wait for either.
 
-use super::super::dml::{Change, TableLayout, TableWriter};
 use super::build::{self, Rows};
 use super::create;
 use super::writer::Writer;
+use crate::change::Change;
+use crate::dml::{TableLayout, TableWriter};
 use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::{Table, TableId};
 use quorate_planner::plan::WriteRules;

@@ -3,11 +3,11 @@
 //! The rules are those of PostgreSQL 15: superusers change superusers, CREATEROLE changes the others, and every role its
 //! own password and settings.
 
-use super::owner;
 use super::writer::{Writer, name_taken};
+use super::{owner, password};
 use crate::catalog::store::NameKind;
+use crate::eval::Notice;
 use crate::settings::{self, canonical, joined};
-use crate::{Notice, password};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::rights::DATABASE_OWNER;
 use quorate_planner::catalog::{

@@ -3,9 +3,10 @@
 use super::definition::settled;
 use super::writer::Writer;
 use super::{CatalogChange, DdlContext};
-use crate::routine::{self, check_body};
+use crate::dml;
+use crate::eval::{Env, derive};
+use crate::routine::check_body;
 use crate::settings::{canonical, joined, unknown_setting};
-use crate::{Env, dml};
 use quorate_planner::binder::bind_triggers;
 use quorate_planner::catalog::routine::Routine;
 use quorate_planner::catalog::trigger::{Events, Timing, Trigger};
@@ -123,7 +124,7 @@ pub async fn truncate(ddl_context: &mut DdlContext<'_>, ddl: &Ddl, tables: &[Arc
         if timing == Timing::After {
             super::key_change::refuse_with_open_checks(ddl_context.context.env, ddl)?;
             let mut change = super::change(ddl_context, ddl).await?;
-            routine::adopt(ddl_context.context.env, &mut change);
+            adopt(ddl_context.context.env, &mut change);
         }
         for table in tables {
             let facts = ddl_context.context.env.facts.clone();
@@ -133,4 +134,12 @@ pub async fn truncate(ddl_context: &mut DdlContext<'_>, ddl: &Ddl, tables: &[Arc
         }
     }
     Ok(CatalogChange::default())
+}
+
+/// Goes on with the catalog that DDL has made.
+pub fn adopt(env: &mut Env, change: &mut CatalogChange) {
+    let Some(catalog) = change.view.take() else { return };
+    let nested = &mut env.effects.get_mut().nested;
+    (nested.catalog, nested.temporary) = (Some(catalog.clone()), change.temporary.take().or(nested.temporary));
+    derive(env, Some(catalog));
 }

@@ -2,7 +2,7 @@
 
 use super::writer::Writer;
 use super::{build, object};
-use crate::Notice;
+use crate::eval::Notice;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Sequence, Table, TableId};
 use quorate_planner::plan::needs::denied_object;

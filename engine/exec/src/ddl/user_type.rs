@@ -1,10 +1,10 @@
 //! CREATE and ALTER of types, and the copies of a type that other descriptors hold.
 
-use super::super::dml::TableLayout;
 use super::build::Rows;
 use super::definition::settled;
 use super::readmit::{Comparison, Origin};
 use super::writer::{Writer, name_taken};
+use crate::dml::TableLayout;
 use quorate_planner::catalog::codec::{change_parts, parts_of};
 use quorate_planner::catalog::{CatalogView, ColumnId, Descriptor, NameKind, Object, Shared, Stored, Table, UserType};
 use quorate_planner::plan::{TypeChange, Validation};
@@ -188,7 +188,7 @@ fn refuse_changed_values(comparison: Comparison<'_>, new: &Table, table: &Table)
 }
 
 /// A table or a type with today's types inside it; `None` if it has them.
-pub(super) fn refreshed(view: &CatalogView, descriptor: &Shared) -> Result<Option<Descriptor>> {
+pub(crate) fn refreshed(view: &CatalogView, descriptor: &Shared) -> Result<Option<Descriptor>> {
     Ok(match descriptor {
         Shared::Table(table) => refreshed_table(view, table)?.map(Descriptor::Table),
         Shared::Type(known) => refreshed_type(view, known)?.map(Descriptor::Type),
@@ -197,7 +197,7 @@ pub(super) fn refreshed(view: &CatalogView, descriptor: &Shared) -> Result<Optio
 }
 
 /// The table with today's types; `None` if it has them.
-pub(super) fn refreshed_table(view: &CatalogView, table: &Table) -> Result<Option<Table>> {
+pub(crate) fn refreshed_table(view: &CatalogView, table: &Table) -> Result<Option<Table>> {
     if parts_of::<Type>(table).into_iter().all(|ty| !ty.has_named() || view.current_type(ty) == *ty) {
         return Ok(None);
     }

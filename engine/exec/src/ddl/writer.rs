@@ -1,13 +1,11 @@
 //! Changes of descriptors: in the transaction, and in the view that its later statements work with.
 
-use super::super::run::Context;
-use super::super::sequence::{self, SequenceState};
 use super::grant::default_letter;
 use super::lull;
-use crate::Env;
 use crate::catalog::store::{self, NameKind};
 use crate::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES, admits_values_of, gate_of_change, stamp};
-use crate::routine::{AsOwner, Authority, HasEnv, as_owner};
+use crate::eval::{AsOwner, Authority, Context, Env, HasEnv, as_owner};
+use crate::sequence::{self, SequenceState};
 use bytes::Bytes;
 use quorate_planner::catalog::acl::{Acl, ObjectClass};
 use quorate_planner::catalog::rights::record_id;

@@ -6,15 +6,13 @@
 //!
 //! The children of many keys are found in one search, before any is changed: a row may take over the key that another one had.
 
-use super::super::Env;
-use super::super::memory::LISTED;
-use super::super::routine::{Authority, as_owner};
-use super::super::run::Context;
 use super::events::{Cause, Check, Turn, Work, queue};
 use super::foreign_key::{find_children, key_at};
-use super::layout::TableLayout;
-use super::writer::{Change, TableWriter};
-use super::{Row, partition, trigger, violation};
+use super::writer::TableWriter;
+use super::{Row, TableLayout, partition, trigger, violation};
+use crate::change::Change;
+use crate::eval::{Authority, Context, Env, as_owner};
+use crate::memory::LISTED;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::trigger::Events;
 use quorate_planner::catalog::{ForeignKeyRule, TableId};

@@ -3,10 +3,10 @@
 //! The source reads the statement's snapshot, so each batch is written before the next is read. It may still give a row that has
 //! been changed since: a join gives one twice, or another part of WITH, a trigger or a function was first.
 
-use super::super::operator::Operator;
-use super::super::program::{Step, Tree};
-use super::super::run::Context;
 use super::{Row, layout};
+use crate::eval::Context;
+use crate::operator::Operator;
+use crate::program::{Step, Tree};
 use quorate_planner::catalog::Table;
 use quorate_planner::plan::WriteRules;
 use quorate_types::Value;

@@ -1,9 +1,10 @@
 //! Conditions on written rows that may have subqueries: WITH CHECK OPTION of views, and policies of row security.
 
-use super::super::program::Tree;
-use super::super::run::{Context, subquery_value};
 use super::violation;
-use super::writer::Change;
+use crate::change::Change;
+use crate::eval::Context;
+use crate::operator::subquery_value;
+use crate::program::Tree;
 use quorate_planner::catalog::Table;
 use quorate_planner::plan::rules::ViewCondition;
 use quorate_planner::plan::security::{PolicyCheck, PolicyEvent};

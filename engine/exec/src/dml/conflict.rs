@@ -1,14 +1,15 @@
 //! ON CONFLICT: a step between admitting rows and storing them. DO UPDATE decides row by row, since a row may meet one that the
 //! statement has just written; the keys for these decisions are read and locked ahead, many at a time.
 
-use super::super::keys::UniqueKey;
-use super::super::memory::HASHED;
-use super::super::run::Context;
 use super::partition::{self, Routed};
 use super::store::Store;
 use super::unique::{depend_on, find_keys, read_keys, waits};
-use super::writer::{Change, TableWriter, postponed};
+use super::writer::{TableWriter, postponed};
 use super::{Row, foreign_key};
+use crate::change::Change;
+use crate::eval::Context;
+use crate::keys::UniqueKey;
+use crate::memory::HASHED;
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::dml::ConflictUpdate;

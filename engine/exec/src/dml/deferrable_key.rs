@@ -4,14 +4,12 @@
 //! transactions that insert the same key therefore write different entries, and only the check sets them against each other:
 //! it reads all entries of the key, and that read must hold at the commit.
 
-use super::super::Env;
-use super::super::keys::IndexLayout;
-use super::super::run::Context;
 use super::events::{Cause, Check, Turn, Work, queue};
-use super::layout::TableLayout;
 use super::unique::{first_entries, waits};
-use super::writer::Change;
-use super::{Row, violation};
+use super::{Row, TableLayout, violation};
+use crate::change::Change;
+use crate::eval::{Context, Env};
+use crate::keys::IndexLayout;
 use quorate_planner::catalog::{Index, Table};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;

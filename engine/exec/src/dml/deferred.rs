@@ -5,9 +5,9 @@
 //!
 //! Invariant: a statement adds its events as its last step, or after a checkpoint that it returns to if it fails.
 
-use super::super::Env;
-use super::super::memory::{LISTED, MemoryCharge};
 use super::events::{Cause, Check, Work, all_hold, verify};
+use crate::eval::Env;
+use crate::memory::{LISTED, MemoryCharge};
 use parking_lot::Mutex;
 use quorate_planner::catalog::{CatalogView, Deferral, IndexId, SchemaId, SearchPath, Table};
 use quorate_txn::Transaction;
@@ -166,7 +166,7 @@ impl Deferred {
     /// Runs the open checks of some constraints, or of all.
     pub async fn verify(txn: &mut Transaction, env: &mut Env, constraints: Option<&[u32]>) -> Result<()> {
         let verified = Deferred::verify_in_rounds(txn, env, constraints).await;
-        verified.inspect_err(|_| crate::routine::abandon(env))
+        verified.inspect_err(|_| crate::eval::abandon(env))
     }
 
     /// Deferred triggers may leave more checks, which the next round takes.

@@ -1,9 +1,10 @@
 //! DELETE: removes the rows of its source.
 
-use super::super::run::Context;
 use super::changed_rows::Source;
-use super::writer::{Change, TableWriter};
+use super::writer::TableWriter;
 use super::{Row, layout, return_changed};
+use crate::change::Change;
+use crate::eval::Context;
 use quorate_planner::plan::Delete;
 use quorate_types::error::Result;
 

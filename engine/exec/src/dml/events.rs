@@ -10,13 +10,12 @@
 //! A check names a constraint and a key, not a row: whatever has happened to the rows since, it asks whether the constraint
 //! holds for that key now. A later write queues checks of its own, so one that passes early need not be made again.
 
-use super::super::Env;
-use super::super::memory::LISTED;
-use super::super::run::Context;
 use super::cascade::{self, Cascade};
 use super::deferred::Deferred;
 use super::trigger::{Queued, Statements};
 use super::{Row, deferrable_key, foreign_key};
+use crate::eval::{Context, Env};
+use crate::memory::LISTED;
 use quorate_net::runtime::boxed;
 use quorate_planner::catalog::{Deferral, IndexId, TableId};
 use quorate_planner::plan::ForeignKeyLink;

@@ -11,16 +11,14 @@
 //!
 //! Invariant: a key with a NULL has no parent; it needs none, unless MATCH FULL finds other values beside the NULL.
 
-use super::super::Env;
-use super::super::keys::IndexLayout;
-use super::super::memory::LISTED;
-use super::super::operator::table;
-use super::super::run::Context;
 use super::events::{Cause, Check, Turn, Work, queue};
-use super::layout::TableLayout;
 use super::unique::depend_on;
-use super::writer::Change;
-use super::{Row, violation};
+use super::{Row, TableLayout, violation};
+use crate::change::Change;
+use crate::eval::{Context, Env};
+use crate::keys::IndexLayout;
+use crate::memory::LISTED;
+use crate::operator::table;
 use bytes::Bytes;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::ForeignKeyLink;

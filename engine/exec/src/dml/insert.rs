@@ -1,10 +1,10 @@
 //! INSERT, and the rows of COPY FROM.
 
-use super::super::run::Context;
 use super::changed_rows::Source;
-use super::layout::TableLayout;
-use super::writer::{Change, TableWriter};
-use super::{Row, conflict, layout, returning};
+use super::writer::TableWriter;
+use super::{Row, TableLayout, conflict, layout, returning};
+use crate::change::Change;
+use crate::eval::Context;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::Insert;
 use quorate_types::error::Result;
@@ -41,7 +41,7 @@ impl Inserter {
     }
 
     /// Whether each row must be inserted before the next is computed: a volatile function sees the rows before its own.
-    pub fn takes_single_rows(program: &crate::Program) -> bool {
+    pub fn takes_single_rows(program: &crate::program::Program) -> bool {
         program.calls.may_write()
     }
 

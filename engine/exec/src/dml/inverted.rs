@@ -5,20 +5,14 @@
 //! ```
 //! The entries of a term are in the order of the rows. Every entry names its row, so writers of different rows never meet.
 
-use super::Change;
 use super::layout::TableLayout;
-use crate::keys::IndexLayout;
+use crate::change::Change;
+use crate::keys::{IndexLayout, key_prefix};
 use quorate_function::inverted::terms;
 use quorate_storage::mutation::planted;
 use quorate_txn::{Transaction, WriteBatch};
 use quorate_types::error::Result;
 use quorate_types::{Value, interrupt, row};
-
-/// The first bytes of all entries of a key of an inverted index.
-pub fn key_prefix(mut index_prefix: Vec<u8>, place: usize) -> Vec<u8> {
-    row::encode_key(&mut index_prefix, &Value::Int8(place as i64), false);
-    index_prefix
-}
 
 impl TableLayout {
     /// Visits key and value of each entry that a row has in an index of any kind.
@@ -64,7 +58,7 @@ fn each_key(index: &IndexLayout, primary: &IndexLayout, row: &[Value], visit: &m
 }
 
 /// Deletes the entries that changed rows lose in an inverted index, and then writes those that they gain.
-pub(super) async fn write(txn: &mut Transaction, layout: &TableLayout, place: usize, changes: &[Change]) -> Result<()> {
+pub(crate) async fn write(txn: &mut Transaction, layout: &TableLayout, place: usize, changes: &[Change]) -> Result<()> {
     if !layout.table.indexes[place].ready && planted("inverted-unready-unwritten") {
         return Ok(());
     }
@@ -84,9 +78,9 @@ pub(super) async fn write(txn: &mut Transaction, layout: &TableLayout, place: us
                 }
             })?;
             interrupt::turn(8 + batch.count() - before).await?;
-            super::store::flush(txn, &mut batch, super::store::BATCH_BYTES).await?;
+            crate::dml::store::flush(txn, &mut batch, crate::dml::store::BATCH_BYTES).await?;
         }
-        super::store::flush(txn, &mut batch, 0).await?;
+        crate::dml::store::flush(txn, &mut batch, 0).await?;
     }
     Ok(())
 }

@@ -1,8 +1,8 @@
 //! Rows of one table as keys and values.
 
-use super::super::keys::IndexLayout;
-use super::Row;
-use crate::Env;
+use crate::dml::Row;
+use crate::eval::Env;
+use crate::keys::IndexLayout;
 use quorate_planner::catalog::{Index, Table};
 use quorate_planner::plan::{BoundIndex, WriteRules};
 use quorate_types::Value;
@@ -35,7 +35,7 @@ pub struct TableLayout {
     pub rowid: Option<usize>,
     /// The number of values that its indexes compute from a row.
     computed: usize,
-    pub(super) leaves: super::partition::LeafLayouts,
+    pub(crate) leaves: crate::dml::partition::LeafLayouts,
 }
 
 impl TableLayout {
@@ -70,7 +70,7 @@ impl TableLayout {
     }
 
     /// As [`TableLayout::compute`], for a row that is being written. Keys that may be new need EXECUTE.
-    pub(super) fn compute_new(&self, env: &mut Env, rules: &WriteRules, row: &mut Row) -> Result<()> {
+    pub(crate) fn compute_new(&self, env: &mut Env, rules: &WriteRules, row: &mut Row) -> Result<()> {
         self.append_computed(env, &rules.indexes, row, rules.has_new_keys)
     }
 

@@ -1,9 +1,10 @@
 //! MERGE: carries out the action that the source has chosen for each row.
 
-use super::super::run::Context;
 use super::changed_rows::{Source, sets_key};
-use super::writer::{Change, TableWriter};
+use super::writer::TableWriter;
 use super::{Row, layout};
+use crate::change::Change;
+use crate::eval::Context;
 use quorate_planner::plan::{Merge, MergeAction};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;

@@ -21,8 +21,8 @@ mod delete;
 mod events;
 mod foreign_key;
 mod insert;
-mod inverted;
-mod layout;
+pub(super) mod inverted;
+pub(super) mod layout;
 mod merge;
 mod partition;
 mod parts;
@@ -37,16 +37,16 @@ pub use deferred::{Deferred, DeferredMark};
 pub use events::{Events, finish_statement};
 pub use foreign_key::{check_children, check_children_in, check_parents, check_parents_stay};
 pub use insert::Inserter;
-pub use inverted::key_prefix;
 pub use layout::TableLayout;
 pub use partition::belongs;
 pub use trigger::fire_statement;
 pub use unique::{are_new, find_keys};
 pub use violation::duplicated_key;
-pub use writer::{Change, TableWriter};
+pub use writer::TableWriter;
 
-use super::Row;
-use super::run::Context;
+use crate::Row;
+use crate::change::Change;
+use crate::eval::Context;
 use quorate_planner::plan::{Expr, PlanBody};
 use quorate_types::error::{Error, Result};
 
@@ -99,7 +99,7 @@ pub async fn finish_copy(context: &mut Context<'_>) -> Result<()> {
     if let Some(triggers) = triggers_of(&context.program.plan.body) {
         Box::pin(trigger::end(context, triggers, triggers.events)).await?;
     }
-    finish_statement(context).await.inspect_err(|_| crate::routine::abandon(context.env))
+    finish_statement(context).await.inspect_err(|_| crate::eval::abandon(context.env))
 }
 
 /// The triggers of the table that a statement names.
@@ -123,7 +123,7 @@ async fn returning(
 ) -> Result<()> {
     if let Some(exprs) = exprs {
         let row = context.evaluate(exprs, row).await?;
-        context.env.memory.charge(&row, super::memory::LISTED)?;
+        context.env.memory.charge(&row, crate::memory::LISTED)?;
         out.push(row);
     }
     Ok(())

@@ -2,13 +2,12 @@
 //!
 //! A partition is known by its place in [`Routing::leaves`]. A table without partitions is its own only one, at place 0.
 
-use super::super::program::Program;
 use super::events::Half;
-use super::layout::TableLayout;
 use super::store::Store;
-use super::writer::Change;
-use super::{Row, violation};
-use crate::Env;
+use super::{Row, TableLayout, violation};
+use crate::change::Change;
+use crate::eval::Env;
+use crate::program::Program;
 use quorate_planner::catalog::{CatalogView, Table, TableId};
 use quorate_planner::plan::partition::{Leaf, Route, Routing, Split};
 use quorate_planner::plan::{ForeignKeyLink, PlanBody, WriteRules};

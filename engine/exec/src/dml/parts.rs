@@ -3,9 +3,9 @@
 //! The parts run in turn, and all read the statement's snapshot. Constraints see every write; those that wait for the end of the
 //! statement wait for the last part. A row that one part has changed is left alone by later ones (`changed_rows.rs`).
 
-use super::super::operator::{Operator, Spool};
-use super::super::run::{Context, run_init_up_to};
 use super::{Row, change_rows, trigger, triggers_of};
+use crate::eval::Context;
+use crate::operator::{Operator, Spool, run_init_up_to};
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{Part, PlanBody};
 use quorate_types::error::Result;

@@ -7,14 +7,13 @@
 //! A batch is written one index after the other. Its unique keys are checked when all its old ones are gone, so rows of one
 //! batch may exchange keys. Rows are in the columns of this table, which may be a partition of the statement's.
 
-use super::super::Env;
-use super::super::keys::UniqueKey;
-use super::super::run::Context;
-use super::layout::{Pair, TableLayout, spare_pair};
+use super::layout::{Pair, spare_pair};
 use super::unique::{MANY, are_free, read_key, read_keys, waits};
-use super::writer::Change;
-use super::{Row, deferrable_key, foreign_key, partition, violation};
+use super::{Row, TableLayout, deferrable_key, foreign_key, partition, violation};
 use crate::catalog::enter_partition;
+use crate::change::Change;
+use crate::eval::{Context, Env};
+use crate::keys::UniqueKey;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::WriteRules;
 use quorate_planner::plan::partition::Leaf;

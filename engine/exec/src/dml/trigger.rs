@@ -9,13 +9,15 @@
 //! A cascade is a statement too, but all that make one kind of change to one table count as one: BEFORE STATEMENT fires for the
 //! first, and AFTER STATEMENT behind the last. Once a trigger has seen their transition tables, the next one begins anew.
 
-use super::super::memory::LISTED;
-use super::super::routine::{Authority, Host, Invocation, as_owner};
-use super::super::{Context, Env, Row};
 use super::events::{Turn, Work, queue};
 use super::partition::row_in;
 use super::store::Store;
-use super::writer::{Change, TableWriter};
+use super::writer::TableWriter;
+use crate::Row;
+use crate::change::Change;
+use crate::eval::{Authority, Context, Env, as_owner};
+use crate::memory::LISTED;
+use crate::routine::{Host, Invocation};
 use quorate_planner::catalog::trigger::{Events, Timing, Trigger};
 use quorate_planner::catalog::{Deferral, RoleId, TableId};
 use quorate_planner::plan::Triggers;

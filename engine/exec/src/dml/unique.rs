@@ -1,7 +1,7 @@
 //! Reads of the keys that must be unique.
 
-use super::super::keys::{IndexLayout, UniqueKey};
 use super::Row;
+use crate::keys::{IndexLayout, UniqueKey};
 use quorate_storage::Span;
 use quorate_txn::{Isolation, LockMode, LockWait, Scan, Transaction};
 use quorate_types::error::Result;

@@ -1,9 +1,10 @@
 //! UPDATE: computes the new rows, and replaces the old ones.
 
-use super::super::run::Context;
 use super::changed_rows::{Source, sets_key};
-use super::writer::{Change, TableWriter};
+use super::writer::TableWriter;
 use super::{Row, layout, return_changed};
+use crate::change::Change;
+use crate::eval::Context;
 use quorate_planner::plan::Update;
 use quorate_types::error::Result;
 

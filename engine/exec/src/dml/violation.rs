@@ -2,7 +2,7 @@
 //!
 //! Invariant: a DETAIL shows only values of columns that the role of the statement may read now, and none under row security.
 
-use crate::Env;
+use crate::eval::Env;
 use crate::function::partition::key_text;
 use crate::function::{key_texts, key_types};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};

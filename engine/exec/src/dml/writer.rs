@@ -10,14 +10,14 @@
 //!
 //! Invariant: the caller's changes stay in the columns of the table that it names; a partition gets copies.
 
-use super::super::run::Context;
 use super::changed_rows::changed_by_trigger;
 use super::check_option::Conditions;
 use super::events::Half;
-use super::layout::TableLayout;
 use super::partition::{self, Routed};
 use super::store::Store;
-use super::{Row, cascade, trigger};
+use super::{TableLayout, cascade, trigger};
+use crate::change::Change;
+use crate::eval::Context;
 use quorate_net::runtime::boxed;
 use quorate_planner::catalog::trigger::Events;
 use quorate_planner::plan::security::PolicyEvent;
@@ -25,57 +25,6 @@ use quorate_planner::plan::{ForeignKeyAction, WriteRules};
 use quorate_txn::Snapshot;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
-
-/// A change of one row. Rows have one value for each column of the table; old ones are locked.
-#[derive(Debug)]
-pub enum Change {
-    Insert(Row),
-    Update { old: Row, new: Row },
-    Delete(Row),
-}
-
-impl Change {
-    /// The row as it was.
-    pub fn before(&self) -> Option<&Row> {
-        match self {
-            Change::Insert(_) => None,
-            Change::Update { old, .. } | Change::Delete(old) => Some(old),
-        }
-    }
-
-    /// The row as it will be.
-    pub fn after(&self) -> Option<&Row> {
-        match self {
-            Change::Insert(new) | Change::Update { new, .. } => Some(new),
-            Change::Delete(_) => None,
-        }
-    }
-
-    /// The row that RETURNING sees: the new one, or the one that is deleted.
-    pub fn row(&self) -> &Row {
-        let (Change::Insert(row) | Change::Update { new: row, .. } | Change::Delete(row)) = self;
-        row
-    }
-
-    /// As [`Change::row`].
-    pub fn into_row(self) -> Row {
-        let (Change::Insert(row) | Change::Update { new: row, .. } | Change::Delete(row)) = self;
-        row
-    }
-
-    /// Cuts the values off that indexes have computed.
-    pub(super) fn truncate(&mut self, width: usize) {
-        match self {
-            Change::Insert(row) | Change::Delete(row) => row.truncate(width),
-            Change::Update { old, new } => [old, new].into_iter().for_each(|row| row.truncate(width)),
-        }
-    }
-
-    /// Whether it leaves the values at these places as they are.
-    pub(super) fn keeps(&self, places: &[usize]) -> bool {
-        matches!(self, Change::Update { old, new } if places.iter().all(|place| old[*place] == new[*place]))
-    }
-}
 
 /// Writes changes of one table or view.
 pub struct TableWriter<'r> {

@@ -1,7 +1,7 @@
 //! Definitions of constraints, defaults and functions as SQL, in the form in which `pg_get_constraintdef` and its
 //! relatives give them: tools print and parse these texts.
 
-use super::super::Env;
+use crate::eval::Env;
 use quorate_planner::binder::ShownExpression;
 use quorate_planner::catalog::quote_ident;
 use quorate_planner::catalog::{

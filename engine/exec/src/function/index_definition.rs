@@ -1,7 +1,7 @@
 //! Definitions of indexes and of their constraints as SQL, in the form of `pg_get_indexdef`.
 
-use super::super::Env;
 use super::definition::{column_list, column_name, relation_name, shown_expression};
+use crate::eval::Env;
 use quorate_planner::binder::{ShownExpression, bind_indexes};
 use quorate_planner::catalog::{CatalogView, Index, IndexColumn, Stored, Table, quote_ident, system};
 use quorate_types::{Collation, Type, Value};

@@ -14,7 +14,7 @@ mod routine_definition;
 mod session;
 pub mod sets;
 
-use super::Env;
+use crate::eval::Env;
 use quorate_function::Body;
 use quorate_function::hosted::Tag;
 use quorate_function::value::{length, text_value};

@@ -2,7 +2,7 @@
 
 use super::Call;
 use super::session::{ask_cluster, refuse_others};
-use crate::Word;
+use crate::broadcast::Word;
 use crate::cluster::ClusterCall;
 use crate::monitor::call::{Counter, MonitorCall};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};

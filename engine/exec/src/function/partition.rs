@@ -3,7 +3,7 @@
 use super::definition::column_name;
 use super::index_definition::is_call;
 use super::{Call, shown_stored, text_value};
-use crate::Env;
+use crate::eval::Env;
 use quorate_planner::catalog::stored::quoted;
 use quorate_planner::catalog::{CatalogView, Datum, PartitionBound, PartitionKey, Relation, Table, TableId};
 use quorate_planner::plan::CatalogFn;

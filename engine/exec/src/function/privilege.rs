@@ -3,7 +3,7 @@
 //! Roles and objects are given by name or by OID; an OID that is nothing gives NULL.
 
 use super::{Call, text_value};
-use crate::Env;
+use crate::eval::Env;
 use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, Rights};
 use quorate_planner::catalog::names::parse_qualified;
 use quorate_planner::catalog::{Actor, CatalogView, ColumnId, Relation, RoleId, SequenceId, system};

@@ -1,7 +1,7 @@
 //! Routines and triggers as SQL, in the form of `pg_get_functiondef` and `pg_get_triggerdef`.
 
-use super::super::Env;
 use super::definition::{FunctionPart, column_list, shown_expression};
+use crate::eval::Env;
 use quorate_planner::binder::{ShownExpression, body_text};
 use quorate_planner::catalog::names::spelled_name;
 use quorate_planner::catalog::routine::{Mode, Parameter, Routine};

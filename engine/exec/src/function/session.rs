@@ -2,7 +2,7 @@
 
 use super::privilege::check_sequence;
 use super::{Call, monitor, text_value};
-use crate::Word;
+use crate::broadcast::Word;
 use crate::cluster::{ClusterCall, call_is_misplaced};
 use crate::session_call::{SessionCall, advisory_claim, advisory_name, sharing};
 use crate::settings::table::SERVER_VERSION;

@@ -6,8 +6,9 @@
 use super::rows::shown_tables;
 use super::timeline::lineage;
 use super::{descriptors, id_value, need_changes, of_history};
+use crate::Row;
 use crate::cluster::Layout;
-use crate::{Context, Row, wall_to_pg};
+use crate::eval::{Context, wall_to_pg};
 use futures::future::BoxFuture;
 use quorate_planner::catalog::Table;
 use quorate_storage::Span;

@@ -7,12 +7,12 @@
 //! its rows under lower IDs. Its changes up to that commit are passed over. A partition is shown for as long as it is below a table
 //! that is shown, so it may come and go like a new or a dropped table.
 
-use super::steps;
 use super::timeline::{Placed, Timeline, lasting_tables, needed_rights, own_rights};
-use super::{id_of, id_value, json, need_changes, of_history};
-use crate::cluster::backups::reading;
+use super::{id_of, id_value, json, need_changes, of_history, steps};
+use crate::Row;
+use crate::backup::records::reading;
 use crate::dml::TableLayout;
-use crate::{Context, Facts, Row, wall_to_pg};
+use crate::eval::{Context, Facts, wall_to_pg};
 use quorate_planner::catalog::acl::Rights;
 use quorate_planner::catalog::{CatalogView, ColumnId, TableId};
 use quorate_storage::Span;

@@ -6,7 +6,7 @@
 use super::{descriptors, of_history};
 use crate::catalog::CatalogCache;
 use crate::catalog::store::{descriptor_key, record_key};
-use crate::{Context, Facts};
+use crate::eval::{Context, Facts};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{
     Actor, CatalogView, ColumnId, DatabaseId, Descriptor, Record, Schema, SchemaId, Shared, Table, TableId,

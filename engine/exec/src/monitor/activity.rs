@@ -5,8 +5,8 @@
 
 use super::Monitor;
 use super::statements::Finished;
-use crate::dml::Change;
-use crate::wall_to_pg;
+use crate::change::Change;
+use crate::eval::wall_to_pg;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::Runtime;

@@ -2,7 +2,8 @@
 
 use super::waits::Waits;
 use super::{Question, SessionStatus, TableCounts, ask, ask_all, tallies};
-use crate::{Context, Env, Notice, Word};
+use crate::broadcast::Word;
+use crate::eval::{Context, Env, Notice};
 use futures::future::BoxFuture;
 use quorate_planner::catalog::{Relation, RoleId};
 use quorate_storage::Span;

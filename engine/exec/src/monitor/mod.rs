@@ -22,7 +22,7 @@ pub use activity::{Activity, Counts, Peer, SessionStatus, State, TableCounts, Ta
 pub use history::{CommitSample, CommitStep, Event, HeatBucket, History, SERIES, Sample, SlowStatement};
 pub use statements::{Finished, Shape, ShapeCounts, ShapeStatus, Shapes};
 
-use crate::{Env, Notice};
+use crate::eval::{Env, Notice};
 use activity::Sessions;
 use bincode::{Decode, Encode};
 use quorate_net::Runtime;

@@ -1,7 +1,7 @@
 //! The locks of all nodes, and the sessions that wait for each other.
 
 use super::{Question, ask};
-use crate::Env;
+use crate::eval::Env;
 use quorate_txn::Attempt;
 use quorate_txn::inspect::Contention;
 use std::collections::{BTreeMap, BTreeSet};

@@ -2,7 +2,7 @@
 
 use super::channels::Inbox;
 use super::{Notification, slot};
-use crate::Word;
+use crate::broadcast::Word;
 use parking_lot::Mutex;
 use quorate_net::Runtime;
 use quorate_planner::catalog::DatabaseId;

@@ -20,7 +20,7 @@ mod slot;
 pub use channels::{Channels, Inbox, Listen};
 pub use hub::Hub;
 
-use crate::run::Context;
+use crate::eval::Context;
 use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;

@@ -1,13 +1,13 @@
 //! Subqueries in expressions: the value of each is appended to the row.
 
-use super::super::eval::truth;
-use super::super::kept::Members;
-use super::super::memory::{HASHED, LISTED, MemoryCharge};
-use super::super::program::{Step, Tree};
-use super::super::run::{enough_rows, quantified, subquery_value, value_of_rows};
-use super::super::{Context, Row};
+use super::collect::{enough_rows, quantified, value_of_rows};
 use super::memoize::Dependent;
-use super::{BatchSize, Operator};
+use super::{BatchSize, Operator, subquery_value};
+use crate::Row;
+use crate::eval::kept::Members;
+use crate::eval::{Context, truth};
+use crate::memory::{HASHED, LISTED, MemoryCharge};
+use crate::program::{Step, Tree};
 use quorate_planner::plan::{ApplyKind, CompareOp};
 use quorate_types::Value;
 use quorate_types::error::Result;

@@ -3,8 +3,8 @@
 //! Outside of such a subquery they go straight to the statement's reader. Inside, a read that has not been answered yet is noted and
 //! ends its run. When all runs have had their turn, the noted reads are sent together.
 
-use super::super::memory::{HASHED, LISTED};
-use super::super::{Context, MemoryCharge};
+use crate::eval::Context;
+use crate::memory::{HASHED, LISTED, MemoryCharge};
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
 use quorate_storage::Span;

@@ -1,11 +1,12 @@
 //! Rows that do not come from tables: VALUES, functions in FROM, WITH queries, system tables.
 
-use super::super::function::sets::{Returned, set_returning};
-use super::super::program::{Step, Tree};
-use super::super::system::{self, Asked, Key};
-use super::super::{Context, Row};
 use super::{BATCH, recursive, some_rows, spool};
+use crate::Row;
+use crate::eval::Context;
+use crate::function::sets::{Returned, set_returning};
 use crate::history::ChangeRows;
+use crate::program::{Step, Tree};
+use crate::system::{self, Asked, Key};
 use quorate_planner::plan::{Expr, TableFunction};
 use quorate_types::Value;
 use quorate_types::error::Result;

@@ -11,12 +11,13 @@
 //!
 //! Invariant: a pass raises no error of its data. It is given up, and the outer rows that are read meet their own errors.
 
-use super::super::memory::{HASHED, LISTED};
-use super::super::program::{Step, Tree};
-use super::super::spill::put_value;
-use super::super::{Context, MemoryCharge, Row};
 use super::subquery::Subquery;
 use super::{BATCH, Operator};
+use crate::Row;
+use crate::eval::Context;
+use crate::memory::{HASHED, LISTED, MemoryCharge};
+use crate::program::{Step, Tree};
+use crate::spill::put_value;
 use ahash::RandomState;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::Expr;

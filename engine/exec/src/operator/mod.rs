@@ -14,37 +14,33 @@
 //!
 //! Invariant: a batch is never empty; the end is `None`, and stays so.
 
-mod adaptive;
 mod aggregate;
 mod apply;
 mod batching;
-mod groups;
-mod hash_join;
-mod inverted;
+mod collect;
+pub(super) mod column;
 mod join;
 mod leaf;
-mod lookup;
+pub(super) mod locked_rows;
 mod memoize;
 mod probe;
 mod project_set;
 mod pull;
 mod recursive;
-mod reduced;
 mod rowwise;
 mod scan;
 mod set;
-mod skip;
 mod sort;
-mod sorted_join;
-mod spans;
 mod spool;
 mod subquery;
 mod window;
 
-use super::column::ColumnOperator;
-use super::program::{Step, Tree};
-use super::{Context, MemoryCharge, Row};
-use crate::hold::Hold;
+use crate::Row;
+use crate::eval::Context;
+use crate::memory::MemoryCharge;
+use crate::memory::hold::Hold;
+use crate::program::{Step, Tree};
+use column::ColumnOperator;
 use pull::Pull;
 use quorate_net::runtime::boxed;
 use quorate_types::Value;
@@ -53,9 +49,11 @@ use quorate_types::stack;
 use std::sync::Arc;
 
 pub use batching::Batching;
-pub use hash_join::{Hashed, Table, table};
-pub use reduced::{Evaluation, next_piece};
+pub use collect::{run_init, run_init_up_to, subquery_value};
+pub use column::Suitability;
+pub use join::hash::{Hashed, Table, table};
 pub use scan::ScanOperator;
+pub use scan::reduced::{Evaluation, next_piece};
 pub use sort::{SORTED, compare_keys, sorted};
 pub use spool::Spool;
 
@@ -83,8 +81,8 @@ enum State {
     Gate(Box<rowwise::Gate>),
     Limit(Box<rowwise::Limit>),
     NestedLoop(Box<join::NestedLoop>),
-    HashJoin(Box<hash_join::HashJoin>),
-    Lookup(Box<lookup::Lookup>),
+    HashJoin(Box<join::hash::HashJoin>),
+    Lookup(Box<join::lookup::Lookup>),
     Probe(Box<probe::Probe>),
     Aggregate(Box<aggregate::Aggregate>),
     Sort(Box<sort::Sort>),
@@ -250,8 +248,8 @@ impl State {
             Step::ProjectSet(_) => State::ProjectSet(Box::new(project_set::ProjectSet::new(own))),
             Step::Limit(..) => State::Limit(Box::new(rowwise::Limit::new(own))),
             Step::NestedLoop { .. } => State::NestedLoop(Box::new(join::NestedLoop::new(own))),
-            Step::HashJoin { .. } => State::HashJoin(Box::new(hash_join::HashJoin::new(own))),
-            Step::LookupJoin { .. } => State::Lookup(Box::new(lookup::Lookup::new(own))),
+            Step::HashJoin { .. } => State::HashJoin(Box::new(join::hash::HashJoin::new(own))),
+            Step::LookupJoin { .. } => State::Lookup(Box::new(join::lookup::Lookup::new(own))),
             Step::Probe(..) => State::Probe(Box::new(probe::Probe::new(own))),
             Step::Aggregate { .. } => State::Aggregate(Box::new(aggregate::Aggregate::new(own))),
             Step::Sort(..) => State::Sort(Box::new(sort::Sort::new(own))),

@@ -1,11 +1,12 @@
 //! Rows of a relation whose keys equal values from outside: what a subquery reads of a table, for each row of the query around
 //! it. From its second run on, the relation is read no more, but asked by key.
 
-use super::super::kept::{ByKey, Next};
-use super::super::memory::{HASHED, LISTED};
-use super::super::program::{Step, Tree};
-use super::super::{Context, Row};
 use super::{BATCH, Operator, some_rows};
+use crate::Row;
+use crate::eval::Context;
+use crate::eval::kept::{ByKey, Next};
+use crate::memory::{HASHED, LISTED};
+use crate::program::{Step, Tree};
 use quorate_planner::plan::Expr;
 use quorate_types::Value;
 use quorate_types::error::Result;

@@ -1,9 +1,10 @@
 //! Set-returning functions in the select list: each row is repeated for every row that they return, side by side.
 
-use super::super::function::sets::{Returned, set_returning};
-use super::super::program::{Step, Tree};
-use super::super::{Context, Row};
 use super::{BATCH, Operator, some_rows};
+use crate::Row;
+use crate::eval::Context;
+use crate::function::sets::{Returned, set_returning};
+use crate::program::{Step, Tree};
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::sync::Arc;

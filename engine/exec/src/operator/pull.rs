@@ -3,7 +3,7 @@
 //! Whatever an operator does, it asks the one below it for rows, or the one above asks it. So this is where a statement is
 //! stopped, lets others run, and finds the stack for one more operator.
 
-use super::super::Row;
+use crate::Row;
 use futures::future::BoxFuture;
 use quorate_types::error::Result;
 use quorate_types::interrupt;

@@ -2,10 +2,11 @@
 //!
 //! A round runs only when its rows are asked for, so LIMIT ends a recursion that has no end of its own.
 
-use super::super::memory::{HASHED, LISTED, MemoryCharge};
-use super::super::program::{Step, Tree};
-use super::super::{Context, Row};
 use super::{BATCH, Operator, Table, some_rows, table};
+use crate::Row;
+use crate::eval::Context;
+use crate::memory::{HASHED, LISTED, MemoryCharge};
+use crate::program::{Step, Tree};
 use quorate_types::Value;
 use quorate_types::error::Result;
 use std::sync::Arc;

@@ -1,9 +1,10 @@
 //! Operators that look at one row at a time: filter, projection, limit.
 
-use super::super::program::{Step, Tree};
-use super::super::{Context, Row};
 use super::sort::key_values;
 use super::{Operator, compare_keys, some_rows};
+use crate::Row;
+use crate::eval::Context;
+use crate::program::{Step, Tree};
 
 use quorate_planner::plan::{Expr, SortKey};
 use quorate_types::Value;

@@ -3,12 +3,13 @@
 //! A table counts the rows of the right side, and those that have come out. When it passes its share of the memory, its counts
 //! and all further rows are sorted on disk, and the same rule decides with one count at a time.
 
-use super::super::memory::{HASHED, MemoryCharge};
-use super::super::program::{Step, Tree};
-use super::super::spill::{RowSorter, SortedRows};
-use super::super::{Context, Row};
-use super::hash_join::{Table, table};
+use super::join::hash::{Table, table};
 use super::{Operator, some_rows};
+use crate::Row;
+use crate::eval::Context;
+use crate::memory::{HASHED, MemoryCharge};
+use crate::program::{Step, Tree};
+use crate::spill::{RowSorter, SortedRows};
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{Expr, SetOperation};
 use quorate_types::Value;

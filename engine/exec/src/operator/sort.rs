@@ -1,11 +1,12 @@
 //! ORDER BY. With a limit, only the rows that can come out are kept. Rows that pass the share of the memory are sorted
 //! on disk (`spill`).
 
-use super::super::memory::{LISTED, MemoryCharge};
-use super::super::program::{Step, Tree};
-use super::super::spill::{RowSorter, SortedRows};
-use super::super::{Context, Row};
 use super::{BATCH, Operator, some_rows};
+use crate::Row;
+use crate::eval::Context;
+use crate::memory::{LISTED, MemoryCharge};
+use crate::program::{Step, Tree};
+use crate::spill::{RowSorter, SortedRows};
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::SortKey;
 use quorate_types::Value;

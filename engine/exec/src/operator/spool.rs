@@ -1,9 +1,10 @@
 //! The rows of a WITH query that several scans read. It runs once, and only as far as one of them has read.
 
-use super::super::spill::RowBuffer;
-use super::super::{Context, Row};
 use super::memoize::may_be_unasked;
 use super::{BATCH, Operator, some_rows};
+use crate::Row;
+use crate::eval::Context;
+use crate::spill::RowBuffer;
 use quorate_planner::plan::CteId;
 use quorate_types::error::{Error, Result, SqlState};
 

@@ -13,10 +13,12 @@
 //!
 //! Invariant: a subquery that locks, is volatile or calls a routine runs once for each row.
 
-use super::super::program::{Step, Tree};
-use super::super::{Context, MemoryCharge, Row};
 use super::batching::Batching;
 use super::{BATCH, Operator};
+use crate::Row;
+use crate::eval::Context;
+use crate::memory::MemoryCharge;
+use crate::program::{Step, Tree};
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{AggregateCall, ApplyKind, Expr, IndexSpan, Scan, SortKey, TableFunction};
 use quorate_types::error::Result;

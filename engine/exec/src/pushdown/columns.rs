@@ -6,10 +6,10 @@
 //!   groups    the keys, then the counts and the values of each aggregate
 //! ```
 
-use super::super::Env;
-use super::super::column::{Batch, Direction, KeyFilter, Texts, Vector, Words, mark_slots};
-use super::super::keys::ScanLayout;
 use super::wire::{Source, constant_values, decode_values, encode_values, put_item, source_of, take_item, unreadable};
+use crate::column::{Batch, Direction, KeyFilter, Texts, Vector, Words, mark_slots};
+use crate::eval::Env;
+use crate::keys::ScanLayout;
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use quorate_net::codec;

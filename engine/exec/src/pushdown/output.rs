@@ -1,10 +1,10 @@
 //! The output of a piece, made from the rows of each batch that pass the filter.
 
-use super::super::column::{
-    Batch, Columns, GroupTable, Kernel, KernelReader, MOST_RANKED, Partials, Ranking, Selected, Vector, all_rows,
-};
 use super::columns::{self, put_batch};
 use super::wire::{encode_values, put_item};
+use crate::column::{
+    Batch, Columns, GroupTable, Kernel, KernelReader, MOST_RANKED, Partials, Ranking, Selected, Vector, all_rows,
+};
 use quorate_planner::plan::fragment::{Code, Fold, PartialCall};
 use quorate_types::{Numeric, Value};
 use std::borrow::Cow;

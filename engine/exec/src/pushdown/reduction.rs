@@ -2,13 +2,12 @@
 //!
 //! A batch ends by the number and the size of its pairs alone, so the output does not depend on how the pairs arrive.
 
-use super::super::column::{
-    BATCH_ROWS, Columns, Kernel, KernelReader, KeyFilter, MOST_BATCH_ROWS, StoredColumn, StoredPairs, all_rows, type_of,
-};
-use super::super::keys::KeyPart;
 use super::columns::{self, MARK, Wire};
 use super::output::Output;
 use super::wire::{MOST_PROGRAM_BYTES, Program, Source, decode_values};
+use crate::column::{Columns, Kernel, KernelReader, KeyFilter, StoredColumn, StoredPairs, all_rows, type_of};
+use crate::keys::KeyPart;
+use crate::settings::{BATCH_ROWS, MOST_BATCH_ROWS};
 use quorate_net::codec;
 use quorate_txn::reduce::{Reduce, Reduction};
 use quorate_types::Value;

@@ -8,8 +8,9 @@
 //!   values    a stored row whose only column is a record, so that each value names its type
 //! ```
 
-use super::super::keys::ScanLayout;
-use super::super::{Env, Row};
+use crate::Row;
+use crate::eval::Env;
+use crate::keys::ScanLayout;
 use bincode::{Decode, Encode};
 use bytes::{Buf, Bytes};
 use quorate_net::codec;

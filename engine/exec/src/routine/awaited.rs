@@ -4,8 +4,8 @@
 //! here instead, so that a call is made only if its value is needed. No part is evaluated twice.
 
 use super::invocation::{Host, Invocation};
-use crate::eval::truth;
-use crate::{Context, Env, Row};
+use crate::Row;
+use crate::eval::{Context, Env, truth};
 use futures::future::BoxFuture;
 use quorate_planner::plan::{Expr, RoutineCall};
 use quorate_types::error::Result;

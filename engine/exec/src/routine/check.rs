@@ -2,7 +2,7 @@
 
 use super::assign::{fields_of, is_row};
 use super::instance::Instance;
-use crate::{Env, Facts};
+use crate::eval::{Env, Facts};
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::catalog::routine::Language;
 use quorate_planner::parser;
@@ -18,7 +18,7 @@ pub fn check_body(env: &Env, catalog: &Arc<CatalogView>, call: RoutineCall) -> R
     let mut settings = env.settings.as_ref().clone();
     call.routine.settings.iter().try_for_each(|(name, value)| settings.set(name, value, true, true))?;
     env.settings = Arc::new(settings);
-    super::nesting::derive(&mut env, None);
+    crate::eval::nesting::derive(&mut env, None);
     let instance = Instance::new(&env.facts, &Arc::new(call))?;
     for sql in &instance.code.sql {
         // Any other refusal waits until the statement runs, which it may never do.

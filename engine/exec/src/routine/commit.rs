@@ -5,7 +5,7 @@
 
 use super::instance::Instance;
 use super::machine::{Frame, Machine};
-use crate::SessionState;
+use crate::session_call::SessionState;
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;

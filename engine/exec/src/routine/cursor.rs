@@ -3,8 +3,9 @@
 
 use super::assign::fields_of;
 use super::machine::Machine;
-use crate::memory::LISTED;
-use crate::{MemoryCharge, Row, SessionState};
+use crate::Row;
+use crate::memory::{LISTED, MemoryCharge};
+use crate::session_call::SessionState;
 use quorate_planner::parser::Direction;
 use quorate_planner::parser::plpgsql::{Source, SqlId, Target};
 use quorate_planner::plan::OutputColumn;
@@ -17,7 +18,7 @@ const CURSOR_BYTES: usize = 512;
 
 /// The open cursors, by name.
 #[derive(Default)]
-pub(super) struct Cursors {
+pub(crate) struct Cursors {
     open: BTreeMap<String, Cursor>,
     /// The number of cursors that were ever opened.
     opened: u64,
@@ -33,11 +34,11 @@ struct Cursor {
 }
 
 impl Cursors {
-    pub(super) fn mark(&self) -> u64 {
+    pub(crate) fn mark(&self) -> u64 {
         self.opened
     }
 
-    pub(super) fn close_since(&mut self, mark: u64) {
+    pub(crate) fn close_since(&mut self, mark: u64) {
         if mark < self.opened {
             self.open.retain(|_, cursor| cursor.number <= mark);
         }

@@ -6,7 +6,7 @@
 use super::commit::Progress;
 use super::cursor::Cursors;
 use super::statement::{Planned, plan};
-use crate::{Env, Facts};
+use crate::eval::{Env, Facts};
 use parking_lot::{Mutex, MutexGuard};
 use quorate_planner::binder::{self, BindContext};
 use quorate_planner::catalog::{Basis, CatalogView, RoleId, SearchPath};
@@ -36,7 +36,7 @@ impl Routines {
         self.cursors().close_since(0);
     }
 
-    pub(super) fn cursors(&self) -> MutexGuard<'_, Cursors> {
+    pub(crate) fn cursors(&self) -> MutexGuard<'_, Cursors> {
         self.cursors.lock()
     }
 

@@ -1,13 +1,11 @@
 //! One call of a routine: its variables, the role and settings that it runs with, and its result.
 
-use super::authority::Authority;
 use super::awaited::{Deeper, deeper};
 use super::commit::Suspended;
 use super::instance::Instance;
 use super::machine::{Frame, Machine};
-use super::nesting::{self, Calls};
+use crate::eval::{Authority, Calls, Env, Facts, nesting};
 use crate::settings::Settings;
-use crate::{Env, Facts};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::routine::{Language, Routine, TRIGGER};
 use quorate_planner::plan::{RoutineCall, Volatility};

@@ -3,7 +3,7 @@
 use super::assign::{is_row, row_type_of};
 use super::machine::Machine;
 use super::statement::Done;
-use crate::hold::Hold;
+use crate::memory::hold::Hold;
 use quorate_planner::parser::plpgsql::{Iteration, SqlId, Target};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};

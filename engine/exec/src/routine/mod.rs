@@ -17,26 +17,21 @@
 
 mod array_edit;
 mod assign;
-mod authority;
 mod awaited;
 mod check;
 mod commit;
 mod cursor;
-mod in_use;
 mod instance;
 mod integer;
 mod invocation;
 mod loops;
 mod machine;
-mod nesting;
 mod query;
 mod report;
 mod statement;
 mod variables;
 
-pub use authority::{AsOwner, Authority, HasEnv, as_owner};
 pub use awaited::{call_detached, value, values};
 pub use check::check_body;
 pub use instance::Routines;
 pub use invocation::{Host, Invocation};
-pub use nesting::{Calls, Nested, Nesting, abandon, adopt, finish};

@@ -3,10 +3,10 @@
 use super::assign::{fields_of, is_row};
 use super::check::check_result;
 use super::machine::Machine;
-use super::nesting::{self, Calls};
 use super::statement::{self, Done, Planned, Work};
-use crate::kept::Kept;
-use crate::{Context, Env, Facts, Row};
+use crate::Row;
+use crate::eval::kept::Kept;
+use crate::eval::{Calls, Context, Env, Facts, nesting};
 use quorate_net::runtime::boxed;
 use quorate_planner::binder::Variables;
 use quorate_planner::catalog::routine::Language;

@@ -1,7 +1,7 @@
 //! RAISE, ASSERT and GET DIAGNOSTICS.
 
 use super::machine::Machine;
-use crate::{Notice, Severity};
+use crate::eval::{Notice, Severity};
 use quorate_planner::parser::plpgsql::{Diagnostic as D, Level, Raise, SqlId, Target, condition_named};
 use quorate_types::budget::{Budget, TextBuilder, text_of};
 use quorate_types::error::{Error, Result, SqlState};

@@ -2,13 +2,18 @@
 
 use super::instance::Validity;
 use super::invocation::Host;
-use super::nesting::{self, Calls};
+use crate::Row;
 use crate::catalog::store::descriptor_key;
 use crate::catalog::{closed_table, gates, lock_tables, relied_ids, relied_spans};
+use crate::ddl::{DdlContext, run_ddl};
+use crate::dml::Deferred;
+use crate::eval::{Calls, Env, nesting};
+use crate::memory::MemoryCharge;
 use crate::notify::Listen;
+use crate::program::Program;
+use crate::run::{Outcome, Run};
 use crate::settings::{Settings, joined};
 use crate::statistics::Evaluator;
-use crate::{DdlContext, Deferred, Env, MemoryCharge, Outcome, Program, Row, Run, run_ddl};
 use quorate_net::runtime::boxed;
 use quorate_planner::binder::{BindContext, Variables};
 use quorate_planner::catalog::stored::quoted;
@@ -361,7 +366,7 @@ async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &Compiled) -> Res
         txn.check_names().await?;
     }
     for (sqlstate, message) in &compiled.program.plan.notices {
-        env.notice(crate::Notice { sqlstate: *sqlstate, ..crate::Notice::new(message.clone()) });
+        env.notice(crate::eval::Notice { sqlstate: *sqlstate, ..crate::eval::Notice::new(message.clone()) });
     }
     Ok(())
 }
@@ -408,7 +413,7 @@ async fn define(run: &mut Run, txn: &mut Transaction, client: &Client, ddl: &Ddl
     let mut change = run_ddl(&mut DdlContext { context: run.context(txn, client), in_block: true }, ddl).await?;
     let env = run.env_mut();
     env.effects.get_mut().nested.changes_rights |= matches!(ddl, Ddl::Access { .. } | Ddl::SetOwner { .. });
-    nesting::adopt(env, &mut change);
+    crate::ddl::adopt(env, &mut change);
     done.count = change.rows.unwrap_or(0);
     let cluster = env.facts.cluster.clone();
     for boundary in change.splits {

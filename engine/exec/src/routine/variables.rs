@@ -4,8 +4,8 @@
 //! Invariant: only values of fixed size are written to `Env::params` past this file.
 
 use super::machine::Machine;
-use crate::Env;
-use crate::hold::{Hold, LIGHT, Origin, is_shared};
+use crate::eval::Env;
+use crate::memory::hold::{Hold, LIGHT, Origin, is_shared};
 use quorate_types::budget::Budget;
 use quorate_types::error::{Error, Result};
 use quorate_types::{Array, Value};

@@ -4,7 +4,7 @@
 //! charged while any version has it, and each version for its own maps.
 
 use super::{Key, Settings};
-use crate::{MemoryCharge, SessionMemory};
+use crate::memory::{MemoryCharge, SessionMemory};
 use quorate_types::error::Result;
 use std::sync::Arc;
 

@@ -19,7 +19,7 @@ mod privilege;
 pub mod table;
 mod value;
 
-use crate::Severity;
+use crate::eval::Severity;
 use kinds::{changeable, changed_date_style, check, date_style, interval_style, zone};
 use memory::{Kept, Memory};
 pub use privilege::{Setter, is_of_superusers, may_set, needs_rights};
@@ -33,6 +33,11 @@ use std::sync::Arc;
 use table::{DEFINITIONS, Definition, Kind};
 use value::invalid;
 pub use value::{Unit, boolean, joined, plain};
+
+/// Rows of a batch, unless the setting `column_batch_rows` says otherwise.
+pub const BATCH_ROWS: usize = 1_024;
+/// The greatest value of that setting.
+pub const MOST_BATCH_ROWS: usize = 8_192;
 
 /// Decoded settings that are needed often.
 #[derive(Clone, Debug)]
@@ -140,7 +145,7 @@ impl Settings {
                 is_replica: false,
                 refuses_policies: false,
                 operator_memory: 0,
-                column_batch_rows: crate::column::BATCH_ROWS,
+                column_batch_rows: BATCH_ROWS,
                 scan_page_rows: usize::MAX,
                 temp_file_limit: None,
                 txn_token: false,

@@ -1,8 +1,7 @@
 //! The one way in which a role changes a setting: SET, RESET, `set_config`, the SET clause of a routine and start-up options.
 
 use super::Settings;
-use crate::Env;
-use crate::routine::Authority;
+use crate::eval::{Authority, Env};
 use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, RoleId};
 use quorate_types::error::{Error, Result, SqlState};
 

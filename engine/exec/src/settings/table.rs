@@ -206,7 +206,7 @@ pub const DEFINITIONS: &[Definition] = &[
     int(
         "column_batch_rows",
         "1024",
-        (0, crate::column::MOST_BATCH_ROWS as i64),
+        (0, super::MOST_BATCH_ROWS as i64),
         "Sets the rows of a column batch; 0 runs all queries row by row.",
     ),
     int("commit_delay", "0", (0, 100_000), "Sets the delay in microseconds between commit and flushing WAL."),

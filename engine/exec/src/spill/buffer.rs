@@ -2,8 +2,9 @@
 
 use super::codec::{put_row, take_row};
 use super::{File, Spill, unreadable};
-use crate::memory::LISTED;
-use crate::{Env, MemoryCharge, Row};
+use crate::Row;
+use crate::eval::Env;
+use crate::memory::{LISTED, MemoryCharge};
 use parking_lot::Mutex;
 use quorate_storage::spill::Extent;
 use quorate_types::Value;

@@ -1,7 +1,7 @@
 //! The merge of sorted runs, with one block of each in memory.
 
 use super::{File, unreadable};
-use crate::MemoryCharge;
+use crate::memory::MemoryCharge;
 use quorate_storage::spill::Extent;
 use quorate_types::error::Result;
 use quorate_types::interrupt;

@@ -25,9 +25,8 @@ pub use merge::Sorted;
 pub use rows::{RowSorter, SortedRows};
 pub use sorter::Sorter;
 
-use crate::Env;
-use crate::memory::{MemoryCharge, SessionMemory};
-use crate::profile::Gauges;
+use crate::eval::Env;
+use crate::memory::{Gauges, MemoryCharge, SessionMemory};
 use quorate_net::runtime::Runtime;
 use quorate_storage::spill::{DISK_RESERVE, Extent, SpillError, SpillFile};
 use quorate_types::error::{Error, Result, SqlState};

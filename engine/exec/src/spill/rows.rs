@@ -2,7 +2,8 @@
 
 use super::codec::{put_key, put_number, put_row, take_number, take_row};
 use super::{Sorted, Sorter, Spill};
-use crate::{Env, Row};
+use crate::Row;
+use crate::eval::Env;
 use quorate_planner::plan::SortKey;
 use quorate_types::Value;
 use quorate_types::error::Result;

@@ -10,7 +10,7 @@
 
 use super::merge::{Run, Sorted, put_record, record_at};
 use super::{BLOCK_BYTES, File, Spill, blocking};
-use crate::MemoryCharge;
+use crate::memory::MemoryCharge;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
@@ -167,7 +167,7 @@ async fn merge_pass(spill: &Spill, runs: Vec<Run>, fan_in: usize) -> Result<Vec<
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::QueryMemory;
+    use crate::memory::QueryMemory;
     use quorate_net::runtime::Runtime;
 
     #[tokio::test]

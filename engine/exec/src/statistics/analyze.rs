@@ -4,7 +4,7 @@
 //! serves plans but is not stored: the node analyzes the table again once those rows are committed.
 
 use super::{Analysis, sample, summary};
-use crate::{Context, Facts, Notice};
+use crate::eval::{Context, Facts, Notice};
 use quorate_planner::catalog::Table;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_types::error::{Result, SqlState};

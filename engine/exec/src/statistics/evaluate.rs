@@ -1,7 +1,7 @@
 //! The executor's evaluator in the service of estimates.
 
-use crate::Env;
-use crate::kept::Kept;
+use crate::eval::Env;
+use crate::eval::kept::Kept;
 use quorate_planner::plan::Expr;
 use quorate_planner::statistics::{Evaluate, Knowledge};
 use quorate_types::Value;

@@ -6,7 +6,7 @@
 use super::{Analysis, Due, LEAST_CHANGES, Statistics, Written, sample, store, summary};
 use crate::catalog::CatalogCache;
 use crate::cluster::ClusterInfo;
-use crate::wall_to_pg;
+use crate::eval::wall_to_pg;
 use futures::future::BoxFuture;
 use quorate_net::runtime::Runtime;
 use quorate_planner::catalog::{CatalogView, Table, TableId};

@@ -7,7 +7,7 @@
 //! They come before the descriptors, as all that changes without a change of the catalog does. Each value begins with a byte
 //! for its format. One that cannot be read counts as missing, and the next analysis replaces it.
 
-use crate::retry;
+use crate::retry::retry;
 use bincode::{Decode, Encode};
 use quorate_net::codec;
 use quorate_planner::catalog::{ColumnId, IndexId, TableId};

@@ -1,7 +1,7 @@
 //! A session's part in statistics. Its changes count when it commits: an analysis before that would not see them.
 
 use super::{Due, State, Statistics, Written};
-use crate::dml::Change;
+use crate::change::Change;
 use parking_lot::Mutex;
 use quorate_planner::catalog::{Table, TableId};
 use quorate_planner::statistics::TableStatistics;

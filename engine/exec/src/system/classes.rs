@@ -1,7 +1,7 @@
 //! `pg_class`, `pg_attribute` and `pg_attrdef`: relations, their columns, and defaults.
 
-use super::super::function::{acl_value, kept_default, partition};
 use super::{HEAP_AM, Rows, int2, letter, named_indexes, oid, rights, statistics, text, user_views};
+use crate::function::{acl_value, kept_default, partition};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
     CatalogView, Column, ColumnId, FIRST_USER_OID, Identity, IndexMethod, Persistence, Relation, SchemaId, Table, View,
@@ -275,7 +275,7 @@ fn attributes(rows: &mut Rows<'_>) {
             }
         }
         for index in named_indexes(&table) {
-            let types = super::super::function::key_types(&rows.env.facts.catalog, &table, index);
+            let types = crate::function::key_types(&rows.env.facts.catalog, &table, index);
             let names = index.keys().filter_map(|(key, expression)| match expression {
                 Some(expression) => Some(&expression.name),
                 None => table.column(key.column).map(|column| &column.name),

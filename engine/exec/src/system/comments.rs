@@ -1,7 +1,7 @@
 //! `pg_description` and `pg_shdescription`: comments on objects of the database, and on databases and roles.
 
-use super::super::Env;
 use super::{Rows, oid, text};
+use crate::eval::Env;
 use quorate_planner::catalog::OF_CONSTRAINT;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_types::Value;

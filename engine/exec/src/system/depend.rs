@@ -3,10 +3,10 @@
 //! Its rows are the edges of the catalog's graph, and those that PostgreSQL has for the things that are no objects of their
 //! own here: row types, and the index of a key beside its constraint.
 
-use super::super::function::check_columns;
 use super::classes::{default_oid, number};
 use super::indexes::referenced_index;
 use super::{Rows, letter, named_indexes, oid};
+use crate::function::check_columns;
 use quorate_planner::catalog::{
     CatalogView, Dependency, IndexId, NameKind, Object, Part, Shared, Table, TableId, Tie, UserType, system,
 };

@@ -1,8 +1,8 @@
 //! `pg_index` and `pg_constraint`.
 
-use super::super::function::{check_columns, key_types, shown_stored};
 use super::classes::number;
 use super::{Rows, int2, letter, named_indexes, oid, text};
+use crate::function::{check_columns, key_types, shown_stored};
 use quorate_planner::binder::ShownExpression;
 use quorate_planner::catalog::{
     ColumnId, Deferral, ForeignKey, ForeignKeyRule, Index, IndexColumn, Stored, Table, system,

@@ -37,9 +37,11 @@ pub mod user_views;
 mod views;
 mod zones;
 
-use super::function::acl_value;
-use super::sequence::{self, SequenceState};
-use super::{Context, Env, Row, cluster};
+use crate::Row;
+use crate::cluster;
+use crate::eval::{Context, Env};
+use crate::function::acl_value;
+use crate::sequence::{self, SequenceState};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{Index, POSTGRES_ROLE, SchemaId, SequenceId, Table, system};
 use quorate_types::error::Result;
@@ -73,9 +75,9 @@ pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Ro
     let whole = if table.schema == system::QUORATE_ID && table.name == "jobs" {
         Box::pin(cluster::jobs::rows(context.client, &facts)).await?
     } else if table.schema == system::QUORATE_ID && table.name == "backups" {
-        Box::pin(cluster::backups::backup_rows(context.client, &facts)).await?
+        Box::pin(crate::backup::records::backup_rows(context.client, &facts)).await?
     } else if table.schema == system::QUORATE_ID && table.name == "backup_stores" {
-        Box::pin(cluster::backups::store_rows(context.client)).await?
+        Box::pin(crate::backup::records::store_rows(context.client)).await?
     } else if table.schema == system::QUORATE_ID && table.name == "holds" {
         Box::pin(crate::history::hold_rows(context)).await?
     } else if table.schema == system::QUORATE_ID {

@@ -1,9 +1,9 @@
 //! Schemas, databases, settings and the like as `pg_catalog` shows them.
 
-use super::super::Env;
-use super::super::function::description;
-use super::super::settings::plain;
 use super::{OWNER, Rows, letter, oid, rights, text};
+use crate::eval::Env;
+use crate::function::description;
+use crate::settings::plain;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{SchemaId, system};
 use quorate_types::{Array, Type, Value};

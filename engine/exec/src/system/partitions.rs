@@ -1,9 +1,9 @@
 //! `pg_partitioned_table` and `pg_inherits`.
 
-use super::super::function::shown_stored;
 use super::classes::number;
 use super::indexes::vector;
 use super::{Rows, int2, named_indexes, oid, text};
+use crate::function::shown_stored;
 use quorate_planner::catalog::{Table, system};
 use quorate_types::{Type, Value};
 

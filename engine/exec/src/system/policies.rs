@@ -1,7 +1,7 @@
 //! `pg_policy` and `pg_policies`.
 
-use super::super::function::shown_expression;
 use super::{Rows, letter, oid, schema_name, text};
+use crate::function::shown_expression;
 use quorate_planner::binder::{ShownExpression, condition_text};
 use quorate_planner::catalog::{CatalogView, Policy, Stored, Table};
 use quorate_types::{Array, Type, Value};

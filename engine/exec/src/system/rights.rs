@@ -1,7 +1,7 @@
 //! Roles, memberships, settings of roles and databases, and default rights as `pg_catalog` shows them.
 
-use super::super::function::acl_value;
 use super::{Rows, letter, oid, text};
+use crate::function::acl_value;
 use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::{DatabaseId, Role, RoleId, Settings, system};
 use quorate_types::{Array, Type, Value};

@@ -1,9 +1,9 @@
 //! Routines and triggers of users in `pg_proc` and `pg_trigger`, and PL/pgSQL in `pg_language`.
 
-use super::super::function::{parameter_default, trigger_condition};
 use super::classes::number;
 use super::indexes::vector;
 use super::{OWNER, Rows, int2, letter, oid, rights, text};
+use crate::function::{parameter_default, trigger_condition};
 use quorate_planner::binder::body_text;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::routine::{Language, Mode, Parameter, Routine};

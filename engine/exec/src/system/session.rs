@@ -1,7 +1,8 @@
 //! The cursors and prepared statements of the own session: `pg_cursors`, `pg_prepared_statements`, WHERE CURRENT OF.
 
 use super::{Rows, text};
-use crate::{Env, Row};
+use crate::Row;
+use crate::eval::Env;
 use quorate_planner::catalog::{TableId, system};
 use quorate_planner::plan::{Need, Plan};
 use quorate_types::error::{Error, Result, SqlState};

@@ -3,8 +3,8 @@
 //! Invariant: `pg_stats` shows a role only the columns that it may read, of tables whose rows it may all see.
 
 use super::{Asked, Rows, schema_name, text};
+use crate::eval::{Context, Env};
 use crate::statistics::Report;
-use crate::{Context, Env};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Column, Relation, Table};
 use quorate_planner::statistics::ColumnStatistics;

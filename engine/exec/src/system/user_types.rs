@@ -1,9 +1,9 @@
 //! Enums, domains and composite types in `pg_type`, `pg_enum` and `pg_constraint`.
 
-use super::super::Env;
-use super::super::function::{acl_value, shown_expression};
 use super::types::{Derived, Owner, push, push_array};
 use super::{Rows, letter, oid, text};
+use crate::eval::Env;
+use crate::function::{acl_value, shown_expression};
 use quorate_planner::binder::ShownExpression;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{DomainCheck, UserType, system};

@@ -4,7 +4,7 @@
 
 use super::information::visible_tables;
 use super::{Rows, letter, oid, rights, schema_name, text, yes_no};
-use crate::Env;
+use crate::eval::Env;
 use quorate_planner::binder::{updatable_columns, view_text};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::stored::Source;

@@ -1,7 +1,7 @@
 //! Sequences, and the views of `pg_catalog` that show tables, indexes and sequences in readable form.
 
-use super::super::function::index_definition;
 use super::{Rows, depend, named_indexes, oid, rights, schema_name, text, types};
+use crate::function::index_definition;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{Sequence, SequenceId, system};
 use quorate_types::Value;

@@ -1,9 +1,9 @@
 //! The values of a kernel in the selected rows of a batch.
 
-use super::super::super::eval::truth;
 use super::super::batch::Columns;
 use super::super::vector::Vector;
 use super::{Kernel, words};
+use crate::eval::truth;
 use quorate_function::regexes::Regexes;
 use quorate_function::{Body, Call, Function, json};
 use quorate_types::error::Result;

@@ -4,8 +4,8 @@ use super::super::build::Rows;
 use super::super::writer::Writer;
 use super::{indexes_mut, inherit};
 use crate::dml::{TableLayout, belongs, check_parents_stay};
+use crate::eval::{Context, Env};
 use crate::function::shown_stored;
-use crate::{Context, Env};
 use quorate_planner::binder::splits_above;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{

@@ -9,16 +9,16 @@ mod names;
 mod needs;
 mod users;
 
-use super::super::sequence;
 use super::build::Rows;
 use super::readmit::{Comparison, Origin, with_way_out};
 use super::resolve::resolve_bodies;
 use super::user_type::refreshed_table;
 use super::writer::Writer;
-use crate::Notice;
 use crate::catalog::CatalogCache;
 use crate::dml::TableLayout;
+use crate::eval::Notice;
 use crate::history::{descriptors, need_changes};
+use crate::sequence;
 use circle::Member;
 use names::Names;
 use quorate_planner::catalog::acl::{ObjectClass, PUBLIC, Rights};

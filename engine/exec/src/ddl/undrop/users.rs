@@ -7,7 +7,7 @@ use super::super::partition;
 use super::super::user_type::refreshed_table;
 use super::super::writer::Writer;
 use super::{Dropped, Names, describe_then, needs, schema_now};
-use crate::Notice;
+use crate::eval::Notice;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{
     CatalogView, Described, ForeignKey, NameKind, Object, Part, Reference, Shared, Table, TableId, Tie, quote_ident,

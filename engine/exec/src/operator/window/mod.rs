@@ -13,13 +13,12 @@ mod functions;
 mod partition;
 mod sliding;
 
-use super::super::env::Env;
-use super::super::eval::same;
-use super::super::memory::MemoryCharge;
-use super::super::program::{Step, Tree};
-use super::super::spill::RowBuffer;
-use super::super::{Context, Row};
 use super::{Operator, some_rows};
+use crate::Row;
+use crate::eval::{Context, Env, same};
+use crate::memory::MemoryCharge;
+use crate::program::{Step, Tree};
+use crate::spill::RowBuffer;
 use functions::Function;
 use partition::{Partition, replace_keys};
 use quorate_planner::plan::Window;

@@ -1,7 +1,7 @@
 //! The rows of one partition by their places, and its groups of peers in two bits for each row.
 
-use super::super::super::spill::RowBuffer;
 use super::{Env, same};
+use crate::spill::RowBuffer;
 use quorate_planner::plan::{Expr, Window};
 use quorate_types::error::Result;
 use quorate_types::{Value, interrupt};

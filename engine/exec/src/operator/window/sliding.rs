@@ -8,8 +8,8 @@
 //! A row enters at the back and leaves from the front; the value merges two states. When the front is used up, the cut moves to
 //! the end of the frame. Nothing is ever subtracted, so sums of floats do not drift.
 
-use super::super::super::aggregate::start;
 use super::{Env, MemoryCharge, RowBuffer};
+use crate::operator::aggregate::accumulator::start;
 use quorate_function::aggregate::State;
 use quorate_planner::plan::AggregateCall;
 use quorate_types::error::Result;

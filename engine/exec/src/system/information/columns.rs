@@ -1,10 +1,10 @@
 //! `information_schema.columns`, and the elements of its arrays.
 
-use super::super::super::function::shown_default;
 use super::super::classes::number;
 use super::super::{Rows, schema_name, text, user_views, yes_no};
 use super::catalog;
 use super::privileges::relations;
+use crate::function::shown_default;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::extension::is_citext;
 use quorate_planner::catalog::{Column, Identity, Table, system};

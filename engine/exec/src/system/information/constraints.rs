@@ -1,11 +1,11 @@
 //! The views of `information_schema` about constraints. NOT NULL is one of them there, under a name made of numbers.
 
-use super::super::super::function::{check_columns, shown_check};
 use super::super::classes::number;
 use super::super::indexes::referenced_index;
 use super::super::{Rows, named_indexes, schema_name, text, yes_no};
 use super::privileges::relations;
 use super::{catalog, not_null_name};
+use crate::function::{check_columns, shown_check};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{Check, ColumnId, Deferral, ForeignKey, ForeignKeyRule, Index, Table};
 use quorate_types::Value;

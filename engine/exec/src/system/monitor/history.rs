@@ -2,9 +2,9 @@
 
 use super::{HIDDEN, may_see, milliseconds, number};
 use crate::cluster::Viewer;
+use crate::eval::wall_to_pg;
 use crate::monitor::{CommitSample, Event, HeatBucket, SERIES, Sample, ScrubStatus, SlowStatement};
 use crate::system::{Rows, oid};
-use crate::wall_to_pg;
 use quorate_planner::catalog::TableId;
 use quorate_types::row::TableKey;
 use quorate_types::{Array, Type, Value};

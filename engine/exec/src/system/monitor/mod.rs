@@ -12,9 +12,10 @@ mod history;
 mod sessions;
 
 use super::{Asked, Rows};
+use crate::Row;
+use crate::eval::Env;
 use crate::monitor::waits::Waits;
 use crate::monitor::{HIDDEN, Question, ask, ask_all, tallies};
-use crate::{Env, Row};
 use futures::future::BoxFuture;
 use quorate_planner::catalog::{RoleId, system};
 use quorate_types::Value;

@@ -1,0 +1,134 @@
+//! The rows of the catalog that a backup saves, and the catalog that is made of them again.
+//!
+//! Names and stamps are left out, since they follow from the descriptors; so is all that belongs to one cluster.
+
+use crate::catalog::store::{COMMENT, DESCRIPTOR, RECORD, key, read_id};
+use crate::sequence::SequenceState;
+use bytes::Bytes;
+use quorate_planner::catalog::{CatalogView, Descriptor, Entries, FIRST_USER_OID, Ownership, Record, Sequence};
+use quorate_storage::Span;
+use quorate_txn::{Scan, Transaction, TxnId};
+use quorate_types::error::Result;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+const NEXT_ID: u8 = b'a';
+const COUNTER: u8 = b'b';
+/// The places of the records of system objects begin here (`record_id`).
+const SYSTEM_RECORDS: u32 = 0xf000_0000;
+
+/// The meaning of a saved key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SavedKey {
+    NextId,
+    /// The state of a sequence.
+    Counter(u32),
+    Descriptor(u32),
+    /// The object, and its column or 0.
+    Comment(u32, u32),
+    Record(u32),
+}
+
+impl SavedKey {
+    /// `None` if it is no key of [`saved_spans`].
+    pub fn parse(bytes: &[u8]) -> Option<SavedKey> {
+        let (kind, rest) = bytes.strip_prefix(&prefix(0)[..2])?.split_first()?;
+        let number = |at: usize| read_id(rest.get(at..at + 4)?).ok();
+        match *kind {
+            NEXT_ID => Some(SavedKey::NextId),
+            COUNTER => number(0).map(SavedKey::Counter),
+            DESCRIPTOR => number(0).map(SavedKey::Descriptor),
+            COMMENT => Some(SavedKey::Comment(number(0)?, number(4)?)),
+            RECORD => number(0).map(SavedKey::Record),
+            _ => None,
+        }
+    }
+}
+
+fn prefix(kind: u8) -> Vec<u8> {
+    key(kind, 0)[..3].to_vec()
+}
+
+/// The spans of the catalog that a backup saves.
+pub fn saved_spans() -> Vec<Span> {
+    vec![Span::new(prefix(NEXT_ID), prefix(COUNTER + 1)), Span::new(prefix(DESCRIPTOR), prefix(RECORD + 1))]
+}
+
+/// The states of all sequences.
+pub fn counters_span() -> Span {
+    Span::prefix(&prefix(COUNTER))
+}
+
+/// All pairs of some spans, which must fit into memory.
+pub async fn read_spans(txn: &mut Transaction, spans: Vec<Span>) -> Result<Vec<(Bytes, Bytes)>> {
+    let mut pairs = Vec::new();
+    for span in spans {
+        let mut rest = Some(span);
+        while let Some(span) = rest {
+            let page = txn.scan(Scan::all(span)).await?;
+            pairs.extend(page.pairs);
+            rest = page.resume;
+        }
+    }
+    Ok(pairs)
+}
+
+/// The catalog of another moment or another cluster.
+#[derive(Debug)]
+pub struct Image {
+    pub(crate) catalog: Arc<CatalogView>,
+    /// No object has this id or a greater one.
+    pub(crate) next_id: u32,
+    /// The changed rights on system objects, by the places of their records.
+    pub(crate) system_records: Vec<(u32, Ownership)>,
+    /// The snapshot ID, if the image is from this cluster's history: its object ids are then those of the current catalog.
+    pub(crate) past: Option<TxnId>,
+    /// The state of each counter at the moment, and perhaps later ones.
+    counters: BTreeMap<u32, Vec<SequenceState>>,
+}
+
+impl Image {
+    /// The catalog of these saved rows. The key of a counter may come several times.
+    pub fn new(rows: &[(Bytes, Bytes)], past: Option<TxnId>) -> Result<Image> {
+        let (mut entries, mut next_id, mut system_records) = (Entries::default(), FIRST_USER_OID, Vec::new());
+        let mut counters: BTreeMap<u32, Vec<SequenceState>> = BTreeMap::new();
+        for (key, value) in rows {
+            match SavedKey::parse(key) {
+                Some(SavedKey::NextId) => next_id = next_id.max(read_id(value)?),
+                Some(SavedKey::Counter(id)) => counters.entry(id).or_default().push(SequenceState::from_bytes(value)?),
+                Some(SavedKey::Descriptor(id)) => {
+                    // An object can commit at a lower ID than the transaction that took its ids.
+                    let descriptor = Descriptor::from_bytes(value)?;
+                    next_id = descriptor.mentioned_ids()?.last().map_or(next_id, |last| next_id.max(last + 1));
+                    entries.descriptors.insert(id, descriptor);
+                }
+                Some(SavedKey::Comment(id, column)) => {
+                    entries.comments.push((id, column, String::from_utf8_lossy(value).into_owned()));
+                }
+                Some(SavedKey::Record(place)) => match Record::from_bytes(value)? {
+                    Record::Object(ownership) if place >= SYSTEM_RECORDS => system_records.push((place, ownership)),
+                    record => entries.records.push((place, record)),
+                },
+                None => {}
+            }
+        }
+        let catalog = Arc::new(CatalogView::default().updated(0, &[0..=u32::MAX], entries));
+        Ok(Image { catalog, next_id, system_records, past, counters })
+    }
+
+    /// Whether it is the past of this cluster.
+    pub(crate) fn is_own(&self) -> bool {
+        self.past.is_some()
+    }
+
+    /// The furthest state that is known of a sequence: a row can commit at a lower ID than the block that its value is from.
+    pub(crate) fn state_of(&self, sequence: &Sequence) -> SequenceState {
+        let states = self.counters.get(&sequence.counter().0).into_iter().flatten().copied();
+        states.max_by_key(|state| progress(sequence, *state)).unwrap_or(SequenceState::start(&sequence.options))
+    }
+}
+
+/// Orders the states of a sequence by how far it has counted.
+pub(crate) fn progress(sequence: &Sequence, state: SequenceState) -> (i128, bool) {
+    (i128::from(state.last) * i128::from(sequence.options.increment.signum()), state.called)
+}

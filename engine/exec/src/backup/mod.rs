@@ -1,0 +1,5 @@
+//! Backups.
+
+pub mod image;
+pub mod records;
+pub(crate) mod restore;

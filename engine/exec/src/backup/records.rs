@@ -1,0 +1,292 @@
+//! The rows that the cluster keeps about backup stores and durable jobs, and the system tables that show them.
+//!
+//! ```text
+//!   03 'B' 'a' job (8, BE)                      Pulse: heartbeat and progress, apart so that it disturbs no commit of the job
+//!   03 'B' 'j' job (8, BE)                      StoredJob
+//!   03 'B' 'k'                                  the number of the last job
+//!   03 'B' 'n' store (8, BE) database (4, BE)   Newest: the series that this cluster writes there; database 0 is the cluster
+//!   03 'B' 's' name                             NamedStore
+//! ```
+//! They come before the descriptors, as all that changes without a change of the catalog does. No backup saves them.
+//!
+//! Invariant: no system table shows a secret.
+
+use super::image::read_spans;
+use crate::Row;
+use crate::cluster::{Layout, number};
+use crate::eval::{Facts, wall_to_pg};
+use bincode::{Decode, Encode};
+use quorate_net::codec;
+use quorate_planner::parser::maintenance::{Selection, StoreSpec};
+use quorate_storage::Span;
+use quorate_storage::keys::CATALOG_PREFIX;
+use quorate_txn::{Client, Transaction, TxnOptions};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Interval, Value};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+const SPACE: u8 = b'B';
+/// The first byte of each value.
+const FORMAT: u8 = 1;
+const MOST_BYTES: usize = 4 << 20;
+
+/// A kind of row.
+pub trait Stored: Encode + Decode<()> {
+    /// The third byte of its keys.
+    const LETTER: u8;
+
+    /// The key of the row with this name or number.
+    fn key(suffix: &[u8]) -> Vec<u8> {
+        [[CATALOG_PREFIX, SPACE, Self::LETTER].as_slice(), suffix].concat()
+    }
+
+    /// The record as it is stored.
+    fn to_bytes(&self) -> Vec<u8>
+    where
+        Self: Sized,
+    {
+        [vec![FORMAT], codec::encode(self)].concat()
+    }
+}
+
+fn decode<T: Stored>(bytes: &[u8]) -> Result<T> {
+    let row = bytes.strip_prefix(&[FORMAT]).and_then(|rest| codec::decode(rest, MOST_BYTES).ok());
+    row.ok_or_else(|| Error::new(SqlState::DATA_CORRUPTED, "the record of a backup store or job is damaged"))
+}
+
+/// One row, by its name or number.
+pub async fn get<T: Stored>(txn: &mut Transaction, suffix: &[u8]) -> Result<Option<T>> {
+    txn.get(&T::key(suffix), None).await?.map(|bytes| decode(&bytes)).transpose()
+}
+
+/// All rows of a kind, in the order of their keys.
+pub async fn all<T: Stored>(txn: &mut Transaction) -> Result<Vec<T>> {
+    read_spans(txn, vec![Span::prefix(&T::key(&[]))]).await?.iter().map(|(_, bytes)| decode(bytes)).collect()
+}
+
+/// A store as statements and jobs use it.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct NamedStore {
+    /// The store's name, or its URL if no CREATE BACKUP STORE has named it.
+    pub name: String,
+    pub spec: StoreSpec,
+    /// The number in its header, by which a node knows that it sees the right place; `None` until it is opened.
+    pub id: Option<u64>,
+    /// The only node that sees it.
+    pub node: Option<u64>,
+}
+
+/// The series of backups that this cluster writes into a store.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Newest {
+    pub store_id: u64,
+    /// The name or URL of the store.
+    pub store: String,
+    /// The id and name of the database; `None` for the whole cluster.
+    pub database: Option<(u32, String)>,
+    /// The name of this cluster in the store.
+    pub writer: u64,
+    /// The greatest ID that can be restored.
+    pub id: u64,
+    /// All commits up to this time are in the store, in microseconds since 1970; 0 before the first backup is complete.
+    pub time: u64,
+    /// The marks of the manifests that this cluster has written last, or begun to. Any other is that of a copy of the cluster.
+    pub marks: Vec<u64>,
+}
+
+impl Newest {
+    /// The end of its key.
+    pub fn suffix(&self) -> Vec<u8> {
+        let database = self.database.as_ref().map_or(0, |(id, _)| *id);
+        [self.store_id.to_be_bytes().as_slice(), &database.to_be_bytes()].concat()
+    }
+}
+
+/// A state of the past.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Moment {
+    Id(u64),
+    /// In microseconds since 1970.
+    Time(u64),
+}
+
+/// The order of a BACKUP.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct BackupWork {
+    pub store: NamedStore,
+    pub database: Option<u32>,
+    pub full: bool,
+    pub as_of: Option<Moment>,
+    pub every: Option<Duration>,
+    pub keep: Option<Duration>,
+}
+
+/// The order of a RESTORE.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct RestoreWork {
+    /// `None` for the history of this cluster.
+    pub store: Option<NamedStore>,
+    pub source: Option<String>,
+    pub as_of: Option<Moment>,
+    pub selection: Selection,
+    /// The search path of the session.
+    pub schemas: Vec<String>,
+}
+
+/// The state of a durable job.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Work {
+    Backup(BackupWork),
+    Restore(RestoreWork),
+    /// It ended at this time, with or without an error, while no client waited for it.
+    Ended(u64, Option<String>),
+}
+
+/// A job that outlives its node.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct StoredJob {
+    pub id: u64,
+    /// Raised by each new owner, so that the former one commits nothing more.
+    pub epoch: u64,
+    pub node: u64,
+    /// The process of the owner; `None` while the job waits for one.
+    pub incarnation: Option<u64>,
+    /// It is of no use without its client.
+    pub needs_client: bool,
+    pub user: String,
+    pub database: String,
+    /// Without secrets.
+    pub statement: String,
+    /// In microseconds since 1970.
+    pub created: u64,
+    pub work: Work,
+}
+
+/// The heartbeat of a job's owner.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Pulse {
+    pub job: u64,
+    /// The owner's clock, which other nodes only compare with its last value.
+    pub beat: u64,
+    /// The session that waits for the job.
+    pub session: Option<i32>,
+    pub rows_read: u64,
+    pub rows_written: u64,
+    /// Done, of how many, and what is counted.
+    pub stage: Option<(u64, u64, String)>,
+    /// The error of the last attempt, which will be repeated.
+    pub error: Option<String>,
+}
+
+/// The number of the last job.
+#[derive(Clone, Copy, Debug, Default, Encode, Decode)]
+pub struct LastJob(pub u64);
+
+impl Stored for Pulse {
+    const LETTER: u8 = b'a';
+}
+
+impl Stored for StoredJob {
+    const LETTER: u8 = b'j';
+}
+
+impl Stored for LastJob {
+    const LETTER: u8 = b'k';
+}
+
+impl Stored for Newest {
+    const LETTER: u8 = b'n';
+}
+
+impl Stored for NamedStore {
+    const LETTER: u8 = b's';
+}
+
+/// Begins a transaction that only reads.
+pub async fn reading(client: &Client) -> Result<Transaction> {
+    Ok(client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?)
+}
+
+/// The newest complete backup in each store that this cluster writes to.
+pub async fn newest(client: &Client) -> Result<Vec<Newest>> {
+    let mut series: Vec<Newest> = all(&mut reading(client).await?).await?;
+    series.retain(|series| series.time > 0);
+    series.sort_by_key(|series| std::cmp::Reverse(series.time));
+    Ok(series)
+}
+
+/// All durable jobs with their heartbeats.
+pub async fn jobs(client: &Client) -> Result<Vec<(StoredJob, Pulse)>> {
+    let mut txn = reading(client).await?;
+    let jobs: Vec<StoredJob> = all(&mut txn).await?;
+    let pulses: Vec<Pulse> = if jobs.is_empty() { Vec::new() } else { all(&mut txn).await? };
+    let mut pulses: BTreeMap<u64, Pulse> = pulses.into_iter().map(|pulse| (pulse.job, pulse)).collect();
+    let pulses: Vec<Pulse> = jobs.iter().map(|job| pulses.remove(&job.id).unwrap_or_default()).collect();
+    Ok(jobs.into_iter().zip(pulses).collect())
+}
+
+fn between(from: u64, to: u64) -> Value {
+    Interval::new(0, 0, i64::try_from(to.saturating_sub(from) / 1_000 * 1_000).unwrap_or(i64::MAX)).into()
+}
+
+fn text(text: Option<String>) -> Value {
+    text.map_or(Value::Null, Value::from)
+}
+
+/// The row of a durable job in `quorate.jobs`.
+pub(crate) fn job_row(layout: &Layout, now: u64, job: StoredJob, pulse: Pulse) -> Row {
+    let (state, end, error) = match job.work {
+        Work::Ended(at, None) => ("succeeded", at, None),
+        Work::Ended(at, error) => ("failed", at, error),
+        _ if pulse.error.is_some() => ("retrying", now, pulse.error),
+        _ => ("running", now, None),
+    };
+    layout.row([
+        ("node_id", number(job.node)),
+        ("session", pulse.session.map_or(Value::Null, Value::Int4)),
+        ("user_name", job.user.into()),
+        ("state", Value::text(state)),
+        ("elapsed", between(job.created, end)),
+        ("rows_read", number(pulse.rows_read)),
+        ("rows_written", number(pulse.rows_written)),
+        ("done", pulse.stage.as_ref().map_or(Value::Null, |stage| number(stage.0))),
+        ("total", pulse.stage.as_ref().map_or(Value::Null, |stage| number(stage.1))),
+        ("unit", text(pulse.stage.map(|stage| stage.2))),
+        ("statement", job.statement.into()),
+        ("job_id", number(job.id)),
+        ("error", text(error)),
+    ])
+}
+
+/// The rows of `quorate.backups`, the newest first.
+pub(crate) async fn backup_rows(client: &Client, facts: &Facts) -> Result<Vec<Row>> {
+    let series = newest(client).await?;
+    let (layout, now) = (Layout::of("backups"), facts.runtime.wall());
+    let row = |series: Newest| {
+        layout.row([
+            ("store", series.store.into()),
+            ("database_name", text(series.database.map(|(_, name)| name))),
+            ("restorable_id", number(series.id)),
+            ("restorable_time", Value::Timestamptz(wall_to_pg(series.time))),
+            ("age", between(series.time, now)),
+        ])
+    };
+    Ok(series.into_iter().map(row).collect())
+}
+
+/// The rows of `quorate.backup_stores`.
+pub(crate) async fn store_rows(client: &Client) -> Result<Vec<Row>> {
+    let stores: Vec<NamedStore> = all(&mut reading(client).await?).await?;
+    let layout = Layout::of("backup_stores");
+    let row = |store: NamedStore| {
+        layout.row([
+            ("name", store.name.into()),
+            ("url", store.spec.url.into()),
+            ("endpoint", text(store.spec.endpoint)),
+            ("encrypted", Value::Bool(store.spec.key.is_some())),
+            ("node_id", store.node.map_or(Value::Null, number)),
+        ])
+    };
+    Ok(stores.into_iter().map(row).collect())
+}

@@ -1,0 +1,445 @@
+//! Makes the descriptors, rights and comments of the chosen objects for this cluster.
+//!
+//! An object keeps its id if this cluster has never given that out, so a restore into a new cluster keeps all OIDs.
+
+use super::select::{Choice, detach, differs};
+use super::{Restoration, sequences, withdrawn};
+use crate::catalog::store;
+use crate::ddl::readmit::Comparison;
+use crate::ddl::user_type::{refreshed, refreshed_table};
+use crate::eval::Notice;
+use crate::history::with_dropped;
+use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, PUBLIC};
+use quorate_planner::catalog::definition::{for_all, retold_where_known};
+use quorate_planner::catalog::user_type::definer;
+use quorate_planner::catalog::{
+    CatalogView, ColumnId, DatabaseId, DefaultAcl, Descriptor, FIRST_USER_OID, ForeignKey, Membership, Name, NameKind,
+    Ownership, POSTGRES_ROLE, Reference, Role, RoleId, RoleRecord, SchemaId, Sequence, SequenceId, Shared, Stored,
+    Table, View, id_within, renumbered_oid,
+};
+use quorate_txn::Client;
+use quorate_types::error::{Error, Result};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The state of the copying. Descriptors have the ids of the image until `copy_descriptors`.
+struct Copier<'a> {
+    choice: Choice<'a>,
+    /// The role that gets the objects whose owner is missing.
+    caller: RoleId,
+    /// The newest catalog with the last state of dropped objects, if the image is of this cluster's past.
+    last: Option<Arc<CatalogView>>,
+    descriptors: BTreeMap<u32, Descriptor>,
+    /// Foreign keys to tables of this cluster: the child and its key in the image, and the parent here.
+    outward: Vec<(u32, u32, Arc<Table>)>,
+    /// The id here of each id of the image.
+    ids: BTreeMap<u32, u32>,
+    restoration: Restoration,
+}
+
+pub async fn plan(client: &Client, choice: Choice<'_>, caller: RoleId) -> Result<Restoration> {
+    let catalog = &choice.image.catalog;
+    let descriptors = choice.copied.iter().filter_map(|id| Some((*id, catalog.descriptor(*id)?.to_descriptor())));
+    let descriptors = descriptors.collect();
+    let (outward, ids, restoration) = Default::default();
+    let last = match choice.image.is_own() {
+        true => Some(with_dropped(client, Arc::new(choice.target.clone()), catalog).await?),
+        false => None,
+    };
+    let mut copier = Copier { choice, caller, last, descriptors, outward, ids, restoration };
+    copier.settle_tables()?;
+    copier.rename();
+    copier.number(client).await?;
+    copier.copy_descriptors()?;
+    copier.resume_sequences(client).await?;
+    copier.admit_tables()?;
+    Ok(copier.finish())
+}
+
+impl Copier<'_> {
+    /// Takes out unfinished indexes, and ties foreign keys to the tables that will be there.
+    fn settle_tables(&mut self) -> Result<()> {
+        let mut descriptors = std::mem::take(&mut self.descriptors);
+        for descriptor in descriptors.values_mut() {
+            let Descriptor::Table(table) = descriptor else { continue };
+            table.closed = false;
+            if self.last.as_ref().is_some_and(|last| withdrawn::secure(table, last)) {
+                let message =
+                    format!("{} \"{}\" is restored with its later security settings", table.kind(), table.name);
+                let hint = "Policies that were changed or added since are missing.".to_owned();
+                let hint = table.security.enabled.then_some(hint);
+                self.restoration.notices.push(Notice { hint, ..Notice::new(message) });
+            }
+            if table.partition_of.is_some_and(|parent| !self.choice.copied.contains(&parent.0)) {
+                detach(table);
+                let message = format!("partition \"{}\" is restored as a table by itself", table.name);
+                let hint = Some("ALTER TABLE ... ATTACH PARTITION makes it a partition again.".to_owned());
+                self.restoration.notices.push(Notice { hint, ..Notice::new(message) });
+            }
+            table.indexes.retain(|index| index.ready);
+            table.referenced_by.retain(|reference| self.choice.copied.contains(&reference.child.0));
+            for key in std::mem::take(&mut table.foreign_keys) {
+                let kept = if self.choice.copied.contains(&key.parent.0) { Some(key) } else { self.tie(table, key)? };
+                table.foreign_keys.extend(kept);
+            }
+        }
+        self.descriptors = descriptors;
+        Ok(())
+    }
+
+    /// The foreign key for a parent that is not restored; `None` if this cluster has no such table or key.
+    fn tie(&mut self, child: &Table, key: ForeignKey) -> Result<Option<ForeignKey>> {
+        let image = self.choice.image;
+        let Some(described @ Shared::Table(old)) = image.catalog.descriptor(key.parent.0) else { return Ok(None) };
+        let shown = self.choice.root.as_ref().filter(|root| root.0 == child.id.0).map_or(&child.name, |root| &root.1);
+        let shown = shown.clone();
+        let message = format!("foreign key \"{}\" of table \"{shown}\" was not restored", key.name);
+        if self.choice.is_aside {
+            let detail = Some(format!("A copy under another name does not follow the changes of \"{}\".", old.name));
+            self.restoration.notices.push(Notice { detail, ..Notice::new(message) });
+            return Ok(None);
+        }
+        if let Some(Shared::Table(new)) = self.choice.look_for(described)?
+            && let Some(parent_columns) = self.columns_here(old, new, &key.parent_columns)
+        {
+            self.choice.found.insert(old.id.0, new.id.0);
+            if old.referenced_by.iter().any(|reference| reference.foreign_key == key.id) || child.partition_of.is_none()
+            {
+                self.outward.push((child.id.0, key.id, new.clone()));
+            }
+            self.restoration.warn_not_valid(&shown, &key.name);
+            return Ok(Some(ForeignKey { parent_columns, validated: false, ..key }));
+        }
+        self.restoration.warn(message, format!("Table \"{}\" or its key is missing here.", old.name));
+        Ok(None)
+    }
+
+    /// The columns of `new` that a foreign key to these columns of `old` can refer to.
+    fn columns_here(&self, old: &Table, new: &Table, columns: &[ColumnId]) -> Option<Vec<ColumnId>> {
+        let is_same = self.choice.image.is_own() && old.id == new.id;
+        let here = |id: &ColumnId| {
+            let old = old.column(*id)?;
+            let new = if is_same { new.column(*id)? } else { &new.columns[new.place_of_name(&old.name)?] };
+            self.choice.comparison().holds_values(&new.ty, &old.ty, false).then_some(new.id)
+        };
+        columns.iter().map(here).collect::<Option<Vec<_>>>().filter(|columns| new.unique_over(columns).is_some())
+    }
+
+    /// Gives the table or database its new name, and the objects that come with a table names that are free.
+    fn rename(&mut self) {
+        let Some((root, new_name)) = self.choice.root.clone() else { return };
+        let Some(named) = self.descriptors.get_mut(&root) else { return };
+        let old = named.name();
+        named.set_name(Name { text: new_name.clone(), ..old.clone() });
+        if old.kind == NameKind::Database {
+            return;
+        }
+        let (choice, mut given) = (&self.choice, BTreeSet::from([(old.kind, old.parent, new_name.clone())]));
+        let mut free = |name: Name| {
+            let is_here = |text: &str| {
+                choice.found.get(&name.parent).is_some_and(|it| choice.target.id_named(name.kind, *it, text).is_some())
+            };
+            let rest = name.text.strip_prefix(&old.text).filter(|rest| rest.starts_with('_'));
+            let stem = rest.map_or(name.text.clone(), |rest| format!("{new_name}{rest}"));
+            let numbered = (1..).map(|number| format!("{}{number}", cut(&stem, 55)));
+            let mut texts = [cut(&stem, 63).to_owned()].into_iter().chain(numbered);
+            let text = texts.find(|text| !is_here(text) && given.insert((name.kind, name.parent, text.clone())));
+            text.unwrap_or_default()
+        };
+        for (id, descriptor) in &mut self.descriptors {
+            let name = descriptor.name();
+            if *id != root && name.kind == NameKind::Relation && !choice.needed.contains(id) {
+                descriptor.set_name(Name { text: free(name.clone()), ..name.clone() });
+            }
+            if let Descriptor::Table(table) = descriptor {
+                for index in table.indexes.iter_mut().chain([&mut table.primary]) {
+                    index.name = free(Name::new(NameKind::Relation, name.parent, &index.name));
+                }
+            }
+        }
+        self.retell();
+    }
+
+    /// Tells the bare texts of releases before 0.3.0 the new names.
+    fn retell(&mut self) {
+        let before = &self.choice.image.catalog;
+        let after = Arc::new(self.descriptors.values().fold(before.as_ref().clone(), |view, it| view.with(it.clone())));
+        for descriptor in self.descriptors.values_mut() {
+            let Descriptor::Table(table) = descriptor else { continue };
+            let database = before.schema(table.schema).map_or(DatabaseId::default(), |schema| schema.database);
+            let (from, to) = (for_all(before, database), for_all(&after, database));
+            let defaults = table.columns.iter_mut().filter_map(|column| column.default.as_mut());
+            let checks = table.checks.iter_mut().map(|check| &mut check.expression);
+            for text in defaults.chain(checks).filter(|text| text.is_bare()) {
+                *text = Stored::bare(retold_where_known(text.written(), &from, &to));
+            }
+        }
+    }
+
+    /// Chooses the ids.
+    async fn number(&mut self, client: &Client) -> Result<()> {
+        let image = self.choice.image;
+        let mut wanted = self.choice.copied.clone();
+        for descriptor in self.descriptors.values() {
+            // Parts without a holder are those like the labels of an enum.
+            let is_part = |id: &u32| image.catalog.holder(*id).is_none_or(|it| self.choice.copied.contains(&it.id()));
+            wanted.extend(descriptor.mentioned_ids()?.into_iter().filter(|id| *id >= FIRST_USER_OID).filter(is_part));
+        }
+        let defaults = image.catalog.roles().flat_map(|role| &role.record.defaults);
+        wanted.extend(defaults.filter(|it| self.choice.copied.contains(&it.database.0)).map(|it| it.id));
+        wanted.retain(|id| !self.choice.found.contains_key(id));
+
+        let next_id = wanted.last().map_or(image.next_id, |last| image.next_id.max(last + 1));
+        let unused = store::skip_ids(client, next_id).await?;
+        let (kept, renewed): (Vec<u32>, Vec<u32>) = wanted.into_iter().partition(|id| *id >= unused);
+        let count = u32::try_from(renewed.len()).map_err(|_| Error::internal("there are more objects than ids"))?;
+        let first = store::allocate_ids(client, count).await?;
+        self.ids = self.choice.found.clone();
+        self.ids.extend(kept.into_iter().map(|id| (id, id)).chain(renewed.into_iter().zip(first..)));
+        Ok(())
+    }
+
+    fn id(&self, id: u32) -> u32 {
+        self.ids.get(&id).copied().unwrap_or(id)
+    }
+
+    fn copy_descriptors(&mut self) -> Result<()> {
+        let (image, target) = (self.choice.image, self.choice.target);
+        for (id, descriptor) in std::mem::take(&mut self.descriptors) {
+            let mut copy = descriptor.renumbered(&mut |id| self.id(id))?;
+            if let (Descriptor::Role(old), Descriptor::Role(new)) = (&descriptor, &mut copy) {
+                new.record = self.role_record(&old.record);
+                // A listener that asks for passwords must not lock out the role that restores.
+                new.verifier = new.verifier.take().or_else(|| target.role(new.id)?.verifier.clone());
+            }
+            if let Some(class) = descriptor.class() {
+                let mut before = ownership_in(&image.catalog, class, id);
+                if self.last.as_ref().is_some_and(|last| withdrawn::revoke(&mut before, last, class, id)) {
+                    let (noun, name) = (copy.noun(), copy.name());
+                    let message =
+                        format!("{noun} \"{}\" is restored without the rights that were revoked since", name.shown());
+                    self.restoration.notices.push(Notice::new(message));
+                }
+                if self.role(before.owner).is_none() {
+                    self.restoration.disown(&mut copy);
+                }
+                self.restoration.ownerships.push((class, copy.id(), self.ownership(&before)));
+            }
+            if self.choice.needed.contains(&id) {
+                let message = format!("{} \"{}\" was missing, and is restored too", copy.noun(), copy.name().shown());
+                self.restoration.notices.push(Notice::new(message));
+            }
+            if target.descriptor(copy.id()).is_none_or(|here| here.to_descriptor() != copy) {
+                self.restoration.descriptors.push(copy);
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives the new sequences their states, and lets those that are here pass the values of the restored rows.
+    async fn resume_sequences(&mut self, client: &Client) -> Result<()> {
+        let (image, target) = (self.choice.image, self.choice.target);
+        for old in image.catalog.sequences() {
+            if self.choice.copied.contains(&old.id.0) {
+                let state = sequences::furthest(client, image, self.last.as_deref().unwrap_or(target), old).await?;
+                self.restoration.counters.push((SequenceId(self.id(old.counter().0)), state));
+            } else if let Some(new) = self.choice.found.get(&old.id.0).and_then(|id| target.get::<Sequence>(*id))
+                && !self.choice.is_aside
+            {
+                self.restoration.advance(client, (image, target), old, new).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives the copies the types as they are here, and notes the constraints of these that the rows have not met.
+    fn admit_tables(&mut self) -> Result<()> {
+        let (image, descriptors) = (self.choice.image, &mut self.restoration.descriptors);
+        let mut now = descriptors.iter().fold(self.choice.target.clone(), |view, it| view.with(it.clone()));
+        let originals: BTreeMap<u32, u32> = self.ids.iter().map(|(old, new)| (*new, *old)).collect();
+        let is_copy = |id: u32| originals.get(&id).is_some_and(|old| self.choice.copied.contains(old));
+        // A type that has changed changes those that contain it in the next round.
+        let mut has_changed = true;
+        while std::mem::take(&mut has_changed) {
+            for descriptor in descriptors.iter_mut() {
+                let Some(known) = now.descriptor(descriptor.id()).cloned() else { continue };
+                let Some(fresh) = refreshed(&now, &known)? else { continue };
+                (now, *descriptor, has_changed) = (now.with(fresh.clone()), fresh, true);
+            }
+        }
+        let comparison = Comparison { now: &now, ..self.choice.comparison() };
+        for old in self.choice.copied.iter().filter_map(|id| image.catalog.get::<Table>(*id)) {
+            let Some(new) = self.ids.get(&old.id.0).and_then(|id| now.get::<Table>(*id)) else { continue };
+            // 0.3.0 left some copies of types behind their definitions.
+            let settled = refreshed_table(&image.catalog, old)?;
+            if let Some((ty, _)) = comparison.misread_type(new, settled.as_ref().unwrap_or(old)) {
+                let used = definer(ty.oid()).and_then(|id| image.catalog.descriptor(id));
+                return Err(used.map_or_else(|| Error::internal("a built-in type has changed"), differs));
+            }
+            if old.plain_view().is_none() && old.partitioning.is_none() {
+                let recheck = comparison.recheck(new, old, is_copy);
+                self.restoration.tables.insert((old.id.0, old.primary.id.0), (Table::clone(new), recheck));
+            }
+        }
+        Ok(())
+    }
+
+    fn finish(mut self) -> Restoration {
+        let target = self.choice.target;
+        self.link_parents();
+        self.copy_comments();
+        self.fill_databases();
+        let is_relied = |it: &&Shared| !matches!(it, Shared::Role(_)) || self.restoration.changes(it.id());
+        let found = self.choice.found.values().filter_map(|id| target.descriptor(*id));
+        let relied = found.filter(is_relied).cloned().collect();
+        Restoration { relied, ..self.restoration }
+    }
+
+    fn link_parents(&mut self) {
+        let mut parents: BTreeMap<u32, Table> = BTreeMap::new();
+        for (child, key, parent) in &self.outward {
+            let child = quorate_planner::catalog::TableId(self.id(*child));
+            let parent = parents.entry(parent.id.0).or_insert_with(|| parent.as_ref().clone());
+            parent.referenced_by.push(Reference { child, foreign_key: self.id(*key), suspended: false });
+        }
+        self.restoration.descriptors.extend(parents.into_values().map(Descriptor::Table));
+    }
+
+    fn copy_comments(&mut self) {
+        let image = self.choice.image;
+        for (oid, column, text) in image.catalog.comments() {
+            let is_copied = match image.catalog.holder(id_within(oid)) {
+                Some(holder) => self.choice.copied.contains(&holder.id()) && self.ids.contains_key(&id_within(oid)),
+                None => self.choice.is_cluster && oid < FIRST_USER_OID,
+            };
+            if is_copied {
+                let oid = renumbered_oid(oid, &mut |id| self.id(id));
+                self.restoration.comments.push((oid, column, text.to_owned()));
+            }
+        }
+    }
+
+    /// Adds what belongs to whole databases and lies outside of them, and removes a schema `public` that the image lacks.
+    fn fill_databases(&mut self) {
+        let (image, target) = (self.choice.image, self.choice.target);
+        for database in image.catalog.databases().filter(|it| self.choice.copied.contains(&it.id.0)) {
+            if image.catalog.id_named(NameKind::Schema, database.id.0, "public").is_none() {
+                let here = self.choice.found.get(&database.id.0);
+                self.restoration.removed.extend(here.and_then(|id| target.id_named(NameKind::Schema, *id, "public")));
+            }
+        }
+        if self.choice.is_cluster {
+            for (place, ownership) in &image.system_records {
+                let ownership = self.ownership(ownership);
+                self.restoration.ownerships.push((ObjectClass::Table, *place, ownership));
+            }
+            return;
+        }
+        for old in image.catalog.roles() {
+            let Some(here) = self.role(old.id).and_then(|id| target.role(id)) else { continue };
+            let RoleRecord { mut settings, defaults, .. } = self.role_record(&old.record);
+            settings.retain(|(database, _)| database.is_some());
+            if settings.is_empty() && defaults.is_empty() {
+                continue;
+            }
+            let mut role = Role::clone(here);
+            role.record.settings.retain(|known| settings.iter().all(|new| new.0 != known.0));
+            role.record.defaults.retain(|it| defaults.iter().all(|new| !new.is_for(it.database, it.schema, it.kind)));
+            role.record.settings.extend(settings);
+            role.record.defaults.extend(defaults);
+            self.restoration.descriptors.push(Descriptor::Role(role));
+        }
+    }
+
+    /// `None` if this cluster will have no such role.
+    fn role(&self, role: RoleId) -> Option<RoleId> {
+        if role == PUBLIC { Some(role) } else { self.ids.get(&role.0).copied().map(RoleId) }
+    }
+
+    /// A role's record without what concerns databases that are not restored.
+    fn role_record(&self, old: &RoleRecord) -> RoleRecord {
+        let database = |id: DatabaseId| self.choice.copied.contains(&id.0).then(|| DatabaseId(self.id(id.0)));
+        let member_of = old.member_of.iter().filter_map(|it| {
+            Some(Membership { role: self.role(it.role)?, grantor: self.role(it.grantor).unwrap_or(self.caller), ..*it })
+        });
+        let settings = old.settings.iter().filter_map(|(place, settings)| match place {
+            Some(id) => Some((Some(database(*id)?), settings.clone())),
+            None => Some((None, settings.clone())),
+        });
+        let defaults = old.defaults.iter().filter_map(|it| {
+            let (id, schema) = (self.id(it.id), it.schema.map(|schema| SchemaId(self.id(schema.0))));
+            Some(DefaultAcl {
+                id,
+                database: database(it.database)?,
+                schema,
+                kind: it.kind,
+                acl: self.acl(&it.acl, PUBLIC),
+            })
+        });
+        RoleRecord {
+            member_of: member_of.collect(),
+            settings: settings.collect(),
+            defaults: defaults.collect(),
+            ..old.clone()
+        }
+    }
+
+    fn ownership(&self, old: &Ownership) -> Ownership {
+        Ownership {
+            owner: self.role(old.owner).unwrap_or(self.caller),
+            acl: old.acl.as_ref().map(|acl| self.acl(acl, old.owner)),
+            columns: old.columns.iter().map(|(column, acl)| (*column, self.acl(acl, old.owner))).collect(),
+            settings: old.settings.clone(),
+        }
+    }
+
+    /// The rights of missing roles are dropped; those of a missing owner go to the caller.
+    fn acl(&self, old: &Acl, owner: RoleId) -> Acl {
+        let role = |role: RoleId| self.role(role).or((role == owner).then_some(self.caller));
+        let items = old
+            .0
+            .iter()
+            .filter_map(|item| Some(AclItem { grantee: role(item.grantee)?, grantor: role(item.grantor)?, ..*item }));
+        let mut acl = Acl(Vec::new());
+        acl.merge(&Acl(items.collect()));
+        acl
+    }
+}
+
+impl Restoration {
+    /// Notes an object whose owner is missing, and keeps it from lending the rights of the role that gets it.
+    fn disown(&mut self, object: &mut Descriptor) {
+        self.orphans.insert(object.id());
+        let message = format!("the owner of {} \"{}\" is missing", object.noun(), object.name().shown());
+        let (effect, then) = match object {
+            Descriptor::Routine(routine) if routine.is_definer => {
+                routine.is_definer = false;
+                ("it is SECURITY INVOKER now", ", then make it SECURITY DEFINER again")
+            }
+            Descriptor::Table(Table { view: Some(view), .. }) if view.materialized => {
+                ("REFRESH would run its query with your rights", "")
+            }
+            Descriptor::Table(Table { view: Some(view), .. }) if !view.is_on(View::SECURITY_INVOKER) => {
+                withdrawn::turn_on(view, View::SECURITY_INVOKER);
+                ("it is security_invoker now", ", then reset the option")
+            }
+            _ => return,
+        };
+        let hint = Some(format!("Give it an owner with ALTER ... OWNER TO{then}."));
+        self.notices.push(Notice { hint, ..Notice::new(format!("{message}: {effect}")) });
+    }
+
+    fn changes(&self, id: u32) -> bool {
+        self.descriptors.iter().any(|descriptor| descriptor.id() == id)
+    }
+}
+
+/// The owner and rights of an object, also if it has no record.
+fn ownership_in(catalog: &CatalogView, class: ObjectClass, id: u32) -> Ownership {
+    let unrecorded = || Ownership::of(catalog.owner(class, id).unwrap_or(POSTGRES_ROLE));
+    catalog.ownership(class, id).map_or_else(unrecorded, |known| known.as_ref().clone())
+}
+
+fn cut(text: &str, bytes: usize) -> &str {
+    &text[..text.floor_char_boundary(bytes)]
+}

@@ -1,0 +1,178 @@
+//! RESTORE: objects of another catalog come into this one, with their rows.
+//!
+//! ```text
+//!   select.rs    which objects are copied, and which of those that they name are here already
+//!   copy.rs      their descriptors and rights under the ids of this cluster
+//!   withdrawn.rs the rights and policies of a copy from history, without the access that was withdrawn since
+//!   in_place.rs  a table that is still here keeps its definition, and gets the rows of the past
+//!   sequences.rs the states from which sequences go on
+//!   load.rs      rows and index entries, in small transactions, under ids that no descriptor has yet; newer constraints
+//!   publish      one transaction writes all descriptors
+//! ```
+//! Only tables, sequences and roles have code of their own. Every other kind is copied through its tagged fields, its name and
+//! the dependency graph.
+//!
+//! Invariant: no query sees anything before the publishing transaction commits.
+//! Invariant: restored code never runs as the role that restores it, although that role gets the objects of missing owners.
+
+mod copy;
+mod in_place;
+mod load;
+mod select;
+mod sequences;
+mod withdrawn;
+
+use super::image::Image;
+use crate::catalog::store;
+use crate::ddl::readmit::Recheck;
+use crate::ddl::writer::Writer;
+use crate::ddl::{CatalogChange, object, user_type};
+use crate::eval::{Context, Notice};
+use crate::sequence::SequenceState;
+use async_trait::async_trait;
+use bytes::Bytes;
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::rights::record_id;
+use quorate_planner::catalog::{
+    CatalogView, Descriptor, FIRST_USER_OID, Ownership, Record, Role, RoleId, RoleRecord, Sequence, SequenceId, Shared,
+    Table,
+};
+use quorate_planner::parser::maintenance::Selection;
+use quorate_storage::Span;
+use quorate_types::error::{Result, SqlState};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The table id and index id that begin the keys of a primary index.
+pub type IndexKey = (u32, u32);
+
+/// The rows of the image that is restored.
+#[async_trait]
+pub trait RowSource: Send {
+    /// Names the primary indexes that are wanted. The source may give rows of others too.
+    fn want(&mut self, indexes: &[IndexKey]);
+
+    /// The next writes in the order in which they apply, `None` as the value of a deletion; `None` at the end.
+    async fn next(&mut self) -> Result<Option<Vec<(Bytes, Option<Bytes>)>>>;
+
+    /// Whether each key comes once, so that the writes are the rows.
+    fn has_only_rows(&self) -> bool;
+
+    /// Reports that the secondary indexes of so many tables are built.
+    fn indexed(&mut self, done: usize, total: usize);
+}
+
+/// The changes of the catalog that complete a restore.
+#[derive(Debug, Default)]
+pub struct Restoration {
+    /// New and changed descriptors, under the ids of this cluster.
+    descriptors: Vec<Descriptor>,
+    removed: Vec<u32>,
+    ownerships: Vec<(ObjectClass, u32, Ownership)>,
+    /// The objects whose owner is missing here.
+    orphans: BTreeSet<u32>,
+    comments: Vec<(u32, u32, String)>,
+    counters: Vec<(SequenceId, SequenceState)>,
+    /// Sequences that are here, and must count on from a later state.
+    advanced: Vec<(Sequence, SequenceState)>,
+    /// For each primary index of the image, the table that gets its rows, and the constraints that they have yet to pass.
+    tables: BTreeMap<IndexKey, (Table, Recheck)>,
+    /// The rows that are loaded.
+    pub rows: u64,
+    /// The descriptors of this cluster that it was planned for.
+    relied: Vec<Shared>,
+    /// Facts that the client is told once it is published.
+    pub notices: Vec<Notice>,
+}
+
+impl Restoration {
+    /// Plans a restore and loads its rows. The caller keeps a hold from before the call until it has published.
+    pub async fn load(
+        context: &mut Context<'_>,
+        image: &Image,
+        selection: &Selection,
+        schemas: &[String],
+        rows: &mut dyn RowSource,
+    ) -> Result<Restoration> {
+        let facts = context.env.facts.clone();
+        let choice = select::Choice::of(image, &facts.catalog, facts.database_id, selection, schemas)?;
+        let mut restoration = match choice.replaced {
+            Some(table) => in_place::plan(context.client, &choice, table).await?,
+            None => copy::plan(context.client, choice, facts.actor.role).await?,
+        };
+        restoration.rows = load::load(context, &restoration, rows).await?;
+        Ok(restoration)
+    }
+
+    /// The number of tables and materialized views that it fills.
+    pub fn table_count(&self) -> usize {
+        self.tables.len()
+    }
+
+    /// Whether the objects of this cluster that it relies on are as they were.
+    pub fn holds_in(&self, catalog: &CatalogView) -> bool {
+        self.relied.iter().all(|known| catalog.descriptor(known.id()) == Some(known))
+    }
+
+    /// Writes the catalog in the transaction of `context`, in whose catalog it must hold.
+    pub async fn publish(&self, context: &mut Context<'_>) -> Result<CatalogChange> {
+        let before = context.env.facts.catalog.clone();
+        let relied: Arc<[Span]> = self.relied.iter().map(|it| Span::point(&store::descriptor_key(it.id()))).collect();
+        context.txn.rely_on(&relied);
+        let mut writer = Writer::new(context, before.clone(), false);
+        // A new constraint or partition that is under way has not seen these rows.
+        for known in self.relied.iter().filter(|known| matches!(known, Shared::Type(_) | Shared::Table(_))) {
+            writer.rely_on(known.id()).await?;
+        }
+        for id in &self.removed {
+            writer.remove(*id).await?;
+        }
+        for descriptor in &self.descriptors {
+            writer.put(descriptor.clone()).await?;
+        }
+        for (class, id, ownership) in &self.ownerships {
+            if writer.ownership(*class, *id) != *ownership {
+                writer.put_ownership(*class, *id, ownership.clone()).await?;
+            }
+        }
+        for (id, column, text) in &self.comments {
+            writer.set_comment(*id, *column, Some(text));
+        }
+        for (counter, state) in &self.counters {
+            writer.context.txn.put(store::sequence_key(*counter), state.to_bytes());
+        }
+        for (sequence, state) in &self.advanced {
+            object::renew_sequence(&mut writer, sequence, *state).await?;
+        }
+        user_type::refresh_users(&mut writer, &before).await?;
+        Ok(CatalogChange { view: writer.finish().await?, ..CatalogChange::default() })
+    }
+
+    /// The catalog in which indexes are built. A role without attributes stands in for the missing owners there.
+    fn planned(&self, here: &CatalogView) -> CatalogView {
+        let (id, name) = (RoleId(FIRST_USER_OID - 1), "pg_missing_owner".to_owned());
+        let stand_in = Role { id, name, login: false, superuser: false, verifier: None, record: RoleRecord::default() };
+        let mut view =
+            self.descriptors.iter().fold(here.with(Descriptor::Role(stand_in)), |view, it| view.with(it.clone()));
+        for (class, object, ownership) in &self.ownerships {
+            let mut ownership = ownership.clone();
+            if self.orphans.contains(object) {
+                let restorer = std::mem::replace(&mut ownership.owner, id);
+                ownership.acl.iter_mut().for_each(|acl| acl.change_owner(restorer, id));
+            }
+            view.set_record(record_id(*class, *object), Record::Object(ownership));
+        }
+        view
+    }
+
+    fn warn(&mut self, message: String, hint: String) {
+        self.notices.push(Notice { hint: Some(hint), ..Notice::warning(SqlState::WARNING, message) });
+    }
+
+    /// Warns that the rows on the two sides of a foreign key are now of different moments.
+    fn warn_not_valid(&mut self, table: &str, key: &str) {
+        let quote = quorate_planner::catalog::quote_ident;
+        let hint = format!("Check it with: ALTER TABLE {} VALIDATE CONSTRAINT {}", quote(table), quote(key));
+        self.warn(format!("foreign key \"{key}\" of table \"{table}\" is NOT VALID now"), hint);
+    }
+}

@@ -1,0 +1,359 @@
+//! Chooses the objects of an image that a restore copies, and finds the others that they name in this cluster.
+//!
+//! A table comes with all that would be dropped silently with it. An object that it uses is looked for by name, or by id in the
+//! cluster's own past, and is copied too if it is not there. Roles are copied only with a whole cluster.
+
+use crate::backup::image::Image;
+use crate::ddl::readmit::{Comparison, Origin};
+use crate::ddl::writer::name_taken;
+use quorate_planner::catalog::{
+    CatalogView, DatabaseId, Descriptor, FIRST_USER_OID, NameKind, Object, POSTGRES_DATABASE, PUBLIC_SCHEMA, Part,
+    Relation, SearchPath, Shared, Table, TableId, Tie, id_within, quote_ident,
+};
+use quorate_planner::parser::maintenance::{Selection, TableName};
+use quorate_types::error::{Error, Result, SqlState};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The objects of a restore, by their ids in the image.
+pub struct Choice<'a> {
+    pub image: &'a Image,
+    pub target: &'a CatalogView,
+    pub is_cluster: bool,
+    /// The descriptors that are written.
+    pub copied: BTreeSet<u32>,
+    /// The ids in this cluster of the objects that are here. One that is copied too is overwritten.
+    pub found: BTreeMap<u32, u32>,
+    /// The table or database that was asked for, and the name that it gets.
+    pub root: Option<(u32, String)>,
+    /// The descriptors that are copied only because others use them.
+    pub needed: Vec<u32>,
+    /// The table that is still here and gets its former rows.
+    pub replaced: Option<TableId>,
+    /// A table is restored under another name, to be looked at. No live object must change for it, nor change it.
+    pub is_aside: bool,
+    /// The descriptors of the image by their parent.
+    children: BTreeMap<u32, Vec<u32>>,
+    /// Pairs of a descriptor and an extension that it uses, which it does not state itself.
+    extensions: BTreeSet<(u32, u32)>,
+}
+
+impl<'a> Choice<'a> {
+    /// `database` and `schemas` are those of the session.
+    pub fn of(
+        image: &'a Image,
+        target: &'a CatalogView,
+        database: DatabaseId,
+        selection: &Selection,
+        schemas: &[String],
+    ) -> Result<Choice<'a>> {
+        let mut children: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
+        for descriptor in image.catalog.descriptors().filter(|it| !is_temporary(it)) {
+            children.entry(descriptor.name().parent).or_default().push(descriptor.id());
+        }
+        let extensions = image.catalog.descriptors().filter(|it| matches!(it, Shared::Extension(_)));
+        let edges = extensions.flat_map(|it| image.catalog.dependents(Object::whole(it.id()), |_| false));
+        let extensions = edges.filter_map(|edge| Some((image.catalog.holder(edge.user.id)?.id(), edge.used.id)));
+        let role_here = |name: &str| Some(target.role_named(name)?.id.0);
+        let roles = image.catalog.roles().filter_map(|role| {
+            let same = (image.is_own() && target.role(role.id).is_some()).then_some(role.id.0);
+            Some((role.id.0, same.or_else(|| role_here(&role.name))?))
+        });
+        let mut choice = Choice {
+            image,
+            target,
+            is_cluster: *selection == Selection::Cluster,
+            copied: BTreeSet::new(),
+            found: roles.collect(),
+            root: None,
+            needed: Vec::new(),
+            replaced: None,
+            is_aside: false,
+            children,
+            extensions: extensions.collect(),
+        };
+        match selection {
+            Selection::Cluster => choice.cluster()?,
+            Selection::Database { name, rename } => choice.database(name, rename.as_ref().unwrap_or(name))?,
+            Selection::Table { table, rename } => choice.table(database, table, rename.as_deref(), schemas)?,
+        }
+        if choice.replaced.is_none() {
+            choice.resolve_all(choice.copied.iter().copied().collect())?;
+        }
+        Ok(choice)
+    }
+
+    /// The catalog of the image beside that of this cluster.
+    pub fn comparison(&self) -> Comparison<'a> {
+        let origin = if self.image.is_own() { Origin::Past } else { Origin::Foreign };
+        Comparison { then: &self.image.catalog, now: self.target, origin }
+    }
+
+    fn cluster(&mut self) -> Result<()> {
+        let is_first = |it: &Shared| {
+            matches!(it, Shared::Role(_))
+                || [POSTGRES_DATABASE.0, PUBLIC_SCHEMA.0].contains(&it.id())
+                || is_temporary(it)
+        };
+        let mut own = self.target.descriptors().filter(|it| !is_first(it));
+        if let Some(first) = own.find(|it| it.schema().is_none_or(|schema| !self.target.is_temporary(schema))) {
+            let message = "a whole cluster can be restored only into an empty one";
+            return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+                .with_detail(format!("This one has {} \"{}\".", first.noun(), first.name().shown()))
+                .with_hint("Start a new cluster, or restore a database or a table under another name."));
+        }
+        self.take(0);
+        let image = self.image;
+        for database in image.catalog.databases() {
+            self.match_database(database.id, &database.name);
+        }
+        Ok(())
+    }
+
+    fn database(&mut self, name: &str, new_name: &str) -> Result<()> {
+        let id = self.source_database(name)?;
+        if let Some(here) = self.target.database_named(new_name) {
+            let mut schemas = self.target.contents(here.id.0).filter(|it| !is_temporary(it));
+            if schemas.any(|it| it.name().text != "public" || self.target.contents(it.id()).next().is_some()) {
+                return Err(name_taken(NameKind::Database, new_name)
+                    .with_hint("Restore it under another name with AS, or drop it first."));
+            }
+        }
+        self.take(id.0);
+        self.match_database(id, new_name);
+        self.root = Some((id.0, new_name.to_owned()));
+        Ok(())
+    }
+
+    /// An empty database of the same name is filled, and so is its schema `public`.
+    fn match_database(&mut self, id: DatabaseId, name: &str) {
+        let Some(here) = self.target.database_named(name) else { return };
+        self.found.insert(id.0, here.id.0);
+        let public = |catalog: &CatalogView, id: DatabaseId| catalog.id_named(NameKind::Schema, id.0, "public");
+        self.found.extend(public(&self.image.catalog, id).zip(public(self.target, here.id)));
+    }
+
+    fn source_database(&self, name: &str) -> Result<DatabaseId> {
+        let catalog = &self.image.catalog;
+        catalog.database_named(name).map(|database| database.id).ok_or_else(|| {
+            let names: Vec<&str> = catalog.databases().map(|database| database.name.as_str()).collect();
+            Error::new(SqlState::INVALID_CATALOG_NAME, format!("database \"{name}\" does not exist {}", self.when()))
+                .with_detail(format!("The databases there are: {}.", names.join(", ")))
+        })
+    }
+
+    fn when(&self) -> &'static str {
+        if self.image.is_own() { "at that time" } else { "in the backup at that time" }
+    }
+
+    fn table(
+        &mut self,
+        database: DatabaseId,
+        name: &TableName,
+        rename: Option<&str>,
+        schemas: &[String],
+    ) -> Result<()> {
+        let from = match &name.database {
+            Some(named) => self.source_database(named)?,
+            None if self.image.is_own() => database,
+            None => self.source_database(self.target.database(database).map_or("", |here| here.name.as_str()))?,
+        };
+        let path = SearchPath::new(from, schemas.to_vec());
+        let named_in = |catalog: &CatalogView| match catalog.resolve(&path, name.schema.as_deref(), &name.name) {
+            Some(Relation::Table(table)) if !catalog.is_temporary(table.schema) => Some(table.id),
+            _ => None,
+        };
+        let (image, now) = (self.image, named_in(self.target).filter(|_| self.image.is_own() && from == database));
+        let Some(table) = named_in(&image.catalog).or(now).and_then(|id| image.catalog.table(id)) else {
+            let message = format!("table \"{}\" does not exist {}", name.name, self.when());
+            return Err(Error::new(SqlState::UNDEFINED_TABLE, message)
+                .with_hint("Give the name that it had then, and an AS OF SYSTEM TIME at which it existed."));
+        };
+        self.found.insert(from.0, database.0);
+        self.take(table.id.0);
+        if let Some(here) = self.same_here(table.id.0).filter(|_| rename.is_none()) {
+            if now != Some(table.id) {
+                return Err(self.renamed(&name.name, here));
+            }
+            self.replaced = Some(table.id);
+            return Ok(());
+        }
+        self.is_aside = rename.is_some_and(|rename| rename != table.name) || self.same_here(table.id.0).is_some();
+        let new_name = rename.unwrap_or(&table.name);
+        self.resolve_all(vec![table.id.0])?;
+        let schema = self.found.get(&table.schema.0);
+        if schema.is_some_and(|schema| self.target.id_named(NameKind::Relation, *schema, new_name).is_some()) {
+            return Err(name_taken(NameKind::Relation, new_name)
+                .with_hint("Restore it under another name with AS, or drop it first."));
+        }
+        self.root = Some((table.id.0, new_name.to_owned()));
+        Ok(())
+    }
+
+    /// The error for a name that has passed from a table which is still here. Its rows are replaced only under today's name.
+    fn renamed(&self, name: &str, here: &Shared) -> Error {
+        let schema = here.schema().and_then(|schema| self.target.schema_name(schema)).unwrap_or_default();
+        let today = format!("{}.{}", quote_ident(schema), quote_ident(&here.name().text));
+        let message = format!("the table that was called \"{name}\" at that time is {today} now");
+        Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+            .with_hint("Restore a copy with AS. To replace the rows of that table, give the name that it has now.")
+    }
+
+    /// Copies an object with its contents and all that goes with it; returns the descriptors that this adds.
+    fn take(&mut self, id: u32) -> Vec<u32> {
+        let (catalog, mut waiting, mut taken) = (&self.image.catalog, vec![id], Vec::new());
+        while let Some(id) = waiting.pop() {
+            let descriptor = catalog.descriptor(id);
+            if descriptor.is_some() && !self.copied.insert(id) {
+                continue;
+            }
+            waiting.extend(self.children.get(&id).into_iter().flatten());
+            let Some(descriptor) = descriptor else { continue };
+            taken.push(id);
+            for part in descriptor.members().into_iter().chain([id]) {
+                let ties = catalog.users_of(Object::whole(part)).filter(|edge| edge.tie != Tie::Normal);
+                waiting.extend(ties.filter_map(|edge| Some(catalog.holder(edge.user.id)?.id())));
+            }
+        }
+        taken
+    }
+
+    /// Finds or copies all that these copied descriptors name.
+    fn resolve_all(&mut self, mut waiting: Vec<u32>) -> Result<()> {
+        let image = self.image;
+        while let Some(id) = waiting.pop() {
+            let Some(user) = image.catalog.descriptor(id) else { continue };
+            for used in self.named_by(user)? {
+                waiting.extend(self.resolve(used, &mut BTreeSet::new())?);
+            }
+            self.check_columns(user)?;
+        }
+        Ok(())
+    }
+
+    /// The other descriptors that one names. A table can do without the parents of its foreign keys, and a partition without
+    /// its partitioned table.
+    fn named_by(&self, user: &Shared) -> Result<Vec<&'a Shared>> {
+        let mut descriptor = user.to_descriptor();
+        if let Descriptor::Table(table) = &mut descriptor {
+            table.foreign_keys.clear();
+            table.referenced_by.clear();
+            detach(table);
+        }
+        let (image, mut ids) = (self.image, descriptor.mentioned_ids()?);
+        ids.insert(user.name().parent);
+        ids.extend(self.extensions.range((user.id(), 0)..=(user.id(), u32::MAX)).map(|(_, extension)| *extension));
+        ids.extend(descriptor.uses(&image.catalog).iter().map(|edge| edge.used.id));
+        Ok(ids.into_iter().filter_map(|id| image.catalog.holder(id)).filter(|it| it.id() != user.id()).collect())
+    }
+
+    /// Finds an object here, or else copies it; returns the descriptors that this adds.
+    fn resolve(&mut self, used: &'a Shared, seen: &mut BTreeSet<u32>) -> Result<Vec<u32>> {
+        let (id, mut added) = (used.id(), Vec::new());
+        if self.copied.contains(&id) || self.found.contains_key(&id) || !seen.insert(id) {
+            return Ok(added);
+        }
+        if let Shared::Role(role) = used {
+            return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("role \"{}\" does not exist", role.name))
+                .with_hint("An object that is restored names it. Create the role first."));
+        }
+        // An object's name is made of ids too: of its parent, and of the types of a routine's arguments.
+        for inner in self.named_by(used)?.into_iter().filter(|it| !matches!(it, Shared::Table(_) | Shared::Role(_))) {
+            if inner.id() == used.name().parent || !matches!(used, Shared::Table(_)) {
+                added.extend(self.resolve(inner, seen)?);
+            }
+        }
+        match self.look_for(used)? {
+            Some(here) => self.adopt(used, here)?,
+            None if matches!(used, Shared::Schema(_)) => {
+                self.copied.insert(id);
+                self.needed.push(id);
+            }
+            None => {
+                added.extend(self.take(id));
+                self.needed.push(id);
+            }
+        }
+        Ok(added)
+    }
+
+    /// The object with this id, if the image is the cluster's own past and the object is still in the database that is restored into.
+    fn same_here(&self, id: u32) -> Option<&'a Shared> {
+        let here = self.target.descriptor(id).filter(|_| self.image.is_own())?;
+        let mut ancestors = std::iter::successors(Some(here), |it| self.target.descriptor(it.name().parent));
+        let database = ancestors.find(|it| matches!(it, Shared::Database(_)))?.id();
+        (self.found.get(&database) == Some(&database)).then_some(here)
+    }
+
+    /// The object of this cluster that stands for one of the image.
+    pub fn look_for(&self, used: &Shared) -> Result<Option<&'a Shared>> {
+        if let Some(same) = self.same_here(used.id()) {
+            return Ok(Some(same));
+        }
+        let Some(parent) = self.parent_here(used.name().parent) else { return Ok(None) };
+        let name = used.to_descriptor().renumbered(&mut |id| self.found.get(&id).copied().unwrap_or(id))?.name();
+        let here = self.target.id_named(name.kind, parent, &name.text).and_then(|id| self.target.descriptor(id));
+        Ok(here.filter(|here| here.tag() == used.tag()))
+    }
+
+    fn parent_here(&self, parent: u32) -> Option<u32> {
+        if let Some(found) = self.found.get(&parent) {
+            return Some(*found);
+        }
+        match self.image.catalog.descriptor(parent) {
+            Some(described) => Some(self.look_for(described).ok()??.id()),
+            None => (parent < FIRST_USER_OID).then_some(parent),
+        }
+    }
+
+    fn adopt(&mut self, used: &Shared, here: &Shared) -> Result<()> {
+        if let (Shared::Type(old), Shared::Type(new)) = (used, here)
+            && !self.comparison().holds_values(&new.ty, &old.ty, true)
+        {
+            return Err(differs(used));
+        }
+        self.found.insert(used.id(), here.id());
+        for (id, name) in used.indexes() {
+            self.found.extend(here.indexes().iter().find(|it| it.1.text == name.text).map(|it| (id, it.0)));
+        }
+        Ok(())
+    }
+
+    /// Stored SQL names the columns of other tables by number, so these must mean the same here.
+    fn check_columns(&self, user: &Shared) -> Result<()> {
+        let catalog = &self.image.catalog;
+        let is_key = |id| matches!(user, Shared::Table(table) if table.foreign_keys.iter().any(|key| key.id == id));
+        for edge in catalog.uses_of(user.id()).iter().filter(|edge| !is_key(edge.user.id)) {
+            let id = id_within(edge.used.id);
+            let (Part::Column(column), Some(used @ Shared::Table(old))) = (edge.used.part, catalog.descriptor(id))
+            else {
+                continue;
+            };
+            let Some(new) = self.found.get(&id).and_then(|id| self.target.get::<Table>(*id)) else { continue };
+            let is_same = self.image.is_own() && old.id == new.id;
+            let agree = old.column(column).zip(new.column(column)).is_some_and(|(old, new)| {
+                (is_same || old.name == new.name) && self.comparison().holds_values(&new.ty, &old.ty, false)
+            });
+            if !agree {
+                return Err(differs(used));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Makes a partition a table by itself.
+pub fn detach(table: &mut Table) {
+    table.partition_of = None;
+    table.indexes.iter_mut().chain([&mut table.primary]).for_each(|index| index.parent = None);
+}
+
+fn is_temporary(descriptor: &Shared) -> bool {
+    matches!(descriptor, Shared::Schema(schema) if schema.node.is_some())
+}
+
+pub fn differs(used: &Shared) -> Error {
+    let message = format!("{} \"{}\" is defined differently here", used.noun(), used.name().shown());
+    Error::new(SqlState::DATATYPE_MISMATCH, message)
+        .with_detail("An object that is restored uses it.")
+        .with_hint("Restore the whole database under another name, and copy the rows from there.")
+}

@@ -1,0 +1,57 @@
+//! The states from which sequences go on after a restore.
+//!
+//! A row can commit at a lower ID than the block that its value is from, and later values may have left the database. So a sequence
+//! resumes at the furthest state that is known of it, not at that of the moment.
+
+use super::Restoration;
+use crate::backup::image::{Image, progress};
+use crate::backup::records::reading;
+use crate::catalog::store::sequence_key;
+use crate::sequence::{self, SequenceState};
+use quorate_planner::catalog::{CatalogView, Sequence, Shared};
+use quorate_storage::Span;
+use quorate_txn::Client;
+use quorate_txn::history::{ChangeScan, Interval};
+use quorate_types::error::Result;
+use std::sync::Arc;
+
+/// The furthest state of a sequence of the image. `last` has the latest definitions of this cluster's objects.
+pub async fn furthest(client: &Client, image: &Image, last: &CatalogView, old: &Sequence) -> Result<SequenceState> {
+    let mut states = vec![image.state_of(old)];
+    if let Some(after) = image.past {
+        let mut txn = reading(client).await?;
+        // DROP and RESTART delete a counter.
+        let renewed = last.sequence(old.id).map(|later| later.counter()).filter(|later| *later != old.counter());
+        for key in [old.counter()].into_iter().chain(renewed).map(sequence_key) {
+            let mut stored = txn.get(&key, None).await?;
+            if stored.is_none() {
+                let interval =
+                    Interval { spans: vec![Span::point(&key)], after, upto: txn.read_id(), old_values: true };
+                let newest_first = ChangeScan::new(interval).next(client).await?.unwrap_or_default();
+                stored = newest_first.into_iter().find_map(|change| change.old);
+            }
+            states.extend(stored.map(|bytes| SequenceState::from_bytes(&bytes)).transpose()?);
+        }
+    }
+    let is_possible = |state: &SequenceState| (old.options.min..=old.options.max).contains(&state.last);
+    Ok(states.into_iter().filter(is_possible).max_by_key(|state| progress(old, *state)).unwrap_or(image.state_of(old)))
+}
+
+impl Restoration {
+    /// Lets a sequence of this cluster go on above the values that the restored rows have from `old`.
+    pub(super) async fn advance(
+        &mut self,
+        client: &Client,
+        (image, target): (&Image, &CatalogView),
+        old: &Sequence,
+        new: &Arc<Sequence>,
+    ) -> Result<()> {
+        let then = furthest(client, image, target, old).await?;
+        let now = sequence::state(&mut reading(client).await?, new).await?;
+        if progress(new, then) > progress(new, now) && (new.options.min..=new.options.max).contains(&then.last) {
+            self.advanced.push((Sequence::clone(new), then));
+            self.relied.push(Shared::Sequence(new.clone()));
+        }
+        Ok(())
+    }
+}

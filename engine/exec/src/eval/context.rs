@@ -1,0 +1,119 @@
+//! `Context`: a running statement's access to its transaction, and the evaluation of expressions that may have to wait.
+
+use super::{Calls, Env};
+use crate::Row;
+use crate::memory::MemoryCharge;
+use crate::operator::Spool;
+use crate::program::Program;
+use crate::routine;
+use crate::sequence;
+use quorate_net::runtime::boxed;
+use quorate_planner::plan::Expr;
+use quorate_txn::{Client, Reader, Transaction};
+use quorate_types::error::{Error, Result};
+use quorate_types::{Value, interrupt};
+
+/// What an operator works with while it is pulled.
+pub struct Context<'a> {
+    /// Reads and writes.
+    pub txn: &'a mut Transaction,
+    /// For transactions of their own (blocks of sequence values).
+    pub client: &'a Client,
+    /// What expressions see.
+    pub env: &'a mut Env,
+    /// Rows of WITH queries as far as they have run.
+    pub ctes: &'a mut Vec<Spool>,
+    /// The program.
+    pub program: &'a Program,
+}
+
+impl Context<'_> {
+    /// The transaction as the statement's snapshot shows it.
+    pub(crate) fn reader(&mut self) -> Reader<'_> {
+        self.txn.reader(self.env.snapshot)
+    }
+
+    /// Evaluates `exprs` over `row`, with all that they wait for: routines, sequences and the cluster.
+    pub async fn evaluate(&mut self, exprs: &[Expr], row: &[Value]) -> Result<Row> {
+        if self.env.nesting.calls != Calls::None && exprs.iter().any(Expr::calls_routine) {
+            return routine::values(self, exprs, row).await;
+        }
+        self.compute(|env| env.eval_all(exprs, row)).await
+    }
+
+    /// As [`Context::evaluate`], of one expression.
+    pub async fn value(&mut self, expr: &Expr, row: &[Value]) -> Result<Value> {
+        if self.env.nesting.calls != Calls::None && expr.calls_routine() {
+            return routine::value(self, expr, row).await;
+        }
+        self.compute(|env| env.operands.around(|| env.eval(expr, row))).await
+    }
+
+    /// Whether `condition` holds for `row`.
+    pub async fn holds(&mut self, condition: &Expr, row: &[Value]) -> Result<bool> {
+        if self.env.nesting.calls != Calls::None && condition.calls_routine() {
+            return Ok(routine::value(self, condition, row).await?.is_true());
+        }
+        self.compute(|env| env.holds(condition, row)).await
+    }
+
+    /// Evaluates expressions whose routines have been called, and again whenever a function has had to wait.
+    pub(crate) async fn compute<T>(&mut self, evaluate: impl Fn(&Env) -> Result<T>) -> Result<T> {
+        interrupt::turn(1).await?;
+        loop {
+            match evaluate(self.env) {
+                Ok(value) => {
+                    let effects = self.env.effects.get_mut();
+                    effects.forget_answers();
+                    if effects.sleep > 0 {
+                        boxed(|| self.sleep()).await?;
+                    }
+                    return Ok(value);
+                }
+                Err(error) => self.provide(error).await?,
+            }
+        }
+    }
+
+    /// If evaluation failed only because a sequence had no value at hand, or because the cluster must be asked, does
+    /// that; otherwise passes the error on.
+    async fn provide(&mut self, error: Error) -> Result<()> {
+        let (sequence, call) = {
+            let mut effects = self.env.effects.borrow_mut();
+            // The row is evaluated again, and is given the same again.
+            (effects.answers.1, effects.taken.1, effects.sleep) = (0, 0, 0);
+            (effects.wanted_sequence.take(), effects.wanted_call.take())
+        };
+        match (sequence, call) {
+            _ if self.env.nesting.is_detached => Err(error),
+            (Some(id), _) => {
+                let earlier = self.env.effects.get_mut().refills;
+                self.env.effects.get_mut().refills = earlier.saturating_add(1);
+                Box::pin(sequence::refill(self.client, &self.env.facts, id, earlier)).await
+            }
+            (None, Some(call)) => {
+                let answer = Box::pin(call.perform(self)).await?;
+                self.env.effects.borrow_mut().answers.0.push(answer);
+                Ok(())
+            }
+            (None, None) => Err(error),
+        }
+    }
+
+    /// Waits for the time that `pg_sleep` has asked for.
+    async fn sleep(&mut self) -> Result<()> {
+        let effects = self.env.effects.get_mut();
+        let time = std::time::Duration::from_micros(std::mem::take(&mut effects.sleep));
+        if self.env.nesting.is_detached {
+            return Err(Error::unsupported("a function that waits cannot be called here", "Use a trigger."));
+        }
+        effects.nested.is_behind = true;
+        self.env.facts.runtime.sleep(time).await;
+        Ok(())
+    }
+
+    /// An empty reservation of memory.
+    pub fn reserve(&self, purpose: &'static str) -> MemoryCharge {
+        self.env.reserve(purpose)
+    }
+}

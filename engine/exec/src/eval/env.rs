@@ -1,0 +1,290 @@
+//! What the synchronous part of an execution sees: parameters, rows outside, facts of the session.
+
+use super::kept::Kept;
+use super::notice::Notice;
+use crate::Row;
+use crate::cluster::{ClusterCall, ClusterInfo};
+use crate::dml::{Deferred, Events};
+use crate::memory::hold::{Hold, Origin};
+use crate::memory::{MemoryCharge, SessionMemory};
+use crate::sequence::Sequences;
+use crate::session_call::SessionState;
+use crate::settings::Settings;
+use parking_lot::Mutex;
+use quorate_function::regexes::Regexes;
+use quorate_net::runtime::Runtime;
+use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, RoleId, SearchPath, SequenceId};
+use quorate_planner::plan::Needs;
+use quorate_txn::jobs::{Job, Running};
+use quorate_types::error::{Result, SqlState};
+use quorate_types::{TypeContext, Value};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Facts of a session that stay the same while a statement runs.
+#[derive(Clone)]
+pub struct Facts {
+    /// The role whose rights count.
+    pub actor: Arc<Actor>,
+    /// The role that connected.
+    pub login: RoleId,
+    /// What SET SESSION AUTHORIZATION has made of it.
+    pub session: RoleId,
+    /// Its name.
+    pub session_user: Arc<str>,
+    /// The database's name.
+    pub database: Arc<str>,
+    /// The database.
+    pub database_id: DatabaseId,
+    /// Where names without schema are looked for.
+    pub search_path: Arc<SearchPath>,
+    /// The number by which clients know the session.
+    pub process_id: i32,
+    /// The catalog that the statement was planned with.
+    pub catalog: Arc<CatalogView>,
+    /// Clock and randomness.
+    pub runtime: Runtime,
+    /// Sequences of this node.
+    pub sequences: Arc<Sequences>,
+    /// Sequences of this session.
+    pub session_sequences: Arc<SessionSequences>,
+    /// The deferred constraints of the transaction.
+    pub deferred: Arc<Deferred>,
+    /// Counts the progress of the statement.
+    pub job: Arc<Job>,
+    /// Memory that this session holds.
+    pub memory: Arc<SessionMemory>,
+    /// Nodes, ranges and join tokens.
+    pub cluster: Arc<dyn ClusterInfo>,
+    /// Whether the transaction may not write.
+    pub read_only: bool,
+    /// The transaction's isolation level, as SHOW prints it.
+    pub isolation: &'static str,
+    /// The catalog whose rights count: the newest one, with the transaction's own changes and with the last state of the objects
+    /// that have been dropped from `catalog`.
+    pub rights: Arc<CatalogView>,
+    /// The transaction reads AS OF a moment of the past.
+    pub is_as_of: bool,
+    /// The locks of the session, and the ID of its transaction.
+    pub state: Arc<SessionState>,
+    /// The cursors and prepared statements of the session, if the statement may look at them.
+    pub lists: Option<Arc<crate::system::session::SessionLists>>,
+    /// When the node started, in microseconds since 2000.
+    pub started: i64,
+}
+
+impl Facts {
+    /// Fails unless the current role may run a plan that was made with its catalog.
+    pub(crate) fn permit(&self, needs: &Needs) -> Result<()> {
+        needs.check_past(&self.rights, &self.catalog, &self.actor, self.is_as_of)
+    }
+}
+
+/// The last values that a session took from sequences. The lock is held for one look-up, inside no other.
+#[derive(Debug, Default)]
+pub struct SessionSequences {
+    /// By sequence, and the sequence that `nextval` was called for last.
+    pub values: Mutex<(BTreeMap<SequenceId, i64>, Option<SequenceId>)>,
+    /// The sequences that the open transaction drops. The node keeps their values until it commits.
+    pub dropped: Mutex<Vec<SequenceId>>,
+}
+
+/// Everything that evaluating an expression may look at.
+pub struct Env {
+    /// `$1`, `$2`, ...
+    pub params: Vec<Value>,
+    /// Values of subqueries that ran before the body, or the errors that reading them raises.
+    pub init: Vec<std::result::Result<Value, (SqlState, String)>>,
+    /// The state that its queries and stable functions read. A volatile routine has none: each of its statements takes its own.
+    pub snapshot: Option<quorate_txn::Snapshot>,
+    /// Rows of enclosing Applies, the nearest last.
+    pub outer: Vec<Row>,
+    /// The distinct outer values of the dependent join whose pass is running.
+    pub(crate) outer_values: Vec<Row>,
+    /// Time zone, time of the transaction, names for `regclass`.
+    pub types: TypeContext,
+    /// Time of the statement, in microseconds since 2000.
+    pub statement_time: i64,
+    /// The session.
+    pub facts: Arc<Facts>,
+    /// Keeps the statement in SHOW JOBS.
+    _running: Running,
+    /// Compiled patterns.
+    pub regexes: Regexes,
+    /// Values of the [`Expr::Share`]s under evaluation, the innermost last.
+    ///
+    /// [`Expr::Share`]: quorate_planner::plan::Expr::Share
+    pub shared: RefCell<Vec<Value>>,
+    /// Large values that the expressions under evaluation have computed.
+    pub(crate) operands: super::operands::Operands,
+    /// Sets and relations that have been asked more than once.
+    pub kept: Kept,
+    /// Memory for rows that stay until the statement ends.
+    pub memory: MemoryCharge,
+    /// What evaluation did or wants besides its value.
+    pub effects: RefCell<Effects>,
+    /// Work that written rows leave for the end of the statement.
+    pub events: Events,
+    /// The session's settings, as the statement found them.
+    pub settings: Arc<Settings>,
+    /// Volatile expressions are evaluated for one row at a time, so that rows which are never asked for have no effects.
+    pub row_by_row: bool,
+    /// The statement's place among routines that call each other.
+    pub(crate) nesting: super::Nesting,
+    /// The statement is a transaction of its own.
+    pub is_alone: bool,
+    /// The reads that the runs of a subquery share, while one of them is under way.
+    pub(crate) batching: Option<Box<crate::operator::Batching>>,
+    /// The measurements of EXPLAIN ANALYZE.
+    pub(crate) profile: Option<Box<super::profile::Profile>>,
+}
+
+/// What evaluation did or wants besides its value.
+#[derive(Default)]
+pub struct Effects {
+    /// `nextval` found no value at hand: fetch some and evaluate again.
+    pub wanted_sequence: Option<SequenceId>,
+    /// How often the statement has done so.
+    pub refills: u32,
+    /// What `nextval` gave to the row under evaluation, in order; how much of it this attempt took.
+    pub taken: (Vec<(SequenceId, i64)>, usize),
+    /// A function wants this of the cluster: do it and evaluate again.
+    pub wanted_call: Option<ClusterCall>,
+    /// Answers of the cluster to the calls of the row under evaluation, in order; how many of them this attempt took.
+    pub answers: (Vec<Value>, usize),
+    /// `pg_sleep`: microseconds to wait before going on.
+    pub sleep: u64,
+    /// Settings after `set_config`.
+    pub settings: Option<Settings>,
+    /// An advisory lock was granted.
+    pub has_locked: bool,
+    pub notices: Vec<Notice>,
+    pub(crate) notice_memory: super::notice::NoticeMemory,
+    /// Left by routines.
+    pub nested: super::Nested,
+}
+
+impl Effects {
+    /// The next value of a sequence for the row under evaluation: what an earlier attempt at the row was given at this place,
+    /// or what `take` gives.
+    pub fn next_value(&mut self, id: SequenceId, take: impl FnOnce() -> Option<i64>) -> Option<i64> {
+        let (taken, place) = &mut self.taken;
+        let value = match taken.get(*place) {
+            Some((known, value)) if *known == id => *value,
+            _ => {
+                taken.truncate(*place);
+                let value = take()?;
+                taken.push((id, value));
+                value
+            }
+        };
+        *place += 1;
+        Some(value)
+    }
+
+    /// Ends the evaluation of a row: its calls of the cluster are over.
+    pub fn forget_answers(&mut self) {
+        self.taken.0.clear();
+        self.taken.1 = 0;
+        if !self.answers.0.is_empty() {
+            self.answers = Default::default();
+        }
+    }
+}
+
+impl Env {
+    /// What the expressions of one statement see.
+    pub fn new(
+        params: Vec<Value>,
+        types: TypeContext,
+        statement_time: i64,
+        facts: Arc<Facts>,
+        settings: Arc<Settings>,
+    ) -> Env {
+        Env {
+            params,
+            init: Vec::new(),
+            snapshot: None,
+            outer: Vec::new(),
+            outer_values: Vec::new(),
+            types,
+            statement_time,
+            memory: facts.memory.reserve("the rows of a statement"),
+            _running: facts.job.run(),
+            facts,
+            regexes: Regexes::default(),
+            shared: RefCell::default(),
+            operands: Default::default(),
+            kept: Kept::default(),
+            effects: RefCell::default(),
+            events: Events::default(),
+            settings,
+            row_by_row: false,
+            nesting: Default::default(),
+            is_alone: false,
+            batching: None,
+            profile: None,
+        }
+    }
+
+    /// An empty reservation of memory for the running operator.
+    pub fn reserve(&self, purpose: &'static str) -> MemoryCharge {
+        let mut memory = self.facts.memory.reserve(purpose);
+        let gauges = self.profile.as_ref().and_then(|profile| profile.gauges());
+        memory.configure(self.settings.derived().operator_memory, gauges);
+        memory
+    }
+
+    /// The time now, in microseconds since 2000.
+    pub fn clock(&self) -> i64 {
+        wall_to_pg(self.facts.runtime.wall())
+    }
+
+    /// The value of a setting that belongs to the open transaction.
+    pub fn transaction_setting(&self, name: &str) -> Option<&'static str> {
+        match name {
+            "transaction_isolation" => Some(self.facts.isolation),
+            "transaction_read_only" => Some(if self.facts.read_only { "on" } else { "off" }),
+            _ => None,
+        }
+    }
+
+    /// The setting of this name, as `set_config` left it.
+    pub fn setting(&self, name: &str) -> Option<String> {
+        if let Some(value) = self.transaction_setting(name) {
+            return Some(value.to_owned());
+        }
+        let effects = self.effects.borrow();
+        effects.settings.as_ref().unwrap_or(&self.settings).get(name).map(str::to_owned)
+    }
+}
+
+/// Microseconds between 1970-01-01 and 2000-01-01.
+const EPOCH_OFFSET: i64 = 946_684_800_000_000;
+
+/// Microseconds since 2000 as microseconds since 1970; what lies before that is 0.
+pub fn pg_to_wall(time: i64) -> u64 {
+    u64::try_from(time.saturating_add(EPOCH_OFFSET)).unwrap_or(0)
+}
+
+/// Wall time in microseconds since 1970 as microseconds since 2000.
+pub fn wall_to_pg(wall: u64) -> i64 {
+    i64::try_from(wall).unwrap_or(i64::MAX).saturating_sub(EPOCH_OFFSET)
+}
+
+/// Calls inside each other whose statements are not charged for the rows on their way, like the outermost statement.
+const FREE_LEVELS: u32 = 2;
+
+impl Env {
+    /// Whether this statement may be one level of a recursion, each of which has rows on their way between its operators.
+    #[inline]
+    pub(crate) fn may_recurse(&self) -> bool {
+        self.nesting.depth > FREE_LEVELS && self.nesting.plan.is_some()
+    }
+
+    /// Charges values that wait while a routine is called.
+    pub(crate) fn hold(&self, values: &[Value]) -> Result<Option<Hold>> {
+        self.facts.memory.hold_all(values, if self.nesting.depth == 0 { Origin::Statement } else { Origin::Routine })
+    }
+}

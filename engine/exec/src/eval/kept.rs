@@ -1,0 +1,181 @@
+//! Values that an execution computes once and reuses.
+//!
+//! ```text
+//!   x IN (1, 2, ... 5000)   x = ANY ($1)   x IN (SELECT ...)     Members: the candidates as a set
+//!   a subquery that runs for each row of the query around it     ByKey: the rows of its relations by what they must equal
+//! ```
+//! Parts of a program are known by their address: an execution keeps its program to its end, and evaluates nothing else.
+//! The first use goes through the list, the second makes a set of it: most lists are asked once.
+
+use super::compare_rows;
+use crate::Row;
+use crate::memory::MemoryCharge;
+use crate::operator::{Hashed, Table, table};
+use quorate_planner::plan::CompareOp;
+use quorate_types::Value;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Everything that an execution has kept.
+#[derive(Default)]
+pub struct Kept {
+    members: Uses<Members>,
+    relations: Uses<ByKey>,
+    /// Hashed sides of joins that serve many runs of them.
+    pub hashed: BTreeMap<usize, Arc<Hashed>>,
+    /// The nodes whose column operators have run out of memory.
+    pub too_large_for_columns: std::collections::BTreeSet<usize>,
+}
+
+impl Kept {
+    /// Whether nothing is kept.
+    pub fn is_empty(&self) -> bool {
+        let has_no_sets = self.members.borrow().is_empty() && self.relations.borrow().is_empty();
+        has_no_sets && self.hashed.is_empty() && self.too_large_for_columns.is_empty()
+    }
+}
+
+type Uses<T> = RefCell<BTreeMap<usize, Use<T>>>;
+
+enum Use<T> {
+    Once,
+    Kept(Arc<T>),
+    /// Making it again and again is better.
+    Never,
+}
+
+/// What to do for a part of the program.
+pub enum Next<T> {
+    /// Go through it as if it were the only time.
+    Pass,
+    /// Make it, and give it to be kept.
+    Make,
+    /// Ask what is kept.
+    Ask(Arc<T>),
+}
+
+impl Kept {
+    /// The candidates that `list` gives as a set, from the second use on; `None` if they must be gone through.
+    pub fn members(&self, part: usize, list: impl FnOnce() -> Option<Vec<Row>>) -> Option<Arc<Members>> {
+        match next(&self.members, part) {
+            Next::Pass => None,
+            Next::Make => keep(&self.members, part, list().map(Members::new)),
+            Next::Ask(members) => Some(members),
+        }
+    }
+
+    /// What to do for a relation that is asked by key.
+    pub fn relation(&self, part: usize) -> Next<ByKey> {
+        next(&self.relations, part)
+    }
+
+    /// Keeps a relation; `None` if it is too large for that.
+    pub fn keep_relation(&self, part: usize, relation: Option<ByKey>) -> Option<Arc<ByKey>> {
+        keep(&self.relations, part, relation)
+    }
+}
+
+fn next<T>(uses: &Uses<T>, part: usize) -> Next<T> {
+    let mut uses = uses.borrow_mut();
+    match uses.get(&part) {
+        None => {
+            uses.insert(part, Use::Once);
+            Next::Pass
+        }
+        Some(Use::Once) => Next::Make,
+        Some(Use::Kept(kept)) => Next::Ask(kept.clone()),
+        Some(Use::Never) => Next::Pass,
+    }
+}
+
+fn keep<T>(uses: &Uses<T>, part: usize, made: Option<T>) -> Option<Arc<T>> {
+    let kept = made.map(Arc::new);
+    uses.borrow_mut().insert(part, kept.clone().map_or(Use::Never, Use::Kept));
+    kept
+}
+
+/// Candidates of `IN` as a set.
+pub struct Members {
+    whole: Table<()>,
+    /// Those with a NULL in them: they equal nothing, but may leave it open.
+    open: Vec<Row>,
+}
+
+impl Members {
+    /// Candidates of one value, or of several for `(a, b) IN ...`.
+    pub fn new(rows: Vec<Row>) -> Members {
+        let mut members = Members { whole: table(), open: Vec::new() };
+        for row in rows {
+            if row.iter().any(Value::is_null) {
+                members.open.push(row);
+            } else {
+                members.whole.insert(row, ());
+            }
+        }
+        members
+    }
+
+    /// Whether `values` are among them; `None` if a NULL leaves that open.
+    pub fn contains(&self, values: &[Value]) -> Option<bool> {
+        let is_open = |row: &Row| compare_rows(CompareOp::Eq, values, row).is_none();
+        let open = if values.iter().any(Value::is_null) {
+            // NULL leaves it open for every candidate of one value.
+            (values.len() == 1 && !self.whole.is_empty()) || self.whole.keys().chain(&self.open).any(is_open)
+        } else if self.whole.contains_key(values) {
+            return Some(true);
+        } else {
+            self.open.iter().any(is_open)
+        };
+        if open { None } else { Some(false) }
+    }
+}
+
+/// Rows of a relation by the values of some expressions over them. NULL equals nothing.
+pub struct ByKey {
+    rows: Vec<Row>,
+    places: Table<Vec<usize>>,
+    _memory: MemoryCharge,
+}
+
+impl ByKey {
+    /// Rows with their keys, and the memory for them.
+    pub fn new(keyed: Vec<(Vec<Value>, Row)>, memory: MemoryCharge) -> ByKey {
+        let mut made = ByKey { rows: Vec::with_capacity(keyed.len()), places: table(), _memory: memory };
+        for (key, row) in keyed {
+            if !key.iter().any(Value::is_null) {
+                made.places.entry(key).or_default().push(made.rows.len());
+                made.rows.push(row);
+            }
+        }
+        made
+    }
+
+    /// The rows of a key after the first `skip`, in their order.
+    pub fn rows<'k>(&'k self, key: &[Value], skip: usize) -> impl Iterator<Item = &'k Row> + use<'k> {
+        let places = self.places.get(key).map_or(&[][..], Vec::as_slice);
+        places.iter().skip(skip).map(|place| &self.rows[*place])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nulls_leave_open_what_they_may_equal() {
+        let int = |number: i32| Value::Int4(number);
+        let one = |rows: &[Value]| Members::new(rows.iter().map(|value| vec![value.clone()]).collect());
+        assert_eq!(one(&[int(1), int(2)]).contains(&[int(2)]), Some(true));
+        assert_eq!(one(&[int(1), int(2)]).contains(&[int(3)]), Some(false));
+        assert_eq!(one(&[int(1), Value::Null]).contains(&[int(3)]), None);
+        assert_eq!(one(&[int(1), Value::Null]).contains(&[int(1)]), Some(true));
+        assert_eq!(one(&[int(1)]).contains(&[Value::Null]), None);
+        assert_eq!(one(&[]).contains(&[Value::Null]), Some(false));
+        let pairs = Members::new(vec![vec![int(1), int(2)], vec![int(3), Value::Null]]);
+        assert_eq!(pairs.contains(&[int(1), Value::Null]), None);
+        assert_eq!(pairs.contains(&[int(5), Value::Null]), Some(false));
+        assert_eq!(pairs.contains(&[int(3), int(9)]), None);
+        assert_eq!(pairs.contains(&[int(4), int(9)]), Some(false));
+    }
+}

@@ -1,0 +1,396 @@
+//! Evaluation of bound expressions over one row. Synchronous: whatever must be waited for has been fetched before.
+//!
+//! ```text
+//!   Column      row[slot]                    Init        value of a subquery that ran before the body
+//!   Outer       rows of enclosing Applies    Parameter   value given by the client
+//! ```
+//! Leaves are borrowed, so that comparing a column with a parameter copies nothing.
+//!
+//! Invariant: AND, OR, CASE and COALESCE evaluate left to right and stop when the result is known.
+//! Invariant: a strict operator whose side is NULL answers NULL without looking at the other kernel's rules.
+
+mod authority;
+mod context;
+mod domain;
+mod env;
+mod in_use;
+pub(super) mod kept;
+pub(super) mod nesting;
+mod notice;
+pub(super) mod operands;
+mod operator_kernel;
+pub(super) mod profile;
+
+pub(crate) use authority::as_table_owner;
+pub use authority::{AsOwner, Authority, HasEnv, as_owner};
+pub use context::Context;
+pub use env::{Effects, Env, Facts, SessionSequences, pg_to_wall, wall_to_pg};
+pub(crate) use nesting::derive;
+pub use nesting::{Calls, Nested, Nesting, abandon};
+pub use notice::{Notice, Severity};
+
+use crate::function;
+use quorate_function::json;
+use quorate_function::regexes::Flags;
+use quorate_function::syntax::ROW_FIELD;
+pub use quorate_function::value::{as_array, quantify, same};
+use quorate_planner::plan::{CompareOp, Expr, Operator};
+use quorate_types::error::{Error, Result};
+use quorate_types::interrupt;
+use quorate_types::stack;
+use quorate_types::{Array, Value};
+use std::borrow::Cow;
+use std::sync::Arc;
+
+/// Shorter lists are gone through faster than they are hashed.
+const LONG: usize = 24;
+
+impl Env {
+    /// The value of `expr` over `row`.
+    pub fn eval(&self, expr: &Expr, row: &[Value]) -> Result<Value> {
+        Ok(self.look(expr, row)?.into_owned())
+    }
+
+    /// Whether a condition holds: true, not NULL.
+    pub fn holds(&self, condition: &Expr, row: &[Value]) -> Result<bool> {
+        Ok(self.look(condition, row)?.is_true())
+    }
+
+    /// The values of `exprs` over `row`.
+    pub fn eval_all(&self, exprs: &[Expr], row: &[Value]) -> Result<Vec<Value>> {
+        self.operands.around(|| exprs.iter().map(|expr| self.eval(expr, row)).collect())
+    }
+
+    /// The value of `expr`, borrowed where it exists already.
+    pub fn look<'a>(&'a self, expr: &'a Expr, row: &'a [Value]) -> Result<Cow<'a, Value>> {
+        match expr {
+            Expr::Literal { value, .. } => Ok(Cow::Borrowed(value)),
+            Expr::Column { slot, .. } => row.get(*slot).map(Cow::Borrowed).ok_or_else(|| missing("column", *slot)),
+            Expr::Parameter { index, .. } => {
+                self.params.get(*index).map(Cow::Borrowed).ok_or_else(|| missing("parameter", *index))
+            }
+            Expr::Init { index, .. } => match self.init.get(*index).ok_or_else(|| missing("init plan", *index))? {
+                Ok(value) => Ok(Cow::Borrowed(value)),
+                Err((state, message)) => Err(Error::new(*state, message.clone())),
+            },
+            Expr::Outer { depth, slot, .. } => {
+                let outer = self.outer.len().checked_sub(*depth).and_then(|at| self.outer.get(at));
+                outer.and_then(|row| row.get(*slot)).map(Cow::Borrowed).ok_or_else(|| missing("outer column", *slot))
+            }
+            Expr::Call { .. } if let Some(field) = self.field(expr, row) => Ok(Cow::Borrowed(field)),
+            awaited if let Some(value) = self.nesting.value_of(awaited) => Ok(Cow::Borrowed(value)),
+            computed => {
+                let value = self.operands.around(|| stack::deeper(|| self.compute(computed, row)))?;
+                self.operands.hold(&value)?;
+                Ok(Cow::Owned(value))
+            }
+        }
+    }
+
+    /// The value of a field of a column or parameter. It is not weighed like a computed value, since it may be a long array.
+    fn field<'a>(&'a self, expr: &Expr, row: &'a [Value]) -> Option<&'a Value> {
+        let (whole, at) = field_of(expr)?;
+        let whole = match whole {
+            Expr::Parameter { index, .. } => self.params.get(*index),
+            Expr::Column { slot, .. } => row.get(*slot),
+            inner => stack::deeper(|| self.field(inner, row)),
+        };
+        if let Value::Record(fields) = whole? { fields.get(at) } else { None }
+    }
+
+    fn compute(&self, expr: &Expr, row: &[Value]) -> Result<Value> {
+        match expr {
+            Expr::Not(input) => Ok(truth(self.look(input, row)?.as_bool().map(|value| !value))),
+            Expr::And(parts) => self.connect(parts, row, false),
+            Expr::Or(parts) => self.connect(parts, row, true),
+            Expr::IsNull { input, negated } => Ok(Value::Bool(self.is_null(input, row, *negated)?)),
+            Expr::IsTruth { input, value, negated } => {
+                Ok(Value::Bool((self.look(input, row)?.as_bool() == *value) != *negated))
+            }
+            Expr::Compare { op, left, right } => self.compare(*op, left, right, row),
+            Expr::Distinct { left, right, negated } => {
+                let same = same(&*self.look(left, row)?, &*self.look(right, row)?);
+                Ok(Value::Bool(same == *negated))
+            }
+            Expr::InList { input, list, negated } => self.in_list(input, list, *negated, row),
+            Expr::Quantified { op, left, array, all } => self.quantified(*op, left, array, *all, row),
+            Expr::Share { value, body } => {
+                let value = self.eval(value, row)?;
+                self.shared.borrow_mut().push(value);
+                let result = self.eval(body, row);
+                self.shared.borrow_mut().pop();
+                result
+            }
+            Expr::Checked { input, rules, .. } => {
+                let value = self.eval(input, row)?;
+                self.check_value(&value, rules).map(|()| value)
+            }
+            Expr::Shared { .. } => self.shared.borrow().last().cloned().ok_or_else(|| missing("shared value", 0)),
+            Expr::Case { branches, otherwise, .. } => self.case(branches, otherwise.as_deref(), row),
+            Expr::Coalesce { args, .. } => self.coalesce(args, row),
+            Expr::Array { elements, ty } => self.array(elements, ty, row),
+            Expr::Row { fields, .. } => Ok(Value::Record(self.eval_all(fields, row)?.into())),
+            Expr::Routine { call, args, .. } => crate::routine::call_detached(self, call, args, row),
+            Expr::Call { function, args, ty } => function::call(self, function, args, ty, row),
+            other => self.compute_strict(other, row),
+        }
+    }
+
+    fn compute_strict(&self, expr: &Expr, row: &[Value]) -> Result<Value> {
+        match expr {
+            Expr::Cast { input, to, kind } => {
+                let value = self.look(input, row)?;
+                quorate_types::cast(&value, input.ty(), to, *kind, &self.types)
+            }
+            Expr::Binary { op: op @ (Operator::JsonGet | Operator::JsonGetText), left, right, .. }
+                if matches!(**left, Expr::Binary { op: Operator::JsonGet, ty: quorate_types::Type::Jsonb, .. }) =>
+            {
+                self.json_chain(left, right, *op == Operator::JsonGetText, row)
+            }
+            Expr::Binary { op, left, right, .. } => {
+                let (left, right) = (self.look(left, row)?, self.look(right, row)?);
+                if left.is_null() || right.is_null() {
+                    return operator_kernel::with_null(*op, &left, &right, expr.ty());
+                }
+                operator_kernel::binary(*op, &left, &right, expr, &self.types)
+            }
+            Expr::Negate { input, .. } => {
+                let value = self.look(input, row)?;
+                if value.is_null() { Ok(Value::Null) } else { quorate_types::arith::neg(&value) }
+            }
+            Expr::Like { input, pattern, escape, case_insensitive, negated } => {
+                self.like(input, pattern, escape.as_deref(), *case_insensitive, *negated, row)
+            }
+            Expr::Regex { input, pattern, case_insensitive, negated } => {
+                let (text, pattern) = (self.look(input, row)?, self.look(pattern, row)?);
+                let (Some(text), Some(pattern)) = (text.as_str(), pattern.as_str()) else { return Ok(Value::Null) };
+                let found = self.regexes.is_match(pattern, Flags::folding(*case_insensitive), text)?;
+                Ok(Value::Bool(found != *negated))
+            }
+            Expr::Subscript { array, indexes, .. } => self.subscript(array, indexes, row),
+            Expr::Subquery(_) => Err(Error::internal("a subquery was left in a plan")),
+            other => Err(Error::internal(format!("{other:?} is not computed here"))),
+        }
+    }
+
+    /// `doc -> 'items' -> i` without a copy of all items.
+    fn json_chain(&self, mut root: &Expr, last: &Expr, as_text: bool, row: &[Value]) -> Result<Value> {
+        let mut steps = vec![last];
+        while let Expr::Binary { op: Operator::JsonGet, left, right, .. } = root {
+            steps.push(right);
+            root = left;
+        }
+        let root = self.look(root, row)?;
+        let steps = steps.into_iter().rev().map(|step| self.eval(step, row)).collect::<Result<Vec<Value>>>()?;
+        if let Value::Jsonb(json) = &*root { json::get_each(json, &steps, as_text) } else { Ok(Value::Null) }
+    }
+
+    /// AND and OR: `decides` is the value that settles the result.
+    fn connect(&self, parts: &[Expr], row: &[Value], decides: bool) -> Result<Value> {
+        let mut unknown = false;
+        for part in parts {
+            match self.look(part, row)?.as_bool() {
+                Some(value) if value == decides => return Ok(Value::Bool(decides)),
+                Some(_) => {}
+                None => unknown = true,
+            }
+        }
+        Ok(if unknown { Value::Null } else { Value::Bool(!decides) })
+    }
+
+    /// A row IS NULL if all its fields are, and IS NOT NULL if none is.
+    fn is_null(&self, input: &Expr, row: &[Value], negated: bool) -> Result<bool> {
+        let value = self.look(input, row)?;
+        Ok(match (&*value, negated) {
+            (Value::Record(fields), negated) => fields.iter().all(|field| field.is_null() != negated),
+            (value, negated) => value.is_null() != negated,
+        })
+    }
+
+    fn compare(&self, op: CompareOp, left: &Expr, right: &Expr, row: &[Value]) -> Result<Value> {
+        // Only rows that are written down have the plain type `record`; in other rows, NULL is a value like any.
+        let is_written = matches!((left.ty(), right.ty()), (quorate_types::Type::Record, quorate_types::Type::Record));
+        if let (true, Expr::Row { fields: left, .. }, Expr::Row { fields: right, .. }) = (is_written, left, right) {
+            return self.compare_fields(op, left, right, row);
+        }
+        let (left, right) = (self.look(left, row)?, self.look(right, row)?);
+        Ok(truth(match (&*left, &*right) {
+            (Value::Record(left), Value::Record(right)) if is_written => compare_rows(op, left, right),
+            _ => compare(op, &left, &right),
+        }))
+    }
+
+    /// Rows written down for `<` and its kin: what comes after the first pair that is not equal is not evaluated.
+    fn compare_fields(&self, op: CompareOp, left: &[Expr], right: &[Expr], row: &[Value]) -> Result<Value> {
+        for (left, right) in left.iter().zip(right) {
+            let (left, right) = (self.look(left, row)?, self.look(right, row)?);
+            match compare(CompareOp::Eq, &left, &right) {
+                Some(true) => {}
+                Some(false) => return Ok(truth(compare(op, &left, &right))),
+                None => return Ok(Value::Null),
+            }
+        }
+        Ok(Value::Bool(op.holds(std::cmp::Ordering::Equal)))
+    }
+
+    fn in_list(&self, input: &Expr, list: &[Expr], negated: bool, row: &[Value]) -> Result<Value> {
+        let input = self.look(input, row)?;
+        if list.len() >= LONG {
+            let members = self.kept.members(list.as_ptr().addr(), || {
+                list.iter().map(|candidate| Some(vec![self.constant(candidate)?.clone()])).collect()
+            });
+            if let Some(members) = members {
+                return Ok(truth(members.contains(std::slice::from_ref(&*input)).map(|found| found != negated)));
+            }
+        }
+        let mut unknown = false;
+        for candidate in list {
+            match compare(CompareOp::Eq, &input, &*self.look(candidate, row)?) {
+                Some(true) => return Ok(Value::Bool(!negated)),
+                Some(false) => {}
+                None => unknown = true,
+            }
+        }
+        Ok(if unknown { Value::Null } else { Value::Bool(negated) })
+    }
+
+    /// The value of an expression that is one wherever it stands.
+    fn constant<'a>(&'a self, expr: &'a Expr) -> Option<&'a Value> {
+        match expr {
+            Expr::Literal { value, .. } => Some(value),
+            Expr::Parameter { index, .. } => self.params.get(*index),
+            Expr::Init { index, .. } => self.init.get(*index)?.as_ref().ok(),
+            _ => None,
+        }
+    }
+
+    fn quantified(&self, op: CompareOp, left: &Expr, list: &Expr, all: bool, row: &[Value]) -> Result<Value> {
+        let (left, array) = (self.look(left, row)?, self.look(list, row)?);
+        let Some(array) = as_array(&array) else { return Ok(Value::Null) };
+        let is_membership = matches!((op, all), (CompareOp::Eq, false) | (CompareOp::Ne, true));
+        if array.values().len() >= LONG && is_membership {
+            let members = self.kept.members(std::ptr::from_ref(list).addr(), || {
+                self.constant(list)?;
+                Some(array.values().iter().map(|value| vec![value.clone()]).collect())
+            });
+            if let Some(members) = members {
+                return Ok(truth(members.contains(std::slice::from_ref(&*left)).map(|found| found != all)));
+            }
+        }
+        interrupt::spend(array.values().len())?;
+        Ok(quantify(array.values().iter().map(|value| compare(op, &left, value)), all))
+    }
+
+    fn case(&self, branches: &[(Expr, Expr)], otherwise: Option<&Expr>, row: &[Value]) -> Result<Value> {
+        for (condition, result) in branches {
+            if self.holds(condition, row)? {
+                return self.eval(result, row);
+            }
+        }
+        otherwise.map_or(Ok(Value::Null), |otherwise| self.eval(otherwise, row))
+    }
+
+    fn coalesce(&self, args: &[Expr], row: &[Value]) -> Result<Value> {
+        for arg in args {
+            let value = self.eval(arg, row)?;
+            if !value.is_null() {
+                return Ok(value);
+            }
+        }
+        Ok(Value::Null)
+    }
+
+    fn array(&self, elements: &[Expr], ty: &quorate_types::Type, row: &[Value]) -> Result<Value> {
+        let values = self.eval_all(elements, row)?;
+        let element = ty.element().cloned().unwrap_or(quorate_types::Type::Unknown);
+        let array = if element.element().is_none()
+            && elements.first().is_some_and(|element| element.ty().element().is_some())
+        {
+            Array::from_rows(element, &values)?
+        } else {
+            Array::new(element, values)
+        };
+        Ok(Value::Array(Arc::new(array)))
+    }
+
+    fn subscript(&self, array: &Expr, indexes: &[Expr], row: &[Value]) -> Result<Value> {
+        let array = self.look(array, row)?;
+        let Some(array) = as_array(&array) else { return Ok(Value::Null) };
+        let mut places = Vec::with_capacity(indexes.len());
+        for index in indexes {
+            match self.look(index, row)?.as_i64() {
+                Some(place) => places.push(place),
+                None => return Ok(Value::Null),
+            }
+        }
+        Ok(array.get(&places).cloned().unwrap_or(Value::Null))
+    }
+
+    fn like(
+        &self,
+        input: &Expr,
+        pattern: &Expr,
+        escape: Option<&Expr>,
+        case_insensitive: bool,
+        negated: bool,
+        row: &[Value],
+    ) -> Result<Value> {
+        let (text, pattern) = (self.look(input, row)?, self.look(pattern, row)?);
+        let (Some(text), Some(pattern)) = (text.as_str(), pattern.as_str()) else { return Ok(Value::Null) };
+        let escape = match escape {
+            None => Some('\\'),
+            Some(escape) => match self.look(escape, row)?.as_str() {
+                Some(escape) => quorate_types::like::escape_char(escape)?,
+                None => return Ok(Value::Null),
+            },
+        };
+        let matched = quorate_types::like::like(text, pattern, escape, case_insensitive)?;
+        Ok(Value::Bool(matched != negated))
+    }
+}
+
+/// The row and the place, if `expr` reads a field.
+pub(crate) fn field_of(expr: &Expr) -> Option<(&Expr, usize)> {
+    match expr {
+        Expr::Call { function, args, .. } if std::ptr::eq(*function, &ROW_FIELD) => match args.as_slice() {
+            [row, Expr::Literal { value: Value::Int4(at), .. }] => Some((row, usize::try_from(*at).ok()?)),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+fn missing(what: &str, index: usize) -> Error {
+    Error::internal(format!("{what} {index} is not there"))
+}
+
+/// TRUE, FALSE, or NULL for unknown.
+pub fn truth(value: Option<bool>) -> Value {
+    value.map_or(Value::Null, Value::Bool)
+}
+
+/// `left op right`; unknown if a side is NULL.
+pub fn compare(op: CompareOp, left: &Value, right: &Value) -> Option<bool> {
+    if left.is_null() || right.is_null() {
+        return None;
+    }
+    if let (Value::Jsonb(left), Value::Jsonb(right)) = (left, right) {
+        return Some(op.holds(left.compare_documents(right)));
+    }
+    Some(op.holds(left.compare(right)))
+}
+
+/// Rows compare field by field; the first pair that differs or is unknown decides.
+pub fn compare_rows(op: CompareOp, left: &[Value], right: &[Value]) -> Option<bool> {
+    let mut unknown = false;
+    for (left, right) in left.iter().zip(right) {
+        match compare(CompareOp::Eq, left, right) {
+            Some(true) => {}
+            Some(false) if matches!(op, CompareOp::Eq | CompareOp::Ne) => return Some(op == CompareOp::Ne),
+            Some(false) if unknown => return None,
+            Some(false) => return compare(op, left, right),
+            None => unknown = true,
+        }
+    }
+    if unknown { None } else { Some(op.holds(std::cmp::Ordering::Equal)) }
+}

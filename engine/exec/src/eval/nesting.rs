@@ -1,0 +1,232 @@
+//! The state that passes between a statement and the routines and statements inside it.
+//!
+//! Only one of them runs at a time, so they share one `Effects`, which moves to the innermost. Changes of settings and of the
+//! catalog travel in it; each level [follows](follow) them when it goes on, and the session adopts them at the end.
+
+use super::in_use::refuse_in_use;
+use crate::dml::DeferredMark;
+use crate::eval::{Authority, Env, Facts};
+use crate::settings::Settings;
+use quorate_planner::catalog::{Actor, CatalogNames, CatalogView, SchemaId, SearchPath, TableId};
+use quorate_planner::plan::{Need, Plan};
+use quorate_types::Value;
+use quorate_types::error::Result;
+use std::cell::Cell;
+use std::ops::Range;
+use std::sync::Arc;
+
+/// The routines that the expressions of a plan call.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Calls {
+    #[default]
+    None,
+    /// Only such as write nothing.
+    Stable,
+    /// Some that may write.
+    Volatile,
+}
+
+impl Calls {
+    pub fn of(plan: &Plan) -> Calls {
+        let call = |need: &Need| if let Need::Call { is_volatile } = need { Some(*is_volatile) } else { None };
+        match plan.needs.iter().filter_map(call).max() {
+            None => Calls::None,
+            Some(false) => Calls::Stable,
+            Some(true) => Calls::Volatile,
+        }
+    }
+
+    pub fn may_write(self) -> bool {
+        self == Calls::Volatile
+    }
+}
+
+/// The place of an `Env` among the calls and statements that are under way.
+#[derive(Default)]
+pub struct Nesting {
+    pub calls: Calls,
+    /// The plan of its statement, if that may call routines.
+    pub plan: Option<Arc<Plan>>,
+    /// Triggers around it.
+    pub triggers: u32,
+    /// Calls around it.
+    pub depth: u32,
+    /// It is evaluated where nothing can wait, and so has no transaction.
+    pub is_detached: bool,
+    pub authority: Authority,
+    /// The authority and role of its statement, while a step of that runs as an owner.
+    pub(crate) issuer: Option<(Authority, Arc<Actor>)>,
+    /// The routines that it calls itself need no EXECUTE.
+    pub(crate) skips_execute: Cell<bool>,
+    /// Of a statement: the positions of the transaction's writes that its functions and triggers have made, ascending.
+    inner_writes: Vec<Range<u64>>,
+    /// Values of parts of the expression under evaluation, by the addresses of the parts.
+    pub(crate) awaited: Vec<(usize, Value)>,
+    /// Of the outermost statement, the state before its first call.
+    start: Option<Checkpoint>,
+}
+
+impl Nesting {
+    /// The value of a part of an expression, if it has been waited for.
+    #[inline]
+    pub fn value_of(&self, part: &quorate_planner::plan::Expr) -> Option<&Value> {
+        let address = std::ptr::from_ref(part).addr();
+        self.awaited.iter().find(|(known, _)| *known == address).map(|(_, value)| value)
+    }
+
+    /// Notes the writes of a call that has returned.
+    pub(crate) fn add_inner_writes(&mut self, positions: Range<u64>) {
+        match self.inner_writes.last_mut() {
+            _ if positions.is_empty() || self.plan.is_none() => {}
+            Some(last) if last.end == positions.start => last.end = positions.end,
+            _ => self.inner_writes.push(positions),
+        }
+    }
+
+    /// Whether a function or trigger of this statement has written anything.
+    pub fn has_inner_writes(&self) -> bool {
+        !self.inner_writes.is_empty()
+    }
+
+    /// Whether one of them has made the write at a position.
+    pub fn is_inner_write(&self, position: u64) -> bool {
+        let later = self.inner_writes.partition_point(|positions| positions.end <= position);
+        self.inner_writes.get(later).is_some_and(|positions| positions.contains(&position))
+    }
+
+    /// Whether this is the outermost statement, and it has called a routine.
+    pub fn has_called(&self) -> bool {
+        self.start.is_some()
+    }
+}
+
+/// The effects of routines that outlast their calls.
+#[derive(Default)]
+pub struct Nested {
+    pub settings: Option<Arc<Settings>>,
+    pub catalog: Option<Arc<CatalogView>>,
+    /// The temporary schema, if it was made for the session.
+    pub temporary: Option<SchemaId>,
+    /// Roles or rights were changed.
+    pub changes_rights: bool,
+    /// A table that DDL has closed; the statement fails, waits for it, and begins anew.
+    pub closed: Option<TableId>,
+    /// A lock was granted, or time was waited, since the transaction chose what it reads.
+    pub(crate) is_behind: bool,
+    /// The size of the notices that were raised.
+    pub(crate) notice_bytes: usize,
+}
+
+/// The work that waits for the end of the transaction, at one moment.
+#[derive(Clone, Copy)]
+pub(crate) struct Checkpoint {
+    deferred: DeferredMark,
+    cursors: u64,
+    listens: usize,
+}
+
+impl Checkpoint {
+    pub(crate) fn of(facts: &Facts) -> Checkpoint {
+        Checkpoint {
+            deferred: facts.deferred.mark(),
+            cursors: facts.state.routines.cursors().mark(),
+            listens: facts.state.channels.mark(),
+        }
+    }
+
+    pub(crate) fn restore(self, facts: &Facts) {
+        facts.deferred.rollback_to(self.deferred);
+        facts.state.channels.rollback_to(self.listens);
+        facts.state.routines.cursors().close_since(self.cursors);
+    }
+}
+
+impl Env {
+    /// The `Env` of a call or statement inside this one.
+    pub(crate) fn inner(&self, params: Vec<Value>) -> Env {
+        let mut inner =
+            Env::new(params, self.types.clone(), self.statement_time, self.facts.clone(), self.settings.clone());
+        let Nesting { triggers, depth, is_detached, authority, .. } = self.nesting;
+        let skips_execute = self.nesting.skips_execute.clone();
+        inner.nesting = Nesting { triggers, depth, is_detached, authority, skips_execute, ..Nesting::default() };
+        inner.snapshot = self.snapshot;
+        inner
+    }
+
+    /// Whether each row must reach the statement before a volatile function is called for the next one.
+    pub(crate) fn calls_row_by_row(&self) -> bool {
+        self.row_by_row && self.nesting.calls.may_write()
+    }
+
+    /// Passes control to an `Env` inside this one, or takes it back.
+    pub(crate) fn exchange(&mut self, inner: &mut Env) {
+        std::mem::swap(self.effects.get_mut(), inner.effects.get_mut());
+        std::mem::swap(&mut self.regexes, &mut inner.regexes);
+    }
+
+    /// Prepares for a call.
+    pub(crate) fn before_call(&mut self) -> Result<()> {
+        if self.nesting.depth == 0 && self.nesting.start.is_none() {
+            self.nesting.start = Some(Checkpoint::of(&self.facts));
+        }
+        follow(self)
+    }
+}
+
+/// Brings an `Env` up to date with the settings and the catalog in its effects.
+pub(crate) fn follow(env: &mut Env) -> Result<()> {
+    let effects = env.effects.get_mut();
+    if let Some(settings) = effects.settings.take() {
+        effects.nested.settings = Some(Arc::new(settings));
+    }
+    let settings = effects.nested.settings.as_ref().filter(|new| !Arc::ptr_eq(new, &env.settings)).cloned();
+    let catalog = effects.nested.catalog.as_ref().filter(|new| !Arc::ptr_eq(new, &env.facts.catalog)).cloned();
+    if settings.is_none() && catalog.is_none() {
+        return Ok(());
+    }
+    if let (Some(new), Some(plan)) = (&catalog, &env.nesting.plan) {
+        refuse_in_use(plan, &env.facts.catalog, new)?;
+    }
+    if let Some(settings) = settings {
+        let before = std::mem::replace(&mut env.settings, settings);
+        env.follow_role(&before);
+    }
+    derive(env, catalog);
+    Ok(())
+}
+
+/// Works out what depends on the settings, the catalog and the authority.
+pub(crate) fn derive(env: &mut Env, catalog: Option<Arc<CatalogView>>) {
+    let mut facts = Facts::clone(&env.facts);
+    if let Some(catalog) = catalog {
+        facts.rights = match Arc::ptr_eq(&facts.rights, &facts.catalog) {
+            true => catalog.clone(),
+            false => Arc::new(facts.rights.with_changes(&facts.catalog, &catalog)),
+        };
+        facts.catalog = catalog;
+    }
+    let role = env.nesting.authority.role().unwrap_or(facts.actor.role);
+    facts.actor = Arc::new(Actor::new(&facts.rights, facts.database_id, role));
+    let derived = env.settings.derived();
+    let path = SearchPath {
+        database: facts.database_id,
+        schemas: facts.rights.usable_schemas(&facts.actor, facts.database_id, &derived.search_path),
+        temporary: env.effects.get_mut().nested.temporary.or(facts.search_path.temporary),
+        skips_temporary: facts.search_path.skips_temporary,
+    };
+    if *facts.search_path != path {
+        facts.search_path = Arc::new(path.clone());
+    }
+    let names = CatalogNames { view: facts.catalog.clone(), path, actor: None, escapes_bytea: derived.escapes_bytea };
+    (env.types.zone, env.types.style) = (derived.zone.clone(), derived.style);
+    env.types.names = Some(Arc::new(names));
+    env.facts = Arc::new(facts);
+}
+
+/// Undoes what the calls of a statement that has failed have left beside their writes.
+pub fn abandon(env: &mut Env) {
+    let Some(start) = env.nesting.start.take() else { return };
+    start.restore(&env.facts);
+    let nested = &mut env.effects.get_mut().nested;
+    *nested = Nested { closed: nested.closed, ..Nested::default() };
+}

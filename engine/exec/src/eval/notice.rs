@@ -1,0 +1,113 @@
+//! Messages beside the results of a statement.
+
+use super::env::Env;
+use crate::memory::{LISTED, MemoryCharge};
+use quorate_types::error::{Error, Result, SqlState};
+
+/// How loud a notice is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Severity {
+    /// For the curious.
+    Notice,
+    /// Something was not done as asked.
+    Warning,
+    /// For the curious, always sent.
+    Info,
+}
+
+impl Severity {
+    /// Whether a client is told that wants nothing below `least`; `None`: errors only.
+    pub fn is_told(self, least: Option<Severity>) -> bool {
+        match self {
+            Severity::Notice => least == Some(Severity::Notice),
+            Severity::Warning => least.is_some(),
+            Severity::Info => true,
+        }
+    }
+
+    /// As PostgreSQL writes it.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Severity::Notice => "NOTICE",
+            Severity::Warning => "WARNING",
+            Severity::Info => "INFO",
+        }
+    }
+}
+
+/// A message beside the results.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Notice {
+    /// How loud.
+    pub severity: Severity,
+    /// PostgreSQL's code.
+    pub sqlstate: SqlState,
+    /// One line.
+    pub message: String,
+    /// Facts beyond the message.
+    pub detail: Option<String>,
+    /// A suggestion.
+    pub hint: Option<String>,
+}
+
+impl Notice {
+    /// A NOTICE with code 00000.
+    pub fn new(message: impl Into<String>) -> Notice {
+        Notice {
+            severity: Severity::Notice,
+            sqlstate: SqlState::SUCCESSFUL_COMPLETION,
+            message: message.into(),
+            detail: None,
+            hint: None,
+        }
+    }
+
+    /// A WARNING.
+    pub fn warning(sqlstate: SqlState, message: impl Into<String>) -> Notice {
+        Notice { severity: Severity::Warning, sqlstate, ..Notice::new(message) }
+    }
+}
+
+/// Bytes of notices that a statement may gather. They are sent when it ends, since it may be run again.
+const MOST_BYTES: usize = 64 << 20;
+
+/// The charge for the notices of a statement.
+#[derive(Default)]
+pub(crate) struct NoticeMemory {
+    charge: Option<Box<MemoryCharge>>,
+    /// The client is told that some are left out.
+    is_cut: bool,
+}
+
+impl Env {
+    /// Adds a message; 54000 or 53200 if the statement has too many.
+    pub(crate) fn try_notice(&self, notice: Notice) -> Result<()> {
+        let effects = &mut *self.effects.borrow_mut();
+        let texts = [&notice.detail, &notice.hint].into_iter().flatten().chain([&notice.message]);
+        let bytes = 4 * LISTED + texts.map(String::len).sum::<usize>();
+        if effects.nested.notice_bytes + bytes > MOST_BYTES {
+            let message = format!("the notices of a statement are limited to {} MiB", MOST_BYTES >> 20);
+            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message).with_hint("Raise client_min_messages."));
+        }
+        let reserve = || Box::new(self.facts.memory.reserve("the notices of a statement"));
+        let charge = effects.notice_memory.charge.get_or_insert_with(reserve);
+        if effects.notices.is_empty() {
+            // The earlier ones went out with the rows of a cursor.
+            charge.clear();
+        }
+        charge.grow(bytes)?;
+        effects.nested.notice_bytes += bytes;
+        effects.notices.push(notice);
+        Ok(())
+    }
+
+    /// Adds a message of the engine. Where there is no room for it, one warning stands for all that are left out.
+    pub fn notice(&self, notice: Notice) {
+        let Err(error) = self.try_notice(notice) else { return };
+        let effects = &mut *self.effects.borrow_mut();
+        if !std::mem::replace(&mut effects.notice_memory.is_cut, true) {
+            let message = format!("further notices are left out: {}", error.message());
+            effects.notices.push(Notice::warning(SqlState::WARNING, message));
+        }
+    }
+}

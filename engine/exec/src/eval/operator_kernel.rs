@@ -1,0 +1,82 @@
+//! Binary operators other than comparisons, over values that are not NULL.
+
+use super::as_array;
+use quorate_function::{array, json, math};
+use quorate_planner::plan::{Expr, Operator};
+use quorate_types::arith::{self, ArithOp};
+use quorate_types::budget::{Budget, TextBuilder};
+use quorate_types::error::{Error, Result};
+use quorate_types::{Type, TypeContext, Value};
+
+/// The result when a side is NULL: NULL, except for arrays: NULL is an element like others, and a missing array an
+/// empty one.
+pub fn with_null(op: Operator, left: &Value, right: &Value, ty: &Type) -> Result<Value> {
+    match (op, left, right) {
+        (Operator::ArrayCat, array @ Value::Array(_), Value::Null)
+        | (Operator::ArrayCat, Value::Null, array @ Value::Array(_)) => Ok(array.clone()),
+        (Operator::ArrayAppend, array, element) => array::append(array, element, ty),
+        (Operator::ArrayPrepend, element, array) => array::prepend(element, array, ty),
+        _ => Ok(Value::Null),
+    }
+}
+
+/// `left op right`.
+pub fn binary(op: Operator, left: &Value, right: &Value, expr: &Expr, types: &TypeContext) -> Result<Value> {
+    match op {
+        Operator::Add => arith::eval(ArithOp::Add, left, right, types),
+        Operator::Sub => arith::eval(ArithOp::Sub, left, right, types),
+        Operator::Mul => arith::eval(ArithOp::Mul, left, right, types),
+        Operator::Div => arith::eval(ArithOp::Div, left, right, types),
+        Operator::Rem => arith::eval(ArithOp::Rem, left, right, types),
+        Operator::Pow => math::power(left, right),
+        Operator::BitAnd => arith::bit_and(left, right),
+        Operator::BitOr => arith::bit_or(left, right),
+        Operator::BitXor => arith::bit_xor(left, right),
+        Operator::ShiftLeft => arith::shift_left(left, right),
+        Operator::ShiftRight => arith::shift_right(left, right),
+        Operator::Concat => concat(left, right, types),
+        Operator::ArrayCat => array::concat(left, right),
+        Operator::ArrayAppend => array::append(left, right, expr.ty()),
+        Operator::ArrayPrepend => array::prepend(left, right, expr.ty()),
+        Operator::Contains => contains(left, right),
+        Operator::ContainedBy => contains(right, left),
+        Operator::Overlaps => overlaps(left, right),
+        Operator::JsonGet => json::get_one(left, right, false),
+        Operator::JsonGetText => json::get_one(left, right, true),
+        Operator::JsonGetPath | Operator::JsonGetPathText => {
+            let path = as_array(right).map(|path| path.values()).unwrap_or_default();
+            json::get(left, path, op == Operator::JsonGetPathText)
+        }
+        Operator::JsonExists => json::exists(left, right),
+    }
+}
+
+fn concat(left: &Value, right: &Value, types: &TypeContext) -> Result<Value> {
+    match (left, right) {
+        (Value::Bytea(left), Value::Bytea(right)) => {
+            let _budget = Budget::of(left.len() + right.len())?;
+            Ok(Value::bytea(&[left.as_ref(), right].concat()))
+        }
+        (Value::Jsonb(left), Value::Jsonb(right)) => json::concat(left, right),
+        _ => {
+            let mut out = TextBuilder::default();
+            [left, right].into_iter().try_for_each(|side| out.push_value(side, &Type::Unknown, types))?;
+            Ok(out.finish())
+        }
+    }
+}
+
+fn contains(whole: &Value, part: &Value) -> Result<Value> {
+    match (whole, part) {
+        (Value::Array(whole), Value::Array(part)) => array::finds(whole, part, true).map(Value::Bool),
+        (Value::Jsonb(whole), Value::Jsonb(part)) => json::contains(whole, part).map(Value::Bool),
+        _ => Err(Error::internal("@> of values that are neither arrays nor jsonb")),
+    }
+}
+
+fn overlaps(left: &Value, right: &Value) -> Result<Value> {
+    match (left, right) {
+        (Value::Array(left), Value::Array(right)) => array::finds(left, right, false).map(Value::Bool),
+        _ => Err(Error::internal("&& of values that are no arrays")),
+    }
+}

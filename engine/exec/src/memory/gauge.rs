@@ -1,0 +1,27 @@
+//! The bytes that one operator holds in memory and on disk, for EXPLAIN ANALYZE.
+
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+/// Bytes that are held, and the most that were.
+#[derive(Debug, Default)]
+pub struct Gauge {
+    now: AtomicUsize,
+    pub(crate) peak: AtomicUsize,
+}
+
+impl Gauge {
+    pub fn add(&self, bytes: usize) {
+        self.peak.fetch_max(self.now.fetch_add(bytes, Relaxed) + bytes, Relaxed);
+    }
+
+    pub fn remove(&self, bytes: usize) {
+        self.now.fetch_sub(bytes, Relaxed);
+    }
+}
+
+/// The memory and the disk of one operator.
+#[derive(Debug, Default)]
+pub struct Gauges {
+    pub memory: Gauge,
+    pub disk: Gauge,
+}

@@ -1,0 +1,154 @@
+//! Memory for single values that outlast an expression: variables, arguments, and operands that wait for a call.
+//!
+//! ```text
+//!   f(doc) calls f(doc) calls f(doc)       three holds of one document, which is weighed and charged once
+//!   row := (1, 'a', list)                  a row is held field by field, so a new row around the same list weighs nothing again
+//! ```
+//! Large values are shared by count, and a session knows those that it holds by their addresses.
+//!
+//! A hold should be dropped with its value. Until it is, a new value at the same address is charged at the old one's size.
+
+use crate::memory::{SessionMemory, address};
+use parking_lot::Mutex;
+use quorate_types::Value;
+use quorate_types::budget::{check_size, weight};
+use quorate_types::error::Result;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Values below this many bytes need no hold.
+pub(crate) const LIGHT: usize = 256;
+const PURPOSE: &str = "the variables of routines";
+
+/// The large values that a session holds, by address. The lock is held for one look-up.
+#[derive(Debug, Default)]
+pub(crate) struct Held(Mutex<BTreeMap<usize, Entry>>);
+
+#[derive(Debug)]
+struct Entry {
+    holds: usize,
+    bytes: usize,
+}
+
+/// The charge for one value.
+#[derive(Debug)]
+pub struct Hold {
+    session: Arc<SessionMemory>,
+    /// Bytes of the cells and the short fields of a row.
+    own: usize,
+    addresses: Vec<usize>,
+}
+
+/// The origin of a value.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Origin {
+    Routine,
+    /// The outermost statement. It answers for the arrays and documents that it shares with a call; weighing them for each
+    /// call would take longer than most calls.
+    Statement,
+}
+
+impl SessionMemory {
+    /// Charges a value until the result is dropped; 53200 if it does not fit.
+    pub(crate) fn hold(self: &Arc<Self>, value: &Value, origin: Origin) -> Result<Option<Hold>> {
+        match value {
+            Value::Record(fields) => self.hold_all(fields, origin),
+            _ => self.hold_all(std::slice::from_ref(value), origin),
+        }
+    }
+
+    /// Charges the values of a row.
+    pub(crate) fn hold_all(self: &Arc<Self>, values: &[Value], origin: Origin) -> Result<Option<Hold>> {
+        let (mut own, mut large) = (0, 0);
+        for value in values {
+            match address(value) {
+                Some(_) => large += 1,
+                None => own += value.size(),
+            }
+        }
+        if own < LIGHT && large == 0 {
+            return Ok(None);
+        }
+        self.take(own, PURPOSE)?;
+        let mut hold = Hold { session: self.clone(), own, addresses: Vec::with_capacity(large) };
+        for value in values {
+            if let Some(address) = address(value) {
+                self.enter(address, value, origin)?;
+                hold.addresses.push(address);
+            }
+        }
+        Ok(Some(hold))
+    }
+
+    fn enter(&self, address: usize, value: &Value, origin: Origin) -> Result<()> {
+        if let Some(entry) = self.held.0.lock().get_mut(&address) {
+            entry.holds += 1;
+            return Ok(());
+        }
+        let bytes = if origin == Origin::Statement && is_shared(value) { 0 } else { weight(value)? };
+        self.take(bytes, PURPOSE)?;
+        self.held.0.lock().insert(address, Entry { holds: 1, bytes });
+        Ok(())
+    }
+
+    /// Charges a held value for a change in place, before it is made.
+    pub(crate) fn resize(&self, value: &Value, added: usize, removed: usize) -> Result<()> {
+        let mut held = self.held.0.lock();
+        let Some(entry) = address(value).and_then(|address| held.get_mut(&address)) else { return Ok(()) };
+        let bytes = (entry.bytes + added).saturating_sub(removed);
+        check_size(bytes)?;
+        match bytes.checked_sub(entry.bytes) {
+            Some(more) => self.take(more, PURPOSE)?,
+            None => self.give_back(entry.bytes - bytes),
+        }
+        entry.bytes = bytes;
+        Ok(())
+    }
+}
+
+impl Drop for Hold {
+    fn drop(&mut self) {
+        let (mut held, mut bytes) = (self.session.held.0.lock(), self.own);
+        for address in &self.addresses {
+            let Some(entry) = held.get_mut(address) else { continue };
+            entry.holds -= 1;
+            if entry.holds == 0 {
+                bytes += entry.bytes;
+                held.remove(address);
+            }
+        }
+        self.session.give_back(bytes);
+    }
+}
+
+/// Whether an array, document or row has another holder.
+pub(crate) fn is_shared(value: &Value) -> bool {
+    match value {
+        Value::Array(array) => Arc::strong_count(array) > 1,
+        Value::Jsonb(json) => Arc::strong_count(json) > 1,
+        Value::Record(fields) => Arc::strong_count(fields) > 1,
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::memory::QueryMemory;
+
+    #[test]
+    fn a_shared_value_is_charged_once_until_its_last_hold_ends() {
+        let node = Arc::new(QueryMemory::default());
+        node.limit(3 << 20);
+        let session = node.session();
+        let [one, other] = ["a", "b"].map(|letter| Value::text(letter.repeat(2 << 20)));
+        let first = session.hold(&one, Origin::Routine).unwrap();
+        let second = session.hold(&Value::Record([Value::Int4(1), one.clone()].into()), Origin::Routine).unwrap();
+        drop(first);
+        assert!(session.hold(&other, Origin::Routine).is_err());
+        assert!(session.resize(&one, 2 << 20, 0).is_err());
+        drop(second);
+        assert!(session.hold(&other, Origin::Routine).unwrap().is_some());
+        assert!(session.held.0.lock().is_empty());
+    }
+}

@@ -1,0 +1,301 @@
+//! Memory for the rows that statements hold: one account per node.
+//!
+//! ```text
+//!   MemoryCharge     one sort, hash table or buffer    counts bytes, and returns them when it is dropped
+//!   SessionMemory   all reservations of a session     charges the node for each full `STEP`
+//!   QueryMemory     all sessions of a node            refuses a step beyond its limit: 53200
+//! ```
+//! A session that holds less than one step never touches the node's account, so small statements cost no shared write and go on
+//! beside a statement that has taken everything. Sizes are estimates that include the allocator's share.
+//!
+//! An operator that can spill asks [`MemoryCharge::must_spill`]. Its share is a quarter of the node's limit, and the last quarter
+//! of the limit is left to those that cannot spill.
+//!
+//! Invariant: an operator whose state grows with its input has a reservation for it.
+
+mod gauge;
+pub(super) mod hold;
+
+pub use gauge::Gauges;
+
+use crate::Row;
+use hold::Held;
+use parking_lot::Mutex;
+use quorate_storage::spill::SpillArea;
+use quorate_types::Value;
+use quorate_types::budget::Account;
+use quorate_types::error::{Error, Result, SqlState};
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
+
+/// One MiB, the unit of the node's account.
+const STEP: usize = 1 << 20;
+/// Bytes of a row besides its values: its allocation, and its place in a list that grows by doubling.
+pub const LISTED: usize = 64;
+/// The same in a hash table.
+pub const HASHED: usize = 160;
+/// Shorter strings are counted for each row that shares them.
+const SHARED_BYTES: usize = 256;
+
+/// The account of a node, in steps.
+#[derive(Debug)]
+pub struct QueryMemory {
+    used: AtomicUsize,
+    limit: AtomicUsize,
+    /// The lock is held to clone the pointer.
+    area: Mutex<Arc<SpillArea>>,
+    /// Whether the area is on a disk: otherwise operators spill only where `operator_memory` asks for it.
+    has_disk: AtomicBool,
+}
+
+impl Default for QueryMemory {
+    /// An account without a limit.
+    fn default() -> QueryMemory {
+        let area = Mutex::new(Arc::new(SpillArea::new(None, u64::MAX)));
+        QueryMemory { used: AtomicUsize::new(0), limit: AtomicUsize::new(usize::MAX), area, has_disk: false.into() }
+    }
+}
+
+impl QueryMemory {
+    /// Sets the limit, in bytes.
+    pub fn limit(&self, bytes: u64) {
+        self.limit.store(usize::try_from(bytes).unwrap_or(usize::MAX) / STEP, Relaxed);
+    }
+
+    /// Sets the place of the rows that do not fit.
+    pub fn spill_to(&self, area: SpillArea) {
+        self.has_disk.store(area.is_on_disk(), Relaxed);
+        *self.area.lock() = Arc::new(area);
+    }
+
+    /// The place of the rows that do not fit.
+    pub fn spill_area(&self) -> Arc<SpillArea> {
+        self.area.lock().clone()
+    }
+
+    /// Bytes that one operator may hold before it spills.
+    fn share(&self) -> usize {
+        self.limit.load(Relaxed).max(1).saturating_mul(STEP) / 4
+    }
+
+    /// The share of a new session.
+    pub fn session(self: &Arc<Self>) -> Arc<SessionMemory> {
+        Arc::new(SessionMemory {
+            node: self.clone(),
+            bytes: AtomicUsize::new(0),
+            spilled: AtomicUsize::new(0),
+            held: Held::default(),
+        })
+    }
+}
+
+/// What one session holds.
+#[derive(Debug)]
+pub struct SessionMemory {
+    node: Arc<QueryMemory>,
+    bytes: AtomicUsize,
+    /// Bytes of its spilled rows.
+    pub(crate) spilled: AtomicUsize,
+    pub(crate) held: Held,
+}
+
+impl SessionMemory {
+    /// An empty reservation; `purpose` completes "no memory for ...".
+    pub fn reserve(self: &Arc<Self>, purpose: &'static str) -> MemoryCharge {
+        MemoryCharge { session: self.clone(), purpose, bytes: 0, shared: Vec::new(), share: 0, gauges: None }
+    }
+
+    pub(crate) fn spill_area(&self) -> Arc<SpillArea> {
+        self.node.spill_area()
+    }
+
+    pub(crate) fn take(&self, bytes: usize, purpose: &str) -> Result<()> {
+        let before = self.bytes.fetch_add(bytes, Relaxed);
+        let own = (before + bytes) / STEP;
+        let steps = own - before / STEP;
+        if steps == 0 {
+            return Ok(());
+        }
+        let (used, limit) =
+            (self.node.used.fetch_add(steps, Relaxed).wrapping_add(steps), self.node.limit.load(Relaxed));
+        if used <= limit {
+            return Ok(());
+        }
+        self.give_back(bytes);
+        let others = used.saturating_sub(own);
+        Err(Error::new(SqlState::OUT_OF_MEMORY, format!("out of memory for {purpose}"))
+            .with_detail(format!(
+                "The statements of this node may hold {limit} MiB. This session needs at least {own} MiB, and others hold {others} MiB."
+            ))
+            .with_hint("Work on fewer rows or columns at a time, or start the node with a larger --query-memory."))
+    }
+
+    pub(crate) fn give_back(&self, bytes: usize) {
+        let before = self.bytes.fetch_sub(bytes, Relaxed);
+        let steps = before / STEP - (before - bytes) / STEP;
+        if steps > 0 {
+            self.node.used.fetch_sub(steps, Relaxed);
+        }
+    }
+}
+
+impl Account for SessionMemory {
+    fn charge_for(&self, bytes: usize, purpose: &str) -> Result<()> {
+        self.take(bytes, purpose)
+    }
+
+    fn refund(&self, bytes: usize) {
+        self.give_back(bytes);
+    }
+}
+
+/// Memory that one holder of rows has. Growing fails with 53200, and then changes nothing.
+#[derive(Debug)]
+pub struct MemoryCharge {
+    session: Arc<SessionMemory>,
+    purpose: &'static str,
+    bytes: usize,
+    /// For each column, the address of the last large value. A join repeats such a value in many rows without copying it.
+    shared: Vec<usize>,
+    /// `operator_memory`, in bytes; 0 leaves the share to the node.
+    share: usize,
+    gauges: Option<Arc<Gauges>>,
+}
+
+impl MemoryCharge {
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Sets the share of an empty charge, and the gauges of its operator under EXPLAIN ANALYZE.
+    pub(crate) fn configure(&mut self, share: usize, gauges: Option<Arc<Gauges>>) {
+        (self.share, self.gauges) = (share, gauges);
+    }
+
+    /// An empty charge of the same holder.
+    pub(crate) fn another(&self) -> MemoryCharge {
+        let mut charge = self.session.reserve(self.purpose);
+        charge.configure(self.share, self.gauges.clone());
+        charge
+    }
+
+    pub(crate) fn session(&self) -> &Arc<SessionMemory> {
+        &self.session
+    }
+
+    pub(crate) fn gauges(&self) -> Option<&Arc<Gauges>> {
+        self.gauges.as_ref()
+    }
+
+    /// Bytes beyond which its holder spills.
+    pub fn share(&self) -> usize {
+        match self.share {
+            0 if self.session.node.has_disk.load(Relaxed) => self.session.node.share(),
+            0 => usize::MAX,
+            share => share,
+        }
+    }
+
+    /// Whether its holder should move rows to disk instead of keeping more.
+    pub fn must_spill(&self) -> bool {
+        self.bytes > self.share() || self.is_node_short()
+    }
+
+    /// Whether a holder that could do with less should stop growing: at half its share, also on a node without a disk.
+    pub fn fills_cache(&self) -> bool {
+        self.bytes > self.share().min(self.session.node.share()) / 2 || self.is_node_short()
+    }
+
+    /// Whether the node has only its last quarter left, and this charge is large enough to be worth spilling.
+    pub fn is_node_short(&self) -> bool {
+        let node = &self.session.node;
+        self.bytes > node.share() / 16
+            && node.used.load(Relaxed) * STEP / 3 >= node.share()
+            && node.has_disk.load(Relaxed)
+    }
+
+    /// Takes `bytes` more.
+    pub fn grow(&mut self, bytes: usize) -> Result<()> {
+        self.session.take(bytes, self.purpose)?;
+        self.bytes += bytes;
+        if let Some(gauges) = &self.gauges {
+            gauges.memory.add(bytes);
+        }
+        Ok(())
+    }
+
+    /// Grows by the values of a row that is kept, and by `overhead` bytes.
+    pub fn charge<'v>(&mut self, values: impl IntoIterator<Item = &'v Value>, overhead: usize) -> Result<()> {
+        let bytes = self.size(values);
+        self.grow(bytes + overhead)
+    }
+
+    /// Grows by rows that are kept in a list.
+    pub fn charge_rows(&mut self, rows: &[Row]) -> Result<()> {
+        let bytes = rows.iter().map(|row| self.size(row) + LISTED).sum();
+        self.grow(bytes)
+    }
+
+    /// Returns everything.
+    pub fn clear(&mut self) {
+        if self.bytes > 0 {
+            if let Some(gauges) = &self.gauges {
+                gauges.memory.remove(self.bytes);
+            }
+            self.session.give_back(std::mem::take(&mut self.bytes));
+            self.shared.clear();
+        }
+    }
+
+    fn size<'v>(&mut self, values: impl IntoIterator<Item = &'v Value>) -> usize {
+        let size = |(column, value): (usize, &Value)| {
+            let Some(address) = address(value) else { return value.size() };
+            self.shared.resize(self.shared.len().max(column + 1), 0);
+            if std::mem::replace(&mut self.shared[column], address) == address {
+                size_of::<Value>()
+            } else {
+                value.size()
+            }
+        };
+        values.into_iter().enumerate().map(size).sum()
+    }
+}
+
+impl Drop for MemoryCharge {
+    fn drop(&mut self) {
+        self.clear();
+    }
+}
+
+/// Where the contents of a value lie, if they may be large.
+pub(crate) fn address(value: &Value) -> Option<usize> {
+    match value {
+        Value::Bytea(bytes) => (bytes.len() >= SHARED_BYTES).then(|| bytes.as_ptr().addr()),
+        Value::Jsonb(json) => Some(Arc::as_ptr(json).addr()),
+        Value::Array(array) => Some(Arc::as_ptr(array).addr()),
+        Value::Record(fields) => Some(fields.as_ptr().addr()),
+        other => other.as_str().filter(|text| text.len() >= SHARED_BYTES).map(|text| text.as_ptr().addr()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sessions_share_the_limit_and_small_ones_always_fit() {
+        let node = Arc::new(QueryMemory::default());
+        node.limit(3 << 20);
+        let [mut large, mut small] = [(); 2].map(|()| node.session().reserve("a sort"));
+        large.grow(3 * STEP).unwrap();
+        small.grow(STEP - 1).unwrap();
+        let error = small.grow(1).unwrap_err();
+        assert_eq!(error.to_string().lines().next(), Some("ERROR 53200: out of memory for a sort"));
+        assert!(error.detail().unwrap().ends_with("needs at least 1 MiB, and others hold 3 MiB."));
+        drop(large);
+        small.grow(3 * STEP).unwrap();
+        drop(small);
+        assert_eq!(node.used.load(Relaxed), 0);
+    }
+}

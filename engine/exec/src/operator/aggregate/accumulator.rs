@@ -1,0 +1,125 @@
+//! Accumulators: the states of aggregate functions, with DISTINCT, ORDER BY and the memory that they take.
+//!
+//! ```text
+//!   plain      rows go straight into the state
+//!   DISTINCT   rows that a set has not seen go into the state
+//!   ORDER BY   rows are kept with their sort keys, and go into the state at the end
+//! ```
+
+use crate::memory::{HASHED, MemoryCharge};
+use crate::operator::{SORTED, sorted};
+use ahash::RandomState;
+use quorate_function::aggregate::{Shape, State};
+use quorate_planner::plan::{AggregateCall, Expr};
+use quorate_types::error::Result;
+use quorate_types::{Type, TypeContext, Value, interrupt};
+use std::collections::HashSet;
+
+/// The state of a call over no rows.
+pub fn start(call: &AggregateCall) -> State {
+    let args = [0, 1].map(|at| call.args.get(at).map_or(&Type::Unknown, Expr::ty));
+    call.function.start(&Shape { args, result: &call.ty })
+}
+
+/// An aggregate of one group under way.
+#[derive(Clone)]
+pub struct Accumulator {
+    state: State,
+    /// The most bytes that the state has had, which are charged.
+    charged: usize,
+    distinct: Option<HashSet<Vec<Value>, RandomState>>,
+    /// Sort keys and arguments.
+    ordered: Vec<(Vec<Value>, Vec<Value>)>,
+}
+
+impl Accumulator {
+    /// The accumulator of no rows.
+    pub fn new(call: &AggregateCall) -> Accumulator {
+        let distinct = call.distinct.then(|| HashSet::with_hasher(RandomState::with_seeds(1, 2, 3, 4)));
+        Accumulator { state: start(call), charged: 0, distinct, ordered: Vec::new() }
+    }
+
+    /// Takes the argument of a row, when there is one argument and no order.
+    pub fn add_one(
+        &mut self,
+        value: &Value,
+        call: &AggregateCall,
+        types: &TypeContext,
+        memory: &mut MemoryCharge,
+    ) -> Result<()> {
+        let args = std::slice::from_ref(value);
+        if self.admits(args, call, memory)? { self.step(args, types, memory) } else { Ok(()) }
+    }
+
+    /// Takes the arguments of a row with its sort keys.
+    pub fn add(
+        &mut self,
+        args: Vec<Value>,
+        order: Vec<Value>,
+        call: &AggregateCall,
+        types: &TypeContext,
+        memory: &mut MemoryCharge,
+    ) -> Result<()> {
+        if !self.admits(&args, call, memory)? {
+            return Ok(());
+        }
+        if call.order_by.is_empty() {
+            return self.step(&args, types, memory);
+        }
+        // The state will hold the arguments once more.
+        memory.charge(order.iter().chain(&args), SORTED + args.iter().map(Value::size).sum::<usize>())?;
+        self.ordered.push((order, args));
+        Ok(())
+    }
+
+    /// Takes the sum, or the best, of `rows` values from a leaseholder.
+    pub fn merge(&mut self, rows: i64, value: &Value, memory: &mut MemoryCharge) -> Result<()> {
+        if rows > 0 {
+            self.state.add_partial(rows, value)?;
+        }
+        self.charge(memory)
+    }
+
+    /// The value for the rows taken.
+    pub async fn finish(mut self, call: &AggregateCall, types: &TypeContext) -> Result<Value> {
+        for (_, args) in sorted(self.ordered, &call.order_by).await? {
+            interrupt::turn(1).await?;
+            self.state.step(&args, types)?;
+        }
+        self.state.finish(types)
+    }
+
+    /// Whether a call with DISTINCT would take these arguments.
+    pub fn is_unseen(&self, args: &[Value], call: &AggregateCall) -> bool {
+        let is_left_out = args.first().is_some_and(Value::is_null) && !call.function.keeps_nulls();
+        !is_left_out && !self.distinct.as_ref().is_some_and(|seen| seen.contains(args))
+    }
+
+    #[inline]
+    fn admits(&mut self, args: &[Value], call: &AggregateCall, memory: &mut MemoryCharge) -> Result<bool> {
+        if args.first().is_some_and(Value::is_null) && !call.function.keeps_nulls() {
+            return Ok(false);
+        }
+        if let Some(seen) = &mut self.distinct {
+            if seen.contains(args) {
+                return Ok(false);
+            }
+            memory.charge(args, HASHED)?;
+            seen.insert(args.to_vec());
+        }
+        Ok(true)
+    }
+
+    /// Takes arguments without asking whether they are distinct.
+    #[inline]
+    pub fn step(&mut self, args: &[Value], types: &TypeContext, memory: &mut MemoryCharge) -> Result<()> {
+        if self.state.step(args, types)? > 0 { self.charge(memory) } else { Ok(()) }
+    }
+
+    fn charge(&mut self, memory: &mut MemoryCharge) -> Result<()> {
+        let more = self.state.size().saturating_sub(self.charged);
+        memory.grow(more)?;
+        self.charged += more;
+        Ok(())
+    }
+}

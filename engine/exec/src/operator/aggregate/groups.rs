@@ -1,0 +1,211 @@
+//! The groups of an aggregation, in memory and beyond it.
+//!
+//! ```text
+//!   the table passes its share   its groups go on; the rows of further ones are sorted by key, and folded one group at a time
+//!   DISTINCT in a call           values that its set has not seen by then are sorted, and folded once each at the end
+//! ```
+
+use super::accumulator::Accumulator;
+use crate::Row;
+use crate::eval::{Context, Env};
+use crate::memory::{HASHED, LISTED, MemoryCharge};
+use crate::operator::join::hash::{Table, table};
+use crate::spill::{RowSorter, SortedRows};
+use quorate_planner::plan::{AggregateCall, AggregateFunction, Expr};
+use quorate_types::Value;
+use quorate_types::error::{Error, Result};
+
+const PURPOSE: &str = "an aggregation";
+/// The lowest bit of the number of a spilled record: set for a group that a leaseholder has made, clear for a row.
+const PARTIAL: u64 = 1;
+
+/// The calls of an aggregation, and its grouping sets.
+#[derive(Clone, Copy)]
+pub struct Shape<'p> {
+    pub calls: &'p [AggregateCall],
+    /// Empty without GROUPING SETS.
+    pub sets: &'p [Vec<usize>],
+    /// Values of a key.
+    pub width: usize,
+}
+
+/// An input of one group.
+#[derive(Clone, Copy)]
+pub enum Input<'r> {
+    Row(&'r [Value]),
+    /// Count and value of each call, from a leaseholder.
+    Partial(&'r [Value]),
+}
+
+/// A group under way.
+pub struct Group {
+    key: Row,
+    set: usize,
+    states: Vec<Accumulator>,
+}
+
+impl Group {
+    /// The key, and the value of each call.
+    pub async fn finish(self, shape: Shape<'_>, context: &mut Context<'_>) -> Result<Row> {
+        let mut row = self.key;
+        row.reserve_exact(shape.calls.len());
+        for (state, call) in self.states.into_iter().zip(shape.calls) {
+            row.push(match call.function {
+                AggregateFunction::Grouping => missing_keys(call, shape.sets.get(self.set)),
+                _ => state.finish(call, &context.env.types).await?,
+            });
+        }
+        Ok(row)
+    }
+}
+
+/// `grouping(a, b)`: a bit for each argument, the last one lowest; set if the row is not grouped by it.
+fn missing_keys(call: &AggregateCall, set: Option<&Vec<usize>>) -> Value {
+    let places = call.args.iter().filter_map(Expr::as_literal).filter_map(Value::as_i64);
+    let is_missing =
+        |place: i64| set.is_some_and(|set| !usize::try_from(place).is_ok_and(|place| set.contains(&place)));
+    Value::Int4(places.fold(0, |bits, place| bits << 1 | i32::from(is_missing(place))))
+}
+
+/// The groups met so far.
+pub struct Groups {
+    /// In the order in which they were met first.
+    pub list: Vec<Group>,
+    pub memory: MemoryCharge,
+    /// For each grouping set, the places of the groups by their keys.
+    places: Vec<Table<usize>>,
+    /// The inputs of the groups that found no room, and their number.
+    pub overflow: Option<(Box<RowSorter>, u64)>,
+    /// The arguments of DISTINCT calls that found no room, behind the places of their group and their call.
+    unseen: Option<Box<RowSorter>>,
+}
+
+impl Groups {
+    pub fn new(shape: Shape<'_>, env: &Env) -> Groups {
+        let places = (0..shape.sets.len().max(1)).map(|_| table()).collect();
+        Groups { list: Vec::new(), memory: env.reserve(PURPOSE), places, overflow: None, unseen: None }
+    }
+
+    /// Makes a group, and returns its place.
+    pub fn begin(&mut self, shape: Shape<'_>, key: Row, set: usize) -> Result<usize> {
+        let states = shape.calls.len() * (size_of::<Accumulator>() + LISTED);
+        self.memory.charge(&key, HASHED + 2 * LISTED + size_of_val(&key[..]) + states)?;
+        self.list.push(Group { key, set, states: shape.calls.iter().map(Accumulator::new).collect() });
+        Ok(self.list.len() - 1)
+    }
+
+    /// Gives an input to the group of `key` in a grouping set.
+    pub fn add(&mut self, shape: Shape<'_>, key: &[Value], set: usize, input: Input<'_>, env: &Env) -> Result<()> {
+        if let Some(&place) = self.places[set].get(key) {
+            return self.feed(shape, place, input, env);
+        }
+        if self.overflow.is_none() && !self.memory.must_spill() {
+            let place = self.begin(shape, key.to_vec(), set)?;
+            self.places[set].insert(key.to_vec(), place);
+            return self.feed(shape, place, input, env);
+        }
+        let (sorter, count) = self.overflow.get_or_insert_with(|| (Box::new(RowSorter::new(env, PURPOSE)), 0));
+        let (kind, values) = match input {
+            Input::Row(values) => (0, values),
+            Input::Partial(values) => (PARTIAL, values),
+        };
+        let set = [Value::Int8(set as i64)];
+        *count += 1;
+        sorter.push(&[&set[..], key], *count << 1 | kind, &[&set[..], key, values])
+    }
+
+    /// Gives an input to the group at `place`.
+    pub fn feed(&mut self, shape: Shape<'_>, place: usize, input: Input<'_>, env: &Env) -> Result<()> {
+        let states = &mut self.list[place].states;
+        let row = match input {
+            Input::Row(row) => row,
+            Input::Partial(partials) => {
+                for (state, [rows, value]) in states.iter_mut().zip(partials.as_chunks().0) {
+                    state.merge(rows.as_i64().unwrap_or(0), value, &mut self.memory)?;
+                }
+                return Ok(());
+            }
+        };
+        for (at, (state, call)) in states.iter_mut().zip(shape.calls).enumerate() {
+            if let Some(filter) = &call.filter
+                && !env.holds(filter, row)?
+            {
+                continue;
+            }
+            if call.distinct && call.order_by.is_empty() && (self.unseen.is_some() || self.memory.must_spill()) {
+                let args = env.eval_all(&call.args, row)?;
+                if state.is_unseen(&args, call) {
+                    let places = [Value::Int8(place as i64), Value::Int8(at as i64)];
+                    let sorter = self.unseen.get_or_insert_with(|| Box::new(RowSorter::new(env, PURPOSE)));
+                    let parts = [&places[..], &args[..]];
+                    sorter.push(&parts, 0, &parts)?;
+                }
+            } else if let ([arg], true) = (call.args.as_slice(), call.order_by.is_empty()) {
+                state.add_one(&*env.look(arg, row)?, call, &env.types, &mut self.memory)?;
+            } else {
+                let args = env.eval_all(&call.args, row)?;
+                let order = call.order_by.iter().map(|key| env.eval(&key.expr, row)).collect::<Result<_>>()?;
+                state.add(args, order, call, &env.types, &mut self.memory)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether [`Groups::make_room`] has to be called after each input.
+    pub fn spills(&self) -> bool {
+        self.overflow.is_some() || self.unseen.is_some()
+    }
+
+    pub async fn make_room(&mut self) -> Result<()> {
+        if let Some((sorter, _)) = &mut self.overflow {
+            sorter.make_room().await?;
+        }
+        if let Some(sorter) = &mut self.unseen {
+            sorter.make_room().await?;
+        }
+        Ok(())
+    }
+
+    /// Ends the input: folds the arguments that DISTINCT calls have spilled.
+    pub async fn settle(&mut self, context: &mut Context<'_>) -> Result<()> {
+        let Some(sorter) = self.unseen.take() else { return Ok(()) };
+        let mut sorted = sorter.finish().await?;
+        while let Some(key) = sorted.key().map(<[u8]>::to_vec) {
+            let row = sorted.take(&key).await?.map(|(_, row)| row).unwrap_or_default();
+            let [Value::Int8(place), Value::Int8(call), args @ ..] = &row[..] else { return Err(misshapen()) };
+            let state = &mut self.list[*place as usize].states[*call as usize];
+            state.step(args, &context.env.types, &mut self.memory)?;
+            sorted.skip(&key).await?;
+        }
+        Ok(())
+    }
+}
+
+/// The finished groups of the inputs in `overflow`, in the order in which they were met first.
+pub async fn fold(shape: Shape<'_>, overflow: RowSorter, context: &mut Context<'_>) -> Result<SortedRows> {
+    let (mut sorted, mut finished) = (overflow.finish().await?, RowSorter::new(context.env, PURPOSE));
+    let mut one = Groups::new(shape, context.env);
+    while let Some(encoded) = sorted.key().map(<[u8]>::to_vec) {
+        let mut first = 0;
+        while let Some((number, row)) = sorted.take(&encoded).await? {
+            let [Value::Int8(set), rest @ ..] = &row[..] else { return Err(misshapen()) };
+            let (key, values) = rest.split_at_checked(shape.width).ok_or_else(misshapen)?;
+            if one.list.is_empty() {
+                one.begin(shape, key.to_vec(), *set as usize)?;
+                first = number;
+            }
+            let input = if number & PARTIAL == 0 { Input::Row(values) } else { Input::Partial(values) };
+            one.feed(shape, 0, input, context.env)?;
+            one.make_room().await?;
+        }
+        one.settle(context).await?;
+        let row = one.list.pop().ok_or_else(misshapen)?.finish(shape, context).await?;
+        one.memory.clear();
+        finished.push_at(first, &row).await?;
+    }
+    finished.finish().await
+}
+
+fn misshapen() -> Error {
+    Error::internal("a spilled input of an aggregation has another shape")
+}

@@ -1,0 +1,143 @@
+//! GROUP BY and aggregates. Groups come out in the order in which they were met first; `groups.rs` holds them.
+
+pub(super) mod accumulator;
+mod groups;
+
+use super::scan::ScanOperator;
+use super::scan::reduced::Batch;
+use super::{BATCH, Operator};
+use crate::Row;
+use crate::eval::Context;
+use crate::memory::MemoryCharge;
+use crate::program::{Step, Tree};
+use crate::spill::{RowSorter, SortedRows};
+use groups::{Group, Groups, Input, Shape};
+use quorate_net::runtime::boxed;
+use quorate_planner::plan::Expr;
+use quorate_planner::plan::fragment::Grouping;
+use quorate_types::Value;
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use std::sync::Arc;
+
+/// State of an aggregation.
+pub struct Aggregate {
+    tree: Arc<Tree>,
+    is_begun: bool,
+    /// The groups in memory that have yet to come out.
+    groups: std::vec::IntoIter<Group>,
+    memory: Option<MemoryCharge>,
+    /// The inputs of the other groups, and then these groups.
+    overflow: Option<Box<RowSorter>>,
+    spilled: Option<SortedRows>,
+}
+
+impl Aggregate {
+    /// An operator at its beginning.
+    pub fn new(tree: Arc<Tree>) -> Aggregate {
+        Aggregate { tree, is_begun: false, groups: Vec::new().into_iter(), memory: None, overflow: None, spilled: None }
+    }
+
+    /// The next groups.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let Step::Aggregate { groups: keys, aggregates, sets } = &self.tree.step else { return Ok(None) };
+        let shape = Shape { calls: aggregates, sets, width: keys.len() };
+        if !std::mem::replace(&mut self.is_begun, true) {
+            let found = gather(&self.tree.inputs[0], keys, shape, context).await?;
+            self.overflow = found.overflow.map(|(sorter, _)| sorter);
+            (self.groups, self.memory) = (found.list.into_iter(), Some(found.memory));
+        }
+        let mut out = Vec::with_capacity(self.groups.len().min(BATCH));
+        while out.len() < BATCH
+            && let Some(group) = self.groups.next()
+        {
+            out.push(group.finish(shape, context).await?);
+        }
+        if !out.is_empty() {
+            return Ok(Some(out));
+        }
+        (self.groups, self.memory) = (Vec::new().into_iter(), None);
+        if let Some(overflow) = self.overflow.take() {
+            self.spilled = Some(boxed(|| groups::fold(shape, *overflow, context)).await?);
+        }
+        match &mut self.spilled {
+            Some(spilled) => spilled.next_batch().await,
+            None => Ok(None),
+        }
+    }
+}
+
+/// Reads all rows of `input` into their groups.
+async fn gather(input: &Arc<Tree>, keys: &[Expr], shape: Shape<'_>, context: &mut Context<'_>) -> Result<Groups> {
+    let (mut source, mut found) = (Source::new(input, shape.sets), Groups::new(shape, context.env));
+    let all: Vec<usize> = (0..keys.len()).collect();
+    let sets = if shape.sets.is_empty() { std::slice::from_ref(&all) } else { shape.sets };
+    // A set without keys has one group, also of no rows.
+    let mut only = Vec::with_capacity(sets.len());
+    for (at, set) in sets.iter().enumerate() {
+        only.push(if set.is_empty() { Some(found.begin(shape, vec![Value::Null; keys.len()], at)?) } else { None });
+    }
+    while let Some(batch) = source.next((keys, shape.calls), context).await? {
+        let is_partial = matches!(batch, Batch::Groups(_));
+        let (Batch::Rows(rows) | Batch::Groups(rows)) = batch;
+        for row in &rows {
+            interrupt::turn(1).await?;
+            let (key, input) = if is_partial {
+                (row[..keys.len()].to_vec(), Input::Partial(&row[keys.len()..]))
+            } else {
+                (context.env.eval_all(keys, row)?, Input::Row(row))
+            };
+            for (at, set) in sets.iter().enumerate() {
+                match only[at] {
+                    Some(place) => found.feed(shape, place, input, context.env)?,
+                    None if set.len() == key.len() => found.add(shape, &key, at, input, context.env)?,
+                    None => found.add(shape, &masked(&key, set), at, input, context.env)?,
+                }
+            }
+            if found.spills() {
+                found.make_room().await?;
+            }
+        }
+    }
+    if found.spills() {
+        boxed(|| found.settle(context)).await?;
+    }
+    Ok(found)
+}
+
+/// Where the rows come from.
+enum Source {
+    /// A table, whose leaseholders may aggregate; with the origin of its node, and whether it has yet to begin.
+    Scan(Box<ScanOperator>, usize, bool),
+    Other(Operator),
+}
+
+impl Source {
+    fn new(tree: &Arc<Tree>, sets: &[Vec<usize>]) -> Source {
+        match tree.step {
+            Step::Scan(..) if sets.is_empty() => {
+                Source::Scan(Box::new(ScanOperator::new(tree.clone())), tree.origin, true)
+            }
+            _ => Source::Other(Operator::new(tree)),
+        }
+    }
+
+    async fn next(&mut self, grouping: Grouping<'_>, context: &mut Context<'_>) -> Result<Option<Batch>> {
+        match self {
+            Source::Scan(scan, origin, is_first) => {
+                let entered = context.enter(*origin, std::mem::take(is_first));
+                let batch = boxed(|| scan.next_batch(Some(grouping), context)).await;
+                let rows = batch.iter().flatten().map(|(Batch::Rows(rows) | Batch::Groups(rows))| rows.len()).sum();
+                context.leave(entered, rows);
+                batch
+            }
+            Source::Other(operator) => Ok(operator.next(context).await?.map(Batch::Rows)),
+        }
+    }
+}
+
+/// The keys of a row in one grouping set: those that it does not group by are NULL.
+fn masked(key: &[Value], set: &[usize]) -> Row {
+    let value = |place: usize| if set.contains(&place) { key[place].clone() } else { Value::Null };
+    (0..key.len()).map(value).collect()
+}

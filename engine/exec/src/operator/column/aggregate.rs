@@ -1,0 +1,250 @@
+//! GROUP BY, aggregates and DISTINCT over batches. Groups come out in the order in which they were met first.
+
+use super::{Chunk, ColumnOperator, batch_rows, fits};
+use crate::column::formula::{Formula, formulas_of, mark_slots, values_of};
+use crate::column::vector::Kind;
+use crate::column::{Batch, GroupTable, Partials, Vector, Words, all_rows};
+use crate::eval::Context;
+use crate::memory::MemoryCharge;
+use crate::operator::aggregate::accumulator::start;
+use crate::program::{Step, Tree};
+use crate::pushdown::Demand;
+use quorate_function::aggregate::State;
+use quorate_planner::plan::fragment::Fold;
+use quorate_planner::plan::{AggregateCall, AggregateFunction, Expr};
+use quorate_types::error::{Error, Result};
+use quorate_types::numeric::View;
+use quorate_types::{Type, TypeContext, Value, interrupt};
+use std::borrow::Cow;
+use std::ops::Range;
+
+/// State of an aggregation.
+pub(super) struct Aggregate {
+    pub(super) input: ColumnOperator,
+    table: GroupTable,
+    calls: Vec<Call>,
+    /// The groups that have not been given yet.
+    rest: Range<usize>,
+    _memory: Option<MemoryCharge>,
+}
+
+/// One aggregate call over all groups.
+struct Call {
+    args: Vec<Formula>,
+    filter: Option<Formula>,
+    /// DISTINCT: the groups with the arguments that they have had.
+    seen: Option<GroupTable>,
+    states: States,
+}
+
+enum States {
+    Partial(Partials),
+    /// A state for each group, and their bytes.
+    General(Vec<State>, usize),
+}
+
+/// The keys and the calls of a node. DISTINCT groups by all columns.
+fn grouping(tree: &Tree) -> (Cow<'_, [Expr]>, &[AggregateCall]) {
+    match &tree.step {
+        Step::Aggregate { groups, aggregates, .. } => (Cow::Borrowed(&groups[..]), &aggregates[..]),
+        _ => (tree.types.iter().enumerate().map(|(slot, ty)| Expr::column(slot, ty.clone())).collect(), &[]),
+    }
+}
+
+impl Aggregate {
+    pub(super) fn new(tree: &Tree) -> Aggregate {
+        let (keys, calls) = grouping(tree);
+        let mut needed = vec![false; tree.inputs[0].types.len()];
+        let read = calls.iter().flat_map(|call| call.args.iter().chain(&call.filter));
+        keys.iter().chain(read).for_each(|expr| mark_slots(expr, &mut needed));
+        let input = ColumnOperator::for_columns(&tree.inputs[0], needed);
+        Aggregate { input, table: GroupTable::new(keys.len()), calls: Vec::new(), rest: 0..0, _memory: None }
+    }
+
+    /// Makes all groups; `false` if they do not fit into memory.
+    pub(super) async fn build(&mut self, tree: &Tree, context: &mut Context<'_>) -> Result<bool> {
+        let (keys, calls) = grouping(tree);
+        let (formulas, mut memory) = (formulas_of(&keys, context), context.reserve("an aggregation"));
+        self.calls = calls.iter().map(|call| Call::new(call, context)).collect();
+        if keys.is_empty() && matches!(tree.step, Step::Aggregate { .. }) {
+            // Without keys there is one group, also of no rows.
+            self.groups_of(&[], 1, calls);
+        }
+        while let Some(chunk) = self.input.next(Demand::Groups((&keys[..], calls)), context).await? {
+            if let Chunk::Groups(partial) = &chunk {
+                self.merge(partial, keys.len(), calls)?;
+            } else {
+                let batch = self.input.batch_of(chunk);
+                let rows = all_rows(batch.count);
+                let values = values_of(&formulas, &keys, &batch, &rows, context).await?;
+                let groups =
+                    self.groups_of(&values.iter().map(AsRef::as_ref).collect::<Vec<&Vector>>(), batch.count, calls);
+                for (state, call) in self.calls.iter_mut().zip(calls) {
+                    if !state.add(call, &batch, &groups, context).await? {
+                        return Ok(false);
+                    }
+                }
+            }
+            let bytes = self.table.size() + self.calls.iter().map(Call::size).sum::<usize>();
+            let seen = self.calls.iter().filter_map(|call| call.seen.as_ref().map(GroupTable::count));
+            if !fits(&mut memory, bytes, seen.fold(self.table.count(), usize::max)) {
+                return Ok(false);
+            }
+        }
+        (self.rest, self._memory) = (0..self.table.count(), Some(memory));
+        Ok(true)
+    }
+
+    /// The group of each of `count` rows; new groups are started.
+    fn groups_of(&mut self, keys: &[&Vector], count: usize, calls: &[AggregateCall]) -> Vec<u32> {
+        let groups = self.table.insert(keys, count);
+        self.calls.iter_mut().zip(calls).for_each(|(state, call)| state.states.resize(self.table.count(), call));
+        groups
+    }
+
+    fn merge(&mut self, partial: &Batch, width: usize, calls: &[AggregateCall]) -> Result<()> {
+        let (keys, partials) = partial.columns.split_at(width);
+        let groups = self.groups_of(&keys.iter().collect::<Vec<_>>(), partial.count, calls);
+        for (call, [counts, values]) in self.calls.iter_mut().zip(partials.as_chunks::<2>().0) {
+            let States::Partial(states) = &mut call.states else {
+                return Err(Error::internal("a leaseholder has computed an aggregate that has no parts"));
+            };
+            states.merge(&groups, counts, values)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn next(&mut self, tree: &Tree, needed: &[bool], context: &Context<'_>) -> Result<Option<Batch>> {
+        let groups: Vec<u32> = self.rest.by_ref().take(batch_rows(context)).map(|group| group as u32).collect();
+        if groups.is_empty() {
+            return Ok(None);
+        }
+        let key = |(key, is_needed): (&Vector, &bool)| match is_needed {
+            true => key.gather(&groups),
+            false => Vector::nulls(groups.len()),
+        };
+        let mut columns: Vec<Vector> = self.table.keys().iter().zip(needed).map(key).collect();
+        for (state, call) in self.calls.iter().zip(grouping(tree).1) {
+            let values = groups.iter().map(|group| state.states.finish(*group as usize, call, &context.env.types));
+            columns.push(values.collect::<Result<Vector>>()?);
+        }
+        Ok(Some(Batch { count: groups.len(), columns }))
+    }
+}
+
+impl Call {
+    fn new(call: &AggregateCall, context: &Context<'_>) -> Call {
+        Call {
+            args: formulas_of(&call.args, context),
+            filter: call.filter.as_ref().map(|filter| Formula::new(filter, context)),
+            seen: call.distinct.then(|| GroupTable::new(1 + call.args.len())),
+            states: Fold::of(call).map_or(States::General(Vec::new(), 0), |fold| States::Partial(Partials::new(fold))),
+        }
+    }
+
+    /// Takes the rows of a batch, whose groups are given; `false` if there is no memory for them.
+    async fn add(
+        &mut self,
+        call: &AggregateCall,
+        batch: &Batch,
+        groups: &[u32],
+        context: &mut Context<'_>,
+    ) -> Result<bool> {
+        let (mut rows, mut groups) = (all_rows(batch.count), Cow::Borrowed(groups));
+        if let (Some(formula), Some(filter)) = (&self.filter, &call.filter) {
+            rows = formula.select(filter, batch, &rows, context).await?;
+            groups = picked(&groups, &rows);
+        }
+        let mut args = values_of(&self.args, &call.args, batch, &rows, context).await?;
+        if let Some(seen) = &mut self.seen {
+            let new = unseen(seen, &groups, &args);
+            groups = picked(&groups, &new);
+            args = args.iter().map(|arg| Cow::Owned(arg.gather(&new))).collect();
+        }
+        match &mut self.states {
+            States::Partial(states) => states.add(&groups, args.first().map(AsRef::as_ref))?,
+            States::General(states, bytes) => {
+                let (mut values, keeps_nulls) = (Vec::with_capacity(args.len()), call.function.keeps_nulls());
+                // One batch may repeat a large value in all its rows.
+                let mut growth = context.reserve("an aggregation");
+                for (row, group) in groups.iter().enumerate() {
+                    values.clear();
+                    values.extend(args.iter().map(|arg| arg.value(row).into_owned()));
+                    if keeps_nulls || !values.first().is_some_and(Value::is_null) {
+                        let grown = states[*group as usize].step(&values, &context.env.types)?;
+                        *bytes += grown;
+                        if grown > 0 && growth.grow(grown).is_err() {
+                            return Ok(false);
+                        }
+                    }
+                }
+            }
+        }
+        interrupt::turn(rows.len()).await.map(|()| true)
+    }
+
+    fn size(&self) -> usize {
+        let states = match &self.states {
+            States::Partial(states) => states.size(),
+            States::General(_, bytes) => *bytes,
+        };
+        states + self.seen.as_ref().map_or(0, GroupTable::size)
+    }
+}
+
+fn picked(groups: &[u32], rows: &[u32]) -> Cow<'static, [u32]> {
+    rows.iter().map(|row| groups[*row as usize]).collect()
+}
+
+/// The rows whose arguments their group has not had before.
+fn unseen(seen: &mut GroupTable, groups: &[u32], args: &[Cow<'_, Vector>]) -> Vec<u32> {
+    let group = Vector::Words(Words::new(Kind::Int8, groups.iter().map(|group| i64::from(*group)).collect()));
+    let keys: Vec<&Vector> = std::iter::once(&group).chain(args.iter().map(|arg| &**arg)).collect();
+    let (mut next, mut rows) = (seen.count() as u32, Vec::new());
+    for (row, number) in (0..).zip(seen.insert(&keys, groups.len())) {
+        if number == next {
+            rows.push(row);
+            next += 1;
+        }
+    }
+    rows
+}
+
+impl States {
+    fn resize(&mut self, groups: usize, call: &AggregateCall) {
+        match self {
+            States::Partial(states) => states.resize(groups),
+            States::General(states, bytes) => {
+                for _ in states.len()..groups {
+                    let state = start(call);
+                    *bytes += state.size() + 2 * size_of::<State>();
+                    states.push(state);
+                }
+            }
+        }
+    }
+
+    fn finish(&self, group: usize, call: &AggregateCall, types: &TypeContext) -> Result<Value> {
+        let states = match self {
+            States::General(states, _) => return states[group].finish(types),
+            States::Partial(states) => states,
+        };
+        let (count, value) = (states.count(group), states.value(group)?);
+        match (call.function, &value) {
+            (AggregateFunction::Count | AggregateFunction::CountRows, _) => Ok(Value::Int8(count)),
+            (AggregateFunction::Min | AggregateFunction::Max, _) | (_, Value::Null) => Ok(value),
+            (AggregateFunction::Sum, _) if matches!(call.ty, Type::Numeric(_)) => Ok(value),
+            (AggregateFunction::Sum, Value::Numeric(sum))
+                if let View::Small(sum, 0) = sum.view()
+                    && let Ok(sum) = i64::try_from(sum) =>
+            {
+                Ok(Value::Int8(sum))
+            }
+            _ => {
+                let mut state = start(call);
+                state.add_partial(count, &value)?;
+                state.finish(types)
+            }
+        }
+    }
+}

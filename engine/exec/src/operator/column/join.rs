@@ -1,0 +1,350 @@
+//! Hash join of batches. The right rows of one key form a chain, in the order in which they came:
+//!
+//! ```text
+//!   table    key ─► its number       first    number ─► right row       following    right row ─► the next of its key
+//! ```
+//! A left batch becomes a list of pairs of row numbers, from which the needed columns are gathered.
+//!
+//! The keys of the side that is read first filter the scan of the other. That is the right side, unless the left one is expected
+//! to be far shorter: semi, anti and outer joins cannot choose which side is hashed.
+
+use super::{ColumnOperator, batch_rows, fits, key_slot};
+use crate::column::formula::{Formula, formulas_of, mark_slots, values_of};
+use crate::column::vector::NO_ROW;
+use crate::column::{Batch, GroupTable, KeyFilter, Vector, all_rows};
+use crate::eval::Context;
+use crate::memory::MemoryCharge;
+use crate::program::{Step, Tree};
+use quorate_planner::plan::{Expr, JoinKind};
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use std::collections::VecDeque;
+
+/// Bytes of a right row besides its values: its places in the chains, and whether it has a partner.
+const CHAINED: usize = 2 * size_of::<u32>() + 1;
+/// The left side is read first if the right one is expected to have so many times its rows.
+const FAR_LONGER: f64 = 4.0;
+/// Left rows that are read ahead at most.
+const MOST_AHEAD: usize = 1 << 17;
+
+/// State of a hash join.
+pub(super) struct Join {
+    pub(super) left: ColumnOperator,
+    right: ColumnOperator,
+    /// Left rows that were read before the right side.
+    ahead: VecDeque<Batch>,
+    left_keys: Vec<Formula>,
+    filter: Option<Formula>,
+    /// The slots of a pair that the filter reads.
+    filter_reads: Vec<bool>,
+    hashed: Hashed,
+    probe: Probe,
+    /// Once the left side has ended: the right rows without partner that are still to come.
+    lonely: Option<std::vec::IntoIter<u32>>,
+    _memory: Option<MemoryCharge>,
+}
+
+/// The right side.
+struct Hashed {
+    rows: Batch,
+    table: GroupTable,
+    first: Vec<u32>,
+    following: Vec<u32>,
+    /// Empty unless right rows without partner come out.
+    matched: Vec<bool>,
+}
+
+/// The current left batch.
+#[derive(Default)]
+struct Probe {
+    rows: Batch,
+    /// For each row, the right row to be tried next.
+    candidates: Vec<u32>,
+    /// The first row that is not done, and whether it has found a partner.
+    at: usize,
+    has_partner: bool,
+}
+
+/// The fields of the node.
+struct Plan<'t> {
+    kind: JoinKind,
+    left_keys: &'t [Expr],
+    right_keys: &'t [Expr],
+    filter: Option<&'t Expr>,
+    left_width: usize,
+}
+
+impl Plan<'_> {
+    fn of(tree: &Tree) -> Plan<'_> {
+        let left_width = tree.inputs[0].types.len();
+        match &tree.step {
+            Step::HashJoin { kind, left_keys, right_keys, filter, .. } => {
+                Plan { kind: *kind, left_keys, right_keys, filter: filter.as_ref(), left_width }
+            }
+            _ => Plan { kind: JoinKind::Inner, left_keys: &[], right_keys: &[], filter: None, left_width },
+        }
+    }
+
+    /// Whether left rows without partner come out.
+    fn keeps_left(&self) -> bool {
+        matches!(self.kind, JoinKind::Left | JoinKind::Full | JoinKind::Anti)
+    }
+
+    /// Whether right rows without partner come out.
+    fn keeps_right(&self) -> bool {
+        matches!(self.kind, JoinKind::Right | JoinKind::Full)
+    }
+}
+
+impl Join {
+    pub(super) fn new(tree: &Tree, needed: &[bool]) -> Join {
+        let plan = Plan::of(tree);
+        let mut filter_reads = vec![false; plan.left_width + tree.inputs[1].types.len()];
+        plan.filter.iter().for_each(|filter| mark_slots(filter, &mut filter_reads));
+        let mut left = filter_reads.clone();
+        left.iter_mut().zip(needed).for_each(|(is_read, is_needed)| *is_read |= *is_needed);
+        let mut right = left.split_off(plan.left_width);
+        plan.left_keys.iter().for_each(|key| mark_slots(key, &mut left));
+        plan.right_keys.iter().for_each(|key| mark_slots(key, &mut right));
+        let (rows, table) = (Batch::empty(right.len()), GroupTable::new(plan.right_keys.len()));
+        Join {
+            left: ColumnOperator::for_columns(&tree.inputs[0], left),
+            right: ColumnOperator::for_columns(&tree.inputs[1], right),
+            ahead: VecDeque::new(),
+            left_keys: Vec::new(),
+            filter: None,
+            filter_reads,
+            hashed: Hashed { rows, table, first: Vec::new(), following: Vec::new(), matched: Vec::new() },
+            probe: Probe::default(),
+            lonely: None,
+            _memory: None,
+        }
+    }
+
+    /// The input that an output slot comes from and the slot there, if leaving out its rows only leaves out their pairs.
+    pub(super) fn side_of(&mut self, tree: &Tree, slot: usize) -> Option<(&mut ColumnOperator, usize)> {
+        let plan = Plan::of(tree);
+        match slot.checked_sub(plan.left_width) {
+            None => (!plan.keeps_right()).then_some((&mut self.left, slot)),
+            Some(slot) => (!plan.keeps_left()).then_some((&mut self.right, slot)),
+        }
+    }
+
+    /// Hashes the right side; `false` if it does not fit into memory.
+    pub(super) async fn build(&mut self, tree: &Tree, context: &mut Context<'_>) -> Result<bool> {
+        let plan = Plan::of(tree);
+        let (formulas, mut memory) = (formulas_of(plan.right_keys, context), context.reserve("a hash join"));
+        self.left_keys = formulas_of(plan.left_keys, context);
+        let [left, right] = [0, 1].map(|side| tree.inputs[side].suitability);
+        if !plan.keeps_right() && right.runs_in_columns() && right.rows() > FAR_LONGER * left.rows() {
+            self.read_ahead(&plan, &mut memory, context).await?;
+        }
+        let (hashed, mut bytes) = (&mut self.hashed, memory.bytes());
+        while let Some(batch) = self.right.next_batch(context).await? {
+            let rows = all_rows(batch.count);
+            let keys = values_of(&formulas, plan.right_keys, &batch, &rows, context).await?;
+            let keys: Vec<&Vector> = keys.iter().map(AsRef::as_ref).collect();
+            hashed.following.extend(hashed.table.insert(&keys, batch.count));
+            hashed.rows.extend_from(&batch, &rows);
+            bytes += batch.size() + CHAINED * batch.count;
+            if !fits(&mut memory, bytes + hashed.table.size(), hashed.rows.count) {
+                return Ok(false);
+            }
+        }
+        hashed.link();
+        hashed.matched.resize(if plan.keeps_right() { hashed.rows.count } else { 0 }, false);
+        if !plan.keeps_left() {
+            restrict_by(&mut self.left, plan.left_keys, hashed.table.keys());
+        }
+        self.filter = plan.filter.map(|filter| Formula::new(filter, context));
+        self._memory = Some(memory);
+        Ok(true)
+    }
+
+    pub(super) async fn next(
+        &mut self,
+        tree: &Tree,
+        needed: &[bool],
+        context: &mut Context<'_>,
+    ) -> Result<Option<Batch>> {
+        let (plan, most) = (Plan::of(tree), batch_rows(context));
+        loop {
+            if let Some(lonely) = &mut self.lonely {
+                let rights: Vec<u32> = lonely.take(most).collect();
+                self.probe.rows = Batch::empty(plan.left_width);
+                return Ok((!rights.is_empty()).then(|| self.gather(needed, &vec![NO_ROW; rights.len()], &rights)));
+            }
+            if self.probe.at == self.probe.rows.count {
+                self.take_left(&plan, context).await?;
+            } else if matches!(plan.kind, JoinKind::Semi | JoinKind::Anti) {
+                let rows = self.passing_left(&plan, context).await?;
+                if let Some(batch) = std::mem::take(&mut self.probe).rows.select(needed, &rows) {
+                    return Ok(Some(batch));
+                }
+            } else {
+                let (lefts, rights) = self.pairs(&plan, most, context).await?;
+                if !lefts.is_empty() {
+                    return Ok(Some(self.gather(needed, &lefts, &rights)));
+                }
+            }
+        }
+    }
+
+    /// Reads the left side, and if that is short, has the right one filtered by its keys.
+    async fn read_ahead(
+        &mut self,
+        plan: &Plan<'_>,
+        memory: &mut MemoryCharge,
+        context: &mut Context<'_>,
+    ) -> Result<()> {
+        let (mut keys, mut count, mut bytes) = (vec![Vector::default(); plan.left_keys.len()], 0, 0);
+        while let Some(batch) = self.left.next_batch(context).await? {
+            let rows = all_rows(batch.count);
+            let values = values_of(&self.left_keys, plan.left_keys, &batch, &rows, context).await?;
+            keys.iter_mut().zip(values).for_each(|(all, values)| all.extend_from(&values, &rows));
+            (count, bytes) = (count + batch.count, bytes + 2 * batch.size());
+            self.ahead.push_back(batch);
+            if !fits(memory, bytes, count) || count > MOST_AHEAD || bytes > memory.share() / 4 {
+                return Ok(());
+            }
+        }
+        restrict_by(&mut self.right, plan.right_keys, &keys);
+        Ok(())
+    }
+
+    async fn take_left(&mut self, plan: &Plan<'_>, context: &mut Context<'_>) -> Result<()> {
+        let rows = match self.ahead.pop_front() {
+            None => self.left.next_batch(context).await?,
+            ahead => ahead,
+        };
+        let Some(rows) = rows else {
+            let lonely = (0..).zip(&self.hashed.matched).filter(|(_, is_matched)| !**is_matched).map(|(row, _)| row);
+            self.lonely = Some(lonely.collect::<Vec<u32>>().into_iter());
+            return Ok(());
+        };
+        let keys = values_of(&self.left_keys, plan.left_keys, &rows, &all_rows(rows.count), context).await?;
+        let mut candidates =
+            self.hashed.table.find(&keys.iter().map(AsRef::as_ref).collect::<Vec<&Vector>>(), rows.count);
+        for candidate in &mut candidates {
+            *candidate = self.hashed.first.get(*candidate as usize).copied().unwrap_or(NO_ROW);
+        }
+        drop(keys);
+        self.probe = Probe { rows, candidates, at: 0, has_partner: false };
+        Ok(())
+    }
+
+    /// The next pairs that come out, of about `most` that are tried.
+    async fn pairs(&mut self, plan: &Plan<'_>, most: usize, context: &mut Context<'_>) -> Result<(Vec<u32>, Vec<u32>)> {
+        let (mut lefts, mut rights) = self.probe.candidates(&self.hashed.following, most, plan.keeps_left());
+        interrupt::turn(lefts.len()).await?;
+        if plan.kind == JoinKind::Inner && plan.filter.is_none() {
+            return Ok((lefts, rights));
+        }
+        let passes = self.passes(plan, &lefts, &rights, context).await?;
+        let mut kept = 0;
+        for (at, passes) in passes.into_iter().enumerate() {
+            let right = rights[at];
+            if let Some(is_matched) = self.hashed.matched.get_mut(right as usize) {
+                *is_matched |= passes;
+            }
+            self.probe.has_partner |= passes;
+            let comes_out = if right == NO_ROW { !std::mem::take(&mut self.probe.has_partner) } else { passes };
+            (lefts[kept], rights[kept]) = (lefts[at], right);
+            kept += usize::from(comes_out);
+        }
+        lefts.truncate(kept);
+        rights.truncate(kept);
+        Ok((lefts, rights))
+    }
+
+    /// The rows of the left batch that a semi or anti join gives. Each round tries one more candidate of the rows that have no
+    /// partner yet.
+    async fn passing_left(&mut self, plan: &Plan<'_>, context: &mut Context<'_>) -> Result<Vec<u32>> {
+        let (mut has_partner, mut lefts) = (vec![false; self.probe.rows.count], all_rows(self.probe.rows.count));
+        loop {
+            lefts.retain(|left| !has_partner[*left as usize] && self.probe.candidates[*left as usize] != NO_ROW);
+            if lefts.is_empty() {
+                let mut rows = all_rows(has_partner.len());
+                rows.retain(|row| has_partner[*row as usize] == (plan.kind == JoinKind::Semi));
+                return Ok(rows);
+            }
+            let rights: Vec<u32> = lefts.iter().map(|left| self.probe.candidates[*left as usize]).collect();
+            let passes = self.passes(plan, &lefts, &rights, context).await?;
+            for ((left, right), passes) in lefts.iter().zip(rights).zip(passes) {
+                has_partner[*left as usize] = passes;
+                self.probe.candidates[*left as usize] = self.hashed.following[right as usize];
+            }
+            interrupt::turn(lefts.len()).await?;
+        }
+    }
+
+    /// For each pair, whether it has a right row and satisfies the filter.
+    async fn passes(
+        &mut self,
+        plan: &Plan<'_>,
+        lefts: &[u32],
+        rights: &[u32],
+        context: &mut Context<'_>,
+    ) -> Result<Vec<bool>> {
+        let (Some(formula), Some(filter)) = (&self.filter, plan.filter) else {
+            return Ok(rights.iter().map(|right| *right != NO_ROW).collect());
+        };
+        let (pairs, mut rows) = (self.gather(&self.filter_reads, lefts, rights), all_rows(lefts.len()));
+        rows.retain(|row| rights[*row as usize] != NO_ROW);
+        let mut passes = vec![false; lefts.len()];
+        formula.select(filter, &pairs, &rows, context).await?.into_iter().for_each(|row| passes[row as usize] = true);
+        Ok(passes)
+    }
+
+    fn gather(&self, needed: &[bool], lefts: &[u32], rights: &[u32]) -> Batch {
+        let (of_left, of_right) = needed.split_at(self.probe.rows.columns.len().min(needed.len()));
+        let mut pairs = self.probe.rows.gather(of_left, lefts);
+        pairs.columns.extend(self.hashed.rows.gather(of_right, rights).columns);
+        pairs
+    }
+}
+
+/// Lets `side` leave out rows whose `keys` are not among the `values` of the other side.
+fn restrict_by(side: &mut ColumnOperator, keys: &[Expr], values: &[Vector]) {
+    for (key, values) in keys.iter().zip(values) {
+        if let Some(slot) = key_slot(key)
+            && let Some(filter) = KeyFilter::of(values)
+        {
+            side.restrict(slot, filter);
+        }
+    }
+}
+
+impl Hashed {
+    /// Makes the chains, while `following` holds the number of each row's key.
+    fn link(&mut self) {
+        self.first = vec![NO_ROW; self.table.count()];
+        for (row, following) in self.following.iter_mut().enumerate().rev() {
+            *following = std::mem::replace(&mut self.first[*following as usize], row as u32);
+        }
+    }
+}
+
+impl Probe {
+    /// The next pairs of equal keys. With `marks_ends`, those of each left row are followed by one without a right row.
+    fn candidates(&mut self, following: &[u32], most: usize, marks_ends: bool) -> (Vec<u32>, Vec<u32>) {
+        let (mut lefts, mut rights) = (Vec::with_capacity(most + 1), Vec::with_capacity(most + 1));
+        while lefts.len() < most
+            && let Some(candidate) = self.candidates.get_mut(self.at)
+        {
+            if *candidate != NO_ROW {
+                lefts.push(self.at as u32);
+                rights.push(*candidate);
+                *candidate = following[*candidate as usize];
+            }
+            if *candidate == NO_ROW {
+                if marks_ends {
+                    lefts.push(self.at as u32);
+                    rights.push(NO_ROW);
+                }
+                self.at += 1;
+            }
+        }
+        (lefts, rights)
+    }
+}

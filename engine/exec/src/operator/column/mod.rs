@@ -1,0 +1,277 @@
+//! Operators that pass column batches to each other.
+//!
+//! ```text
+//!   suitability.rs   the nodes of a program that run here
+//!   scan.rs          the first page in rows, the rest in columns from the leaseholders
+//!   rowwise.rs       filter and projection
+//!   append.rs        UNION ALL, and the partitions of a table with their gates
+//!   join.rs          hash join; its keys filter the scan of the other side
+//!   aggregate.rs     GROUP BY and DISTINCT
+//!   sort.rs          ORDER BY and top N
+//! ```
+//! An operator is told which of its columns are needed, and leaves the others NULL. Joins, aggregations and sorts first read
+//! an input to its end. If that does not fit into memory, they have given no row yet: they free everything, and the row operator
+//! of the same node, which spills, runs from the beginning.
+
+mod aggregate;
+mod append;
+mod join;
+mod rowwise;
+mod scan;
+mod sort;
+mod suitability;
+
+pub use suitability::Suitability;
+
+use crate::Row;
+use crate::column::{Batch, KeyFilter};
+use crate::eval::Context;
+use crate::memory::MemoryCharge;
+use crate::operator::Operator;
+use crate::program::{Step, Tree};
+use crate::pushdown::Demand;
+use futures::future::BoxFuture;
+use quorate_net::runtime::boxed;
+use quorate_planner::plan::Expr;
+use quorate_storage::Feature;
+use quorate_types::error::Result;
+use quorate_types::{interrupt, stack};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::Poll;
+
+/// Rows that one operator may keep, since it numbers them in 32 bits.
+const MOST_KEPT_ROWS: usize = 1 << 30;
+
+/// Some rows of an operator; never none.
+enum Chunk {
+    Rows(Vec<Row>),
+    Columns(Batch),
+    /// Groups that leaseholders have made for [`Demand::Groups`]: the keys, then count and value of each aggregate.
+    Groups(Batch),
+}
+
+impl Chunk {
+    fn count(&self) -> usize {
+        match self {
+            Chunk::Rows(rows) => rows.len(),
+            Chunk::Columns(batch) | Chunk::Groups(batch) => batch.count,
+        }
+    }
+}
+
+/// An operator with its inputs.
+#[derive(quorate_derive::SendSync)]
+pub struct ColumnOperator {
+    tree: Arc<Tree>,
+    needed: Vec<bool>,
+    state: State,
+    is_prepared: bool,
+    /// Under EXPLAIN ANALYZE: it has been pulled.
+    is_begun: bool,
+}
+
+enum State {
+    Scan(Box<scan::ColumnScan>),
+    Rowwise(Box<rowwise::Rowwise>),
+    Append(Box<append::Append>),
+    Join(Box<join::Join>),
+    Aggregate(Box<aggregate::Aggregate>),
+    Sort(Box<sort::Sort>),
+    Rows(Operator),
+    /// It has given its last rows, and holds no memory.
+    Done,
+}
+
+/// Operators own those below them.
+impl Drop for ColumnOperator {
+    fn drop(&mut self) {
+        let state = std::mem::replace(&mut self.state, State::Done);
+        stack::deeper(|| drop(state));
+    }
+}
+
+impl ColumnOperator {
+    /// The operator of a tree whose consumer takes rows.
+    pub fn new(tree: &Arc<Tree>) -> ColumnOperator {
+        ColumnOperator::for_columns(tree, vec![true; tree.types.len()])
+    }
+
+    fn for_columns(tree: &Arc<Tree>, needed: Vec<bool>) -> ColumnOperator {
+        let state = stack::deeper(|| match &tree.step {
+            _ if !tree.suitability.runs_in_columns() => State::Rows(Operator::by_rows(tree)),
+            Step::Scan(..) => State::Scan(Box::new(scan::ColumnScan::new(tree))),
+            Step::Filter(_) | Step::Project(_) => State::Rowwise(Box::new(rowwise::Rowwise::new(tree, &needed))),
+            Step::Append | Step::Gate(_) => State::Append(Box::default()),
+            Step::HashJoin { .. } => State::Join(Box::new(join::Join::new(tree, &needed))),
+            Step::Sort(..) => State::Sort(Box::new(sort::Sort::new(tree, &needed))),
+            Step::Aggregate { .. } | Step::Distinct(_) => State::Aggregate(Box::new(aggregate::Aggregate::new(tree))),
+            _ => State::Rows(Operator::by_rows(tree)),
+        });
+        let is_prepared = matches!(state, State::Rows(_));
+        ColumnOperator { tree: tree.clone(), needed, state, is_prepared, is_begun: false }
+    }
+
+    /// See `Operator::expect`.
+    pub fn expect(&mut self, rows: usize) {
+        stack::deeper(|| match &mut self.state {
+            State::Scan(scan) => scan.expect(rows),
+            State::Rowwise(rowwise) => rowwise.input.expect(rows),
+            State::Append(append) => append.expected = Some(rows),
+            State::Join(join) => join.left.expect(rows),
+            State::Rows(operator) => operator.expect(rows),
+            // The row operator gives each row when it meets it.
+            State::Aggregate(_) if matches!(self.tree.step, Step::Distinct(_)) => {
+                (self.state, self.is_prepared) = (State::Rows(Operator::by_rows(&self.tree)), true);
+            }
+            State::Aggregate(_) | State::Sort(_) | State::Done => {}
+        });
+    }
+
+    /// The next rows; `None` at the end.
+    pub async fn next_rows(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        Ok(self.advance(Demand::Rows, context).await?.map(|chunk| match chunk {
+            Chunk::Rows(rows) => rows,
+            Chunk::Columns(batch) | Chunk::Groups(batch) => batch.to_rows(),
+        }))
+    }
+
+    /// The next chunk for another column operator, which gives the same `demand` each time. It is meant for a scan.
+    fn next<'s>(&'s mut self, demand: Demand<'s>, context: &'s mut Context<'_>) -> Deeper<'s> {
+        Deeper(Some(boxed(|| async move {
+            let entered = context.enter(self.tree.origin, !std::mem::replace(&mut self.is_begun, true));
+            let chunk = self.advance(demand, context).await;
+            let count = chunk.iter().flatten().map(Chunk::count).sum::<usize>();
+            context.leave(entered, count);
+            interrupt::turn(1 + count).await?;
+            chunk
+        })))
+    }
+
+    /// The next rows as columns.
+    async fn next_batch(&mut self, context: &mut Context<'_>) -> Result<Option<Batch>> {
+        let chunk = self.next(Demand::Rows, context).await?;
+        Ok(chunk.map(|chunk| self.batch_of(chunk)))
+    }
+
+    fn batch_of(&self, chunk: Chunk) -> Batch {
+        match chunk {
+            Chunk::Rows(rows) => Batch::from_rows(rows, &self.needed),
+            Chunk::Columns(batch) | Chunk::Groups(batch) => batch,
+        }
+    }
+
+    async fn advance(&mut self, demand: Demand<'_>, context: &mut Context<'_>) -> Result<Option<Chunk>> {
+        if !std::mem::replace(&mut self.is_prepared, true) && !boxed(|| self.prepare(context)).await? {
+            self.state = State::Rows(Operator::by_rows(&self.tree));
+        }
+        let (tree, needed) = (&*self.tree, &self.needed[..]);
+        let chunk = match &mut self.state {
+            State::Scan(scan) => boxed(|| scan.next(tree, needed, demand, context)).await?,
+            State::Rowwise(rowwise) => boxed(|| rowwise.next(tree, needed, demand, context)).await?,
+            State::Append(append) => boxed(|| append.next(tree, needed, demand, context)).await?,
+            State::Join(join) => boxed(|| join.next(tree, needed, context)).await?.map(Chunk::Columns),
+            State::Aggregate(aggregate) => aggregate.next(tree, needed, context)?.map(Chunk::Columns),
+            State::Sort(sort) => sort.next(needed, context).map(Chunk::Columns),
+            State::Rows(operator) => return Ok(operator.pull(context).await?.map(Chunk::Rows)),
+            State::Done => None,
+        };
+        if chunk.is_none() {
+            self.state = State::Done;
+        }
+        Ok(chunk)
+    }
+
+    /// Reads the input that is kept in memory. `false`: the row operator must run.
+    async fn prepare(&mut self, context: &mut Context<'_>) -> Result<bool> {
+        let (tree, address) = (&*self.tree, Arc::as_ptr(&self.tree).addr());
+        // The runs of a subquery share their reads, which only row scans do.
+        if batch_rows(context) == 0
+            || context.env.batching.is_some()
+            || !context.client.version().has(Feature::ColumnScans)
+            || context.env.kept.too_large_for_columns.contains(&address)
+        {
+            return Ok(false);
+        }
+        let counts = context.env.profile.as_ref().map(|profile| profile.counts());
+        let fits = match &mut self.state {
+            State::Join(join) => join.build(tree, context).await?,
+            State::Aggregate(aggregate) => aggregate.build(tree, context).await?,
+            State::Sort(sort) => sort.build(tree, context).await?,
+            _ => true,
+        };
+        if !fits {
+            // An operator above may begin anew too, and each level would double the wasted work.
+            context.env.kept.too_large_for_columns.insert(address);
+            if let (Some(profile), Some(counts)) = (&mut context.env.profile, counts) {
+                profile.return_to(&counts);
+            }
+        }
+        context.remark(tree, "Execution", if fits { "columns" } else { "rows, after columns ran out of memory" });
+        Ok(fits)
+    }
+
+    /// Tells an operator that rows may be missing whose value in `slot` does not pass `filter`. Scans under way ignore it.
+    fn restrict(&mut self, slot: usize, filter: KeyFilter) {
+        let tree = &*self.tree;
+        let below = match (&mut self.state, &tree.step) {
+            (State::Scan(scan), _) => return scan.restrict(slot, filter),
+            (State::Append(append), _) => return append.key_filters.push((slot, filter)),
+            (State::Rowwise(rowwise), Step::Project(exprs)) => (&mut rowwise.input, exprs.get(slot).and_then(key_slot)),
+            (State::Rowwise(rowwise), _) => (&mut rowwise.input, Some(slot)),
+            (State::Aggregate(aggregate), Step::Aggregate { groups, .. }) => {
+                (&mut aggregate.input, groups.get(slot).and_then(key_slot))
+            }
+            (State::Join(join), _) => match join.side_of(tree, slot) {
+                Some((side, slot)) => (side, Some(slot)),
+                None => return,
+            },
+            _ => return,
+        };
+        if let (input, Some(slot)) = below {
+            stack::deeper(|| input.restrict(slot, filter));
+        }
+    }
+}
+
+/// The slot whose value an expression has, at least as an integer.
+fn key_slot(expr: &Expr) -> Option<usize> {
+    match expr {
+        Expr::Column { slot, .. } => Some(*slot),
+        Expr::Cast { input, to, .. } if to.is_integer() && input.ty().is_integer() => key_slot(input),
+        _ => None,
+    }
+}
+
+/// The setting `column_batch_rows`.
+fn batch_rows(context: &Context<'_>) -> usize {
+    context.env.settings.derived().column_batch_rows
+}
+
+/// Raises a charge to `bytes` of vectors, which grow by doubling, for `rows` rows. `false` if they may not be kept.
+fn fits(memory: &mut MemoryCharge, bytes: usize, rows: usize) -> bool {
+    rows <= MOST_KEPT_ROWS
+        && memory.grow((bytes + bytes / 4).saturating_sub(memory.bytes())).is_ok()
+        && !memory.must_spill()
+}
+
+/// The call of an input, with the stack for one more operator; as `Pull` is for rows.
+struct Deeper<'s>(Option<BoxFuture<'s, Result<Option<Chunk>>>>);
+
+impl Future for Deeper<'_> {
+    type Output = Result<Option<Chunk>>;
+
+    fn poll(mut self: Pin<&mut Self>, task: &mut std::task::Context<'_>) -> Poll<Self::Output> {
+        match &mut self.0 {
+            Some(call) => stack::deeper(|| call.as_mut().poll(task)),
+            None => Poll::Ready(Ok(None)),
+        }
+    }
+}
+
+impl Drop for Deeper<'_> {
+    fn drop(&mut self) {
+        let call = self.0.take();
+        stack::deeper(|| drop(call));
+    }
+}

@@ -1,0 +1,134 @@
+//! Filter and projection of batches. Rows that come as rows, and a batch in which an expression fails, go through the row
+//! evaluator one by one: an error in the data of a row waits until the rows before it have been taken, since a LIMIT or a cursor
+//! may never ask for it.
+
+use super::{Chunk, ColumnOperator};
+use crate::Row;
+use crate::column::formula::{Formula, formulas_of, mark_slots};
+use crate::column::{Batch, Vector, all_rows};
+use crate::eval::Context;
+use crate::program::{Step, Tree};
+use crate::pushdown::Demand;
+use quorate_planner::plan::Expr;
+use quorate_types::error::{Error, Result};
+
+/// State of a filter or projection.
+pub(super) struct Rowwise {
+    pub(super) input: ColumnOperator,
+    /// Made for the first batch.
+    formulas: Option<Vec<Formula>>,
+    /// The error of the row behind those that were given last.
+    failed: Option<Error>,
+}
+
+/// The expressions of a node, and whether it is a filter.
+fn parts(tree: &Tree) -> (&[Expr], bool) {
+    match &tree.step {
+        Step::Filter(condition) => (std::slice::from_ref(condition), true),
+        Step::Project(exprs) => (&exprs[..], false),
+        _ => (&[], false),
+    }
+}
+
+/// A computed value is made even if it is not needed, since it may fail.
+fn is_skipped(expr: &Expr, is_needed: bool) -> bool {
+    !is_needed && matches!(expr, Expr::Column { .. })
+}
+
+/// The distinct rows of a projection are the groups of its input by its expressions.
+fn demand_below<'t>(tree: &'t Tree, demand: Demand<'_>) -> Demand<'t> {
+    let (Step::Project(exprs), Demand::Groups((keys, []))) = (&tree.step, demand) else { return Demand::Rows };
+    let is_column = |(place, key): (usize, &Expr)| matches!(key, Expr::Column { slot, .. } if *slot == place);
+    let is_distinct = keys.len() == exprs.len() && keys.iter().enumerate().all(is_column);
+    if is_distinct { Demand::Groups((&exprs[..], &[])) } else { Demand::Rows }
+}
+
+fn is_about_data(error: &Error) -> bool {
+    error.sqlstate().is_some_and(|state| state.as_str().starts_with("22"))
+}
+
+impl Rowwise {
+    pub(super) fn new(tree: &Tree, needed: &[bool]) -> Rowwise {
+        let (exprs, is_filter) = parts(tree);
+        let mut below = if is_filter { needed.to_vec() } else { vec![false; tree.inputs[0].types.len()] };
+        for (slot, expr) in exprs.iter().enumerate() {
+            if is_filter || !is_skipped(expr, needed[slot]) {
+                mark_slots(expr, &mut below);
+            }
+        }
+        Rowwise { input: ColumnOperator::for_columns(&tree.inputs[0], below), formulas: None, failed: None }
+    }
+
+    pub(super) async fn next(
+        &mut self,
+        tree: &Tree,
+        needed: &[bool],
+        demand: Demand<'_>,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Chunk>> {
+        let below = demand_below(tree, demand);
+        loop {
+            if let Some(error) = self.failed.take() {
+                return Err(error);
+            }
+            let rows = match self.input.next(below, context).await? {
+                None => return Ok(None),
+                Some(Chunk::Rows(rows)) => rows,
+                Some(Chunk::Groups(distinct)) => return Ok(Some(Chunk::Groups(distinct))),
+                Some(Chunk::Columns(batch)) => match self.of_batch(tree, &batch, needed, context).await {
+                    Ok(made) if made.count == 0 => continue,
+                    Ok(made) => return Ok(Some(Chunk::Columns(made))),
+                    Err(error) if is_about_data(&error) => batch.to_rows(),
+                    Err(error) => return Err(error),
+                },
+            };
+            let mut out = Vec::with_capacity(rows.len());
+            match of_rows(tree, rows, &mut out, context).await {
+                Err(error) if is_about_data(&error) => self.failed = Some(error),
+                worked => worked?,
+            }
+            if !out.is_empty() {
+                return Ok(Some(Chunk::Rows(out)));
+            }
+        }
+    }
+
+    async fn of_batch(
+        &mut self,
+        tree: &Tree,
+        batch: &Batch,
+        needed: &[bool],
+        context: &mut Context<'_>,
+    ) -> Result<Batch> {
+        let (exprs, is_filter) = parts(tree);
+        let formulas = &*self.formulas.get_or_insert_with(|| formulas_of(exprs, context));
+        let rows = all_rows(batch.count);
+        if is_filter {
+            return Ok(batch.gather(needed, &formulas[0].select(&exprs[0], batch, &rows, context).await?));
+        }
+        let mut columns = Vec::with_capacity(exprs.len());
+        for (slot, expr) in exprs.iter().enumerate() {
+            columns.push(match is_skipped(expr, needed[slot]) {
+                true => Vector::nulls(batch.count),
+                false => formulas[slot].values(expr, batch, &rows, context).await?.into_owned(),
+            });
+        }
+        Ok(Batch { count: batch.count, columns })
+    }
+}
+
+async fn of_rows(tree: &Tree, rows: Vec<Row>, out: &mut Vec<Row>, context: &mut Context<'_>) -> Result<()> {
+    let (exprs, is_filter) = parts(tree);
+    let mut memory = context.reserve("computed values");
+    for row in rows {
+        if !is_filter {
+            let row = context.evaluate(exprs, &row).await?;
+            let computed = row.iter().zip(exprs).filter(|(_, expr)| !matches!(expr, Expr::Column { .. }));
+            memory.charge(computed.map(|(value, _)| value), 0)?;
+            out.push(row);
+        } else if context.holds(&exprs[0], &row).await? {
+            out.push(row);
+        }
+    }
+    Ok(())
+}

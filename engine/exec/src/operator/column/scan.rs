@@ -1,0 +1,147 @@
+//! A scan in columns. The row operator works out the spans and reads the first page of each. The rest of a long span goes to the
+//! leaseholders; where they decline, the row operator reads on, and finds the error if there is one.
+
+use super::{Chunk, batch_rows};
+use crate::column::formula::Formula;
+use crate::column::{Batch, KeyFilter, all_rows};
+use crate::eval::Context;
+use crate::keys::ScanLayout;
+use crate::operator::{Evaluation, ScanOperator, next_piece};
+use crate::program::{Step, Tree};
+use crate::pushdown::{ColumnProgram, Demand, Wanted, conjuncts};
+use crate::settings::BATCH_ROWS;
+use quorate_net::runtime::boxed;
+use quorate_planner::plan::Scan;
+use quorate_storage::Span;
+use quorate_txn::transaction::{Reduced, ReducedScan};
+use quorate_types::error::Result;
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+/// State of a scan.
+pub(super) struct ColumnScan {
+    rows: ScanOperator,
+    is_started: bool,
+    /// Entries of a span that the row operator reads.
+    first_entries: usize,
+    key_filters: Vec<(usize, KeyFilter)>,
+    /// Made when the first long span is met.
+    program: Option<ColumnProgram>,
+    /// The conditions that the program leaves to the gateway, by their places in the filter.
+    residual: Vec<(usize, Formula)>,
+    pieces: Option<ReducedScan>,
+    /// The batches of the last piece.
+    ready: VecDeque<Batch>,
+}
+
+impl ColumnScan {
+    pub(super) fn new(tree: &Arc<Tree>) -> ColumnScan {
+        ColumnScan {
+            rows: ScanOperator::new(tree.clone()),
+            is_started: false,
+            first_entries: 1,
+            key_filters: Vec::new(),
+            program: None,
+            residual: Vec::new(),
+            pieces: None,
+            ready: VecDeque::new(),
+        }
+    }
+
+    /// Only the first rows may be wanted, so the span has to show that they are hard to find.
+    pub(super) fn expect(&mut self, rows: usize) {
+        self.rows.expect(rows);
+        self.first_entries = BATCH_ROWS;
+    }
+
+    pub(super) fn restrict(&mut self, slot: usize, filter: KeyFilter) {
+        self.key_filters.push((slot, filter));
+    }
+
+    pub(super) async fn next(
+        &mut self,
+        tree: &Tree,
+        needed: &[bool],
+        demand: Demand<'_>,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Chunk>> {
+        let Step::Scan(scan, layout) = &tree.step else { return Ok(None) };
+        if !std::mem::replace(&mut self.is_started, true) {
+            let is_reduced_whole =
+                matches!(demand, Demand::Groups(_)) && scan.is_whole() && context.env.outer.is_empty();
+            // Small batches are set to try columns on small tables.
+            if is_reduced_whole || batch_rows(context) < BATCH_ROWS {
+                self.first_entries = 0;
+            }
+            self.rows.evaluate_by(Evaluation::Offering { read: 0, after: self.first_entries }, None);
+        }
+        loop {
+            if let Some(batch) = self.ready.pop_front() {
+                if self.program.as_ref().is_some_and(|program| program.is_grouped) {
+                    return Ok(Some(Chunk::Groups(batch)));
+                }
+                let rows = self.passing(scan, &batch, context).await?;
+                if let Some(batch) = batch.select(needed, &rows) {
+                    return Ok(Some(Chunk::Columns(batch)));
+                }
+            } else if self.pieces.is_some() {
+                self.take_piece(scan, layout, context).await?;
+            } else if let Some(rows) = boxed(|| self.rows.next(context)).await? {
+                return Ok(Some(Chunk::Rows(rows)));
+            } else if let Some(span) = self.rows.take_offered() {
+                self.send(tree, needed, demand, span, context).await?;
+            } else {
+                return Ok(None);
+            }
+        }
+    }
+
+    /// Asks the leaseholders for `span`, or gives it back.
+    async fn send(
+        &mut self,
+        tree: &Tree,
+        needed: &[bool],
+        demand: Demand<'_>,
+        span: Span,
+        context: &mut Context<'_>,
+    ) -> Result<()> {
+        let Step::Scan(scan, layout) = &tree.step else { return Ok(()) };
+        if self.program.is_none() {
+            let key_filters = std::mem::take(&mut self.key_filters);
+            let wanted = Wanted { types: &tree.types, needed, demand, key_filters, batch_rows: batch_rows(context) };
+            self.program = context.program.plan.room.provide(|| ColumnProgram::new(scan, layout, wanted, context.env));
+            let places = self.program.iter().flat_map(|program| &program.residual);
+            self.residual = places.map(|place| (*place, Formula::new(&conjuncts(scan)[*place], context))).collect();
+        }
+        match &self.program {
+            Some(program) => {
+                context.remark(tree, "Leaseholders Ran", &program.summary);
+                self.pieces = Some(context.reader().reduce(span, program.bytes.clone()).await?);
+            }
+            None => self.rows.evaluate_by(Evaluation::Gateway(0), Some(span)),
+        }
+        Ok(())
+    }
+
+    async fn take_piece(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<()> {
+        let (Some(pieces), Some(program)) = (&mut self.pieces, &self.program) else { return Ok(()) };
+        match next_piece(pieces, scan, layout, context).await? {
+            Reduced::Piece { output, .. } => {
+                self.ready = program.batches(&output)?.into();
+                return Ok(());
+            }
+            Reduced::Declined(rest) => self.rows.evaluate_by(Evaluation::Declined, Some(rest)),
+            Reduced::Done => self.rows.evaluate_by(Evaluation::Offering { read: 0, after: self.first_entries }, None),
+        }
+        self.pieces = None;
+        Ok(())
+    }
+
+    async fn passing(&mut self, scan: &Scan, batch: &Batch, context: &mut Context<'_>) -> Result<Vec<u32>> {
+        let mut rows = all_rows(batch.count);
+        for (place, formula) in &self.residual {
+            rows = formula.select(&conjuncts(scan)[*place], batch, &rows, context).await?;
+        }
+        Ok(rows)
+    }
+}

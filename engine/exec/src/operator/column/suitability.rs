@@ -1,0 +1,92 @@
+//! The nodes of a program that run in columns: scans that may be long, and the operators above them. Nothing that reads by key,
+//! locks or has effects does, so point statements never meet a column.
+
+use crate::program::{Step, Tree};
+use quorate_planner::plan::{AggregateCall, AggregateFunction, Expr, JoinKind, Scan};
+use std::sync::Arc;
+
+/// Estimated rows from which it pays to turn the rows of another operator into columns.
+const MANY_ROWS: f64 = 10_000.0;
+
+/// The facts about a node and all below it that decide how it runs.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Suitability {
+    /// It has no effects, so that it may run a second time.
+    is_repeatable: bool,
+    runs_in_columns: bool,
+    /// The planner's estimate.
+    rows: f64,
+}
+
+impl Suitability {
+    /// Of a node with so many estimated `rows`.
+    pub fn of(step: &Step, inputs: &[Arc<Tree>], rows: f64) -> Suitability {
+        let all = |test: fn(&Suitability) -> bool| inputs.iter().all(|input| test(&input.suitability));
+        let is_repeatable = all(|input| input.is_repeatable) && has_no_effects(step);
+        let takes_columns = !all(|input| !input.runs_in_columns);
+        let takes_many = !all(|input| !input.runs_in_columns && input.rows < MANY_ROWS);
+        let runs_in_columns = is_repeatable
+            && match step {
+                Step::Scan(scan, layout) => {
+                    scan.suits_columns(rows) && (layout.is_primary || layout.covering.is_some())
+                }
+                Step::Filter(_) | Step::Gate(_) | Step::Project(_) | Step::Distinct(None) | Step::Append => {
+                    takes_columns
+                }
+                // Every field is named: a new one may change which rows come out.
+                Step::HashJoin { kind, left_keys: _, right_keys: _, filter: _, reuse } => {
+                    takes_many && !reuse && JOINS.contains(kind)
+                }
+                Step::Aggregate { groups: _, aggregates, sets } => {
+                    takes_many && sets.is_empty() && aggregates.iter().all(is_unordered)
+                }
+                Step::Sort(..) => takes_many,
+                _ => false,
+            };
+        Suitability { is_repeatable, runs_in_columns, rows }
+    }
+
+    pub(super) fn rows(self) -> f64 {
+        self.rows
+    }
+
+    pub fn runs_in_columns(self) -> bool {
+        self.runs_in_columns
+    }
+}
+
+const JOINS: [JoinKind; 6] =
+    [JoinKind::Inner, JoinKind::Left, JoinKind::Right, JoinKind::Full, JoinKind::Semi, JoinKind::Anti];
+
+fn is_unordered(call: &AggregateCall) -> bool {
+    call.order_by.is_empty() && call.function != AggregateFunction::Grouping
+}
+
+/// System tables count as effects too: their row operators ask for just the rows that a join needs.
+fn has_no_effects(step: &Step) -> bool {
+    let only_reads = |scan: &Scan| scan.lock.is_none() && are_pure(&scan.filter);
+    match step {
+        Step::Scan(scan, ..) => only_reads(scan),
+        Step::LookupJoin { scan, filter, .. } => only_reads(scan) && are_pure(filter),
+        Step::Filter(condition) | Step::Gate(condition) => are_pure([condition]),
+        Step::Project(exprs) => are_pure(exprs),
+        Step::FunctionScan { args, .. } => are_pure(args),
+        Step::Values(rows) => are_pure(rows.iter().flatten()),
+        Step::HashJoin { left_keys, right_keys, filter, .. } => {
+            are_pure(left_keys.iter().chain(right_keys).chain(filter))
+        }
+        Step::NestedLoop { filter, .. } => are_pure(filter),
+        Step::Aggregate { groups, aggregates, .. } => {
+            are_pure(groups) && aggregates.iter().all(|call| are_pure(call.args.iter().chain(&call.filter)))
+        }
+        Step::Sort(keys, ..) => are_pure(keys.iter().map(|key| &key.expr)),
+        Step::Distinct(on) => are_pure(on.iter().flatten()),
+        Step::Limit(..) | Step::Append | Step::SetOp(..) | Step::CteScan(_) | Step::Apply(..) | Step::Probe(..) => true,
+        Step::Memoize(_) | Step::OuterValues => true,
+        _ => false,
+    }
+}
+
+fn are_pure<'e>(exprs: impl IntoIterator<Item = &'e Expr>) -> bool {
+    !exprs.into_iter().any(|expr| expr.is_volatile() || expr.calls_routine())
+}

@@ -1,0 +1,106 @@
+//! The turn of a lookup join to hashing its table, once its look-ups have cost as much as that would. A wrong estimate of the
+//! left rows then costs a factor of two.
+//!
+//! The turn is given up if the table is far larger than its statistics say, if it does not fit in memory, or if its filter
+//! fails for a row, which the join might never have asked for.
+//!
+//! Invariant: a join that locks never turns. Nor does one whose transaction may have to validate the whole table in place of
+//! a few keys.
+
+use super::lookup::Found;
+use crate::eval::Context;
+use crate::keys::ScanLayout;
+use crate::memory::{HASHED, LISTED, MemoryCharge};
+use crate::operator::BATCH;
+use crate::operator::scan::ScanOperator;
+use crate::program::Tree;
+use quorate_planner::plan::{IndexSpan, Node, NodeKind, PlanBody, Scan};
+use quorate_types::error::Result;
+use quorate_types::{Value, interrupt};
+
+/// Rows that are scanned and hashed in the time of one look-up.
+const ROWS_PER_KEY: f64 = 3.0;
+/// Left rows before which no join turns.
+const LEAST_ROWS: usize = 2 * BATCH;
+/// A table with so many times the expected rows is not read to its end.
+const MOST_GROWTH: f64 = 4.0;
+
+/// The work of a join's look-ups so far.
+#[derive(Default)]
+pub struct Spent {
+    pub left_rows: usize,
+    /// Keys that were asked for, and rows that were fetched for their entries.
+    pub keys: usize,
+    pub has_tried: bool,
+}
+
+impl Spent {
+    /// Whether the join should try to hash its table now.
+    pub fn is_enough(&self, scan: &Scan, context: &Context<'_>) -> bool {
+        let is_due = scan.table_rows.is_some_and(|rows| self.keys as f64 * ROWS_PER_KEY >= rows);
+        if !is_due || self.has_tried || self.left_rows < LEAST_ROWS || context.env.batching.is_some() {
+            return false;
+        }
+        let only_reads =
+            context.env.is_alone && matches!(context.program.plan.body, PlanBody::Query(_) | PlanBody::CopyTo(_));
+        let is_plain = scan.lock.is_none() && scan.limit.is_none() && scan.skip.is_none() && !scan.ordered;
+        let index = scan.table.index(scan.index);
+        is_plain
+            && scan.search.is_none()
+            && index.is_some_and(|index| index.is_decodable() && index.predicate.is_none())
+            && !scan.filter.as_ref().is_some_and(|filter| filter.is_volatile() || filter.calls_routine())
+            && context.env.settings.derived().planning.hash_joins
+            && (only_reads || context.txn.may_widen_reads(self.keys))
+    }
+}
+
+/// Adds all rows of the table to `found`, under the keys that the join looks up; their memory, or `None` if it gives up.
+pub async fn hash_table(
+    scan: &Scan,
+    layout: &ScanLayout,
+    found: &mut Found,
+    context: &mut Context<'_>,
+) -> Result<Option<MemoryCharge>> {
+    let (node, slots) = whole_table(scan, layout);
+    let mut rows = ScanOperator::new(context.program.plan.room.provide(|| Tree::new(&node))?);
+    let (mut memory, mut left) = (context.reserve("a join"), node.rows * MOST_GROWTH + BATCH as f64);
+    loop {
+        let batch = match rows.next(context).await {
+            Ok(Some(batch)) => batch,
+            Ok(None) => return Ok(Some(memory)),
+            Err(error) if error.sqlstate().is_some_and(|state| state.as_str().starts_with("22")) => {
+                return Ok(None);
+            }
+            Err(error) => return Err(error),
+        };
+        left -= batch.len() as f64;
+        for mut row in batch {
+            interrupt::turn(1).await?;
+            let values: Vec<Value> = slots.iter().map(|slot| row[*slot].clone()).collect();
+            let key = layout.index.prefix_key(&values);
+            row.truncate(layout.width);
+            if left < 0.0 || memory.charge(&row, HASHED + LISTED + key.len()).is_err() || memory.must_spill() {
+                return Ok(None);
+            }
+            found.entry(key).or_default().rows.push(row);
+        }
+    }
+}
+
+/// A scan of the whole table with the join's columns and filter, and the slots of the key columns in its rows.
+fn whole_table(scan: &Scan, layout: &ScanLayout) -> (Node, Vec<usize>) {
+    let (mut whole, mut slots) = (scan.clone(), Vec::new());
+    for column in layout.index.columns.iter().take(scan.spans.first().map_or(0, |span| span.equal.len())) {
+        let slot = whole.columns.iter().take_while(|place| **place != column.place).count();
+        if slot == whole.columns.len() {
+            whole.columns.push(column.place);
+        }
+        slots.push(slot);
+    }
+    if layout.covering.is_none() {
+        whole.index = scan.table.primary.id;
+    }
+    (whole.spans, whole.fetch, whole.is_point, whole.reverse) = (vec![IndexSpan::default()], false, false, false);
+    let types = whole.columns.iter().map(|place| scan.table.columns[*place].ty.clone()).collect();
+    (Node { kind: NodeKind::Scan(Box::new(whole)), types, rows: scan.table_rows.unwrap_or(0.0) }, slots)
+}

@@ -1,0 +1,257 @@
+//! Join by equality: the right input is hashed, the left one probes. If the right input passes the share of the memory, the
+//! join goes on in `sorted.rs`.
+
+use super::sorted::{self, Side};
+use super::{Matched, Pairing};
+use crate::Row;
+use crate::eval::Context;
+use crate::memory::{HASHED, LISTED, MemoryCharge};
+use crate::operator::{BATCH, Operator};
+use crate::program::{Step, Tree};
+use crate::spill::SortedRows;
+use ahash::RandomState;
+use quorate_net::runtime::boxed;
+use quorate_planner::plan::{Expr, JoinKind};
+use quorate_types::Value;
+use quorate_types::error::Result;
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
+
+/// A hash map whose order of iteration is never used, hashed the same way in every run.
+pub type Table<V> = HashMap<Vec<Value>, V, RandomState>;
+
+/// An empty table.
+pub fn table<V>() -> Table<V> {
+    HashMap::with_hasher(RandomState::with_seeds(1, 2, 3, 4))
+}
+
+/// State of a hash join.
+pub struct HashJoin {
+    tree: Arc<Tree>,
+    left: Operator,
+    /// Left rows that were read before the right side was hashed.
+    ahead: VecDeque<Vec<Row>>,
+    /// Left rows that have no partners yet.
+    rows: std::vec::IntoIter<Row>,
+    hashed: Option<Arc<Hashed>>,
+    /// Of a join that keeps right rows without a partner: whether each has found one.
+    marks: Vec<bool>,
+    /// The joined rows, if the right side did not fit.
+    spilled: Option<SortedRows>,
+    left_done: bool,
+}
+
+/// The right side of a join.
+pub struct Hashed {
+    rows: Vec<Row>,
+    places: Table<Vec<usize>>,
+    _memory: MemoryCharge,
+}
+
+impl HashJoin {
+    /// A join at its beginning.
+    pub fn new(tree: Arc<Tree>) -> HashJoin {
+        let left = Operator::new(&tree.inputs[0]);
+        let rows = Vec::new().into_iter();
+        HashJoin {
+            tree,
+            left,
+            ahead: VecDeque::new(),
+            rows,
+            hashed: None,
+            marks: Vec::new(),
+            spilled: None,
+            left_done: false,
+        }
+    }
+
+    /// See `Operator::expect`.
+    pub fn expect(&mut self, rows: usize) {
+        self.left.expect(rows);
+    }
+
+    /// Passes on which values of the left rows matter; see `Operator::ask_for`.
+    pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
+        let Step::HashJoin { kind, .. } = &self.tree.step else { return };
+        if slot < self.tree.inputs[0].types.len() && !matches!(kind, JoinKind::Right | JoinKind::Full) {
+            self.left.ask_for(slot, values);
+        }
+    }
+
+    /// The next rows.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let tree = self.tree.clone();
+        let Step::HashJoin { kind, left_keys, right_keys, filter, reuse } = &tree.step else { return Ok(None) };
+        let pairing = Pairing { kind: *kind, filter: filter.as_ref(), right_width: tree.inputs[1].types.len() };
+        if self.hashed.is_none() && !self.left_done {
+            // Of a system table, only the partners of one run are hashed.
+            let part = (*reuse && !reads_system_table(&tree.inputs[1])).then(|| Arc::as_ptr(&tree).addr());
+            self.hashed = part.and_then(|part| context.env.kept.hashed.get(&part).cloned());
+            if self.hashed.is_none() {
+                boxed(|| self.build(&pairing, (left_keys, right_keys), part, context)).await?;
+            }
+        }
+        if let Some(spilled) = &mut self.spilled {
+            return spilled.next_batch().await;
+        }
+        let Some(hashed) = self.hashed.clone() else { return Ok(None) };
+        let mut out = Vec::new();
+        while out.len() < BATCH {
+            if let Some(row) = self.rows.next() {
+                let key = context.evaluate(left_keys, &row).await?;
+                let any = hashed.pair_all(&pairing, (&row, &key), &mut self.marks, &mut out, context).await?;
+                pairing.finish(row, &any, &mut out);
+            } else if !out.is_empty() {
+                break;
+            } else if let Some(batch) = self.next_left(context).await? {
+                self.rows = batch.into_iter();
+            } else {
+                for (row, _) in hashed.rows.iter().zip(&self.marks).filter(|(_, matched)| !**matched) {
+                    pairing.lonely_right(tree.inputs[0].types.len(), row, &mut out);
+                }
+                (self.hashed, self.left_done) = (None, true);
+                break;
+            }
+        }
+        Ok(crate::operator::some_rows(out))
+    }
+
+    async fn next_left(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        match self.ahead.pop_front() {
+            Some(batch) => Ok(Some(batch)),
+            None => self.left.next(context).await,
+        }
+    }
+
+    /// Hashes the right side, and keeps it as `part` for later runs; or joins all rows on disk.
+    async fn build(
+        &mut self,
+        pairing: &Pairing<'_>,
+        (left_keys, right_keys): (&[Expr], &[Expr]),
+        part: Option<usize>,
+        context: &mut Context<'_>,
+    ) -> Result<()> {
+        let mut right = Operator::new(&self.tree.inputs[1]);
+        if reads_system_table(&self.tree.inputs[1]) && !pairing.keeps_right() {
+            self.ask_for_partners(&mut right, left_keys, right_keys, context).await?;
+        }
+        // A side that serves all runs of a subquery must not wait for the batch of one.
+        let batching = context.env.batching.take_if(|_| part.is_some());
+        let hashed = hash(&mut right, right_keys, part.is_some(), context).await;
+        context.env.batching = context.env.batching.take().or(batching);
+        let (hashed, is_whole) = hashed?;
+        if is_whole {
+            self.marks = vec![false; if pairing.keeps_right() { hashed.rows.len() } else { 0 }];
+            let hashed = self.hashed.insert(Arc::new(hashed));
+            context.env.kept.hashed.extend(part.map(|part| (part, hashed.clone())));
+            return Ok(());
+        }
+        let (mut rights, mut next) = (Side::right(context), Some(hashed.into_rows()));
+        while let Some(batch) = next {
+            rights.push(batch, right_keys, context).await?;
+            next = right.next(context).await?;
+        }
+        let (rights, mut lefts) = (rights.finish().await?, Side::left(context));
+        while let Some(batch) = self.next_left(context).await? {
+            lefts.push(batch, left_keys, context).await?;
+        }
+        let (sides, left_width) = ((lefts.finish().await?, rights), self.tree.inputs[0].types.len());
+        self.spilled = Some(boxed(|| sorted::merge(pairing, left_width, sides, context)).await?);
+        self.left_done = true;
+        Ok(())
+    }
+
+    /// Reads the left side first, if it is short: a system table then makes only the rows that have partners there.
+    async fn ask_for_partners(
+        &mut self,
+        right: &mut Operator,
+        left_keys: &[Expr],
+        right_keys: &[Expr],
+        context: &mut Context<'_>,
+    ) -> Result<()> {
+        let mut count = 0;
+        while let Some(batch) = self.left.next(context).await? {
+            count += batch.len();
+            self.ahead.push_back(batch);
+            if count > MOST_PARTNERS {
+                return Ok(());
+            }
+        }
+        for (left, right_key) in left_keys.iter().zip(right_keys) {
+            let Expr::Column { slot, .. } = right_key else { continue };
+            let mut values = Vec::with_capacity(count);
+            for row in self.ahead.iter().flatten() {
+                values.push(context.value(left, row).await?);
+            }
+            right.ask_for(*slot, &values);
+        }
+        Ok(())
+    }
+}
+
+/// Left rows for which it is worth to make rows of a system table one by one.
+const MOST_PARTNERS: usize = 64;
+
+fn reads_system_table(tree: &Tree) -> bool {
+    match &tree.step {
+        Step::VirtualScan { .. } => true,
+        Step::Filter(_) | Step::Project(_) | Step::HashJoin { .. } => {
+            tree.inputs.first().is_some_and(|input| reads_system_table(input))
+        }
+        _ => false,
+    }
+}
+
+impl Hashed {
+    fn into_rows(self) -> Vec<Row> {
+        self.rows
+    }
+
+    /// Tries the left row with all right rows of its key; NULL keys match nothing.
+    async fn pair_all(
+        &self,
+        pairing: &Pairing<'_>,
+        (left, key): (&Row, &Row),
+        marks: &mut [bool],
+        out: &mut Vec<Row>,
+        context: &mut Context<'_>,
+    ) -> Result<Matched> {
+        let mut any = Matched::default();
+        if key.iter().any(Value::is_null) {
+            return Ok(any);
+        }
+        for &place in self.places.get(key).map_or(&[][..], Vec::as_slice) {
+            let (right, mark) = (&self.rows[place..=place], marks.get_mut(place..).unwrap_or_default());
+            if pairing.pair_each(left, right, mark, &mut any, out, context).await? {
+                break;
+            }
+        }
+        Ok(any)
+    }
+}
+
+/// The rows of `right`, and whether they are all: the others are left unread when these have to spill. A side that `is_reused`
+/// would spill once for each run, so it takes more than its share.
+async fn hash(
+    right: &mut Operator,
+    keys: &[Expr],
+    is_reused: bool,
+    context: &mut Context<'_>,
+) -> Result<(Hashed, bool)> {
+    let (mut memory, mut rows, mut places) = (context.reserve("a hash join"), Vec::new(), table::<Vec<usize>>());
+    let mut fits = true;
+    while fits && let Some(batch) = right.next(context).await? {
+        for row in batch {
+            if fits {
+                let key = context.evaluate(keys, &row).await?;
+                memory.charge(key.iter().chain(&row), HASHED + LISTED)?;
+                if !key.iter().any(Value::is_null) {
+                    places.entry(key).or_default().push(rows.len());
+                }
+                fits = !(if is_reused { memory.is_node_short() } else { memory.must_spill() });
+            }
+            rows.push(row);
+        }
+    }
+    Ok((Hashed { rows, places, _memory: memory }, fits))
+}

@@ -1,0 +1,275 @@
+//! Join with rows found by keys made from the left rows, a batch of keys at a time.
+//!
+//! ```text
+//!   a whole unique key   get_many    one request for each range
+//!   a part of a key      scan_many   the same; a key with more partners than a page holds goes on alone
+//!   a secondary index    then one get_many for the rows of all keys
+//! ```
+//! Batches begin at the number of rows that a LIMIT above expects, and double. After many of them the join may hash its table
+//! (`adaptive.rs`).
+//!
+//! Invariant: rows come out in the order of the left ones.
+
+use super::adaptive::{Spent, hash_table};
+use super::{Matched, Pairing};
+use crate::Row;
+use crate::eval::Context;
+use crate::keys::{IndexLayout, ScanLayout};
+use crate::memory::{HASHED, MemoryCharge};
+use crate::operator::batching::is_unanswered;
+use crate::operator::scan::{entry_rows, lock_request, take_row};
+use crate::operator::{BATCH, BatchSize, Operator};
+use crate::program::{Step, Tree};
+use ahash::RandomState;
+use bytes::Bytes;
+use quorate_net::runtime::boxed;
+use quorate_planner::plan::{JoinKind, Scan};
+use quorate_storage::Span;
+use quorate_txn::Page;
+use quorate_types::Value;
+use quorate_types::error::Result;
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
+
+/// Keys of the first batch at least: fewer would cost the same request.
+const LEAST_KEYS: usize = 16;
+/// Index entries whose rows are held at a time.
+const PAGE: usize = 4 * BATCH;
+
+/// Partners by their key; the order of iteration is never used.
+pub(super) type Found = HashMap<Vec<u8>, Partners, RandomState>;
+
+/// The first partners of a key.
+#[derive(Default)]
+pub(super) struct Partners {
+    pub rows: Vec<Row>,
+    /// The entries of the others.
+    rest: Option<Span>,
+}
+
+/// State of a lookup join.
+pub struct Lookup {
+    tree: Arc<Tree>,
+    left: Operator,
+    /// Left rows that are not joined yet, each with its key unless that has a NULL.
+    pending: VecDeque<(Row, Option<Vec<u8>>)>,
+    size: BatchSize,
+    found: Found,
+    memory: Option<MemoryCharge>,
+    /// The entries that the first pending row has yet to meet, if it has met some.
+    begun: Option<(Span, Matched)>,
+    spent: Spent,
+    /// `found` holds the whole table.
+    is_hashed: bool,
+}
+
+impl Lookup {
+    /// A join at its beginning.
+    pub fn new(tree: Arc<Tree>) -> Lookup {
+        let (left, found) = (Operator::new(&tree.inputs[0]), Found::with_hasher(RandomState::with_seeds(1, 2, 3, 4)));
+        let (pending, size, spent) = Default::default();
+        Lookup { tree, left, pending, size, found, memory: None, begun: None, spent, is_hashed: false }
+    }
+
+    /// See `Operator::expect`.
+    pub fn expect(&mut self, rows: usize) {
+        self.size = BatchSize::beginning_at(rows.max(LEAST_KEYS));
+        self.left.expect(rows);
+    }
+
+    /// The next rows.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let tree = self.tree.clone();
+        let Step::LookupJoin { scan, layout, kind, filter, .. } = &tree.step else { return Ok(None) };
+        let pairing = Pairing { kind: *kind, filter: filter.as_ref(), right_width: layout.width };
+        let one_suffices = matches!(kind, JoinKind::Semi | JoinKind::Anti) && filter.is_none() && scan.filter.is_none();
+        let table = TableSide { scan, layout, one_suffices };
+        let mut out = Vec::new();
+        loop {
+            if let Some((span, matched)) = self.begun.take() {
+                let partners = table.read_spans(vec![span], context).await?.pop().unwrap_or_default();
+                self.begun = join_first(&mut self.pending, &pairing, &partners, matched, &mut out, context).await?;
+            }
+            let none = Partners::default();
+            while self.begun.is_none() && out.len() < BATCH {
+                let Some((_, key)) = self.pending.front() else { break };
+                let absent = (self.is_hashed || key.is_none()).then_some(&none);
+                let Some(partners) = key.as_ref().and_then(|key| self.found.get(key)).or(absent) else { break };
+                let matched = Matched::default();
+                self.begun = join_first(&mut self.pending, &pairing, partners, matched, &mut out, context).await?;
+            }
+            if !out.is_empty() {
+                return Ok(Some(out));
+            }
+            if self.pending.is_empty() {
+                let Some(batch) = self.left.next(context).await? else {
+                    self.found.clear();
+                    self.memory = None;
+                    return Ok(None);
+                };
+                self.spent.left_rows += batch.len();
+                for row in batch {
+                    let key = lookup_key(scan, &layout.index, &row, context).await?;
+                    self.pending.push_back((row, key));
+                }
+            } else if self.begun.is_none() {
+                self.look_up(&table, context).await?;
+            }
+        }
+    }
+
+    /// Finds the partners of the next pending rows, at least of the first.
+    async fn look_up(&mut self, table: &TableSide<'_>, context: &mut Context<'_>) -> Result<()> {
+        self.found.clear();
+        self.memory = None;
+        if self.spent.is_enough(table.scan, context) {
+            self.spent.has_tried = true;
+            self.memory = boxed(|| hash_table(table.scan, table.layout, &mut self.found, context)).await?;
+            if self.memory.is_some() {
+                self.is_hashed = true;
+                context.remark(&self.tree, "Table Hashed", format!("after {} look-ups", self.spent.keys));
+                return Ok(());
+            }
+            self.found.clear();
+            self.found.shrink_to_fit();
+        }
+        let mut keys = Vec::new();
+        for key in self.pending.iter().take(self.size.take()).filter_map(|(_, key)| key.as_ref()) {
+            if !self.found.contains_key(key) {
+                self.found.insert(key.clone(), Partners::default());
+                keys.push(key.clone());
+            }
+        }
+        let partners = if table.is_unique() {
+            table.read_points(&keys, context).await?
+        } else {
+            table.read_spans(keys.iter().map(|key| Span::prefix(key)).collect(), context).await?
+        };
+        let rows: usize = partners.iter().map(|partners| partners.rows.len()).sum();
+        context.env.facts.state.activity.scanned(table.scan, partners.len(), rows);
+        self.spent.keys += partners.len() + if table.scan.fetch { rows } else { 0 };
+        if partners.len() < keys.len() {
+            self.size = BatchSize::beginning_at(partners.len());
+        }
+        let memory = self.memory.insert(context.reserve("a join"));
+        let mut partners = partners.into_iter();
+        for key in keys {
+            if let Some(partners) = partners.next() {
+                memory.grow(HASHED + key.len())?;
+                memory.charge_rows(&partners.rows)?;
+                self.found.insert(key, partners);
+            } else {
+                self.found.remove(&key);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Joins the first pending row with `partners`, and takes it off unless it has to meet more.
+async fn join_first(
+    pending: &mut VecDeque<(Row, Option<Vec<u8>>)>,
+    pairing: &Pairing<'_>,
+    partners: &Partners,
+    mut matched: Matched,
+    out: &mut Vec<Row>,
+    context: &mut Context<'_>,
+) -> Result<Option<(Span, Matched)>> {
+    let Some((row, key)) = pending.pop_front() else { return Ok(None) };
+    let enough = pairing.pair_each(&row, &partners.rows, &mut [], &mut matched, out, context).await?;
+    if let Some(rest) = partners.rest.as_ref().filter(|_| !enough) {
+        pending.push_front((row, key));
+        return Ok(Some((rest.clone(), matched)));
+    }
+    pairing.finish(row, &matched, out);
+    Ok(None)
+}
+
+/// The key made from a left row; `None` if a value is NULL.
+async fn lookup_key(
+    scan: &Scan,
+    index: &IndexLayout,
+    row: &[Value],
+    context: &mut Context<'_>,
+) -> Result<Option<Vec<u8>>> {
+    let Some(span) = scan.spans.first() else { return Ok(None) };
+    let values = context.evaluate(&span.equal, row).await?;
+    Ok((!values.iter().any(Value::is_null)).then(|| index.prefix_key(&values)))
+}
+
+/// The table of a lookup join.
+struct TableSide<'p> {
+    scan: &'p Scan,
+    layout: &'p ScanLayout,
+    /// Only the existence of an entry matters.
+    one_suffices: bool,
+}
+
+impl TableSide<'_> {
+    /// Whether a key of the join is the whole key of an entry.
+    fn is_unique(&self) -> bool {
+        let (index, spans) = (&self.layout.index, &self.scan.spans);
+        let is_whole = spans.first().is_some_and(|span| span.equal.len() == index.columns.len());
+        is_whole && (self.layout.is_primary || (index.unique && !index.deferrable))
+    }
+
+    /// The partner of each key.
+    async fn read_points(&self, keys: &[Vec<u8>], context: &mut Context<'_>) -> Result<Vec<Partners>> {
+        let (scan, layout) = (self.scan, self.layout);
+        let mut rows = Vec::with_capacity(keys.len());
+        if !layout.is_primary {
+            let values = context.get_rows(keys, None, &None).await?;
+            let mut pages = Vec::with_capacity(keys.len());
+            for (key, value) in keys.iter().zip(values) {
+                let pairs = Vec::from_iter(value.map(|value| (Bytes::copy_from_slice(key), value)));
+                pages.push(Page { pairs, resume: None });
+            }
+            return self.rows_of(pages, context).await;
+        }
+        let values = context.get_rows(keys, lock_request(scan.lock), &layout.used).await?;
+        context.count_entries(values.iter().flatten().count());
+        for (key, value) in keys.iter().zip(values) {
+            let row = match value {
+                Some(value) => take_row(scan, layout, (key, &value), context).await?,
+                None => None,
+            };
+            rows.push(Partners { rows: Vec::from_iter(row), rest: None });
+        }
+        Ok(rows)
+    }
+
+    /// The first partners in each of the first spans; of one span at least.
+    async fn read_spans(&self, spans: Vec<Span>, context: &mut Context<'_>) -> Result<Vec<Partners>> {
+        let (scan, layout) = (self.scan, self.layout);
+        let lock = if layout.is_primary && scan.filter.is_none() { lock_request(scan.lock) } else { None };
+        let limit = Some(if self.one_suffices && scan.lock.is_none() { 1 } else { PAGE as u64 });
+        let request = |span| quorate_txn::Scan { span, limit, reverse: scan.reverse, lock, looks_only: false };
+        let requests: Vec<quorate_txn::Scan> = spans.into_iter().map(request).collect();
+        let used = if layout.is_primary { &layout.used } else { &None };
+        let (mut pages, mut entries) = (Vec::new(), 0);
+        for page in context.scan_pages(&requests, used).await? {
+            if entries >= PAGE || is_unanswered(&page) {
+                break;
+            }
+            entries += page.pairs.len();
+            pages.push(page);
+        }
+        self.rows_of(pages, context).await
+    }
+
+    /// The rows of the entries of each page, which are fetched together.
+    async fn rows_of(&self, pages: Vec<Page>, context: &mut Context<'_>) -> Result<Vec<Partners>> {
+        let (mut pairs, mut ends) = (Vec::new(), Vec::with_capacity(pages.len()));
+        for page in pages {
+            ends.push((page.pairs.len(), page.resume));
+            pairs.extend(page.pairs);
+        }
+        context.count_entries(pairs.len());
+        let mut rows = entry_rows(self.scan, self.layout, pairs, context).await?.into_iter();
+        let mut all = Vec::with_capacity(ends.len());
+        for (count, rest) in ends {
+            all.push(Partners { rows: rows.by_ref().take(count).flatten().collect(), rest });
+        }
+        Ok(all)
+    }
+}

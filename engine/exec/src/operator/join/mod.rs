@@ -1,0 +1,227 @@
+//! The common parts of joins, and the nested-loop join.
+
+mod adaptive;
+pub(super) mod hash;
+pub(super) mod lookup;
+mod sorted;
+
+use super::memoize::Dependent;
+use super::{BatchSize, Operator};
+use crate::Row;
+use crate::eval::Context;
+use crate::program::{Step, Tree};
+use crate::spill::RowBuffer;
+use quorate_planner::plan::{Expr, JoinKind};
+use quorate_types::Value;
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+/// Decides which rows come out of a join.
+pub struct Pairing<'a> {
+    /// The kind of join.
+    pub kind: JoinKind,
+    /// Further condition over both rows.
+    pub filter: Option<&'a Expr>,
+    /// Values of a right row.
+    pub right_width: usize,
+}
+
+/// Whether a left row has found a partner.
+#[derive(Debug, Default)]
+pub struct Matched(bool);
+
+impl Pairing<'_> {
+    /// Tries a pair; `true` if no further partner of this left row matters. [`Matched`] tells whether it fitted.
+    pub async fn pair(
+        &self,
+        left: &[Value],
+        right: &[Value],
+        matched: &mut Matched,
+        out: &mut Vec<Row>,
+        context: &mut Context<'_>,
+    ) -> Result<bool> {
+        interrupt::turn(1).await?;
+        if self.filter.is_none() && matches!(self.kind, JoinKind::Semi | JoinKind::Anti) {
+            matched.0 = true;
+            return Ok(true);
+        }
+        let mut row = Vec::with_capacity(left.len() + right.len());
+        row.extend_from_slice(left);
+        row.extend_from_slice(right);
+        if let Some(filter) = self.filter
+            && !context.holds(filter, &row).await?
+        {
+            return Ok(false);
+        }
+        matched.0 = true;
+        if matches!(self.kind, JoinKind::Semi | JoinKind::Anti) {
+            return Ok(true);
+        }
+        out.push(row);
+        Ok(false)
+    }
+
+    /// Tries a left row with each of `rights`, and sets the `marks` of those that fit, as far as there are marks; `true` if no
+    /// further partner matters.
+    pub async fn pair_each(
+        &self,
+        left: &[Value],
+        rights: &[Row],
+        marks: &mut [bool],
+        any: &mut Matched,
+        out: &mut Vec<Row>,
+        context: &mut Context<'_>,
+    ) -> Result<bool> {
+        for (place, right) in rights.iter().enumerate() {
+            let mut matched = Matched::default();
+            let enough = self.pair(left, right, &mut matched, out, context).await?;
+            any.0 |= matched.0;
+            if let Some(mark) = marks.get_mut(place) {
+                *mark |= matched.0;
+            }
+            if enough {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Whether right rows without a partner come out.
+    pub fn keeps_right(&self) -> bool {
+        matches!(self.kind, JoinKind::Right | JoinKind::Full)
+    }
+
+    /// All partners of a left row have been tried.
+    pub fn finish(&self, mut left: Row, matched: &Matched, out: &mut Vec<Row>) {
+        match (self.kind, matched.0) {
+            (JoinKind::Semi, true) | (JoinKind::Anti, false) => out.push(left),
+            (JoinKind::Left | JoinKind::Full, false) => {
+                left.resize(left.len() + self.right_width, Value::Null);
+                out.push(left);
+            }
+            _ => {}
+        }
+    }
+
+    /// A right row without partner, if the kind of join wants it.
+    pub fn lonely_right(&self, left_width: usize, right: &[Value], out: &mut Vec<Row>) {
+        if self.keeps_right() {
+            let mut row = vec![Value::Null; left_width];
+            row.extend_from_slice(right);
+            out.push(row);
+        }
+    }
+}
+
+/// State of a nested loop.
+pub struct NestedLoop {
+    tree: Arc<Tree>,
+    left: Operator,
+    /// Left rows that have no partners yet.
+    rows: VecDeque<Row>,
+    /// The right rows of a join that is not lateral, and for one that keeps them without a partner, whether each has found one.
+    right: Option<(RowBuffer, Vec<bool>)>,
+    /// The right rows that the first left row has met; behind the last left row, those that were looked at once more.
+    met: (usize, Matched),
+    left_done: bool,
+    lateral: Dependent,
+    size: BatchSize,
+}
+
+impl NestedLoop {
+    /// A join at its beginning.
+    pub fn new(tree: Arc<Tree>) -> NestedLoop {
+        let (left, lateral) = (Operator::new(&tree.inputs[0]), Dependent::new(&tree.inputs[1], usize::MAX));
+        let (rows, met, size) = Default::default();
+        NestedLoop { tree, left, rows, right: None, met, left_done: false, lateral, size }
+    }
+
+    /// See `Operator::expect`.
+    pub fn expect(&mut self, rows: usize) {
+        self.size = BatchSize::beginning_at(rows);
+        self.lateral.expect(rows);
+        self.left.expect(rows);
+    }
+
+    /// The next rows.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let tree = self.tree.clone();
+        let Step::NestedLoop { kind, filter, lateral } = &tree.step else { return Ok(None) };
+        let right_width = tree.inputs[1].types.len();
+        let pairing = Pairing { kind: *kind, filter: filter.as_ref(), right_width };
+        if !lateral && self.right.is_none() {
+            let (mut input, mut rows) = (Operator::new(&tree.inputs[1]), RowBuffer::new(context.env, "a join"));
+            while let Some(batch) = input.next(context).await? {
+                for row in batch {
+                    rows.push(row).await?;
+                }
+            }
+            let marks = vec![false; if pairing.keeps_right() { rows.count() } else { 0 }];
+            self.right = Some((rows, marks));
+        }
+        let mut out = Vec::new();
+        while out.is_empty() || (out.len() < self.size.0 && !self.rows.is_empty()) {
+            super::give_way().await;
+            if self.left_done {
+                if !self.lonely_rights(&pairing, &mut out).await? {
+                    break;
+                }
+            } else if self.rows.is_empty() {
+                let batch = self.lateral.next_outer(&mut self.left, context).await?;
+                self.left_done = batch.is_none();
+                self.rows = batch.unwrap_or_default().into();
+            } else if *lateral {
+                self.join_lateral(&pairing, &mut out, context).await?;
+            } else {
+                self.join_first(&pairing, &mut out, context).await?;
+            }
+        }
+        self.size.take();
+        Ok(super::some_rows(out))
+    }
+
+    /// Tries the first left row with the next right rows.
+    async fn join_first(&mut self, pairing: &Pairing<'_>, out: &mut Vec<Row>, context: &mut Context<'_>) -> Result<()> {
+        let (Some((right, marks)), Some(left)) = (&mut self.right, self.rows.front()) else { return Ok(()) };
+        let (at, matched) = &mut self.met;
+        let (rows, marks) = (right.read(*at).await?, marks.get_mut(*at..).unwrap_or_default());
+        let enough = pairing.pair_each(left, &rows, marks, matched, out, context).await?;
+        *at += rows.len();
+        if enough || *at == right.count() {
+            let (_, matched) = std::mem::take(&mut self.met);
+            pairing.finish(self.rows.pop_front().unwrap_or_default(), &matched, out);
+        }
+        Ok(())
+    }
+
+    /// Looks among the next right rows for those without a partner; `false` if there are no more.
+    async fn lonely_rights(&mut self, pairing: &Pairing<'_>, out: &mut Vec<Row>) -> Result<bool> {
+        let at = &mut self.met.0;
+        let Some((right, marks)) = self.right.as_ref().filter(|(_, marks)| *at < marks.len()) else { return Ok(false) };
+        let rows = right.read(*at).await?;
+        for (row, _) in rows.iter().zip(&marks[*at..]).filter(|(_, matched)| !**matched) {
+            pairing.lonely_right(self.tree.inputs[0].types.len(), row, out);
+        }
+        *at += rows.len();
+        Ok(true)
+    }
+
+    /// Runs the right side anew for the next left rows.
+    async fn join_lateral(
+        &mut self,
+        pairing: &Pairing<'_>,
+        out: &mut Vec<Row>,
+        context: &mut Context<'_>,
+    ) -> Result<()> {
+        let outer: Vec<&Row> = self.rows.iter().take(self.lateral.at_once(self.size.0)).collect();
+        let results = self.lateral.run(&outer, context).await?;
+        for rights in results {
+            let (left, mut matched) = (self.rows.pop_front().unwrap_or_default(), Matched::default());
+            pairing.pair_each(&left, &rights, &mut [], &mut matched, out, context).await?;
+            pairing.finish(left, &matched, out);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,305 @@
+//! The rows of a table that inverted indexes find, as pages of a scan of its primary index.
+//!
+//! The entries of a term are a list of rows in the order of the table. The lists are merged: each tells its first row from a
+//! target on, and the target moves to where enough of them could agree. A list is read in pages from the target, so a common term
+//! beside a rare one costs a seek for each row of the rare one. A prefix or range of terms is read at once and sorted.
+//!
+//! Invariant: every stretch of the table that is skipped was read as empty in enough lists, so a row that a concurrent
+//! transaction puts there is a conflict.
+
+use crate::eval::{Context, Env};
+use crate::keys::key_prefix;
+use crate::memory::MemoryCharge;
+use bytes::Bytes;
+use quorate_function::inverted::{Wanted, wanted};
+use quorate_planner::plan::Scan;
+use quorate_planner::plan::search::Search;
+use quorate_storage::Span;
+use quorate_storage::keys::prefix_end;
+use quorate_txn::{Columns, Page};
+use quorate_types::error::Result;
+use quorate_types::row::{self, TableKey};
+use quorate_types::{Value, interrupt};
+use std::collections::VecDeque;
+
+/// Entries that one read of a list asks for: at first, at least and at most.
+const FIRST_PAGE: u64 = 128;
+const MIN_PAGE: u64 = 4;
+const MAX_PAGE: u64 = 4_096;
+/// A range of terms with more entries is left to the filter.
+const MAX_RANGE: usize = 1 << 18;
+/// The memory of an entry that is kept, beside its key.
+const ENTRY_BYTES: usize = 2 * size_of::<Bytes>();
+
+/// Rows by their primary keys without the prefix, ascending.
+struct List {
+    /// The length of the bytes before the row in an entry; for a range of terms, before the term.
+    prefix: usize,
+    is_range: bool,
+    /// The entries that are not read yet.
+    unread: Option<Span>,
+    rows: VecDeque<Bytes>,
+    page: u64,
+    /// Rows of the last page that were passed over in one step.
+    skipped: u64,
+}
+
+enum Condition {
+    List(usize),
+    AtLeast(usize, Vec<Condition>),
+}
+
+/// The list that has to be read on before there is an answer.
+struct Unread(usize);
+
+impl Condition {
+    /// The condition without the lists that `is_dropped`; `None` if every row may meet it.
+    fn narrowing(self, is_dropped: &dyn Fn(usize) -> bool) -> Option<Condition> {
+        match self {
+            Condition::List(list) => (!is_dropped(list)).then_some(self),
+            Condition::AtLeast(needed, parts) => {
+                let count = parts.len();
+                let parts: Vec<Condition> = parts.into_iter().filter_map(|part| part.narrowing(is_dropped)).collect();
+                let needed = needed.saturating_sub(count - parts.len());
+                (needed > 0).then_some(Condition::AtLeast(needed, parts))
+            }
+        }
+    }
+
+    /// A row from `target` on before which none meets the condition; `target` itself only if that does.
+    fn bound(&self, lists: &mut [List], target: &[u8]) -> Result<Option<Bytes>, Unread> {
+        match self {
+            Condition::List(place) => {
+                let list = &mut lists[*place];
+                let mut passed = 0;
+                while list.rows.pop_front_if(|first| **first < *target).is_some() {
+                    passed += 1;
+                }
+                list.skipped = list.skipped.max(passed);
+                if list.rows.is_empty() && list.unread.is_some() {
+                    Err(Unread(*place))
+                } else {
+                    Ok(list.rows.front().cloned())
+                }
+            }
+            Condition::AtLeast(needed, parts) if *needed == parts.len() => {
+                let mut found = None;
+                for part in parts {
+                    found = part.bound(lists, target)?;
+                    if found.as_deref() != Some(target) {
+                        break;
+                    }
+                }
+                Ok(found)
+            }
+            Condition::AtLeast(needed, parts) => {
+                let mut bounds = Vec::with_capacity(parts.len());
+                for part in parts {
+                    bounds.extend(part.bound(lists, target)?);
+                }
+                Ok((*needed <= bounds.len()).then(|| bounds.select_nth_unstable(needed - 1).1.clone()))
+            }
+        }
+    }
+}
+
+/// The state of a search.
+pub struct Matches {
+    condition: Condition,
+    lists: Vec<List>,
+    /// The prefix of the primary index.
+    primary: Vec<u8>,
+    /// All matching rows, once a scan has asked for them backwards.
+    all: Option<Vec<Bytes>>,
+    looks_only: bool,
+    memory: MemoryCharge,
+}
+
+fn of_search(search: &Search, table: u32, env: &Env, lists: &mut Vec<List>) -> Result<Condition> {
+    let (parts, needed) = match search {
+        Search::Key(key) => {
+            let wanted = wanted(key.class, key.test, &env.eval_all(&key.operands, &[])?)?;
+            return Ok(of_terms(wanted, &key_prefix(TableKey::prefix(table, key.index.0), key.key), lists));
+        }
+        Search::All(parts) => (parts, parts.len()),
+        Search::Any(parts) => (parts, 1),
+    };
+    Ok(Condition::AtLeast(needed, parts.iter().map(|part| of_search(part, table, env, lists)).collect::<Result<_>>()?))
+}
+
+fn of_terms(wanted: Wanted, prefix: &[u8], lists: &mut Vec<List>) -> Condition {
+    let key = |term: &Value| {
+        let mut key = prefix.to_vec();
+        row::encode_key(&mut key, term, false);
+        key
+    };
+    let (span, length, is_range) = match wanted {
+        Wanted::Anything => return Condition::AtLeast(0, Vec::new()),
+        Wanted::AtLeast(needed, parts) => {
+            return Condition::AtLeast(needed, parts.into_iter().map(|part| of_terms(part, prefix, lists)).collect());
+        }
+        Wanted::Term(term) => {
+            let key = key(&term);
+            (Span::prefix(&key), key.len(), false)
+        }
+        Wanted::Prefix(text) => {
+            // Without the two bytes that end a text.
+            let key = key(&Value::Text(text));
+            (Span::prefix(&key[..key.len() - 2]), prefix.len(), true)
+        }
+        Wanted::Between(low, high) => {
+            let [start, end] = [low, high].map(|term| term.as_ref().map_or_else(|| prefix.to_vec(), key));
+            (Span { start, end: prefix_end(&end) }, prefix.len(), true)
+        }
+    };
+    lists.push(List {
+        prefix: length,
+        is_range,
+        unread: Some(span),
+        rows: VecDeque::new(),
+        page: FIRST_PAGE / 2,
+        skipped: 0,
+    });
+    Condition::List(lists.len() - 1)
+}
+
+impl Matches {
+    /// Begins the search of a scan; `None` if its operands do not narrow it.
+    pub async fn begin(scan: &Scan, looks_only: bool, context: &mut Context<'_>) -> Result<Option<Box<Matches>>> {
+        let (Some(search), mut lists) = (&scan.search, Vec::new()) else { return Ok(None) };
+        let condition = of_search(search, scan.table.id.0, context.env, &mut lists)?;
+        let Some(condition) = condition.narrowing(&|_| false) else { return Ok(None) };
+        let primary = TableKey::prefix(scan.table.id.0, scan.table.primary.id.0);
+        let memory = context.reserve("a search of an inverted index");
+        let mut matches = Matches { condition, lists, primary, all: None, looks_only, memory };
+        for place in 0..matches.lists.len() {
+            if matches.lists[place].is_range {
+                matches.read_range(place, context).await?;
+            }
+        }
+        let lists = &matches.lists;
+        let narrowed = matches.condition.narrowing(&|list| lists[list].is_range && lists[list].unread.is_some());
+        Ok(narrowed.map(|condition| Box::new(Matches { condition, ..matches })))
+    }
+
+    async fn read(&mut self, place: usize, span: Span, limit: u64, context: &mut Context<'_>) -> Result<()> {
+        let request =
+            quorate_txn::Scan { limit: Some(limit), looks_only: self.looks_only, ..quorate_txn::Scan::all(span) };
+        let Page { pairs, resume } = context.reader().scan(request).await?;
+        context.env.facts.job.read(pairs.len());
+        let list = &mut self.lists[place];
+        list.unread = resume;
+        for (key, _) in pairs {
+            let mut rest = key.get(list.prefix..).unwrap_or_default();
+            if list.is_range {
+                row::skip_key(&mut rest, false)?;
+                self.memory.grow(key.len() + ENTRY_BYTES)?;
+            }
+            list.rows.push_back(key.slice(key.len() - rest.len()..));
+        }
+        Ok(())
+    }
+
+    /// Reads a range of terms whole, unless it is too long.
+    async fn read_range(&mut self, place: usize, context: &mut Context<'_>) -> Result<()> {
+        while self.lists[place].rows.len() < MAX_RANGE || self.lists[place].unread.is_none() {
+            let Some(span) = self.lists[place].unread.take().filter(|span| span.start < span.end) else {
+                self.lists[place].rows.make_contiguous().sort_unstable();
+                return Ok(());
+            };
+            self.read(place, span, MAX_PAGE, context).await?;
+        }
+        self.lists[place].rows = VecDeque::new();
+        Ok(())
+    }
+
+    /// Reads the next page of a term from `target` on. Pages grow while their rows are used one by one.
+    async fn read_on(&mut self, place: usize, target: &[u8], context: &mut Context<'_>) -> Result<()> {
+        let most = (16 * MAX_PAGE / self.lists.len() as u64).clamp(MIN_PAGE, MAX_PAGE);
+        let list = &mut self.lists[place];
+        let Some(mut span) = list.unread.take() else { return Ok(()) };
+        span.start = [&span.start[..list.prefix], target].concat().max(span.start);
+        let is_wasted = std::mem::take(&mut list.skipped) > list.page / 2;
+        list.page = if is_wasted { list.page / 4 } else { list.page * 2 }.clamp(MIN_PAGE, most);
+        let limit = list.page;
+        self.read(place, span, limit, context).await
+    }
+
+    /// The first matching rows from `target` on and before `end`.
+    async fn rows(
+        &mut self,
+        mut target: Vec<u8>,
+        end: Option<&[u8]>,
+        limit: usize,
+        context: &mut Context<'_>,
+    ) -> Result<Vec<Bytes>> {
+        let mut rows = Vec::new();
+        while rows.len() < limit {
+            interrupt::turn(self.lists.len()).await?;
+            match self.condition.bound(&mut self.lists, &target) {
+                Err(Unread(list)) => self.read_on(list, &target, context).await?,
+                Ok(Some(row)) if end.is_some_and(|end| *row >= *end) => break,
+                Ok(Some(row)) if *row == *target => {
+                    target.push(0);
+                    rows.push(row);
+                }
+                Ok(Some(row)) => row[..].clone_into(&mut target),
+                Ok(None) => break,
+            }
+        }
+        Ok(rows)
+    }
+
+    /// The last matching rows between two others, backwards. Lists are only read forwards, so all matches are found first.
+    async fn last_rows(
+        &mut self,
+        start: &[u8],
+        end: Option<&[u8]>,
+        limit: usize,
+        context: &mut Context<'_>,
+    ) -> Result<Vec<Bytes>> {
+        if self.all.is_none() {
+            let mut all: Vec<Bytes> = Vec::new();
+            loop {
+                let target = all.last().map_or_else(Vec::new, |last| [&last[..], &[0]].concat());
+                let more = self.rows(target, None, MAX_PAGE as usize, context).await?;
+                if more.is_empty() {
+                    break;
+                }
+                self.memory.grow(more.iter().map(|row| row.len() + ENTRY_BYTES).sum())?;
+                all.extend(more);
+            }
+            self.all = Some(all);
+        }
+        let all = self.all.as_deref().unwrap_or_default();
+        let before = &all[..all.partition_point(|row| end.is_none_or(|end| **row < *end))];
+        Ok(before.iter().rev().take_while(|row| ***row >= *start).take(limit).cloned().collect())
+    }
+
+    /// Answers a request for a page of the primary index with the matching rows alone. Spans must come in the order of the scan.
+    pub async fn page(
+        &mut self,
+        request: quorate_txn::Scan,
+        used: &Columns,
+        context: &mut Context<'_>,
+    ) -> Result<Page> {
+        let (span, limit) = (request.span, request.limit.unwrap_or(MAX_PAGE).max(1) as usize);
+        let [start, end] = [&span.start, &span.end].map(|key| key.strip_prefix(self.primary.as_slice()));
+        let rows = match request.reverse {
+            true => self.last_rows(start.unwrap_or_default(), end, limit, context).await?,
+            false => self.rows(start.unwrap_or_default().to_vec(), end, limit, context).await?,
+        };
+        let keys: Vec<Vec<u8>> = rows.iter().map(|row| [&self.primary[..], &row[..]].concat()).collect();
+        let resume = keys.last().filter(|_| keys.len() == limit).map(|last| match request.reverse {
+            true => Span { start: span.start.clone(), end: last.clone() },
+            false => Span { start: [&last[..], &[0]].concat(), end: span.end.clone() },
+        });
+        let values = match request.looks_only {
+            true => context.reader().look_at_many(&keys, used).await?,
+            false => context.get_rows(&keys, request.lock, used).await?,
+        };
+        // The statement itself may have deleted a row since its entry was read.
+        let pairs = keys.into_iter().zip(values).filter_map(|(key, value)| Some((key.into(), value?))).collect();
+        Ok(Page { pairs, resume })
+    }
+}

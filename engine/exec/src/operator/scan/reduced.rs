@@ -1,0 +1,162 @@
+//! When a scan leaves its filter, and the aggregates above it, to the leaseholders (`pushdown`).
+//!
+//! Scans that are expected to be long run in columns (`column`). In the others a span has to show that it is long, and a short one costs nothing more:
+//!
+//! ```text
+//!   aggregate of a whole index   at once, unless it is in a subquery that runs for each row
+//!   other aggregates             after the first page
+//!   a filter alone               after `LONG` entries, since the operators above may want only the first rows
+//! ```
+
+use super::{ScanOperator, lock_rows, locks_rows};
+use crate::Row;
+use crate::eval::Context;
+use crate::keys::ScanLayout;
+use crate::pushdown;
+use quorate_planner::plan::Scan;
+use quorate_planner::plan::fragment::Grouping;
+use quorate_storage::Span;
+use quorate_txn::transaction::{Reduced, ReducedScan};
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use std::collections::VecDeque;
+
+/// Entries of a span after which its filter goes to the leaseholders.
+const LONG: usize = 1_024;
+
+/// What a scan gives to an aggregation.
+pub enum Batch {
+    Rows(Vec<Row>),
+    /// Groups of rows: the key, then count and value of each aggregate.
+    Groups(Vec<Row>),
+}
+
+/// Where the first span of a scan is evaluated.
+pub enum Evaluation {
+    /// The gateway, which has read so many of its entries.
+    Gateway(usize),
+    /// The leaseholders.
+    Leaseholders {
+        /// The rest of the span.
+        pieces: Box<ReducedScan>,
+        /// Whether they aggregate, too.
+        aggregates: bool,
+    },
+    /// The gateway, for all spans that are left.
+    Declined,
+    /// The gateway, for a column scan, which takes a span over when so many of its entries have been read.
+    Offering { read: usize, after: usize },
+    /// The spans that are left, of which the column scan is to take the first.
+    Offered(VecDeque<Span>),
+}
+
+impl Evaluation {
+    /// Counts a page that the gateway has read.
+    pub fn count(&mut self, entries: usize, span_goes_on: bool) {
+        if let Evaluation::Gateway(read) | Evaluation::Offering { read, .. } = self {
+            *read = if span_goes_on { *read + entries } else { 0 };
+        }
+    }
+
+    /// Whether the leaseholders are at work, or should be asked now.
+    pub fn is_due(&self, scan: &Scan, is_grouped: bool, context: &Context<'_>) -> bool {
+        match self {
+            Evaluation::Gateway(read) if is_grouped => *read > 0 || (scan.is_whole() && context.env.outer.is_empty()),
+            Evaluation::Gateway(read) => *read >= LONG,
+            Evaluation::Leaseholders { .. } => true,
+            Evaluation::Offering { read, after } => read >= after,
+            Evaluation::Declined | Evaluation::Offered(_) => false,
+        }
+    }
+
+    /// The next piece of the first of `spans`. `None`: the gateway goes on with what `spans` holds then.
+    pub async fn next(
+        &mut self,
+        scan: &Scan,
+        layout: &ScanLayout,
+        grouping: Option<Grouping<'_>>,
+        spans: &mut VecDeque<Span>,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Batch>> {
+        if let Evaluation::Offering { .. } = self {
+            *self = Evaluation::Offered(std::mem::take(spans));
+        }
+        if let (Evaluation::Gateway(read), Some(span)) = (&*self, spans.front()) {
+            let program = context.program.plan.room.provide(|| {
+                let of = |grouping| Some((pushdown::program(scan, layout, grouping, context.env)?, grouping.is_some()));
+                of(grouping).or_else(|| if grouping.is_some() && *read >= LONG { of(None) } else { None })
+            });
+            if let Some((program, aggregates)) = program {
+                let pieces = Box::new(context.reader().reduce(span.clone(), program).await?);
+                spans.pop_front();
+                *self = Evaluation::Leaseholders { pieces, aggregates };
+            } else if *read >= LONG {
+                *self = Evaluation::Declined;
+            }
+        }
+        let Evaluation::Leaseholders { pieces, aggregates } = self else { return Ok(None) };
+        match next_piece(pieces, scan, layout, context).await? {
+            Reduced::Piece { output, .. } => {
+                return Ok(Some(match grouping.filter(|_| *aggregates) {
+                    Some(grouping) => Batch::Groups(pushdown::groups(&output, grouping)?),
+                    None => Batch::Rows(passed_rows(scan, layout, &output, context).await?),
+                }));
+            }
+            Reduced::Declined(rest) => {
+                spans.push_front(rest);
+                *self = Evaluation::Declined;
+            }
+            Reduced::Done => *self = Evaluation::Gateway(0),
+        }
+        Ok(None)
+    }
+}
+
+impl ScanOperator {
+    /// Sets where the spans are evaluated from now on. `first` is read before those that are left.
+    pub fn evaluate_by(&mut self, evaluation: Evaluation, first: Option<Span>) {
+        if let Evaluation::Offered(spans) = std::mem::replace(&mut self.evaluation, evaluation) {
+            self.spans = spans;
+        }
+        first.into_iter().for_each(|span| self.spans.push_front(span));
+    }
+
+    /// The long span at which the scan has paused as if it had ended.
+    pub fn take_offered(&mut self) -> Option<Span> {
+        let Evaluation::Offered(spans) = &mut self.evaluation else { return None };
+        spans.pop_front()
+    }
+}
+
+/// Takes the next piece of a scan, and counts its entries.
+pub async fn next_piece(
+    pieces: &mut ReducedScan,
+    scan: &Scan,
+    layout: &ScanLayout,
+    context: &mut Context<'_>,
+) -> Result<Reduced> {
+    let used = if layout.is_primary { &layout.used } else { &None };
+    let next = context.reader().next_reduced(pieces, used).await?;
+    context.env.facts.job.scans(matches!(next, Reduced::Piece { .. }).then(|| pieces.ranges()));
+    if let Reduced::Piece { pairs, .. } = next {
+        context.env.facts.job.read(pairs as usize);
+        context.env.facts.state.activity.scanned(scan, 0, pairs as usize);
+        context.count_entries(pairs as usize);
+    }
+    Ok(next)
+}
+
+/// The rows that have passed the filter at a leaseholder. It is applied again only to those that are read anew under a lock.
+async fn passed_rows(scan: &Scan, layout: &ScanLayout, output: &[u8], context: &mut Context<'_>) -> Result<Vec<Row>> {
+    let pairs = pushdown::pairs(output)?;
+    if locks_rows(scan, context) {
+        let keys: Vec<_> = pairs.iter().map(|(key, _)| key.to_vec()).collect();
+        return lock_rows(scan, layout, &keys, context).await;
+    }
+    interrupt::turn(pairs.len()).await?;
+    let decode = |(key, value)| match &layout.covering {
+        Some(parts) => layout.decode_entry(parts, key, value),
+        None => layout.decode_row(value),
+    };
+    pairs.into_iter().map(decode).collect()
+}

@@ -1,0 +1,63 @@
+//! Many short spans of one scan, as of `IN` on an index, read with one request for each range.
+//!
+//! A page takes the spans in their order up to the first one that is cut short. The answers behind that are dropped;
+//! the next batch is sized by what this one has used.
+
+use crate::eval::Context;
+use crate::operator::BATCH;
+use crate::operator::batching::is_unanswered;
+use quorate_planner::plan::{Bound, Expr, IndexSpan};
+use quorate_storage::Span;
+use quorate_txn::{Columns, Page, Scan};
+use quorate_types::error::Result;
+use std::collections::VecDeque;
+
+/// Reads `first` together with up to `width - 1` of the spans behind it, until the page has `entries` pairs. The page's `resume`
+/// is that of its last span, and `width` becomes that of the next batch.
+pub async fn read_spans(
+    first: Scan,
+    behind: &mut VecDeque<Span>,
+    (width, entries): (&mut usize, usize),
+    columns: &Columns,
+    context: &mut Context<'_>,
+) -> Result<Page> {
+    let like_first = |span: &Span| Scan { span: span.clone(), ..first };
+    let scans: Vec<Scan> = [&first.span].into_iter().chain(behind.iter()).take(*width).map(like_first).collect();
+    let (mut whole, mut taken) = (Page::default(), 0);
+    for page in context.scan_pages(&scans, columns).await? {
+        if whole.resume.is_some() || whole.pairs.len() >= entries || is_unanswered(&page) {
+            break;
+        }
+        whole.pairs.extend(page.pairs);
+        whole.resume = page.resume;
+        taken += 1;
+    }
+    let taken = taken.max(1);
+    behind.drain(..taken - 1);
+    let has_room = taken == scans.len() && whole.resume.is_none() && whole.pairs.len() < entries;
+    *width = if has_room { (taken * 4).min(BATCH) } else { taken };
+    Ok(whole)
+}
+
+/// The spans with the values of those bounds that call routines; `None` if none does.
+pub async fn with_calls_made(spans: &[IndexSpan], context: &mut Context<'_>) -> Result<Option<Vec<IndexSpan>>> {
+    let calls = |span: &IndexSpan| {
+        span.equal.iter().chain(span.lower.value()).chain(span.upper.value()).any(Expr::calls_routine)
+    };
+    if !spans.iter().any(calls) {
+        return Ok(None);
+    }
+    let mut spans = spans.to_vec();
+    for IndexSpan { equal, lower, upper, .. } in &mut spans {
+        let mut values = Vec::from_iter(equal);
+        for bound in [lower, upper] {
+            if let Bound::Inclusive(value) | Bound::Exclusive(value) = bound {
+                values.push(value);
+            }
+        }
+        for value in values {
+            *value = Expr::literal(context.value(value, &[]).await?, value.ty().clone());
+        }
+    }
+    Ok(Some(spans))
+}

@@ -1,0 +1,220 @@
+//! The manifests of one series as a graph, made of their names alone.
+//!
+//! ```text
+//!   base 100 ── layer (100, 140] ── layer (140, 190] ── layer (190, 230]
+//!        └───────── layer (100, 190] ──────────┘ │
+//!                                           base 190
+//! ```
+//! A point is an ID with a random mark. A layer leads from one point to another, and a base stands for a point by itself. Every
+//! way to a point gives the same state, so a longer layer or a new base can be added beside the others at any time, and two
+//! writers of one cluster do each other no harm.
+
+use super::archive::MANIFESTS;
+use super::seal::hex;
+use bincode::{Decode, Encode};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How long small layers stay after a longer one covers them, in microseconds: a restore may be reading them.
+const GRACE: u64 = 3_600_000_000;
+
+/// The name of a manifest.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub(in crate::backup) struct Link {
+    /// The ID of the point that it leads to.
+    pub upto: u64,
+    /// The ID of the point that it begins at; 0 for a base.
+    pub after: u64,
+    /// All commits up to this time are at or below `upto`; in microseconds since 1970.
+    pub time: u64,
+    /// The size of its pieces and its catalog.
+    pub bytes: u64,
+    pub mark: u64,
+    /// The mark of the point that it begins at.
+    pub parent: u64,
+}
+
+impl Link {
+    pub fn is_base(&self) -> bool {
+        self.after == 0
+    }
+
+    pub fn path(&self, source: &str) -> String {
+        let Link { upto, after, time, bytes, mark, parent } = self;
+        format!("{source}/{MANIFESTS}/{upto:020}-{after}-{time}-{bytes}-{mark:x}-{parent:x}")
+    }
+
+    pub fn parse(name: &str) -> Option<Link> {
+        let mut fields = name.split('-');
+        let mut next = |radix| u64::from_str_radix(fields.next()?, radix).ok();
+        let (upto, after, time, bytes) = (next(10)?, next(10)?, next(10)?, next(10)?);
+        let link = Link { upto, after, time, bytes, mark: next(16)?, parent: next(16)? };
+        (fields.next().is_none() && after < upto).then_some(link)
+    }
+}
+
+/// The folder of the series that one cluster writes of itself, or of one database.
+pub(in crate::backup) fn source_name(writer: u64, database: Option<&(u32, String)>) -> String {
+    let Some((id, name)) = database else { return format!("{writer:016x}") };
+    format!("{writer:016x}.{id}.{}", escaped(name))
+}
+
+pub(in crate::backup) fn escaped(name: &str) -> String {
+    let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_';
+    name.bytes().map(|it| if is_plain(it) { char::from(it).to_string() } else { format!("-{}", hex(&[it])) }).collect()
+}
+
+/// The cluster of a series; `None` if the name is that of no series.
+pub(in crate::backup) fn writer_of(source: &str) -> Option<u64> {
+    u64::from_str_radix(source.split('.').next().filter(|digits| digits.len() == 16)?, 16).ok()
+}
+
+/// The bits of a cluster's name that its successors take over: those that are restored from its backups, or recovered from it.
+const FAMILY: u64 = 0xffff_ffff_0000_0000;
+
+/// The name under which a successor of the cluster `writer` writes.
+pub(crate) fn successor_of(writer: u64, random: u64) -> u64 {
+    writer & FAMILY | random & !FAMILY
+}
+
+pub(in crate::backup) fn are_related(one: u64, other: u64) -> bool {
+    one & FAMILY == other & FAMILY
+}
+
+/// The escaped name of the database of a series; `None` for a whole cluster.
+pub(in crate::backup) fn database_of(source: &str) -> Option<&str> {
+    source.split('.').nth(2)
+}
+
+/// A base and the layers that go on from it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::backup) struct Run {
+    pub base: Link,
+    pub last: Link,
+    pub layers: u64,
+    pub bytes: u64,
+}
+
+#[derive(Debug)]
+pub(in crate::backup) struct Chain {
+    /// In ascending order.
+    pub links: Vec<Link>,
+    /// For each point that can be reached, the last link of the shortest way there.
+    ways: BTreeMap<(u64, u64), Link>,
+}
+
+impl Chain {
+    pub fn new(mut links: Vec<Link>) -> Chain {
+        links.sort();
+        let mut ways = BTreeMap::new();
+        for link in &links {
+            if link.is_base() || ways.contains_key(&(link.after, link.parent)) {
+                ways.entry((link.upto, link.mark)).or_insert(*link);
+            }
+        }
+        Chain { links, ways }
+    }
+
+    /// The last link of the shortest way to the beginning of a layer.
+    pub fn before(&self, link: &Link) -> Option<Link> {
+        self.ways.get(&(link.after, link.parent)).copied()
+    }
+
+    /// Whether no manifest is missing between a base and this one.
+    pub fn is_complete(&self, link: &Link) -> bool {
+        link.is_base() || self.before(link).is_some()
+    }
+
+    /// The link to the greatest ID, which need not be complete.
+    pub fn tip(&self) -> Option<Link> {
+        self.links.last().map(|last| self.ways.get(&(last.upto, last.mark)).copied().unwrap_or(*last))
+    }
+
+    /// The way from a base to a complete link.
+    pub fn path(&self, link: Link) -> Vec<Link> {
+        let mut path: Vec<Link> = std::iter::successors(Some(link), |link| self.before(link)).collect();
+        path.reverse();
+        path
+    }
+
+    /// The IDs at which a manifest should end and none does.
+    pub fn gaps(&self) -> Vec<u64> {
+        let ends: BTreeSet<(u64, u64)> = self.links.iter().map(|link| (link.upto, link.mark)).collect();
+        let loose =
+            self.links.iter().filter(|link| !self.is_complete(link) && !ends.contains(&(link.after, link.parent)));
+        loose.map(|link| link.after).collect::<BTreeSet<u64>>().into_iter().collect()
+    }
+
+    /// The intervals that can be restored, the oldest first.
+    pub fn runs(&self) -> Vec<Run> {
+        let (mut runs, mut places) = (Vec::<Run>::new(), BTreeMap::new());
+        for link in &self.links {
+            if link.is_base() {
+                places.insert(*link, runs.len());
+                runs.push(Run { base: *link, last: *link, layers: 0, bytes: link.bytes });
+            } else if let Some(place) = self.before(link).and_then(|before| places.get(&before).copied()) {
+                places.insert(*link, place);
+                let run = &mut runs[place];
+                (run.last, run.layers, run.bytes) = (*link, run.layers + 1, run.bytes.saturating_add(link.bytes));
+            }
+        }
+        runs
+    }
+
+    /// The manifests that neither the times from `since` on nor the newest backup need.
+    pub fn expired(&self, now: u64, since: u64) -> Vec<Link> {
+        let mut by_end = self.links.clone();
+        by_end.sort_by_key(|link| (std::cmp::Reverse(link.upto), link.after));
+        let (mut wanted, mut covered_from) = (Vec::new(), u64::MAX);
+        for link in by_end {
+            if link.time >= since && (link.is_base() || link.after < covered_from) {
+                wanted.push(link);
+            }
+            if !link.is_base() && self.is_complete(&link) && link.time.saturating_add(GRACE) <= now {
+                covered_from = covered_from.min(link.after);
+            }
+        }
+        wanted.extend(self.ways.last_key_value().map(|(_, link)| *link));
+        let mut needed = BTreeSet::new();
+        while let Some(link) = wanted.pop() {
+            if needed.insert(link) {
+                wanted.extend(self.before(&link));
+            }
+        }
+        self.links.iter().filter(|link| !needed.contains(link)).copied().collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Links whose marks and times are their IDs.
+    fn chain(links: &[(u64, u64)]) -> Chain {
+        let link = |&(after, upto)| Link { upto, after, time: upto, bytes: 1, mark: upto, parent: after };
+        Chain::new(links.iter().map(link).collect())
+    }
+
+    fn ends(links: Vec<Link>) -> Vec<(u64, u64)> {
+        links.iter().map(|link| (link.after, link.upto)).collect()
+    }
+
+    #[test]
+    fn the_shortest_way_is_taken_and_a_gap_is_named() {
+        let whole = chain(&[(0, 10), (10, 14), (14, 19), (10, 19), (19, 23)]);
+        assert_eq!(ends(whole.path(whole.tip().unwrap())), [(0, 10), (10, 19), (19, 23)]);
+        let broken = chain(&[(0, 10), (14, 19), (19, 23)]);
+        assert_eq!((broken.is_complete(&broken.tip().unwrap()), broken.gaps()), (false, vec![14]));
+        assert_eq!(Link::parse(whole.links[1].path("s").rsplit('/').next().unwrap()), Some(whole.links[1]));
+    }
+
+    #[test]
+    fn expiry_keeps_the_window_and_the_newest_backup() {
+        let chain = chain(&[(0, 10), (10, 14), (14, 19), (10, 19), (0, 19), (19, 23), (23, 30)]);
+        assert_eq!(ends(chain.expired(30, 0)), []);
+        assert_eq!(ends(chain.expired(GRACE + 19, 0)), [(10, 14), (14, 19)]);
+        assert_eq!(ends(chain.expired(30, 15)), [], "time 15 needs the old base");
+        for since in [20, 1_000] {
+            assert_eq!(ends(chain.expired(30, since)), [(0, 10), (10, 14), (10, 19), (14, 19)]);
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! The job of a RESTORE, in a session of its own.
+//!
+//! ```text
+//!   hold ─► read the catalog of that moment ─► plan, load rows ─► a new transaction publishes, and ends the job
+//! ```
+//! The hold keeps the loaded rows from being freed before a descriptor names them. After a failure they are freed like the rows
+//! of a dropped table.
+
+use crate::backup::job::Job;
+use crate::backup::read::{self, State, Wanted};
+use crate::backup::{Access, Archive};
+use crate::error::{Error, Result, SqlState};
+use crate::session::cancel::Stop;
+use crate::session::{Gateway, Notice, Session, StartupParams};
+use quorate_exec::backup::records::{Moment, Newest, RestoreWork, Stored, StoredJob};
+use quorate_exec::{Restoration, retry};
+use quorate_planner::parser::maintenance::Selection;
+use quorate_txn::history::holds;
+use quorate_txn::{Error as TxnError, RetryReason, TxnId};
+use std::sync::Arc;
+
+/// Attempts at the whole restore, and at publishing what one has loaded.
+const LOADS: u32 = 3;
+const PUBLICATIONS: u32 = 20;
+
+/// The result of a restore.
+pub(super) struct Restored {
+    pub id: u64,
+    pub time: Option<u64>,
+    pub tables: u64,
+    pub rows: u64,
+    settings: Vec<(String, String)>,
+    series: Option<Newest>,
+}
+
+#[crate::boxed]
+pub(crate) async fn run(
+    gateway: &Arc<Gateway>,
+    job: &Job,
+    stored: &StoredJob,
+    work: &RestoreWork,
+    stop: &mut Stop,
+) -> Result<Restored> {
+    // It is no client, so it takes no process id.
+    let (user, database) = (stored.user.clone(), stored.database.clone());
+    let mut session =
+        Session::new(gateway.clone(), StartupParams { user, database, settings: Vec::new(), process_id: -1 });
+    session.start().await?;
+    let mut attempt = 0;
+    let restored = loop {
+        attempt += 1;
+        let restored = session.restore_once(job, work, stop).await;
+        session.abandon().await;
+        match restored {
+            Err(error) if error.is_retryable() && !error.is(SqlState::ADMIN_SHUTDOWN) && attempt < LOADS => {}
+            other => break other?,
+        }
+    };
+    if work.selection == Selection::Cluster {
+        restore_settings(gateway, job, &restored.settings).await;
+    }
+    Ok(restored)
+}
+
+impl Session {
+    async fn restore_once(&mut self, job: &Job, work: &RestoreWork, stop: &mut Stop) -> Result<Restored> {
+        let (restoration, restored) = stop.watch(job, self.load_restored(job, work)).await?;
+        for _ in 0..PUBLICATIONS {
+            self.begin_own(false).await?;
+            if !self.block.as_ref().and_then(|block| block.view.as_ref()).is_some_and(|it| restoration.holds_in(it)) {
+                break;
+            }
+            // The commit is outside of the watch: a cancel must not hide that it took place.
+            let published = match stop.watch(job, self.publish_restored(job, &restoration, &restored)).await {
+                Ok(()) => self.commit_block().await,
+                Err(error) => Err(error),
+            };
+            match published {
+                Ok(()) => {
+                    restoration.notices.into_iter().for_each(|notice| job.tell(notice));
+                    return Ok(restored);
+                }
+                Err(error) if error.is(SqlState::SERIALIZATION_FAILURE) || error.is(SqlState::DEADLOCK_DETECTED) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Err(TxnError::Retry(RetryReason::CatalogChanged).into())
+    }
+
+    #[crate::boxed]
+    async fn load_restored(&mut self, job: &Job, work: &RestoreWork) -> Result<(Restoration, Restored)> {
+        job.report(|pulse| pulse.rows_written = 0);
+        let (gateway, database) = (self.gateway.clone(), self.database.clone());
+        let State { id, time, newest_id, image, settings, series, mut rows } =
+            state(&gateway, job, work, &database).await?;
+        self.begin_own(true).await?;
+        let mut run = self.bare_run()?;
+        let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
+        let mut context = run.context(txn.ok_or_else(|| Error::internal("no transaction is open"))?, &gateway.client);
+        let restoration = Restoration::load(&mut context, &image, &work.selection, &work.schemas, &mut *rows).await?;
+        if work.selection == Selection::Cluster {
+            // An ID then means one thing in all backups of the store.
+            gateway.client.oracle().advance_to(TxnId(newest_id)).await?;
+        }
+        let (tables, rows) = (restoration.table_count() as u64, restoration.rows);
+        let series = series.filter(|_| work.selection == Selection::Cluster);
+        Ok((restoration, Restored { id, time, tables, rows, settings, series }))
+    }
+
+    #[crate::boxed]
+    async fn publish_restored(&mut self, job: &Job, restoration: &Restoration, restored: &Restored) -> Result<()> {
+        self.changes_rights();
+        let mut run = self.bare_run()?;
+        let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
+        let txn = txn.ok_or_else(|| Error::internal("no transaction is open"))?;
+        job.tenure.fence(txn).await?;
+        if holds::get(txn, &job.tenure.hold()).await?.is_none_or(|hold| hold.lost) {
+            return Err(Error::new(SqlState::SNAPSHOT_TOO_OLD, "the restore took longer than its rows are kept")
+                .with_hint("Raise the cluster setting hold_limit, and see that the disks have room."));
+        }
+        job.end_with(txn).await?;
+        if let Some(series) = &restored.series {
+            txn.put(Newest::key(&series.suffix()), series.to_bytes());
+        }
+        let mut change = restoration.publish(&mut run.context(txn, &self.gateway.client)).await?;
+        self.adopt(&mut change);
+        Ok(())
+    }
+}
+
+/// Takes the hold, and reads the catalog of the moment.
+async fn state<'a>(gateway: &Gateway, job: &'a Job, work: &'a RestoreWork, database: &'a str) -> Result<State<'a>> {
+    let (client, tenure) = (&gateway.client, job.tenure);
+    let held = match (&work.store, work.as_of) {
+        (None, Some(moment)) => client.begin_as_of(read::id_of(client, moment).await?).await?.read_id(),
+        _ => client.oracle().read_id().await?.read_id,
+    };
+    retry(client, |txn| {
+        Box::pin(async move {
+            tenure.fence(txn).await?;
+            Ok(holds::set(txn, &tenure.hold(), held).await?)
+        })
+    })
+    .await?;
+    let Some(store) = &work.store else {
+        let time = if let Some(Moment::Time(time)) = work.as_of { Some(time) } else { None };
+        return read::from_history(job, held, time).await;
+    };
+    let database = match &work.selection {
+        Selection::Cluster => None,
+        Selection::Database { name, .. } => Some(name.as_str()),
+        Selection::Table { table, .. } => Some(table.database.as_deref().unwrap_or(database)),
+    };
+    let archive = Archive::open(store, Access::Read, &gateway.runtime, Some(&gateway.jobs.relays)).await?;
+    read::from_store(job, archive, Wanted { source: work.source.as_deref(), database, moment: work.as_of }).await
+}
+
+/// Gives the cluster the settings of the backup that it has left at their defaults. The number of replicas is its own affair.
+async fn restore_settings(gateway: &Gateway, job: &Job, settings: &[(String, String)]) {
+    let own = gateway.cluster.cluster_settings().await.unwrap_or_default();
+    for (name, value) in settings {
+        let Some(own) = own.iter().find(|own| own.name == name && own.value != *value) else { continue };
+        let is_open = own.value == own.default && name != "replication_factor";
+        if !is_open || gateway.cluster.set_cluster_setting(name, value).await.is_err() {
+            job.tell(Notice::new(format!("cluster setting {name} stays {}; it was {value}", own.value)));
+        }
+    }
+}

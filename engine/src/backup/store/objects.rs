@@ -1,0 +1,153 @@
+//! The four operations that a backup needs of a store, and the URLs that name one.
+
+use super::directory::Directory;
+use super::relay::Relays;
+use crate::error::{Error, Result, SqlState};
+use async_trait::async_trait;
+use bytes::Bytes;
+use parking_lot::Mutex;
+use quorate_net::Runtime;
+use quorate_planner::parser::maintenance::StoreSpec;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+/// The object that makes a place a store. It has the salt of the key, so the first one that is written must stay.
+pub(in crate::backup) const HEADER: &str = "BACKUP";
+/// The largest object that is read.
+pub(in crate::backup) const MOST_BYTES: usize = 1 << 30;
+
+/// An operation on one object or folder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::backup) enum Verb {
+    Get,
+    /// Whole or not at all, and durable when it returns. It leaves a [`HEADER`] that exists as it is.
+    Put,
+    /// The names right below a folder, one on each line.
+    List,
+    Delete,
+}
+
+impl Verb {
+    pub(super) const ALL: [Verb; 4] = [Verb::Get, Verb::Put, Verb::List, Verb::Delete];
+
+    pub(in crate::backup) fn word(self) -> &'static str {
+        match self {
+            Verb::Get => "read",
+            Verb::Put => "write",
+            Verb::List => "list",
+            Verb::Delete => "delete",
+        }
+    }
+}
+
+/// The complaint of a store while a request waits to be sent again. The lock is held for one look.
+pub(in crate::backup) type Trouble = Arc<Mutex<Option<String>>>;
+
+/// Named byte strings.
+#[async_trait]
+pub(in crate::backup) trait Objects: Send + Sync {
+    /// `None` if there is no such object or folder, or nothing to answer.
+    async fn call(&self, verb: Verb, name: &str, data: Bytes) -> io::Result<Option<Bytes>>;
+
+    /// `None` if it never sends a request again.
+    fn trouble(&self) -> Option<Trouble> {
+        None
+    }
+}
+
+/// The kinds of stores.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Place<'a> {
+    Directory(&'a Path),
+    S3 {
+        bucket: &'a str,
+        prefix: &'a str,
+    },
+    /// A directory of the client that relays requests under this token, with the path that the client calls it by.
+    Client(&'a str, &'a str),
+}
+
+impl Place<'_> {
+    /// The place of a store whose options fit it.
+    pub(crate) fn of(spec: &StoreSpec) -> Result<Place<'_>> {
+        let place = match spec.url.split_once("://") {
+            None if spec.url.is_empty() => return Err(invalid("the URL of a backup store is empty")),
+            None => Place::Directory(Path::new(&spec.url)),
+            Some(("file", path)) => Place::Directory(Path::new(path)),
+            Some(("client", rest)) => {
+                let (token, path) = rest.split_once('/').unwrap_or((rest, ""));
+                Place::Client(token, path)
+            }
+            Some(("s3", rest)) => {
+                let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
+                let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
+                if bucket.is_empty() || !bucket.chars().all(is_plain) || prefix.contains('?') {
+                    return Err(invalid("the URL of an S3 store is s3://BUCKET/PREFIX, without secrets or options"));
+                }
+                Place::S3 { bucket, prefix: prefix.trim_matches('/') }
+            }
+            Some((scheme, _)) => {
+                let hint =
+                    "Name a directory or s3://BUCKET/PREFIX. Other services are reached through their S3 ENDPOINT.";
+                return Err(Error::unsupported(
+                    format!("backup stores of the kind \"{scheme}\" are not supported"),
+                    hint,
+                ));
+            }
+        };
+        let has_s3_options = spec.endpoint.is_some()
+            || spec.region.is_some()
+            || spec.certificate.is_some()
+            || spec.credentials.is_some();
+        match place {
+            Place::S3 { .. } if spec.credentials.is_none() => Err(no_credentials()),
+            Place::S3 { .. } if spec.shared => Err(invalid("SHARED is for a directory")),
+            Place::Directory(_) | Place::Client(..) if has_s3_options => {
+                Err(invalid("an endpoint, a region, a certificate and credentials are for an s3:// store"))
+            }
+            _ if spec.key.as_ref().is_some_and(|key| key.0.is_empty()) => Err(invalid("the key is empty")),
+            place => Ok(place),
+        }
+    }
+}
+
+/// The URL of a store as messages show it.
+pub(crate) fn shown_url(spec: &StoreSpec) -> &str {
+    match Place::of(spec) {
+        Ok(Place::Client(_, path)) => path,
+        _ => &spec.url,
+    }
+}
+
+pub(in crate::backup) fn connect(
+    spec: &StoreSpec,
+    runtime: &Runtime,
+    relays: Option<&Relays>,
+) -> Result<Box<dyn Objects>> {
+    match Place::of(spec)? {
+        Place::Directory(root) => Ok(Box::new(Directory { root: root.to_owned(), runtime: runtime.clone() })),
+        Place::Client(token, _) => {
+            let relays = relays.ok_or_else(|| invalid("a client:// store belongs to the command that opened it"))?;
+            Ok(Box::new(relays.open(token, runtime)))
+        }
+        #[cfg(feature = "s3")]
+        Place::S3 { bucket, prefix } => Ok(Box::new(super::s3::S3::new(spec, bucket, prefix, runtime)?)),
+        #[cfg(not(feature = "s3"))]
+        Place::S3 { .. } => Err(Error::unsupported(
+            "this program was built without S3",
+            "Turn on the feature `s3` of the crate quorate.",
+        )),
+    }
+}
+
+pub(super) fn no_credentials() -> Error {
+    invalid("an S3 store needs credentials").with_hint(
+        "In SQL, give USER 'key id' PASSWORD 'secret', or INSTANCE CREDENTIALS. \
+         The commands take AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or --instance-credentials.",
+    )
+}
+
+pub(in crate::backup) fn invalid(message: impl Into<String>) -> Error {
+    Error::new(SqlState::INVALID_PARAMETER_VALUE, message.into())
+}

@@ -1,0 +1,158 @@
+//! A small HTTP/1 client, which sends a request again while the service is away or busy. Every request of a backup can be repeated.
+
+use super::tls;
+use crate::backup::store::objects::{MOST_BYTES, Trouble};
+use async_trait::async_trait;
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::client::conn::http1::{SendRequest, handshake};
+use hyper::header::{HOST, HeaderValue};
+use hyper::{Response, StatusCode, Uri};
+use hyper_util::rt::TokioIo;
+use object_store::ClientOptions;
+use object_store::client::{
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse, HttpResponseBody,
+    HttpService,
+};
+use parking_lot::Mutex;
+use quorate_net::{Backoff, Runtime};
+use rustls::pki_types::ServerName;
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
+
+const CONNECTING: Duration = Duration::from_secs(10);
+/// The time for one request, with an object of the usual size.
+const REQUEST: Duration = Duration::from_secs(120);
+/// How long a request is sent again once the service has worked. Its signature lasts for 15 minutes.
+const PATIENCE: Duration = Duration::from_secs(300);
+/// The same before that, when the address may be wrong: for a service that is busy, and for one that cannot be reached.
+const FIRST_PATIENCE: (Duration, Duration) = (Duration::from_secs(20), Duration::from_secs(1));
+const PAUSES: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
+
+/// Sends each request over a connection that is idle, or over a new one.
+#[derive(Clone, Debug)]
+pub(super) struct Connector {
+    runtime: Runtime,
+    certificate: Option<String>,
+    /// With their scheme and authority. The lock is held for one look-up.
+    idle: Arc<Mutex<Vec<(String, SendRequest<HttpRequestBody>)>>>,
+    /// Whether the last request that came to an end got an answer. The clean-up after a failure thus does not wait as long again.
+    has_worked: Arc<AtomicBool>,
+    trouble: Trouble,
+}
+
+impl HttpConnector for Connector {
+    fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
+        Ok(HttpClient::new(self.clone()))
+    }
+}
+
+#[async_trait]
+impl HttpService for Connector {
+    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let (began, mut pauses) = (self.runtime.now(), PAUSES);
+        loop {
+            let outcome = self.send(request.clone()).await;
+            let has_worked = self.has_worked.load(Ordering::Relaxed);
+            let (complaint, first_patience) = match &outcome {
+                Ok(response) if !is_passing(response.status()) => (None, Duration::ZERO),
+                Ok(response) => (Some(format!("the service answers {}", response.status())), FIRST_PATIENCE.0),
+                Err(error) => (Some(format!("the service cannot be reached: {error}")), FIRST_PATIENCE.1),
+            };
+            let patience = if has_worked { PATIENCE } else { first_patience };
+            let Some(complaint) = complaint.as_ref().filter(|_| self.runtime.now() - began < patience) else {
+                self.has_worked.store(complaint.is_none(), Ordering::Relaxed);
+                *self.trouble.lock() = None;
+                return outcome.map_err(|error| HttpError::new(HttpErrorKind::Request, error));
+            };
+            if self.trouble.lock().replace(complaint.clone()).is_none() && has_worked {
+                tracing::warn!("a backup store fails, and is tried again for {} s: {complaint}", patience.as_secs());
+            }
+            pauses.wait(&self.runtime).await;
+        }
+    }
+}
+
+/// Whether the same request may succeed later.
+fn is_passing(status: StatusCode) -> bool {
+    status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED
+        || [StatusCode::TOO_MANY_REQUESTS, StatusCode::REQUEST_TIMEOUT].contains(&status)
+}
+
+impl Connector {
+    pub(super) fn new(runtime: &Runtime, certificate: Option<String>, trouble: Trouble) -> Connector {
+        Connector { runtime: runtime.clone(), certificate, idle: Arc::default(), has_worked: Arc::default(), trouble }
+    }
+
+    async fn send(&self, request: HttpRequest) -> io::Result<HttpResponse> {
+        let uri = request.uri().clone();
+        let origin = format!("{}://{}", uri.scheme_str().unwrap_or_default(), authority(&uri));
+        let mut sender = match self.take_idle(&origin) {
+            Some(sender) => sender,
+            None => self.runtime.timeout(CONNECTING, self.dial(&uri)).await.ok_or(io::ErrorKind::TimedOut)??,
+        };
+        let response = self.runtime.timeout(REQUEST, exchange(&mut sender, request)).await;
+        let response = response.ok_or(io::ErrorKind::TimedOut)??;
+        self.idle.lock().push((origin, sender));
+        Ok(response)
+    }
+
+    fn take_idle(&self, origin: &str) -> Option<SendRequest<HttpRequestBody>> {
+        let mut idle = self.idle.lock();
+        idle.retain(|(_, sender)| !sender.is_closed());
+        let place = idle.iter().position(|(known, _)| known == origin)?;
+        Some(idle.swap_remove(place).1)
+    }
+
+    async fn dial(&self, uri: &Uri) -> io::Result<SendRequest<HttpRequestBody>> {
+        let (host, is_secure) =
+            (uri.host().unwrap_or_default().trim_matches(['[', ']']), uri.scheme_str() != Some("http"));
+        let socket = TcpStream::connect((host, uri.port_u16().unwrap_or(if is_secure { 443 } else { 80 }))).await?;
+        socket.set_nodelay(true)?;
+        if !is_secure {
+            return self.speak(socket).await;
+        }
+        let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
+        let secured =
+            TlsConnector::from(Arc::new(tls::config(self.certificate.as_deref())?)).connect(name, socket).await?;
+        self.speak(secured).await
+    }
+
+    async fn speak(
+        &self,
+        socket: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    ) -> io::Result<SendRequest<HttpRequestBody>> {
+        let (sender, connection) = handshake(TokioIo::new(socket)).await.map_err(io::Error::other)?;
+        self.runtime.try_spawn(async move {
+            if let Err(error) = connection.await {
+                tracing::debug!(%error, "a connection to a backup store has ended");
+            }
+        });
+        Ok(sender)
+    }
+}
+
+/// Host and port as the signature covers them: without the usual port.
+fn authority(uri: &Uri) -> &str {
+    let usual = if uri.scheme_str() == Some("http") { ":80" } else { ":443" };
+    uri.authority().map_or("", |it| it.as_str().strip_suffix(usual).unwrap_or(it.as_str()))
+}
+
+async fn exchange(sender: &mut SendRequest<HttpRequestBody>, mut request: HttpRequest) -> io::Result<HttpResponse> {
+    let host = HeaderValue::from_str(authority(request.uri())).map_err(io::Error::other)?;
+    request.headers_mut().insert(HOST, host);
+    *request.uri_mut() = request.uri().path_and_query().cloned().map(Uri::from).unwrap_or_default();
+    sender.ready().await.map_err(io::Error::other)?;
+    let (mut head, body) = sender.send_request(request).await.map_err(io::Error::other)?.into_parts();
+    let bytes = Limited::new(body, MOST_BYTES).collect().await.map_err(io::Error::other)?.to_bytes();
+    // AWS reports an upload that has stalled in this way.
+    if head.status == StatusCode::BAD_REQUEST && String::from_utf8_lossy(&bytes).contains("<Code>RequestTimeout<") {
+        head.status = StatusCode::REQUEST_TIMEOUT;
+    }
+    let body = Full::new(bytes).map_err(|never| -> HttpError { match never {} });
+    Ok(Response::from_parts(head, HttpResponseBody::new(body)))
+}

@@ -1,0 +1,159 @@
+//! What a node can find out about all ranges and nodes: with a quorum, and without one.
+
+use crate::error::Result;
+use crate::node::Inner;
+use quorate_storage::store::ReplicaView;
+use quorate_storage::{Feature, NodeId, RangeDescriptor, RangeId, ReplicaRole, Role};
+use quorate_txn::router::{DirectoryReply, DirectoryRequest};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+/// Ranges that an [`Outage`] names in its text.
+const NAMED_RANGES: usize = 8;
+
+/// All ranges, and the nodes that answered just now.
+pub(in crate::node) struct Census {
+    /// By key.
+    pub(in crate::node) ranges: Vec<KnownRange>,
+    pub(in crate::node) answering: BTreeSet<NodeId>,
+    pub(in crate::node) draining: BTreeSet<NodeId>,
+}
+
+pub(crate) struct KnownRange {
+    pub(in crate::node) descriptor: RangeDescriptor,
+    pub(in crate::node) leader: Option<NodeId>,
+    /// Known if the leader has reported.
+    pub(in crate::node) bytes: Option<u64>,
+}
+
+impl Census {
+    pub(in crate::node) fn ranges_on(&self, node: NodeId) -> impl Iterator<Item = &KnownRange> {
+        self.ranges.iter().filter(move |range| range.descriptor.replica_on(node).is_some())
+    }
+
+    /// A range that has no majority once `node` stops.
+    pub(in crate::node) fn needing(&self, node: NodeId) -> Option<RangeId> {
+        let others = self.answering.difference(&self.draining).copied().filter(|other| *other != node).collect();
+        self.ranges_on(node).find(|range| !has_majority(&range.descriptor, &others)).map(|range| range.descriptor.id)
+    }
+}
+
+/// Whether `nodes` are a majority of the voters; during a change, of the old and of the new ones.
+pub(in crate::node) fn has_majority(range: &RangeDescriptor, nodes: &BTreeSet<NodeId>) -> bool {
+    [ReplicaRole::Incoming, ReplicaRole::Outgoing].into_iter().all(|side| {
+        let voters = || range.replicas.iter().filter(move |replica| [ReplicaRole::Voter, side].contains(&replica.role));
+        voters().filter(|voter| nodes.contains(&voter.node)).count() * 2 > voters().count()
+    })
+}
+
+/// Members that a node cannot reach, from its own knowledge: finding this out needs no quorum.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Outage {
+    /// All members by id: where each is dialled, and whether it is connected.
+    pub members: Vec<(u64, String, bool)>,
+    /// The ranges with a replica on this node that lack a majority.
+    pub unavailable: Vec<u64>,
+}
+
+impl fmt::Display for Outage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let missing = self.members.iter().filter(|(.., connected)| !connected);
+        let missing: Vec<String> = missing.map(|(id, address, _)| format!("node {id} at {address}")).collect();
+        write!(f, "No answer from {}.", missing.join(", "))?;
+        let named: Vec<String> = self.unavailable.iter().take(NAMED_RANGES).map(|id| format!("r{id}")).collect();
+        match self.unavailable.len() - named.len() {
+            _ if named.is_empty() => Ok(()),
+            0 => write!(f, " Without a majority: {}.", named.join(", ")),
+            more => write!(f, " Without a majority: {} and {more} more ranges.", named.join(", ")),
+        }
+    }
+}
+
+impl Inner {
+    pub(in crate::node) fn find_outage(&self) -> Option<Outage> {
+        let (connected, addresses) = (self.sound_nodes(), self.members.addresses());
+        if addresses.keys().all(|node| connected.contains(node)) {
+            return None;
+        }
+        let listed = |all: &[SocketAddr]| all.iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(",");
+        let others = addresses.iter().map(|(node, all)| (node.0, listed(all), connected.contains(node)));
+        let mut members: Vec<_> = others.chain([(self.id.0, self.advertised.join(","), true)]).collect();
+        members.sort();
+        let undamaged = &connected - &self.damaged_nodes();
+        let damaged = BTreeMap::from_iter(self.running.store.damaged_replicas());
+        let is_available = |view: &ReplicaView| {
+            // A damaged voter may be unable to lead, or to bring a sound one up to date.
+            let is_led = match view.role {
+                Role::Follower(leader) => leader.is_some_and(|leader| connected.contains(&leader)),
+                Role::Leader | Role::Candidate => !damaged.contains_key(&view.descriptor.id),
+            };
+            has_majority(&view.descriptor, if is_led { &connected } else { &undamaged })
+        };
+        let ranges = self.running.store.all_views().into_iter().filter(|view| !is_available(view));
+        let unavailable = ranges.map(|view| view.descriptor.id.0).collect();
+        Some(Outage { members, unavailable })
+    }
+
+    /// The descriptors in the directory, by key.
+    pub(in crate::node) async fn listed_ranges(&self) -> Result<Vec<RangeDescriptor>> {
+        let mut listed: Vec<RangeDescriptor> = Vec::new();
+        loop {
+            let from = listed.last().map(|last| last.span.end.clone()).unwrap_or_default();
+            match self.router.ask_directory(&DirectoryRequest::List(from)).await? {
+                DirectoryReply::Found(found) if !found.is_empty() => listed.extend(found),
+                _ => return Ok(listed),
+            }
+        }
+    }
+
+    /// Asks the directory, this node's replicas and all leaders; of each range the newest descriptor counts.
+    pub(in crate::node) async fn census(&self) -> Result<Census> {
+        let listed = self.listed_ranges().await?.into_iter().map(|descriptor| (descriptor, None, None));
+        // Read first, so that none is newer than the report of its leader.
+        let views = self.running.store.all_views();
+        let reports = self.reports().await;
+        let answering: BTreeSet<NodeId> = reports.keys().copied().collect();
+        let draining = reports.iter().filter(|(_, report)| report.draining).map(|(node, _)| *node).collect();
+        // A follower also knows an elected leader that cannot commit an entry. Only one that serves reports the range.
+        let are_reported = self.running.store.version().has(Feature::Planner);
+        let local = views.into_iter().map(|view| {
+            let leader = if let Role::Follower(leader) = view.role { leader } else { None };
+            let leader = leader.filter(|leader| !are_reported && answering.contains(leader));
+            (Arc::unwrap_or_clone(view.descriptor), leader, None)
+        });
+        let reported = reports.into_values().flat_map(|report| report.ranges);
+        let reported = reported.map(|range| (range.descriptor, Some(range.leader), Some(range.bytes)));
+        let mut known: BTreeMap<RangeId, KnownRange> = BTreeMap::new();
+        for (descriptor, leader, bytes) in listed.chain(local).chain(reported) {
+            if known.get(&descriptor.id).is_none_or(|known| !known.descriptor.is_newer_than(&descriptor)) {
+                known.insert(descriptor.id, KnownRange { descriptor, leader, bytes });
+            }
+        }
+        if !are_reported {
+            self.inspect_leaders(&mut known).await;
+        }
+        let mut ranges: Vec<KnownRange> = known.into_values().collect();
+        ranges.sort_by(|a, b| a.descriptor.span.cmp(&b.descriptor.span));
+        // Replicas and directory entries of an absorbed range last for a while.
+        ranges.dedup_by(|later, earlier| {
+            if later.descriptor.span.start == earlier.descriptor.span.start
+                && later.descriptor.supersedes(&earlier.descriptor)
+            {
+                std::mem::swap(later, earlier);
+            }
+            earlier.descriptor.supersedes(&later.descriptor)
+        });
+        Ok(Census { ranges, answering, draining })
+    }
+
+    /// Older releases send no reports, but tell what they lead when they are inspected.
+    async fn inspect_leaders(&self, known: &mut BTreeMap<RangeId, KnownRange>) {
+        for (node, shown) in self.running.client.inspect().await {
+            for range in shown.leads {
+                known.entry(range).and_modify(|range| range.leader = Some(node));
+            }
+        }
+    }
+}

@@ -1,0 +1,303 @@
+//! CHECK: compares the replicas of each range byte by byte, at one index of their log.
+//!
+//! ```text
+//!   Expect(token) to all replicas ─► Propose(token) to the leader ─► Digest(token) to all: each hashes the view that it kept
+//! ```
+//! A proposal may be repeated, and a replica that gets an image in between keeps its view at the second entry. So only digests of
+//! one index are compared, and the range gets another round.
+//!
+//! Invariant: a range that fails in one round is reported as failed, and stops no node. A replica without a digest is "not checked".
+
+use crate::error::Result;
+use crate::node::Inner;
+use crate::node::dispatch::CHECKSUM;
+use bincode::{Decode, Encode};
+use futures::future::join_all;
+use quorate_exec::check::{Finding, Verdict};
+use quorate_storage::range::Admin;
+use quorate_storage::store::Captured;
+use quorate_storage::{Command, Feature, Keyspace, NodeId, Outcome, RangeDescriptor, RangeId, Role, Span, codec};
+use ring::digest::{Context, SHA256};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// The time for a short call, and for a replica to apply the entry.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// The time to read a whole replica.
+const HASHING: Duration = Duration::from_secs(600);
+/// A view that is not asked for is dropped after this time.
+const KEPT: Duration = Duration::from_secs(30);
+const POLL: Duration = Duration::from_millis(5);
+/// Rounds for a range whose leader or members change meanwhile.
+const ROUNDS: usize = 3;
+
+/// Known since `Feature::Backups`.
+#[derive(Clone, Copy, Debug, Encode, Decode)]
+pub(in crate::node) enum Request {
+    Expect(u64),
+    Propose(RangeId, u64),
+    Digest(u64),
+    /// Since `Feature::DigestIndex`.
+    IndexedDigest(u64),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(in crate::node) enum Reply {
+    Done,
+    NotNow,
+    Digest(Span, Sums),
+    Unreadable(String),
+    /// With the index of the entry.
+    IndexedDigest(u64, Span, Sums),
+}
+
+/// For each keyspace the number of its pairs and their SHA-256.
+type Sums = Vec<(u64, Vec<u8>)>;
+
+impl Inner {
+    pub(in crate::node) async fn serve_checksum(&self, request: Request) -> Reply {
+        let store = &self.running.store;
+        match request {
+            Request::Expect(token) => {
+                store.expect_checksum(token);
+                let (store, runtime) = (store.clone(), self.runtime.clone());
+                self.running.tasks.spawn(async move {
+                    runtime.sleep(KEPT).await;
+                    store.forget_checksum(token);
+                });
+                Reply::Done
+            }
+            Request::Propose(range, token) => {
+                let Some(view) = store.view(range).filter(|view| view.role == Role::Leader) else {
+                    return Reply::NotNow;
+                };
+                let (generation, admin) = (view.descriptor.generation, Some(Admin::Checksum(token)));
+                let command = Command { generation, term: view.term, guards: Vec::new(), ops: Vec::new(), admin };
+                match self.runtime.timeout(PATIENCE, store.propose(range, command)).await {
+                    Some(Outcome::Applied { .. }) => Reply::Done,
+                    _ => Reply::NotNow,
+                }
+            }
+            Request::Digest(token) | Request::IndexedDigest(token) => {
+                let applied = async {
+                    loop {
+                        match store.captured(token) {
+                            Some(captured) => return captured,
+                            None => self.runtime.sleep(POLL).await,
+                        }
+                    }
+                };
+                let Some(captured) = self.runtime.timeout(PATIENCE, applied).await else { return Reply::NotNow };
+                let (index, span) = (captured.index, captured.span.clone());
+                match (self.runtime.blocking(move || sums(&captured)).await, request) {
+                    (Some(Ok(sums)), Request::Digest(_)) => Reply::Digest(span, sums),
+                    (Some(Ok(sums)), _) => Reply::IndexedDigest(index, span, sums),
+                    (Some(Err(error)), _) => Reply::Unreadable(error.to_string()),
+                    (None, _) => Reply::NotNow,
+                }
+            }
+        }
+    }
+
+    async fn ask_replica(&self, node: NodeId, request: Request) -> Reply {
+        if node == self.id {
+            return self.serve_checksum(request).await;
+        }
+        let deadline =
+            if matches!(request, Request::Digest(_) | Request::IndexedDigest(_)) { HASHING } else { PATIENCE };
+        let answer = self.call(node, CHECKSUM, codec::encode(&request), deadline).await;
+        answer.and_then(|answer| codec::decode(&answer).ok()).unwrap_or(Reply::NotNow)
+    }
+
+    /// The digests of those replicas that give one.
+    async fn digests(&self, range: &RangeDescriptor, answering: &BTreeSet<NodeId>) -> BTreeMap<NodeId, Reply> {
+        let token = self.runtime.random_u64();
+        let nodes: Vec<NodeId> = range.replicas.iter().map(|it| it.node).filter(|it| answering.contains(it)).collect();
+        let ask_all = |request| join_all(Vec::from_iter(nodes.iter().map(|node| self.ask_replica(*node, request))));
+        ask_all(Request::Expect(token)).await;
+        if !ask_all(Request::Propose(range.id, token)).await.contains(&Reply::Done) {
+            return BTreeMap::new();
+        }
+        let is_indexed = self.running.store.version().has(Feature::DigestIndex);
+        let replies = ask_all(if is_indexed { Request::IndexedDigest(token) } else { Request::Digest(token) }).await;
+        comparable(nodes.iter().copied().zip(replies).collect())
+    }
+
+    /// Compares the replicas of the ranges that share a key with `span`.
+    #[crate::boxed]
+    pub(super) async fn compare_replicas(&self, span: &Span) -> Result<Vec<Finding>> {
+        if !self.running.store.version().has(Feature::Backups) {
+            let detail = format!("comparing replicas needs cluster version {}", Feature::Backups.since());
+            return Ok(vec![finding("ranges".to_owned(), Verdict::NotChecked, detail)]);
+        }
+        let (mut census, mut findings, mut from) = (self.census().await?, Vec::new(), span.start.clone());
+        let (mut ranges, mut replicas, mut round, mut judged) = (0, 0, 1, BTreeMap::new());
+        while from < span.end {
+            let found = census.ranges.iter().rfind(|range| range.descriptor.span.start <= from);
+            let Some(range) = found.map(|range| range.descriptor.clone()).filter(|it| it.span.contains(&from)) else {
+                findings.push(finding("ranges".to_owned(), Verdict::NotChecked, "a range is not listed".to_owned()));
+                break;
+            };
+            let digests = self.digests(&range, &census.answering).await;
+            let expected = range.replicas.iter().filter(|it| census.answering.contains(&it.node)).count();
+            let has_split = digests.values().any(|it| matches!(it, Reply::Digest(span, _) if *span != range.span));
+            judge(&range, &digests, &mut judged);
+            if (digests.len() < expected || has_split) && round < ROUNDS {
+                (census, round) = (self.census().await?, round + 1);
+                continue;
+            }
+            findings.extend(std::mem::take(&mut judged).into_values());
+            if has_split {
+                let detail = "its boundaries keep changing".to_owned();
+                findings.push(finding(format!("range {}", range.id.0), Verdict::NotChecked, detail));
+            }
+            (ranges, replicas, round, from) = (ranges + 1, replicas + digests.len(), 1, range.span.end);
+        }
+        findings.extend(judged.into_values());
+        if findings.is_empty() {
+            findings.push(finding(
+                "ranges".to_owned(),
+                Verdict::Passed,
+                format!("ranges: {ranges}, replicas: {replicas}"),
+            ));
+        }
+        Ok(findings)
+    }
+}
+
+fn finding(object: String, verdict: Verdict, detail: String) -> Finding {
+    Finding { object, subject: "replicas".to_owned(), verdict, detail }
+}
+
+fn sums(captured: &Captured) -> Result<Sums, quorate_storage::Error> {
+    let of_keyspace = |keyspace| {
+        let (mut count, mut hash) = (0, Context::new(&SHA256));
+        captured.read(keyspace, &mut |key, value| {
+            count += 1;
+            hash.update(&((key.len() as u64) << 32 | value.len() as u64).to_le_bytes());
+            hash.update(key);
+            hash.update(value);
+        })?;
+        Ok((count, hash.finish().as_ref().to_vec()))
+    };
+    Keyspace::BY_KEY.into_iter().map(of_keyspace).collect()
+}
+
+/// The replies that say something, without the digests of another index than most have.
+fn comparable(replies: Vec<(NodeId, Reply)>) -> BTreeMap<NodeId, Reply> {
+    let index = |(_, reply): &(NodeId, Reply)| if let Reply::IndexedDigest(at, ..) = reply { Some(*at) } else { None };
+    let indexes = || replies.iter().filter_map(index);
+    let common = indexes().max_by_key(|index| indexes().filter(|other| other == index).count());
+    let kept = replies.into_iter().filter_map(|(node, reply)| match reply {
+        Reply::IndexedDigest(index, span, sums) => (Some(index) == common).then_some((node, Reply::Digest(span, sums))),
+        Reply::NotNow => None,
+        reply => Some((node, reply)),
+    });
+    kept.collect()
+}
+
+/// Names the replicas that are silent, unreadable, or differ from most others. Of earlier rounds, the failures stay in `judged`
+/// until a round finds a failure with all replicas answering.
+fn judge(range: &RangeDescriptor, digests: &BTreeMap<NodeId, Reply>, judged: &mut BTreeMap<NodeId, Finding>) {
+    let readable =
+        digests.iter().filter_map(|(node, it)| if let Reply::Digest(_, sums) = it { Some((node, sums)) } else { None });
+    let readable: Vec<_> = readable.collect();
+    let shared = |sums: &Sums| readable.iter().filter(|(_, other)| *other == sums).count();
+    let common = readable.iter().max_by_key(|(_, sums)| shared(sums));
+    let of_replica = |node: NodeId| match digests.get(&node) {
+        Some(Reply::Unreadable(error)) => {
+            Some((Verdict::Failed, format!("node {} cannot read its replica: {error}", node.0)))
+        }
+        Some(Reply::Digest(_, own)) => {
+            let (other, usual) = common?;
+            let is_tie = shared(own) == shared(usual);
+            let mut pairs = Keyspace::BY_KEY.iter().zip(own.iter().zip(usual.iter()));
+            let (keyspace, (own, usual)) = pairs.find(|(_, (own, usual))| own != usual)?;
+            let (keyspace, other) = (keyspace.name(), other.0);
+            let counts = format!("{} keys there, {} on node {other}", own.0, usual.0);
+            let detail = format!("the replica on node {} differs in keyspace {keyspace}: {counts}", node.0);
+            Some((Verdict::Failed, if is_tie { format!("{detail}; either may be the sound one") } else { detail }))
+        }
+        _ => Some((Verdict::NotChecked, format!("the replica on node {} did not answer", node.0))),
+    };
+    let found: Vec<_> = range.replicas.iter().filter_map(|it| Some((it.node, of_replica(it.node)?))).collect();
+    let is_whole = !found.is_empty() && digests.len() == range.replicas.len();
+    judged.retain(|node, finding| {
+        matches!(finding.verdict, Verdict::Failed) && !(is_whole && digests.contains_key(node))
+    });
+    for (node, (verdict, detail)) in found {
+        judged.entry(node).or_insert_with(|| finding(format!("range {}", range.id.0), verdict, detail));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::{MemoryStorage, Network, Node, NodeOptions, Storage};
+    use quorate_storage::keys::USER_PREFIX;
+    use quorate_storage::{Engine, Op, ReplicaDescriptor, ReplicaId, ReplicaRole};
+    use std::sync::Arc;
+
+    /// The findings after rounds in which the nodes 1 to 3 answer with an index and a number of keys, or not at all.
+    fn found(rounds: &[[Option<(u64, u64)>; 3]]) -> Vec<String> {
+        let voter = |id| ReplicaDescriptor { node: NodeId(id), replica: ReplicaId(id), role: ReplicaRole::Voter };
+        let (span, replicas, next_replica) = (Span::all(), (1..=3).map(voter).collect(), ReplicaId(4));
+        let range = RangeDescriptor { id: RangeId(4), span, generation: 1, conf_ver: 1, replicas, next_replica };
+        let digest = |(index, keys)| Reply::IndexedDigest(index, Span::all(), vec![(keys, Vec::new())]);
+        let mut judged = BTreeMap::new();
+        for round in rounds {
+            let replies = (1..).map(NodeId).zip(round.map(|answer| answer.map_or(Reply::NotNow, digest)));
+            judge(&range, &comparable(replies.collect()), &mut judged);
+        }
+        judged.into_values().map(|finding| finding.detail).collect()
+    }
+
+    #[test]
+    fn digests_of_different_entries_are_not_compared() {
+        let repeated = [Some((20, 5)), Some((22, 6)), Some((20, 5))];
+        assert_eq!(found(&[repeated]), ["the replica on node 2 did not answer"]);
+        assert!(found(&[repeated, [Some((30, 6)); 3]]).is_empty());
+    }
+
+    #[test]
+    fn a_difference_outlasts_the_rounds_in_which_its_replica_is_silent() {
+        let found = found(&[[Some((20, 4)), Some((20, 5)), None], [None, Some((30, 5)), Some((30, 5))]]);
+        assert!(found.len() == 1 && found[0].starts_with("the replica on node 1 differs"), "{found:?}");
+        assert!(found[0].ends_with("either may be the sound one"), "{found:?}");
+    }
+
+    #[test]
+    fn a_round_with_all_replicas_decides_a_tie() {
+        let found = found(&[[Some((20, 5)), Some((20, 4)), None], [Some((30, 5)), Some((30, 4)), Some((30, 5))]]);
+        assert_eq!(found, ["the replica on node 2 differs in keyspace data: 4 keys there, 5 on node 3"]);
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_replica_that_lost_a_row_is_named() {
+        let (disks, mut nodes) = ([(); 3].map(|()| Arc::new(MemoryStorage::default())), Vec::<Node>::new());
+        for disk in &disks {
+            let held = NodeOptions { storage: Storage::Held(disk.clone()), ..NodeOptions::memory() };
+            let mut options = held.with_network(Network::loopback());
+            if let Some(first) = nodes.first() {
+                options = options.joining(first.create_join_token().await.unwrap());
+            }
+            nodes.push(Node::start(options).await.unwrap());
+        }
+        nodes[0].wait_for_replicas(3).await.unwrap();
+        let db = nodes[0].db();
+        db.batch("CREATE TABLE t (a int PRIMARY KEY)").await.unwrap();
+        db.batch("INSERT INTO t VALUES (1), (2)").await.unwrap();
+        let failures = async || {
+            let findings: Vec<(String, String, String, String)> = db.query_all("CHECK CLUSTER", ()).await.unwrap();
+            Vec::from_iter(findings.into_iter().filter(|it| it.1 == "replicas" && it.2 != "ok").map(|it| it.3))
+        };
+        assert!(failures().await.is_empty());
+
+        let engine = disks[2].parts().0;
+        let key = engine.scan(Keyspace::Data, &Span::new([USER_PREFIX], [0xff])).next().unwrap().unwrap().0.to_vec();
+        engine.write(vec![Op::Delete { keyspace: Keyspace::Data, key }]).unwrap();
+        let found = failures().await;
+        let named = format!("the replica on node {} differs in keyspace data", nodes[2].id());
+        assert!(found.len() == 1 && found[0].starts_with(&named), "{found:?}");
+    }
+}

@@ -1,0 +1,359 @@
+//! The cluster as SQL sessions of this node see it.
+
+use super::census::KnownRange;
+use crate::error::{Error, Result, SqlState};
+use crate::node::dispatch::{CANCEL, DRAIN};
+use crate::node::membership::records::{NodeRecord, Standing};
+use crate::node::membership::{self, version};
+use crate::node::placement::NodeState;
+use crate::node::start::storage::storage_error;
+use crate::node::{Inner, passwords, settings};
+use crate::session::{ClusterInfo, NodeStatus, RangeStatus, gives_out};
+use async_trait::async_trait;
+use quorate_exec::catalog::detached::{PreparedTransaction, detached_span, prepared};
+use quorate_exec::cluster::{Boundary, SettingStatus, Trust, Warning, no_authority};
+use quorate_exec::monitor::{Answers, Monitor, Question};
+use quorate_net::identity::ServerCertificate;
+
+use quorate_storage::keys::MAX_KEY_BYTES;
+use quorate_storage::{Feature, NodeId, RangeId, ReplicaRole, Span, codec};
+use quorate_txn::api::Reply;
+use quorate_txn::inspect::Inspection;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// How long a node may take to answer that it has a request to cancel or to drain.
+const PASSING_ON: Duration = Duration::from_secs(2);
+
+/// How long a node that removes itself waits for its clients; less than the grace that the asking session gets.
+const LEAVING: Duration = Duration::from_secs(8);
+
+#[async_trait]
+impl ClusterInfo for Inner {
+    fn node_id(&self) -> u64 {
+        self.id.0
+    }
+
+    async fn nodes(&self) -> Result<Vec<NodeStatus>> {
+        let mut records: Vec<_> = membership::members(self.read_roster().await?.admitted).collect();
+        if records.is_empty() {
+            // A node alone, without a network, is not written down anywhere.
+            records.push(NodeRecord { id: self.id, node_addresses: Vec::new(), sql_address: None, joined_at: 0 });
+        }
+        let mut releases = self.membership.releases().await?;
+        releases.insert(self.id, version::release(self.running.store.version()));
+        let census = self.census().await?;
+        let states = self.member_states();
+        Ok(records
+            .into_iter()
+            .map(|record| {
+                let release = releases.remove(&record.id).unwrap_or_else(version::unannounced);
+                NodeStatus {
+                    id: record.id.0,
+                    address: record.node_addresses.join(","),
+                    sql_address: record.sql_address,
+                    live: census.answering.contains(&record.id),
+                    standing: match states.get(&record.id) {
+                        _ if self.gate.has_forgotten(record.id) => "forgotten",
+                        _ if record.id == self.id && self.gate.forgotten.is_some() => "forgotten",
+                        Some(NodeState::Dead) => "dead",
+                        Some(NodeState::Leaving) => "leaving",
+                        _ if census.draining.contains(&record.id) => "draining",
+                        _ => "member",
+                    },
+                    replicas: census.ranges_on(record.id).count() as u64,
+                    leases: census.ranges_on(record.id).filter(|range| range.leader == Some(record.id)).count() as u64,
+                    bytes: census.ranges_on(record.id).filter_map(|range| range.bytes).sum(),
+                    locality: self.members.locality(record.id).to_string(),
+                    version: release.release,
+                    max_cluster_version: release.known,
+                }
+            })
+            .collect())
+    }
+
+    async fn ranges(&self, span: &Span) -> Result<Vec<RangeStatus>> {
+        let known = self.census().await?.ranges;
+        Ok(known.into_iter().filter(|range| range.descriptor.span.overlaps(span)).map(status).collect())
+    }
+
+    async fn lagging_voters(&self, ranges: &[RangeStatus]) -> Vec<(u64, u64)> {
+        let leaders: BTreeSet<NodeId> = ranges.iter().filter_map(|range| range.leaseholder).map(NodeId).collect();
+        let mut lagging = BTreeSet::from_iter(self.all_lagging(Vec::from_iter(leaders)).await);
+        // A damaged voter may be unable to lead, or to bring a sound one up to date.
+        let connected = self.sound_nodes();
+        let mut in_need =
+            BTreeSet::from_iter(ranges.iter().filter(|it| it.leaseholder.is_none()).map(|it| RangeId(it.id)));
+        in_need.extend(lagging.iter().filter(|(_, node)| connected.contains(node)).map(|(range, _)| *range));
+        for (node, damaged) in self.survey_damage().await.unwrap_or_default() {
+            lagging.extend(
+                damaged.into_iter().filter(|(range, _)| in_need.contains(range)).map(|(range, _)| (range, node)),
+            );
+        }
+        lagging.into_iter().map(|(range, node)| (range.0, node.0)).collect()
+    }
+
+    fn failure(&self) -> Option<Error> {
+        self.running.store.failure().map(storage_error)
+    }
+
+    async fn set_boundary(&self, boundary: Boundary) -> Result<()> {
+        match boundary {
+            Boundary::Pin(key) => self.split(key, self.running.store.version().has(Feature::Merges)).await,
+            Boundary::Unpin(span) => self.unpin(span).await,
+        }
+    }
+
+    async fn create_join_token(&self) -> Result<String> {
+        let token = self.membership.create_token(self.advertised.clone()).await?;
+        Ok(token.to_string())
+    }
+
+    async fn join_tokens(&self) -> Result<Vec<(String, String, u64)>> {
+        let tokens = self.membership.tokens().await?;
+        Ok(tokens.into_iter().map(|token| (token.id, token.state, token.expires_at)).collect())
+    }
+
+    async fn prepared(&self) -> Result<Vec<PreparedTransaction>> {
+        prepared(&self.running.client.all_detached(&detached_span()).await?)
+    }
+
+    async fn inspect(&self) -> Result<Vec<(u64, Inspection)>> {
+        let shown = self.running.client.inspect().await;
+        Ok(shown.into_iter().map(|(node, shown)| (node.0, shown)).collect())
+    }
+
+    fn monitor(&self) -> Option<std::sync::Arc<Monitor>> {
+        Some(self.monitor.clone())
+    }
+
+    async fn ask(&self, question: &Question) -> Answers {
+        self.ask_all(question).await
+    }
+
+    async fn cancel(&self, process_id: i32, secret: i32) {
+        let Some(transport) = &self.running.transport else { return };
+        for (peer, _) in transport.reachable().into_iter().filter(|(peer, _)| gives_out(peer.0, process_id)) {
+            self.call(NodeId(peer.0), CANCEL, codec::encode(&(process_id, secret)), PASSING_ON).await;
+        }
+    }
+
+    fn has_authority(&self) -> bool {
+        self.running.transport.is_some()
+    }
+
+    async fn authority(&self) -> Result<String> {
+        let cluster = self.membership.cluster().await?;
+        cluster.map(|cluster| cluster.ca_certificate_pem).ok_or_else(no_authority)
+    }
+
+    async fn server_certificate(&self, names: &[String]) -> Result<ServerCertificate> {
+        self.membership.certify(self.id, names).await
+    }
+
+    async fn requires_password(&self) -> Result<bool> {
+        self.password_setting().await
+    }
+
+    fn note_listener(&self, trust: Trust) {
+        self.note_own_listener(trust);
+    }
+
+    async fn warnings(&self) -> Result<Vec<Warning>> {
+        self.find_warnings().await
+    }
+
+    async fn shared_secret(&self) -> Result<[u8; 32]> {
+        self.membership.secret().await
+    }
+
+    async fn decommission(&self, node: u64, leaves: bool) -> Result<()> {
+        let standing = if leaves { Standing::Leaves } else { Standing::Stays };
+        self.read_roster().await?;
+        let dead = self
+            .member_states()
+            .into_iter()
+            .filter(|(_, state)| *state == NodeState::Dead)
+            .map(|(node, _)| node)
+            .collect();
+        self.membership.set_standing(NodeId(node), standing, &dead, self.settings().replication_factor()).await?;
+        self.monitor
+            .history
+            .event("node", format!("node {node} {}", if leaves { "is decommissioned" } else { "stays" }));
+        Ok(())
+    }
+
+    async fn drain(&self, node: u64) -> Result<()> {
+        self.needs(Feature::Planner, "draining a node")?;
+        let (id, census) = (NodeId(node), self.census().await?);
+        let silent = || {
+            Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("node {node} is down, or no member"))
+                .with_hint("SHOW NODES lists the members.")
+        };
+        if !census.answering.contains(&id) {
+            return Err(silent());
+        }
+        if let Some(range) = census.needing(id) {
+            let message = format!("node {node} cannot be drained: {range} has no majority without it");
+            return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+                .with_hint("Start the nodes that are down, or let more join. SIGTERM stops it regardless."));
+        }
+        self.monitor.history.event("node", format!("node {node} is asked to drain"));
+        if id == self.id {
+            self.draining.cancel();
+            return Ok(());
+        }
+        let answer = self.call(id, DRAIN, Vec::new(), PASSING_ON).await;
+        answer.filter(|answer| !answer.is_empty()).map(drop).ok_or_else(silent)
+    }
+
+    async fn cluster_settings(&self) -> Result<Vec<SettingStatus>> {
+        self.read_roster().await?;
+        let password = self.password_status().await?;
+        Ok(self.settings().shown().into_iter().chain(self.later_settings()).chain([password]).collect())
+    }
+
+    async fn set_cluster_setting(&self, name: &str, text: &str) -> Result<()> {
+        let value = if name == passwords::NAME { passwords::parse(text)? } else { settings::parse(name, text)? };
+        let is_alone = self.running.transport.is_none();
+        if !is_alone {
+            self.needs(Feature::Planner, "changing a cluster setting")?;
+        }
+        if name == passwords::NAME && value.is_some() {
+            self.may_require_passwords().await?;
+        }
+        let change = |mut values: settings::Values| {
+            values.remove(name);
+            values.extend(value.map(|value| (name.to_owned(), value)));
+            values
+        };
+        let stored = self.membership.change_settings(change).await?;
+        self.adopt_settings(&stored);
+        // A node with a network keeps its copy up to date by itself.
+        if let Some(place) = self.running.place.lock().as_ref().filter(|_| is_alone) {
+            place.set_settings(&change(place.settings()?))?;
+        }
+        self.monitor.history.event("setting", format!("{name} is set to {text}"));
+        Ok(())
+    }
+
+    async fn check_replicas(&self, span: &Span) -> Result<Vec<quorate_exec::check::Finding>> {
+        self.compare_replicas(span).await
+    }
+
+    fn outage(&self) -> Option<String> {
+        self.find_outage().map(|outage| outage.to_string())
+    }
+
+    async fn remove_node(&self, node: u64) -> Result<()> {
+        let refused = |state, message: String| Error::new(state, message);
+        let (node, census) = (NodeId(node), self.census().await?);
+        let count = census.ranges_on(node).count();
+        if census.answering.contains(&node) && count > 0 {
+            let message = format!("node {} runs, and has {count} replicas", node.0);
+            let hint = format!("Let it leave first: quorate cluster decommission {} --wait.", node.0);
+            return Err(refused(SqlState::OBJECT_IN_USE, message).with_hint(hint));
+        }
+        if let Some(range) = census.needing(node) {
+            let message = format!("node {} cannot be removed: {range} has no majority without it", node.0);
+            return Err(refused(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+                .with_hint("Start it, or the other nodes that are down."));
+        }
+        if node == self.id {
+            self.end_other_transactions().await;
+        }
+        self.membership
+            .set_standing(node, Standing::Removed, &BTreeSet::new(), self.settings().replication_factor())
+            .await
+    }
+
+    async fn revoke_join_token(&self, id: &str) -> Result<bool> {
+        let bytes: Option<Vec<u8>> = (0..id.len())
+            .step_by(2)
+            .map(|at| id.get(at..at + 2).and_then(|pair| u8::from_str_radix(pair, 16).ok()))
+            .collect();
+        match bytes {
+            Some(bytes) => self.membership.revoke_token(&bytes).await,
+            None => Ok(false),
+        }
+    }
+}
+
+fn status(KnownRange { descriptor: range, leader, bytes }: KnownRange) -> RangeStatus {
+    let with = |learner: bool| {
+        let mut nodes: Vec<u64> = range
+            .replicas
+            .iter()
+            // An incoming voter does not yet make up for a voter that is lost.
+            .filter(|replica| matches!(replica.role, ReplicaRole::Learner | ReplicaRole::Incoming) == learner)
+            .map(|replica| replica.node.0)
+            .collect();
+        nodes.sort_unstable();
+        nodes
+    };
+    RangeStatus {
+        id: range.id.0,
+        leaseholder: leader.map(|node| node.0),
+        voters: with(false),
+        learners: with(true),
+        span: range.span,
+        bytes,
+    }
+}
+
+impl Inner {
+    /// Makes `key` the first key of a range, if it is not. `pins`: no merge shall undo that.
+    pub(in crate::node) async fn split(&self, key: Vec<u8>, pins: bool) -> Result<()> {
+        let (size, limit) = (key.len(), MAX_KEY_BYTES);
+        if size > limit {
+            return Err(quorate_txn::Error::TooLarge { what: "a key", size, limit }.into());
+        }
+        let route = self.router.locate(&key).await?;
+        let is_new = route.descriptor.span.start != key;
+        if !is_new && !pins {
+            return Ok(());
+        }
+        let (reply, right) = self.router.split(&key, pins).await?;
+        match reply {
+            Reply::Ok if !is_new => Ok(()),
+            Reply::Ok => {
+                self.monitor.history.event("split", format!("split {right} off {}", route.descriptor.id));
+                Ok(())
+            }
+            Reply::LockNotAvailable { .. } => Err(Error::new(
+                SqlState::OBJECT_IN_USE,
+                "a transaction that has not ended has written on both sides of the split",
+            )
+            .with_hint("Try again when it has: see quorate.in_doubt, and pg_prepared_xacts for one to finish.")),
+            other => {
+                let message = format!("the range was not split: {other:?}");
+                Err(Error::new(SqlState::RANGE_UNAVAILABLE, message)
+                    .with_hint("Look at SHOW RANGES and SHOW NODES, and try again."))
+            }
+        }
+    }
+
+    /// Drains this node before it removes itself: other nodes will refuse the commits of its clients.
+    async fn end_other_transactions(&self) {
+        self.draining.cancel();
+        let ended = async {
+            while self.running.client.open_transactions() > 1 {
+                self.runtime.sleep(LEAVING / 100).await;
+            }
+        };
+        self.runtime.timeout(LEAVING, ended).await;
+    }
+
+    /// Refuses what nodes of older releases would ignore.
+    pub(in crate::node) fn needs(&self, feature: Feature, what: &str) -> Result<()> {
+        if self.running.transport.is_none() {
+            return Err(no_authority());
+        }
+        if self.running.store.version().has(feature) {
+            return Ok(());
+        }
+        let message = format!("{what} needs cluster version {}", feature.since());
+        Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
+    }
+}

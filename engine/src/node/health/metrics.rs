@@ -1,0 +1,409 @@
+//! The metrics of a node: read from its layers when they are asked for, and written in the OpenMetrics text format.
+//!
+//! Invariant: no label names a range, a table or a statement, so the number of series does not grow with the data.
+//! Invariant: reading them needs no quorum; those of backups and holds are then the ones that were read last.
+
+use super::census::has_majority;
+use crate::node::placement::voters_among;
+use crate::node::start::machine::{self, Process};
+use crate::node::{Inner, Node};
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder, NoLabelSet, text};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::registry::Registry;
+use quorate_exec::backup::records;
+use quorate_exec::monitor::{Counts, Sample, State};
+use quorate_net::runtime::Instant;
+use quorate_storage::{Histogram, NodeId, ReplicaRole, Role, Space};
+use quorate_txn::TxnId;
+use quorate_txn::history::holds;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+/// How long a scrape waits for a store that is stuck.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// How long it waits for the catalog.
+const READING: Duration = Duration::from_millis(250);
+
+/// The figures that are stored in the catalog's range. Times are microseconds since 1970.
+#[derive(Clone, Default)]
+pub(in crate::node) struct Stored {
+    /// The newest restorable time, by store.
+    backups: BTreeMap<String, u64>,
+    /// The time of the oldest state that is held, by the kind of hold.
+    holds: BTreeMap<String, u64>,
+    lost_holds: usize,
+}
+
+/// The numbers of a node at one moment.
+pub(super) struct Readings {
+    at: Instant,
+    counts: Counts,
+    sessions: BTreeMap<State, u64>,
+    /// By path.
+    commits: BTreeMap<String, u64>,
+    syncs: Histogram,
+    /// The other members, each with its round trip while it is connected.
+    peers: BTreeMap<u64, Option<Duration>>,
+    lags: BTreeMap<NodeId, u64>,
+    replicas: usize,
+    leaders: usize,
+    asleep: usize,
+    unavailable: usize,
+    under_replicated: usize,
+    elections: u64,
+    store_bytes: u64,
+    space: Option<Space>,
+    process: Option<Process>,
+}
+
+impl Inner {
+    async fn stored(&self) -> Stored {
+        if let Some(Ok(stored)) = self.runtime.timeout(READING, self.read_stored()).await {
+            *self.stored.lock() = stored;
+        }
+        self.stored.lock().clone()
+    }
+
+    async fn read_stored(&self) -> crate::Result<Stored> {
+        let (client, mut stored) = (&self.running.client, Stored::default());
+        for backup in records::newest(client).await? {
+            let time = stored.backups.entry(backup.store).or_default();
+            *time = backup.time.max(*time);
+        }
+        let mut txn = records::reading(client).await?;
+        let mut all = holds::list(&mut txn).await?;
+        txn.rollback().await;
+        stored.lost_holds = all.iter().filter(|hold| hold.lost).count();
+        all.sort_by_key(|hold| hold.id);
+        for hold in all.iter().filter(|hold| !hold.lost) {
+            let kind = hold.name.split(':').next().unwrap_or_default();
+            if !stored.holds.contains_key(kind) {
+                let marks = client.time_marks(TxnId(hold.id.0.saturating_sub(1)), hold.id, Duration::ZERO).await?;
+                stored.holds.extend(marks.time_of(hold.id).map(|time| (kind.to_owned(), time)));
+            }
+        }
+        Ok(stored)
+    }
+
+    pub(super) async fn readings(&self) -> Readings {
+        let store = &self.running.store;
+        let lags = self.runtime.timeout(PATIENCE, store.lags()).await.unwrap_or_default();
+        let (connected, views) = (self.connected_nodes(), store.all_views());
+        let round_trip = |node: NodeId| {
+            let transport = self.running.transport.as_ref().filter(|_| connected.contains(&node))?;
+            Some(transport.round_trip(quorate_net::PeerId(node.0)).unwrap_or_default())
+        };
+        let peers: BTreeMap<_, _> =
+            self.members.addresses().into_keys().map(|node| (node.0, round_trip(node))).collect();
+        let wanted = voters_among(self.settings().replication_factor().min(peers.len() + 1));
+        let led = || views.iter().filter(|view| view.role == Role::Leader);
+        let is_short = |view: &&quorate_storage::store::ReplicaView| {
+            let voters = view.descriptor.replicas.iter().filter(|replica| replica.role != ReplicaRole::Learner);
+            voters.filter(|voter| connected.contains(&voter.node)).count() < wanted
+        };
+        let mut commits =
+            BTreeMap::from(["read only", "one range", "one round", "three-phase"].map(|path| (path.to_owned(), 0)));
+        for (path, _, count) in self.running.client.commit_counts() {
+            *commits.entry(path).or_default() += count;
+        }
+        let (counts, sessions) = self.monitor.totals();
+        Readings {
+            at: self.runtime.now(),
+            counts,
+            sessions,
+            commits,
+            syncs: store.syncs(),
+            peers,
+            lags,
+            replicas: views.len(),
+            leaders: led().count(),
+            asleep: views.len().saturating_sub(store.awake().into_iter().filter_map(|range| store.view(range)).count()),
+            unavailable: views.iter().filter(|view| !has_majority(&view.descriptor, &connected)).count(),
+            under_replicated: led().filter(is_short).count(),
+            elections: self.monitor.elections.load(Ordering::Relaxed),
+            store_bytes: self.engine.size(),
+            space: self.space(),
+            process: machine::process(),
+        }
+    }
+}
+
+impl Readings {
+    /// The row of `quorate.metrics` for the time since `before`.
+    pub(in crate::node) fn sample(&self, before: &Readings, time: i64) -> Sample {
+        let seconds = (self.at - before.at).as_secs_f64();
+        let rate = |of: fn(&Readings) -> u64| of(self).saturating_sub(of(before)) as f64 / seconds;
+        let milliseconds = |duration: Option<Duration>| duration.map_or(f64::NAN, |it| it.as_secs_f64() * 1e3);
+        let statements = self.counts.statements.since(&before.counts.statements);
+        let values = [
+            statements.count() as f64 / seconds,
+            rate(|it| it.counts.errors),
+            rate(|it| it.counts.retries + it.counts.conflicts),
+            rate(|it| it.commits.iter().filter(|(path, _)| *path != "read only").map(|(_, count)| count).sum()),
+            milliseconds(statements.quantile(0.5)),
+            milliseconds(statements.quantile(0.99)),
+            self.sessions.values().sum::<u64>() as f64,
+            self.process
+                .zip(before.process)
+                .map_or(f64::NAN, |(now, then)| (now.cpu_seconds - then.cpu_seconds) / seconds),
+            self.process.map_or(f64::NAN, |process| process.resident_bytes as f64),
+            self.store_bytes as f64,
+            self.space.map_or(f64::NAN, |space| space.available as f64),
+            milliseconds(self.syncs.since(&before.syncs).quantile(0.99)),
+            self.leaders as f64,
+            rate(|it| it.elections),
+            self.lags.values().max().copied().unwrap_or(0) as f64,
+            milliseconds(self.peers.values().copied().flatten().max()),
+        ];
+        Sample { time, values }
+    }
+}
+
+/// The metrics of a node at one moment. `Display` writes them as Prometheus reads them, in the OpenMetrics text format.
+///
+/// ```
+/// # #[tokio::main]
+/// # async fn main() -> quorate::Result<()> {
+/// let db = quorate::Database::in_memory().await?;
+/// db.execute("CREATE TABLE t (a INT PRIMARY KEY)", ()).await?;
+/// let metrics = db.metrics().await?;
+/// assert_eq!(metrics.get("quorate_sql_errors_total"), Some(0.0));
+/// assert!(metrics.to_string().contains("quorate_sql_statement_duration_seconds_bucket"));
+/// db.close().await
+/// # }
+/// ```
+#[derive(Clone, Debug, Default)]
+pub struct Metrics {
+    families: Vec<Family>,
+}
+
+#[derive(Clone, Debug)]
+struct Family {
+    /// Without the `_total` of a counter.
+    name: &'static str,
+    help: &'static str,
+    kind: MetricType,
+    /// The name of its one label, if it has one.
+    label: Option<&'static str>,
+    /// By the value of that label.
+    series: Vec<(String, Reading)>,
+}
+
+#[derive(Clone, Debug)]
+enum Reading {
+    Number(f64),
+    Durations(Box<Histogram>),
+}
+
+impl Metrics {
+    /// The value of a counter or gauge, summed over its labels; of a histogram, the number of observations.
+    #[must_use]
+    pub fn get(&self, name: &str) -> Option<f64> {
+        let family = self.families.iter().find(|family| family.name == name.trim_end_matches("_total"))?;
+        let value = |(_, reading): &(String, Reading)| match reading {
+            Reading::Number(number) => *number,
+            Reading::Durations(durations) => durations.count() as f64,
+        };
+        family.series.iter().map(value).reduce(|sum, value| sum + value)
+    }
+
+    fn one(&mut self, kind: MetricType, name: &'static str, help: &'static str, value: impl Into<Option<f64>>) {
+        let series = value.into().map(|value| (String::new(), Reading::Number(value))).into_iter().collect();
+        self.families.push(Family { name, help, kind, label: None, series });
+    }
+
+    fn by(
+        &mut self,
+        kind: MetricType,
+        [name, label]: [&'static str; 2],
+        help: &'static str,
+        values: Vec<(String, f64)>,
+    ) {
+        let series = values.into_iter().map(|(label, value)| (label, Reading::Number(value))).collect();
+        self.families.push(Family { name, help, kind, label: Some(label), series });
+    }
+
+    fn durations(&mut self, name: &'static str, help: &'static str, durations: &Histogram) {
+        let series = vec![(String::new(), Reading::Durations(Box::new(durations.clone())))];
+        self.families.push(Family { name, help, kind: MetricType::Histogram, label: None, series });
+    }
+
+    fn add_sql(&mut self, Readings { counts, sessions, commits, .. }: &Readings) {
+        use MetricType::{Counter, Gauge};
+        let word = |name: &str| name.replace(['(', ')'], "").replace([' ', '-'], "_");
+        self.durations(
+            "quorate_sql_statement_duration_seconds",
+            "Statements of this node's sessions.",
+            &counts.statements,
+        );
+        self.one(Counter, "quorate_sql_errors", "Statements that failed while they ran.", counts.errors as f64);
+        let sessions = sessions.iter().map(|(state, count)| (word(state.name()), *count as f64)).collect();
+        self.by(Gauge, ["quorate_sessions", "state"], "Sessions of this node.", sessions);
+        let commits = commits.iter().map(|(path, count)| (word(path), *count as f64)).collect();
+        self.by(Counter, ["quorate_txn_commits", "path"], "Commits of this node's sessions.", commits);
+        let retries =
+            vec![("server".to_owned(), counts.retries as f64), ("client".to_owned(), counts.conflicts as f64)];
+        self.by(Counter, ["quorate_txn_retries", "by"], "Conflicts, by who had to run the work again.", retries);
+        self.one(Counter, "quorate_txn_ambiguous_commits", "Commits that ended with 40003.", counts.ambiguous as f64);
+        self.one(
+            Counter,
+            "quorate_txn_lock_wait_seconds",
+            "Time spent in requests for locks.",
+            counts.lock_wait.as_secs_f64(),
+        );
+    }
+
+    fn add_ranges(&mut self, now: &Readings) {
+        use MetricType::{Counter, Gauge};
+        let ranges = [
+            ("leader", now.leaders),
+            ("follower", now.replicas - now.leaders),
+            ("asleep", now.asleep),
+            ("unavailable", now.unavailable),
+            ("underreplicated", now.under_replicated),
+        ];
+        let ranges = ranges.map(|(state, count)| (state.to_owned(), count as f64)).into();
+        self.by(Gauge, ["quorate_ranges", "state"], "Replicas of this node.", ranges);
+        self.one(
+            Counter,
+            "quorate_raft_leader_changes",
+            "Leaderships that this node has gained.",
+            now.elections as f64,
+        );
+        let lags = now.lags.iter().map(|(node, entries)| (node.0.to_string(), *entries as f64)).collect();
+        self.by(
+            Gauge,
+            ["quorate_replica_lag_entries", "peer"],
+            "Raft entries of this node's ranges that a peer lacks.",
+            lags,
+        );
+        let connected =
+            now.peers.iter().map(|(node, trip)| (node.to_string(), f64::from(u8::from(trip.is_some())))).collect();
+        self.by(Gauge, ["quorate_net_connected", "peer"], "Whether this node reaches another member.", connected);
+        let trips =
+            now.peers.iter().filter_map(|(node, trip)| Some((node.to_string(), (*trip)?.as_secs_f64()))).collect();
+        self.by(Gauge, ["quorate_net_rtt_seconds", "peer"], "Round trip to another member.", trips);
+    }
+
+    fn add_stored(&mut self, Stored { backups, holds, lost_holds }: Stored, now: u64) {
+        use MetricType::Gauge;
+        let times = backups.into_iter().map(|(store, time)| (store, time as f64 / 1e6)).collect();
+        self.by(Gauge, ["quorate_backup_restorable_timestamp_seconds", "store"], "The newest state in a store.", times);
+        let ages = holds.into_iter().map(|(kind, time)| (kind, now.saturating_sub(time) as f64 / 1e6)).collect();
+        self.by(Gauge, ["quorate_hold_oldest_age_seconds", "kind"], "Age of the oldest state that is held.", ages);
+        self.one(Gauge, "quorate_holds_lost", "Backups and cursors whose history is gone.", lost_holds as f64);
+    }
+
+    fn add_damage(&mut self, inner: &Inner) {
+        use MetricType::{Counter, Gauge};
+        let (status, found) = (inner.scrub_status(), inner.scrubber.found.load(Ordering::Relaxed));
+        self.one(Gauge, "quorate_store_damaged_files", "Damaged table files in use.", status.files.len() as f64);
+        self.one(Counter, "quorate_store_damage_found", "Table files that were found damaged.", found as f64);
+        let began = status.began.map(|began| began as f64 / 1e6);
+        self.one(Gauge, "quorate_scrub_start_timestamp_seconds", "When the newest scrub began.", began);
+    }
+
+    fn add_machine(&mut self, Readings { syncs, store_bytes, space, process, .. }: &Readings) {
+        use MetricType::{Counter, Gauge};
+        self.durations("quorate_store_fsync_duration_seconds", "Synced appends to the Raft log.", syncs);
+        self.one(
+            Gauge,
+            "quorate_store_used_bytes",
+            "State of all replicas, without the Raft log.",
+            *store_bytes as f64,
+        );
+        self.one(Gauge, "quorate_store_capacity_bytes", "Size of the file system.", space.map(|it| it.capacity as f64));
+        self.one(Gauge, "quorate_store_available_bytes", "Free space in it.", space.map(|it| it.available as f64));
+        self.one(Counter, "process_cpu_seconds", "CPU time of the process.", process.map(|it| it.cpu_seconds));
+        self.one(
+            Gauge,
+            "process_resident_memory_bytes",
+            "Its resident memory.",
+            process.map(|it| it.resident_bytes as f64),
+        );
+    }
+}
+
+impl Node {
+    /// The node's metrics. They are there without a quorum too.
+    #[crate::boxed]
+    pub async fn metrics(&self) -> Metrics {
+        use MetricType::Gauge;
+        let (inner, mut all) = (&self.inner, Metrics::default());
+        let readings = inner.readings().await;
+        let version = vec![(env!("CARGO_PKG_VERSION").to_owned(), 1.0)];
+        all.by(Gauge, ["quorate_build_info", "version"], "The release of this node.", version);
+        all.one(Gauge, "quorate_node_id", "The id of this node.", inner.id.0 as f64);
+        all.add_sql(&readings);
+        let in_doubt = inner.running.participants.inspect().in_doubt;
+        let in_doubt = in_doubt.iter().filter(|txn| txn.silence > PATIENCE).count();
+        all.one(
+            Gauge,
+            "quorate_txn_in_doubt",
+            "Parts of commits that are undecided and silent for a second.",
+            in_doubt as f64,
+        );
+        all.add_ranges(&readings);
+        all.add_machine(&readings);
+        all.add_damage(inner);
+        all.one(
+            Gauge,
+            "quorate_spill_bytes",
+            "Rows of statements that lie on disk.",
+            self.gateway.memory.spill_area().used() as f64,
+        );
+        let place = inner.running.place.lock().clone();
+        let expiry =
+            place.and_then(|place| place.identity().ok().flatten()).map(|identity| identity.not_after() as f64 / 1e6);
+        all.one(Gauge, "quorate_certificate_expiry_timestamp_seconds", "When this node's certificate ends.", expiry);
+        all.add_stored(inner.stored().await, inner.runtime.wall());
+        all
+    }
+}
+
+impl Reading {
+    fn encode(&self, kind: MetricType, encoder: &mut MetricEncoder<'_>) -> fmt::Result {
+        match (self, kind) {
+            (Reading::Number(number), MetricType::Counter) => {
+                encoder.encode_counter::<NoLabelSet, _, f64>(number, None)
+            }
+            (Reading::Number(number), _) => encoder.encode_gauge(number),
+            (Reading::Durations(all), _) => {
+                let bound = |bound: Option<Duration>| bound.map_or(f64::INFINITY, |bound| bound.as_secs_f64());
+                let buckets: Vec<(f64, u64)> = all.octaves().map(|(end, count)| (bound(end), count)).collect();
+                encoder.encode_histogram::<NoLabelSet>(all.sum().as_secs_f64(), all.count(), &buckets, None)
+            }
+        }
+    }
+}
+
+/// Keeps the library's trait out of the public API.
+#[derive(Debug)]
+struct Families(Vec<Family>);
+
+impl Collector for Families {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        for Family { name, help, kind, label, series } in &self.0 {
+            let mut family = encoder.encode_descriptor(name, help, None, *kind)?;
+            for (value, reading) in series {
+                match label {
+                    Some(label) => reading.encode(*kind, &mut family.encode_family(&[(*label, value.as_str())])?)?,
+                    None => reading.encode(*kind, &mut family)?,
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Display for Metrics {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut registry = Registry::default();
+        registry.register_collector(Box::new(Families(self.families.clone())));
+        text::encode(f, &registry)
+    }
+}

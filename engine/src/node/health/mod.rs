@@ -1,0 +1,129 @@
+//! The health of a cluster in a few sentences, for `quorate cluster status` and the console.
+
+pub(super) mod census;
+mod checksum;
+pub(super) mod damage;
+mod info;
+pub(super) mod lagging;
+pub(super) mod metrics;
+pub(super) mod monitor;
+pub(super) mod warnings;
+
+use super::placement::voters_among;
+
+/// The voters of a range, by node id.
+#[derive(Debug)]
+pub struct Voters {
+    /// All that the range has.
+    pub all: Vec<u64>,
+    /// Those that do not keep up with the leader, and damaged ones beside those or without a leader.
+    pub lagging: Vec<u64>,
+    /// Whether one of them leads.
+    pub has_leader: bool,
+}
+
+/// The sum of the nodes and ranges of a cluster.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Health {
+    /// All members.
+    pub nodes: usize,
+    /// Those that answer.
+    pub live: usize,
+    /// All ranges.
+    pub ranges: usize,
+    /// Those without a leader.
+    pub leaderless: usize,
+    /// Those with too few voters.
+    pub under_replicated: usize,
+    /// Those with a voter that is live and does not keep up.
+    pub lagging: usize,
+    /// Those of whose voters no majority is live, and those that have stopped since one is down and another damaged.
+    pub without_majority: usize,
+    /// The ids of the nodes that are down.
+    pub down: Vec<u64>,
+    /// The ids of the nodes with damaged files or replicas; [`Health::of`] knows of none.
+    pub damaged: Vec<u64>,
+    /// The voters that each range should have.
+    pub voters: usize,
+    /// How many more nodes may fail before some range stops.
+    pub tolerated: usize,
+}
+
+impl Health {
+    /// The query for [`Health::damaged`].
+    pub const DAMAGED: &str =
+        "SELECT node_id FROM quorate.scrubs WHERE damaged_files <> '{}' OR damaged_ranges <> '{}'";
+
+    /// From the id of each node and whether it is live, and from the voters of each range.
+    pub fn of(nodes: &[(u64, bool)], ranges: impl Iterator<Item = Voters>, factor: usize) -> Health {
+        let down: Vec<u64> = nodes.iter().filter(|(_, is_live)| !is_live).map(|(id, _)| *id).collect();
+        let (live, voters) = (nodes.len() - down.len(), voters_among(nodes.len().min(factor)));
+        let mut health = Health { nodes: nodes.len(), live, down, voters, tolerated: voters / 2, ..Health::default() };
+        for Voters { all: voters, lagging, has_leader } in ranges {
+            let live = || voters.iter().filter(|voter| nodes.contains(&(**voter, true)));
+            let (up, current) = (live().count(), live().filter(|voter| !lagging.contains(voter)).count());
+            health.lagging += usize::from(current < up);
+            health.ranges += 1;
+            health.leaderless += usize::from(!has_leader);
+            health.under_replicated += usize::from(voters.len() < health.voters);
+            health.tolerated = health.tolerated.min(current.saturating_sub(voters.len() / 2 + 1));
+            let has_stopped = up < voters.len() && current * 2 <= voters.len() && (!has_leader || current == 0);
+            health.without_majority += usize::from(up * 2 <= voters.len() || has_stopped);
+        }
+        health
+    }
+
+    /// Whether all nodes are up and all ranges have their replicas, which keep up.
+    #[must_use]
+    pub fn is_healthy(&self) -> bool {
+        let are_replicated = self.under_replicated == 0 && self.lagging == 0 && self.without_majority == 0;
+        self.live == self.nodes && are_replicated && self.damaged.is_empty()
+    }
+
+    /// The verdict in one sentence, and the facts in a few more.
+    #[must_use]
+    pub fn sentence(&self) -> String {
+        let Health { nodes, live, ranges, under_replicated, without_majority, voters, .. } = self;
+        let mut facts = format!("{live} of {nodes} nodes are up, {ranges} ranges.");
+        if !self.down.is_empty() {
+            facts += &format!(
+                " Down: node {}; start again, or replace and remove.",
+                self.down.iter().map(u64::to_string).collect::<Vec<_>>().join(", node ")
+            );
+        }
+        if !self.damaged.is_empty() {
+            let nodes = self.damaged.iter().map(u64::to_string).collect::<Vec<_>>().join(", node ");
+            facts += &format!(" Damaged files on node {nodes}; see quorate.scrubs.");
+        }
+        if *without_majority > 0 {
+            return format!(
+                "Not available in part. {facts} {without_majority} ranges have no majority of sound replicas. \
+                 If the missing nodes are lost for good, see: quorate cluster recover --help."
+            );
+        }
+        if self.is_healthy() {
+            return format!("Healthy. {facts} {}", self.redundancy());
+        }
+        if *under_replicated > 0 {
+            facts += &format!(" {under_replicated} ranges have fewer than {voters} replicas.");
+        }
+        if self.lagging > 0 {
+            facts += &format!(" {} ranges have a replica that does not keep up.", self.lagging);
+        }
+        if self.tolerated == 0 {
+            facts += " One more failure can stop the cluster.";
+        }
+        format!("Degraded, still available. {facts}")
+    }
+
+    /// What a healthy cluster survives.
+    fn redundancy(&self) -> &'static str {
+        match (self.voters, self.nodes) {
+            (1, 1) => "No node may fail: a third one would change that.",
+            (1, 2) => "One node alone decides each range, and must not fail: a third one would change that.",
+            (1, _) => "No node may fail: replication_factor is 1.",
+            (3, _) => "Every range has 3 replicas. One node may fail without data loss or downtime.",
+            _ => "Every range has 5 replicas. Two nodes may fail without data loss or downtime.",
+        }
+    }
+}

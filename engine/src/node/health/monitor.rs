@@ -1,0 +1,124 @@
+//! The node's part of monitoring: it asks the other nodes, measures spans, and samples its metrics, heat and connections.
+
+use super::metrics::Readings;
+use crate::node::Inner;
+use crate::node::dispatch::MONITOR;
+use crate::node::upkeep::rest;
+use crate::session::Gateway;
+use futures::future::join_all;
+use quorate_exec::monitor::{Answers, Question};
+use quorate_planner::catalog::TableId;
+use quorate_storage::{Engine, Error, Feature, Keyspace, NodeId, Span, codec};
+use std::collections::BTreeSet;
+use std::sync::Weak;
+use std::time::Duration;
+
+/// How long a node may take to answer a question.
+const ANSWERING: Duration = Duration::from_secs(1);
+/// Between two samples.
+const PERIOD: Duration = Duration::from_secs(5);
+/// A span with fewer bytes is read, since the engine's samples are too coarse for it.
+const READ_WHOLE: u64 = 1 << 20;
+
+/// Samples until the node ends.
+pub(in crate::node) async fn sample(node: Weak<Inner>, gateway: Weak<Gateway>) {
+    let (mut before, mut connected) = (None::<Readings>, BTreeSet::new());
+    while let Some(inner) = node.upgrade() {
+        rest(inner, PERIOD).await;
+        let Some(inner) = node.upgrade() else { return };
+        let (history, readings) = (&inner.monitor.history, inner.readings().await);
+        history.add_heat(inner.running.participants.take_heat());
+        if let Some(before) = &before {
+            history.add_sample(readings.sample(before, history.now()));
+        }
+        before = Some(readings);
+        inner.note_connections(&mut connected);
+        if let Some(view) = gateway.upgrade().and_then(|gateway| gateway.catalog.latest()) {
+            inner.monitor.retain_tables(|table| view.table(TableId(table)).is_some());
+        }
+    }
+}
+
+impl Inner {
+    pub(super) async fn ask_all(&self, question: &Question) -> Answers {
+        let (connected, payload) = (self.connected_nodes(), codec::encode(question));
+        let is_understood = self.running.store.version().has(Feature::Monitoring);
+        let known = self.members.addresses().into_keys().chain(self.member_states().into_keys());
+        let others = known.filter(|node| !self.members.has_removed(*node));
+        let members: BTreeSet<NodeId> = others.chain(connected.iter().copied()).collect();
+        let answers = join_all(members.iter().map(|node| {
+            let (can_ask, payload) = (is_understood && connected.contains(node), payload.clone());
+            async move {
+                match *node {
+                    own if own == self.id => self.answer(question).await,
+                    other if can_ask => self.call(other, MONITOR, payload, ANSWERING).await.map(Vec::from),
+                    _ => None,
+                }
+            }
+        }));
+        let mut all = Answers::default();
+        for (node, answer) in members.iter().zip(answers.await) {
+            match answer {
+                Some(answer) => all.answers.push((node.0, answer)),
+                None => all.silent.push(node.0),
+            }
+        }
+        all
+    }
+
+    /// The encoded answer of this node.
+    pub(in crate::node) async fn answer(&self, question: &Question) -> Option<Vec<u8>> {
+        let spans = match question {
+            Question::Size(spans) => spans,
+            Question::Scrubs => return Some(codec::encode(&self.scrub_status())),
+            Question::BeginScrub => {
+                self.request_scrub().await;
+                return Some(codec::encode(&true));
+            }
+            _ => return self.monitor.answer(question, &self.running.client),
+        };
+        let mut led: Vec<Span> = self.led_views().iter().map(|view| view.descriptor.span.clone()).collect();
+        led.sort();
+        let parts = spans.iter().flat_map(|span| {
+            let first = led.partition_point(|range| range.end <= span.start);
+            led[first..].iter().map_while(move |range| range.intersect(span))
+        });
+        let (parts, engine): (Vec<Span>, _) = (parts.collect(), self.engine.clone());
+        let measure = move || parts.iter().map(|span| bytes_of(engine.as_ref(), span)).sum::<Result<u64, Error>>();
+        match self.runtime.blocking(measure).await? {
+            Ok(bytes) => return Some(codec::encode(&bytes)),
+            // The engine has noted it.
+            Err(Error::DamagedTable(_)) => {}
+            Err(error) => self.running.store.fail(error),
+        }
+        None
+    }
+
+    /// Adds an event for each node that has come or gone since `before`.
+    fn note_connections(&self, before: &mut BTreeSet<NodeId>) {
+        let now = self.connected_nodes();
+        for node in now.symmetric_difference(before).filter(|node| **node != self.id) {
+            let state = if now.contains(node) { "is connected" } else { "does not answer" };
+            self.monitor.history.event("node", format!("node {} {state}", node.0));
+        }
+        *before = now;
+    }
+}
+
+/// The bytes of the keys and values of a span, old versions included, before compression.
+fn bytes_of(engine: &dyn Engine, span: &Span) -> Result<u64, Error> {
+    let mut all = 0;
+    for keyspace in [Keyspace::Data, Keyspace::History] {
+        let (span, mut read) = (span.in_keyspace(keyspace), 0);
+        for pair in engine.scan(keyspace, &span) {
+            let (key, value) = pair?;
+            read += (key.len() + value.len()) as u64;
+            if read > READ_WHOLE {
+                read = read.max(engine.sample(keyspace, &span)?.iter().map(|sample| sample.bytes).sum());
+                break;
+            }
+        }
+        all += read;
+    }
+    Ok(all)
+}

@@ -1,0 +1,114 @@
+//! The rows of `quorate.warnings`: conditions that need an operator although the cluster serves. `cluster status` prints them.
+
+use crate::error::Result;
+use crate::node::Inner;
+use crate::node::membership::records::FormerAuthority;
+use crate::node::upkeep::space::Room;
+use quorate_exec::backup::records::reading;
+use quorate_exec::cluster::Warning;
+use quorate_net::runtime::Instant;
+use quorate_txn::history::holds;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+const DAY_US: u64 = 86_400_000_000;
+/// How long before the end of the former `ca.crt` the warning begins.
+const NOTICE_US: u64 = 365 * DAY_US;
+/// How long the warning stays after that end, to explain why clients fail.
+const AFTERMATH_US: u64 = 90 * DAY_US;
+/// Members dial an absent one about once a second, so after this silence they have stopped.
+const DIALS_END: Duration = Duration::from_secs(10);
+
+/// The last dial by a node of another cluster.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::node) struct Stranger {
+    pub(in crate::node) from: SocketAddr,
+    pub(in crate::node) at: Instant,
+}
+
+impl Stranger {
+    pub(in crate::node) fn still_dials(&self, now: Instant) -> bool {
+        now.saturating_duration_since(self.at) < DIALS_END
+    }
+
+    pub(in crate::node) fn message(&self) -> String {
+        format!(
+            "a node at {} expects a member of another cluster at this node's address. If this is that member, it has \
+             started without its data: stop it, and mount its volume",
+            self.from
+        )
+    }
+}
+
+/// The warning for clients that still have the authority's certificate from before its renewal.
+fn of_former_authority(former: FormerAuthority, wall: u64) -> Option<String> {
+    // A cluster that was off for long renews only after the end.
+    let until = former.not_after.max(former.replaced_at).saturating_add(AFTERMATH_US);
+    let when = match former.not_after.checked_sub(wall) {
+        Some(left) if left <= NOTICE_US => format!("ends in {} days", left / DAY_US),
+        None if wall < until => "has ended".to_owned(),
+        _ => return None,
+    };
+    Some(format!(
+        "the cluster's certificate was renewed, and the former one {when}. Clients that check it need the new one: \
+         quorate cluster ca TARGET > ca.crt"
+    ))
+}
+
+impl Inner {
+    pub(super) async fn find_warnings(&self) -> Result<Vec<Warning>> {
+        let mut warnings = self.warnings_of_holds().await?;
+        if self.running.transport.is_none() {
+            return Ok(warnings);
+        }
+        let stranger = self.stranger.borrow().filter(|last| last.still_dials(self.runtime.now()));
+        let former = self.membership.former_authority().await?;
+        let all = [
+            ("other_cluster", stranger.map(|last| last.message())),
+            ("passwords", self.password_warning().await?),
+            ("certificate", former.and_then(|former| of_former_authority(former, self.runtime.wall()))),
+        ];
+        warnings.extend(all.into_iter().filter_map(|(kind, message)| Some(Warning { kind, message: message? })));
+        Ok(warnings)
+    }
+
+    async fn warnings_of_holds(&self) -> Result<Vec<Warning>> {
+        let (client, mut warnings) = (&self.running.client, Vec::new());
+        for hold in holds::list(&mut reading(client).await?).await?.iter().filter(|hold| hold.lost) {
+            let Some(name) = hold.name.strip_prefix("cursor:") else { continue };
+            let message =
+                format!("cursor \"{name}\" has lost its history; drop it, and let its reader copy the tables again");
+            warnings.push(Warning { kind: "cursor", message });
+        }
+        let binding = if self.room() == Room::Enough { Vec::new() } else { client.binding_holds().await? };
+        warnings.extend(binding.iter().map(|hold| {
+            let (node, holder) = (self.id.0, hold.name.replacen(':', " ", 1));
+            let message = format!(
+                "the disk of node {node} is filling up, and {holder} keeps history beyond the retention. \
+                 It will lose that history before the disk is full"
+            );
+            Warning { kind: "disk", message }
+        }));
+        Ok(warnings)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_former_authority_is_warned_of_around_its_end() {
+        let told = |replaced: u64, day: u64| {
+            let former = FormerAuthority { not_after: 3_650 * DAY_US, replaced_at: replaced * DAY_US };
+            let text = of_former_authority(former, day * DAY_US).unwrap_or_default();
+            text.split_once("former one ").and_then(|(_, rest)| Some(rest.split_once('.')?.0.to_owned()))
+        };
+        assert_eq!(told(1_825, 3_284), None);
+        assert_eq!(told(1_825, 3_285).unwrap(), "ends in 365 days");
+        assert_eq!(told(1_825, 3_739).unwrap(), "has ended");
+        assert_eq!(told(1_825, 3_740), None);
+        assert_eq!(told(10_000, 10_089).unwrap(), "has ended");
+        assert_eq!(told(10_000, 10_090), None);
+    }
+}

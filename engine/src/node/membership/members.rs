@@ -1,0 +1,117 @@
+//! The members as this node last read them, and the state of each.
+//!
+//! ```text
+//!   live ──no connection──► suspect ──for dead_node_timeout──► dead ──connects──► live
+//!     └─ decommission ─► leaving ─ remove ─► gone: its connections are refused
+//! ```
+//! Each node measures the silence of the others itself, from when it began to look. So a restart makes no node dead too
+//! soon, and a new planner does not begin to count anew. The timer only starts a replacement: each range changes its own
+//! membership.
+
+use super::records::Standing;
+use crate::node::ClusterSettings;
+use crate::node::placement::{Locality, NodeState};
+use parking_lot::Mutex;
+use quorate_net::runtime::Instant;
+use quorate_storage::NodeId;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::time::Duration;
+
+/// What a node knows of the members. The lock is held for one call.
+pub(crate) struct Members(Mutex<State>);
+
+#[derive(Default)]
+struct State {
+    /// Removed nodes are among them.
+    standings: BTreeMap<NodeId, Standing>,
+    localities: BTreeMap<NodeId, Locality>,
+    /// Where the other members are dialled; known before the catalog can be read.
+    addresses: BTreeMap<NodeId, Vec<SocketAddr>>,
+    /// When each was last connected, or first looked for.
+    heard: BTreeMap<NodeId, Instant>,
+    dead_after: Duration,
+}
+
+impl Default for Members {
+    fn default() -> Members {
+        Members(Mutex::new(State { dead_after: ClusterSettings::default().dead_node_timeout(), ..State::default() }))
+    }
+}
+
+impl Members {
+    /// Takes note of what was read.
+    pub(crate) fn learn(&self, standings: BTreeMap<NodeId, Standing>, localities: BTreeMap<NodeId, Locality>) {
+        let mut state = self.0.lock();
+        (state.standings, state.localities) = (standings, localities);
+    }
+
+    pub(crate) fn locality(&self, node: NodeId) -> Locality {
+        self.0.lock().localities.get(&node).cloned().unwrap_or_default()
+    }
+
+    pub(crate) fn addresses(&self) -> BTreeMap<NodeId, Vec<SocketAddr>> {
+        self.0.lock().addresses.clone()
+    }
+
+    pub(crate) fn set_addresses(&self, addresses: BTreeMap<NodeId, Vec<SocketAddr>>) {
+        self.0.lock().addresses = addresses;
+    }
+
+    /// Sets after how long a silent node counts as dead.
+    pub(crate) fn replace_after(&self, silence: Duration) {
+        self.0.lock().dead_after = silence;
+    }
+
+    /// Whether the node was removed: then it is no member, whatever certificate it has.
+    pub(crate) fn has_removed(&self, node: NodeId) -> bool {
+        self.0.lock().standings.get(&node) == Some(&Standing::Removed)
+    }
+
+    /// Notes which nodes are `connected` at this moment, and returns the states of all.
+    pub(crate) fn observe(&self, connected: &BTreeSet<NodeId>, now: Instant) -> BTreeMap<NodeId, NodeState> {
+        let State { standings, heard, dead_after, .. } = &mut *self.0.lock();
+        heard.extend(connected.iter().map(|node| (*node, now)));
+        let state = |(node, standing): (&NodeId, &Standing)| {
+            let silence = now.saturating_duration_since(*heard.entry(*node).or_insert(now));
+            let state = match standing {
+                Standing::Removed => NodeState::Gone,
+                _ if silence >= *dead_after => NodeState::Dead,
+                Standing::Leaves => NodeState::Leaving,
+                Standing::Stays if connected.contains(node) => NodeState::Live,
+                Standing::Stays => NodeState::Suspect,
+            };
+            (*node, state)
+        };
+        standings.iter().map(state).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_is_dead_after_its_silence_and_not_before() {
+        let (members, node, began) = (Members::default(), NodeId(4), Instant::now());
+        members.replace_after(Duration::from_secs(10));
+        for (seconds, standing, is_connected, state) in [
+            (0, Standing::Stays, false, NodeState::Suspect),
+            (9, Standing::Stays, true, NodeState::Live),
+            (18, Standing::Stays, false, NodeState::Suspect),
+            (19, Standing::Stays, false, NodeState::Dead),
+            (20, Standing::Stays, true, NodeState::Live),
+            (21, Standing::Leaves, true, NodeState::Leaving),
+            (99, Standing::Removed, false, NodeState::Gone),
+        ] {
+            members.learn([(node, standing)].into(), BTreeMap::new());
+            let connected = is_connected.then_some(node).into_iter().collect();
+            assert_eq!(
+                members.observe(&connected, began + Duration::from_secs(seconds))[&node],
+                state,
+                "at {seconds} s"
+            );
+            assert_eq!(members.has_removed(node), state == NodeState::Gone);
+        }
+    }
+}

@@ -1,0 +1,588 @@
+//! Cluster membership: join tokens, admission of nodes, the address book.
+//!
+//! ```text
+//!   token create   random id and secret; TokenRecord with the secret's hash          one transaction
+//!   join           token unused and not expired -> used; next node id; NodeRecord    one transaction, then the signature
+//!   every second   each node reads the node records and tells its transport the addresses
+//!   new release    what it knows, and the cluster's version if that rises by it                one transaction (`version`)
+//! ```
+//!
+//! Invariant: a token admits one node, also when two joiners present it at the same moment.
+//! Invariant: the CA key never leaves the catalog range but to sign.
+
+pub(super) mod gate;
+pub(super) mod members;
+pub(super) mod records;
+pub(super) mod recover;
+pub(super) mod rejoin;
+pub(super) mod version;
+
+use super::placement::{Locality, voters_among};
+use super::settings::Values;
+use crate::error::{Error, Result, SqlState};
+use async_trait::async_trait;
+use bytes::Bytes;
+use quorate_exec::cluster::no_authority;
+use quorate_net::identity::{ClusterAuthority, ClusterId, Identity, NodeKey, ServerCertificate};
+use quorate_net::join::{JoinHandler, JoinReply, JoinRequest};
+use quorate_net::runtime::Runtime;
+use quorate_net::token::{JoinToken, secret_hash};
+use quorate_storage::NodeId;
+use quorate_txn::{Client, Scan, Transaction, TxnOptions};
+use records::{ClusterRecord, FormerAuthority, NodeRecord, ReleaseRecord, Standing, TokenRecord, VersionRecord};
+use rejoin::Certificate;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How long a join token is valid: one hour, in microseconds.
+const TOKEN_LIFE: u64 = 3_600_000_000;
+/// Attempts of one of this module's transactions before its error is reported.
+const ATTEMPTS: u64 = 20;
+
+/// Runs a transaction, again after conflicts. A macro, because a closure that lends the transaction to its future cannot
+/// promise that the future is `Send`.
+macro_rules! transaction {
+    ($self:ident, |$txn:ident| $body:block) => {{
+        let mut tries = 1;
+        loop {
+            let mut owned = $self.client.begin(TxnOptions::default()).await?;
+            let $txn = &mut owned;
+            let outcome = async { $body }.await;
+            let error: Error = match outcome {
+                Ok(value) => match owned.commit().await {
+                    Ok(_) => break Ok(value),
+                    Err(error) => error.into(),
+                },
+                Err(error) => error,
+            };
+            owned.rollback().await;
+            if !error.is_retryable() || tries == ATTEMPTS {
+                break Err(error);
+            }
+            tries += 1;
+            $self.runtime.sleep(std::time::Duration::from_millis(2 * tries)).await;
+        }
+    }};
+}
+
+/// Reads and changes the cluster's own rows.
+#[derive(Clone)]
+pub(crate) struct Membership {
+    client: Client,
+    runtime: Runtime,
+}
+
+/// What every node reads again and again.
+#[derive(Default)]
+pub(crate) struct Roster {
+    /// All nodes that were ever admitted, by id, with their standing.
+    pub(crate) admitted: Vec<(NodeRecord, Standing)>,
+    pub(crate) localities: BTreeMap<NodeId, Locality>,
+    pub(crate) settings: Values,
+}
+
+/// A join token as `cluster token list` shows it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TokenStatus {
+    /// Its id, hexadecimal.
+    pub id: String,
+    /// `valid`, `used by n2`, `expired` or `revoked`.
+    pub state: String,
+    /// Unix time, microseconds.
+    pub expires_at: u64,
+}
+
+impl Membership {
+    pub(crate) fn new(client: Client, runtime: Runtime) -> Membership {
+        Membership { client, runtime }
+    }
+
+    /// Writes the first rows of a new cluster: its authority and its version, if nodes have to show certificates, and its
+    /// first node.
+    pub(crate) async fn found(&self, cluster: Option<&ClusterRecord>, first: &NodeRecord) -> Result<()> {
+        let version = self.client.version();
+        let agreed = VersionRecord { required: version.required(), reached: version.reached() };
+        transaction!(self, |txn| {
+            if let Some(cluster) = cluster {
+                txn.put(records::cluster_key(), records::encode(cluster));
+                txn.put(records::version_key(), records::encode(&agreed));
+                txn.put(records::release_key(first.id), records::encode(&version::release(version)));
+            }
+            txn.put(records::node_key(first.id), records::encode(first));
+            let next = NodeId(first.id.0 + 1);
+            if txn.get(&records::next_node_key(), None).await?.is_none() {
+                txn.put(records::next_node_key(), records::encode(&next));
+            }
+            Ok(())
+        })
+    }
+
+    /// The cluster's own row, once it has one.
+    pub(crate) async fn cluster(&self) -> Result<Option<ClusterRecord>> {
+        transaction!(self, |txn| { read(txn, &records::cluster_key(), "cluster").await })
+    }
+
+    /// A secret that all nodes have; the first that asks for it makes it.
+    pub(crate) async fn secret(&self) -> Result<[u8; 32]> {
+        let drawn: [u8; 32] = self.runtime.random_bytes();
+        transaction!(self, |txn| {
+            let key = records::secret_key();
+            match read(txn, &key, "secret").await? {
+                Some(secret) => Ok(secret),
+                None => {
+                    txn.put(key, records::encode(&drawn));
+                    Ok(drawn)
+                }
+            }
+        })
+    }
+
+    /// A certificate for clients that know `node` by these names.
+    pub(crate) async fn certify(&self, node: NodeId, names: &[String]) -> Result<ServerCertificate> {
+        let cluster = self.cluster().await?.ok_or_else(no_authority)?;
+        let made = authority(&cluster)?.issue_server(node.0, names, self.runtime.wall());
+        made.map_err(|error| Error::new(SqlState::CONFIG_FILE_ERROR, error.to_string()))
+    }
+
+    /// The authority, if there is one, after its certificate was renewed if due; and the former end, if this call renewed it.
+    pub(crate) async fn renew_authority(&self, wall: u64) -> Result<Option<(ClusterAuthority, Option<u64>)>> {
+        transaction!(self, |txn| {
+            let Some(cluster) = read::<ClusterRecord>(txn, &records::cluster_key(), "cluster").await? else {
+                return Ok(None);
+            };
+            let present = authority(&cluster)?;
+            let Some(renewed) = present.renewed(wall).map_err(identity_error)? else {
+                return Ok(Some((present, None)));
+            };
+            let record = ClusterRecord { ca_certificate_pem: renewed.certificate_pem().to_owned(), ..cluster };
+            txn.put(records::cluster_key(), records::encode(&record));
+            let former = FormerAuthority { not_after: present.not_after().map_err(identity_error)?, replaced_at: wall };
+            txn.put(records::former_authority_key(), records::encode(&former));
+            Ok(Some((renewed, Some(former.not_after))))
+        })
+    }
+
+    pub(crate) async fn former_authority(&self) -> Result<Option<FormerAuthority>> {
+        transaction!(self, |txn| { read(txn, &records::former_authority_key(), "former authority").await })
+    }
+
+    /// The trust of each node's listeners, after it was written for the node of `own`, and the settings at the same moment.
+    pub(crate) async fn trust_of_listeners(&self, own: Option<(NodeId, u8)>) -> Result<(BTreeMap<NodeId, u8>, Values)> {
+        transaction!(self, |txn| {
+            let mut nodes = BTreeMap::new();
+            for (key, row) in scan(txn, records::trust_span()).await? {
+                let trust: u8 = records::decode(&row, "listener")?;
+                nodes.extend(records::node_of(&key).map(|node| (node, trust)));
+            }
+            if let Some((node, trust)) = own
+                && nodes.insert(node, trust) != Some(trust)
+            {
+                txn.put(records::trust_key(node), records::encode(&trust));
+            }
+            Ok((nodes, settings(txn).await?))
+        })
+    }
+
+    pub(crate) async fn settings(&self) -> Result<Values> {
+        transaction!(self, |txn| { settings(txn).await })
+    }
+
+    pub(crate) async fn roster(&self) -> Result<Roster> {
+        transaction!(self, |txn| { roster(txn).await })
+    }
+
+    /// Replaces the settings by what `change` makes of them, and returns that.
+    pub(crate) async fn change_settings(&self, change: impl Fn(Values) -> Values) -> Result<Values> {
+        transaction!(self, |txn| {
+            let before = settings(txn).await?;
+            let after = change(before.clone());
+            if after != before {
+                txn.put(records::settings_key(), records::encode(&after));
+            }
+            Ok(after)
+        })
+    }
+
+    /// After a recovery: removes all members but `node`, and all tokens, whose use may have been lost.
+    pub(crate) async fn keep_only(&self, node: NodeId, next: NodeId) -> Result<()> {
+        transaction!(self, |txn| {
+            for (record, _) in roster(txn).await?.admitted {
+                txn.put(records::standing_key(record.id), records::encode(&Standing::Removed));
+            }
+            txn.delete(records::standing_key(node));
+            for (key, _) in scan(txn, records::tokens_span()).await? {
+                txn.delete(key.to_vec());
+            }
+            txn.put(records::next_node_key(), records::encode(&next));
+            Ok(())
+        })
+    }
+
+    /// All member nodes, by id.
+    pub(crate) async fn nodes(&self) -> Result<Vec<NodeRecord>> {
+        Ok(members(self.roster().await?.admitted).collect())
+    }
+
+    /// Sets what is to become of a member, while some are `dead`.
+    ///
+    /// # Errors
+    /// There is no such member, or too few would stay.
+    pub(crate) async fn set_standing(
+        &self,
+        node: NodeId,
+        standing: Standing,
+        dead: &BTreeSet<NodeId>,
+        factor: usize,
+    ) -> Result<()> {
+        transaction!(self, |txn| {
+            may_stand(&roster(txn).await?.admitted, node, standing, dead, factor)?;
+            match standing {
+                Standing::Stays => txn.delete(records::standing_key(node)),
+                _ => txn.put(records::standing_key(node), records::encode(&standing)),
+            }
+            Ok(())
+        })
+    }
+
+    /// Writes what the release of `node` knows, and what the cluster agrees on then; see [`version`]. Without members the node
+    /// agrees with itself.
+    pub(crate) async fn agree(&self, node: NodeId, own: &ReleaseRecord) -> Result<VersionRecord> {
+        transaction!(self, |txn| {
+            let nodes = roster(txn).await?.admitted;
+            if nodes.is_empty() {
+                return Ok(VersionRecord { required: own.known, reached: own.noted });
+            }
+            let mut told = releases(txn).await?;
+            if told.insert(node, own.clone()).as_ref() != Some(own) {
+                txn.put(records::release_key(node), records::encode(own));
+            }
+            let members = members(nodes).map(|node| told.remove(&node.id).unwrap_or_else(version::unannounced));
+            let members: Vec<_> = members.collect();
+            let before = read(txn, &records::version_key(), "version").await?.unwrap_or(version::FIRST);
+            let agreed = version::next(before, &members);
+            if agreed != before {
+                txn.put(records::version_key(), records::encode(&agreed));
+            }
+            Ok(agreed)
+        })
+    }
+
+    /// What members have said of their releases.
+    pub(crate) async fn releases(&self) -> Result<BTreeMap<NodeId, ReleaseRecord>> {
+        transaction!(self, |txn| { releases(txn).await })
+    }
+
+    /// Writes where this node is now reached.
+    pub(crate) async fn announce(
+        &self,
+        node: NodeId,
+        addresses: &[String],
+        sql: Option<String>,
+        locality: &Locality,
+    ) -> Result<()> {
+        transaction!(self, |txn| {
+            let key = records::node_key(node);
+            let Some(mut record) = read::<NodeRecord>(txn, &key, "node").await? else {
+                let message = format!("this node ({node}) is not a member of the cluster any more");
+                return Err(Error::new(SqlState::INVALID_AUTHORIZATION_SPECIFICATION, message));
+            };
+            let stored: Option<Locality> = read(txn, &records::locality_key(node), "locality").await?;
+            if stored.unwrap_or_default() != *locality {
+                txn.put(records::locality_key(node), records::encode(locality));
+            }
+            if record.node_addresses != addresses || record.sql_address != sql {
+                record.node_addresses = addresses.to_vec();
+                record.sql_address.clone_from(&sql);
+                txn.put(key, records::encode(&record));
+            }
+            Ok(())
+        })
+    }
+
+    /// Makes a token with which one node can join through `addresses`.
+    pub(crate) async fn create_token(&self, addresses: Vec<String>) -> Result<JoinToken> {
+        let cluster = self.cluster().await?.ok_or_else(no_authority)?;
+        let authority = authority(&cluster)?;
+        let pin = authority.pin().map_err(identity_error)?;
+        let token = JoinToken::draw(addresses, pin, &self.runtime);
+        let record = TokenRecord {
+            secret_hash: token.secret_hash(),
+            expires_at: self.runtime.wall() + TOKEN_LIFE,
+            used_by: None,
+            revoked: false,
+        };
+        transaction!(self, |txn| {
+            txn.put(records::token_key(&token.id), records::encode(&record));
+            Ok(())
+        })?;
+        Ok(token)
+    }
+
+    /// All tokens ever made, by id.
+    pub(crate) async fn tokens(&self) -> Result<Vec<TokenStatus>> {
+        let now = self.runtime.wall();
+        transaction!(self, |txn| {
+            let rows = scan(txn, records::tokens_span()).await?;
+            let prefix = records::token_key(&[]).len();
+            rows.iter()
+                .map(|(key, value)| {
+                    let record: TokenRecord = records::decode(value, "token")?;
+                    let id = key[prefix..].iter().map(|byte| format!("{byte:02x}")).collect();
+                    Ok(TokenStatus { id, state: token_state(&record, now), expires_at: record.expires_at })
+                })
+                .collect()
+        })
+    }
+
+    /// Makes a token useless. `false` if there is no such token.
+    pub(crate) async fn revoke_token(&self, id: &[u8]) -> Result<bool> {
+        transaction!(self, |txn| {
+            let key = records::token_key(id);
+            let Some(mut record) = read::<TokenRecord>(txn, &key, "token").await? else {
+                return Ok(false);
+            };
+            record.revoked = true;
+            txn.put(key, records::encode(&record));
+            Ok(true)
+        })
+    }
+
+    /// Uses up the token and gives the joiner, whose release knows the `known` version at most, its node id, or says why not.
+    async fn admit(&self, request: &JoinRequest, known: u16) -> Result<std::result::Result<NodeId, String>> {
+        let now = self.runtime.wall();
+        transaction!(self, |txn| {
+            let key = records::token_key(&request.token_id);
+            let Some(mut token) = read::<TokenRecord>(txn, &key, "token").await? else {
+                return Ok(Err("this cluster has not made this token".to_owned()));
+            };
+            let same = token.secret_hash == secret_hash(&request.secret);
+            if !same {
+                return Ok(Err("the secret of this token is wrong".to_owned()));
+            }
+            let state = token_state(&token, now);
+            if state != "valid" {
+                return Ok(Err(format!("this token is {state}")));
+            }
+            let agreed = read(txn, &records::version_key(), "version").await?.unwrap_or(version::FIRST);
+            if known.max(version::FIRST.required) < agreed.required {
+                let required = agreed.required;
+                return Ok(Err(format!(
+                    "the cluster has come to version {required}, which the release of this node does not know; start it \
+                     with that of the other nodes"
+                )));
+            }
+            let addresses = request.advertise.iter().map(ToString::to_string).collect();
+            let Some(next) = enrol(txn, addresses, now).await? else {
+                return Ok(Err("this cluster has no next node id".to_owned()));
+            };
+            token.used_by = Some(next);
+            txn.put(key, records::encode(&token));
+            Ok(Ok(next))
+        })
+    }
+
+    /// Enrols the successor of a member, once for each ticket. It gets a certificate if the cluster has an authority.
+    pub(super) async fn succeed(
+        &self,
+        node: NodeId,
+        ticket: u64,
+        addresses: &[String],
+    ) -> Result<(NodeId, Option<Certificate>)> {
+        let (now, key) = (self.runtime.wall(), records::successor_key(node, ticket));
+        let successor: Result<NodeId> = transaction!(self, |txn| {
+            if let Some(successor) = read(txn, &key, "successor").await? {
+                return Ok(successor);
+            }
+            let successor = enrol(txn, addresses.to_vec(), now).await?.ok_or_else(no_authority)?;
+            if read(txn, &records::standing_key(node), "standing").await? == Some(Standing::Leaves) {
+                txn.put(records::standing_key(successor), records::encode(&Standing::Leaves));
+            }
+            txn.put(key.clone(), records::encode(&successor));
+            Ok(successor)
+        });
+        let successor = successor?;
+        let Some(cluster) = self.cluster().await? else { return Ok((successor, None)) };
+        let (signer, key) = (authority(&cluster)?, NodeKey::generate().map_err(identity_error)?);
+        let node = key.csr_der().and_then(|request| signer.sign(&request, successor.0, now)).map_err(identity_error)?;
+        Ok((successor, Some(Certificate { node, key: key.pem(), authority: cluster.ca_certificate_pem })))
+    }
+
+    /// Makes a node a member for which the caller vouches, without a certificate.
+    pub(crate) async fn enrol(&self) -> Result<NodeId> {
+        let now = self.runtime.wall();
+        transaction!(self, |txn| {
+            let missing =
+                || Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "this database is not a cluster node");
+            enrol(txn, Vec::new(), now).await?.ok_or_else(missing)
+        })
+    }
+}
+
+#[async_trait]
+impl JoinHandler for Membership {
+    async fn on_join(&self, request: JoinRequest, known: u16) -> std::result::Result<JoinReply, String> {
+        let reply = self.welcome(&request, known).await;
+        match &reply {
+            Ok(reply) => tracing::info!(node = reply.node, "admitted a node"),
+            Err(reason) => tracing::warn!(%reason, "refused a node that wants to join"),
+        }
+        reply
+    }
+
+    fn required(&self) -> u16 {
+        self.client.version().required()
+    }
+}
+
+impl Membership {
+    async fn welcome(&self, request: &JoinRequest, known: u16) -> std::result::Result<JoinReply, String> {
+        let node = self.admit(request, known).await.map_err(|error| error.message().to_owned())??;
+        let text = |error: Error| error.message().to_owned();
+        let cluster = self.cluster().await.map_err(text)?.ok_or("this cluster has no authority")?;
+        let certificate_pem = authority(&cluster)
+            .map_err(text)?
+            .sign(&request.csr_der, node.0, self.runtime.wall())
+            .map_err(|error| error.to_string())?;
+        let nodes = self.nodes().await.map_err(text)?;
+        Ok(JoinReply {
+            node: node.0,
+            cluster: ClusterId(cluster.cluster),
+            cluster_name: cluster.name,
+            certificate_pem,
+            ca_pem: cluster.ca_certificate_pem,
+            members: nodes
+                .iter()
+                .filter(|record| record.id != node)
+                .map(|record| (record.id.0, record.socket_addresses()))
+                .collect(),
+        })
+    }
+}
+
+/// A new authority, as the row that keeps it, and the first node's identity.
+pub(crate) fn new_cluster(node: NodeId, runtime: &Runtime) -> Result<(ClusterRecord, Identity)> {
+    let id: [u8; 16] = runtime.random_bytes();
+    let authority = ClusterAuthority::create(ClusterId(id), runtime.wall()).map_err(identity_error)?;
+    let identity = authority.issue(node.0, runtime.wall()).map_err(identity_error)?;
+    let record = ClusterRecord {
+        cluster: id,
+        name: cluster_name(runtime.random_u64()),
+        ca_certificate_pem: authority.certificate_pem().to_owned(),
+        ca_key_pem: authority.key_pem(),
+    };
+    Ok((record, identity))
+}
+
+fn cluster_name(draw: u64) -> String {
+    const COLOURS: [&str; 8] = ["amber", "azure", "coral", "green", "ivory", "olive", "ruby", "silver"];
+    const ANIMALS: [&str; 8] = ["badger", "crane", "falcon", "fox", "heron", "lynx", "otter", "wren"];
+    format!("{}-{}", COLOURS[(draw % 8) as usize], ANIMALS[(draw / 8 % 8) as usize])
+}
+
+fn authority(cluster: &ClusterRecord) -> Result<ClusterAuthority> {
+    ClusterAuthority::from_pem(ClusterId(cluster.cluster), &cluster.ca_certificate_pem, &cluster.ca_key_pem)
+        .map_err(identity_error)
+}
+
+pub(crate) fn identity_error(error: quorate_net::identity::IdentityError) -> Error {
+    Error::new(SqlState::INTERNAL_ERROR, format!("the node's certificate does not work: {error}"))
+}
+
+fn token_state(token: &TokenRecord, now: u64) -> String {
+    match token.used_by {
+        Some(node) => format!("used by {node}"),
+        None if token.revoked => "revoked".to_owned(),
+        None if token.expires_at <= now => "expired".to_owned(),
+        None => "valid".to_owned(),
+    }
+}
+
+/// Writes the row of the next node; `None` if there is no cluster.
+async fn enrol(txn: &mut Transaction, node_addresses: Vec<String>, joined_at: u64) -> Result<Option<NodeId>> {
+    let Some(id) = read::<NodeId>(txn, &records::next_node_key(), "next node").await? else {
+        return Ok(None);
+    };
+    let record = NodeRecord { id, node_addresses, sql_address: None, joined_at };
+    txn.put(records::next_node_key(), records::encode(&NodeId(id.0 + 1)));
+    txn.put(records::node_key(id), records::encode(&record));
+    Ok(Some(id))
+}
+
+async fn read<T: bincode::Decode<()>>(txn: &mut Transaction, key: &[u8], what: &str) -> Result<Option<T>> {
+    match txn.get(key, None).await? {
+        Some(bytes) => records::decode(&bytes, what).map(Some),
+        None => Ok(None),
+    }
+}
+
+async fn settings(txn: &mut Transaction) -> Result<Values> {
+    Ok(read(txn, &records::settings_key(), "settings").await?.unwrap_or_default())
+}
+
+async fn roster(txn: &mut Transaction) -> Result<Roster> {
+    let (mut standings, mut roster) = (BTreeMap::new(), Roster::default());
+    for (key, row) in scan(txn, records::members_span()).await? {
+        match records::node_of(&key) {
+            None => roster.settings = records::decode(&row, "settings")?,
+            Some(node) if key == records::standing_key(node) => {
+                standings.insert(node, records::decode(&row, "standing")?);
+            }
+            Some(node) if key == records::locality_key(node) => {
+                roster.localities.insert(node, records::decode(&row, "locality")?);
+            }
+            Some(node) => {
+                let standing = standings.remove(&node).unwrap_or(Standing::Stays);
+                roster.admitted.push((records::decode(&row, "node")?, standing));
+            }
+        }
+    }
+    Ok(roster)
+}
+
+pub(super) fn members(admitted: Vec<(NodeRecord, Standing)>) -> impl Iterator<Item = NodeRecord> {
+    admitted.into_iter().filter(|(_, standing)| *standing != Standing::Removed).map(|(node, _)| node)
+}
+
+/// Refuses a standing that a node cannot have.
+fn may_stand(
+    admitted: &[(NodeRecord, Standing)],
+    node: NodeId,
+    standing: Standing,
+    dead: &BTreeSet<NodeId>,
+    factor: usize,
+) -> Result<()> {
+    if !admitted.iter().any(|(record, standing)| record.id == node && *standing != Standing::Removed) {
+        let message = format!("node {} is no member of the cluster", node.0);
+        return Err(Error::new(SqlState::UNDEFINED_OBJECT, message).with_hint("SHOW NODES lists the members."));
+    }
+    let stays = |id: NodeId, standing| id != node && standing == Standing::Stays && !dead.contains(&id);
+    let staying = admitted.iter().filter(|(record, standing)| stays(record.id, *standing)).count();
+    let members = admitted.iter().filter(|(_, standing)| *standing != Standing::Removed).count();
+    let voters = voters_among(factor.min(members));
+    if standing == Standing::Leaves && staying < voters {
+        let message = format!("node {} cannot leave: its replicas would have no place", node.0);
+        return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+            .with_detail(format!("{staying} nodes would stay, and each range has {voters} voting replicas."))
+            .with_hint("Let another node join first (quorate cluster token create), or lower replication_factor."));
+    }
+    Ok(())
+}
+
+async fn releases(txn: &mut Transaction) -> Result<BTreeMap<NodeId, ReleaseRecord>> {
+    let mut releases = BTreeMap::new();
+    for (key, row) in scan(txn, records::releases_span()).await? {
+        let Some(id) = records::node_of(&key) else { continue };
+        releases.insert(id, records::decode(&row, "release")?);
+    }
+    Ok(releases)
+}
+
+async fn scan(txn: &mut Transaction, span: quorate_storage::Span) -> Result<Vec<(Bytes, Bytes)>> {
+    let mut rows = Vec::new();
+    let mut rest = Some(span);
+    while let Some(span) = rest {
+        let page = txn.scan(Scan::all(span)).await?;
+        rows.extend(page.pairs);
+        rest = page.resume;
+    }
+    Ok(rows)
+}

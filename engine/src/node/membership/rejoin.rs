@@ -1,0 +1,227 @@
+//! The way back of a node that has lost data which it had acknowledged: it becomes a new node of its cluster.
+//!
+//! ```text
+//!   stage       the node runs as                     and goes on when
+//!   Forgotten   a gateway without replicas, old id   every range has a leader and a majority without it: it enrols a new id
+//!   Enrolled    -                                    it starts: state and log are set aside, id and certificate replaced
+//!   Sound       an empty member, new id              the same holds again: it removes the old id, and deletes what was set aside
+//! ```
+//! The stage is noted in the directory, and the node stops between two stages ([`Node::wants_restart`](crate::node::Node::wants_restart)).
+//! Healing range by range under the old id would not do: the copy has lost tombstones and splits too, so a message could
+//! create a replica again that has voted.
+//!
+//! A lost `state/` is found at every start, and is noted only before the enrolment. Until then, putting it back is enough.
+//!
+//! Invariant: no data is deleted before the cluster has removed the id that it belongs to.
+
+use super::gate::Forgotten;
+use super::identity_error;
+use super::records::Standing;
+use super::version::Noted;
+use crate::error::{Error, Result, SqlState};
+use crate::node::Inner;
+use crate::node::health::census::Census;
+use crate::node::start::storage::{Opened, Place, storage_error};
+use crate::node::upkeep::rest;
+use bincode::{Decode, Encode};
+use quorate_net::identity::Identity;
+use quorate_storage::store::{Chain, has_lost_state};
+use quorate_storage::{Error as StorageError, NodeId};
+use std::collections::BTreeSet;
+use std::sync::Weak;
+use std::time::Duration;
+
+/// The pause after a step that was not possible.
+const AGAIN: Duration = Duration::from_secs(1);
+
+/// How far a directory has come on its way back.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(in crate::node) struct Rejoin {
+    pub(in crate::node) stage: Stage,
+    /// Earlier ids of this directory that may still be members.
+    former: Vec<NodeId>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(in crate::node) enum Stage {
+    #[default]
+    Sound,
+    /// The ticket makes an enrolment whose answer was lost repeatable.
+    Forgotten {
+        forgotten: Forgotten,
+        ticket: u64,
+    },
+    Enrolled {
+        former: NodeId,
+        successor: NodeId,
+        certificate: Option<Certificate>,
+    },
+    /// The directory is evidence, and no node starts from it.
+    Diverged(String),
+}
+
+/// The parts of an [`Identity`], as PEM.
+#[derive(Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Certificate {
+    pub(in crate::node) node: String,
+    pub(in crate::node) key: String,
+    pub(in crate::node) authority: String,
+}
+
+impl std::fmt::Debug for Certificate {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Certificate").finish_non_exhaustive()
+    }
+}
+
+/// Makes the directory that of its successor, if one is enrolled. Every step can be repeated.
+pub(in crate::node) fn resume(place: &Place) -> Result<()> {
+    let Rejoin { stage: Stage::Enrolled { former, successor, certificate }, former: mut all } = place.rejoin()? else {
+        return Ok(());
+    };
+    place.set_aside(former)?;
+    if let Some(Certificate { node, key, authority }) = certificate {
+        place.set_identity(&Identity::from_pem(&node, &key, &authority).map_err(identity_error)?)?;
+    }
+    // The new id has to announce its release.
+    place.set_noted(&Noted { release: Noted::nothing().release, ..place.noted()?.unwrap_or_else(Noted::nothing) })?;
+    place.set_node(successor)?;
+    all.push(former);
+    place.set_rejoin(&Rejoin { stage: Stage::Sound, former: all })
+}
+
+/// Finds out whether the node may use its data. If not, `opened` is left without it.
+///
+/// # Errors
+/// The directory has diverged, or its data is lost and there are no others to get it from.
+pub(in crate::node) fn examine(opened: &mut Opened, founds: bool, has_network: bool) -> Result<Option<Forgotten>> {
+    let forgotten = match opened.place.rejoin()?.stage {
+        Stage::Diverged(reason) => return Err(storage_error(StorageError::Diverged(reason))),
+        Stage::Forgotten { forgotten, .. } if has_network => forgotten,
+        Stage::Forgotten { forgotten, .. } => return Err(storage_error(StorageError::Forgotten(forgotten.reason))),
+        Stage::Sound | Stage::Enrolled { .. } => {
+            if !founds && has_lost_state(opened.engine.as_ref(), opened.log.as_ref()).map_err(storage_error)? {
+                opened.lost = Some("state/ is missing or empty, but log/ is not".to_owned());
+            }
+            let Some(reason) = opened.lost.take() else { return Ok(None) };
+            if !has_network || opened.place.cluster()?.members.is_empty() {
+                return Err(storage_error(StorageError::Damaged(reason)));
+            }
+            Forgotten { reason, chain: Chain::default() }
+        }
+    };
+    opened.close_data();
+    Ok(Some(forgotten))
+}
+
+/// Takes the next step of the way back, if the node is on it, and notes a failure that begins or ends that way.
+pub(in crate::node) async fn run(node: Weak<Inner>) {
+    let mut told = None;
+    while let Some(inner) = node.upgrade() {
+        let step = match &inner.gate.forgotten {
+            Some(forgotten) => inner.enrol_successor(forgotten).await,
+            None => inner.remove_former_ids().await,
+        };
+        let Err(error) = step else { return };
+        if told.replace(error.sqlstate()) != Some(error.sqlstate()) {
+            tracing::warn!(%error, "this node waits to rejoin its cluster, and keeps its old data meanwhile");
+        }
+        rest(inner, AGAIN).await;
+    }
+}
+
+/// Notes the failure of the store, once there is one, if it has to outlast the process.
+pub(in crate::node) async fn watch(node: Weak<Inner>) {
+    let Some(store) = node.upgrade().map(|inner| inner.running.store.clone()) else { return };
+    store.failed().await;
+    if let Some(Err(error)) = node.upgrade().map(|inner| inner.note_failure()) {
+        tracing::error!(%error, "the directory has not noted why the node stops");
+    }
+}
+
+/// Refuses to do without a node unless each of its ranges has a majority and a leader elsewhere. That leader has every
+/// raft-committed entry.
+fn check_dispensable(census: &Census, node: NodeId) -> Result<()> {
+    let mut unled = census.ranges_on(node).filter(|range| range.leader.is_none_or(|leader| leader == node));
+    let Some(range) = census.needing(node).or_else(|| Some(unled.next()?.descriptor.id)) else { return Ok(()) };
+    let message = format!("{range} has no majority or no leader without node {}", node.0);
+    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
+}
+
+impl Inner {
+    /// Changes the note of the directory; fails once the node has ended.
+    fn change_rejoin<T>(&self, change: impl FnOnce(&mut Rejoin) -> T) -> Result<T> {
+        let place = self.running.place.lock();
+        let place = place.as_deref().ok_or_else(|| Error::new(SqlState::ADMIN_SHUTDOWN, "the node has ended"))?;
+        let before = place.rejoin()?;
+        let mut after = before.clone();
+        let result = change(&mut after);
+        if after != before {
+            place.set_rejoin(&after)?;
+        }
+        Ok(result)
+    }
+
+    /// Notes that the store has forgotten or diverged; whether the next start goes on with the way back.
+    pub(in crate::node) fn note_failure(&self) -> Result<bool> {
+        match self.running.store.failure() {
+            Some(StorageError::Forgotten(reason)) => {
+                self.note_forgotten(&Forgotten { reason, chain: self.running.store.marks().chain() }).map(|_| true)
+            }
+            Some(StorageError::Diverged(reason)) => {
+                self.change_rejoin(|rejoin| rejoin.stage = Stage::Diverged(reason)).map(|()| false)
+            }
+            _ => Ok(false),
+        }
+    }
+
+    /// The ticket for the enrolment, unless that is over.
+    fn note_forgotten(&self, forgotten: &Forgotten) -> Result<Option<u64>> {
+        self.change_rejoin(|rejoin| {
+            if rejoin.stage == Stage::Sound {
+                rejoin.stage = Stage::Forgotten { forgotten: forgotten.clone(), ticket: self.runtime.random_u64() };
+            }
+            if let Stage::Forgotten { ticket, .. } = rejoin.stage { Some(ticket) } else { None }
+        })
+    }
+
+    #[crate::boxed]
+    async fn enrol_successor(&self, forgotten: &Forgotten) -> Result<()> {
+        check_dispensable(&self.census().await?, self.id)?;
+        let Some(ticket) = self.note_forgotten(forgotten)? else { return Ok(()) };
+        let (successor, certificate) = self.membership.succeed(self.id, ticket, &self.advertised).await?;
+        self.change_rejoin(|rejoin| rejoin.stage = Stage::Enrolled { former: self.id, successor, certificate })?;
+        let reason = format!("{}; it goes on as node {}", forgotten.reason, successor.0);
+        self.running.store.fail(StorageError::Forgotten(reason));
+        Ok(())
+    }
+
+    #[crate::boxed]
+    async fn remove_former_ids(&self) -> Result<()> {
+        let former = self.change_rejoin(|rejoin| rejoin.former.clone())?;
+        if former.is_empty() {
+            return Ok(());
+        }
+        self.read_roster().await?;
+        for node in former.into_iter().filter(|node| !self.members.has_removed(*node)) {
+            let census = self.census().await?;
+            // The directory was copied, and the original is the member.
+            let leaving = if census.answering.contains(&node) { self.id } else { node };
+            check_dispensable(&census, leaving)?;
+            let factor = self.settings().replication_factor();
+            self.membership.set_standing(leaving, Standing::Removed, &BTreeSet::new(), factor).await?;
+            if leaving == self.id {
+                let reason = format!("its directory was a copy of that of node {}, which still runs", node.0);
+                self.running.store.fail(StorageError::Diverged(reason));
+                return Ok(());
+            }
+            let event = format!("node {} had lost data, and is replaced by node {}", node.0, self.id.0);
+            tracing::warn!("{event}");
+            self.monitor.history.event("node", event);
+        }
+        let Some(place) = self.running.place.lock().clone() else { return Ok(()) };
+        let deleted = self.runtime.blocking(move || place.delete_former()).await;
+        deleted.ok_or_else(|| Error::internal("deleting the old data panicked"))??;
+        self.change_rejoin(|rejoin| rejoin.former.clear())
+    }
+}

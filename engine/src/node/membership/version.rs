@@ -1,0 +1,184 @@
+//! Raises the cluster version while nodes are replaced one by one under load.
+//!
+//! What nodes of an older release could not decode is switched on by the cluster's version ([`quorate_storage::version`]).
+//! It is not a setting: it rises when every member runs a release that knows it, in two steps, each a row of the catalog
+//! ([`super::records`]), which releases before these rows store like any other and never read.
+//!
+//! ```text
+//!                    version row                  a member                                   release row of the member
+//!                    required 1, reached 1        runs the new release                       known 2, noted 1
+//!   all know 2       required 2, reached 1        notes in its directory that 2 is required  known 2, noted 2
+//!   all have noted   required 2, reached 2        switches on what belongs to 2
+//! ```
+//! So no directory of the cluster can be opened any more by a release that does not know 2 before the first message or
+//! entry of version 2 exists, whichever binary a node is started with next, and whatever it has missed while it was down.
+//! Connections and joins of such releases are refused with an explanation (`quorate_net::Versions`, [`crate::node::membership`]),
+//! in case they start on another directory.
+//!
+//! A member that is down holds the version back until it has run the new release.
+//!
+//! Invariant: neither number of the version row ever falls.
+//! Invariant: a node takes the version for reached only after its own directory requires it.
+
+use super::records::{ReleaseRecord, VersionRecord};
+use crate::error::Result;
+use crate::node::Inner;
+use bincode::{Decode, Encode};
+use quorate_storage::ClusterVersion;
+use quorate_storage::version::OLDEST;
+use std::sync::Weak;
+use std::time::Duration;
+
+/// The version of a cluster that has no row for it.
+pub(super) const FIRST: VersionRecord = VersionRecord { required: OLDEST, reached: OLDEST };
+/// How often a node looks whether the others are ready.
+const LOOK: Duration = Duration::from_secs(1);
+/// What releases were called that announce nothing.
+const UNANNOUNCED: &str = "0.1.0";
+
+/// What a directory says of the cluster's version. Never changed: every later release reads it.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(in crate::node) struct Noted {
+    /// What a release must know to open the directory.
+    pub(in crate::node) required: u16,
+    /// What the cluster had reached.
+    pub(in crate::node) reached: u16,
+    /// The release that has announced itself last.
+    pub(in crate::node) release: String,
+}
+
+impl Noted {
+    /// Of a directory that says nothing: a release has used it that knew of no versions, or none at all.
+    pub(in crate::node) fn nothing() -> Noted {
+        Noted { required: OLDEST, reached: OLDEST, release: UNANNOUNCED.to_owned() }
+    }
+
+    /// Of the first node of a cluster that begins with a release which knows `known`.
+    pub(in crate::node) fn founded(known: u16) -> Noted {
+        Noted { required: known, reached: known, release: this_release() }
+    }
+
+    /// Of a node that has joined a cluster which requires this version.
+    pub(in crate::node) fn joined(required: u16) -> Noted {
+        Noted { required: required.max(OLDEST), ..Noted::nothing() }
+    }
+
+    /// What the node starts with.
+    pub(in crate::node) fn version(&self, known: u16) -> ClusterVersion {
+        ClusterVersion::new(known, self.required, self.reached)
+    }
+}
+
+fn this_release() -> String {
+    env!("CARGO_PKG_VERSION").to_owned()
+}
+
+/// What this node says of itself.
+pub(in crate::node) fn release(version: &ClusterVersion) -> ReleaseRecord {
+    ReleaseRecord { known: version.known(), noted: version.required(), release: this_release() }
+}
+
+/// What is true of a member that has said nothing.
+pub(in crate::node) fn unannounced() -> ReleaseRecord {
+    ReleaseRecord { known: OLDEST, noted: OLDEST, release: UNANNOUNCED.to_owned() }
+}
+
+/// The next step, if all members are ready for it.
+pub(in crate::node) fn next(agreed: VersionRecord, members: &[ReleaseRecord]) -> VersionRecord {
+    let least = |of: fn(&ReleaseRecord) -> u16| members.iter().map(of).min().unwrap_or(OLDEST);
+    let (known, noted) = (least(|member| member.known), least(|member| member.noted));
+    if known > agreed.required {
+        return VersionRecord { required: known, ..agreed };
+    }
+    if noted >= agreed.required { VersionRecord { reached: agreed.required, ..agreed } } else { agreed }
+}
+
+/// Announces this node's release, and takes part until the cluster has reached what it knows.
+pub(in crate::node) async fn rise(node: Weak<Inner>) {
+    while let Some(inner) = node.upgrade() {
+        let pause = match inner.look_at_version().await {
+            Ok(Step::Done) => return,
+            Ok(Step::Noted) => Duration::ZERO,
+            Ok(Step::Waits) => LOOK,
+            Err(error) => {
+                tracing::debug!(%error, "the cluster's version cannot be looked at now");
+                LOOK
+            }
+        };
+        let runtime = inner.runtime.clone();
+        drop(inner);
+        runtime.sleep(pause).await;
+    }
+}
+
+enum Step {
+    /// The cluster has reached all that this release knows, or requires more.
+    Done,
+    /// The directory requires more now: the others want to know.
+    Noted,
+    /// Others are not ready.
+    Waits,
+}
+
+impl Inner {
+    /// Waits until a node that has just joined knows what its cluster has reached: its admission tells only what is required, and
+    /// its first clients would be refused what the cluster can do.
+    pub(in crate::node) async fn learn_version(&self) {
+        let version = self.running.store.version();
+        let learned = async {
+            while version.reached() < version.required() {
+                self.runtime.sleep(LOOK / 100).await;
+            }
+        };
+        self.runtime.timeout(quorate_txn::timing::UNAVAILABLE_AFTER, learned).await;
+    }
+
+    async fn look_at_version(&self) -> Result<Step> {
+        let version = self.running.store.version();
+        let own = release(version);
+        let VersionRecord { required, reached } = self.membership.agree(self.id, &own).await?;
+        if required > version.known() {
+            // An older release has come back before the directory could refuse it. Nothing that it cannot decode exists yet.
+            let outdated = quorate_storage::Error::Outdated { found: required, known: version.known() };
+            tracing::error!(error = %outdated, "this node is too old for its cluster");
+            self.running.store.fail(outdated);
+            return Ok(Step::Done);
+        }
+        // A directory never goes back, not even where the row is missing, as in a simulated cluster.
+        let (required, reached) = (required.max(version.required()), reached.max(version.reached()));
+        let (before, noted) = (version.reached(), Noted { required, reached, release: own.release });
+        self.running.place.lock().as_deref().map_or(Ok(()), |place| place.set_noted(&noted))?;
+        version.learn(required, reached);
+        if reached > before {
+            tracing::info!(version = reached, "the cluster has reached a new version");
+        }
+        Ok(match () {
+            () if own.noted < required => Step::Noted,
+            () if reached == version.known() => Step::Done,
+            () => Step::Waits,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn members(all: &[(u16, u16)]) -> Vec<ReleaseRecord> {
+        all.iter().map(|(known, noted)| ReleaseRecord { known: *known, noted: *noted, ..unannounced() }).collect()
+    }
+
+    #[test]
+    fn a_version_rises_when_all_know_it_and_is_reached_when_all_have_noted_it() {
+        let after = |(required, reached), all: &[(u16, u16)]| {
+            let next = next(VersionRecord { required, reached }, &members(all));
+            (next.required, next.reached)
+        };
+        assert_eq!(after((1, 1), &[(2, 1), (2, 1), (1, 1)]), (1, 1), "one is old");
+        assert_eq!(after((1, 1), &[(2, 1), (3, 1), (2, 1)]), (2, 1));
+        assert_eq!(after((2, 1), &[(2, 2), (3, 2), (2, 1)]), (2, 1), "one has not noted it");
+        assert_eq!(after((2, 1), &[(2, 2), (3, 2), (2, 2)]), (2, 2));
+        assert_eq!(after((2, 1), &[(3, 2), (3, 2), (3, 1)]), (3, 1), "two releases at once");
+        assert_eq!(after((2, 2), &[(2, 2), (1, 1)]), (2, 2), "it never falls");
+    }
+}

@@ -1,0 +1,64 @@
+//! How much memory the process may use, for limits that the options leave open, and what it uses, for metrics.
+
+use std::fs::read_to_string;
+use std::path::Path;
+
+/// Assumed where the system does not say.
+const UNKNOWN_MEMORY: u64 = 8 << 30;
+
+/// Bytes of the machine's memory, or the lowest limit of the control groups around this process.
+pub(in crate::node) fn memory() -> u64 {
+    memory_in(|path| read_to_string(path).ok())
+}
+
+/// The resources that this process has used.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::node) struct Process {
+    pub(in crate::node) cpu_seconds: f64,
+    pub(in crate::node) resident_bytes: u64,
+}
+
+/// `None` on systems without `/proc`.
+pub(in crate::node) fn process() -> Option<Process> {
+    /// The unit of times in `/proc`, on all architectures that Quorate runs on.
+    const TICKS: f64 = 100.0;
+    let (stat, status) = (read_to_string("/proc/self/stat").ok()?, read_to_string("/proc/self/status").ok()?);
+    // The name of the program, in parentheses, may hold spaces.
+    let times = stat.rsplit_once(')')?.1.split_ascii_whitespace().skip(11).take(2);
+    let ticks: f64 = times.map(|ticks| ticks.parse::<f64>().ok()).sum::<Option<f64>>()?;
+    let kib =
+        status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.trim().strip_suffix(" kB")?.parse::<u64>().ok())?;
+    Some(Process { cpu_seconds: ticks / TICKS, resident_bytes: kib << 10 })
+}
+
+fn memory_in(read: impl Fn(&Path) -> Option<String>) -> u64 {
+    let field = |file: &str, name: &str| {
+        read(Path::new(file))?.lines().find_map(|line| Some(line.strip_prefix(name)?.trim().to_owned()))
+    };
+    let kib = field("/proc/meminfo", "MemTotal:").and_then(|text| text.strip_suffix(" kB")?.parse::<u64>().ok());
+    let group = field("/proc/self/cgroup", "0::/").unwrap_or_default();
+    let root = Path::new("/sys/fs/cgroup");
+    let version_2 = Path::new(&group).ancestors().map(|group| root.join(group).join("memory.max"));
+    let files = version_2.chain([root.join("memory/memory.limit_in_bytes")]);
+    let limits = files.filter_map(|file| read(&file)?.trim().parse().ok());
+    limits.fold(kib.map_or(UNKNOWN_MEMORY, |kib| kib << 10), u64::min)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lowest_limit_counts() {
+        let files = [
+            ("/proc/meminfo", "MemTotal:    4 kB\nMemFree:  1 kB\n"),
+            ("/proc/self/cgroup", "0::/services/db\n"),
+            ("/sys/fs/cgroup/services/db/memory.max", "max\n"),
+            ("/sys/fs/cgroup/services/memory.max", "1000\n"),
+        ];
+        let with = |count: usize| {
+            memory_in(|path| files[..count].iter().find(|file| Path::new(file.0) == path).map(|file| file.1.to_owned()))
+        };
+        assert_eq!([0, 3, 4].map(with), [UNKNOWN_MEMORY, 4096, 1000]);
+    }
+}

@@ -1,0 +1,574 @@
+//! Starting a node, step by step.
+
+pub(super) mod deferred_transport;
+mod identity;
+pub(super) mod machine;
+pub(super) mod running;
+pub(super) mod simulated;
+pub(super) mod storage;
+mod threads;
+
+use super::dispatch::Dispatch;
+use super::leases::{self, Sink};
+use super::membership::gate::Gate;
+use super::membership::members::Members;
+use super::membership::records::NodeRecord;
+use super::membership::recover::Epoch;
+use super::membership::version::{self, Noted};
+use super::membership::{Membership, rejoin};
+use super::options::{Network, NodeOptions, RETENTION};
+use super::placement::{self, Sizes};
+use super::upkeep::{self, aging};
+use super::{ClusterSettings, Inner, Locality, Node, images};
+use crate::error::{Error, Result, SqlState};
+use crate::session::Gateway;
+use deferred_transport::LateTransport;
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use quorate_exec::catalog::detached::detached_span;
+use quorate_exec::monitor::Monitor;
+use quorate_net::runtime::Runtime;
+use quorate_net::{Handler, Identity, NetError, QuicTransport, Transport};
+use quorate_storage::engine::Duty;
+use quorate_storage::keys::{CATALOG_PREFIX, DIRECTORY_PREFIX, END_PREFIX, ORACLE_PREFIX, USER_PREFIX};
+use quorate_storage::store::driver::{self, Pace};
+use quorate_storage::store::{Opened, Store, StoreSettings};
+use quorate_storage::{
+    CATALOG_RANGE, DIRECTORY_RANGE, Engine, FIRST_USER_RANGE, NodeId, ORACLE_RANGE, RangeDescriptor, RangeId,
+    ReplicaDescriptor, ReplicaId, ReplicaRole, Span, StoreHandle,
+};
+use quorate_txn::participant::Participants;
+use quorate_txn::transaction::{Client, Observer, Setup};
+use running::{Lives, Running, Tasks};
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::{Arc, OnceLock, mpsc};
+use std::thread::JoinHandle;
+use std::time::Duration;
+use storage::{Cluster, Place, Purpose, storage_error};
+use tokio_util::sync::CancellationToken;
+
+/// The node that creates a cluster.
+pub(super) const FIRST_NODE: NodeId = NodeId(1);
+
+/// The parts that a node is built from, once its id is known.
+pub(super) struct Ground {
+    pub(super) opened: storage::Opened,
+    pub(super) id: NodeId,
+    /// Whether it creates the cluster, or goes on where an earlier start had stopped.
+    pub(super) founds: bool,
+    /// The newest cluster version that its release knows.
+    pub(super) known: u16,
+    /// What it knows of the cluster.
+    pub(super) cluster: Cluster,
+    pub(super) settings: StoreSettings,
+    pub(super) runtime: Runtime,
+    pub(super) observer: Option<Arc<dyn Observer>>,
+    /// See [`Client::retain`].
+    pub(super) retention: Option<Duration>,
+    pub(super) runs: StoreRuns,
+    pub(super) profile: Profile,
+}
+
+impl Ground {
+    /// Of a node of this release that starts again, with all defaults.
+    pub(super) fn new(opened: storage::Opened, id: NodeId, runtime: Runtime) -> Ground {
+        Ground {
+            opened,
+            id,
+            founds: false,
+            known: quorate_storage::version::NEWEST,
+            cluster: Cluster::default(),
+            settings: StoreSettings::default(),
+            runtime,
+            observer: None,
+            retention: None,
+            runs: StoreRuns::Threads,
+            profile: Profile::default(),
+        }
+    }
+}
+
+/// What a node is told about its place in the cluster; see [`NodeOptions`].
+#[derive(Default)]
+pub(super) struct Profile {
+    pub(super) settings: ClusterSettings,
+    pub(super) locality: Locality,
+    pub(super) peers: BTreeMap<u64, SocketAddr>,
+}
+
+/// What runs the loops of the store.
+pub(super) enum StoreRuns {
+    Threads,
+    /// Tasks, on a disk that takes this time for the log, for entries and for background jobs.
+    Tasks([Box<dyn Pace>; 3]),
+}
+
+/// How a node reaches others.
+pub(super) enum Net {
+    Quic(Network),
+    Given(Attach),
+}
+
+type Attach = Box<dyn FnOnce(Arc<dyn Handler>) -> Arc<dyn Transport> + Send>;
+
+/// Starts a real node; see the chapter in [`super`].
+pub(super) fn start(options: NodeOptions, runtime: Runtime) -> BoxFuture<'static, Result<Node>> {
+    start_release(options, quorate_storage::version::NEWEST, runtime)
+}
+
+/// The same for a release that knows this version of clusters.
+#[crate::boxed]
+pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtime: Runtime) -> Result<Node> {
+    let retention = options.cluster.retention.or(Some(options.retention).filter(|retention| *retention != RETENTION));
+    let settings = ClusterSettings { retention, ..options.cluster };
+    settings.check().map_err(|error| {
+        Error::new(SqlState::CONFIG_FILE_ERROR, error.message().to_owned())
+            .with_hint(error.hint().unwrap_or_default().to_owned())
+    })?;
+    let profile = Profile { settings, locality: options.locality, peers: options.peers };
+    let opened = storage::open(options.storage.clone(), Purpose::Node, release, options.cache_bytes, &runtime).await?;
+    let (mut known, cluster) = (opened.place.node()?, opened.place.cluster()?);
+    if known.is_none() {
+        // A join that was cut short may have left an identity; so does the first node, which begins again.
+        known = opened.place.identity()?.map(|identity| NodeId(identity.node())).filter(|id| *id != FIRST_NODE);
+    }
+    if let Some(token) = &options.join {
+        let identity = opened.place.identity()?;
+        let joined = identity.as_ref().is_some_and(|own| own.ca_pin().is_ok_and(|pin| pin == token.pin));
+        let used = known.is_some() || identity.is_some();
+        if used && !joined {
+            let message = "the data directory belongs to another cluster than the join token";
+            let hint = "Join with a new directory, or leave --join out to start the cluster of this one.";
+            return Err(Error::new(SqlState::CONFIG_FILE_ERROR, message).with_hint(hint));
+        }
+    }
+    options.network = options.network.map(|network| network.settled(cluster.listened));
+    let (id, cluster) = match (&options.join, known) {
+        (_, Some(id)) => (id, cluster),
+        // Members that are noted here are of a cluster that was not joined.
+        (None, None) => (FIRST_NODE, Cluster { members: Vec::new(), ..cluster }),
+        (Some(token), None) => {
+            let network = options.network.as_ref().ok_or_else(no_network)?;
+            identity::join(token, network, &opened.place, release, &runtime).await?
+        }
+    };
+    Epoch::of(&opened.place, id)?.check()?;
+    let (seed, leases) = (runtime.random_u64(), options.leases);
+    let settings = StoreSettings { seed, leases, ..StoreSettings::default() };
+    let founds = known.is_none() && options.join.is_none();
+    let ground = Ground::new(opened, id, runtime);
+    let ground = Ground { founds, known: release, cluster, settings, retention: Some(RETENTION), profile, ..ground };
+    let node = build(ground, options.network.map(Net::Quic)).await?;
+    node.inner.running.tasks.spawn(aging::collect_earlier(Arc::downgrade(&node.inner)));
+    node.inner
+        .running
+        .tasks
+        .spawn(super::health::monitor::sample(Arc::downgrade(&node.inner), Arc::downgrade(&node.gateway)));
+    node.inner.monitor.history.event("node", format!("node {} started, release {}", id.0, env!("CARGO_PKG_VERSION")));
+    if known.is_none() && !founds {
+        node.inner.learn_version().await;
+    }
+    if !founds {
+        node.gateway.jobs.wake.notify_one();
+    }
+    node.gateway.client.limit_writes(options.txn_memory);
+    let (query_memory, scratch) =
+        (options.query_memory.unwrap_or_else(|| machine::memory() / 4), node.gateway.client.scratch().cloned());
+    node.gateway.memory.limit(query_memory);
+    let quota = if scratch.is_some() { super::options::QUERY_DISK } else { query_memory };
+    node.gateway.memory.spill_to(quorate_storage::spill::SpillArea::new(scratch, quota));
+    Ok(node)
+}
+
+/// Puts a node together.
+#[crate::boxed]
+pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
+    let Ground { mut opened, id, founds, known, cluster, mut settings, runtime, observer, retention, runs, profile } =
+        ground;
+    let forgotten = rejoin::examine(&mut opened, founds, net.is_some())?;
+    let noted = match opened.place.noted()? {
+        None if founds => {
+            let noted = Noted::founded(known);
+            opened.place.set_noted(&noted)?;
+            noted
+        }
+        noted => noted.unwrap_or_else(Noted::nothing),
+    };
+    settings.version = noted.version(known);
+    let identity = opened.place.identity()?;
+    let name = match (&identity, &net) {
+        (Some(identity), Some(Net::Quic(_))) => identity::hold_name(identity)?,
+        _ => None,
+    };
+    let scratch = opened.place.scratch()?;
+    let (engine, life) = (opened.engine, settings.seed);
+    let mut store = Store::open(id, engine.clone(), opened.log, settings).map_err(storage_error)?;
+    if let Some(kept) = opened.kept {
+        kept.forget();
+    }
+    if founds && store.handle.all_views().is_empty() {
+        store.store.bootstrap(&first_ranges(id)).map_err(storage_error)?;
+    }
+    match &forgotten {
+        Some(lost) => {
+            tracing::warn!(reason = %lost.reason, "this node has lost data, and is only a gateway until it has rejoined")
+        }
+        None if net.is_some() => store.store.begin_life(life).map_err(storage_error)?,
+        None => {}
+    }
+
+    let handle = store.handle.clone();
+    let late = Arc::new(LateTransport::default());
+    let participants = Arc::new(Participants::new(id, engine.clone(), handle.clone(), runtime.clone()));
+    participants.compare_with(Arc::new(quorate_exec::catalog::ValueCompare));
+    participants.reduce_with(Arc::new(quorate_exec::RowReduce));
+    let (sink, notices) = Sink::new(late.clone(), &handle);
+    let tasks = Tasks::new(runtime.clone(), handle.clone());
+    let awaited = cluster.members.iter().map(|(node, _)| NodeId(*node)).filter(|node| *node != id && net.is_some());
+    let gate = Gate::new(handle.clone(), late.clone(), tasks.clone(), forgotten, awaited);
+    let threads = match runs {
+        StoreRuns::Threads => run_threads(id, store, engine.clone(), sink, runtime.clone())?,
+        StoreRuns::Tasks(pace) => run_tasks(id, store, sink, pace, &tasks),
+    };
+    let transport = net.is_some().then(|| late.clone() as Arc<dyn Transport>);
+    let client = Client::new(Setup {
+        node: id,
+        store: handle.clone(),
+        engine: engine.clone(),
+        participants: participants.clone(),
+        transport: transport.clone(),
+        runtime: runtime.clone(),
+        scratch,
+        observer,
+    });
+    client.connect_participants();
+    client.retain(retention);
+    // Until the holds are read, no time is forgotten.
+    client.oracle().service().keep_times_from(Some(quorate_txn::TxnId(0)));
+
+    tasks.spawn(upkeep::ticks(handle.clone(), runtime.clone()));
+    let sizes = Arc::new(Sizes::new(engine.clone()));
+    let monitor = Arc::new(Monitor::new(runtime.clone()));
+    let leases = leases::Leases {
+        engine: engine.clone(),
+        monitor: monitor.clone(),
+        store: handle.clone(),
+        transport: late.clone(),
+        tasks: tasks.clone(),
+        runtime,
+    };
+    tasks.spawn(leases.run(notices, participants.clone()));
+    tasks.spawn(run_participants(participants.clone()));
+    tasks.spawn(run_client(client.clone()));
+    tasks.spawn(watch_locks(client.clone()));
+    tasks.spawn(look_after_detached(client.clone()));
+
+    let (network_lives, threads) = (Mutex::default(), Mutex::new(threads));
+    let place = Arc::new(opened.place);
+    let kept = Mutex::new(Some(place.clone()));
+    let running = Running {
+        tasks,
+        store: handle,
+        engine: engine.clone(),
+        participants,
+        client,
+        transport,
+        network_lives,
+        threads,
+        place: kept,
+    };
+    let running = Arc::new(running);
+    let known = Known { id, founds, cluster, identity, name, place, profile, sizes, engine, monitor, gate };
+    let node = connect(known, net, &late, Lives(running.clone())).await;
+    if node.is_err() {
+        running.stop().await;
+    }
+    node
+}
+
+/// What a node that runs knows of itself, before others know of it.
+struct Known {
+    id: NodeId,
+    founds: bool,
+    cluster: Cluster,
+    identity: Option<Identity>,
+    /// See [`identity::hold_name`].
+    name: Option<Box<dyn Send>>,
+    place: Arc<Place>,
+    profile: Profile,
+    sizes: Arc<Sizes>,
+    engine: Arc<dyn Engine>,
+    monitor: Arc<Monitor>,
+    gate: Arc<Gate>,
+}
+
+/// Connects a node that runs with others, and with its sessions.
+async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: Lives) -> Result<Node> {
+    let Known { id, founds, mut cluster, identity, mut name, place, profile, sizes, engine, monitor, gate } = known;
+    let Running { tasks, store, client, .. } = &*running.0.clone();
+    let runtime = tasks.runtime();
+    let is_announced = place.noted()? == Some(Noted::founded(store.version().known()));
+    let membership = Membership::new(client.clone(), runtime.clone());
+    let members = Arc::new(Members::default());
+    let dispatch = Arc::new(Dispatch {
+        epoch: Epoch::of(&place, id)?.number,
+        members: members.clone(),
+        gate: gate.clone(),
+        draining: CancellationToken::new(),
+        stranger: tokio::sync::watch::Sender::new(None),
+        runtime: runtime.clone(),
+        store: store.clone(),
+        server: client.server().clone(),
+        images: images::Receiver::new(store.clone(), client.scratch().cloned(), runtime.clone()),
+        whole: OnceLock::new(),
+    });
+    let mut advertised = Vec::new();
+    match net {
+        None => {}
+        Some(Net::Given(attach)) => {
+            if founds {
+                let joined_at = runtime.wall();
+                let first = NodeRecord { id, node_addresses: Vec::new(), sql_address: None, joined_at };
+                membership.found(None, &first).await?;
+            }
+            late.bind(attach(dispatch.clone()));
+        }
+        Some(Net::Quic(network)) => {
+            let identity = match identity {
+                Some(identity) => identity,
+                None => {
+                    let new = identity::found(id, &network, &place, &membership, runtime, &mut cluster).await?;
+                    name = identity::hold_name(&new)?;
+                    new
+                }
+            };
+            let join = Arc::new(membership.clone());
+            let end = CancellationToken::new();
+            *running.network_lives.lock() = Some(end.clone().drop_guard());
+            let ended = async move {
+                end.cancelled().await;
+                drop(name);
+            };
+            let (home, thread) = threads::network(id.0, ended).map_err(thread_error)?;
+            running.threads.lock().push(thread);
+            let transport =
+                QuicTransport::bind(network.listen, identity, dispatch.clone(), Some(join), runtime.on(home));
+            late.bind(transport.map_err(|error| network_error(network.listen, &error))?);
+            let bound = late.local_addr();
+            advertised = identity::addresses(&network, bound).iter().map(SocketAddr::to_string).collect();
+            cluster.listened = Some(bound);
+            place.set_cluster(&cluster)?;
+        }
+    }
+    let inner = Arc::new(Inner {
+        id,
+        runtime: runtime.clone(),
+        router: client.router().clone(),
+        membership,
+        advertised,
+        sql_address: Mutex::default(),
+        cluster_name: cluster.name.clone(),
+        founded: founds,
+        members,
+        gate,
+        own_settings: profile.settings,
+        settings: Mutex::default(),
+        passwords: Mutex::default(),
+        stranger: dispatch.stranger.subscribe(),
+        locality: profile.locality,
+        peers: profile.peers,
+        sizes,
+        engine,
+        monitor,
+        stored: Mutex::default(),
+        scrubber: Default::default(),
+        ordered: Arc::default(),
+        draining: dispatch.draining.clone(),
+        running,
+    });
+    let mut stored = place.settings()?;
+    if inner.running.transport.is_none()
+        && let Some(retention) = inner.own_settings.values().remove_entry("retention")
+    {
+        // Another program that opens the directory, the shell for one, must not collect what this one wants to keep.
+        stored.extend([retention]);
+        place.set_settings(&stored)?;
+    }
+    inner.adopt_settings(&stored);
+    if !inner.advertised.is_empty() {
+        tasks.spawn(aging::renew_certificates(Arc::downgrade(&inner)));
+    }
+    inner.dial_members(late, &cluster);
+    if founds {
+        quorate_exec::catalog::store::bootstrap(client).await?;
+        // Last: a start that did not come so far is done again.
+        place.set_node(id)?;
+    }
+    if !is_announced {
+        tasks.spawn(version::rise(Arc::downgrade(&inner)));
+    }
+    start_upkeep(&inner, cluster);
+    let gateway = Arc::new(Gateway::new(client.clone(), runtime.clone(), inner.clone()));
+    tasks.spawn(super::upkeep::statistics::refresh(Arc::downgrade(&gateway)));
+    tasks.spawn(super::upkeep::temporary::drop_abandoned(Arc::downgrade(&inner), Arc::downgrade(&gateway)));
+    tasks.spawn(crate::session::run_jobs(Arc::downgrade(&gateway)));
+    dispatch.complete(Arc::downgrade(&inner), gateway.backends.clone());
+    Ok(Node { inner, gateway })
+}
+
+fn start_upkeep(inner: &Arc<Inner>, cluster: Cluster) {
+    let (tasks, node) = (&inner.running.tasks, || Arc::downgrade(inner));
+    tasks.spawn(upkeep::directory(node()));
+    tasks.spawn(super::health::damage::scrub(node()));
+    tasks.spawn(super::health::damage::report(node()));
+    tasks.spawn(super::upkeep::space::free_space(node()));
+    tasks.spawn(placement::merge_idle(node()));
+    let Some(transport) = inner.running.transport.clone() else { return };
+    for unknown in
+        inner.peers.keys().filter(|id| **id != inner.id.0 && cluster.members.iter().all(|(known, _)| known != *id))
+    {
+        tracing::warn!(node = unknown, "an address was given for a node that is not known as a member");
+    }
+    tasks.spawn(upkeep::address_book(node(), transport, cluster));
+    tasks.spawn(upkeep::orphans(node()));
+    tasks.spawn(inner.gate.clone().run());
+    tasks.spawn(rejoin::watch(node()));
+    tasks.spawn(rejoin::run(node()));
+    tasks.spawn(placement::plan(node()));
+    tasks.spawn(placement::split_by_size(node()));
+}
+
+async fn run_participants(participants: Arc<Participants>) {
+    participants.run().await;
+}
+
+async fn run_client(client: Client) {
+    client.run().await;
+}
+
+async fn watch_locks(client: Client) {
+    client.watch_locks().await;
+}
+
+async fn look_after_detached(client: Client) {
+    client.look_after_detached(detached_span()).await;
+}
+
+/// Ends the engine's threads when the last thread that writes it ends, or was never started.
+struct Served(Arc<dyn Engine>);
+
+impl Drop for Served {
+    fn drop(&mut self) {
+        self.0.end_service();
+    }
+}
+
+fn run_threads(
+    id: NodeId,
+    opened: Opened,
+    engine: Arc<dyn Engine>,
+    mut sink: Sink,
+    runtime: Runtime,
+) -> Result<Vec<JoinHandle<()>>> {
+    let Opened { store, applier, inbox, handle } = opened;
+    let served = Served(engine.clone());
+    let serve = |role, duty| {
+        let engine = engine.clone();
+        threads::spawn_patient(id.0, role, move || engine.serve(duty)).map_err(thread_error)
+    };
+    let (flush, compact) = (serve("flush", Duty::Flush)?, serve("compact", Duty::Compact)?);
+    let (background, to_raft) = (applier.background(), handle.clone());
+    let (to_apply, tasks) = driver::apply_queue(applier);
+    let raft = threads::spawn(id.0, "raft", move || {
+        if let Err(error) = driver::raft_loop(store, inbox, &to_apply, &mut sink, || runtime.now().into_std()) {
+            tracing::error!(node = %id, %error, "the store stopped");
+        }
+    });
+    let (to_background, jobs) = mpsc::channel();
+    let background = threads::spawn_patient(id.0, "replicas", move || {
+        let _served = served;
+        if let Err(error) = driver::background_loop(&background, &jobs, &to_raft) {
+            tracing::error!(node = %id, %error, "installing and deleting replicas stopped");
+        }
+    });
+    let apply = threads::spawn(id.0, "apply", move || {
+        if let Err(error) = driver::apply_loop(&tasks, &to_background, &handle) {
+            tracing::error!(node = %id, %error, "applying stopped");
+        }
+    });
+    Ok(vec![
+        raft.map_err(thread_error)?,
+        apply.map_err(thread_error)?,
+        background.map_err(thread_error)?,
+        flush,
+        compact,
+    ])
+}
+
+fn run_tasks(
+    id: NodeId,
+    opened: Opened,
+    mut sink: Sink,
+    [mut log_pace, mut engine_pace, mut job_pace]: [Box<dyn Pace>; 3],
+    tasks: &Tasks,
+) -> Vec<JoinHandle<()>> {
+    let Opened { store, applier, inbox, handle } = opened;
+    let (to_apply, work) = tokio::sync::mpsc::unbounded_channel();
+    tasks.spawn(async move {
+        if let Err(error) = driver::raft_task(store, inbox, to_apply, &mut sink, log_pace.as_mut()).await {
+            tracing::error!(node = %id, %error, "the store stopped");
+        }
+    });
+    let (to_background, jobs) = tokio::sync::mpsc::unbounded_channel();
+    let (background, to_raft) = (applier.background(), handle.clone());
+    tasks.spawn(async move {
+        if let Err(error) = driver::background_task(background, jobs, to_raft, job_pace.as_mut()).await {
+            tracing::error!(node = %id, %error, "installing and deleting replicas stopped");
+        }
+    });
+    tasks.spawn(async move {
+        if let Err(error) = driver::apply_task(applier, work, to_background, handle, engine_pace.as_mut()).await {
+            tracing::error!(node = %id, %error, "applying stopped");
+        }
+    });
+    Vec::new()
+}
+
+/// The ranges of a new cluster, all on its first node.
+pub(super) fn first_ranges(node: NodeId) -> Vec<RangeDescriptor> {
+    let range = |id: RangeId, start: u8, end: u8| lone_range(id, Span::new([start], [end]), 1, node);
+    vec![
+        range(DIRECTORY_RANGE, DIRECTORY_PREFIX, ORACLE_PREFIX),
+        range(ORACLE_RANGE, ORACLE_PREFIX, CATALOG_PREFIX),
+        range(CATALOG_RANGE, CATALOG_PREFIX, USER_PREFIX),
+        range(FIRST_USER_RANGE, USER_PREFIX, END_PREFIX),
+    ]
+}
+
+/// A range whose only replica is on `node`.
+pub(super) fn lone_range(id: RangeId, span: Span, generation: u64, node: NodeId) -> RangeDescriptor {
+    let replicas = vec![ReplicaDescriptor { node, replica: ReplicaId(1), role: ReplicaRole::Voter }];
+    RangeDescriptor { id, span, generation, conf_ver: 1, replicas, next_replica: ReplicaId(2) }
+}
+
+fn no_network() -> Error {
+    Error::new(SqlState::CONFIG_FILE_ERROR, "a node that joins a cluster needs a network")
+}
+
+fn thread_error(error: std::io::Error) -> Error {
+    Error::new(SqlState::SYSTEM_ERROR, format!("cannot start a thread: {error}"))
+}
+
+fn network_error(address: SocketAddr, error: &NetError) -> Error {
+    let cause = std::error::Error::source(error).map(|cause| format!(": {cause}")).unwrap_or_default();
+    Error::new(SqlState::CONNECTION_FAILURE, format!("{error}{cause}"))
+        .with_hint(format!("Another process may use {address}; choose another one with --node-addr 127.0.0.1:0"))
+}
+
+/// Tells the store one thing; used where a stopped store needs no answer.
+pub(super) fn tell(store: &StoreHandle, event: quorate_storage::store::Event) {
+    if !store.send(event) {
+        tracing::debug!("the store has stopped");
+    }
+}

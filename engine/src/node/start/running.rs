@@ -1,0 +1,133 @@
+//! The tasks and threads of a node, and how they are stopped: after a shutdown, when a start fails on its way or is given
+//! up, and when the last handle on the node is dropped.
+//!
+//! `start` fills this in; everything else only uses it. It knows nothing of what the tasks and threads do.
+//!
+//! Invariant: when [`Running::stop`] returns, no task and no thread of the node is left, and then its directory is unlocked.
+//! It can be opened again once the handles in here are dropped too.
+
+use super::storage::Place;
+use parking_lot::Mutex;
+use quorate_net::Transport;
+use quorate_net::runtime::Runtime;
+use quorate_storage::store::Event;
+use quorate_storage::{Engine, Error, StoreHandle};
+use quorate_txn::participant::Participants;
+use quorate_txn::transaction::Client;
+use std::ops::Deref;
+use std::sync::Arc;
+use std::thread::JoinHandle;
+use tokio_util::sync::{CancellationToken, DropGuard};
+use tokio_util::task::TaskTracker;
+
+/// Spawns tasks that end with the node, and the node with them if one panics: it would look whole, and do a part of its work
+/// no more.
+#[derive(Clone)]
+pub(in crate::node) struct Tasks {
+    stop: CancellationToken,
+    tracker: TaskTracker,
+    runtime: Runtime,
+    store: StoreHandle,
+}
+
+/// Stops the store when it is dropped by a panic.
+struct Vital(StoreHandle);
+
+impl Drop for Vital {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.0.fail(Error::Poisoned("a task of the node panicked".into()));
+        }
+    }
+}
+
+impl Tasks {
+    pub(in crate::node) fn new(runtime: Runtime, store: StoreHandle) -> Tasks {
+        Tasks { stop: CancellationToken::new(), tracker: TaskTracker::new(), runtime, store }
+    }
+
+    pub(in crate::node) fn runtime(&self) -> &Runtime {
+        &self.runtime
+    }
+
+    pub(in crate::node) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        let (stop, vital) = (self.stop.clone(), Vital(self.store.clone()));
+        let tracked = self.tracker.track_future(async move {
+            let _vital = vital;
+            stop.run_until_cancelled(task).await;
+        });
+        drop(self.runtime.spawn(tracked));
+    }
+}
+
+/// The tasks and threads of a node, and what they work on.
+pub(crate) struct Running {
+    pub(in crate::node) tasks: Tasks,
+    pub(in crate::node) store: StoreHandle,
+    pub(in crate::node) engine: Arc<dyn Engine>,
+    pub(in crate::node) participants: Arc<Participants>,
+    pub(in crate::node) client: Client,
+    /// None if the node is alone.
+    pub(in crate::node) transport: Option<Arc<dyn Transport>>,
+    /// The network's threads run until this is dropped; held for moments only.
+    pub(super) network_lives: Mutex<Option<DropGuard>>,
+    /// Taken by the first stop; held for moments only.
+    pub(in crate::node) threads: Mutex<Vec<JoinHandle<()>>>,
+    /// The node's own small facts; gone when the node has ended. Held while one is written.
+    pub(in crate::node) place: Mutex<Option<Arc<Place>>>,
+}
+
+impl Running {
+    /// Ends everything, as a crash of the process would: nothing is handed over.
+    pub(in crate::node) async fn stop(&self) {
+        let Tasks { stop, tracker, runtime, store: _ } = &self.tasks;
+        stop.cancel();
+        self.participants.close();
+        self.client.close().await;
+        if let Some(transport) = &self.transport {
+            transport.close().await;
+        }
+        drop(self.network_lives.lock().take());
+        self.store.send(Event::Shutdown);
+        let threads = std::mem::take(&mut *self.threads.lock());
+        let engine = self.engine.clone();
+        let joined = runtime.blocking(move || {
+            // Freeing a full cache takes half as long as the last flush, which runs meanwhile.
+            engine.empty_cache();
+            threads.into_iter().all(|thread| thread.join().is_ok())
+        });
+        if joined.await != Some(true) {
+            tracing::error!("a storage thread panicked");
+        }
+        tracker.close();
+        tracker.wait().await;
+        drop(self.place.lock().take());
+    }
+}
+
+impl Drop for Running {
+    /// If the runtime ended before the node, the storage threads were never told to end, and they would keep the directory.
+    fn drop(&mut self) {
+        self.store.try_send(Event::Shutdown);
+    }
+}
+
+/// Keeps a node running until it is dropped. Dropping it ends the node in the background, unless it has ended before.
+pub(in crate::node) struct Lives(pub(super) Arc<Running>);
+
+impl Deref for Lives {
+    type Target = Running;
+
+    fn deref(&self) -> &Running {
+        &self.0
+    }
+}
+
+impl Drop for Lives {
+    fn drop(&mut self) {
+        if self.place.lock().is_some() {
+            let running = self.0.clone();
+            self.tasks.runtime.try_spawn(async move { running.stop().await });
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! A node in a simulated world: the same node on time, disk and network that it is given.
+//!
+//! ```text
+//!   real        QUIC, certificates, a data directory, threads for the store
+//!   simulated   the world's transport, no certificates, the world's disk, tasks for the store
+//! ```
+//! Everything above these seams is the code that ships.
+
+use super::storage::{Opened, Place};
+use super::{Ground, Net, Profile, StoreRuns};
+use crate::error::Result;
+use crate::node::membership::version::Noted;
+use crate::node::options::MemoryStorage;
+use crate::node::{ClusterSettings, Node, start};
+use quorate_net::runtime::Runtime;
+use quorate_net::{Handler, Transport};
+use quorate_storage::spill::SpillArea;
+use quorate_storage::store::StoreSettings;
+use quorate_storage::store::driver::Pace;
+use quorate_storage::{Engine, LogStore, NodeId};
+use quorate_txn::transaction::Observer;
+use rand::Rng;
+use std::sync::Arc;
+
+/// The stream of random numbers that seeds the faults of spilling.
+const SPILL_FAULTS: u64 = 0x0073_7069_6c6c;
+/// Bytes that the statements of a simulated node may spill.
+const SPILL_QUOTA: u64 = 64 << 20;
+
+/// What a simulated node stands on.
+pub struct Simulated {
+    /// Its id: node 1, or one that was enrolled ([`Node::enrol`]).
+    pub node: u64,
+    /// Whether it founds the cluster: node 1, until its first start was successful.
+    pub founds: bool,
+    /// The newest cluster version that its release knows. A cluster begins with that of its nodes.
+    pub release: u16,
+    /// Its disk: small files.
+    pub files: Arc<MemoryStorage>,
+    /// Its clock, its tasks, its randomness; must be of the simulated kind.
+    pub runtime: Runtime,
+    /// Its disk: the state.
+    pub engine: Arc<dyn Engine>,
+    /// Its disk: the log.
+    pub log: Arc<dyn LogStore>,
+    /// The time that the disk takes, for the log, for entries and for background jobs.
+    pub pace: [Box<dyn Pace>; 3],
+    /// Connects the node to the others.
+    pub attach: Box<dyn FnOnce(Arc<dyn Handler>) -> Arc<dyn Transport> + Send>,
+    /// Settings of its store.
+    pub settings: StoreSettings,
+    /// Its values for the settings of the cluster, which may be below their usual bounds.
+    pub cluster: ClusterSettings,
+    /// Sees all its transactions.
+    pub observer: Option<Arc<dyn Observer>>,
+}
+
+impl Node {
+    /// Starts a node of a simulation, on the caller's single-threaded tokio runtime with a paused clock.
+    ///
+    /// # Errors
+    /// As [`Node::start`].
+    #[crate::boxed]
+    pub async fn start_simulated(simulated: Simulated) -> Result<Node> {
+        let Simulated { node, founds, release, files, runtime, engine, log, pace, attach, settings, cluster, observer } =
+            simulated;
+        files.facts.lock().noted.get_or_insert_with(|| Noted::founded(release));
+        let place = Place::Memory(files);
+        crate::node::membership::rejoin::resume(&place)?;
+        let known = place.cluster()?;
+        let ground = Ground {
+            opened: Opened::new(engine, log, place),
+            id: NodeId(node),
+            founds,
+            known: release,
+            cluster: known,
+            settings,
+            runtime,
+            observer,
+            retention: None,
+            runs: StoreRuns::Tasks(pace),
+            profile: Profile { settings: cluster, ..Profile::default() },
+        };
+        let faults = ground.runtime.rng(SPILL_FAULTS).next_u64();
+        let node = start::build(ground, Some(Net::Given(attach))).await?;
+        node.gateway().memory.spill_to(SpillArea::new(None, SPILL_QUOTA).with_faults(faults));
+        Ok(node)
+    }
+
+    /// Makes one more node a member of the cluster, without a certificate: for simulated nodes.
+    ///
+    /// # Errors
+    /// The catalog cannot be written now.
+    #[crate::boxed]
+    pub async fn enrol(&self) -> Result<u64> {
+        Ok(self.inner.membership.enrol().await?.0)
+    }
+}

@@ -1,0 +1,416 @@
+//! Opens what a node keeps: a data directory, or memory.
+//!
+//! ```text
+//!   DIR/node       whose directory this is
+//!   DIR/cluster    [`Cluster`]: the name, and where the members are, so that they find each other after all had stopped
+//!   DIR/identity/  certificate and key
+//!   DIR/cluster-version   [`Noted`]: what a release must know to open the directory
+//!   DIR/cluster-settings  the settings of the cluster as last read, if any are set
+//!   DIR/epoch      [`Epoch`], once a recovery has used the directory
+//!   DIR/rejoin     [`Rejoin`], once the node has lost data that it had acknowledged
+//! ```
+
+use super::FIRST_NODE;
+use crate::error::{Error, Result, SqlState};
+use crate::node::membership::recover::Epoch;
+use crate::node::membership::rejoin::{self, Rejoin, Stage};
+use crate::node::membership::version::Noted;
+use crate::node::options::{MemoryStorage, Storage};
+use crate::node::settings::Values;
+use bincode::{Decode, Encode};
+use quorate_net::identity::Identity;
+use quorate_net::runtime::Runtime;
+use quorate_storage::engine::{DiskEngine, EngineSettings, LsmEngine};
+use quorate_storage::log::{DiskLog, LogSettings};
+use quorate_storage::range::local;
+use quorate_storage::scratch::Scratch;
+use quorate_storage::store::{Store, StoreSettings};
+use quorate_storage::{DataDir, Engine, Feature, Kept, LogStore, NodeId, codec};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+pub(in crate::node) const NODE_FILE: &str = "node";
+const CLUSTER_FILE: &str = "cluster";
+const SETTINGS_FILE: &str = "cluster-settings";
+const EPOCH_FILE: &str = "epoch";
+const REJOIN_FILE: &str = "rejoin";
+const VERSION_FILE: &str = "cluster-version";
+
+/// How long a node may take to end after its last handle was dropped.
+const ENDING: Duration = Duration::from_secs(2);
+
+/// What a node must know of its cluster before it has found a majority of it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(in crate::node) struct Cluster {
+    /// Its display name.
+    pub(in crate::node) name: Option<String>,
+    /// Where this node listened last.
+    pub(in crate::node) listened: Option<SocketAddr>,
+    /// The other members, and where they listen.
+    pub(in crate::node) members: Vec<(u64, Vec<SocketAddr>)>,
+}
+
+/// The opened storage, and the facts about the node that it records.
+pub(in crate::node) struct Opened {
+    pub(in crate::node) engine: Arc<dyn Engine>,
+    pub(in crate::node) log: Arc<dyn LogStore>,
+    /// Puts the files back as they were found, unless it is forgotten.
+    pub(in crate::node) kept: Option<Kept>,
+    pub(in crate::node) place: Place,
+    /// Why engine and log are empty stand-ins, if opening has found the real ones unusable.
+    pub(in crate::node) lost: Option<String>,
+}
+
+impl Opened {
+    pub(in crate::node) fn new(engine: Arc<dyn Engine>, log: Arc<dyn LogStore>, place: Place) -> Opened {
+        Opened { engine, log, kept: None, place, lost: None }
+    }
+
+    /// For a node that has to get its data from the others again.
+    pub(super) fn without_data(place: Place, reason: String) -> Opened {
+        let (engine, log) = MemoryStorage::default().parts();
+        Opened { lost: Some(reason), ..Opened::new(engine, log, place) }
+    }
+
+    /// Closes engine and log, leaves their files as they were found, and puts empty ones in memory in their place.
+    pub(in crate::node) fn close_data(&mut self) {
+        let (engine, log) = MemoryStorage::default().parts();
+        self.engine = engine;
+        self.log = log;
+        self.kept = None;
+    }
+}
+
+/// The reason for opening the storage.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::node) enum Purpose {
+    /// A node goes on with its way back, and leaves data alone that it must not use.
+    Node,
+    /// A recovery reads whatever there is.
+    Recovery,
+}
+
+/// Where the node's own small facts are kept.
+pub(in crate::node) enum Place {
+    Memory(Arc<MemoryStorage>),
+    Directory(DataDir),
+}
+
+/// Opens the storage for a release that knows this version of clusters. A directory that this process has open may belong to a
+/// node whose last handle was dropped: that is waited for a moment.
+pub(in crate::node) async fn open(
+    storage: Storage,
+    purpose: Purpose,
+    known: u16,
+    cache_bytes: u64,
+    runtime: &Runtime,
+) -> Result<Opened> {
+    let deadline = runtime.now() + ENDING;
+    loop {
+        let storage = storage.clone();
+        // Reading a large log takes time.
+        let opened = runtime.blocking(move || open_now(storage, purpose, known, cache_bytes)).await;
+        match opened.ok_or_else(|| Error::new(SqlState::INTERNAL_ERROR, "opening the data directory panicked"))?? {
+            Err(quorate_storage::Error::Locked { pid, .. })
+                if (pid == 0 || pid == std::process::id()) && runtime.now() < deadline =>
+            {
+                runtime.sleep(ENDING / 100).await;
+            }
+            opened => return opened.map_err(storage_error),
+        }
+    }
+}
+
+fn open_now(
+    storage: Storage,
+    purpose: Purpose,
+    known: u16,
+    cache_bytes: u64,
+) -> Result<Result<Opened, quorate_storage::Error>> {
+    let place = match open_place(storage, known) {
+        Ok(place) => place,
+        Err(error) => return Ok(Err(error)),
+    };
+    if purpose == Purpose::Node {
+        rejoin::resume(&place)?;
+        if let Stage::Forgotten { forgotten, .. } = place.rejoin()?.stage {
+            return Ok(Ok(Opened::without_data(place, forgotten.reason)));
+        }
+    }
+    Ok(open_data(place, purpose, cache_bytes))
+}
+
+fn open_place(storage: Storage, known: u16) -> Result<Place, quorate_storage::Error> {
+    let directory = match storage {
+        Storage::Memory => return Ok(Place::Memory(Arc::default())),
+        Storage::Held(memory) => return Ok(Place::Memory(memory)),
+        Storage::Directory(path) => DataDir::open(&path)?,
+    };
+    match noted(&directory)?.filter(|noted| noted.required > known) {
+        Some(Noted { required: found, .. }) => Err(quorate_storage::Error::Outdated { found, known }),
+        None => Ok(Place::Directory(directory)),
+    }
+}
+
+fn open_data(place: Place, purpose: Purpose, cache_bytes: u64) -> Result<Opened, quorate_storage::Error> {
+    let mut directory = match place {
+        Place::Memory(memory) => {
+            let (engine, log) = memory.parts();
+            return Ok(Opened::new(engine, log, Place::Memory(memory)));
+        }
+        Place::Directory(directory) => directory,
+    };
+    let settings = EngineSettings { cache_bytes, ..EngineSettings::default() };
+    if directory.is_old() {
+        convert(&mut directory, &settings)?;
+    }
+    let (kept, can_repair) = (directory.keep_tails()?, can_repair(&directory)?);
+    match open_files(&directory, &settings, can_repair) {
+        Ok((engine, log)) => {
+            Ok(Opened { kept: Some(kept), ..Opened::new(Arc::new(engine), Arc::new(log), Place::Directory(directory)) })
+        }
+        Err(error @ quorate_storage::Error::Damaged(_)) if can_repair && purpose == Purpose::Node => {
+            drop(kept);
+            Ok(Opened::without_data(Place::Directory(directory), error.to_string()))
+        }
+        Err(error) => Err(error),
+    }
+}
+
+fn open_files(
+    directory: &DataDir,
+    settings: &EngineSettings,
+    can_repair: bool,
+) -> Result<(LsmEngine, DiskLog), quorate_storage::Error> {
+    let open = if can_repair { LsmEngine::open_despite_damage } else { LsmEngine::open };
+    let engine = open(&directory.engine(), settings)?;
+    if can_repair {
+        // The store would find damage of the local state only when it is too late to do without the data.
+        local::load_all(&engine)?;
+    }
+    Ok((engine, DiskLog::open(&directory.log(), &LogSettings::default())?))
+}
+
+/// Converts a directory of format 1, once its engine and its log were found to agree: one that is refused stays as it was.
+fn convert(directory: &mut DataDir, settings: &EngineSettings) -> Result<(), quorate_storage::Error> {
+    tracing::info!(directory = %directory.path().display(), "converting the state to format 2");
+    let kept = directory.keep_tails()?;
+    let engine = Arc::new(DiskEngine::open(&directory.engine(), settings)?);
+    let log = Arc::new(DiskLog::open(&directory.log(), &LogSettings::default())?);
+    let node = directory.load(NODE_FILE)?.map(|bytes| codec::decode(&bytes)).transpose()?;
+    drop(Store::open(node.unwrap_or(FIRST_NODE), engine.clone(), log, StoreSettings::default())?);
+    kept.forget();
+    directory.convert(engine.as_ref(), settings)
+}
+
+/// Whether other nodes could replace damaged replicas of this one.
+fn can_repair(directory: &DataDir) -> Result<bool, quorate_storage::Error> {
+    let cluster: Option<Cluster> = directory.load(CLUSTER_FILE)?.map(|bytes| codec::decode(&bytes)).transpose()?;
+    let has_feature = noted(directory)?.is_some_and(|noted| noted.reached >= Feature::Repair.since());
+    Ok(has_feature && cluster.is_some_and(|cluster| !cluster.members.is_empty()))
+}
+
+/// What the directory says of the cluster's version, if it says anything.
+fn noted(directory: &DataDir) -> Result<Option<Noted>, quorate_storage::Error> {
+    directory.load(VERSION_FILE)?.map(|bytes| codec::decode(&bytes)).transpose()
+}
+
+fn load<T: Decode<()>>(directory: &DataDir, name: &str) -> Result<Option<T>> {
+    directory.load(name).and_then(|bytes| bytes.map(|bytes| codec::decode(&bytes)).transpose()).map_err(storage_error)
+}
+
+impl Place {
+    /// Room for what need not survive the node; memory has none to spare.
+    pub(in crate::node) fn scratch(&self) -> Result<Option<Scratch>> {
+        match self {
+            Place::Memory(_) => Ok(None),
+            Place::Directory(directory) => directory.scratch().map(Some).map_err(storage_error),
+        }
+    }
+
+    /// The node whose data this is; `None` if it is new.
+    pub(in crate::node) fn node(&self) -> Result<Option<NodeId>> {
+        match self {
+            Place::Memory(memory) => Ok(memory.facts.lock().node),
+            Place::Directory(directory) => load(directory, NODE_FILE),
+        }
+    }
+
+    /// Notes whose data this is.
+    pub(in crate::node) fn set_node(&self, node: NodeId) -> Result<()> {
+        match self {
+            Place::Memory(memory) => memory.facts.lock().node = Some(node),
+            Place::Directory(directory) => {
+                directory.store(NODE_FILE, &codec::encode(&node)).map_err(storage_error)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// What was known of the cluster when the node ran last; nothing if it is new.
+    pub(in crate::node) fn cluster(&self) -> Result<Cluster> {
+        match self {
+            Place::Memory(memory) => Ok(memory.facts.lock().cluster.clone()),
+            Place::Directory(directory) => Ok(load(directory, CLUSTER_FILE)?.unwrap_or_default()),
+        }
+    }
+
+    /// Notes what is known of the cluster.
+    pub(in crate::node) fn set_cluster(&self, cluster: &Cluster) -> Result<()> {
+        match self {
+            Place::Memory(memory) => memory.facts.lock().cluster = cluster.clone(),
+            Place::Directory(directory) => {
+                directory.store(CLUSTER_FILE, &codec::encode(cluster)).map_err(storage_error)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// What is noted of the cluster's version, if anything is.
+    pub(in crate::node) fn noted(&self) -> Result<Option<Noted>> {
+        match self {
+            Place::Memory(memory) => Ok(memory.facts.lock().noted.clone()),
+            Place::Directory(directory) => noted(directory).map_err(storage_error),
+        }
+    }
+
+    /// Notes the cluster's version. A release that does not know what it requires cannot open the directory from then on.
+    pub(in crate::node) fn set_noted(&self, noted: &Noted) -> Result<()> {
+        if self.noted()?.as_ref() == Some(noted) {
+            return Ok(());
+        }
+        match self {
+            Place::Memory(memory) => memory.facts.lock().noted = Some(noted.clone()),
+            Place::Directory(directory) => {
+                directory.store(VERSION_FILE, &codec::encode(noted)).map_err(storage_error)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The settings of the cluster as last read.
+    pub(in crate::node) fn settings(&self) -> Result<Values> {
+        match self {
+            Place::Memory(memory) => Ok(memory.facts.lock().settings.clone()),
+            Place::Directory(directory) => Ok(load(directory, SETTINGS_FILE)?.unwrap_or_default()),
+        }
+    }
+
+    /// Notes the settings of the cluster, if they have changed.
+    pub(in crate::node) fn set_settings(&self, values: &Values) -> Result<()> {
+        match self {
+            Place::Memory(memory) => memory.facts.lock().settings.clone_from(values),
+            Place::Directory(_) if self.settings()? == *values => {}
+            Place::Directory(directory) => {
+                directory.store(SETTINGS_FILE, &codec::encode(values)).map_err(storage_error)?
+            }
+        }
+        Ok(())
+    }
+
+    /// What a recovery has noted. Only directories are recovered.
+    pub(in crate::node) fn epoch(&self) -> Result<Option<Epoch>> {
+        let Place::Directory(directory) = self else { return Ok(None) };
+        load(directory, EPOCH_FILE)
+    }
+
+    pub(in crate::node) fn set_epoch(&self, epoch: Epoch) -> Result<()> {
+        let Place::Directory(directory) = self else { return Ok(()) };
+        directory.store(EPOCH_FILE, &codec::encode(&epoch)).map_err(storage_error)
+    }
+
+    /// How far the node has come on its way back, if it had lost data.
+    pub(in crate::node) fn rejoin(&self) -> Result<Rejoin> {
+        match self {
+            Place::Memory(memory) => Ok(memory.facts.lock().rejoin.clone()),
+            Place::Directory(directory) => Ok(load(directory, REJOIN_FILE)?.unwrap_or_default()),
+        }
+    }
+
+    pub(in crate::node) fn set_rejoin(&self, rejoin: &Rejoin) -> Result<()> {
+        match self {
+            Place::Memory(memory) => memory.facts.lock().rejoin = rejoin.clone(),
+            Place::Directory(directory) => {
+                directory.store(REJOIN_FILE, &codec::encode(rejoin)).map_err(storage_error)?
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes room for a new engine and log. A directory keeps those of `node` until [`Place::delete_former`].
+    pub(in crate::node) fn set_aside(&self, node: NodeId) -> Result<()> {
+        match self {
+            Place::Memory(memory) => memory.clear(),
+            Place::Directory(directory) => directory.set_aside(node).map_err(storage_error)?,
+        }
+        Ok(())
+    }
+
+    pub(in crate::node) fn delete_former(&self) -> Result<()> {
+        let Place::Directory(directory) = self else { return Ok(()) };
+        directory.delete_former().map_err(storage_error)
+    }
+
+    /// The node's certificate and key, if it has them.
+    pub(in crate::node) fn identity(&self) -> Result<Option<Identity>> {
+        match self {
+            Place::Memory(memory) => Ok(memory.facts.lock().identity.clone()),
+            Place::Directory(directory) if Identity::exists(&directory.identity()) => {
+                Identity::load(&directory.identity()).map(Some).map_err(crate::node::membership::identity_error)
+            }
+            Place::Directory(_) => Ok(None),
+        }
+    }
+
+    /// Keeps the node's certificate and key.
+    pub(in crate::node) fn set_identity(&self, identity: &Identity) -> Result<()> {
+        match self {
+            Place::Memory(memory) => memory.facts.lock().identity = Some(identity.clone()),
+            Place::Directory(directory) => {
+                identity.save(&directory.identity()).map_err(crate::node::membership::identity_error)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// A storage error as a client sees it.
+pub(in crate::node) fn storage_error(error: quorate_storage::Error) -> Error {
+    use quorate_storage::Error as Storage;
+    let hint = match &error {
+        Storage::Locked { .. } => Some("Stop that process, or connect to it."),
+        Storage::Foreign { .. } => Some("Choose a directory that is new or empty."),
+        Storage::Newer { .. } => Some("Use the release that wrote it, or a newer one."),
+        Storage::Outdated { .. } => Some("Start the node with the release that the other nodes run, or a newer one."),
+        Storage::Superseded => Some("Let this machine join with a new directory; keep this one for inspection."),
+        Storage::Forgotten(_) => Some("Start the node again: it rejoins its cluster under a new id."),
+        Storage::Diverged(_) => Some(
+            "Keep this directory: it may hold acknowledged commits that the other nodes lack. To go on from it, see \
+             quorate cluster recover --help; to give it up, let this machine join with a new directory.",
+        ),
+        Storage::Damaged(_) | Storage::DamagedTable(_) | Storage::LogGap { .. } => Some(
+            "Keep the directory. Restore a backup, or if other nodes hold the data, let this one join again with an empty one.",
+        ),
+        Storage::DiskFull(_) => Some("Free some space and start the node again; nothing acknowledged is lost."),
+        _ => None,
+    };
+    let state = match &error {
+        Storage::Locked { .. } => SqlState::OBJECT_IN_USE,
+        Storage::Newer { .. } | Storage::Foreign { .. } | Storage::Superseded | Storage::Outdated { .. } => {
+            SqlState::CONFIG_FILE_ERROR
+        }
+        Storage::Damaged(_)
+        | Storage::DamagedTable(_)
+        | Storage::LogGap { .. }
+        | Storage::Forgotten(_)
+        | Storage::Diverged(_) => SqlState::DATA_CORRUPTED,
+        Storage::DiskFull(_) => SqlState::DISK_FULL,
+        _ => SqlState::IO_ERROR,
+    };
+    let told = Error::new(state, error.to_string());
+    match hint {
+        Some(hint) => told.with_hint(hint),
+        None => told,
+    }
+}

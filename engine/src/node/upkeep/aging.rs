@@ -1,0 +1,80 @@
+//! Work that is due because the data is old, however young the process is: collecting versions beyond the retention, and
+//! renewing certificates at half their life.
+
+use super::rest;
+use crate::error::Result;
+use crate::node::Inner;
+use crate::node::membership::identity_error;
+use quorate_txn::timing::{GATEWAY_SILENCE, HOUSEKEEPING_TICK};
+use std::sync::Weak;
+use std::time::Duration;
+
+/// How long a node without a network collects when it is shut down: its process may have been too short to do any.
+const LAST_COLLECTION: Duration = Duration::from_millis(100);
+/// How long a shutdown waits for the times of the last commits to be written.
+const LAST_TIMES: Duration = Duration::from_secs(1);
+/// Pause after a failure, for want of a majority, say.
+const AGAIN: Duration = Duration::from_secs(5);
+/// How often the dates of certificates are looked at.
+const DATES: Duration = Duration::from_hours(1);
+const DAY_US: u64 = 86_400_000_000;
+
+/// Collects old versions until the participants have run for a retention and do so by themselves.
+pub(in crate::node) async fn collect_earlier(node: Weak<Inner>) {
+    let Some(inner) = node.upgrade() else { return };
+    // Other gateways must have told of their old transactions.
+    let first = if inner.running.transport.is_some() { GATEWAY_SILENCE } else { HOUSEKEEPING_TICK };
+    rest(inner, first).await;
+    while let Some(inner) = node.upgrade() {
+        let (client, runtime) = (inner.running.client.clone(), inner.runtime.clone());
+        // The retention may have been raised while this node was down.
+        let read = inner.running.transport.is_none() || inner.read_roster().await.is_ok();
+        // A long collection must not keep a node alive whose handles are gone.
+        drop(inner);
+        let pause = if read { client.collect_earlier().await.unwrap_or(Some(AGAIN)) } else { Some(AGAIN) };
+        let Some(pause) = pause else { return };
+        runtime.sleep(pause).await;
+    }
+}
+
+/// Renews the authority's certificate and this node's when they are due.
+pub(in crate::node) async fn renew_certificates(node: Weak<Inner>) {
+    while let Some(inner) = node.upgrade() {
+        let renewed = inner.renew_certificates(inner.runtime.wall()).await;
+        if let Err(error) = &renewed {
+            tracing::debug!(%error, "the certificates cannot be looked at now");
+        }
+        rest(inner, if renewed.is_ok() { DATES } else { AGAIN }).await;
+    }
+}
+
+impl Inner {
+    pub(in crate::node) async fn renew_certificates(&self, wall: u64) -> Result<()> {
+        let Some((authority, former_end)) = self.membership.renew_authority(wall).await? else { return Ok(()) };
+        if let Some(former_end) = former_end {
+            let days = former_end.saturating_sub(wall) / DAY_US;
+            tracing::warn!(
+                "the cluster's certificate was renewed; clients that check it need the new one within {days} days: \
+                 quorate cluster ca TARGET > ca.crt"
+            );
+        }
+        let place = self.running.place.lock();
+        let Some(place) = place.as_deref() else { return Ok(()) };
+        let Some(identity) = place.identity()? else { return Ok(()) };
+        let refreshed = authority.refreshed(&identity, wall).map_err(identity_error)?;
+        refreshed.map_or(Ok(()), |identity| place.set_identity(&identity))
+    }
+
+    /// Before an orderly end: leaves the times of the last commits to the next process, and takes old versions away.
+    pub(in crate::node) async fn put_in_order(&self) {
+        let (client, runtime) = (&self.running.client, &self.runtime);
+        if self.running.store.failure().is_some() || self.running.place.lock().is_none() {
+            return;
+        }
+        runtime.timeout(LAST_TIMES, client.oracle().service().write_closings()).await;
+        if self.running.transport.is_none() {
+            runtime.timeout(LAST_COLLECTION, client.collect_earlier()).await;
+            runtime.timeout(LAST_COLLECTION, super::space::round(client)).await;
+        }
+    }
+}

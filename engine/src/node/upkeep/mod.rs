@@ -1,0 +1,209 @@
+//! What a node does again and again: ticks, reading the members and settings, keeping the directory up to date.
+
+pub(super) mod aging;
+pub(super) mod space;
+pub(super) mod statistics;
+pub(super) mod temporary;
+
+use super::Inner;
+use super::membership::Roster;
+use super::membership::records::{NodeRecord, Standing};
+use super::placement::NodeState;
+use super::start::storage::Cluster;
+use super::start::tell;
+use crate::error::Result;
+use quorate_net::runtime::Runtime;
+use quorate_net::{PeerId, Transport};
+use quorate_storage::store::{Event, ReplicaView};
+use quorate_storage::{NodeId, RangeId, ReplicaRole, Role, StoreHandle};
+use quorate_txn::router::DirectoryRequest;
+use quorate_txn::timing::RAFT_TICK;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+/// How often a node reads the members and the settings.
+const ROSTER: Duration = Duration::from_secs(2);
+/// How often a node looks for changed descriptors.
+const DESCRIPTORS: Duration = Duration::from_millis(250);
+/// Descriptors in one entry of the directory: they fit even with the longest keys.
+const DESCRIPTORS_PER_ENTRY: usize = 32;
+/// How often a node looks for replicas that were removed without learning of it.
+const ORPHANS: Duration = Duration::from_secs(10);
+
+/// Lets time pass for the store.
+pub(super) async fn ticks(store: StoreHandle, runtime: Runtime) {
+    loop {
+        runtime.sleep(RAFT_TICK).await;
+        tell(&store, Event::Tick);
+    }
+}
+
+/// Sleeps without keeping the node alive.
+pub(super) async fn rest(inner: Arc<Inner>, pause: Duration) {
+    let runtime = inner.runtime.clone();
+    drop(inner);
+    runtime.sleep(pause).await;
+}
+
+/// Reads the member nodes now and then, tells the transport where they are, and keeps it for the next start: then the
+/// members must find each other before any of them can read.
+pub(super) async fn address_book(node: Weak<Inner>, transport: Arc<dyn Transport>, mut cluster: Cluster) {
+    let mut has_offered = false;
+    while let Some(inner) = node.upgrade() {
+        has_offered = has_offered || inner.offer_settings().await.is_ok();
+        if let Err(error) = inner.look_up_members(transport.as_ref(), &mut cluster).await {
+            tracing::debug!(%error, "the member nodes cannot be looked up now");
+        }
+        if let Err(error) = inner.compare_listeners().await {
+            tracing::debug!(%error, "the listeners of the nodes cannot be compared now");
+        }
+        rest(inner, ROSTER).await;
+    }
+}
+
+/// Writes the descriptors of led ranges into the directory when they change.
+pub(super) async fn directory(node: Weak<Inner>) {
+    let (mut noted, mut seen) = (BTreeMap::new(), None);
+    while let Some(inner) = node.upgrade() {
+        let revision = Some(inner.running.store.revision());
+        if seen != revision {
+            match inner.note_descriptors(&mut noted).await {
+                Ok(()) => seen = revision,
+                Err(error) => tracing::debug!(%error, "the directory cannot be written now"),
+            }
+        }
+        rest(inner, DESCRIPTORS).await;
+    }
+}
+
+/// Sends the current membership to replicas that stay without a leader or a vote: all members that they knew may be gone.
+/// Those of ranges that were absorbed are destroyed. A range that has lost its leader before the directory heard of it is
+/// noted there, or nodes without a replica would not know that it exists, and that it has stopped.
+pub(super) async fn orphans(node: Weak<Inner>) {
+    let mut before = BTreeSet::new();
+    while let Some(inner) = node.upgrade() {
+        let views = inner.running.store.all_views().into_iter();
+        // A damaged replica may not apply its removal, nor campaign.
+        let damaged: BTreeMap<_, _> = inner.running.store.damaged_replicas().into_iter().collect();
+        let is_suspect = |view: &ReplicaView| inner.may_be_orphan(view) || damaged.contains_key(&view.descriptor.id);
+        let suspects: Vec<ReplicaView> = views.filter(is_suspect).collect();
+        let now: BTreeSet<RangeId> = suspects.iter().map(|view| view.descriptor.id).collect();
+        if !now.is_disjoint(&before)
+            && let Ok(listed) = inner.listed_ranges().await
+        {
+            let mut unlisted = Vec::new();
+            for held in suspects.iter().map(|view| &view.descriptor) {
+                let holder = listed.get(listed.partition_point(|range| range.span.end <= held.span.start));
+                if holder.is_some_and(|holder| holder.supersedes(held)) {
+                    tell(&inner.running.store, Event::Absorbed { range: held.id });
+                } else if holder.is_none_or(|it| !it.span.contains(&held.span.start) || held.is_newer_than(it)) {
+                    unlisted.push(held.as_ref().clone());
+                }
+            }
+            for descriptor in listed.into_iter().filter(|range| now.contains(&range.id)) {
+                tell(&inner.running.store, Event::Removed { descriptor });
+            }
+            for ranges in unlisted.chunks(DESCRIPTORS_PER_ENTRY) {
+                // What fails is tried again in the next round.
+                drop(inner.router.ask_directory(&DirectoryRequest::Update(ranges.to_vec())).await);
+            }
+        }
+        before = now;
+        rest(inner, ORPHANS).await;
+    }
+}
+
+impl Inner {
+    /// The nodes with a connection to this one, and this one. A killed node is among them for some seconds.
+    pub(super) fn connected_nodes(&self) -> BTreeSet<NodeId> {
+        let peers = self.running.transport.iter().flat_map(|transport| transport.reachable());
+        peers.filter(|(_, connected)| *connected).map(|(PeerId(id), _)| NodeId(id)).chain([self.id]).collect()
+    }
+
+    /// The connected nodes without the peers that have forgotten: their replicas are as good as down.
+    pub(super) fn sound_nodes(&self) -> BTreeSet<NodeId> {
+        self.connected_nodes().into_iter().filter(|node| !self.gate.has_forgotten(*node)).collect()
+    }
+
+    pub(super) fn member_states(&self) -> BTreeMap<NodeId, NodeState> {
+        self.members.observe(&self.sound_nodes(), self.runtime.now())
+    }
+
+    /// Reads members and settings, and puts them into effect.
+    pub(super) async fn read_roster(&self) -> Result<Roster> {
+        let roster = self.membership.roster().await?;
+        self.adopt_settings(&roster.settings);
+        let standings = roster.admitted.iter().map(|(record, standing)| (record.id, *standing));
+        self.members.learn(standings.collect(), roster.localities.clone());
+        Ok(roster)
+    }
+
+    /// Tells the transport where the members are. Addresses that the node was started with are tried first.
+    pub(super) fn dial_members(&self, transport: &dyn Transport, cluster: &Cluster) {
+        let mut all = BTreeMap::new();
+        for (node, noted) in &cluster.members {
+            let given = self.peers.get(node);
+            let addresses: Vec<_> =
+                given.into_iter().chain(noted.iter().filter(|noted| Some(*noted) != given)).copied().collect();
+            // A node that rejoins shares its address with its other id for a moment.
+            let elsewhere = addresses.iter().filter(|address| !self.advertised.contains(&address.to_string()));
+            transport.set_peer(PeerId(*node), elsewhere.copied().collect());
+            all.insert(NodeId(*node), addresses);
+        }
+        self.members.set_addresses(all);
+    }
+
+    async fn look_up_members(&self, transport: &dyn Transport, cluster: &mut Cluster) -> Result<()> {
+        let Roster { admitted, settings, .. } = self.read_roster().await?;
+        let (nodes, removed): (Vec<_>, Vec<_>) =
+            admitted.into_iter().partition(|(_, standing)| *standing != Standing::Removed);
+        for (record, _) in removed {
+            transport.remove_peer(PeerId(record.id.0));
+            self.running.store.marks().remove(record.id);
+        }
+        let nodes = nodes.into_iter().map(|(record, _)| record);
+        let (own, others): (Vec<_>, Vec<_>) = nodes.partition(|record| record.id == self.id);
+        let members = others.iter().map(|record| (record.id.0, record.socket_addresses())).collect();
+        let current = Cluster { members, ..cluster.clone() };
+        self.dial_members(transport, &current);
+        if let Some(place) = self.running.place.lock().as_ref() {
+            place.set_settings(&settings)?;
+            if *cluster != current {
+                place.set_cluster(&current)?;
+                *cluster = current;
+            }
+        }
+        let told =
+            |own: &NodeRecord| own.node_addresses == self.advertised && own.sql_address == *self.sql_address.lock();
+        if own.iter().all(told) && self.members.locality(self.id) == self.locality {
+            Ok(())
+        } else {
+            self.announce().await
+        }
+    }
+
+    /// Writes where this node is reached, and where it stands.
+    pub(super) async fn announce(&self) -> Result<()> {
+        let sql_address = self.sql_address.lock().clone();
+        self.membership.announce(self.id, &self.advertised, sql_address, &self.locality).await
+    }
+
+    async fn note_descriptors(&self, noted: &mut BTreeMap<RangeId, (u64, u64)>) -> Result<()> {
+        noted.retain(|range, _| self.running.store.view(*range).is_some());
+        let led = self.led_views().into_iter().map(|view| view.descriptor);
+        let changed = led.filter(|range| noted.get(&range.id) != Some(&(range.generation, range.conf_ver)));
+        let changed: Vec<_> = changed.map(Arc::unwrap_or_clone).collect();
+        for ranges in changed.chunks(DESCRIPTORS_PER_ENTRY) {
+            self.router.ask_directory(&DirectoryRequest::Update(ranges.to_vec())).await?;
+            noted.extend(ranges.iter().map(|range| (range.id, (range.generation, range.conf_ver))));
+        }
+        Ok(())
+    }
+
+    /// A replica without a vote never campaigns, so it keeps naming a leader that may be long gone.
+    fn may_be_orphan(&self, view: &ReplicaView) -> bool {
+        let votes = view.descriptor.replica_on(self.id).is_some_and(|own| own.role != ReplicaRole::Learner);
+        !votes || matches!(view.role, Role::Candidate | Role::Follower(None))
+    }
+}

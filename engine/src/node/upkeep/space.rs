@@ -1,0 +1,201 @@
+//! Gives the space of dropped tables and indexes back, four times in each retention, and that of held history before the disk is full.
+
+use super::rest;
+use crate::node::Inner;
+use crate::node::start::storage::Place;
+use quorate_net::runtime::Instant;
+use quorate_storage::Space;
+use quorate_txn::Client;
+use quorate_txn::timing::{GATEWAY_SILENCE, HOUSEKEEPING_TICK};
+use std::sync::Weak;
+use std::time::Duration;
+
+/// How often the node looks whether a round is due: the retention may change at any time.
+const LOOK: Duration = Duration::from_secs(1);
+/// Pause after a failure, for want of a majority, say.
+const AGAIN: Duration = Duration::from_secs(5);
+/// Pause between two rounds while the disk is almost full.
+const SHORT: Duration = Duration::from_secs(30);
+/// A round that waits for a prepared transaction is given up after this time.
+const MOST_TIME: Duration = Duration::from_secs(300);
+/// Holds give way when less than this part of the disk is left, and less than so many bytes.
+const RESERVE: (u64, u64) = (10, 10 << 30);
+/// A small store on a disk that others have filled needs no more room than its own size, or than this.
+const LEAST_NEED: u64 = 256 << 20;
+
+/// The room on a node's disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::node) enum Room {
+    Enough,
+    /// Less than twice the reserve: the operator is warned of holds.
+    Low,
+    /// Less than the reserve: holds give way.
+    Short,
+}
+
+impl Room {
+    fn of(Space { capacity, available }: Space, stored: u64) -> Room {
+        match available.checked_div((capacity / RESERVE.0).min(RESERVE.1).min(stored.max(LEAST_NEED))) {
+            Some(0) => Room::Short,
+            Some(1) => Room::Low,
+            _ => Room::Enough,
+        }
+    }
+}
+
+impl Inner {
+    /// The file system of the data directory.
+    pub(in crate::node) fn space(&self) -> Option<Space> {
+        let place = self.running.place.lock().clone();
+        let Some(Place::Directory(directory)) = place.as_deref() else { return None };
+        Space::of(directory.path()).ok()
+    }
+
+    pub(in crate::node) fn room(&self) -> Room {
+        self.space().map_or(Room::Enough, |space| Room::of(space, self.engine.size()))
+    }
+}
+
+/// Runs as long as the node.
+pub(in crate::node) async fn free_space(node: Weak<Inner>) {
+    let Some(inner) = node.upgrade() else { return };
+    // Other gateways must have told of their old transactions.
+    let first = if inner.running.transport.is_some() { GATEWAY_SILENCE } else { HOUSEKEEPING_TICK };
+    rest(inner, first).await;
+    let mut last: Option<(Instant, bool)> = None;
+    while let Some(inner) = node.upgrade() {
+        let (client, runtime) = (inner.running.client.clone(), inner.runtime.clone());
+        let room = inner.room();
+        let pause = |retention: Duration, failed: bool| match (failed, room != Room::Enough) {
+            (true, _) => AGAIN.min(retention / 4),
+            (false, true) => SHORT.min(retention / 4),
+            (false, false) => retention / 4,
+        };
+        let is_due = client.participants().retention().is_some_and(|retention| {
+            last.is_none_or(|(at, failed)| runtime.now().saturating_duration_since(at) >= pause(retention, failed))
+        });
+        // The retention may have been raised while this node was down.
+        let is_due = is_due && (inner.running.transport.is_none() || inner.read_roster().await.is_ok());
+        // A long round must not keep a node alive whose handles are gone.
+        drop(inner);
+        if is_due {
+            if let Err(error) = make_room(&client, room).await {
+                tracing::debug!(%error, "the holds cannot give way now");
+            }
+            let done = runtime.timeout(MOST_TIME, round(&client)).await;
+            last = Some((runtime.now(), done != Some(true)));
+        }
+        runtime.sleep(LOOK).await;
+    }
+}
+
+async fn make_room(client: &Client, room: Room) -> Result<(), quorate_txn::Error> {
+    match room {
+        Room::Enough => {}
+        Room::Low => {
+            for hold in client.binding_holds().await? {
+                tracing::warn!(
+                    name = hold.name,
+                    "the disk is filling up, and a hold will lose its history before it is full"
+                );
+            }
+        }
+        Room::Short => client.pass_holds().await?,
+    }
+    Ok(())
+}
+
+/// One round; whether it came to its end.
+pub(in crate::node) async fn round(client: &Client) -> bool {
+    let freed = match client.keep_held_times().await {
+        Ok(()) => Box::pin(quorate_exec::history::free_space(client)).await,
+        Err(error) => Err(error.into()),
+    };
+    freed.inspect_err(|error| tracing::debug!(%error, "the space of dropped tables cannot be freed now")).is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::{Node, NodeOptions};
+    use crate::{Database, SqlState};
+    use quorate_types::row::TableKey;
+
+    /// The number of indexes of a table of which the engine holds keys.
+    fn stored(client: &Client, table: u32) -> usize {
+        let (mut rest, mut count) = (TableKey::table_span(table), 0);
+        while let Some(key) = client.participants().first_key(&rest).unwrap() {
+            rest.start = TableKey::span(table, TableKey::parse(&key).unwrap().1).end;
+            count += 1;
+        }
+        count
+    }
+
+    async fn make(db: &Database, name: &str) -> u32 {
+        let sql = format!("CREATE TABLE {name} (a int PRIMARY KEY, b int UNIQUE); INSERT INTO {name} VALUES (1, 1)");
+        db.batch(&sql).await.unwrap();
+        db.query_one(format!("SELECT '{name}'::regclass::int8"), ()).await.unwrap()
+    }
+
+    /// Runs rounds until the tables have so many indexes.
+    async fn until(client: &Client, tables: [u32; 3], indexes: [usize; 3]) {
+        for _ in 0..600 {
+            round(client).await;
+            if tables.map(|table| stored(client, table)) == indexes {
+                return;
+            }
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+        assert_eq!(tables.map(|table| stored(client, table)), indexes);
+    }
+
+    #[test]
+    fn the_reserve_is_a_tenth_of_a_small_disk() {
+        let room = |capacity: u64, available: u64| {
+            Room::of(Space { capacity: capacity << 30, available: available << 30 }, 1 << 40)
+        };
+        assert_eq!([4, 5, 10].map(|free| room(50, free)), [Room::Short, Room::Low, Room::Enough]);
+        assert_eq!([9, 19, 20].map(|free| room(4_000, free)), [Room::Short, Room::Low, Room::Enough]);
+        assert_eq!(room(0, 0), Room::Enough, "a file system that tells no size");
+        assert_eq!(Room::of(Space { capacity: 500 << 30, available: 1 << 30 }, 1 << 20), Room::Enough, "a small store");
+    }
+
+    #[tokio::test]
+    async fn only_the_cursors_behind_the_retention_give_way() {
+        let node = Node::start(NodeOptions::memory()).await.unwrap();
+        let (db, client) = (node.db(), node.gateway().client.clone());
+        db.create_cursor("slow").await.unwrap();
+        make(&db, "t").await;
+        node.retain(Some(Duration::from_secs(1)));
+        while client.binding_holds().await.unwrap().is_empty() {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+        db.create_cursor("quick").await.unwrap();
+        client.pass_holds().await.unwrap();
+        let warned: String =
+            db.query_one("SELECT message FROM quorate.warnings WHERE kind = 'cursor'", ()).await.unwrap();
+        assert!(warned.starts_with("cursor \"slow\" has lost its history"), "{warned}");
+        node.shutdown().await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn dropped_indexes_are_freed_after_the_retention_unless_a_cursor_holds_them() {
+        let node = Node::start(NodeOptions::memory()).await.unwrap();
+        let (db, client) = (node.db(), node.gateway().client.clone());
+        let tables = [make(&db, "early").await, make(&db, "rewritten").await, make(&db, "held").await];
+        db.batch("DROP TABLE early").await.unwrap();
+        db.batch("ALTER TABLE rewritten ALTER b TYPE text").await.unwrap();
+        db.create_cursor("c").await.unwrap();
+        db.batch("DROP TABLE held").await.unwrap();
+        until(&client, tables, [2, 4, 2]).await;
+        node.retain(Some(Duration::from_millis(200)));
+        until(&client, tables, [0, 2, 2]).await;
+        assert!(db.batch("UNDROP TABLE early").await.unwrap_err().is(SqlState::UNDEFINED_TABLE));
+        db.batch("UNDROP TABLE held").await.unwrap();
+        assert_eq!(db.query_one::<i32>("SELECT a FROM held WHERE b = 1", ()).await.unwrap(), 1);
+        db.batch("TRUNCATE held").await.unwrap();
+        db.drop_cursor("c").await.unwrap();
+        until(&client, tables, [0, 2, 0]).await;
+        node.shutdown().await.unwrap();
+    }
+}

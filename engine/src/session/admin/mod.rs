@@ -1,0 +1,4 @@
+//! Statements for operators.
+
+mod check;
+mod cluster;

@@ -1,0 +1,303 @@
+//! COPY FROM STDIN: bytes to lines, lines to rows, rows in batches into the table.
+
+pub(super) mod out;
+
+use super::cancel::unless_stopped;
+use super::statement::execution::ExecuteMode;
+use super::transaction::block::Block;
+use super::{CommandTag, CopyFormat, ResultSink, Session};
+use crate::error::{Error, SqlState};
+use crate::sql::types::Value;
+use futures::future::BoxFuture;
+use quorate_exec::copy::binary::RowDecoder;
+use quorate_exec::copy::{Decoder, Layout, Line};
+use quorate_exec::{Inserter, Run, Step};
+use quorate_net::runtime::Instant;
+use quorate_planner::parser::Statement;
+use quorate_planner::plan::{CopyFrom, PlanBody};
+use quorate_txn::{Mark, Transaction};
+use quorate_types::Encoding;
+use quorate_types::interrupt::canceled;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Rows that are written at a time.
+const BATCH: usize = 1_000;
+
+/// One row of the data.
+enum Input {
+    Line(Line),
+    /// A row in binary format, with its number.
+    Row(u64, Vec<Value>),
+}
+
+/// A COPY FROM STDIN under way.
+pub struct CopyIn {
+    run: Box<Run>,
+    decoder: Decoder,
+    inserter: Inserter,
+    binary: Option<RowDecoder>,
+    pending: Vec<Input>,
+    mode: ExecuteMode,
+    serial: u64,
+    /// What `statement_timeout` leaves for the work to come; the client's own time does not count.
+    left: Option<Duration>,
+    /// When `statement_timeout` ends it while the listener waits for data.
+    deadline: Option<Instant>,
+    /// Where its writes begin.
+    mark: Option<Mark>,
+    /// Statements of the same text that come after.
+    pub(super) rest: Option<(Arc<str>, Vec<Statement>)>,
+}
+
+impl std::fmt::Debug for CopyIn {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("CopyIn")
+            .field("format", &self.format())
+            .field("rows", &self.inserter.count)
+            .finish_non_exhaustive()
+    }
+}
+
+fn plan(run: &Run) -> Option<&CopyFrom> {
+    match &run.program().plan.body {
+        PlanBody::CopyFrom(copy) => Some(copy),
+        _ => None,
+    }
+}
+
+impl CopyIn {
+    /// Where its writes begin, if its transaction is the open one.
+    fn mark(&self, serial: u64) -> Option<Mark> {
+        self.mark.filter(|_| self.serial == serial)
+    }
+
+    /// Its transaction, if that is the open one.
+    fn txn<'b>(&self, block: &'b mut Option<Block>, serial: u64) -> Result<&'b mut Transaction, Error> {
+        let txn = block.as_mut().filter(|_| self.serial == serial).and_then(|block| block.txn.as_mut());
+        txn.ok_or_else(|| Error::internal("the transaction of a COPY has ended"))
+    }
+
+    /// Layout of the data wanted.
+    pub fn format(&self) -> CopyFormat {
+        match plan(&self.run) {
+            Some(copy) if copy.format.csv => CopyFormat::Csv,
+            _ => CopyFormat::Text,
+        }
+    }
+
+    /// Columns in each line.
+    pub fn columns(&self) -> usize {
+        plan(&self.run).map_or(0, |copy| copy.fields.len())
+    }
+
+    /// Whether the data are in binary format, which [`CopyFormat`] cannot say.
+    pub fn is_binary(&self) -> bool {
+        self.binary.is_some()
+    }
+
+    /// Cuts data into the rows that are pending; `None`: they are complete.
+    fn decode(&mut self, data: Option<&[u8]>) -> Result<(), Error> {
+        let mut lines = Vec::new();
+        match (&mut self.binary, data) {
+            (Some(binary), Some(data)) => {
+                binary.feed(data, |number, row| self.pending.push(Input::Row(number, row)))?
+            }
+            (Some(binary), None) => binary.finish()?,
+            (None, Some(data)) => self.decoder.feed(data, &mut lines)?,
+            (None, None) => self.decoder.finish(&mut lines)?,
+        }
+        self.pending.extend(lines.into_iter().map(Input::Line));
+        Ok(())
+    }
+
+    /// The values of a line.
+    fn values(&self, copy: &CopyFrom, line: &Line) -> Result<Vec<Value>, Error> {
+        let types = &self.run.env().types;
+        let mut values = Vec::with_capacity(line.fields.len());
+        for (at, (field, ty)) in line.fields.iter().zip(&copy.fields).enumerate() {
+            values.push(match field {
+                Some(text) => Value::parse(text, ty, types)
+                    .map_err(|error| self.decoder.at_field(error, line.number, at, Some(text)))?,
+                None => Value::Null,
+            });
+        }
+        Ok(values)
+    }
+}
+
+impl Session {
+    pub(super) fn begin_copy(&self, run: Box<Run>, mode: ExecuteMode, left: Option<Duration>) -> Option<CopyIn> {
+        let copy = plan(&run)?;
+        let (layout, table) = (self.copy_layout(&copy.format), &copy.insert.table.name);
+        Some(CopyIn {
+            binary: layout.binary.then(|| RowDecoder::new(table, &copy.names, &copy.fields, layout.encoding)),
+            decoder: Decoder::new(layout, table, &copy.names),
+            inserter: Inserter::new(run.program().target.clone()?),
+            run,
+            pending: Vec::new(),
+            mode,
+            serial: self.serial,
+            left,
+            deadline: left.map(|left| self.gateway.runtime.now() + left),
+            mark: self.mark(),
+            rest: None,
+        })
+    }
+
+    /// The layout of a COPY with the encoding that its data are in: the one that it names, or that of the listener's client.
+    pub(super) fn copy_layout(&self, format: &Layout) -> Layout {
+        let mut layout = format.clone();
+        if format.binary || !format.has_encoding {
+            let of_client = self.settings.get("client_encoding").filter(|_| self.stored_values);
+            layout.encoding = of_client.map(Encoding::named).unwrap_or_default();
+        }
+        layout
+    }
+
+    /// Waits until a COPY is cancelled or has taken too long, for a caller that waits for its data meanwhile.
+    pub(crate) fn copy_stopped(&self, copy: &CopyIn) -> impl Future<Output = Error> + use<> {
+        let (cancel, runtime, deadline) = (self.cancel.clone(), self.gateway.runtime.clone(), copy.deadline);
+        async move {
+            let left = deadline.map(|deadline| deadline.saturating_duration_since(runtime.now()));
+            tokio::select! {
+                biased;
+                why = cancel.requested() => why,
+                () = runtime.sleep(left.unwrap_or_default()), if left.is_some() => canceled("statement timeout"),
+            }
+        }
+    }
+
+    /// Takes any piece of the data of a COPY; lines may be cut anywhere.
+    #[crate::boxed]
+    pub async fn copy_data(&mut self, copy: &mut CopyIn, data: &[u8]) -> Result<(), Error> {
+        copy.decode(Some(data))?;
+        if copy.pending.len() < BATCH { Ok(()) } else { self.copy_rows(copy, false).await }
+    }
+
+    /// Inserts what has come, all of it at the end, unless it is cancelled or takes too long.
+    async fn copy_rows(&mut self, copy: &mut CopyIn, end: bool) -> Result<(), Error> {
+        let (cancel, runtime, mut left) = (self.cancel.clone(), self.gateway.runtime.clone(), copy.left);
+        let inserted = {
+            let inserting = std::pin::pin!(self.copy_batches(copy, end));
+            unless_stopped(&cancel, &runtime, &mut left, inserting).await
+        };
+        copy.left = left;
+        if end || inserted.is_err() {
+            if inserted.is_err() {
+                copy.run.env_mut().effects.get_mut().nested = Default::default();
+            }
+            self.take_effects(&mut copy.run);
+        }
+        inserted
+    }
+
+    async fn copy_batches(&mut self, copy: &mut CopyIn, end: bool) -> Result<(), Error> {
+        while copy.pending.len() >= if end { 1 } else { BATCH } {
+            self.copy_batch(copy).await?;
+        }
+        if end {
+            let txn = copy.txn(&mut self.block, self.serial)?;
+            let mut context = copy.run.context(txn, &self.gateway.client);
+            quorate_exec::finish_copy(&mut context).await?;
+        }
+        Ok(())
+    }
+
+    async fn copy_batch(&mut self, copy: &mut CopyIn) -> Result<(), Error> {
+        let program = copy.run.program().clone();
+        let PlanBody::CopyFrom(plan) = &program.plan.body else { return Ok(()) };
+        let txn = copy.txn(&mut self.block, self.serial)?;
+        let source = program.source.clone().ok_or_else(|| Error::internal("COPY without a source"))?;
+        quorate_exec::begin_copy(&mut copy.run.context(txn, &self.gateway.client)).await?;
+        let count = copy.pending.len().min(if Inserter::takes_single_rows(&program) { 1 } else { BATCH });
+        let mut inputs: Vec<Input> = copy.pending.drain(..count).collect();
+        // The line of each row: WHERE may leave some out.
+        let (mut rows, mut origins) = (Vec::with_capacity(count), Vec::with_capacity(count));
+        for input in &mut inputs {
+            let (values, origin) = match input {
+                Input::Line(line) => (copy.values(plan, line)?, (line.number, Some(&line.fields))),
+                Input::Row(number, row) => (std::mem::take(row), (*number, None)),
+            };
+            copy.run.set_params(values);
+            let mut context = copy.run.context(txn, &self.gateway.client);
+            match &source.step {
+                // Without WHERE a line is one row of expressions, which needs no operator.
+                Step::Values(values) if values.len() == 1 => rows.push(context.evaluate(&values[0], &[]).await?),
+                _ => rows.extend(context.collect(&source).await?),
+            }
+            origins.resize(rows.len(), origin);
+        }
+        let mut context = copy.run.context(txn, &self.gateway.client);
+        let inserted = copy.inserter.insert(&mut context, &plan.insert, rows).await;
+        inserted.map_err(|error| {
+            let Some(&(number, fields)) = origins.get(copy.inserter.place) else { return error };
+            match error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR) {
+                SqlState::NOT_NULL_VIOLATION | SqlState::CHECK_VIOLATION => copy.decoder.at_line(error, number, fields),
+                SqlState::UNIQUE_VIOLATION => copy.decoder.at_line(error, number, None),
+                _ => error,
+            }
+        })
+    }
+
+    /// The data are complete. Goes on with the statements after the COPY, if it came from [`Session::simple`].
+    #[crate::boxed]
+    pub async fn copy_done(&mut self, mut copy: CopyIn, sink: &mut dyn ResultSink) -> Result<Option<CopyIn>, Error> {
+        let rest = copy.rest.take();
+        let tag = match self.copy_finish(&mut copy).await {
+            Ok(tag) => tag,
+            Err(error) => {
+                self.statement_failed(copy.mark(self.serial), &error).await;
+                return Err(error);
+            }
+        };
+        self.end_open(Ok(copy.inserter.count));
+        let result = self.after_copy(&tag, rest, sink).await;
+        self.leave_text(result).await
+    }
+
+    async fn after_copy(
+        &mut self,
+        tag: &CommandTag,
+        rest: Option<(Arc<str>, Vec<Statement>)>,
+        sink: &mut dyn ResultSink,
+    ) -> Result<Option<CopyIn>, Error> {
+        self.send_notices(sink).await?;
+        sink.complete(tag).await?;
+        match rest {
+            Some((sql, statements)) => {
+                self.renew_deadline();
+                Box::pin(self.run_statements(sql, statements, sink)).await
+            }
+            None => Ok(None),
+        }
+    }
+
+    async fn copy_finish(&mut self, copy: &mut CopyIn) -> Result<CommandTag, Error> {
+        copy.decode(None)?;
+        self.notices.extend(copy.decoder.warning());
+        self.copy_rows(copy, true).await?;
+        if copy.mode == ExecuteMode::Autocommit {
+            self.commit_block().await?;
+        }
+        Ok(CommandTag::counted("COPY", copy.inserter.count))
+    }
+
+    /// The client gives up: the statement fails with 57014 and this reason.
+    #[crate::boxed]
+    pub async fn copy_fail(&mut self, copy: CopyIn, reason: &str) -> Error {
+        let error = Error::new(SqlState::QUERY_CANCELED, format!("COPY from stdin failed: {reason}"));
+        let error = copy.decoder.at_next_line(error);
+        self.statement_failed(copy.mark(self.serial), &error).await;
+        error
+    }
+
+    /// A COPY whose data failed (an error of [`Session::copy_data`], a broken protocol) ends without effect.
+    pub fn copy_abort(&mut self, copy: CopyIn) -> BoxFuture<'_, ()> {
+        let mark = copy.mark(self.serial);
+        Box::pin(async move {
+            let error = Error::new(SqlState::QUERY_CANCELED, "COPY from stdin failed");
+            self.statement_failed(mark, &error).await;
+        })
+    }
+}

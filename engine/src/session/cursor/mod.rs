@@ -1,0 +1,310 @@
+//! Cursors: those of DECLARE and the named portals of the protocol, which share their names.
+//!
+//! ```text
+//!                made by   rows are computed       ends with
+//!   cursor       DECLARE   when they are fetched   CLOSE, its transaction, ROLLBACK TO a savepoint before it
+//!     WITH HOLD            the rest at COMMIT      CLOSE, or a rollback of its DECLARE
+//!   portal       Bind      when they are fetched   as a cursor; outside a block, with Sync
+//! ```
+
+mod scroll;
+
+use super::statement::declared::{Declared, declared};
+use super::statement::execution::{ExecuteMode, Execution};
+use super::statement::prepared::describe;
+use super::{ColumnDesc, CommandTag, Prepared, Row, Session};
+use crate::error::{Error, SqlState};
+use parking_lot::Mutex;
+use quorate_exec::{ListedCursor, LockedRows, Program, Run, wall_to_pg};
+use quorate_planner::catalog::TableId;
+use quorate_planner::parser::Direction;
+use quorate_planner::plan::DeclaredCursor;
+use quorate_types::Value;
+use scroll::{Passed, Scroll};
+use std::sync::Arc;
+
+/// How far the statement of a portal or cursor is.
+#[derive(Debug)]
+pub(crate) enum Progress {
+    /// Bound, not executed.
+    Bound(Vec<Value>),
+    /// Executed; rows are left.
+    Running(Box<Execution>),
+    /// Executed to its end, with this tag.
+    Done(CommandTag),
+    /// Being executed, or an error ended it.
+    Taken,
+}
+
+/// The memory of a cursor with its run.
+const CURSOR_BYTES: usize = 4 << 10;
+
+/// A statement whose rows are fetched by name.
+pub(super) struct SqlCursor {
+    /// Fetching has exclusive access and takes no lock. The mutex makes the session `Sync`, which expressions are not.
+    progress: Mutex<Progress>,
+    scroll: Scroll,
+    origin: Origin,
+    columns: Option<Arc<[ColumnDesc]>>,
+    declared: Declared,
+    /// The tables whose keys follow the columns in each row, with the width of each key.
+    keys: Vec<(TableId, usize)>,
+    /// Its place among the streams and savepoints of the session.
+    number: u64,
+    statement: Arc<str>,
+    created: i64,
+    /// For the cursor itself and its parameters. Its operators and its plan have charges of their own.
+    memory: quorate_exec::MemoryCharge,
+}
+
+enum Origin {
+    /// Bind; `None` for a text without a statement.
+    Portal(Option<Arc<Prepared>>),
+    Declared,
+    /// WITH HOLD, until its transaction commits.
+    ToHold,
+    Held,
+}
+
+impl SqlCursor {
+    fn width(&self) -> usize {
+        self.columns.as_ref().map_or(0, |columns| columns.len())
+    }
+
+    /// The cursor as `pg_cursors` and WHERE CURRENT OF see it.
+    pub(super) fn listed(&self, name: &str) -> ListedCursor {
+        let mut rest = self.scroll.current().and_then(|row| row.get(self.width()..));
+        let mut key = |width: usize| Some(rest.as_mut()?.split_off(..width)?.to_vec());
+        ListedCursor {
+            name: name.to_owned(),
+            statement: self.statement.clone(),
+            is_holdable: matches!(self.origin, Origin::ToHold | Origin::Held),
+            is_scrollable: self.scroll.can_go_back(),
+            created: self.created,
+            keys: self.keys.iter().map(|(table, width)| (*table, key(*width))).collect(),
+        }
+    }
+}
+
+impl Session {
+    /// A cursor without columns that goes forward only, if the name is free.
+    fn new_cursor(&mut self, name: &str, origin: Origin, statement: Arc<str>) -> Result<SqlCursor, Error> {
+        if self.cursors.contains_key(name) {
+            return Err(Error::new(SqlState::DUPLICATE_CURSOR, format!("cursor \"{name}\" already exists")));
+        }
+        let mut memory = self.memory.reserve("cursors");
+        memory.grow(CURSOR_BYTES + name.len())?;
+        self.streams += 1;
+        Ok(SqlCursor {
+            memory,
+            progress: Mutex::new(Progress::Taken),
+            scroll: Scroll::new(self, Some(false), None),
+            origin,
+            columns: None,
+            declared: None,
+            keys: Vec::new(),
+            number: self.streams,
+            statement,
+            created: wall_to_pg(self.gateway.runtime.wall()),
+        })
+    }
+
+    /// Opens a cursor (DECLARE).
+    pub(super) async fn declare(
+        &mut self,
+        declare: &DeclaredCursor,
+        sql: Arc<str>,
+        params: &[Value],
+    ) -> Result<(), Error> {
+        let DeclaredCursor { name, hold, scroll, keys, locks: _, plan } = declare;
+        if !hold && self.block.as_ref().is_none_or(|block| block.alone) {
+            let text = "DECLARE CURSOR can only be used in transaction blocks";
+            return Err(Error::new(SqlState::NO_ACTIVE_SQL_TRANSACTION, text));
+        }
+        let mut cursor = self.new_cursor(name, if *hold { Origin::ToHold } else { Origin::Declared }, sql)?;
+        let program = Arc::new(Program::new(plan.clone())?);
+        cursor.memory.charge(params, if program.footprint.is_charged() { 0 } else { program.footprint.bytes() })?;
+        let mut run = Run::new(program, self.env_with_snapshot(params.to_vec())?);
+        run.env_mut().row_by_row = true;
+        let locked = LockedRows::of(declare, &run);
+        let stream = self.keep_cursor(Box::new(run)).await?;
+        let cursor = SqlCursor {
+            progress: Mutex::new(Progress::Running(Box::new(Execution::of_stream(None, stream)))),
+            scroll: Scroll::new(self, *scroll, locked),
+            columns: plan.columns.as_deref().map(describe),
+            declared: declared(plan.columns.as_deref()),
+            keys: keys.clone(),
+            ..cursor
+        };
+        self.cursors.insert(name.clone(), cursor);
+        Ok(())
+    }
+
+    /// Opens a named portal (Bind).
+    pub(crate) fn open_portal(
+        &mut self,
+        name: &str,
+        prepared: Option<Arc<Prepared>>,
+        params: Vec<Value>,
+    ) -> Result<(), Error> {
+        let sql = prepared.as_ref().map(|prepared| prepared.sql.clone()).unwrap_or_default();
+        let mut portal = self.new_cursor(name, Origin::Portal(prepared.clone()), sql)?;
+        portal.memory.charge(&params, 0)?;
+        portal.progress = Mutex::new(Progress::Bound(params));
+        if let Some(prepared) = prepared {
+            (portal.columns, portal.declared) = (prepared.columns.clone(), prepared.declared.clone());
+        }
+        self.cursors.insert(name.to_owned(), portal);
+        Ok(())
+    }
+
+    /// The progress of a named portal, for the listener to run it.
+    pub(crate) fn portal_progress(&mut self, name: &str) -> Option<&mut Progress> {
+        let portal = self.cursors.get_mut(name).filter(|cursor| matches!(cursor.origin, Origin::Portal(_)))?;
+        Some(portal.progress.get_mut())
+    }
+
+    /// FETCH and MOVE. A cursor that fails is gone.
+    #[crate::boxed]
+    pub(crate) async fn fetch_cursor(
+        &mut self,
+        name: &str,
+        direction: Direction,
+        skip: bool,
+    ) -> Result<Execution, Error> {
+        if !self.cursors.contains_key(name) {
+            return self.fetch_of_routine(name, direction, skip);
+        }
+        let mut cursor = self.cursors.remove(name).ok_or_else(|| no_cursor(name))?;
+        let rows = (!skip).then(|| (Vec::new(), self.memory.reserve("the rows of a FETCH")));
+        let mut passed = Passed { count: 0, rows };
+        let mut source = self.source_of(name, &mut cursor).await?;
+        let went = cursor.scroll.go((self, &mut source), direction, &mut passed).await;
+        *cursor.progress.get_mut() = Progress::Running(source);
+        let (width, columns, declared) = (cursor.width(), cursor.columns.clone(), cursor.declared.clone());
+        if went.as_ref().err().is_none_or(|error| error.is(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE)) {
+            self.cursors.insert(name.to_owned(), cursor);
+        }
+        went?;
+        let Some((mut rows, memory)) = passed.rows else {
+            return Ok(Execution::done(CommandTag::counted("MOVE", passed.count)));
+        };
+        rows.iter_mut().for_each(|row: &mut Row| row.truncate(width));
+        let mut fetched = Execution::with_rows(CommandTag::counted("FETCH", passed.count), columns, rows);
+        fetched.declared = declared;
+        Ok(fetched.charged_to(memory))
+    }
+
+    /// The same for a cursor that a routine has opened.
+    fn fetch_of_routine(&self, name: &str, direction: Direction, skip: bool) -> Result<Execution, Error> {
+        let rows = self.state.fetch(name, direction).ok_or_else(|| no_cursor(name))?;
+        if skip {
+            return Ok(Execution::done(CommandTag::counted("MOVE", rows.len() as u64)));
+        }
+        let mut fetched =
+            Execution::with_rows(CommandTag::counted("FETCH", rows.len() as u64), self.cursor_columns(name), rows);
+        fetched.declared = self.cursor_declared(name);
+        Ok(fetched)
+    }
+
+    /// Takes the statement out of a cursor, with the time that the running statement has left. That of a portal may have to begin first.
+    async fn source_of(&mut self, name: &str, cursor: &mut SqlCursor) -> Result<Box<Execution>, Error> {
+        let source = match (std::mem::replace(cursor.progress.get_mut(), Progress::Taken), &cursor.origin) {
+            (Progress::Running(execution), _) => execution,
+            (Progress::Done(tag), _) if cursor.columns.is_some() => Box::new(Execution::done(tag)),
+            (Progress::Bound(params), Origin::Portal(Some(prepared))) if cursor.columns.is_some() => {
+                Box::new(self.execute(prepared, params, ExecuteMode::Pipelined).await?)
+            }
+            _ => {
+                let message = format!("portal \"{name}\" cannot be run");
+                return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+            }
+        };
+        self.follow_deadline(&source);
+        Ok(source)
+    }
+
+    /// Before a commit: reads the rest of the cursors WITH HOLD.
+    pub(super) async fn hold_cursors(&mut self) -> Result<(), Error> {
+        let waiting =
+            |(name, cursor): (&String, &SqlCursor)| matches!(cursor.origin, Origin::ToHold).then(|| name.clone());
+        for name in self.cursors.iter().filter_map(waiting).collect::<Vec<_>>() {
+            if let Err(error) = self.hold_cursor(name).await {
+                self.abandon().await;
+                return Err(error);
+            }
+        }
+        Ok(())
+    }
+
+    #[crate::boxed]
+    async fn hold_cursor(&mut self, name: String) -> Result<(), Error> {
+        let Some(mut cursor) = self.cursors.remove(&name) else { return Ok(()) };
+        self.renew_deadline();
+        let mut source = self.source_of(&name, &mut cursor).await?;
+        cursor.scroll.read_all(self, &mut source).await.map_err(|error| match error.is(SqlState::OUT_OF_MEMORY) {
+            true => error.with_hint("Declare it WITHOUT HOLD, in a transaction."),
+            false => error,
+        })?;
+        *cursor.progress.get_mut() = Progress::Running(source);
+        cursor.keys.clear();
+        self.cursors.insert(name, cursor);
+        Ok(())
+    }
+
+    /// CLOSE; `None` is ALL.
+    #[crate::boxed]
+    pub(crate) async fn close_cursor(&mut self, name: Option<&str>) -> Result<CommandTag, Error> {
+        let of_routine = self.state.close_cursor(name);
+        let (closed, tag) = match name {
+            Some(name) if of_routine && !self.cursors.contains_key(name) => (Vec::new(), "CLOSE CURSOR"),
+            Some(name) => (vec![self.cursors.remove(name).ok_or_else(|| no_cursor(name))?], "CLOSE CURSOR"),
+            None => (std::mem::take(&mut self.cursors).into_values().collect(), "CLOSE CURSOR ALL"),
+        };
+        for cursor in closed {
+            if let Progress::Running(execution) = cursor.progress.into_inner() {
+                self.close(*execution).await?;
+            }
+        }
+        Ok(CommandTag::new(tag))
+    }
+
+    /// The columns of a cursor.
+    pub fn cursor_columns(&self, name: &str) -> Option<Arc<[ColumnDesc]>> {
+        match self.cursors.get(name) {
+            Some(cursor) => cursor.columns.clone(),
+            None => self.state.cursor_columns(name).as_deref().map(describe),
+        }
+    }
+
+    /// The declared types of a cursor's columns.
+    pub(crate) fn cursor_declared(&self, name: &str) -> Declared {
+        match self.cursors.get(name) {
+            Some(cursor) => cursor.declared.clone(),
+            None => declared(self.state.cursor_columns(name).as_deref()),
+        }
+    }
+
+    /// The transaction has ended: so do its cursors, but for those that a committed one holds. The listener ends the portals
+    /// of an implicit one, since Parse and Bind run transactions of their own between them.
+    pub(super) fn end_cursors(&mut self, committed: bool, was_block: bool) {
+        self.cursors.retain(|_, cursor| match cursor.origin {
+            Origin::ToHold if committed => {
+                cursor.origin = Origin::Held;
+                true
+            }
+            Origin::Held => true,
+            Origin::Portal(_) => !was_block,
+            Origin::ToHold | Origin::Declared => false,
+        });
+    }
+
+    /// Ends the cursors and portals that came after a savepoint.
+    pub(super) fn end_cursors_since(&mut self, number: u64) {
+        self.cursors.retain(|_, cursor| cursor.number <= number);
+    }
+}
+
+fn no_cursor(name: &str) -> Error {
+    Error::new(SqlState::INVALID_CURSOR_NAME, format!("cursor \"{name}\" does not exist"))
+}

@@ -1,0 +1,68 @@
+//! Writes to a table that DDL has closed: they wait until it opens, and restart.
+//!
+//! The DDL transaction holds the lock of the table's descriptor meanwhile (`sql::exec::ddl::closing`). If that lock stays
+//! free for a while, the change has failed or its node is gone, and a waiting statement opens the table.
+
+use crate::error::{Error, SqlState};
+use crate::session::Session;
+use quorate_exec::catalog::store::descriptor_key;
+use quorate_exec::open_abandoned;
+use quorate_net::Backoff;
+use quorate_planner::catalog::TableId;
+use quorate_txn::{Error as TxnError, Isolation, LockMode, LockWait};
+use std::time::Duration;
+
+/// Pauses between two looks at the table.
+const PAUSES: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(50));
+/// How long a statement waits for a closed table before it checks whether the change was abandoned.
+const PATIENCE: Duration = Duration::from_millis(500);
+
+impl Session {
+    /// Returns when the table is open, with what makes the statement begin anew, or with why it cannot.
+    pub(super) async fn wait_for_table(&mut self, table: TableId) -> Error {
+        match self.until_open(table).await {
+            Ok(()) => TxnError::RestartStatement.into(),
+            Err(error) => error,
+        }
+    }
+
+    async fn until_open(&mut self, table: TableId) -> Result<(), Error> {
+        // A transaction that has written to it before can never commit, and has no reason to wait.
+        self.advance().await?;
+        let runtime = self.gateway.runtime.clone();
+        let limit = Duration::from_millis(self.settings.derived().lock_timeout);
+        let began = runtime.now();
+        let (mut pause, mut look) = (PAUSES, PATIENCE);
+        while self.current_catalog().await?.table(table).is_some_and(|table| table.closed) {
+            let waited = runtime.now() - began;
+            if !limit.is_zero() && waited >= limit {
+                return Err(Error::new(SqlState::LOCK_NOT_AVAILABLE, "canceling statement due to lock timeout"));
+            }
+            if waited >= look {
+                open_abandoned(&self.gateway.client, table).await?;
+                self.await_descriptor(table).await?;
+                look = waited + PATIENCE;
+            }
+            runtime.sleep(pause.step()).await;
+            pause = pause.after(1);
+        }
+        self.advance().await
+    }
+
+    /// The change may be waiting for this transaction at another table. A wait for its lock shows that to the deadlock detector.
+    async fn await_descriptor(&mut self, table: TableId) -> Result<(), Error> {
+        let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
+        let Some(txn) = txn.filter(|txn| txn.isolation() == Isolation::ReadCommitted) else { return Ok(()) };
+        let mark = txn.mark();
+        let granted = txn.get(&descriptor_key(table.0), Some((LockMode::Share, LockWait::Wait))).await;
+        txn.unlock_since(mark).await;
+        Ok(granted.map(drop)?)
+    }
+
+    async fn advance(&mut self) -> Result<(), Error> {
+        match self.block.as_mut().and_then(|block| block.txn.as_mut()) {
+            Some(txn) => Ok(txn.advance().await?),
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,264 @@
+//! Statements of the session itself: which is which, and prepared statements by name.
+
+use super::execution::{ExecuteMode, Execution};
+use super::prepared::describe;
+use crate::error::{Error, SqlState};
+use crate::session::settings::show_columns;
+use crate::session::transaction::commit_trace;
+use crate::session::{ColumnDesc, CommandTag, Prepared, Session};
+use quorate_exec::notify::Listen;
+use quorate_exec::{Outcome, Program, Run};
+use quorate_planner::binder::BindContext;
+use quorate_planner::compile;
+use quorate_planner::parser::{Discard, ExplainOptions, Statement, StatementKind};
+use quorate_planner::plan::OutputColumn;
+use quorate_types::{Type, Value};
+use std::sync::Arc;
+
+/// An `EXECUTE name (arguments)`.
+#[derive(Clone, Copy)]
+struct ExecuteCall<'a> {
+    name: &'a str,
+    /// The number of arguments.
+    args: usize,
+    statement: &'a Statement,
+    sql: &'a Arc<str>,
+}
+
+impl Session {
+    /// Runs a statement of the session.
+    pub(in crate::session) async fn command(
+        &mut self,
+        statement: &Statement,
+        sql: &Arc<str>,
+        mode: ExecuteMode,
+    ) -> Result<Execution, Error> {
+        use StatementKind as K;
+        let tag = match &statement.kind {
+            K::Begin { modes, tag } => {
+                self.end_left_statement().await?;
+                self.begin(*modes)?;
+                CommandTag::new(*tag)
+            }
+            K::Commit { chain } => self.commit(*chain).await?,
+            K::Rollback { chain } => self.rollback(*chain).await?,
+            K::PrepareTransaction(gid) => self.prepare_transaction(gid).await?,
+            K::CommitPrepared(gid) => self.finish_prepared(gid, true).await?,
+            K::RollbackPrepared(gid) => self.finish_prepared(gid, false).await?,
+            K::Savepoint(name) => self.savepoint(name).await?,
+            K::Release(name) => self.release(name).await?,
+            K::RollbackTo(name) => self.rollback_to(name).await?,
+            K::SetTransaction { modes, session } => self.set_transaction(*modes, *session, mode)?,
+            K::SetConstraints { names, deferred } => self.set_constraints(names, *deferred, mode).await?,
+            K::SetSnapshot(identifier) => self.import_snapshot(identifier).await?,
+            K::Set { name, value, local } => self.set(name, value.as_deref(), *local, mode).await?,
+            K::Reset(name) => self.reset(name.as_deref(), mode)?,
+            K::Show(name) => return self.show(name.as_deref()),
+            K::Maintenance(what) => {
+                return self.maintain(what, sql.get(statement.start..statement.end).unwrap_or_default()).await;
+            }
+            K::ShowCommitTrace => {
+                let rows = self.show_commit_trace();
+                return Ok(Execution::with_rows(CommandTag::new("SHOW"), Some(commit_trace::columns()), rows));
+            }
+            K::Prepare { name, types, statement } => self.prepare_named(name, types, statement, sql).await?,
+            K::Execute { name, args } => {
+                return self.execute_named(ExecuteCall { name, args: args.len(), statement, sql }, mode).await;
+            }
+            K::ExplainExecute { options, name, args } => {
+                return self
+                    .explain_named(*options, ExecuteCall { name, args: args.len(), statement, sql }, mode)
+                    .await;
+            }
+            K::Fetch { name, direction, skip } => return self.fetch_cursor(name, *direction, *skip).await,
+            K::CloseCursor(name) => self.close_cursor(name.as_deref()).await?,
+            K::Deallocate(name) => self.deallocate(name.as_deref())?,
+            K::Discard(what) => self.discard(*what, mode).await?,
+            K::Listen(channel) => Box::pin(self.listen(Listen::On(channel.as_str().into()), mode)).await?,
+            K::Unlisten(channel) => {
+                let change = channel.as_deref().map_or(Listen::AllOff, |channel| Listen::Off(channel.into()));
+                Box::pin(self.listen(change, mode)).await?
+            }
+            K::Nothing(tag) => CommandTag::new(*tag),
+            _ => return Err(Error::internal("a planned statement was taken for one of the session")),
+        };
+        Ok(Execution::done(tag))
+    }
+
+    /// Columns that a statement of the session returns.
+    pub(super) fn session_columns(&self, kind: &StatementKind) -> Option<Arc<[ColumnDesc]>> {
+        match kind {
+            StatementKind::Show(name) => Some(show_columns(name.as_deref())),
+            StatementKind::Maintenance(what) => crate::backup::statement::columns(what),
+            StatementKind::ShowCommitTrace => Some(commit_trace::columns()),
+            StatementKind::Fetch { name, skip: false, .. } => self.cursor_columns(name),
+            StatementKind::ExplainExecute { options, .. } => Some(plan_columns(*options)),
+            StatementKind::Execute { name, .. } => self.kept_statement(name).and_then(|it| it.columns.clone()),
+            _ => None,
+        }
+    }
+
+    /// The declared types of [`Session::session_columns`].
+    pub(super) fn session_declared(&self, kind: &StatementKind) -> crate::session::Declared {
+        match kind {
+            StatementKind::Fetch { name, skip: false, .. } => self.cursor_declared(name),
+            StatementKind::Execute { name, .. } => self.kept_statement(name)?.declared.clone(),
+            _ => None,
+        }
+    }
+
+    async fn prepare_named(
+        &mut self,
+        name: &str,
+        types: &[sqlparser::ast::DataType],
+        statement: &Statement,
+        sql: &Arc<str>,
+    ) -> Result<CommandTag, Error> {
+        self.refuse_taken_name(name)?;
+        let mut declared = Vec::with_capacity(types.len());
+        for ty in types {
+            declared.push(Some(self.parameter_type(&ty.to_string()).await?));
+        }
+        let prepared = self.analyse(sql.clone(), statement.clone(), declared, false).await?;
+        self.name_statement(name, prepared, true)?;
+        Ok(CommandTag::new("PREPARE"))
+    }
+
+    /// The type of a parameter of PREPARE; modifiers do not count.
+    async fn parameter_type(&mut self, written: &str) -> Result<Type, Error> {
+        if let Some(ty) = Type::by_spelling(written) {
+            return Ok(ty);
+        }
+        self.read_catalog().await?;
+        let oid = Value::parse(written, &Type::Regtype, &self.type_context())?.as_i64();
+        self.declared_type(oid.and_then(|oid| u32::try_from(oid).ok()).unwrap_or_default()).await
+    }
+
+    fn named(&self, name: &str) -> Result<Arc<Prepared>, Error> {
+        self.kept_statement(name).cloned().ok_or_else(|| {
+            Error::new(SqlState::INVALID_SQL_STATEMENT_NAME, format!("prepared statement \"{name}\" does not exist"))
+        })
+    }
+
+    async fn execute_named(&mut self, call: ExecuteCall<'_>, mode: ExecuteMode) -> Result<Execution, Error> {
+        let prepared = self.named(call.name)?;
+        let params = self.arguments_of(&prepared, call).await?;
+        self.execute_planned(&prepared, params, mode).await
+    }
+
+    /// EXPLAIN EXECUTE: shows the plan that EXECUTE would run.
+    async fn explain_named(
+        &mut self,
+        options: ExplainOptions,
+        call: ExecuteCall<'_>,
+        mode: ExecuteMode,
+    ) -> Result<Execution, Error> {
+        let prepared = self.named(call.name)?;
+        let params = self.arguments_of(&prepared, call).await?;
+        let (start, end) = (prepared.statement.start, prepared.statement.end);
+        let kind = StatementKind::Explain { options, statement: Box::new(prepared.statement.clone()) };
+        let room = prepared.statement.room;
+        let statement =
+            Statement { kind, start, end, as_of: None, delete_sets: Vec::new(), room, footprint: Default::default() };
+        if matches!(prepared.statement.kind, StatementKind::Sql(_)) && prepared.statement.as_of.is_none() {
+            let explained = Arc::new(Prepared::explaining(prepared.clone(), prepared.sql.clone(), statement));
+            return self.execute_planned(&explained, params, mode).await;
+        }
+        let given = self.parameter_types(&prepared).iter().cloned().map(Some).collect();
+        let explained = self.analyse(prepared.sql.clone(), statement, given, false).await?;
+        self.execute_planned(&explained, params, mode).await
+    }
+
+    /// The arguments of a prepared statement, which must be as many as it wants.
+    async fn arguments_of(&mut self, prepared: &Prepared, call: ExecuteCall<'_>) -> Result<Vec<Value>, Error> {
+        let ExecuteCall { name, args, statement: execute, sql } = call;
+        if args != prepared.param_types.len() {
+            return Err(Error::new(
+                SqlState::SYNTAX_ERROR,
+                format!("wrong number of parameters for prepared statement \"{name}\""),
+            )
+            .with_detail(format!("Expected {} parameters but got {args}.", prepared.param_types.len())));
+        }
+        let was_open = self.block.is_some();
+        let params = if args == 0 { Ok(Vec::new()) } else { self.arguments(prepared, execute, sql).await };
+        if !was_open {
+            self.abandon().await;
+        }
+        params
+    }
+
+    async fn arguments(
+        &mut self,
+        prepared: &Prepared,
+        execute: &Statement,
+        sql: &Arc<str>,
+    ) -> Result<Vec<Value>, Error> {
+        self.ensure_transaction().await?;
+        let view = self.block.as_ref().and_then(|block| block.view.clone()).unwrap_or_default();
+        let actor = &self.identity.actor;
+        let context =
+            BindContext { catalog: &view, path: &self.path, sql, parameters: &[], literals: false, actor: Some(actor) };
+        let plan = self.watched(|| compile::plan_arguments(execute, &self.parameter_types(prepared), context))?;
+        self.permit_needs(&plan.needs)?;
+        let mut run = Run::new(Arc::new(Program::new(Arc::new(plan))?), self.env(Vec::new())?);
+        let (cancel, runtime, mut left) = (self.cancel.clone(), self.gateway.runtime.clone(), self.time_left());
+        match crate::session::cancel::unless_stopped(&cancel, &runtime, &mut left, std::pin::pin!(self.pull(&mut run)))
+            .await?
+        {
+            Outcome::Rows(mut rows) => Ok(rows.pop().unwrap_or_default()),
+            Outcome::Done => Ok(Vec::new()),
+        }
+    }
+
+    fn deallocate(&mut self, name: Option<&str>) -> Result<CommandTag, Error> {
+        match name {
+            Some(name) => {
+                self.named(name)?;
+                self.prepared.remove(name);
+                Ok(CommandTag::new("DEALLOCATE"))
+            }
+            None => {
+                self.prepared.clear();
+                Ok(CommandTag::new("DEALLOCATE ALL"))
+            }
+        }
+    }
+
+    async fn discard(&mut self, what: Discard, mode: ExecuteMode) -> Result<CommandTag, Error> {
+        if matches!(what, Discard::All | Discard::Temp) {
+            self.discard_temporary(mode).await?;
+        }
+        let tag = match what {
+            Discard::All => {
+                self.prepared.clear();
+                self.state.channels.leave_all();
+                self.cursors.clear();
+                self.state.keeper.give_up_all();
+                self.state.keeper.settle().await;
+                let settings = Arc::make_mut(&mut self.settings);
+                settings.reset("session_authorization", false)?;
+                settings.reset("role", false)?;
+                settings.reset_all(false)?;
+                self.settings_changed();
+                self.sequences = Arc::default();
+                "DISCARD ALL"
+            }
+            Discard::Plans => {
+                self.gateway.plans.clear();
+                "DISCARD PLANS"
+            }
+            Discard::Sequences => {
+                self.sequences = Arc::default();
+                "DISCARD SEQUENCES"
+            }
+            Discard::Temp => "DISCARD TEMP",
+        };
+        Ok(CommandTag::new(tag))
+    }
+}
+
+/// The column of EXPLAIN.
+fn plan_columns(options: ExplainOptions) -> Arc<[ColumnDesc]> {
+    let ty = if options.json { Type::Json } else { Type::Text };
+    describe(&[OutputColumn { name: "QUERY PLAN".into(), ty, origin: None }])
+}

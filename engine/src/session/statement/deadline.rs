@@ -1,0 +1,69 @@
+//! The deadline of a statement: `statement_timeout` from its parsing to its last row sent.
+//!
+//! ```text
+//!   a text          begins before it is parsed, and anew after each of its statements
+//!   Parse, Bind     begin it for the Execute that follows, if that has arrived with them
+//!   Execute, FETCH  of a portal or cursor under way have a deadline of their own
+//! ```
+//! The time between the fetches of an embedded program does not count: see `Stream::left`.
+//!
+//! Invariant: a statement whose changes are committed is not stopped while its rows are sent.
+
+use crate::error::Error;
+use crate::session::Session;
+use crate::session::cancel::told_why;
+use quorate_net::runtime::Instant;
+use quorate_planner::parser::{self, Statement};
+use quorate_types::interrupt::Interrupt;
+use std::time::Duration;
+
+#[derive(Default)]
+pub(in crate::session) struct Deadline {
+    at: Option<Instant>,
+    /// The listener has begun the statement with an earlier message.
+    is_held: bool,
+}
+
+impl Session {
+    /// A statement begins: an older cancel request does not concern it.
+    pub(super) fn begin_statement(&mut self) {
+        if !self.deadline.is_held {
+            self.cancel.reset();
+            self.renew_deadline();
+        }
+    }
+
+    /// Begins a statement that several messages share, unless one has begun.
+    pub(crate) fn hold_statement(&mut self) {
+        self.begin_statement();
+        self.deadline.is_held = true;
+    }
+
+    /// The next message begins another statement.
+    pub(crate) fn release_statement(&mut self) {
+        self.deadline.is_held = false;
+    }
+
+    pub(in crate::session) fn renew_deadline(&mut self) {
+        let timeout = self.settings.derived().statement_timeout;
+        if timeout > 0 || self.deadline.at.is_some() {
+            self.deadline.at = (timeout > 0).then(|| self.gateway.runtime.now() + Duration::from_millis(timeout));
+            self.cancel.stop_sending_at(self.deadline.at.map(|at| (self.gateway.runtime.clone(), at)));
+        }
+    }
+
+    pub(crate) fn time_left(&self) -> Option<Duration> {
+        let at = self.deadline.at?;
+        Some(at.saturating_duration_since(self.gateway.runtime.now()))
+    }
+
+    /// Runs work of the statement that does not wait, unless it is cancelled or takes too long.
+    pub(super) fn watched<T>(&self, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+        let interrupt = Interrupt::new(self.gateway.runtime.clone(), self.cancel.signals(), self.deadline.at);
+        interrupt.watch_sync(work).map_err(|error| told_why(error, &self.cancel))
+    }
+
+    pub(in crate::session) fn parse(&self, sql: &str) -> Result<Vec<Statement>, Error> {
+        self.watched(|| parser::parse(sql))
+    }
+}

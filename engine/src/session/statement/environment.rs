@@ -1,0 +1,165 @@
+//! The environment of a statement's expressions, of which a session keeps the parts that seldom change.
+//!
+//! Facts and names refer to much that all sessions of a node share. Counting those references anew for each statement would write
+//! to the same cache lines from all threads.
+//!
+//! Invariant: a kept part is compared with the session each time that it is used, so nothing has to invalidate it.
+
+use crate::error::Error;
+use crate::session::Session;
+use crate::session::transaction::block::{Block, level_name};
+use crate::sql::types::{TypeContext, Value};
+use parking_lot::Mutex;
+use quorate_exec::{Env, Facts, wall_to_pg};
+use quorate_planner::catalog::names::CatalogNames;
+use quorate_planner::catalog::{Actor, CatalogView, SearchPath};
+use std::sync::Arc;
+
+/// The parts of the last environment. The mutexes are never contended; they let a session make one without `&mut`.
+#[derive(Default)]
+pub(in crate::session) struct Environment {
+    facts: Mutex<Option<Arc<Facts>>>,
+    /// Names for `regclass` with the path that they were made for: of expressions, and of values from the client.
+    names: [Mutex<Option<(Arc<CatalogNames>, Arc<SearchPath>)>>; 2],
+}
+
+/// Makes `kept` point to `current`.
+fn follow<T: ?Sized>(kept: &mut Arc<T>, current: &Arc<T>) {
+    if !Arc::ptr_eq(kept, current) {
+        *kept = Arc::clone(current);
+    }
+}
+
+impl Session {
+    /// How values are written as text and read from it at the moment.
+    pub fn type_context(&self) -> TypeContext {
+        let derived = self.settings.derived();
+        let names = |view: &Arc<CatalogView>| self.names(view, Some(&self.identity.actor)) as _;
+        TypeContext {
+            zone: derived.zone.clone(),
+            now: self.block.as_ref().map_or_else(|| wall_to_pg(self.gateway.runtime.wall()), |block| block.now),
+            style: derived.style,
+            names: match self.block.as_ref().and_then(|block| block.view.as_ref()) {
+                Some(view) => Some(names(view)),
+                None => self.gateway.catalog.latest().as_ref().map(names),
+            },
+        }
+    }
+
+    fn names(&self, view: &Arc<CatalogView>, actor: Option<&Arc<Actor>>) -> Arc<CatalogNames> {
+        let escapes_bytea = self.settings.derived().escapes_bytea;
+        let mut kept = self.environment.names[usize::from(actor.is_some())].lock();
+        if let Some((names, path)) = &*kept
+            && names.escapes_bytea == escapes_bytea
+            && Arc::ptr_eq(&names.view, view)
+            && Arc::ptr_eq(path, &self.path)
+            && names.actor.as_ref().map(Arc::as_ptr) == actor.map(Arc::as_ptr)
+        {
+            return names.clone();
+        }
+        let (view, path, actor) = (view.clone(), self.path.as_ref().clone(), actor.cloned());
+        let names = Arc::new(CatalogNames { view, path, actor, escapes_bytea });
+        *kept = Some((names.clone(), self.path.clone()));
+        names
+    }
+
+    /// The environment of a statement's expressions; a transaction must be open.
+    pub(in crate::session) fn env(&self, params: Vec<Value>) -> Result<Env, Error> {
+        let mut env = self.env_without_names(params)?;
+        env.types.names = Some(self.names(&env.facts.catalog, None));
+        Ok(env)
+    }
+
+    /// As [`Session::env`], for a statement that reads its first row later, and must see the state of now.
+    pub(in crate::session) fn env_with_snapshot(&self, params: Vec<Value>) -> Result<Env, Error> {
+        let mut env = self.env(params)?;
+        env.snapshot = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(|txn| txn.snapshot());
+        Ok(env)
+    }
+
+    /// The same for expressions that need no names of the catalog's objects.
+    pub(super) fn env_without_names(&self, params: Vec<Value>) -> Result<Env, Error> {
+        let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;
+        let view = block.view.as_ref().ok_or_else(|| Error::internal("the transaction has no catalog"))?;
+        let derived = self.settings.derived();
+        let types = TypeContext { zone: derived.zone.clone(), now: block.now, style: derived.style, names: None };
+        let began =
+            if block.alone && block.statements == 0 { block.now } else { wall_to_pg(self.gateway.runtime.wall()) };
+        let mut env = Env::new(params, types, began, self.facts(block, view), self.settings.clone());
+        env.is_alone = block.alone;
+        Ok(env)
+    }
+
+    /// Brings the facts of the last statement up to date, unless a portal or a cursor still has them.
+    fn facts(&self, block: &Block, view: &Arc<CatalogView>) -> Arc<Facts> {
+        let mut kept = self.environment.facts.lock();
+        let shared = kept.get_or_insert_with(|| Arc::new(self.first_facts(view)));
+        // Every field is named, so that a new one has to say whether it changes.
+        let Facts {
+            actor,
+            login,
+            session,
+            session_user,
+            database_id,
+            search_path,
+            catalog,
+            job,
+            read_only,
+            isolation,
+            rights,
+            is_as_of,
+            lists,
+            database,
+            process_id: _,
+            runtime: _,
+            sequences: _,
+            session_sequences,
+            deferred,
+            memory: _,
+            cluster: _,
+            state: _,
+            started: _,
+        } = Arc::make_mut(shared);
+        follow(actor, &self.identity.actor);
+        follow(session_user, &self.identity.session_user);
+        follow(database, &self.database);
+        follow(search_path, &self.path);
+        follow(catalog, view);
+        follow(rights, self.rights_view().unwrap_or(view));
+        follow(job, &self.job);
+        follow(session_sequences, &self.sequences);
+        follow(deferred, &self.deferred);
+        lists.clone_from(&self.lists);
+        (*login, *session, *database_id) = (self.identity.login, self.identity.session_role(), self.database_id);
+        (*read_only, *isolation, *is_as_of) = (block.read_only, level_name(block.isolation), block.as_of.is_some());
+        Arc::clone(shared)
+    }
+
+    fn first_facts(&self, view: &Arc<CatalogView>) -> Facts {
+        Facts {
+            actor: self.identity.actor.clone(),
+            login: self.identity.login,
+            session: self.identity.session_role(),
+            session_user: self.identity.session_user.clone(),
+            database: self.database.clone(),
+            database_id: self.database_id,
+            search_path: self.path.clone(),
+            process_id: self.process_id,
+            catalog: view.clone(),
+            runtime: self.gateway.runtime.clone(),
+            sequences: self.gateway.sequences.clone(),
+            session_sequences: self.sequences.clone(),
+            deferred: self.deferred.clone(),
+            job: self.job.clone(),
+            memory: self.memory.clone(),
+            cluster: self.gateway.cluster.clone(),
+            read_only: false,
+            isolation: "",
+            rights: view.clone(),
+            is_as_of: false,
+            state: self.state.clone(),
+            lists: None,
+            started: self.gateway.started,
+        }
+    }
+}

@@ -1,0 +1,593 @@
+//! Running a planned statement: attempts, rows, tags.
+//!
+//! ```text
+//!   execute ─► attempt ─► first rows ──────────────► Execution ─► fetch ... ─► done ─► commit (implicit transactions)
+//!                 ▲           │ 40001, and the client has seen nothing of the transaction
+//!                 └───────────┘ READ COMMITTED: the statement alone, at a new S
+//! ```
+//! Statements that change rows run to their end, and commit if they stand alone, before a row of theirs is shown.
+
+use super::prepared::{Planned, Prepared};
+use crate::error::{Error, SqlState};
+use crate::session::cancel::unless_stopped;
+use crate::session::copy::out::CopyOut;
+use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyIn, Declared, Fetch, Row, Session};
+use crate::sql::types::Value;
+use futures::future::BoxFuture;
+use quorate_exec::{MemoryCharge, Outcome, Run};
+use quorate_net::Backoff;
+use quorate_net::runtime::{Instant, boxed};
+use quorate_planner::parser::StatementKind;
+use quorate_planner::plan::{Plan, PlanBody};
+use quorate_txn::{First, Mark, Scope};
+use quorate_types::error::wants_restart;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Attempts at a statement before its 40001 is shown.
+const ATTEMPTS: u32 = 100;
+/// Rows that are pulled before the first is shown, so that small results end (and commit) at once.
+const FIRST_ROWS: usize = 256;
+/// Longest wait between attempts.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(100));
+
+/// When an implicit transaction ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ExecuteMode {
+    /// With the statement.
+    Autocommit,
+    /// At [`Session::sync`].
+    Pipelined,
+    /// With the last statement of the same text.
+    Text,
+}
+
+/// A statement under way: a portal. Owned by the caller, driven by [`Session::fetch`].
+#[derive(Debug)]
+pub struct Execution {
+    columns: Option<Arc<[ColumnDesc]>>,
+    pub(crate) declared: Declared,
+    tag: CommandTag,
+    ready: VecDeque<Row>,
+    /// Memory for `ready`, where that holds more than one batch.
+    memory: Option<Box<MemoryCharge>>,
+    /// More rows follow, from this stream of the session.
+    pub(in crate::session) stream: Option<u64>,
+    mode: ExecuteMode,
+    copy_in: Option<Box<CopyIn>>,
+    pub(in crate::session) copy_out: Option<Box<CopyOut>>,
+}
+
+impl Execution {
+    /// A statement that is over.
+    pub(in crate::session) fn done(tag: CommandTag) -> Execution {
+        Execution {
+            columns: None,
+            declared: None,
+            tag,
+            ready: VecDeque::new(),
+            memory: None,
+            stream: None,
+            mode: ExecuteMode::Autocommit,
+            copy_in: None,
+            copy_out: None,
+        }
+    }
+
+    /// A statement that is over, with rows.
+    pub(crate) fn with_rows(tag: CommandTag, columns: Option<Arc<[ColumnDesc]>>, rows: Vec<Row>) -> Execution {
+        Execution { columns, ready: rows.into(), ..Execution::done(tag) }
+    }
+
+    /// The same, with the memory that its rows take.
+    pub(in crate::session) fn charged_to(self, memory: MemoryCharge) -> Execution {
+        Execution { memory: Some(Box::new(memory)), ..self }
+    }
+
+    /// A query under way in the open transaction.
+    pub(in crate::session) fn of_stream(columns: Option<Arc<[ColumnDesc]>>, stream: u64) -> Execution {
+        let execution = Execution::with_rows(CommandTag::counted("SELECT", 0), columns, Vec::new());
+        Execution { stream: Some(stream), mode: ExecuteMode::Pipelined, ..execution }
+    }
+
+    /// Whether the session has nothing left to do for it.
+    pub(in crate::session) fn is_over(&self) -> bool {
+        self.stream.is_none() && self.copy_in.is_none()
+    }
+
+    /// Columns of the result; `None` if the statement returns no rows.
+    pub fn columns(&self) -> Option<&Arc<[ColumnDesc]>> {
+        self.columns.as_ref()
+    }
+
+    /// What has been done so far; final once [`Fetch::done`] was seen (at once, for statements without rows).
+    pub fn tag(&self) -> &CommandTag {
+        &self.tag
+    }
+
+    /// Format and columns, if the statement is COPY TO STDOUT: [`Session::fetch_copy`] gives its data.
+    pub fn copy_out(&self) -> Option<(CopyFormat, usize)> {
+        self.copy_out.as_ref().map(|copy| copy.format())
+    }
+
+    /// Whether the statement is a COPY TO STDOUT in binary format, which [`CopyFormat`] cannot say.
+    pub fn copies_binary(&self) -> bool {
+        self.copy_out.as_ref().is_some_and(|copy| copy.is_binary())
+    }
+
+    /// The data wanted, if the statement is COPY FROM STDIN: hand it to [`Session::copy_data`].
+    pub fn take_copy_in(&mut self) -> Option<CopyIn> {
+        self.copy_in.take().map(|copy| *copy)
+    }
+}
+
+/// What an attempt at a statement gave.
+pub(in crate::session) enum Attempted {
+    /// All rows (or none), and the tag.
+    Finished(CommandTag, Vec<Row>),
+    /// The first rows; more follow.
+    Streaming(Box<Run>, Vec<Row>),
+    /// COPY FROM STDIN wants data.
+    CopyIn(Box<Run>),
+}
+
+impl Session {
+    /// Starts a statement; one that returns no rows is over when this returns.
+    pub fn execute<'s>(
+        &'s mut self,
+        prepared: &'s Arc<Prepared>,
+        params: Vec<Value>,
+        mode: ExecuteMode,
+    ) -> BoxFuture<'s, Result<Execution, Error>> {
+        self.begin_statement();
+        self.execute_begun(prepared, params, mode)
+    }
+
+    /// The same for a statement whose deadline is running.
+    pub(super) fn execute_begun<'s>(
+        &'s mut self,
+        prepared: &'s Arc<Prepared>,
+        params: Vec<Value>,
+        mode: ExecuteMode,
+    ) -> BoxFuture<'s, Result<Execution, Error>> {
+        let mode = match self.standalone_mode(&prepared.statement.kind, mode) {
+            Ok(mode) => mode,
+            Err(error) => {
+                self.fail();
+                return Box::pin(std::future::ready(Err(error)));
+            }
+        };
+        if self.imports(prepared) {
+            boxed(move || self.execute_imported(prepared, params, mode))
+        } else if prepared.is_planned() {
+            boxed(move || self.execute_planned(prepared, params, mode))
+        } else {
+            boxed(move || self.execute_session(prepared, mode))
+        }
+    }
+
+    async fn execute_session(&mut self, prepared: &Arc<Prepared>, mode: ExecuteMode) -> Result<Execution, Error> {
+        self.begin_measure(prepared);
+        let result = match self.refuse_in_failed(&prepared.statement.kind) {
+            Ok(()) => self.command(&prepared.statement, &prepared.sql, mode).await,
+            Err(error) => Err(error),
+        };
+        if result.is_err() {
+            self.fail();
+        }
+        self.measured(&result);
+        result
+    }
+
+    /// In the Failed state only the end of the block is accepted.
+    pub(super) fn refuse_in_failed(&self, kind: &StatementKind) -> Result<(), Error> {
+        use StatementKind as K;
+        let failed = self.block.as_ref().is_some_and(|block| block.failed);
+        let ends = matches!(kind, K::Commit { .. } | K::Rollback { .. } | K::RollbackTo(_) | K::PrepareTransaction(_));
+        if !failed || ends {
+            return Ok(());
+        }
+        Err(failed_transaction())
+    }
+
+    pub(in crate::session) async fn run_attempts(
+        &mut self,
+        prepared: &Arc<Prepared>,
+        params: Vec<Value>,
+        mode: ExecuteMode,
+    ) -> Result<Execution, Error> {
+        self.refuse_in_failed(&prepared.statement.kind)?;
+        if params.len() != prepared.param_types.len() {
+            let message = format!(
+                "bind message supplies {} parameters, but prepared statement requires {}",
+                params.len(),
+                prepared.param_types.len()
+            );
+            self.fail();
+            return Err(Error::new(SqlState::PROTOCOL_VIOLATION, message));
+        }
+        self.end_left_statement().await?;
+        let alone = mode == ExecuteMode::Autocommit && self.block.is_none();
+        let (mut attempt, mut notices, is_call) = (0, self.notices.len(), prepared.statement.kind.is_call());
+        if is_call {
+            self.state.reset_call(alone);
+        }
+        let mut began = self.began();
+        loop {
+            attempt += 1;
+            let now = began.take().unwrap_or_else(|| self.gateway.runtime.now());
+            // The client hears only of the attempt that counts.
+            self.notices.truncate(notices);
+            let attempted = self.attempt(prepared, &params, alone, now).await;
+            if matches!(attempted, Err(Failed { again: true, .. })) {
+                self.state.keeper.undo_statement();
+            }
+            self.state.keeper.settle().await;
+            match attempted {
+                // A procedure has committed on its way.
+                _ if is_call && self.state.call_goes_on(attempted.is_ok()) => {
+                    (attempt, notices) = (0, self.notices.len())
+                }
+                Ok(execution) => return Ok(execution),
+                Err(Failed { again: true, .. }) if attempt < ATTEMPTS => self.back_off(attempt).await,
+                Err(Failed { error, again }) => {
+                    if again {
+                        self.statement_failed(None, &error).await;
+                    }
+                    return Err(error.with_attempts(attempt));
+                }
+            }
+        }
+    }
+
+    /// Commits a statement that stands alone and whose rows were left before their end: what follows is no part of it.
+    pub(crate) async fn end_left_statement(&mut self) -> Result<(), Error> {
+        if self.block.as_ref().is_some_and(|block| block.alone) {
+            self.commit_block().await?;
+        }
+        Ok(())
+    }
+
+    /// The first retry follows at once.
+    async fn back_off(&mut self, attempt: u32) {
+        self.note_retry();
+        let pause = BACKOFF.after(attempt).full_jitter(self.gateway.runtime.random_u64());
+        if attempt > 1 {
+            self.gateway.runtime.sleep(pause).await;
+        }
+    }
+
+    /// One attempt: runs the statement, and commits it if it stands alone and is over.
+    async fn attempt(
+        &mut self,
+        prepared: &Arc<Prepared>,
+        params: &[Value],
+        alone: bool,
+        now: Instant,
+    ) -> Result<Execution, Failed> {
+        if let Err(error) = self.read_as_of(prepared.statement.as_of) {
+            return Err(Box::pin(self.failed_attempt(None, error, false)).await);
+        }
+        // What ran before cannot be run again here.
+        let begins = self.block.as_ref().is_none_or(|block| block.statements == 0);
+        let first = match (prepared.statement.kind.is_dml(), alone) {
+            (false, _) => First::Read,
+            (true, false) => First::Write,
+            (true, true) => First::OnlyWrite,
+        };
+        if let Err(error) = self.ensure_transaction_of(first, now).await {
+            return Err(Box::pin(self.failed_attempt(None, error, begins)).await);
+        }
+        if let Some(block) = &mut self.block {
+            block.alone = alone;
+            block.found = None;
+        }
+        self.begin_job(Arc::clone(&prepared.sql), now);
+        let _running = self.job.run();
+        let mark = self.mark();
+        let result = match self.plan_for(prepared, params) {
+            Ok(planned) => match self.permit(&planned) {
+                Ok(()) => {
+                    if planned.closed.is_none()
+                        && let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut())
+                    {
+                        txn.uses(&planned.relied);
+                    }
+                    let attempted = self.guarded(&planned, params).await;
+                    attempted.map(|attempted| (planned, attempted))
+                }
+                Err(error) => Err(error),
+            },
+            Err(error) if prepared.has_outdated_literals(&error) => return Err(Failed { error, again: false }),
+            Err(error) => Err(error),
+        };
+        let (planned, mut attempted) = match result {
+            Ok(done) => done,
+            Err(error) => return Err(Box::pin(self.failed_attempt(mark, error, begins)).await),
+        };
+        if let Some(block) = &mut self.block {
+            block.statements += 1;
+            block.has_queried |= !matches!(planned.program.plan.body, PlanBody::LockTables { .. });
+        }
+        let streaming = matches!(attempted, Attempted::Streaming(..) | Attempted::CopyIn(_));
+        if alone && !streaming {
+            let start = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(|txn| txn.start_id());
+            if let Err(error) = self.commit_unsettled().await {
+                self.state.keeper.undo_statement();
+                let again = error.is_retryable();
+                if again {
+                    self.open_block(false, Default::default());
+                    if let Some(block) = &mut self.block {
+                        block.start = start;
+                    }
+                }
+                return Err(Failed { error, again });
+            }
+            if let (Attempted::Finished(_, rows), PlanBody::Explain { options, .. }) =
+                (&mut attempted, &planned.program.plan.body)
+                && options.analyze
+                && options.txn
+            {
+                rows.extend(self.explain_commit().into_iter().map(|line| vec![Value::Text(line.into())]));
+            }
+        }
+        let mode = if alone { ExecuteMode::Autocommit } else { ExecuteMode::Pipelined };
+        Ok(self.execution(&planned, attempted, mode))
+    }
+
+    /// The error of a statement as its client may see it: another one, if it comes of rows that will never be committed.
+    pub(in crate::session) async fn as_told(&mut self, error: Error) -> Error {
+        // A cancelled statement must return without further waits.
+        let cancelled = error.is(SqlState::QUERY_CANCELED) || error.is(SqlState::ADMIN_SHUTDOWN);
+        let other = if cancelled { None } else { self.confirm().await.err() };
+        self.gateway.told(other.unwrap_or(error))
+    }
+
+    /// Decides whether an attempt that failed is made again, and brings the transaction into the state for it.
+    async fn failed_attempt(&mut self, mark: Option<Mark>, error: Error, first: bool) -> Failed {
+        let error = self.as_told(error).await;
+        if wants_restart(&error)
+            && let (Some(block), Some(mark)) = (&mut self.block, mark)
+            && let Some(txn) = &mut block.txn
+        {
+            txn.rollback_to(mark);
+            match txn.restart_statement().await {
+                Ok(()) => {
+                    self.restore_found();
+                    return Failed { error, again: true };
+                }
+                Err(again) => {
+                    let error = Error::from(again);
+                    self.statement_failed(None, &error).await;
+                    return Failed { error, again: false };
+                }
+            }
+        }
+        // The session keeps its advisory locks, so the same deadlock would come again.
+        let is_stuck = error.is(SqlState::DEADLOCK_DETECTED) && self.state.keeper.has_claims(Scope::Session);
+        if first
+            && !is_stuck
+            && error.is_retryable()
+            && !error.is(SqlState::ADMIN_SHUTDOWN)
+            && !error.is(SqlState::RANGE_UNAVAILABLE)
+        {
+            self.drop_attempt().await;
+            self.restore_found();
+            return Failed { error, again: true };
+        }
+        self.statement_failed(mark, &error).await;
+        Failed { error, again: false }
+    }
+
+    /// The next attempt finds the settings that this one did.
+    fn restore_found(&mut self) {
+        if let Some(found) = self.block.as_mut().and_then(|block| block.found.take()) {
+            self.settings = found;
+            self.settings_changed();
+        }
+    }
+
+    /// Runs a statement until it is over or has first rows, unless it is cancelled or takes too long.
+    async fn guarded(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
+        let (cancel, gateway, mut left) = (self.cancel.clone(), self.gateway.clone(), self.time_left());
+        let work = std::pin::pin!(self.run(planned, params));
+        unless_stopped(&cancel, &gateway.runtime, &mut left, work).await
+    }
+
+    async fn run(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
+        let plan = &planned.program.plan;
+        if let Some(table) = planned.closed {
+            return Err(Box::pin(self.wait_for_table(table)).await);
+        }
+        if self.is_read_only() {
+            planned.program.refuse_writes()?;
+        } else if let PlanBody::Ddl(_) = plan.body {
+            self.read_ahead().await;
+        }
+        self.note_temporary(plan);
+        self.note_tables(&planned.gates);
+        if let Some(block) = self.block.as_mut().filter(|block| !block.passes_at_once(&planned.gates)) {
+            Box::pin(block.pass(&planned.gates)).await?;
+        }
+        self.lists = self.lists_for(planned);
+        for (sqlstate, message) in &plan.notices {
+            self.notices
+                .push(crate::session::Notice { sqlstate: *sqlstate, ..crate::session::Notice::new(message.clone()) });
+        }
+        match &plan.body {
+            PlanBody::Ddl(_)
+            | PlanBody::Explain { .. }
+            | PlanBody::ShowRanges { .. }
+            | PlanBody::ShowNodes
+            | PlanBody::LockTables { .. }
+            | PlanBody::Declare(_) => Box::pin(self.run_special(planned, params)).await,
+            PlanBody::CopyFrom(_) => {
+                let env = self.env_with_snapshot(params.to_vec())?;
+                Ok(Attempted::CopyIn(Box::new(Run::new(planned.program.clone(), env))))
+            }
+            _ => self.run_rows(planned, params).await,
+        }
+    }
+
+    async fn run_rows(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
+        let env = self.env(params.to_vec())?;
+        let mut run = Run::new(planned.program.clone(), env);
+        let mut rows = Vec::new();
+        while rows.len() < FIRST_ROWS {
+            match self.pull(&mut run).await? {
+                Outcome::Rows(more) if rows.is_empty() => rows = more,
+                Outcome::Rows(more) => rows.extend(more),
+                Outcome::Done => return Ok(Attempted::Finished(tag_of(&run), rows)),
+            }
+            if !matches!(run.program().plan.body, PlanBody::Query(_) | PlanBody::CopyTo(_)) {
+                return Ok(Attempted::Finished(tag_of(&run), rows));
+            }
+        }
+        if self.lock_ahead(&mut run, &mut rows).await? {
+            return Ok(Attempted::Finished(tag_of(&run), rows));
+        }
+        Ok(Attempted::Streaming(Box::new(run), rows))
+    }
+
+    /// The next rows of a run in the open transaction, with what evaluation left behind.
+    pub(in crate::session) async fn pull(&mut self, run: &mut Run) -> Result<Outcome, Error> {
+        let block = self.block.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
+        let txn = block.txn.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
+        let outcome = run.next(txn, &self.gateway.client).await;
+        self.take_effects(run);
+        if let Some(table) = run.env_mut().effects.get_mut().nested.closed.take() {
+            return Err(Box::pin(self.wait_for_table(table)).await);
+        }
+        outcome
+    }
+
+    fn execution(&mut self, planned: &Planned, attempted: Attempted, mode: ExecuteMode) -> Execution {
+        let columns = planned.columns.clone();
+        let mut execution = match attempted {
+            Attempted::Finished(tag, rows) => Execution::with_rows(tag, columns, rows),
+            Attempted::Streaming(run, rows) => {
+                let tag = tag_of(&run);
+                let stream = Some(self.keep_stream(run, self.time_left()));
+                Execution { stream, mode, ..Execution::with_rows(tag, columns, rows) }
+            }
+            Attempted::CopyIn(run) => {
+                let tag = CommandTag::counted("COPY", 0);
+                let copy_in = self.begin_copy(run, mode, self.time_left()).map(Box::new);
+                Execution { copy_in, ..Execution::done(tag) }
+            }
+        };
+        if let PlanBody::CopyTo(copy) = &planned.program.plan.body {
+            execution.copy_out = Some(Box::new(CopyOut::new(copy, self.copy_layout(&copy.format))));
+            execution.columns = None;
+        } else {
+            execution.declared.clone_from(&planned.declared);
+        }
+        execution
+    }
+
+    /// The next rows, at most `max_rows` (0: as many as come in one batch).
+    pub async fn fetch(&mut self, execution: &mut Execution, max_rows: usize) -> Result<Fetch, Error> {
+        let wanted = if max_rows == 0 { 1 } else { max_rows };
+        if let Some(stream) = execution.stream {
+            execution.memory = None;
+            while execution.ready.len() < wanted && execution.stream.is_some() {
+                self.fetch_more(execution).await.inspect_err(|error| self.end_stream(stream, Err(error)))?;
+            }
+            if execution.stream.is_none() || max_rows > 0 {
+                self.end_stream(stream, Ok(execution.tag.rows.unwrap_or(0)));
+            }
+        }
+        let mut rows: Vec<Row> = if max_rows == 0 || max_rows >= execution.ready.len() {
+            std::mem::take(&mut execution.ready).into()
+        } else {
+            execution.ready.drain(..max_rows).collect()
+        };
+        self.export(&execution.declared, &mut rows)?;
+        Ok(Fetch { rows, done: execution.ready.is_empty() && execution.stream.is_none() })
+    }
+
+    #[crate::boxed]
+    async fn fetch_more(&mut self, execution: &mut Execution) -> Result<(), Error> {
+        let Some(number) = execution.stream else { return Ok(()) };
+        let Some(mut stream) = self.take_stream(number) else {
+            execution.stream = None;
+            return Err(Error::new(SqlState::INVALID_CURSOR_NAME, "portal does not exist: its transaction has ended"));
+        };
+        let next = self.next_rows(&mut stream).await.and_then(|next| {
+            if let (Outcome::Rows(rows), false) = (&next, execution.ready.is_empty()) {
+                execution
+                    .memory
+                    .get_or_insert_with(|| Box::new(self.memory.reserve("the rows of a portal")))
+                    .charge_rows(rows)?;
+            }
+            Ok(next)
+        });
+        match next {
+            Ok(Outcome::Rows(rows)) => {
+                execution.ready.extend(rows);
+                execution.tag = tag_of(&stream.run);
+                self.put_stream(number, stream);
+                Ok(())
+            }
+            Ok(Outcome::Done) => {
+                execution.tag = tag_of(&stream.run);
+                execution.stream = None;
+                if execution.mode == ExecuteMode::Autocommit {
+                    return self.commit_block().await;
+                }
+                self.state.keeper.settle().await;
+                Ok(())
+            }
+            Err(error) => {
+                execution.stream = None;
+                let error = self.as_told(error).await;
+                self.statement_failed(self.mark(), &error).await;
+                Err(error)
+            }
+        }
+    }
+
+    /// Gives up a portal before its end.
+    pub async fn close(&mut self, execution: Execution) -> Result<(), Error> {
+        match execution.stream {
+            Some(number) => {
+                self.end_stream(number, Ok(execution.tag.rows.unwrap_or(0)));
+                self.close_stream(number, execution.mode).await
+            }
+            None => Ok(()),
+        }
+    }
+
+    #[crate::boxed]
+    async fn close_stream(&mut self, number: u64, mode: ExecuteMode) -> Result<(), Error> {
+        let left = self.take_stream(number);
+        if left.is_some() && mode == ExecuteMode::Autocommit { self.commit_block().await } else { Ok(()) }
+    }
+}
+
+/// What all statements but the end of a failed block are told.
+pub(crate) fn failed_transaction() -> Error {
+    let text = "current transaction is aborted, commands ignored until end of transaction block";
+    Error::new(SqlState::IN_FAILED_SQL_TRANSACTION, text)
+}
+
+/// An attempt that failed.
+struct Failed {
+    error: Error,
+    again: bool,
+}
+
+/// The tag of a run as far as it has come.
+fn tag_of(run: &Run) -> CommandTag {
+    let plan: &Plan = &run.program().plan;
+    match &plan.body {
+        PlanBody::Query(_) if matches!(plan.tag, "CALL" | "DO") => CommandTag::new(plan.tag),
+        PlanBody::Query(_) => CommandTag::counted("SELECT", run.count()),
+        PlanBody::CopyTo(_) => CommandTag::counted("COPY", run.count()),
+        PlanBody::Insert(_) | PlanBody::Update(_) | PlanBody::Delete(_) | PlanBody::Merge(_) | PlanBody::With(_) => {
+            CommandTag::counted(plan.tag, run.count())
+        }
+        _ => CommandTag::new(plan.tag),
+    }
+}

@@ -1,0 +1,77 @@
+//! Statements by name: PREPARE and the wire protocol's Parse share one set of names.
+
+use super::prepared::Planned;
+use crate::error::{Error, SqlState};
+use crate::session::{Prepared, Session};
+use quorate_exec::{ListedStatement, SessionLists, wall_to_pg};
+use quorate_types::budget::UNIT;
+use std::sync::Arc;
+
+/// Small statements of a session that are not charged.
+const FREE_STATEMENTS: usize = 1_000;
+
+/// A statement that has a name.
+pub(in crate::session) struct NamedStatement {
+    prepared: Arc<Prepared>,
+    created: i64,
+    from_sql: bool,
+    _memory: quorate_exec::MemoryCharge,
+}
+
+impl Session {
+    /// Keeps a statement under a name, as PREPARE does.
+    ///
+    /// # Errors
+    /// 42P05 if the name is taken.
+    pub fn keep_statement(&mut self, name: &str, prepared: Arc<Prepared>) -> Result<(), Error> {
+        self.name_statement(name, prepared, false)
+    }
+
+    pub(super) fn name_statement(&mut self, name: &str, prepared: Arc<Prepared>, from_sql: bool) -> Result<(), Error> {
+        self.refuse_taken_name(name)?;
+        let created = wall_to_pg(self.gateway.runtime.wall());
+        // Drivers keep some hundred small statements, which sessions share.
+        let is_counted = |bytes: &usize| *bytes >= UNIT || self.prepared.len() >= FREE_STATEMENTS;
+        let uncharged = prepared.footprints().into_iter().filter(|part| !part.is_charged()).map(|part| part.bytes());
+        let bytes = Some(uncharged.sum::<usize>() + size_of::<Prepared>()).filter(is_counted);
+        let mut memory = self.memory.reserve("prepared statements");
+        memory.grow(name.len() + bytes.unwrap_or(0))?;
+        self.prepared.insert(name.to_owned(), NamedStatement { prepared, created, from_sql, _memory: memory });
+        Ok(())
+    }
+
+    pub(super) fn refuse_taken_name(&self, name: &str) -> Result<(), Error> {
+        if self.prepared.contains_key(name) {
+            let message = format!("prepared statement \"{name}\" already exists");
+            return Err(Error::new(SqlState::DUPLICATE_PREPARED_STATEMENT, message));
+        }
+        Ok(())
+    }
+
+    /// The statement kept under a name.
+    pub fn kept_statement(&self, name: &str) -> Option<&Arc<Prepared>> {
+        self.prepared.get(name).map(|named| &named.prepared)
+    }
+
+    /// Lets go of a statement; whether there was one does not matter.
+    pub fn forget_statement(&mut self, name: &str) {
+        self.prepared.remove(name);
+    }
+
+    /// The cursors and statements that a plan may look at: in their views, or by WHERE CURRENT OF.
+    pub(super) fn lists_for(&self, planned: &Planned) -> Option<Arc<SessionLists>> {
+        if !planned.reads_lists && (self.cursors.is_empty() || planned.program.plan.writes().is_none()) {
+            return None;
+        }
+        let listed = |(name, named): (&String, &NamedStatement)| ListedStatement {
+            name: name.clone(),
+            statement: named.prepared.sql.clone(),
+            created: named.created,
+            parameters: named.prepared.parameters.clone(),
+            from_sql: named.from_sql,
+        };
+        let statements = if planned.reads_lists { self.prepared.iter().map(listed).collect() } else { Vec::new() };
+        let cursors = self.cursors.iter().map(|(name, cursor)| cursor.listed(name)).collect();
+        Some(Arc::new(SessionLists { cursors, statements }))
+    }
+}

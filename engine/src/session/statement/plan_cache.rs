@@ -1,0 +1,70 @@
+//! The prepared statements that the sessions of a node share, bounded in number and in bytes.
+//!
+//! Invariant: the plans here are charged to no session, since they outlive the statements that made them.
+
+use crate::session::Prepared;
+use lru::LruCache;
+use parking_lot::Mutex;
+use quorate_types::meter::Footprint;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+const MAX_STATEMENTS: usize = 1_024;
+const MAX_BYTES: usize = 64 << 20;
+const MAX_STATEMENT_BYTES: usize = MAX_BYTES / 2;
+
+/// A statement gets one more plan. If the cache has it, its first plans stand for this one in the count of bytes.
+pub(super) fn note_plan(prepared: &Prepared, plan: &Footprint) {
+    if prepared.is_shared.load(Ordering::Relaxed) && plan.bytes() <= MAX_STATEMENT_BYTES {
+        plan.release();
+    }
+}
+
+/// Prepared statements by key. The lock is held for one look-up, inside no other.
+pub(in crate::session) struct PlanCache {
+    entries: Mutex<Entries>,
+}
+
+struct Entries {
+    /// Each with its bytes.
+    by_key: LruCache<String, (Arc<Prepared>, usize), ahash::RandomState>,
+    bytes: usize,
+}
+
+impl Default for PlanCache {
+    fn default() -> PlanCache {
+        let by_key = LruCache::unbounded_with_hasher(ahash::RandomState::with_seeds(1, 2, 3, 4));
+        PlanCache { entries: Mutex::new(Entries { by_key, bytes: 0 }) }
+    }
+}
+
+impl PlanCache {
+    pub(in crate::session) fn get(&self, key: &str) -> Option<Arc<Prepared>> {
+        Some(self.entries.lock().by_key.get(key)?.0.clone())
+    }
+
+    pub(in crate::session) fn put(&self, key: String, prepared: Arc<Prepared>) {
+        let parts = prepared.footprints();
+        let bytes: usize = parts.iter().map(Footprint::bytes).sum();
+        if bytes > MAX_STATEMENT_BYTES {
+            return;
+        }
+        parts.iter().for_each(Footprint::release);
+        prepared.is_shared.store(true, Ordering::Relaxed);
+        let mut entries = self.entries.lock();
+        let replaced = entries.by_key.put(key, (prepared, bytes));
+        entries.bytes = entries.bytes + bytes - replaced.map_or(0, |(_, bytes)| bytes);
+        while (entries.by_key.len() > MAX_STATEMENTS || entries.bytes > MAX_BYTES)
+            && let Some((_, (_, bytes))) = entries.by_key.pop_lru()
+        {
+            entries.bytes -= bytes;
+        }
+    }
+
+    /// Forgets everything (DISCARD PLANS).
+    pub(in crate::session) fn clear(&self) {
+        let mut entries = self.entries.lock();
+        entries.by_key.clear();
+        entries.bytes = 0;
+    }
+}

@@ -1,0 +1,148 @@
+//! The plan that an execution runs.
+//!
+//! ```text
+//!   the plan made without values ─┬─ no estimate depends on them                 it runs
+//!                                 ├─ some do ─► class of the values              the plan kept for that class, or a new one
+//!                                 └─ they decide whether an index may be used    a plan for this execution alone
+//! ```
+//! A kept plan serves while the catalog, the search path, the options and the statistics of its tables stay the same.
+//!
+//! Invariant: EXPLAIN takes the same way, so it shows the plan that runs.
+
+use super::prepared::{Planned, replanned};
+use crate::error::Error;
+use crate::session::{Prepared, Session};
+use quorate_exec::statistics::Evaluator;
+use quorate_planner::catalog::CatalogView;
+use quorate_planner::parser::{self, Statement, StatementKind};
+use quorate_planner::{compile, optimizer};
+use quorate_txn::Isolation;
+use quorate_types::Value;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Plans of one statement: for eight classes, and those made without values.
+const MOST_PLANS: usize = 10;
+/// The longest wait for stored statistics, after which the statement runs without them.
+const LOAD_TIME: Duration = Duration::from_millis(500);
+
+/// The values of the parameters while a plan is made.
+#[derive(Clone, Copy)]
+pub(in crate::session) enum Values<'v> {
+    Unknown,
+    /// They serve estimates, and the plan is right for any others.
+    Typical(&'v [Value]),
+    /// The plan is right for these alone.
+    Exact(&'v [Value]),
+}
+
+impl<'v> Values<'v> {
+    pub(super) fn typical(self) -> &'v [Value] {
+        match self {
+            Values::Unknown => &[],
+            Values::Typical(values) | Values::Exact(values) => values,
+        }
+    }
+
+    pub(super) fn exact(self) -> &'v [Value] {
+        if let Values::Exact(values) = self { values } else { &[] }
+    }
+}
+
+impl Session {
+    /// The plan for one execution.
+    pub(super) fn plan_for(&self, prepared: &Prepared, values: &[Value]) -> Result<Arc<Planned>, Error> {
+        if let (Some(subject), StatementKind::Explain { options, .. }) = (&prepared.explains, &prepared.statement.kind)
+        {
+            let planned = self.plan_for(subject, values)?;
+            let literals = if subject.literals { values } else { &[] };
+            let shown = planned.program.plan.with_values(literals, &self.evaluator(values)?);
+            return self.planned(compile::explained(shown, *options), planned.basis.clone()).map(Arc::new);
+        }
+        let planned = self.plan_of(prepared)?;
+        let plan = &planned.program.plan;
+        if plan.wants_values {
+            return self.plan_again(prepared, Values::Exact(values)).map(Arc::new);
+        }
+        if !plan.choices.has_classes() {
+            return Ok(planned);
+        }
+        let class = plan.choices.class(&self.evaluator(values)?);
+        self.kept_plan(prepared, Some(class), Values::Typical(values))
+    }
+
+    /// The plan of a statement for the catalog of the open transaction, made without values.
+    pub(super) fn plan_of(&self, prepared: &Prepared) -> Result<Arc<Planned>, Error> {
+        let planned = self.kept_plan(prepared, None, Values::Unknown)?;
+        // A kept plan may be that of an embedded session, for which such types are all text.
+        if self.would_misread(prepared, &planned) { Err(replanned()) } else { Ok(planned) }
+    }
+
+    fn kept_plan(&self, prepared: &Prepared, class: Option<u64>, values: Values<'_>) -> Result<Arc<Planned>, Error> {
+        if self.has_overlay() {
+            return self.plan_again(prepared, values).map(Arc::new);
+        }
+        let (view, options) = (self.view()?, self.planning());
+        let serves = |planned: &&Arc<Planned>| {
+            let plan = &planned.program.plan;
+            // Only a choice between keys and a scan depends on whether the transaction may write.
+            let may_write = if plan.choices.tables.is_empty() { options.may_write } else { planned.options.may_write };
+            planned.class == class
+                && options == (optimizer::Options { may_write, ..planned.options })
+                && planned.path == self.path
+                && self.is_up_to_date(planned, view)
+                && plan.needs.suits(view, &self.identity.actor)
+        };
+        if let Some(planned) = prepared.plans.lock().iter().rev().find(serves) {
+            return Ok(planned.clone());
+        }
+        let planned = Arc::new(Planned { class, ..self.plan_again(prepared, values)? });
+        super::plan_cache::note_plan(prepared, &planned.program.footprint);
+        let mut plans = prepared.plans.lock();
+        plans.retain(|known| self.is_up_to_date(known, view));
+        if plans.len() >= MOST_PLANS {
+            let oldest = plans.iter().position(|known| known.class.is_some());
+            plans.remove(oldest.unwrap_or(0));
+        }
+        plans.push(planned.clone());
+        Ok(planned)
+    }
+
+    fn is_up_to_date(&self, planned: &Planned, view: &CatalogView) -> bool {
+        planned.basis.holds_in(view) && planned.program.plan.choices.are_current(&*self.gateway.statistics)
+    }
+
+    pub(super) fn planning(&self) -> optimizer::Options {
+        let block = self.block.as_ref().filter(|block| block.explicit && !block.read_only);
+        let may_write = block.is_some_and(|block| block.isolation == Isolation::Serializable);
+        optimizer::Options { may_write, ..self.settings.derived().planning }
+    }
+
+    pub(in crate::session) fn evaluator(&self, values: &[Value]) -> Result<Evaluator, Error> {
+        Ok(Evaluator::new(self.env_without_names(values.to_vec())?))
+    }
+
+    /// Reads the statistics that a new plan has asked for, so that not even the first execution runs without them.
+    pub(super) async fn load_statistics(&mut self) {
+        let gateway = &self.gateway;
+        if let Some(Err(error)) = gateway.runtime.timeout(LOAD_TIME, gateway.statistics.load(&gateway.client)).await {
+            tracing::debug!(%error, "statistics cannot be read now");
+        }
+    }
+
+    /// An EXPLAIN of the statement that the explained text would run as, with the values of its literals.
+    pub(super) async fn explain_by_fingerprint(
+        &mut self,
+        sql: &str,
+        explain: &Statement,
+    ) -> Option<(Arc<Prepared>, Vec<Value>)> {
+        let StatementKind::Explain { statement, .. } = &explain.kind else { return None };
+        if explain.as_of.is_some() || self.block.as_ref().is_some_and(|block| block.failed) {
+            return None;
+        }
+        let text = sql.get(statement.start..statement.end)?;
+        let fingerprint = parser::fingerprint(text)?;
+        let (subject, values) = self.by_fingerprint(text, &fingerprint).await?;
+        Some((Arc::new(Prepared::explaining(subject, sql.into(), explain.clone())), values))
+    }
+}

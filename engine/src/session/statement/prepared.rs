@@ -1,0 +1,526 @@
+//! Prepared statements and their plans.
+//!
+//! ```text
+//!   text ─► fingerprint ─► PlanCache ─► Prepared ─► Planned { basis in the catalog, search path, program }
+//!                │ literals become parameters           └ made again when one of these has changed
+//!                └ none: parsed and planned as written
+//! ```
+//! The cache belongs to the node: a plan holds no values, and what it depends on besides the catalog (database, search
+//! path, types of parameters) is part of its key.
+//!
+//! Invariant: a plan runs only with a catalog in which its [`Basis`] holds; uncommitted DDL is planned with afresh.
+
+use super::declared::{Declared, declared};
+use super::plans::Values;
+use crate::error::{Error, SqlState};
+use crate::session::{ColumnDesc, Session, TransactionStatus};
+use futures::FutureExt as _;
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use quorate_exec::catalog::{closed_table, gates, relied_spans};
+use quorate_exec::{Program, SessionLists};
+use quorate_planner::binder::BindContext;
+use quorate_planner::catalog::{Basis, CatalogView, SearchPath, TableId};
+use quorate_planner::parser::{Fingerprint, Statement, StatementKind};
+use quorate_planner::plan::{OutputColumn, Plan};
+use quorate_planner::{compile, optimizer};
+use quorate_txn::{Gate, Isolation};
+use quorate_types::{Type, Value, stable};
+use std::sync::{Arc, Weak};
+
+/// Longer texts are planned anew each time.
+const MAX_KEY: usize = 16 << 10;
+
+/// A parsed and analysed statement.
+#[derive(quorate_derive::SendSync)]
+pub struct Prepared {
+    /// The text.
+    pub sql: Arc<str>,
+    /// Types of `$1`, `$2`, ...
+    pub param_types: Vec<stable::Type>,
+    /// The same types as the engine knows them.
+    pub(crate) parameters: Vec<Type>,
+    /// Columns of the result; `None` if the statement returns no rows.
+    pub columns: Option<Arc<[ColumnDesc]>>,
+    pub(crate) declared: Declared,
+    pub(in crate::session) statement: Statement,
+    /// Its entry in `pg_stat_statements`, from its first execution on.
+    pub(in crate::session) shape: std::sync::OnceLock<Arc<quorate_exec::monitor::Shape>>,
+    /// The plan cache has taken it.
+    pub(super) is_shared: std::sync::atomic::AtomicBool,
+    /// Types that the client gave.
+    given: Vec<Option<Type>>,
+    /// The parameters stand for literals of a text.
+    pub(in crate::session) literals: bool,
+    /// The catalog that types and columns come from, and their basis in it if it was committed.
+    analysed: (Weak<CatalogView>, Option<Arc<Basis>>),
+    /// Its plans, the newest last.
+    pub(in crate::session) plans: Mutex<Vec<Arc<Planned>>>,
+    /// Of an EXPLAIN: the statement whose plans it shows.
+    pub(super) explains: Option<Arc<Prepared>>,
+}
+
+/// A plan with what it was made for.
+pub(in crate::session) struct Planned {
+    pub basis: Arc<Basis>,
+    pub path: Arc<SearchPath>,
+    pub options: optimizer::Options,
+    /// The class of the parameters that it was made for; `None` if it was made without them.
+    pub class: Option<u64>,
+    /// The plan, ready to run.
+    pub program: Arc<Program>,
+    /// Columns of its result.
+    pub columns: Option<Arc<[ColumnDesc]>>,
+    pub declared: Declared,
+    /// What of the catalog it was made from.
+    pub relied: Arc<[quorate_txn::Relied]>,
+    /// The gates of its tables, which LOCK TABLE may close.
+    pub gates: Arc<[Gate]>,
+    /// Whether it reads `pg_cursors` or `pg_prepared_statements`.
+    pub reads_lists: bool,
+    /// A closed table that the plan writes to.
+    pub closed: Option<TableId>,
+}
+
+impl std::fmt::Debug for Prepared {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Prepared")
+            .field("sql", &self.sql)
+            .field("param_types", &self.param_types)
+            .field("columns", &self.columns)
+            .finish_non_exhaustive()
+    }
+}
+
+impl Prepared {
+    /// A statement of the session itself, which has no plan.
+    pub(super) fn of_session(sql: Arc<str>, statement: Statement, columns: Option<Arc<[ColumnDesc]>>) -> Prepared {
+        Prepared {
+            sql,
+            param_types: Vec::new(),
+            parameters: Vec::new(),
+            declared: None,
+            columns,
+            statement,
+            shape: Default::default(),
+            is_shared: Default::default(),
+            given: Vec::new(),
+            literals: false,
+            analysed: (Weak::new(), None),
+            plans: Mutex::default(),
+            explains: None,
+        }
+    }
+
+    /// The EXPLAIN `statement` of the text `sql`, which shows the plans of `subject` and takes its parameters.
+    pub(super) fn explaining(subject: Arc<Prepared>, sql: Arc<str>, statement: Statement) -> Prepared {
+        let (param_types, parameters) = (subject.param_types.clone(), subject.parameters.clone());
+        Prepared { param_types, parameters, explains: Some(subject), ..Prepared::of_session(sql, statement, None) }
+    }
+
+    /// The memory of its syntax tree and of its plans so far.
+    pub(super) fn footprints(&self) -> Vec<quorate_types::meter::Footprint> {
+        let plans = self.plans.lock();
+        plans.iter().map(|planned| &planned.program.footprint).chain([&self.statement.footprint]).cloned().collect()
+    }
+
+    /// Whether a plan is made for it.
+    pub(super) fn is_planned(&self) -> bool {
+        is_planned(&self.statement.kind)
+    }
+}
+
+/// Whether the binder knows the statement; all others are the session's.
+pub(super) fn is_planned(kind: &StatementKind) -> bool {
+    matches!(
+        kind,
+        StatementKind::Sql(_)
+            | StatementKind::Definition(_)
+            | StatementKind::Copy(_)
+            | StatementKind::Explain { .. }
+            | StatementKind::SplitAt { .. }
+            | StatementKind::LockTables { .. }
+            | StatementKind::Declare { .. }
+            | StatementKind::ShowRanges { .. }
+            | StatementKind::ShowNodes
+            | StatementKind::Vacuum { .. }
+            | StatementKind::Notify { .. }
+    )
+}
+
+/// Columns of a result as clients see them.
+pub(crate) fn describe(columns: &[OutputColumn]) -> Arc<[ColumnDesc]> {
+    let describe = |column: &OutputColumn| ColumnDesc {
+        name: column.name.as_str().into(),
+        ty: column.ty.outward(),
+        origin: column.origin.map_or((0, 0), |(table, id)| (table.0, i16::try_from(id.0).unwrap_or(0))),
+    };
+    columns.iter().map(describe).collect()
+}
+
+impl Session {
+    /// Parses and analyses one statement. `None` among the types: decide from the use.
+    pub fn prepare<'s>(
+        &'s mut self,
+        sql: &'s str,
+        param_types: &'s [Option<stable::Type>],
+    ) -> BoxFuture<'s, Result<Arc<Prepared>, Error>> {
+        self.prepare_declared(sql, param_types.iter().map(|ty| ty.as_ref().map(Type::from)).collect())
+    }
+
+    /// As [`Session::prepare`], with types as the engine knows them.
+    pub(crate) fn prepare_declared<'s>(
+        &'s mut self,
+        sql: &'s str,
+        param_types: Vec<Option<Type>>,
+    ) -> BoxFuture<'s, Result<Arc<Prepared>, Error>> {
+        self.begin_statement();
+        Box::pin(async move { self.find_or_prepare(sql, &param_types, |_| false).await })
+    }
+
+    /// As [`Session::prepare`] without types; `None` if the text needs them, which leaves a transaction block usable.
+    pub(crate) async fn prepare_untyped(&mut self, sql: &str) -> Result<Option<Arc<Prepared>>, Error> {
+        let needs_types = |error: &Error| {
+            matches!(
+                error.sqlstate(),
+                Some(SqlState::INDETERMINATE_DATATYPE | SqlState::AMBIGUOUS_FUNCTION | SqlState::UNDEFINED_FUNCTION)
+            )
+        };
+        self.begin_statement();
+        match self.find_or_prepare(sql, &[], needs_types).boxed().await {
+            Err(error) if needs_types(&error) => Ok(None),
+            other => other.map(Some),
+        }
+    }
+
+    async fn find_or_prepare(
+        &mut self,
+        sql: &str,
+        param_types: &[Option<Type>],
+        is_harmless: fn(&Error) -> bool,
+    ) -> Result<Arc<Prepared>, Error> {
+        let key = self.cache_key('p', sql, param_types);
+        if let Some(key) = &key
+            && !self.has_overlay()
+            && let Some(known) = self.gateway.plans.get(key)
+            && self.is_fresh(&known)
+        {
+            self.refuse_in_failed(&known.statement.kind)?;
+            return Ok(known);
+        }
+        let result = self.prepare_anew(sql, param_types).await;
+        if let Err(error) = &result
+            && !(self.block.as_ref().is_some_and(|block| block.explicit) && is_harmless(error))
+        {
+            self.statement_failed(self.mark(), error).await;
+        }
+        let prepared = result?;
+        if let Some(key) = key
+            && prepared.is_planned()
+            && prepared.statement.as_of.is_none()
+        {
+            self.share(key, &prepared);
+        }
+        Ok(prepared)
+    }
+
+    async fn prepare_anew(&mut self, sql: &str, param_types: &[Option<Type>]) -> Result<Arc<Prepared>, Error> {
+        let mut statements = self.parse(sql)?;
+        let statement = match (statements.pop(), statements.is_empty()) {
+            (Some(statement), true) => statement,
+            (None, _) => Statement::nothing(),
+            (Some(_), false) => {
+                return Err(Error::new(
+                    SqlState::SYNTAX_ERROR,
+                    "cannot insert multiple commands into a prepared statement",
+                ));
+            }
+        };
+        self.refuse_in_failed(&statement.kind)?;
+        if !is_planned(&statement.kind) {
+            return Ok(self.described(sql.into(), statement));
+        }
+        self.analyse(sql.into(), statement, param_types.to_vec(), false).await
+    }
+
+    /// A statement of the session with the columns that it would return now.
+    fn described(&self, sql: Arc<str>, statement: Statement) -> Arc<Prepared> {
+        let (columns, declared) = (self.session_columns(&statement.kind), self.session_declared(&statement.kind));
+        Arc::new(Prepared { declared, ..Prepared::of_session(sql, statement, columns) })
+    }
+
+    /// The same once more for EXECUTE and FETCH, whose names may mean another statement or cursor by now.
+    pub(crate) fn described_again(&self, prepared: &Prepared) -> Option<Arc<Prepared>> {
+        matches!(prepared.statement.kind, StatementKind::Execute { .. } | StatementKind::Fetch { .. })
+            .then(|| self.described(prepared.sql.clone(), prepared.statement.clone()))
+    }
+
+    /// Plans a statement in a transaction, which is not kept if none was open.
+    pub(super) async fn analyse(
+        &mut self,
+        sql: Arc<str>,
+        statement: Statement,
+        given: Vec<Option<Type>>,
+        literals: bool,
+    ) -> Result<Arc<Prepared>, Error> {
+        let was_open = self.block.is_some();
+        self.read_as_of(statement.as_of)?;
+        let result = match self.ensure_transaction().await {
+            Ok(()) => self.plan_new(sql, statement, given, literals),
+            Err(error) => Err(error),
+        };
+        if !was_open {
+            self.abandon().await;
+        }
+        if result.is_ok() && self.gateway.statistics.lacks_stored() {
+            self.load_statistics().await;
+        }
+        result
+    }
+
+    fn plan_new(
+        &self,
+        sql: Arc<str>,
+        statement: Statement,
+        given: Vec<Option<Type>>,
+        literals: bool,
+    ) -> Result<Arc<Prepared>, Error> {
+        let view = self.view()?;
+        let actor = Some(&*self.identity.actor);
+        let context = BindContext { catalog: view, path: &self.path, sql: &sql, parameters: &given, literals, actor };
+        let (plan, basis) = self.plan(&statement, context, Values::Unknown)?;
+        plan.needs.check_schemas(view, &self.identity.actor)?;
+        let parameters = plan.parameters.clone();
+        let planned = self.planned(plan, basis)?;
+        Ok(Arc::new(Prepared {
+            param_types: parameters.iter().map(Type::outward).collect(),
+            parameters,
+            declared: planned.declared.clone(),
+            columns: planned.columns.clone(),
+            analysed: (self.view_seen(), (!self.has_overlay()).then(|| planned.basis.clone())),
+            plans: Mutex::new((!self.has_overlay()).then(|| Arc::new(planned)).into_iter().collect()),
+            explains: None,
+            sql,
+            statement,
+            shape: Default::default(),
+            is_shared: Default::default(),
+            given,
+            literals,
+        }))
+    }
+
+    /// Plans a statement, unless that is cancelled or takes too long.
+    fn plan(
+        &self,
+        statement: &Statement,
+        context: BindContext<'_>,
+        values: Values<'_>,
+    ) -> Result<(Plan, Arc<Basis>), Error> {
+        let knowledge = self.evaluator(values.typical())?.into_knowledge();
+        let (plan, basis) = Basis::of(context.catalog, |catalog| {
+            self.watched(|| {
+                let context = BindContext { catalog, ..context };
+                compile::plan_with(statement, context, self.planning(), values.exact(), &knowledge)
+            })
+        });
+        let plan = plan?;
+        self.gateway.statistics.note_plan(&plan.choices, self.settings.derived().refreshes_statistics);
+        Ok((plan, basis))
+    }
+
+    pub(in crate::session) fn planned(&self, plan: Plan, basis: Arc<Basis>) -> Result<Planned, Error> {
+        self.watched(|| plan.room.provide(|| self.compiled(plan, basis)))
+    }
+
+    fn compiled(&self, plan: Plan, basis: Arc<Basis>) -> Result<Planned, Error> {
+        let (columns, relied, closed) =
+            (plan.columns.as_deref().map(describe), relied_spans(&plan), closed_table(&plan.body));
+        let declared = declared(plan.columns.as_deref());
+        let program = Arc::new(Program::new(Arc::new(plan))?);
+        let (path, options) = (self.path.clone(), self.planning());
+        let (gates, reads_lists) = (gates(&program), SessionLists::are_read_by(&program.plan));
+        Ok(Planned {
+            class: None,
+            gates,
+            reads_lists,
+            basis,
+            path,
+            options,
+            program,
+            columns,
+            declared,
+            relied,
+            closed,
+        })
+    }
+
+    pub(super) fn plan_again(&self, prepared: &Prepared, values: Values<'_>) -> Result<Planned, Error> {
+        let view = self.view()?;
+        let given: Vec<Option<Type>> = if prepared.literals {
+            prepared.given.clone()
+        } else {
+            self.parameter_types(prepared).iter().cloned().map(Some).collect()
+        };
+        let context = BindContext {
+            catalog: view,
+            path: &self.path,
+            sql: &prepared.sql,
+            parameters: &given,
+            literals: prepared.literals,
+            actor: Some(&self.identity.actor),
+        };
+        let (plan, basis) = self.plan(&prepared.statement, context, values)?;
+        if plan.parameters != *self.parameter_types(prepared) {
+            return Err(replanned());
+        }
+        let planned = self.planned(plan, basis)?;
+        if !prepared.literals && !same_columns(planned.columns.as_deref(), prepared.columns.as_deref()) {
+            return Err(replanned());
+        }
+        Ok(planned)
+    }
+
+    /// Plans a statement again if the catalog has changed since, so that a result of another shape is refused before it is
+    /// described.
+    #[crate::boxed]
+    pub async fn revalidate(&mut self, prepared: &Prepared) -> Result<(), Error> {
+        if !self.is_outdated(prepared) {
+            return Ok(());
+        }
+        self.begin_statement();
+        let was_open = self.block.is_some();
+        let result = match Box::pin(self.ensure_transaction()).await {
+            Ok(()) => self.plan_of(prepared).map(drop),
+            Err(error) => Err(error),
+        };
+        if !was_open {
+            Box::pin(self.abandon()).await;
+        }
+        result
+    }
+
+    /// Whether [`Session::revalidate`] has anything to do.
+    pub(crate) fn is_outdated(&self, prepared: &Prepared) -> bool {
+        let newest = prepared.plans.lock().last().cloned();
+        newest.is_some_and(|planned| !self.holds_in_newest(&planned.basis)) && self.may_replan(prepared)
+    }
+
+    /// Not in a failed block, nor for another time than the transaction's; changes of this transaction are seen later.
+    fn may_replan(&self, prepared: &Prepared) -> bool {
+        let failed = self.transaction_status() == TransactionStatus::Failed;
+        !failed && !self.has_overlay() && prepared.statement.as_of.is_none()
+    }
+
+    pub(in crate::session) fn view(&self) -> Result<&CatalogView, Error> {
+        let view = self.block.as_ref().and_then(|block| block.view.as_deref());
+        view.ok_or_else(|| Error::internal("no transaction is open"))
+    }
+
+    pub(super) fn has_overlay(&self) -> bool {
+        self.block.as_ref().is_some_and(|block| block.overlay)
+    }
+
+    /// Whether types and columns are those of the catalog that the open transaction keeps to, else of the newest one known here;
+    /// the transaction looks again.
+    fn is_fresh(&self, prepared: &Prepared) -> bool {
+        let is_past = self.block.as_ref().is_some_and(|block| block.as_of.is_some());
+        let keeping = self.block.as_ref().filter(|block| is_past || block.isolation != Isolation::ReadCommitted);
+        let holds = |basis: &Basis| match keeping.and_then(|block| block.view.as_ref()) {
+            Some(view) => basis.holds_in(view),
+            None => !is_past && self.holds_in_newest(basis),
+        };
+        prepared.analysed.1.as_deref().is_some_and(holds)
+    }
+
+    /// Shares a statement with other sessions, if it fits the newest catalog.
+    fn share(&self, key: String, prepared: &Arc<Prepared>) {
+        if prepared.analysed.1.as_ref().is_some_and(|basis| self.holds_in_newest(basis)) {
+            self.gateway.plans.put(key, prepared.clone());
+        }
+    }
+
+    fn holds_in_newest(&self, basis: &Basis) -> bool {
+        self.gateway.catalog.latest().is_some_and(|view| basis.holds_in(&view))
+    }
+
+    fn view_seen(&self) -> Weak<CatalogView> {
+        let view = self.block.as_ref().and_then(|block| block.view.as_ref());
+        view.map(Arc::downgrade).unwrap_or_default()
+    }
+
+    /// Whether a statement would be analysed in the same way again, as far as is known here.
+    pub(crate) fn is_current(&self, prepared: &Prepared) -> bool {
+        let same = self.has_overlay() && prepared.analysed.0.ptr_eq(&self.view_seen());
+        !prepared.is_planned() || same || !self.has_overlay() && self.is_fresh(prepared)
+    }
+
+    fn cache_key(&self, kind: char, text: &str, types: &[Option<Type>]) -> Option<String> {
+        use std::fmt::Write;
+        if text.len() > MAX_KEY {
+            return None;
+        }
+        let mut key = String::with_capacity(text.len() + 40);
+        key.push(kind);
+        key.push_str(text);
+        let written = types.iter().try_for_each(|ty| match ty {
+            Some(ty) => write!(key, "\0{}.{}", ty.oid(), ty.typmod()),
+            None => write!(key, "\0"),
+        });
+        let path = &self.path;
+        let written = written.and_then(|()| write!(key, "\0{}.{}", path.database, path.temporary.unwrap_or_default()));
+        let written = written.and_then(|()| path.schemas.iter().try_for_each(|name| write!(key, "\0{name}")));
+        written.is_ok().then_some(key)
+    }
+
+    /// The prepared form of a text, with the values of its literals, if it has a fingerprint.
+    pub(super) async fn by_fingerprint(
+        &mut self,
+        sql: &str,
+        fingerprint: &Fingerprint,
+    ) -> Option<(Arc<Prepared>, Vec<Value>)> {
+        let key = self.cache_key('t', &fingerprint.key, &[])?;
+        let known = self.gateway.plans.get(&key).filter(|known| !self.has_overlay() && self.is_fresh(known));
+        let prepared = match known {
+            Some(known) => known,
+            None => {
+                let text = fingerprint.sql();
+                let statement = self.parse(text).ok()?.pop()?;
+                let given = fingerprint.literals.iter().map(|literal| literal.kind.ty()).collect();
+                // What fails is planned again as it was written, which gives errors their places.
+                let prepared = self.analyse(text.into(), statement, given, true).await.ok()?;
+                self.share(key, &prepared);
+                prepared
+            }
+        };
+        let context = self.type_context();
+        let literals = fingerprint.literals.iter().zip(&prepared.parameters);
+        let values = literals.map(|(literal, ty)| Value::parse(&literal.text(sql), ty, &context).ok());
+        let values = values.collect::<Option<Vec<Value>>>()?;
+        Some((prepared, values))
+    }
+}
+
+/// Drivers know it by its routine, and prepare the statement again.
+pub(super) fn replanned() -> Error {
+    Error::new(SqlState::FEATURE_NOT_SUPPORTED, "cached plan must not change result type").with_routine(REVALIDATION)
+}
+
+const REVALIDATION: &str = "RevalidateCachedQuery";
+
+impl Prepared {
+    /// Whether an error says that the literals of a text have other types by now. Its client has prepared nothing, so the text is
+    /// planned again as it was written.
+    pub(super) fn has_outdated_literals(&self, error: &Error) -> bool {
+        self.explains.as_deref().unwrap_or(self).literals && error.routine() == Some(REVALIDATION)
+    }
+}
+
+/// Whether clients would take one result for the other: values under other names are another result.
+fn same_columns(left: Option<&[ColumnDesc]>, right: Option<&[ColumnDesc]>) -> bool {
+    let same = |(left, right): (&ColumnDesc, &ColumnDesc)| left.ty == right.ty && left.name == right.name;
+    match (left, right) {
+        (Some(left), Some(right)) => left.len() == right.len() && left.iter().zip(right).all(same),
+        (None, None) => true,
+        _ => false,
+    }
+}

@@ -1,0 +1,194 @@
+//! The simple protocol: a text of statements, one after the other.
+
+use super::execution::{ExecuteMode, Execution};
+use super::prepared::is_planned;
+use crate::error::{Error, SqlState};
+use crate::session::{CopyIn, Prepared, ResultSink, Session};
+use futures::future::BoxFuture;
+use quorate_planner::parser::{self, Statement};
+use std::sync::Arc;
+
+impl Session {
+    /// Runs the statements of `sql` one after the other, outside of a block as one implicit transaction. `Some` if one
+    /// is COPY FROM STDIN: its data come next, the statements after it follow from [`Session::copy_done`].
+    pub fn simple<'s>(
+        &'s mut self,
+        sql: &'s str,
+        sink: &'s mut dyn ResultSink,
+    ) -> BoxFuture<'s, Result<Option<CopyIn>, Error>> {
+        Box::pin(async move {
+            let result = self.run_text(sql, sink).await;
+            self.leave_text(result).await
+        })
+    }
+
+    /// Any error, including one of the result sink, must end the implicit transaction here: no later step does.
+    pub(in crate::session) async fn leave_text<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
+        if result.is_err() {
+            self.fail();
+            self.sync().await?;
+        }
+        if self.shows_text() {
+            self.show_state();
+        }
+        result
+    }
+
+    async fn run_text(&mut self, sql: &str, sink: &mut dyn ResultSink) -> Result<Option<CopyIn>, Error> {
+        self.begin_statement();
+        self.show_text(sql);
+        if let Some(fingerprint) = parser::fingerprint(sql)
+            && self.block.as_ref().is_none_or(|block| !block.failed)
+            && let Some((prepared, values)) = self.by_fingerprint(sql, &fingerprint).await
+        {
+            if let Some(token) = self.token_before(&prepared) {
+                sink.token(&token).await?;
+            }
+            // A value that does not fit is planned as it was written, so that its error has a place.
+            match Box::pin(self.execute_planned(&prepared, values, ExecuteMode::Autocommit)).await {
+                Ok(execution) => return self.send(execution, sink).await,
+                Err(error) if prepared.has_outdated_literals(&error) => {
+                    self.end_left_statement().await?;
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        let statements = match self.parse(sql) {
+            Ok(statements) => statements,
+            Err(error) => {
+                self.statement_failed(self.mark(), &error).await;
+                return Err(error);
+            }
+        };
+        if statements.is_empty() {
+            sink.empty().await?;
+            return Ok(None);
+        }
+        if let [statement] = statements.as_slice()
+            && matches!(statement.kind, parser::StatementKind::Explain { .. })
+            && let Some((prepared, values)) = Box::pin(self.explain_by_fingerprint(sql, statement)).await
+        {
+            match Box::pin(self.execute_planned(&prepared, values, ExecuteMode::Autocommit)).await {
+                Ok(execution) => return self.send(execution, sink).await,
+                Err(error) if prepared.has_outdated_literals(&error) => self.end_left_statement().await?,
+                Err(error) => return Err(error),
+            }
+        }
+        self.run_statements(sql.into(), statements, sink).await
+    }
+
+    /// Runs statements; several outside of a block share an implicit transaction, which ends with the last.
+    pub(in crate::session) async fn run_statements(
+        &mut self,
+        sql: Arc<str>,
+        statements: Vec<Statement>,
+        sink: &mut dyn ResultSink,
+    ) -> Result<Option<CopyIn>, Error> {
+        let in_pipeline = self.block.as_ref().is_some_and(|block| !block.explicit);
+        let mode = if statements.len() > 1 || in_pipeline { ExecuteMode::Text } else { ExecuteMode::Autocommit };
+        let mut statements = statements.into_iter();
+        while let Some(statement) = statements.next() {
+            if let Some(token) = self.token_before_kind(&statement.kind) {
+                sink.token(&token).await?;
+            }
+            let result = self.run_statement(&sql, statement, mode).await;
+            let execution = match result {
+                Ok(execution) => execution,
+                Err(error) => {
+                    self.send_notices(sink).await?;
+                    return Err(error);
+                }
+            };
+            if let Some(mut copy) = self.send(execution, sink).await? {
+                let rest: Vec<Statement> = statements.collect();
+                copy.rest = (!rest.is_empty() || mode == ExecuteMode::Text).then_some((sql, rest));
+                return Ok(Some(copy));
+            }
+            if !statements.as_slice().is_empty() {
+                self.next_statement().await?;
+            }
+        }
+        self.sync().await?;
+        Ok(None)
+    }
+
+    /// Between two statements of a text. Many of them may follow that never wait.
+    async fn next_statement(&mut self) -> Result<(), Error> {
+        tokio::task::coop::consume_budget().await;
+        if self.cancel.is_requested() {
+            return Err(self.cancel.reason());
+        }
+        self.cancel.set_committed(false);
+        self.renew_deadline();
+        Ok(())
+    }
+
+    async fn run_statement(
+        &mut self,
+        sql: &Arc<str>,
+        statement: Statement,
+        mode: ExecuteMode,
+    ) -> Result<Execution, Error> {
+        if !is_planned(&statement.kind) {
+            let prepared = Arc::new(Prepared::of_session(sql.clone(), statement, None));
+            return self.execute_begun(&prepared, Vec::new(), mode).await;
+        }
+        self.refuse_in_failed(&statement.kind)?;
+        let mode = self.standalone_mode(&statement.kind, mode)?;
+        let place = (statement.start, statement.end);
+        let prepared = match self.analyse(sql.clone(), statement, Vec::new(), false).await {
+            Ok(prepared) if prepared.param_types.is_empty() => prepared,
+            refused => {
+                let other = refused.err().filter(|error| !error.is(SqlState::INDETERMINATE_DATATYPE));
+                let error = other.unwrap_or_else(|| parser::no_parameter(sql, place));
+                self.statement_failed(self.mark(), &error).await;
+                return Err(error);
+            }
+        };
+        Box::pin(self.execute_planned(&prepared, Vec::new(), mode)).await
+    }
+
+    /// Sends the results of a statement.
+    async fn send(&mut self, mut execution: Execution, sink: &mut dyn ResultSink) -> Result<Option<CopyIn>, Error> {
+        if let Some(copy) = execution.take_copy_in() {
+            return Ok(Some(copy));
+        }
+        if let Some((format, columns)) = execution.copy_out() {
+            if execution.copies_binary() {
+                sink.copy_is_binary();
+            }
+            sink.copy_out(format, columns).await?;
+            while let Some(data) = self.fetch_copy(&mut execution).await? {
+                sink.copy_data(data).await?;
+                self.follow_deadline(&execution);
+            }
+        } else if let Some(columns) = execution.columns().cloned() {
+            let context = self.type_context();
+            sink.declare(execution.declared.as_ref());
+            sink.columns(&columns, &context).await?;
+            loop {
+                let fetch = self.fetch(&mut execution, 0).await?;
+                if !fetch.rows.is_empty() {
+                    sink.rows(fetch.rows).await?;
+                }
+                if fetch.done {
+                    break;
+                }
+                self.follow_deadline(&execution);
+            }
+        }
+        self.send_notices(sink).await?;
+        if !execution.tag().verb.is_empty() {
+            sink.complete(execution.tag()).await?;
+        }
+        Ok(None)
+    }
+
+    /// Sends what came up beside the results.
+    pub(in crate::session) async fn send_notices(&mut self, sink: &mut dyn ResultSink) -> Result<(), Error> {
+        for notice in self.notices() {
+            sink.notice(&notice).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,56 @@
+//! Planned statements that are no operator tree: DDL, EXPLAIN, DECLARE, LOCK TABLE, SHOW RANGES and SHOW NODES.
+
+use super::execution::Attempted;
+use super::prepared::Planned;
+use crate::error::Error;
+use crate::session::{CommandTag, Session};
+use quorate_exec::{DdlContext, Run, run_ddl};
+use quorate_planner::plan::{Ddl, PlanBody};
+use quorate_types::Value;
+
+impl Session {
+    pub(super) async fn run_special(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
+        let plan = planned.program.plan.clone();
+        match &plan.body {
+            PlanBody::Ddl(ddl) => {
+                if matches!(**ddl, Ddl::Access { .. } | Ddl::SetOwner { .. }) {
+                    self.changes_rights();
+                }
+                let mut run = Run::new(planned.program.clone(), self.env(params.to_vec())?);
+                let block = self.block.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
+                let in_block = !block.alone;
+                let txn = block.txn.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
+                let context = run.context(txn, &self.gateway.client);
+                let mut changed = run_ddl(&mut DdlContext { context, in_block }, ddl).await?;
+                self.adopt(&mut changed);
+                self.take_effects(&mut run);
+                for boundary in changed.splits {
+                    self.gateway.cluster.set_boundary(boundary).await?;
+                }
+                let tag = match changed.rows {
+                    Some(rows) if matches!(**ddl, Ddl::Undo { .. }) => CommandTag::counted(plan.tag, rows),
+                    Some(rows) => CommandTag::counted("SELECT", rows),
+                    None => CommandTag::new(plan.tag),
+                };
+                Ok(Attempted::Finished(tag, Vec::new()))
+            }
+            PlanBody::Explain { options, plan } => self.explain(plan, *options, params).await,
+            PlanBody::Declare(cursor) => {
+                self.declare(cursor, self.job.statement.clone(), params).await?;
+                Ok(Attempted::Finished(CommandTag::new(planned.program.plan.tag), Vec::new()))
+            }
+            PlanBody::LockTables { mode, tables, no_wait } => {
+                self.lock_tables(tables, *mode, *no_wait).await?;
+                Ok(Attempted::Finished(CommandTag::new(plan.tag), Vec::new()))
+            }
+            PlanBody::ShowRanges { table } => {
+                let rows = self.show_ranges(table.as_deref()).await?;
+                Ok(Attempted::Finished(CommandTag::counted("SHOW", rows.len() as u64), rows))
+            }
+            _ => {
+                let rows = self.show_nodes().await?;
+                Ok(Attempted::Finished(CommandTag::counted("SHOW", rows.len() as u64), rows))
+            }
+        }
+    }
+}

@@ -1,0 +1,45 @@
+//! Statements that refuse a transaction block: VACUUM, CREATE DATABASE and their like.
+//!
+//! ```text
+//!  alone                            runs
+//!  in a block, in a longer text     25001
+//!  in a pipeline                    the first one runs and commits at once; after others, 25001
+//! ```
+
+use super::execution::ExecuteMode;
+use crate::error::{Error, SqlState};
+use crate::session::Session;
+use quorate_planner::parser::{Definition, Discard, StatementKind};
+use sqlparser::ast::Statement as Tree;
+
+impl Session {
+    /// The mode in which a statement runs: one that must stand alone commits with itself.
+    pub(super) fn standalone_mode(&self, kind: &StatementKind, mode: ExecuteMode) -> Result<ExecuteMode, Error> {
+        let Some(name) = standalone(kind) else { return Ok(mode) };
+        let place = match &self.block {
+            Some(block) if block.failed => return Ok(mode),
+            Some(block) if block.alone => return Ok(ExecuteMode::Autocommit),
+            Some(block) if !block.explicit && mode == ExecuteMode::Pipelined => "be executed within a pipeline",
+            None if mode != ExecuteMode::Text => return Ok(ExecuteMode::Autocommit),
+            _ => "run inside a transaction block",
+        };
+        Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, format!("{name} cannot {place}")))
+    }
+}
+
+/// What a statement is called that must stand alone.
+fn standalone(kind: &StatementKind) -> Option<&'static str> {
+    match kind {
+        StatementKind::Vacuum { analyze: false, .. } => Some("VACUUM"),
+        StatementKind::Maintenance(what) => Some(what.tag()),
+        StatementKind::Discard(Discard::All) => Some("DISCARD ALL"),
+        StatementKind::CommitPrepared(_) => Some("COMMIT PREPARED"),
+        StatementKind::RollbackPrepared(_) => Some("ROLLBACK PREPARED"),
+        StatementKind::Definition(it) if matches!(**it, Definition::DropDatabase { .. }) => Some("DROP DATABASE"),
+        StatementKind::Sql(tree) => match &**tree {
+            Tree::CreateIndex(index) if index.concurrently => Some("CREATE INDEX CONCURRENTLY"),
+            _ => None,
+        },
+        _ => None,
+    }
+}

@@ -1,0 +1,141 @@
+//! Streams: statements whose rows the client has not taken all.
+//!
+//! ```text
+//!   execute ─► first rows ─► fetch ─► fetch ───────────────────────► done
+//!                                       │ another statement is about to change definitions, or to move S
+//!                                       └─► all other rows, at once ─► fetch ─► done
+//! ```
+//! A stream has its own snapshot of the transaction's writes. Before DDL, and before the transaction catches up with other
+//! commits, what is left of it is read into memory; a stream that is too large for that ends with an error.
+//!
+//! Invariant: a stream reads nothing that a later statement has written.
+
+use crate::error::{Error, SqlState};
+use crate::session::cancel::unless_stopped;
+use crate::session::{Execution, Row, Session};
+use parking_lot::Mutex;
+use quorate_exec::{Outcome, Run};
+use quorate_txn::Isolation;
+use std::time::Duration;
+
+/// A statement under way. Its transaction owns it, and ends it.
+pub(in crate::session) struct Stream {
+    pub(in crate::session) run: Box<Run>,
+    /// The remaining `statement_timeout`; the time between an embedded program's fetches does not count.
+    left: Option<Duration>,
+    /// Rows that were read before they were asked for.
+    ahead: Vec<Row>,
+    /// How it ended while it was read ahead.
+    end: Option<Result<(), Error>>,
+}
+
+impl Session {
+    /// Goes on with a run later; its number.
+    pub(super) fn keep_stream(&mut self, run: Box<Run>, left: Option<Duration>) -> u64 {
+        self.streams += 1;
+        self.put_stream(self.streams, Stream { run, left, ahead: Vec::new(), end: None });
+        self.streams
+    }
+
+    /// As [`Session::keep_stream`], for a cursor that has not begun.
+    pub(in crate::session) async fn keep_cursor(&mut self, mut run: Box<Run>) -> Result<u64, Error> {
+        let mut ahead = Vec::new();
+        let end = self.lock_ahead(&mut run, &mut ahead).await?.then_some(Ok(()));
+        self.streams += 1;
+        self.put_stream(self.streams, Stream { run, left: None, ahead, end });
+        Ok(self.streams)
+    }
+
+    /// At READ COMMITTED a query begins anew when it comes to lock a row that others have changed, which it cannot once its client
+    /// has seen any. So it takes its locks first, as far as the rows fit in memory. Returns whether it has come to its end.
+    #[crate::boxed]
+    pub(super) async fn lock_ahead(&mut self, run: &mut Run, rows: &mut Vec<Row>) -> Result<bool, Error> {
+        let begins_anew = self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted);
+        if !begins_anew || run.program().lock().is_none() || run.program().takes_free_rows() {
+            return Ok(false);
+        }
+        while let Outcome::Rows(more) = self.pull(run).await? {
+            // An idle cursor must leave memory for the statements of others.
+            let memory = &mut run.env_mut().memory;
+            let fits = memory.charge_rows(&more).is_ok() && !memory.fills_cache();
+            rows.extend(more);
+            if !fits {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// A stream, if its transaction is still open; [`Session::put_stream`] puts it back.
+    pub(super) fn take_stream(&mut self, number: u64) -> Option<Stream> {
+        self.block.as_mut()?.streams.remove(&number).map(Mutex::into_inner)
+    }
+
+    pub(super) fn put_stream(&mut self, number: u64, stream: Stream) {
+        if let Some(block) = &mut self.block {
+            block.streams.insert(number, Mutex::new(stream));
+        }
+    }
+
+    /// The stream of an execution has the time that the running statement has left, however long its rows took to send.
+    pub(crate) fn follow_deadline(&mut self, execution: &Execution) {
+        let Some(number) = execution.stream else { return };
+        let left = self.time_left();
+        if let Some(stream) = self.block.as_mut().and_then(|block| block.streams.get_mut(&number)) {
+            stream.get_mut().left = left;
+        }
+    }
+
+    /// The next rows of a stream.
+    pub(super) async fn next_rows(&mut self, stream: &mut Stream) -> Result<Outcome, Error> {
+        if !stream.ahead.is_empty() {
+            return Ok(Outcome::Rows(std::mem::take(&mut stream.ahead)));
+        }
+        match stream.end.take() {
+            Some(end) => end.map(|()| Outcome::Done),
+            None => self.pull_stream(stream).await,
+        }
+    }
+
+    async fn pull_stream(&mut self, stream: &mut Stream) -> Result<Outcome, Error> {
+        let (cancel, runtime) = (self.cancel.clone(), self.gateway.runtime.clone());
+        let pulling = std::pin::pin!(self.pull(&mut stream.run));
+        unless_stopped(&cancel, &runtime, &mut stream.left, pulling).await
+    }
+
+    /// Reads all streams to their ends: what they read is about to change. A stream's error is returned by its next fetch.
+    pub(in crate::session) async fn read_ahead(&mut self) {
+        if self.block.as_ref().is_some_and(|block| !block.streams.is_empty()) {
+            self.read_streams().await;
+        }
+    }
+
+    #[crate::boxed]
+    async fn read_streams(&mut self) {
+        let Some(block) = &mut self.block else { return };
+        let mut streams = std::mem::take(&mut block.streams);
+        for stream in streams.values_mut().map(Mutex::get_mut) {
+            while stream.end.is_none() {
+                match self.pull_stream(stream).await {
+                    Ok(Outcome::Rows(rows)) => match stream.run.env_mut().memory.charge_rows(&rows) {
+                        Ok(()) => stream.ahead.extend(rows),
+                        Err(_) => stream.end = Some(Err(too_much_ahead())),
+                    },
+                    Ok(Outcome::Done) => stream.end = Some(Ok(())),
+                    Err(error) => stream.end = Some(Err(error)),
+                }
+            }
+        }
+        if let Some(block) = &mut self.block {
+            block.streams = streams;
+        }
+    }
+}
+
+fn too_much_ahead() -> Error {
+    Error::new(SqlState::OUT_OF_MEMORY, "the rest of the rows does not fit in memory")
+        .with_detail(
+            "Another statement of the transaction ran while they were being fetched, so they had to be read first.",
+        )
+        .with_hint("Fetch all rows before the next statement, or run that in another session.")
+}

@@ -1,0 +1,581 @@
+//! The open transaction: begun lazily, always ended, and restarted when the client cannot notice.
+//!
+//! ```text
+//!   BEGIN            no request is sent yet
+//!   first statement  the transaction begins: its S is as fresh as can be
+//!   error            implicit: rolled back at once.  explicit: Failed; rolled back unless a savepoint may revive it
+//! ```
+//!
+//! Invariant: `failed` means that the statements so far will never be committed.
+
+use super::commit_trace::LastCommit;
+use super::savepoint::Savepoint;
+use crate::error::{Error, SqlState};
+use crate::session::statement::stream::Stream;
+use crate::session::{CommandTag, Gateway, Notice, Session};
+use parking_lot::Mutex;
+use quorate_exec::catalog::await_turn_to_stamp;
+use quorate_exec::settings::Settings;
+use quorate_exec::{pg_to_wall, wall_to_pg};
+use quorate_net::runtime::Instant;
+use quorate_planner::catalog::CatalogView;
+use quorate_planner::parser::{AsOf, IsolationLevel, TransactionModes};
+use quorate_storage::Span;
+use quorate_txn::{First, Isolation, Mark, StartId, Transaction, TxnId, TxnOptions};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// A transaction under way.
+pub struct Block {
+    /// BEGIN was given.
+    pub explicit: bool,
+    /// Implicit, and of one statement only: ends with it.
+    pub alone: bool,
+    /// A statement failed.
+    pub failed: bool,
+    /// Its isolation.
+    pub isolation: Isolation,
+    /// Whether writes are refused.
+    pub read_only: bool,
+    /// The state of the past that it reads.
+    pub as_of: Option<AsOf>,
+    /// The time of its begin, in microseconds since 2000.
+    pub now: i64,
+    /// The transaction, from the first statement on.
+    pub txn: Option<Transaction>,
+    /// The catalog that it sees.
+    pub view: Option<Arc<CatalogView>>,
+    /// The newest catalog, whose rights count, if the transaction sees an older one.
+    pub rights: Option<super::rights::NewerRights>,
+    /// When the newest catalog was asked for last.
+    pub(super) rights_read: Option<Instant>,
+    /// It changes roles or rights.
+    pub(in crate::session) changes_rights: bool,
+    /// The catalog to which its own changes were made.
+    pub(in crate::session) base: Option<Arc<CatalogView>>,
+    /// A statement other than LOCK TABLE has run.
+    pub(in crate::session) has_queried: bool,
+    /// A lock has been granted since S was chosen.
+    pub(super) is_behind: bool,
+    /// The rows of tables that it has just locked, and that a silent node could still write.
+    pub(super) unguarded: Vec<Span>,
+    /// The view holds changes of this transaction.
+    pub overlay: bool,
+    /// None of its results is revealed before it is committed; see [`TxnOptions::speculative`].
+    pub speculative: bool,
+    /// Statements that have run.
+    pub statements: u64,
+    /// Age kept from an attempt that was given up.
+    pub start: Option<StartId>,
+    /// Statements whose rows are not all taken, by number. The mutex is never locked; it makes the session `Sync`, which
+    /// expressions are not.
+    pub(in crate::session) streams: BTreeMap<u64, Mutex<Stream>>,
+    pub(super) savepoints: Vec<Savepoint>,
+    /// The settings that the running statement found, if it has changed them: another attempt begins with them.
+    pub(in crate::session) found: Option<Arc<Settings>>,
+}
+
+/// The isolation of a level named in SQL.
+pub fn isolation_of(level: IsolationLevel) -> Isolation {
+    match level {
+        IsolationLevel::ReadUncommitted | IsolationLevel::ReadCommitted => Isolation::ReadCommitted,
+        IsolationLevel::RepeatableRead => Isolation::Snapshot,
+        IsolationLevel::Serializable => Isolation::Serializable,
+    }
+}
+
+/// An isolation as SHOW prints it.
+pub(in crate::session) fn level_name(isolation: Isolation) -> &'static str {
+    match isolation {
+        Isolation::Serializable => "serializable",
+        Isolation::Snapshot => "repeatable read",
+        Isolation::ReadCommitted => "read committed",
+    }
+}
+
+impl Session {
+    /// Begins a transaction in the place of the open one: a serializable one, or a snapshot that only reads.
+    pub(crate) async fn begin_own(&mut self, read_only: bool) -> Result<(), Error> {
+        self.abandon().await;
+        let isolation = Some(if read_only { IsolationLevel::RepeatableRead } else { IsolationLevel::Serializable });
+        self.open_block(false, TransactionModes { isolation, read_only: Some(read_only), ..Default::default() });
+        self.ensure_transaction().await
+    }
+
+    pub(in crate::session) fn in_block(&self, what: &str) -> Result<(), Error> {
+        match &self.block {
+            Some(block) if block.explicit => Ok(()),
+            _ => Err(Error::new(
+                SqlState::NO_ACTIVE_SQL_TRANSACTION,
+                format!("{what} can only be used in transaction blocks"),
+            )),
+        }
+    }
+
+    /// Opens a block, or an implicit transaction; no request is sent yet.
+    pub(in crate::session) fn open_block(&mut self, explicit: bool, modes: TransactionModes) {
+        self.serial += 1;
+        self.block = Some(Block {
+            explicit,
+            alone: false,
+            failed: false,
+            isolation: modes.isolation.map_or(self.settings.derived().isolation, isolation_of),
+            read_only: modes.read_only.unwrap_or(self.settings.derived().read_only) || modes.as_of.is_some(),
+            as_of: modes.as_of,
+            now: wall_to_pg(self.gateway.runtime.wall()),
+            txn: None,
+            view: None,
+            rights: None,
+            rights_read: None,
+            changes_rights: false,
+            base: None,
+            has_queried: false,
+            is_behind: false,
+            unguarded: Vec::new(),
+            overlay: false,
+            speculative: false,
+            statements: 0,
+            start: None,
+            streams: BTreeMap::new(),
+            savepoints: Vec::new(),
+            found: None,
+        });
+    }
+
+    /// Makes sure that a transaction has begun; of an explicit block or implicit.
+    pub(in crate::session) async fn ensure_transaction(&mut self) -> Result<(), Error> {
+        self.ensure_transaction_of(First::Read, self.gateway.runtime.now()).await
+    }
+
+    /// The same; `first`: what it does first, if one begins. The caller has just read the clock.
+    pub(in crate::session) async fn ensure_transaction_of(&mut self, first: First, now: Instant) -> Result<(), Error> {
+        if let Some(reason) = self.end_reason() {
+            return Err(reason);
+        }
+        if self.block.is_none() {
+            self.open_block(false, TransactionModes::default());
+        }
+        if self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted || block.is_behind) {
+            self.read_ahead().await;
+        }
+        let lock_timeout = self.settings.derived().lock_timeout;
+        let Some(block) = &mut self.block else { return Ok(()) };
+        let lock_timeout = (lock_timeout > 0).then(|| Duration::from_millis(lock_timeout));
+        if let Some(txn) = &mut block.txn {
+            txn.set_lock_timeout(lock_timeout);
+            if txn.isolation() == Isolation::ReadCommitted {
+                txn.restart_statement().await?;
+            }
+            if std::mem::take(&mut block.is_behind) {
+                txn.catch_up().await?;
+            }
+            block.unguarded.drain(..).for_each(|rows| txn.must_stay_valid(rows, &None));
+            // Its S may have moved over a change of the catalog.
+            if block.view.as_ref().is_none_or(|view| view.version() != txn.catalog_id().0) {
+                let newer = self.gateway.catalog.at(txn).await?;
+                block.follow_catalog(newer);
+            }
+            return self.follow_rights(now).await;
+        }
+        if let Some(as_of) = block.as_of {
+            let read_id = as_of_id(&self.gateway, as_of).await?;
+            let mut txn = self.gateway.client.begin_as_of(read_id).await?;
+            txn.set_lock_timeout(lock_timeout);
+            txn.belongs_to(&self.state.keeper);
+            let view = self.gateway.catalog.at(&txn).await?;
+            let Some(block) = &mut self.block else { return Ok(()) };
+            (block.view, block.rights_read, block.txn) = (Some(view), None, Some(txn));
+            return self.follow_rights(now).await;
+        }
+        let options = TxnOptions {
+            isolation: block.isolation,
+            read_only: block.read_only,
+            first: if block.read_only { First::Read } else { first },
+            // The result of a single statement reaches the client after its commit.
+            speculative: !block.read_only && (block.speculative || first == First::OnlyWrite),
+            start: block.start,
+        };
+        (block.rights, block.rights_read) = (None, Some(now));
+        let mut txn = self.gateway.client.begin(options).await?;
+        txn.belongs_to(&self.state.keeper);
+        txn.set_lock_timeout(lock_timeout);
+        block.view = Some(self.gateway.catalog.at(&txn).await?);
+        block.txn = Some(txn);
+        self.know_rights();
+        Ok(())
+    }
+
+    /// A statement reads a state of the past: so does its whole transaction.
+    pub(in crate::session) fn read_as_of(&mut self, as_of: Option<AsOf>) -> Result<(), Error> {
+        let Some(as_of) = as_of else { return Ok(()) };
+        if self.block.is_none() {
+            self.open_block(false, TransactionModes::default());
+        }
+        let Some(block) = &mut self.block else { return Ok(()) };
+        if block.as_of != Some(as_of) {
+            if block.txn.is_some() {
+                return Err(Error::new(
+                    SqlState::ACTIVE_SQL_TRANSACTION,
+                    "AS OF SYSTEM TIME must be that of the whole transaction",
+                )
+                .with_hint("Use BEGIN AS OF SYSTEM TIME, or run the query outside of the transaction."));
+            }
+            block.as_of = Some(as_of);
+            block.read_only = true;
+        }
+        Ok(())
+    }
+
+    /// Gives up the attempt, keeping its age, so that the next one begins anew.
+    pub(in crate::session) async fn drop_attempt(&mut self) {
+        let Some(block) = &mut self.block else { return };
+        if let Some(mut txn) = block.txn.take() {
+            block.start = Some(txn.start_id());
+            txn.rollback().await;
+        }
+        block.view = None;
+        (block.overlay, block.has_queried, block.is_behind) = (false, false, false);
+        block.unguarded.clear();
+        block.streams.clear();
+        self.deferred.forget_checks();
+        self.state.statistics.end_transaction(false);
+        self.state.end_transaction();
+    }
+
+    /// Nothing that the open block reads is revealed before it is committed, or [`Session::confirm`] has succeeded.
+    pub fn speculate(&mut self) {
+        if let Some(block) = &mut self.block {
+            block.speculative = true;
+        }
+    }
+
+    /// Makes sure that what the open transaction has read is committed.
+    #[crate::boxed]
+    pub async fn confirm(&mut self) -> Result<(), Error> {
+        match self.block.as_mut().and_then(|block| block.txn.as_mut()) {
+            Some(txn) => Ok(txn.confirm().await?),
+            None => Ok(()),
+        }
+    }
+
+    /// What an error before anything was written goes back to.
+    pub(in crate::session) fn mark(&self) -> Option<Mark> {
+        self.block.as_ref().and_then(|block| block.txn.as_ref()).map(Transaction::mark)
+    }
+
+    /// Handles the failure of a statement that began at `mark`. Without a mark the whole transaction is given up.
+    pub(in crate::session) async fn statement_failed(&mut self, mark: Option<Mark>, error: &Error) {
+        self.fail();
+        self.end_open(Err(error));
+        let Some(block) = &mut self.block else { return };
+        if block.explicit
+            && !block.savepoints.is_empty()
+            && !error.is_retryable()
+            && let (Some(txn), Some(mark)) = (&mut block.txn, mark)
+        {
+            txn.rollback_to(mark);
+            txn.unlock_since(mark).await;
+            // The client is told of what was read, so the transaction cannot begin anew behind its back any more.
+            block.statements += 1;
+            return;
+        }
+        self.drop_attempt().await;
+        if self.block.as_ref().is_some_and(|block| !block.explicit) {
+            self.end_block(false);
+        }
+        self.state.keeper.settle().await;
+    }
+
+    pub(super) fn end_block(&mut self, committed: bool) {
+        self.state.statistics.end_transaction(committed);
+        self.state.channels.end_transaction(committed);
+        self.state.end_transaction();
+        for id in self.sequences.dropped.lock().drain(..).filter(|_| committed) {
+            self.gateway.sequences.forget(id);
+        }
+        if self.block.as_ref().is_some_and(|block| block.statements > 0 || block.failed) {
+            self.state.activity.transaction_ended(committed);
+        }
+        let was_block = self.block.take().is_some_and(|block| block.explicit);
+        if was_block {
+            self.has_kept_block = committed;
+        }
+        self.deferred.clear();
+        self.end_cursors(committed, was_block);
+        if self.settings.in_transaction() {
+            Arc::make_mut(&mut self.settings).end_transaction(committed);
+            self.settings_changed();
+        }
+    }
+
+    /// Commits what is open, block or not.
+    pub(crate) async fn commit_block(&mut self) -> Result<(), Error> {
+        let committed = self.commit_unsettled().await;
+        self.state.keeper.settle().await;
+        committed
+    }
+
+    /// The same for a statement that may be run again: the session's locks are left as they are.
+    pub(in crate::session) async fn commit_unsettled(&mut self) -> Result<(), Error> {
+        if !self.cursors.is_empty() {
+            Box::pin(self.hold_cursors()).await?;
+        }
+        if self.block.as_ref().is_some_and(|block| block.explicit) {
+            self.begin_job("COMMIT".into(), self.gateway.runtime.now());
+        }
+        if self.deferred.has_checks()
+            && let Err(error) = self.check_deferred(None).await
+        {
+            self.abandon().await;
+            return Err(error);
+        }
+        if let Some(schema) = self.path.temporary {
+            self.end_temporary_tables(schema).await?;
+        }
+        let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
+        if let Some(txn) = txn.filter(|txn| txn.is_changing_catalog() && txn.has_writes())
+            && let Err(error) = Box::pin(await_turn_to_stamp(txn)).await
+        {
+            self.abandon().await;
+            return Err(error);
+        }
+        let is_involved = self.state.channels.is_involved();
+        let read_id = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(Transaction::read_id);
+        if is_involved && let Err(error) = Box::pin(self.state.channels.before_commit(read_id)).await {
+            self.abandon().await;
+            return Err(error);
+        }
+        let protocol = self.settings.derived().commit_protocol;
+        let Some(block) = &mut self.block else { return Ok(()) };
+        let has_writes = block.txn.as_ref().is_some_and(Transaction::has_writes);
+        let result = match block.txn.take() {
+            Some(mut txn) => {
+                block.start = Some(txn.start_id());
+                txn.set_commit_protocol(protocol);
+                let (read_id, view) = (txn.read_id(), block.view.take().unwrap_or_default());
+                let token = txn.token();
+                let _committing = txn.has_writes().then(|| self.job.commit(txn.progress()));
+                match txn.commit().await {
+                    Ok(committed) => {
+                        if let Some(changed_at) = committed.commit_id.filter(|_| block.changes_rights) {
+                            self.gateway.client.post_catalog(changed_at).await;
+                        }
+                        committed.commit_id.into_iter().for_each(|id| self.state.committed(id));
+                        if let Some(id) = committed.commit_id.filter(|_| is_involved) {
+                            Box::pin(self.state.channels.after_commit(id)).await;
+                        }
+                        self.last_commit = Some(LastCommit { committed, read_id, view });
+                        Ok(())
+                    }
+                    Err(error) => {
+                        let error = self.gateway.told(error.into());
+                        Err(match token.filter(|_| error.is_ambiguous()) {
+                            Some(token) => error.with_txn_token(token.to_string()),
+                            None => error,
+                        })
+                    }
+                }
+            }
+            None => Ok(()),
+        };
+        let changed = block.overlay && result.is_ok();
+        if has_writes && result.is_ok() {
+            self.cancel.set_committed(true);
+            self.note_commit();
+        }
+        self.end_block(result.is_ok());
+        if changed && let Err(error) = self.current_catalog().await {
+            tracing::debug!(%error, "what was prepared for the old catalog will be tried once more");
+        }
+        result
+    }
+
+    /// Drops what is open.
+    pub(crate) async fn abandon(&mut self) {
+        self.drop_attempt().await;
+        if self.block.is_some() {
+            self.end_block(false);
+        }
+        self.state.keeper.settle().await;
+    }
+
+    /// The caller's own error (a parameter that cannot be read, an unknown portal) counts as one of a statement: an open
+    /// block becomes Failed, an implicit transaction is dropped at [`Session::sync`]. Nothing changes otherwise.
+    pub fn fail(&mut self) {
+        if let Some(block) = &mut self.block {
+            block.failed = true;
+        }
+        self.show_state();
+    }
+
+    /// Ends the implicit transaction of a pipeline: commits it, or drops it if a statement failed.
+    #[crate::boxed]
+    pub async fn sync(&mut self) -> Result<(), Error> {
+        match &self.block {
+            Some(block) if block.explicit => Ok(()),
+            Some(block) if block.failed => {
+                self.abandon().await;
+                Ok(())
+            }
+            Some(_) => self.commit_block().await,
+            None => Ok(()),
+        }
+    }
+
+    /// Runs BEGIN.
+    pub(in crate::session) fn begin(&mut self, modes: TransactionModes) -> Result<(), Error> {
+        match &mut self.block {
+            Some(block) if block.explicit => {
+                let text = "there is already a transaction in progress";
+                self.notices.push(Notice::warning(SqlState::ACTIVE_SQL_TRANSACTION, text));
+            }
+            Some(block) => {
+                // Inside a pipeline or a text of several statements, the implicit transaction becomes the block.
+                block.explicit = true;
+                self.set_modes(modes)?;
+            }
+            None => self.open_block(true, modes),
+        }
+        Ok(())
+    }
+
+    pub(super) fn no_transaction(&mut self) {
+        let text = "there is no transaction in progress";
+        self.notices.push(Notice::warning(SqlState::NO_ACTIVE_SQL_TRANSACTION, text));
+    }
+
+    /// COMMIT; of a failed transaction, ROLLBACK.
+    pub(in crate::session) async fn commit(&mut self, chain: bool) -> Result<CommandTag, Error> {
+        if chain {
+            self.in_block("COMMIT AND CHAIN")?;
+        }
+        let Some(block) = &self.block else {
+            self.no_transaction();
+            return Ok(CommandTag::new("COMMIT"));
+        };
+        let (failed, modes) = (block.failed, chained_modes(block));
+        if !block.explicit {
+            self.no_transaction();
+        }
+        let tag = if failed {
+            self.abandon().await;
+            "ROLLBACK"
+        } else {
+            self.commit_block().await?;
+            "COMMIT"
+        };
+        if chain {
+            self.open_block(true, modes);
+        }
+        Ok(CommandTag::new(tag))
+    }
+
+    /// Runs ROLLBACK.
+    pub(in crate::session) async fn rollback(&mut self, chain: bool) -> Result<CommandTag, Error> {
+        if chain {
+            self.in_block("ROLLBACK AND CHAIN")?;
+        }
+        match &self.block {
+            Some(block) if block.explicit => {
+                let modes = chained_modes(block);
+                self.abandon().await;
+                if chain {
+                    self.open_block(true, modes);
+                }
+            }
+            _ => {
+                self.no_transaction();
+                self.abandon().await;
+            }
+        }
+        Ok(CommandTag::new("ROLLBACK"))
+    }
+
+    /// SET TRANSACTION
+    pub(in crate::session) fn set_modes(&mut self, modes: TransactionModes) -> Result<(), Error> {
+        let Some(block) = &mut self.block else { return Ok(()) };
+        if let Some(level) = modes.isolation {
+            let isolation = isolation_of(level);
+            if block.statements > 0 && isolation != block.isolation {
+                return Err(Error::new(
+                    SqlState::ACTIVE_SQL_TRANSACTION,
+                    "SET TRANSACTION ISOLATION LEVEL must be called before any query",
+                ));
+            }
+            if !block.savepoints.is_empty() && isolation != block.isolation {
+                return Err(Error::new(
+                    SqlState::ACTIVE_SQL_TRANSACTION,
+                    "SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction",
+                ));
+            }
+            block.isolation = isolation;
+        }
+        if modes.as_of.is_some() {
+            self.read_as_of(modes.as_of)?;
+        }
+        let Some(block) = &mut self.block else { return Ok(()) };
+        if let Some(read_only) = modes.read_only {
+            if !read_only && block.as_of.is_some() {
+                return Err(Error::new(
+                    SqlState::INVALID_PARAMETER_VALUE,
+                    "a transaction AS OF SYSTEM TIME is read-only",
+                ));
+            }
+            if block.read_only && !read_only && !block.savepoints.is_empty() {
+                return Err(Error::new(
+                    SqlState::ACTIVE_SQL_TRANSACTION,
+                    "cannot set transaction read-write mode inside a read-only transaction",
+                ));
+            }
+            if block.read_only && !read_only && block.statements > 0 {
+                return Err(Error::new(
+                    SqlState::ACTIVE_SQL_TRANSACTION,
+                    "transaction read-write mode must be set before any query",
+                ));
+            }
+            block.read_only = read_only;
+        }
+        Ok(())
+    }
+
+    /// The isolation of the open transaction, or of the next.
+    pub(in crate::session) fn isolation_name(&self) -> &str {
+        match &self.block {
+            Some(block) => level_name(block.isolation),
+            None => self.settings.get("default_transaction_isolation").unwrap_or_default(),
+        }
+    }
+
+    /// Whether the open transaction, or the next, refuses writes.
+    pub(crate) fn is_read_only(&self) -> bool {
+        self.block.as_ref().map_or(self.settings.derived().read_only, |block| block.read_only)
+    }
+}
+
+fn chained_modes(block: &Block) -> TransactionModes {
+    let isolation = match block.isolation {
+        Isolation::Serializable => IsolationLevel::Serializable,
+        Isolation::Snapshot => IsolationLevel::RepeatableRead,
+        Isolation::ReadCommitted => IsolationLevel::ReadCommitted,
+    };
+    let read_only = Some(block.read_only && block.as_of.is_none());
+    TransactionModes { isolation: Some(isolation), read_only, deferrable: None, as_of: None }
+}
+
+/// The ID of the state that is meant.
+async fn as_of_id(gateway: &Gateway, as_of: AsOf) -> Result<TxnId, Error> {
+    let now = wall_to_pg(gateway.runtime.wall());
+    let time = match as_of {
+        AsOf::Id(id) => return Ok(TxnId(id)),
+        AsOf::Ago(age) => now.saturating_sub(age),
+        AsOf::Time(time) => time,
+    };
+    if time > now {
+        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "AS OF SYSTEM TIME lies in the future"));
+    }
+    gateway.client.oracle().read_id_at(pg_to_wall(time)).await?.ok_or_else(|| {
+        Error::new(SqlState::SNAPSHOT_TOO_OLD, "no state of that time is kept")
+            .with_hint("Read a newer state, or start the nodes with a longer --retention.")
+    })
+}

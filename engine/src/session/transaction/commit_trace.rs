@@ -1,0 +1,211 @@
+//! SHOW COMMIT TRACE FOR LAST TRANSACTION, and what EXPLAIN (ANALYZE, TXN) adds: how a transaction was committed.
+//!
+//! ```text
+//!   at        took      event                                             range  key                raft_index
+//!   0.000 ms  0.000 ms  attempt 1.5c0f.7, FAST: 2 ranges, one round
+//!   0.001 ms  0.210 ms  commit ID 1042
+//!   0.213 ms  1.330 ms  prepare: PREPARED                                 r12    /account/pkey/1    87
+//!   0.214 ms  1.402 ms  prepare: PREPARED                                 r15    /account/pkey/9    45
+//!   1.617 ms            committed at 1042, read at 1040; 1 Raft round, 2 messages
+//! ```
+
+use crate::session::{ColumnDesc, Row, Session};
+use quorate_exec::cluster::{Viewer, recorded_key_text};
+use quorate_exec::monitor::{CommitSample, CommitStep};
+use quorate_planner::catalog::CatalogView;
+use quorate_planner::plan::OutputColumn;
+use quorate_txn::api::RegisterState;
+use quorate_txn::trace::{Event, Phase, Said, Step};
+use quorate_txn::{CommitPath, Committed, TxnId};
+use quorate_types::{Type, Value};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Writes a key for the reader of a trace.
+type KeyText<'a> = &'a dyn Fn(&[u8]) -> String;
+
+/// The last transaction of a session that committed.
+#[derive(Clone, Debug)]
+pub(in crate::session) struct LastCommit {
+    pub committed: Committed,
+    pub read_id: TxnId,
+    /// Names of the tables that it wrote.
+    pub view: Arc<CatalogView>,
+}
+
+impl LastCommit {
+    /// The commit as `quorate.recent_commits` and `quorate.commit_steps` show it; of a large one, the first steps.
+    pub(in crate::session) fn sample(&self, time: i64, pid: i32) -> CommitSample {
+        const STEPS: usize = 48;
+        let Committed { commit_id, path, trace } = &self.committed;
+        let (name, ranges) = match *path {
+            CommitPath::ReadOnly => ("read only", 0),
+            CommitPath::One => ("one range", 1),
+            CommitPath::Fast { participants } => ("one round", participants),
+            CommitPath::ThreePhase { participants, .. } => ("three-phase", participants),
+        };
+        let step = |step: &Step| CommitStep {
+            at: step.at,
+            took: step.took,
+            event: event(step),
+            place: place(step, &|key| recorded_key_text(&self.view, key))
+                .map(|(range, key, _)| (range, key.chars().take(200).collect())),
+        };
+        CommitSample {
+            time,
+            commit_id: commit_id.map_or(0, |id| id.0),
+            path: name.to_owned(),
+            description: path.to_string(),
+            ranges: ranges as u64,
+            rounds: trace.rounds.into(),
+            took: trace.took,
+            pid,
+            steps: trace.steps.iter().take(STEPS).map(step).collect(),
+        }
+    }
+
+    /// The trace as `quorate.slow_statements` shows it; of a large commit, its beginning.
+    pub(in crate::session) fn recorded_trace(&self) -> String {
+        const LINES: usize = 24;
+        let mut lines = self.lines(&|key| recorded_key_text(&self.view, key));
+        lines.truncate(LINES);
+        lines.join("\n")
+    }
+
+    fn lines(&self, key_text: KeyText<'_>) -> Vec<String> {
+        let mut lines = vec![format!("Commit: {}", self.committed.path)];
+        for step in &self.committed.trace.steps {
+            if let Event::Attempt { path, .. } = step.event
+                && path == self.committed.path
+            {
+                continue;
+            }
+            let (at, took) = (milliseconds(step.at), milliseconds(step.took));
+            let place = place(step, key_text).map(|(range, key, _)| format!(" r{range} {key}")).unwrap_or_default();
+            lines.push(format!("  +{at} {}{place} ({took})", event(step)));
+        }
+        lines.push(format!("  +{} {}", milliseconds(self.committed.trace.took), summary(self)));
+        lines
+    }
+}
+
+/// Columns of SHOW COMMIT TRACE.
+pub(in crate::session) fn columns() -> Arc<[ColumnDesc]> {
+    let column = |(name, ty): (&str, Type)| OutputColumn { name: name.to_owned(), ty, origin: None };
+    let columns = [
+        ("at", Type::Text),
+        ("took", Type::Text),
+        ("event", Type::Text),
+        ("range", Type::Int8),
+        ("key", Type::Text),
+        ("raft_index", Type::Int8),
+    ];
+    crate::session::statement::prepared::describe(&columns.map(column))
+}
+
+impl Session {
+    /// Rows of SHOW COMMIT TRACE; none before anything was committed.
+    pub(in crate::session) fn show_commit_trace(&self) -> Vec<Row> {
+        let Some(last) = &self.last_commit else { return Vec::new() };
+        let key_text = |key: &[u8]| self.viewer(last).key_text(key);
+        let mut rows: Vec<Row> = last.committed.trace.steps.iter().map(|step| row(step, &key_text)).collect();
+        let took = text(milliseconds(last.committed.trace.took));
+        rows.push(vec![took, Value::Null, text(summary(last)), Value::Null, Value::Null, Value::Null]);
+        rows
+    }
+
+    /// The trace of the last commit as lines for EXPLAIN.
+    pub(in crate::session) fn explain_commit(&self) -> Vec<String> {
+        self.last_commit.as_ref().map_or_else(Vec::new, |last| last.lines(&|key| self.viewer(last).key_text(key)))
+    }
+
+    /// Triggers and definers write keys that the session's role may not read.
+    fn viewer<'a>(&'a self, last: &'a LastCommit) -> Viewer<'a> {
+        Viewer { actor: &self.identity.actor, catalog: &last.view, rights: &last.view }
+    }
+}
+
+fn row(step: &Step, key_text: KeyText<'_>) -> Row {
+    let (range, key, index) = match place(step, key_text) {
+        Some((range, key, index)) => (number(range), text(key), if index > 0 { number(index) } else { Value::Null }),
+        None => (Value::Null, Value::Null, Value::Null),
+    };
+    vec![text(milliseconds(step.at)), text(milliseconds(step.took)), text(event(step)), range, key, index]
+}
+
+/// Range, key and Raft index of a participant's answer.
+fn place(step: &Step, key_text: KeyText<'_>) -> Option<(u64, String, u64)> {
+    match &step.event {
+        Event::Answered { range, part_key, index, .. } => Some((range.0, key_text(part_key), *index)),
+        _ => None,
+    }
+}
+
+fn event(step: &Step) -> String {
+    match &step.event {
+        Event::Attempt { attempt, path } => format!("attempt {attempt}, {path}"),
+        Event::CommitId(id) => format!("commit ID {id}"),
+        Event::Refreshed { spans, valid: true } => format!("{spans} reads hold at it"),
+        Event::Refreshed { spans, valid: false } => format!("of {spans} reads one does not hold at it"),
+        Event::Answered { phase, said, .. } => format!("{}: {}", phase_name(*phase), said_text(*said)),
+        Event::Terminated { commit_id: Some(id) } => format!("asked every register: committed at {id}"),
+        Event::Terminated { commit_id: None } => "asked every register: aborted".to_owned(),
+    }
+}
+
+fn phase_name(phase: Phase) -> &'static str {
+    match phase {
+        Phase::CommitOne => "commit",
+        Phase::PrepareFast => "prepare",
+        Phase::Spill => "intents",
+        Phase::Reserve => "keys",
+        Phase::Fill => "rows",
+        Phase::CanCommit => "can commit",
+        Phase::PreCommit => "pre-commit",
+        Phase::PreAbort => "pre-abort",
+    }
+}
+
+fn said_text(said: Said) -> &'static str {
+    match said {
+        Said::Register(state) => state_name(state),
+        Said::Refused(why) => why,
+    }
+}
+
+/// The display name of a register's state.
+pub(super) fn state_name(state: RegisterState) -> &'static str {
+    match state {
+        RegisterState::None => "NONE",
+        RegisterState::Pending => "PENDING",
+        RegisterState::Prepared => "PREPARED",
+        RegisterState::PreCommit => "PRECOMMIT",
+        RegisterState::PreAbort => "PREABORT",
+        RegisterState::Committed => "COMMITTED",
+        RegisterState::Aborted => "ABORTED",
+    }
+}
+
+fn summary(last: &LastCommit) -> String {
+    let Committed { commit_id, path, trace } = &last.committed;
+    let read = last.read_id;
+    match (path, commit_id) {
+        (CommitPath::ReadOnly, _) | (_, None) => format!("read-only at {read}; 0 Raft rounds"),
+        (_, Some(id)) => {
+            let rounds = if trace.rounds == 1 { "round" } else { "rounds" };
+            format!("committed at {id}, read at {read}; {} Raft {rounds}, {} messages", trace.rounds, trace.messages)
+        }
+    }
+}
+
+fn milliseconds(time: Duration) -> String {
+    format!("{:.3} ms", time.as_secs_f64() * 1_000.0)
+}
+
+fn text(text: impl Into<crate::sql::types::Text>) -> Value {
+    Value::Text(text.into())
+}
+
+fn number(number: u64) -> Value {
+    Value::Int8(i64::try_from(number).unwrap_or(i64::MAX))
+}

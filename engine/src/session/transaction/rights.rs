@@ -1,0 +1,145 @@
+//! Rights in an open transaction: those of the newest catalog count, whichever state the transaction reads.
+//!
+//! ```text
+//!   GRANT, REVOKE, DROP ROLE   commit ─► post the ID to all nodes ─► answer the client
+//!   policies, views, routines  the same
+//!   a statement in a block     a newer ID is posted, or the last look is a second old ─► read the newest catalog
+//! ```
+//! So a statement pays no request for it. The second bounds how long a node that misses the post goes on with the old rights.
+//! Changes of roles and rights need more: they commit only if the role that makes them is unchanged.
+
+use super::block::Block;
+use crate::error::Error;
+use crate::session::Session;
+use crate::session::statement::prepared::Planned;
+use quorate_exec::catalog::store::{descriptor_key, record_key};
+use quorate_exec::history::with_dropped;
+use quorate_net::runtime::Instant;
+use quorate_planner::catalog::CatalogView;
+use quorate_planner::plan::Needs;
+use quorate_storage::Span;
+use quorate_txn::Isolation;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How long a transaction relies on posts alone.
+const TRUSTED_FOR: Duration = Duration::from_secs(1);
+
+/// The catalog whose rights count for a transaction that sees an older one.
+pub struct NewerRights {
+    /// The newest catalog, with the last state of the objects that were dropped since, and with the transaction's own changes.
+    catalog: Arc<CatalogView>,
+    /// The transaction's catalog when its changes were last taken over.
+    merged: Arc<CatalogView>,
+}
+
+impl Block {
+    /// Takes over the changes that the transaction has made to its catalog, or has rolled back.
+    fn merge_rights(&mut self) {
+        if let (Some(rights), Some(view)) = (&mut self.rights, &self.view)
+            && !Arc::ptr_eq(&rights.merged, view)
+        {
+            let catalog = Arc::new(rights.catalog.with_changes(&rights.merged, view));
+            *rights = NewerRights { catalog, merged: view.clone() };
+        }
+    }
+
+    /// Goes on with the catalog that the transaction's DDL has made.
+    pub(in crate::session) fn change_view(&mut self, view: Arc<CatalogView>) {
+        self.changes_rights |= self.view.as_ref().is_some_and(|before| before.access_differs_in(&view));
+        let before = self.view.replace(view);
+        if !std::mem::replace(&mut self.overlay, true) {
+            self.base = before;
+        }
+        self.merge_rights();
+    }
+
+    /// Goes on with a newer catalog, and makes the transaction's own changes to that.
+    pub(super) fn follow_catalog(&mut self, newer: Arc<CatalogView>) {
+        self.view = Some(match (self.base.as_mut().filter(|_| self.overlay), &self.view) {
+            (Some(base), Some(view)) => {
+                let merged = newer.with_changes(base, view);
+                *base = newer;
+                Arc::new(merged)
+            }
+            _ => newer,
+        });
+    }
+
+    /// Whether each statement sees the newest catalog anyway.
+    fn follows_catalog(&self) -> bool {
+        self.isolation == Isolation::ReadCommitted && self.as_of.is_none()
+    }
+}
+
+impl Session {
+    /// Brings the rights of an open transaction up to date for its next statement.
+    pub(in crate::session) async fn follow_rights(&mut self, now: Instant) -> Result<(), Error> {
+        let posted = self.gateway.client.posted_catalog().0;
+        let Some(block) = &mut self.block else { return Ok(()) };
+        let Some(view) = &block.view else { return Ok(()) };
+        // The rights were gathered for one version of the catalog, and the transaction may have moved to another.
+        if block.rights.take_if(|rights| rights.merged.version() != view.version()).is_some() {
+            block.rights_read = None;
+        }
+        let known = block.rights.as_ref().map_or(view.version(), |rights| rights.catalog.version());
+        let is_due = block.rights_read.is_none_or(|read| now.saturating_duration_since(read) >= TRUSTED_FOR);
+        if (is_due || posted > known) && !block.follows_catalog() {
+            self.read_rights(known, now).await?;
+        }
+        if let Some(block) = self.block.as_mut().filter(|block| block.rights.is_some()) {
+            block.merge_rights();
+        }
+        self.know_rights();
+        Ok(())
+    }
+
+    /// Takes the rights of the newest catalog, if that is newer than the version `known`.
+    #[crate::boxed]
+    async fn read_rights(&mut self, known: u64, now: Instant) -> Result<(), Error> {
+        let newest = self.current_catalog().await?;
+        let Some(block) = &mut self.block else { return Ok(()) };
+        let base = if block.overlay { &block.base } else { &block.view };
+        if let Some(base) = base.clone().filter(|_| newest.version() > known) {
+            let catalog = with_dropped(&self.gateway.client, newest, &base).await?;
+            block.rights = Some(NewerRights { catalog, merged: base });
+        }
+        block.rights_read = Some(now);
+        Ok(())
+    }
+
+    /// The catalog that roles and their rights are taken from.
+    pub(in crate::session) fn rights_view(&self) -> Option<&Arc<CatalogView>> {
+        let block = self.block.as_ref()?;
+        block.rights.as_ref().map(|rights| &rights.catalog).or(block.view.as_ref())
+    }
+
+    /// Fails if the session may not run a plan.
+    pub(in crate::session) fn permit(&self, planned: &Planned) -> Result<(), Error> {
+        self.permit_needs(&planned.program.plan.needs)
+    }
+
+    /// As [`Session::permit`], for a plan that is not kept.
+    pub(in crate::session) fn permit_needs(&self, needs: &Needs) -> Result<(), Error> {
+        let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;
+        let view = block.view.as_deref().ok_or_else(|| Error::internal("the transaction has no catalog"))?;
+        let actor = &self.identity.actor;
+        if self.settings.derived().refuses_policies {
+            needs.refuse_policies(view)?;
+        }
+        match &block.rights {
+            None => needs.check(view, actor),
+            Some(now) => needs.check_past(&now.catalog, view, actor, block.as_of.is_some()),
+        }
+    }
+
+    /// The open transaction changes roles or rights.
+    pub(crate) fn changes_rights(&mut self) {
+        let role = self.identity.actor.role.0;
+        let Some(block) = &mut self.block else { return };
+        block.changes_rights = true;
+        if let Some(txn) = &mut block.txn {
+            txn.rely_on(&[descriptor_key(role), record_key(role)].map(|key| Span::point(&key)));
+        }
+    }
+}

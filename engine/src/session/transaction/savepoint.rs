@@ -1,0 +1,135 @@
+//! SAVEPOINT, RELEASE and ROLLBACK TO.
+
+use crate::error::{Error, SqlState};
+use crate::session::{CommandTag, Session};
+use quorate_exec::MemoryCharge;
+use quorate_exec::settings::Settings;
+use quorate_planner::catalog::CatalogView;
+use quorate_txn::Mark;
+use std::sync::Arc;
+
+pub(in crate::session) struct Savepoint {
+    name: String,
+    /// Streams begun before it.
+    streams: u64,
+    mark: Mark,
+    deferred: quorate_exec::DeferredMark,
+    /// The position among the LISTENs and UNLISTENs of the transaction.
+    listens: usize,
+    /// The position among the table and advisory locks of the transaction.
+    claims: u64,
+    first: bool,
+    /// The catalog, if it held changes of this transaction; otherwise it is that of the transaction's S, which may move.
+    changed: Option<Arc<CatalogView>>,
+    /// The catalog to which these changes were made.
+    base: Option<Arc<CatalogView>>,
+    settings: Arc<Settings>,
+    /// What SET TRANSACTION changes after it lasts until the savepoint is released or gone back to.
+    read_only: bool,
+    _memory: MemoryCharge,
+}
+
+impl Session {
+    /// Sets a savepoint.
+    pub(in crate::session) async fn savepoint(&mut self, name: &str) -> Result<CommandTag, Error> {
+        self.in_block("SAVEPOINT")?;
+        self.ensure_transaction().await?;
+        let (settings, mut memory) = (self.settings.clone(), self.memory.reserve("savepoints"));
+        memory.grow(2 * size_of::<Savepoint>() + name.len())?;
+        if let Some(block) = &mut self.block
+            && let Some(txn) = &block.txn
+        {
+            block.savepoints.push(Savepoint {
+                name: name.to_owned(),
+                streams: self.streams,
+                mark: txn.mark(),
+                deferred: self.deferred.mark(),
+                listens: self.state.channels.mark(),
+                claims: self.state.keeper.mark(),
+                first: block.statements == 0,
+                changed: block.view.clone().filter(|_| block.overlay),
+                base: block.base.clone(),
+                settings,
+                read_only: block.read_only,
+                _memory: memory,
+            });
+        }
+        Ok(CommandTag::new("SAVEPOINT"))
+    }
+
+    fn find_savepoint(&self, name: &str) -> Result<usize, Error> {
+        let savepoints = self.block.as_ref().map_or(&[][..], |block| &block.savepoints);
+        savepoints.iter().rposition(|savepoint| savepoint.name == name).ok_or_else(|| {
+            Error::new(SqlState::S_E_INVALID_SPECIFICATION, format!("savepoint \"{name}\" does not exist"))
+        })
+    }
+
+    /// RELEASE SAVEPOINT. Of a restart savepoint it commits, so that its errors can still be answered by a restart.
+    pub(in crate::session) async fn release(&mut self, name: &str) -> Result<CommandTag, Error> {
+        self.in_block("RELEASE SAVEPOINT")?;
+        let place = self.find_savepoint(name)?;
+        if let Some(block) = &mut self.block {
+            block.read_only = block.savepoints[place].read_only;
+            block.savepoints.truncate(place);
+        }
+        Ok(CommandTag::new("RELEASE"))
+    }
+
+    /// ROLLBACK TO SAVEPOINT
+    pub(in crate::session) async fn rollback_to(&mut self, name: &str) -> Result<CommandTag, Error> {
+        self.in_block("ROLLBACK TO SAVEPOINT")?;
+        let place = self.find_savepoint(name)?;
+        let Some(block) = &mut self.block else { return Ok(CommandTag::new("ROLLBACK")) };
+        let savepoint = &block.savepoints[place];
+        let (first, mark, settings) = (savepoint.first, savepoint.mark, savepoint.settings.clone());
+        let changed = savepoint.changed.clone();
+        block.base.clone_from(&savepoint.base);
+        block.read_only = savepoint.read_only;
+        self.deferred.rollback_to(savepoint.deferred);
+        self.state.channels.rollback_to(savepoint.listens);
+        // Streams opened since the savepoint may have read writes that are now undone.
+        let begun = savepoint.streams;
+        block.streams.retain(|number, _| *number <= begun);
+        self.state.keeper.give_up_since(savepoint.claims);
+        block.savepoints.truncate(place + 1);
+        self.state.keeper.settle().await;
+        self.end_cursors_since(begun);
+        let Some(block) = &mut self.block else { return Ok(CommandTag::new("ROLLBACK")) };
+        match &mut block.txn {
+            Some(txn) => {
+                txn.rollback_to(mark);
+                txn.unlock_since(mark).await;
+                if block.overlay {
+                    let (view, overlay) = match changed {
+                        Some(view) => (view, true),
+                        None => (self.gateway.catalog.at(txn).await?, false),
+                    };
+                    block.view = Some(view);
+                    block.overlay = overlay;
+                }
+            }
+            None if first => {
+                // The attempt is gone; the transaction goes on as a new one of the same age.
+                block.statements = 0;
+            }
+            None => {
+                return Err(Error::new(
+                    SqlState::SERIALIZATION_FAILURE,
+                    "could not serialize access due to concurrent update",
+                )
+                .with_hint("Roll the whole transaction back and run it again."));
+            }
+        }
+        block.failed = false;
+        let revive = block.txn.is_none();
+        self.settings = settings;
+        self.settings_changed();
+        if revive {
+            let savepoints = self.block.as_mut().map(|block| std::mem::take(&mut block.savepoints));
+            for savepoint in savepoints.into_iter().flatten() {
+                self.savepoint(&savepoint.name).await?;
+            }
+        }
+        Ok(CommandTag::new("ROLLBACK"))
+    }
+}

@@ -1,0 +1,47 @@
+//! The state that a transaction sees, where it is not simply that of its begin: SET TRANSACTION SNAPSHOT, and the move to a
+//! fresh one after a table or advisory lock has been granted.
+
+use super::block::Block;
+use crate::error::{Error, SqlState};
+use crate::session::{CommandTag, Session};
+use quorate_exec::snapshot_id;
+use quorate_txn::{Isolation, TxnOptions};
+
+impl Block {
+    /// A lock has been granted: the next statement shall see what its former holder has committed. REPEATABLE READ keeps the
+    /// state of its first query.
+    pub(in crate::session) fn note_grant(&mut self) {
+        self.is_behind |= self.as_of.is_none() && (self.isolation != Isolation::Snapshot || !self.has_queried);
+    }
+}
+
+impl Session {
+    /// SET TRANSACTION SNAPSHOT
+    pub(in crate::session) async fn import_snapshot(&mut self, identifier: &str) -> Result<CommandTag, Error> {
+        self.in_block("SET TRANSACTION SNAPSHOT")?;
+        let Some(block) = &self.block else { return Ok(CommandTag::new("SET")) };
+        if block.statements > 0 || !block.savepoints.is_empty() || block.as_of.is_some() {
+            let message = "SET TRANSACTION SNAPSHOT must be called before any query";
+            return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, message));
+        }
+        if block.isolation == Isolation::ReadCommitted {
+            let message = "a snapshot-importing transaction must have isolation level SERIALIZABLE or REPEATABLE READ";
+            return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
+        }
+        let read_id = snapshot_id(identifier).ok_or_else(|| {
+            Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid snapshot identifier: \"{identifier}\""))
+        })?;
+        let options = TxnOptions { isolation: block.isolation, read_only: block.read_only, ..TxnOptions::default() };
+        // Preparing a statement may have begun one.
+        self.drop_attempt().await;
+        let mut txn = self.gateway.client.begin_at(read_id, options).await?;
+        txn.belongs_to(&self.state.keeper);
+        let view = self.gateway.catalog.at(&txn).await?;
+        if let Some(block) = &mut self.block {
+            (block.txn, block.view, block.rights_read) = (Some(txn), Some(view), None);
+            // A retry would begin at another state.
+            block.statements += 1;
+        }
+        Ok(CommandTag::new("SET"))
+    }
+}

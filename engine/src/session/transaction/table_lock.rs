@@ -1,0 +1,51 @@
+//! LOCK TABLE, and the statements that it holds off. `quorate_exec::catalog::lock_tables` takes the locks.
+
+use super::block::Block;
+use crate::error::{Error, SqlState};
+use crate::session::Session;
+use quorate_exec::catalog::lock_tables;
+use quorate_planner::catalog::TableId;
+use quorate_planner::parser::TableLock;
+use quorate_txn::{Error as TxnError, Gate, LockWait};
+
+impl Session {
+    pub(in crate::session) async fn lock_tables(
+        &mut self,
+        tables: &[TableId],
+        mode: TableLock,
+        no_wait: bool,
+    ) -> Result<(), Error> {
+        let Some(block) = self.block.as_mut().filter(|block| !block.alone) else {
+            let text = "LOCK TABLE can only be used in transaction blocks";
+            return Err(Error::new(SqlState::NO_ACTIVE_SQL_TRANSACTION, text));
+        };
+        // A state of the past changes no more.
+        if block.as_of.is_some() {
+            return Ok(());
+        }
+        let (txn, view) = (block.txn.as_mut().ok_or(TxnError::Finished)?, block.view.clone().unwrap_or_default());
+        let mut locked = lock_tables((txn, &self.gateway.client), &view, tables, mode, no_wait).await?;
+        block.unguarded.append(&mut locked.unguarded);
+        if locked.may_have_waited {
+            block.note_grant();
+        }
+        Ok(())
+    }
+}
+
+impl Block {
+    /// Whether a statement passes the gates of its tables without a request.
+    pub(in crate::session) fn passes_at_once(&self, gates: &[Gate]) -> bool {
+        gates.is_empty() || self.as_of.is_some() || self.txn.as_ref().is_none_or(|txn| txn.passes_at_once(gates))
+    }
+
+    /// Waits at the gates of a statement's tables. After a wait the statement begins anew, to see what was done meanwhile.
+    pub(in crate::session) async fn pass(&mut self, gates: &[Gate]) -> Result<(), Error> {
+        let txn = self.txn.as_ref().ok_or(TxnError::Finished)?;
+        if txn.pass(gates, LockWait::Wait).await? {
+            self.note_grant();
+            return Err(TxnError::RestartStatement.into());
+        }
+        Ok(txn.check_names().await?)
+    }
+}
