@@ -79,7 +79,7 @@ async fn connect(node: &Node) -> Box<dyn Connection> {
 /// Where transactions begin, and what they find there: the ranges that hold accounts `here` + 1 to 1000 are led on this
 /// node, as reads that cross no network need it, and that of `there` on `other`.
 #[derive(Clone)]
-struct Place {
+struct CommitSetup {
     node: Node,
     other: Node,
     here: [usize; 2],
@@ -87,7 +87,7 @@ struct Place {
 }
 
 /// Waits until the leaders are spread.
-async fn settled(nodes: &[Node]) -> Place {
+async fn settled(nodes: &[Node]) -> CommitSetup {
     let (mut connection, began) = (connect(&nodes[0]).await, Instant::now());
     loop {
         assert!(began.elapsed() < Duration::from_secs(60), "the leaders of six ranges do not spread over three nodes");
@@ -103,7 +103,7 @@ async fn settled(nodes: &[Node]) -> Place {
             && let Some(other) = leads(there / 1000)
             && counts.max() == Some(leaders.len() / nodes.len())
         {
-            return Place { node: node.clone(), other: other.clone(), here: [0, second], there };
+            return CommitSetup { node: node.clone(), other: other.clone(), here: [0, second], there };
         }
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
@@ -124,9 +124,9 @@ async fn latencies(connection: &mut dyn Connection, each: &mut Vec<f64>, sql: im
     }
 }
 
-async fn commits(place: &Place) {
+async fn commits(place: &CommitSetup) {
     let (mut connection, mut neighbour) = (connect(&place.node).await, connect(&place.other).await);
-    let Place { here: [here, second], there, .. } = *place;
+    let CommitSetup { here: [here, second], there, .. } = *place;
     let one = |range| (range, range + 1);
     let ways = [
         ("one range, led here", "auto", one(here)),
@@ -236,7 +236,7 @@ async fn increments(node: &Node, (clients, readers, rows): (usize, usize, &str))
     (rate, done.load(Ordering::Relaxed))
 }
 
-async fn hot_row(place: &Place) {
+async fn hot_row(place: &CommitSetup) {
     let node = &place.node;
     let mut connection = connect(node).await;
     let balance = async |connection: &mut dyn Connection| {

@@ -4,7 +4,7 @@
 
 use bytes::Bytes;
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
-use quorate_net::frame::{Batch, Decoder, FrameHeader};
+use quorate_net::frame::{Decoder, FrameBatch, FrameHeader};
 use quorate_storage::engine::{EngineSettings, LsmEngine, MemoryEngine};
 use quorate_storage::log::{DiskLog, GroupAppend, LogBatch, LogSettings};
 use quorate_storage::{Engine, Keyspace, LogStore, Op, RangeId, Span};
@@ -89,7 +89,7 @@ fn frames(c: &mut Criterion) {
     let header = FrameHeader::default();
     c.bench_function("frame/encode and decode 256 B", |b| {
         b.iter(|| {
-            let mut batch = Batch::default();
+            let mut batch = FrameBatch::default();
             batch.push(&header, Bytes::from_static(&[7; 256]));
             let mut decoder = Decoder::new(1 << 20);
             batch.take().into_iter().for_each(|piece| decoder.push(piece));

@@ -9,7 +9,7 @@
 //!  19   -  payload       opaque
 //! ```
 //!
-//! [`Batch`] collects frames to be written at once; [`Decoder`] takes the pieces in which a stream arrives. A frame that lies
+//! [`FrameBatch`] collects frames to be written at once; [`Decoder`] takes the pieces in which a stream arrives. A frame that lies
 //! within one piece is a slice of it; otherwise its pieces are copied together.
 //!
 //! Invariant: the length is checked before anything is reserved, and memory then grows only as bytes arrive.
@@ -90,13 +90,13 @@ pub enum FrameError {
 
 /// Frames waiting to be written in one go.
 #[derive(Debug, Default)]
-pub struct Batch {
+pub struct FrameBatch {
     small: BytesMut,
     chunks: Vec<Bytes>,
     bytes: usize,
 }
 
-impl Batch {
+impl FrameBatch {
     /// Adds a frame. The caller has checked that the payload is at most [`MAX_PAYLOAD`].
     pub fn push(&mut self, header: &FrameHeader, payload: Bytes) {
         let length = HEADER_BYTES + payload.len();
@@ -216,7 +216,7 @@ mod tests {
     use proptest::prelude::*;
 
     fn batch_of(frames: &[Frame]) -> Vec<u8> {
-        let mut batch = Batch::default();
+        let mut batch = FrameBatch::default();
         for frame in frames {
             batch.push(&frame.header, frame.payload.clone());
         }

@@ -28,7 +28,7 @@ use quinn::{Connection, ConnectionError, Endpoint};
 
 use crate::codec;
 use crate::endpoint::{is_certificate_error, transport_config};
-use crate::frame::{Batch, FrameHeader};
+use crate::frame::{FrameBatch, FrameHeader};
 use crate::identity::{ClusterId, IdentityError, join_client_config, pin_of_pem};
 use crate::runtime::Runtime;
 use crate::stream::FrameReader;
@@ -257,7 +257,7 @@ async fn read_request(connection: &Connection) -> Result<(quinn::SendStream, Joi
 }
 
 fn frame_of<T: Encode>(value: &T, kind: u16) -> Vec<Bytes> {
-    let mut batch = Batch::default();
+    let mut batch = FrameBatch::default();
     batch.push(&FrameHeader { kind, ..FrameHeader::default() }, Bytes::from(codec::encode(value)));
     batch.take()
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{Connection, ConnectionError, Endpoint};
-use quorate_net::frame::{Batch, FrameHeader, HELLO, MAX_FRAME};
+use quorate_net::frame::{FrameBatch, FrameHeader, HELLO, MAX_FRAME};
 use quorate_net::quic::NODE_PROTOCOL;
 use quorate_net::{Identity, NetError, PeerId, Transport, Versions, codec};
 use support::{ECHO, Node, PATIENCE, any_port, authority, identity, pair};
@@ -46,7 +46,7 @@ async fn refusal_of(bytes: Bytes) -> String {
 }
 
 fn hello(class: u8) -> Bytes {
-    let mut batch = Batch::default();
+    let mut batch = FrameBatch::default();
     batch.push(&FrameHeader { flags: HELLO, ..FrameHeader::default() }, codec::encode(&(1u16, class, 7u64)).into());
     batch.take().concat().into()
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// One place of a cluster: what stays when its node dies.
-struct Place {
+struct NodeSlot {
     storage: Arc<MemoryStorage>,
     network: Network,
     node: Option<Node>,
@@ -14,7 +14,7 @@ struct Place {
 
 /// A cluster whose nodes can be crashed and started again.
 pub struct Cluster {
-    places: Vec<Place>,
+    places: Vec<NodeSlot>,
 }
 
 impl Cluster {
@@ -31,7 +31,7 @@ impl Cluster {
             }
             let node = Node::start(options).await?;
             node.announce(None).await?;
-            cluster.places.push(Place { storage, network, node: Some(node) });
+            cluster.places.push(NodeSlot { storage, network, node: Some(node) });
         }
         cluster.wait_replicated(count.min(3)).await?;
         Ok(cluster)

@@ -23,15 +23,15 @@ pub(crate) enum Post {
     /// The catalog has changed at this ID.
     Catalog(TxnId),
     /// Bytes for the node's [`Listener`].
-    Word(Vec<u8>),
+    Broadcast(Vec<u8>),
     /// As `Close`, for transactions at READ COMMITTED alone. Known since `Feature::Reliance`.
     Change(Gate),
 }
 
 /// Takes the words that [`Client::tell_all`] sends. It must not block.
 pub trait Listener: Send + Sync {
-    /// A word has come, perhaps late or for the second time.
-    fn hear(&self, word: &[u8]);
+    /// A broadcast has come, perhaps late or for the second time.
+    fn hear(&self, broadcast: &[u8]);
 }
 
 /// The receiver of posts on a node.
@@ -57,7 +57,7 @@ impl Bulletin {
             Post::Close(gate) => return self.gates.close(*gate),
             Post::Change(gate) => return self.gates.close_for_change(*gate),
             Post::Catalog(id) => drop(self.catalog.fetch_max(id.0, Ordering::Relaxed)),
-            Post::Word(word) => self.listener.get().into_iter().for_each(|listener| listener.hear(word)),
+            Post::Broadcast(broadcast) => self.listener.get().into_iter().for_each(|listener| listener.hear(broadcast)),
         }
         Vec::new()
     }
@@ -93,10 +93,10 @@ impl Client {
         TxnId(self.server().bulletin.catalog.load(Ordering::Relaxed))
     }
 
-    /// Gives a word to the listeners of the nodes that can be reached, and waits until they have it.
+    /// Gives a broadcast to the listeners of the nodes that can be reached, and waits until they have it.
     #[crate::boxed]
-    pub async fn tell_all(&self, word: Vec<u8>) {
-        self.post(&Post::Word(word)).await;
+    pub async fn tell_all(&self, broadcast: Vec<u8>) {
+        self.post(&Post::Broadcast(broadcast)).await;
     }
 
     /// Sets the listener of this node. The first one stays.

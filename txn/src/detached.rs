@@ -53,7 +53,7 @@ pub struct Detached {
 
 /// What a record says about an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Word {
+pub enum Verdict {
     /// Nothing yet: a client is yet to decide.
     Wait,
     /// It is to become `Prepared` or to go; only a transaction on the record can tell.
@@ -77,12 +77,12 @@ impl Detached {
 }
 
 /// What the record under an attempt's name says about that attempt.
-pub fn word(record: Option<&Detached>, attempt: Attempt) -> Word {
+pub fn verdict(record: Option<&Detached>, attempt: Attempt) -> Verdict {
     match record.filter(|detached| detached.attempt == attempt).map(|detached| detached.stage) {
-        None => Word::Is(Value::Abort),
-        Some(Stage::Preparing) => Word::Open,
-        Some(Stage::Prepared(_)) => Word::Wait,
-        Some(Stage::Committing(commit_id)) => Word::Is(Value::Commit(commit_id)),
+        None => Verdict::Is(Value::Abort),
+        Some(Stage::Preparing) => Verdict::Open,
+        Some(Stage::Prepared(_)) => Verdict::Wait,
+        Some(Stage::Committing(commit_id)) => Verdict::Is(Value::Commit(commit_id)),
     }
 }
 
@@ -102,11 +102,11 @@ mod tests {
         };
         let prepared = detached(Stage::Prepared(TxnId(9)));
         assert_eq!(Detached::decode(&prepared.encode()).unwrap(), prepared);
-        assert_eq!(word(Some(&prepared), attempt(7)), Word::Wait);
-        assert_eq!(word(Some(&detached(Stage::Preparing)), attempt(7)), Word::Open);
+        assert_eq!(verdict(Some(&prepared), attempt(7)), Verdict::Wait);
+        assert_eq!(verdict(Some(&detached(Stage::Preparing)), attempt(7)), Verdict::Open);
         let committing = detached(Stage::Committing(TxnId(9)));
-        assert_eq!(word(Some(&committing), attempt(7)), Word::Is(Value::Commit(TxnId(9))));
-        assert_eq!(word(Some(&committing), attempt(8)), Word::Is(Value::Abort), "the name was given anew");
-        assert_eq!(word(None, attempt(7)), Word::Is(Value::Abort));
+        assert_eq!(verdict(Some(&committing), attempt(7)), Verdict::Is(Value::Commit(TxnId(9))));
+        assert_eq!(verdict(Some(&committing), attempt(8)), Verdict::Is(Value::Abort), "the name was given anew");
+        assert_eq!(verdict(None, attempt(7)), Verdict::Is(Value::Abort));
     }
 }

@@ -5,7 +5,7 @@ use quorate_txn::Client;
 
 /// Known since `Feature::NamedLocks`. On the wire a letter and an id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Word {
+pub enum Broadcast {
     /// `setval` has moved a sequence: the values that nodes have at hand are outdated.
     SequenceSet(SequenceId),
     /// The sessions of a database shall end, as it is being dropped.
@@ -26,39 +26,39 @@ pub enum Word {
     Notified(quorate_txn::TxnId),
 }
 
-impl Word {
+impl Broadcast {
     /// Gives it to the nodes that can be reached, and waits until they have it.
     pub async fn tell(self, client: &Client) {
         let (letter, id) = match self {
-            Word::SequenceSet(id) => (b's', id.0),
-            Word::EndSessions(id) => (b'd', id.0),
-            Word::Cancel(pid) => (b'c', pid.cast_unsigned()),
-            Word::Terminate(pid) => (b't', pid.cast_unsigned()),
-            Word::ResetCounters(id) => (b'r', id.0),
-            Word::ResetStatements => (b'q', 0),
-            Word::Analyzed(id) => (b'A', id.0),
-            Word::Notified(id) => return client.tell_all([&b"N"[..], &id.0.to_be_bytes()].concat()).await,
-            Word::Jobs => (b'j', 0),
+            Broadcast::SequenceSet(id) => (b's', id.0),
+            Broadcast::EndSessions(id) => (b'd', id.0),
+            Broadcast::Cancel(pid) => (b'c', pid.cast_unsigned()),
+            Broadcast::Terminate(pid) => (b't', pid.cast_unsigned()),
+            Broadcast::ResetCounters(id) => (b'r', id.0),
+            Broadcast::ResetStatements => (b'q', 0),
+            Broadcast::Analyzed(id) => (b'A', id.0),
+            Broadcast::Notified(id) => return client.tell_all([&b"N"[..], &id.0.to_be_bytes()].concat()).await,
+            Broadcast::Jobs => (b'j', 0),
         };
         client.tell_all([&[letter][..], &id.to_be_bytes()].concat()).await;
     }
 
-    /// `None` for a word of a later release.
-    pub fn from_bytes(bytes: &[u8]) -> Option<Word> {
+    /// `None` for a broadcast of a later release.
+    pub fn from_bytes(bytes: &[u8]) -> Option<Broadcast> {
         let (letter, id) = bytes.split_first()?;
         if *letter == b'N' {
-            return Some(Word::Notified(quorate_txn::TxnId(u64::from_be_bytes(id.try_into().ok()?))));
+            return Some(Broadcast::Notified(quorate_txn::TxnId(u64::from_be_bytes(id.try_into().ok()?))));
         }
         let id = u32::from_be_bytes(id.try_into().ok()?);
         match letter {
-            b's' => Some(Word::SequenceSet(SequenceId(id))),
-            b'd' => Some(Word::EndSessions(DatabaseId(id))),
-            b'c' => Some(Word::Cancel(id.cast_signed())),
-            b't' => Some(Word::Terminate(id.cast_signed())),
-            b'r' => Some(Word::ResetCounters(DatabaseId(id))),
-            b'q' => Some(Word::ResetStatements),
-            b'j' => Some(Word::Jobs),
-            b'A' => Some(Word::Analyzed(TableId(id))),
+            b's' => Some(Broadcast::SequenceSet(SequenceId(id))),
+            b'd' => Some(Broadcast::EndSessions(DatabaseId(id))),
+            b'c' => Some(Broadcast::Cancel(id.cast_signed())),
+            b't' => Some(Broadcast::Terminate(id.cast_signed())),
+            b'r' => Some(Broadcast::ResetCounters(DatabaseId(id))),
+            b'q' => Some(Broadcast::ResetStatements),
+            b'j' => Some(Broadcast::Jobs),
+            b'A' => Some(Broadcast::Analyzed(TableId(id))),
             _ => None,
         }
     }

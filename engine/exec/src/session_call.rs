@@ -2,7 +2,7 @@
 //!
 //! Like calls of the cluster they are performed between two evaluations of their row, so each takes effect once.
 
-use crate::broadcast::Word;
+use crate::broadcast::Broadcast;
 use crate::catalog::need_named_locks;
 use crate::eval::{Context, Notice};
 use crate::monitor::Activity;
@@ -143,7 +143,7 @@ impl SessionCall {
             }
             SessionCall::SetSequence(id, value, called) => {
                 sequence::set(context.client, &context.env.facts, *id, *value, *called).await?;
-                Word::SequenceSet(sequence::counter_of(&context.env.facts, *id)).tell(context.client).await;
+                Broadcast::SequenceSet(sequence::counter_of(&context.env.facts, *id)).tell(context.client).await;
                 Ok(Value::Int8(*value))
             }
             SessionCall::ExportSnapshot => {

@@ -12,7 +12,7 @@ use super::store::objects::Trouble;
 use crate::error::{Error, Result, SqlState};
 use parking_lot::Mutex;
 use quorate_exec::backup::records::{self, LastJob, Pulse, Stored, StoredJob, Work};
-use quorate_exec::{Notice, Word, retry};
+use quorate_exec::{Broadcast, Notice, retry};
 use quorate_net::Runtime;
 use quorate_txn::history::holds;
 use quorate_txn::{Client, Transaction};
@@ -84,7 +84,7 @@ impl Job {
     /// Stores a new job, which the statement of `session` runs.
     pub(crate) async fn create(client: &Client, job: StoredJob, session: i32) -> Result<Job> {
         let created = retry(client, |txn| Box::pin(insert(txn, job.clone(), session))).await;
-        Word::Jobs.tell(client).await;
+        Broadcast::Jobs.tell(client).await;
         Ok(Job::new(client, &created?, Some(session)))
     }
 
@@ -189,7 +189,7 @@ impl Job {
                 Err(error) => tracing::debug!(job = tenure.id, %error, "a heartbeat was not written"),
             }
             if pauses % REMINDER == 0 {
-                Word::Jobs.tell(&self.client).await;
+                Broadcast::Jobs.tell(&self.client).await;
             }
         }
     }
@@ -226,7 +226,7 @@ impl Job {
         })
         .await?;
         self.is_attended.store(false, Ordering::Relaxed);
-        Word::Jobs.tell(&self.client).await;
+        Broadcast::Jobs.tell(&self.client).await;
         Ok(())
     }
 }

@@ -49,7 +49,7 @@ pub(crate) use format::archive::{Access, Archive};
 pub(crate) use format::chain::successor_of;
 pub use options::{BackupOptions, BackupReport, Expiry, RestoreOptions, RestoreReport, Store, Verification, Window};
 pub(crate) use series::{Series, Taken};
-pub(crate) use store::objects::{Place, shown_url};
+pub(crate) use store::objects::{StoreLocation, shown_url};
 #[doc(hidden)]
 pub use store::relay::RelayClient;
 pub(crate) use store::relay::Relays;

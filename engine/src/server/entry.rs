@@ -16,7 +16,7 @@ use super::input::Input;
 use super::options::ServerOptions;
 use super::output::Output;
 use super::password::{Claim, Passwords};
-use super::registry::{Place, Registry};
+use super::registry::{Registry, SeatGuard};
 use super::socket::split;
 use super::startup::{Arrival, Purpose, Wish};
 use crate::error::{Error, SqlState};
@@ -59,7 +59,7 @@ struct Client {
 struct Opened {
     input: Input,
     session: Session,
-    place: Place,
+    place: SeatGuard,
 }
 
 impl Entry {

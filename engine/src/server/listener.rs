@@ -138,7 +138,7 @@ impl Listener {
 #[cfg(test)]
 impl Listener {
     /// A seat for a session without a connection.
-    pub(super) fn place(&self, session: &crate::session::Session) -> super::registry::Place {
+    pub(super) fn place(&self, session: &crate::session::Session) -> super::registry::SeatGuard {
         let Entry { registry, gateway, .. } = &self.shared.entry;
         let place = registry.enter(session.standing(), session.cancel_handle(), &gateway.runtime);
         place.unwrap_or_else(|error| panic!("{error}"))

@@ -1,6 +1,6 @@
 //! Open connections: their limits, and draining.
 //!
-//! Invariant: a seat is in the registry exactly as long as its connection holds its [`Place`].
+//! Invariant: a seat is in the registry exactly as long as its connection holds its [`SeatGuard`].
 
 use super::options::ServerOptions;
 use crate::error::{Error, SqlState};
@@ -40,7 +40,7 @@ pub(super) struct Seat {
 }
 
 /// A seat taken; given back when dropped.
-pub(super) struct Place {
+pub(super) struct SeatGuard {
     pub(super) seat: Arc<Seat>,
     number: u64,
     registry: Arc<Registry>,
@@ -57,7 +57,7 @@ impl Registry {
         standing: Standing,
         cancel: CancelHandle,
         runtime: &Runtime,
-    ) -> Result<Place, Error> {
+    ) -> Result<SeatGuard, Error> {
         let mut seats = self.seats.lock();
         if seats.draining {
             return Err(Error::new(SqlState::CANNOT_CONNECT_NOW, "the database system is shutting down"));
@@ -68,7 +68,7 @@ impl Registry {
         let (draining, drain) = (AtomicBool::new(false), Notify::new());
         let seat = Arc::new(Seat { standing, cancel, runtime: runtime.clone(), draining, drain, end: Notify::new() });
         seats.by_number.insert(number, seat.clone());
-        Ok(Place { seat, number, registry: self.clone() })
+        Ok(SeatGuard { seat, number, registry: self.clone() })
     }
 
     fn check(&self, seats: &Seats, standing: &Standing) -> Result<(), Error> {
@@ -140,7 +140,7 @@ impl Seat {
     }
 }
 
-impl Drop for Place {
+impl Drop for SeatGuard {
     fn drop(&mut self) {
         self.registry.seats.lock().by_number.remove(&self.number);
     }
@@ -154,7 +154,7 @@ mod tests {
         Arc::new(Registry::new(&ServerOptions::default().with_max_connections(max_connections)))
     }
 
-    fn enter(registry: &Arc<Registry>, role: &str, limit: Option<usize>) -> Result<Place, String> {
+    fn enter(registry: &Arc<Registry>, role: &str, limit: Option<usize>) -> Result<SeatGuard, String> {
         let standing = Standing { role: role.into(), superuser: role == "root", limit };
         registry.enter(standing, CancelHandle::default(), &Runtime::seeded(1)).map_err(|error| error.to_string())
     }
@@ -172,7 +172,7 @@ mod tests {
     #[test]
     fn the_last_seats_are_for_superusers() {
         let registry = registry(8);
-        let mut places: Vec<Place> = (0..5).map(|_| enter(&registry, "ann", None).unwrap()).collect();
+        let mut places: Vec<SeatGuard> = (0..5).map(|_| enter(&registry, "ann", None).unwrap()).collect();
         let reserved = "ERROR 53300: remaining connection slots are reserved for non-replication superuser connections";
         assert_eq!(enter(&registry, "ann", None).err().unwrap(), reserved);
         places.extend((0..3).map(|_| enter(&registry, "root", None).unwrap()));

@@ -8,7 +8,7 @@ pub use quorate_exec::cluster::{ClusterInfo, NodeStatus, RangeStatus};
 use quorate_exec::monitor::Monitor;
 use quorate_exec::notify::Hub;
 use quorate_exec::statistics::Statistics;
-use quorate_exec::{QueryMemory, Sequences, Word, wall_to_pg};
+use quorate_exec::{Broadcast, QueryMemory, Sequences, wall_to_pg};
 use quorate_net::runtime::Runtime;
 use quorate_txn::Listener;
 use std::sync::Arc;
@@ -57,20 +57,22 @@ struct Words {
 }
 
 impl Listener for Words {
-    fn hear(&self, word: &[u8]) {
-        match Word::from_bytes(word) {
-            Some(Word::SequenceSet(id)) => self.sequences.was_set(id),
-            Some(Word::Jobs) => self.jobs.wake.notify_one(),
-            Some(Word::EndSessions(database)) => self.backends.expel(database),
-            Some(Word::Cancel(pid)) => self.backends.handle(pid).into_iter().for_each(|session| session.cancel()),
-            Some(Word::Terminate(pid)) => self.backends.handle(pid).into_iter().for_each(|session| session.expel()),
-            Some(Word::ResetCounters(id)) => {
+    fn hear(&self, broadcast: &[u8]) {
+        match Broadcast::from_bytes(broadcast) {
+            Some(Broadcast::SequenceSet(id)) => self.sequences.was_set(id),
+            Some(Broadcast::Jobs) => self.jobs.wake.notify_one(),
+            Some(Broadcast::EndSessions(database)) => self.backends.expel(database),
+            Some(Broadcast::Cancel(pid)) => self.backends.handle(pid).into_iter().for_each(|session| session.cancel()),
+            Some(Broadcast::Terminate(pid)) => {
+                self.backends.handle(pid).into_iter().for_each(|session| session.expel())
+            }
+            Some(Broadcast::ResetCounters(id)) => {
                 self.monitor.upgrade().into_iter().for_each(|all| all.reset_counters(id.0))
             }
-            Some(Word::Analyzed(_)) => self.statistics.outdate(),
-            Some(Word::Notified(id)) => self.hub.upgrade().into_iter().for_each(|hub| hub.hear(id)),
-            Some(Word::ResetStatements) => self.monitor.upgrade().into_iter().for_each(|all| all.shapes.reset()),
-            None => tracing::debug!("a word of another node cannot be read"),
+            Some(Broadcast::Analyzed(_)) => self.statistics.outdate(),
+            Some(Broadcast::Notified(id)) => self.hub.upgrade().into_iter().for_each(|hub| hub.hear(id)),
+            Some(Broadcast::ResetStatements) => self.monitor.upgrade().into_iter().for_each(|all| all.shapes.reset()),
+            None => tracing::debug!("a broadcast of another node cannot be read"),
         }
     }
 }

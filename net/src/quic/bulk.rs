@@ -19,7 +19,7 @@ use quinn::{RecvStream, SendStream, WriteError};
 
 use super::core::Core;
 use super::link::Link;
-use crate::frame::{Batch, FrameHeader, LAST, MAX_FRAME, MAX_PAYLOAD, REFUSED};
+use crate::frame::{FrameBatch, FrameHeader, LAST, MAX_FRAME, MAX_PAYLOAD, REFUSED};
 use crate::stream::{FrameReader, StreamError};
 use crate::transport::{ChunkSource, NetError, PeerId};
 
@@ -79,7 +79,7 @@ async fn write_all(
     header: Bytes,
     chunks: &mut dyn ChunkSource,
 ) -> Result<(), Failure> {
-    let mut batch = Batch::default();
+    let mut batch = FrameBatch::default();
     batch.push(&FrameHeader { kind, ..FrameHeader::default() }, header);
     while let Some(chunk) = chunks.next().await.map_err(Failure::Source)? {
         if chunk.len() > MAX_PAYLOAD {
@@ -110,7 +110,7 @@ pub(super) async fn receive(core: Arc<Core>, link: Arc<Link>, mut send: SendStre
     if !chunks.ended {
         chunks.reader.stop();
     }
-    let mut batch = Batch::default();
+    let mut batch = FrameBatch::default();
     if answer.len() > MAX_PAYLOAD {
         let reason = format!("the answer of {} bytes exceeds the limit of {MAX_PAYLOAD}", answer.len());
         batch.push(&FrameHeader { flags: REFUSED, ..FrameHeader::default() }, reason.into());

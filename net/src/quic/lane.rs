@@ -12,7 +12,7 @@ use bytes::Bytes;
 use quinn::SendStream;
 
 use crate::codec;
-use crate::frame::{Batch, FrameError, FrameHeader, HELLO};
+use crate::frame::{FrameBatch, FrameError, FrameHeader, HELLO};
 use crate::stream::{FrameReader, StreamError};
 use crate::transport::{Class, Versions};
 
@@ -46,7 +46,7 @@ pub(super) async fn write_hello(
     hello: Hello,
     versions: Versions,
 ) -> Result<(), quinn::WriteError> {
-    let mut batch = Batch::default();
+    let mut batch = FrameBatch::default();
     let header = FrameHeader { kind: versions.known, request: versions.epoch, flags: HELLO, ..FrameHeader::default() };
     batch.push(&header, Bytes::from(codec::encode(&hello)));
     send.write_all_chunks(&mut batch.take()).await

@@ -8,7 +8,7 @@ use std::task::{Poll, Waker};
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-use crate::frame::{Batch, FrameHeader};
+use crate::frame::{FrameBatch, FrameHeader};
 
 /// Why a frame was not taken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub(super) struct Outbox {
 
 #[derive(Default)]
 struct State {
-    batch: Batch,
+    batch: FrameBatch,
     closed: bool,
     writer: Option<Waker>,
 }

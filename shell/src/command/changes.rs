@@ -5,7 +5,9 @@
 
 use super::sql::Opened;
 use super::{Context, runtime};
-use crate::client::{Address, Column, Connection, Connector, ErrorKind, Notice, Place, Receive, Row, SqlError, fetch};
+use crate::client::{
+    Address, Column, Connection, Connector, ErrorKind, LocalNode, Notice, Receive, Row, SqlError, fetch,
+};
 use crate::exit::{Exit, Failure};
 use crate::repl::{literal, qualified};
 use clap::Args;
@@ -70,7 +72,7 @@ pub fn run(context: &Context, args: ChangesArgs) -> Result<(), Failure> {
         Address::Directory(path) if !path.exists() => {
             return Err(Failure::new(Exit::Directory, format!("{} does not exist", path.display())));
         }
-        Address::Directory(path) => Place::find(path).is_none(),
+        Address::Directory(path) => LocalNode::find(path).is_none(),
         Address::Memory => true,
         Address::Url(_) => false,
     };

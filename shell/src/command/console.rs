@@ -1,7 +1,7 @@
 //! `quorate console`: a one-time address of a node's console. The node keeps the key for it in its directory while it runs.
 
 use super::Context;
-use crate::client::Place;
+use crate::client::LocalNode;
 use crate::exit::{Exit, Failure};
 use clap::Args;
 use quorate::http::ConsoleKey;
@@ -28,7 +28,7 @@ pub struct ConsoleArgs {
 
 pub fn run(context: &Context, ConsoleArgs { dir }: &ConsoleArgs) -> Result<(), Failure> {
     let shown = dir.display();
-    if Place::find(dir).is_none() {
+    if LocalNode::find(dir).is_none() {
         return Err(Failure::new(Exit::NoConnection, format!("no node is running in {shown}"))
             .with_hint(format!("Start it with: quorate start {shown}")));
     }

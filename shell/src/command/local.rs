@@ -6,7 +6,7 @@
 //! ```
 //! The first node of a cluster makes tokens, with which the others join, as nodes on other machines would.
 
-use crate::client::{Address, Connection, Connector, Embedded, GatewaySource, Place, Sessions, SqlError};
+use crate::client::{Address, Connection, Connector, Embedded, GatewaySource, LocalNode, Sessions, SqlError};
 use async_trait::async_trait;
 use quorate::error::Result;
 use quorate::node::{MemoryStorage, Network, Node, NodeOptions, Storage};
@@ -65,7 +65,7 @@ pub fn undoing_creation<T, E>(target: &Address, work: impl FnOnce() -> Result<T,
     let is_new = !created.is_empty() || fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_none());
     work().inspect_err(|_| {
         // Another process may have opened the directory first.
-        if !is_new || Place::is_held(path) {
+        if !is_new || LocalNode::is_held(path) {
             return;
         }
         let remove = |entry: io::Result<fs::DirEntry>| {

@@ -2,7 +2,7 @@
 
 use super::local::Alone;
 use super::{Context, runtime, units, variable};
-use crate::client::{Address, Connector, Environment, LocalConnector, Place, RemoteConnector};
+use crate::client::{Address, Connector, Environment, LocalConnector, LocalNode, RemoteConnector};
 use crate::exit::{Exit, Failure};
 use crate::render::Format;
 use crate::repl::{ENCODINGS, Options, Script, Shell, Stop, history_file, interact, kind_of_file};
@@ -196,7 +196,7 @@ impl Opened {
             Address::Memory => Opened::alone(runtime, None, "data is in memory and is lost on exit".to_owned()),
             Address::Url(url) => Opened::remote(url, &variable),
             Address::Directory(path) if path.is_file() => Err(not_a_directory(path)),
-            Address::Directory(path) => match Place::find(path) {
+            Address::Directory(path) => match LocalNode::find(path) {
                 Some(place) => Opened::at(&place),
                 None => Opened::alone(runtime, Some(path), format!("data is kept in {}", path.display())),
             },
@@ -210,7 +210,7 @@ impl Opened {
     }
 
     /// Reaches the node that runs in a directory.
-    pub(super) fn at(place: &Place) -> Result<Opened, Failure> {
+    pub(super) fn at(place: &LocalNode) -> Result<Opened, Failure> {
         Opened::remote(&place.url(), &|name| variable(name).filter(|_| GIVES_A_PASSWORD.contains(&name)))
     }
 

@@ -16,7 +16,7 @@
 
 use super::Views;
 use super::background::Job;
-use super::batch::Batch;
+use super::batch::ApplyBatch;
 use super::event::{ApplyEntry, ApplyResult, ApplyTask, ChangeOutcome, RangeChange, Waiting, answer};
 use crate::mutation::planted;
 use crate::range::local::{self, Position};
@@ -57,7 +57,7 @@ pub struct Applier {
     pub(super) jobs: Vec<Job>,
     /// Ranges whose next entry needs a block that cannot be read, each with the replicas that are lost behind it (`damage.rs`).
     pub(super) stalled: BTreeMap<RangeId, Vec<(RangeId, ReplicaId)>>,
-    batch: Batch,
+    batch: ApplyBatch,
     parked: BTreeMap<RangeId, Parked>,
 }
 

@@ -11,7 +11,7 @@ use tokio::sync::oneshot::Sender;
 
 /// One engine batch in the making.
 #[derive(Debug)]
-pub(super) struct Batch {
+pub(super) struct ApplyBatch {
     pub(super) ops: Vec<Op>,
     /// Of one entry, which has the batch to itself.
     pub(super) blocks: Vec<(Keyspace, Block)>,
@@ -29,10 +29,10 @@ pub(super) struct Batch {
     pub(super) discards: Vec<(RangeId, Span)>,
 }
 
-impl Default for Batch {
-    fn default() -> Batch {
+impl Default for ApplyBatch {
+    fn default() -> ApplyBatch {
         let hasher = RandomState::with_seeds(1, 2, 3, 4);
-        Batch {
+        ApplyBatch {
             ops: Vec::new(),
             blocks: Vec::new(),
             bytes: 0,
@@ -47,7 +47,7 @@ impl Default for Batch {
     }
 }
 
-impl Batch {
+impl ApplyBatch {
     /// Whether a guarded key may be among the writes of the batch.
     pub(super) fn has_touched(&self, guards: &[Guard]) -> bool {
         !self.ops.is_empty()

@@ -47,7 +47,7 @@ pub struct World {
     witnessed: Arc<Witnessed>,
     observer: Arc<ClusterObserver>,
     message_observer: Arc<MessageObserver>,
-    places: Mutex<Vec<Place>>,
+    places: Mutex<Vec<NodeSlot>>,
     /// After how long silent nodes are replaced, if that was said.
     dead_after: Mutex<Option<Duration>>,
     cluster: ClusterSettings,
@@ -62,7 +62,7 @@ pub struct World {
 }
 
 /// What stays when a node dies.
-struct Place {
+struct NodeSlot {
     disk: Disk,
     /// Small files of the disk.
     files: Arc<MemoryStorage>,
@@ -215,7 +215,7 @@ impl World {
             let node = at as u64 + 1;
             let disk = Disk::new(node, self.seed ^ node << 32, self.observer.clone());
             self.message_observer.joins(disk.clone());
-            places.push(Place { disk, files: Arc::default(), release, lives: 0, life: None, turn: Arc::default() });
+            places.push(NodeSlot { disk, files: Arc::default(), release, lives: 0, life: None, turn: Arc::default() });
             at
         };
         self.start(at).await?;

@@ -40,12 +40,12 @@ const BATCHED: [&str; 7] = [
 
 /// The workload.
 #[derive(Default)]
-pub struct Batch {
+pub struct BatchWorkload {
     found: Mutex<Vec<String>>,
 }
 
 #[async_trait::async_trait]
-impl Workload for Batch {
+impl Workload for BatchWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         let statements = [

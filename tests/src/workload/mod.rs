@@ -135,7 +135,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "prepared" => Arc::new(prepared::Prepared::default()),
         "large" => Arc::new(large::Large::default()),
         "wide" => Arc::new(wide::Wide::default()),
-        "batch" => Arc::new(batch::Batch::default()),
+        "batch" => Arc::new(batch::BatchWorkload::default()),
         "notify" => Arc::new(notify::Notify::default()),
         "search" => Arc::new(search::Search::default()),
         "triggers" => Arc::new(triggers::Triggers::default()),

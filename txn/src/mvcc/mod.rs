@@ -34,7 +34,7 @@ pub use read::{Limits, Looked, Scanned, Tombstones, Versions, newest};
 pub use unresolved::Unresolved;
 pub use version::{Version, decode_history, decode_newest, encode_newest, history_id, is_version, newest_id, push_row};
 pub use walk::Walk;
-pub use write::Batch;
+pub use write::EntryBatch;
 
 #[cfg(test)]
 mod tests;

@@ -17,7 +17,7 @@ fn committed(writes: &Writes) -> MemoryEngine {
     let engine = MemoryEngine::new();
     for (n, (key, value)) in writes.iter().enumerate() {
         let stored = engine.get(Keyspace::Data, &[*key]).unwrap();
-        let mut batch = Batch::default();
+        let mut batch = EntryBatch::default();
         let value = value.map(|value| vec![value]);
         batch.version(vec![*key], id(n), value.as_deref(), stored.as_ref()).unwrap();
         apply(&engine, batch);
@@ -29,7 +29,7 @@ fn versions(engine: &MemoryEngine) -> Versions<'_> {
     Versions::new(engine, None)
 }
 
-fn apply(engine: &MemoryEngine, batch: Batch) {
+fn apply(engine: &MemoryEngine, batch: EntryBatch) {
     engine.write(range::writes(engine, batch.guards, batch.ops).unwrap().unwrap()).unwrap();
 }
 
@@ -83,7 +83,7 @@ fn collect(engine: &MemoryEngine, floor: TxnId, most: usize) {
             history.iter().any(|engine_key| engine_key.starts_with(&prefix))
         };
         assert!(tombstones.iter().all(|(key, _)| with_history(key)), "a tombstone goes with the last that it hides");
-        let mut batch = Batch::default();
+        let mut batch = EntryBatch::default();
         history.into_iter().for_each(|key| batch.delete(Keyspace::History, key));
         tombstones.into_iter().for_each(|(key, _)| batch.delete(Keyspace::Data, key));
         engine.write(batch.ops).unwrap();
@@ -198,7 +198,7 @@ proptest! {
         for (key, value) in &large {
             let value = value.map(|value| vec![value]);
             for engine in [&by_intents, &by_versions] {
-                let mut batch = Batch::default();
+                let mut batch = EntryBatch::default();
                 if std::ptr::eq(engine, &by_versions) || resolved.contains(key) {
                     let stored = engine.get(Keyspace::Data, &[*key]).unwrap();
                     batch.version(vec![*key], commit_id, value.as_deref(), stored.as_ref()).unwrap();
@@ -212,7 +212,7 @@ proptest! {
         let free = |key: &u8| !large.contains_key(key) || resolved.contains(key);
         for (n, (key, value)) in after.iter().enumerate().filter(|(_, (key, _))| free(key)) {
             for engine in [&by_intents, &by_versions] {
-                let (stored, mut batch) = (engine.get(Keyspace::Data, &[*key]).unwrap(), Batch::default());
+                let (stored, mut batch) = (engine.get(Keyspace::Data, &[*key]).unwrap(), EntryBatch::default());
                 let value = value.map(|value| vec![value]);
                 batch.version(vec![*key], id(before.len() + 1 + n), value.as_deref(), stored.as_ref()).unwrap();
                 batch.put(Keyspace::Lock, vec![*key], Intent::encode(attempt(8), &[0], Some(b"undecided")));
@@ -232,7 +232,7 @@ proptest! {
 fn a_commit_moves_the_old_version_and_guards_it() {
     let engine = committed(&vec![(7, Some(1))]);
     let stored = engine.get(Keyspace::Data, &[7]).unwrap();
-    let mut batch = Batch::default();
+    let mut batch = EntryBatch::default();
     batch.version(vec![7], TxnId(20), None, stored.as_ref()).unwrap();
     let old = [0, 0, 0, 0, 0, 0, 0, 10];
     assert_eq!(batch.guards.len(), 1);
@@ -241,12 +241,12 @@ fn a_commit_moves_the_old_version_and_guards_it() {
     apply(&engine, batch);
     assert_eq!(newest(&engine, &[7]).unwrap(), Some(Version { id: TxnId(20), value: None }));
     assert_eq!(versions(&engine).read_at(&[7], TxnId(19)).unwrap().as_deref(), Some(&[1][..]));
-    assert!(Batch::default().version(vec![7], TxnId(9), None, stored.as_ref()).is_err(), "IDs only grow");
+    assert!(EntryBatch::default().version(vec![7], TxnId(9), None, stored.as_ref()).is_err(), "IDs only grow");
 }
 
 #[test]
 fn a_walk_stops_among_rows_that_are_too_new_or_aborted() {
-    let (engine, mut batch) = (MemoryEngine::new(), Batch::default());
+    let (engine, mut batch) = (MemoryEngine::new(), EntryBatch::default());
     (0..100).for_each(|key| batch.version(vec![key], TxnId(50), Some(b""), None).unwrap());
     apply(&engine, batch);
     let (all, limits) = (Span::new([0], [100]), Limits { pairs: 1, bytes: 10 << 10 });
@@ -264,7 +264,7 @@ fn a_walk_stops_among_rows_that_are_too_new_or_aborted() {
 
 #[test]
 fn a_walk_stops_among_tombstones_where_the_next_begins() {
-    let (engine, mut batch) = (MemoryEngine::new(), Batch::default());
+    let (engine, mut batch) = (MemoryEngine::new(), EntryBatch::default());
     (0..100).for_each(|key| batch.put(Keyspace::Data, vec![key], encode_newest(TxnId(50), None)));
     apply(&engine, batch);
     let (all, limits) = (Span::new([0], [100]), Limits { pairs: 1, bytes: 650 });

@@ -13,16 +13,16 @@ const UNDONE_BYTES: usize = 512 << 10;
 
 /// Guards and writes of one Raft entry under construction.
 #[derive(Debug, Default)]
-pub struct Batch {
+pub struct EntryBatch {
     /// Conditions at apply.
     pub guards: Vec<Guard>,
     pub ops: Vec<Op>,
 }
 
-impl Batch {
+impl EntryBatch {
     /// An empty batch with room for the versions of `keys` keys.
-    pub fn with_capacity(keys: usize) -> Batch {
-        Batch { guards: Vec::with_capacity(keys + 1), ops: Vec::with_capacity(2 * keys + 1) }
+    pub fn with_capacity(keys: usize) -> EntryBatch {
+        EntryBatch { guards: Vec::with_capacity(keys + 1), ops: Vec::with_capacity(2 * keys + 1) }
     }
 
     /// Adds a condition.

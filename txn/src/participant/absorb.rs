@@ -16,7 +16,7 @@ use super::start::FLOOR;
 use super::state::{Floors, State};
 use crate::TxnId;
 use crate::api::{MergeOffer, MergeProposal, Reply, Request};
-use crate::mvcc::Batch;
+use crate::mvcc::EntryBatch;
 use async_trait::async_trait;
 use quorate_net::Backoff;
 use quorate_storage::mutation::planted;
@@ -90,7 +90,7 @@ impl Participant {
         let fresh = ids.newest_id().await.ok_or_else(|| Box::new(Reply::NotReady))?;
         let latched = self.stand_still(&view.descriptor.span.end).await?;
         let floor = fresh.max(self.state.lock().floor);
-        let mut batch = Batch { guards: Vec::new(), ops: content };
+        let mut batch = EntryBatch { guards: Vec::new(), ops: content };
         batch.put(Keyspace::Local, keys::local_key(self.range, FLOOR), floor.0.to_be_bytes().to_vec());
         let (span, generation) = (sealed.span.clone(), view.descriptor.absorb(&sealed).generation);
         let entry = Entry::new(view.descriptor.generation, batch);
@@ -121,7 +121,7 @@ impl Participant {
             if answers.contains(&false) {
                 continue;
             }
-            let mut batch = Batch::default();
+            let mut batch = EntryBatch::default();
             batch.delete(Keyspace::Local, keys::local_key(self.range, UNFLUSHED));
             if self.propose(Entry::new(generation, batch), |_| {}).await.is_ok() {
                 return;

@@ -21,7 +21,7 @@ use super::service::{Halt, Participant};
 use super::state::State;
 use crate::api::{Holding, Prepare, RangeRequest, RecordKey, Reply, Request};
 use crate::lock::Change;
-use crate::mvcc::Batch;
+use crate::mvcc::EntryBatch;
 use futures::future::join_all;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
@@ -168,7 +168,7 @@ impl Share {
         let generation = participant.current(view.descriptor.generation)?.descriptor.generation;
         participant.still_has(holding.as_ref())?;
         participant.unchanged(&prepare.reads, changes, (prepare.meta.read_id, prepare.commit_id))?;
-        let mut batch = Batch::with_capacity(prepare.writes.len());
+        let mut batch = EntryBatch::with_capacity(prepare.writes.len());
         if is_anchor {
             let is_settled = participant.header(record).map_err(|error| participant.failed(error))?.is_some();
             if is_settled && !planted("atomic-marker-unread") {

@@ -10,7 +10,7 @@ use super::state::Floors;
 use crate::TxnId;
 use crate::api::{Read, ReadChanges, Reply};
 use crate::lock::Holder;
-use crate::mvcc::{Batch, ChangePage};
+use crate::mvcc::{ChangePage, EntryBatch};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_storage::range::Admin;
@@ -82,7 +82,7 @@ impl Participant {
         if span.start == span.end {
             return Ok(Reply::Ok);
         }
-        let entry = Entry::new(view.descriptor.generation, Batch::default());
+        let entry = Entry::new(view.descriptor.generation, EntryBatch::default());
         match self.propose(Entry { admin: Some(Admin::Discard(span)), ..entry }, |_| {}).await? {
             Applied::Yes(_) => Ok(Reply::Ok),
             Applied::Guard(_) => Err(Box::new(Reply::NotReady)),

@@ -30,7 +30,7 @@ use super::wait::Waiting;
 use crate::TxnId;
 use crate::api::{RecordKey, RegisterState, Reply};
 use crate::lock::Latch;
-use crate::mvcc::{self, Batch, Garbage, Sweep};
+use crate::mvcc::{self, EntryBatch, Garbage, Sweep};
 use crate::record::{self, Decided, Old};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
@@ -134,7 +134,7 @@ impl Participant {
             if !std::mem::replace(&mut raised, true) {
                 self.raise(&view, Floors { history: TxnId(0), attempts: floor }).await?;
             }
-            let mut batch = Batch::default();
+            let mut batch = EntryBatch::default();
             tokens.into_iter().for_each(|token| batch.delete(Keyspace::Record, token));
             for Decided { record, participants, .. } in deletable {
                 batch.delete(Keyspace::Record, record::header_key(&record));
@@ -223,7 +223,7 @@ impl Participant {
         if self.state.lock().intents.holders().any(|holder| holder.start.read_id < to.history) {
             return Err(Box::new(Reply::NotReady));
         }
-        let mut batch = Batch::default();
+        let mut batch = EntryBatch::default();
         for (suffix, floor) in [(HISTORY_FLOOR, floors.history), (ATTEMPT_FLOOR, floors.attempts)] {
             batch.put(Keyspace::Local, keys::local_key(self.range, suffix), floor.0.to_be_bytes().to_vec());
         }
@@ -253,7 +253,7 @@ impl Participant {
 
     async fn delete_versions(self: &Arc<Self>, view: &ReplicaView, garbage: Garbage) -> Result<(), Halt> {
         let Garbage { mut history, tombstones } = garbage;
-        let mut batch = Batch::default();
+        let mut batch = EntryBatch::default();
         let mut latched = Latched::nothing(self);
         for (key, id) in tombstones {
             let stored = if self.latch_tombstone(&key, &mut latched) {
@@ -291,7 +291,12 @@ impl Participant {
         true
     }
 
-    async fn delete(self: &Arc<Self>, view: &ReplicaView, batch: Batch, latched: Option<Latched>) -> Result<(), Halt> {
+    async fn delete(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        batch: EntryBatch,
+        latched: Option<Latched>,
+    ) -> Result<(), Halt> {
         if batch.ops.is_empty() {
             return Ok(());
         }

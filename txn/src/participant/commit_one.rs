@@ -29,7 +29,7 @@ use super::service::{Halt, Participant};
 use crate::api::{Base, Holding, Prepare, RecordKey, RegisterState, Reply, Write};
 use crate::commit::Core;
 use crate::lock::Change;
-use crate::mvcc::{self, Batch};
+use crate::mvcc::{self, EntryBatch};
 use crate::oracle::CommitIds;
 use crate::record::{self, Header};
 use crate::{Attempt, TxnId};
@@ -75,7 +75,7 @@ impl Participant {
         }
         let commit_id = prepare.commit_id;
         self.unchanged(&prepare.reads, changes, (prepare.meta.read_id, commit_id))?;
-        let (mut batch, attempt) = (Batch::with_capacity(prepare.writes.len()), record.attempt);
+        let (mut batch, attempt) = (EntryBatch::with_capacity(prepare.writes.len()), record.attempt);
         self.mark(&mut batch, record, &prepare)?;
         self.versions(&mut batch, prepare.writes, attempt, commit_id)?;
         let open = self.draw_ahead(attempt, commit_id).then(|| (attempt, batch.newest()));
@@ -156,7 +156,7 @@ impl Participant {
     }
 
     /// Adds the marker, guarded by its absence.
-    pub(super) fn mark(&self, batch: &mut Batch, record: &RecordKey, prepare: &Prepare) -> Result<(), Halt> {
+    pub(super) fn mark(&self, batch: &mut EntryBatch, record: &RecordKey, prepare: &Prepare) -> Result<(), Halt> {
         let marker = record::header_key(record);
         batch.guard(Keyspace::Record, marker.clone(), Expect::Absent);
         let core = Core { state: RegisterState::Committed, commit_id: prepare.commit_id, ..Core::default() };
@@ -167,7 +167,7 @@ impl Participant {
     /// Adds the versions, guarded by what was validated.
     pub(super) fn versions(
         &self,
-        batch: &mut Batch,
+        batch: &mut EntryBatch,
         writes: Vec<Write>,
         attempt: Attempt,
         commit_id: TxnId,

@@ -24,7 +24,7 @@ use super::wait::Waiting;
 use crate::Attempt;
 use crate::api::{Holding, LockMode, LockWait, Read, Reply, TxnMeta};
 use crate::lock::{Grant, Travelling};
-use crate::mvcc::Batch;
+use crate::mvcc::EntryBatch;
 use crate::timing::LEADER_TRANSFER;
 use bincode::{Decode, Encode};
 use quorate_storage::mutation::planted;
@@ -120,7 +120,7 @@ impl Participant {
 
     /// The write that leaves the locks from the key `from` on to the next leader of `range`, if there are any and it can
     /// take them. The lock table must not change until it is applied.
-    pub(super) fn pack_locks(&self, range: RangeId, from: &[u8], bug: &str) -> Option<Batch> {
+    pub(super) fn pack_locks(&self, range: RangeId, from: &[u8], bug: &str) -> Option<EntryBatch> {
         if !self.store.version().has(Feature::LockGrants) || planted(bug) {
             return None;
         }
@@ -130,7 +130,7 @@ impl Participant {
             tracing::warn!(range = %self.range, bytes = packed.len(), "too many locks to hand on: they are lost");
             return None;
         }
-        let mut batch = Batch::default();
+        let mut batch = EntryBatch::default();
         batch.put(Keyspace::Local, keys::local_key(self.range, LOCKS), packed);
         Some(batch)
     }
@@ -145,7 +145,7 @@ impl Participant {
     }
 
     /// Adds to `batch` that the locks have a leader again.
-    pub(super) fn take_packed(&self, batch: &mut Batch) {
+    pub(super) fn take_packed(&self, batch: &mut EntryBatch) {
         batch.delete(Keyspace::Local, keys::local_key(self.range, LOCKS));
     }
 
@@ -197,7 +197,7 @@ impl Participant {
                 continue;
             }
             let Some(view) = self.store.view(self.range).filter(|_| wrote) else { break };
-            let mut batch = Batch::default();
+            let mut batch = EntryBatch::default();
             self.take_packed(&mut batch);
             if let Ok(Applied::Yes(_)) = self.propose(Entry::new(view.descriptor.generation, batch), |_| {}).await {
                 break;

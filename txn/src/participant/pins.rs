@@ -7,7 +7,7 @@
 use super::propose::{Applied, Entry};
 use super::service::{Halt, Participant};
 use crate::api::Reply;
-use crate::mvcc::Batch;
+use crate::mvcc::EntryBatch;
 use bytes::Bytes;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Expect, Keyspace, RangeId, codec, keys};
@@ -24,7 +24,7 @@ impl Pins {
     }
 
     /// Makes `batch` depend on the list being unchanged.
-    pub fn guard(&self, range: RangeId, batch: &mut Batch) {
+    pub fn guard(&self, range: RangeId, batch: &mut EntryBatch) {
         let expect = self.0.as_ref().map_or(Expect::Absent, |(stored, _)| Expect::Equals(stored.to_vec()));
         batch.guard(Keyspace::Local, keys::local_key(range, PINS), expect);
     }
@@ -38,7 +38,12 @@ impl Participant {
     }
 
     /// Adds to the entry of a split the list for both halves; `pinned` is the first key of the right half, if that is pinned.
-    pub(super) fn divide_pins(&self, view: &ReplicaView, pinned: Option<&[u8]>, batch: &mut Batch) -> Result<(), Halt> {
+    pub(super) fn divide_pins(
+        &self,
+        view: &ReplicaView,
+        pinned: Option<&[u8]>,
+        batch: &mut EntryBatch,
+    ) -> Result<(), Halt> {
         let (pins, start) = (self.pins()?, view.descriptor.span.start.as_slice());
         pins.guard(self.range, batch);
         self.put_pins(pins.holds(start).then_some(start).into_iter().chain(pinned), batch);
@@ -48,7 +53,7 @@ impl Participant {
     /// Pins or unpins the first key of the range.
     pub(super) async fn set_pin(self: &Arc<Self>, view: &ReplicaView, is_pinned: bool) -> Result<Reply, Halt> {
         // Written even if the list says so already: a deposed leader may not know of a seal or a later list.
-        let mut batch = Batch::default();
+        let mut batch = EntryBatch::default();
         self.put_pins(is_pinned.then_some(view.descriptor.span.start.as_slice()), &mut batch);
         match self.propose(Entry::new(view.descriptor.generation, batch), |_| {}).await? {
             Applied::Yes(_) => Ok(Reply::Ok),
@@ -56,7 +61,7 @@ impl Participant {
         }
     }
 
-    fn put_pins<'a>(&self, pinned: impl IntoIterator<Item = &'a [u8]>, batch: &mut Batch) {
+    fn put_pins<'a>(&self, pinned: impl IntoIterator<Item = &'a [u8]>, batch: &mut EntryBatch) {
         let pinned: Vec<Vec<u8>> = pinned.into_iter().map(<[u8]>::to_vec).collect();
         batch.put(Keyspace::Local, keys::local_key(self.range, PINS), codec::encode(&pinned));
     }

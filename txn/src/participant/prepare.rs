@@ -24,7 +24,7 @@ use super::service::{Halt, Participant};
 use crate::api::{Holding, Prepare, RecordKey, RegisterState, Reply};
 use crate::commit::{Core, Message, Step, step};
 use crate::lock::Holder;
-use crate::mvcc::Batch;
+use crate::mvcc::EntryBatch;
 use crate::record::{self, Header, Intent, Plan};
 use crate::{Attempt, TxnId};
 use quorate_storage::mutation::planted;
@@ -225,8 +225,8 @@ impl Participant {
         prepare: &Prepare,
         before: Option<&Header>,
         header: &Header,
-    ) -> Result<Batch, Halt> {
-        let mut batch = Batch::with_capacity(2 * prepare.writes.len() + 2);
+    ) -> Result<EntryBatch, Halt> {
+        let mut batch = EntryBatch::with_capacity(2 * prepare.writes.len() + 2);
         let header_key = record::header_key(record);
         batch.guard(Keyspace::Record, header_key.clone(), Header::guard(before));
         batch.put(Keyspace::Record, header_key, header.encode());
@@ -274,7 +274,7 @@ impl Participant {
     }
 
     /// Ends an attempt that was refused for ever; its intents, if there are any, are replaced by the same entry.
-    fn supersede(&self, batch: &mut Batch, record: &RecordKey, is_by_fast: bool) -> Result<(), Halt> {
+    fn supersede(&self, batch: &mut EntryBatch, record: &RecordKey, is_by_fast: bool) -> Result<(), Halt> {
         let before = self.header(record).map_err(|error| self.failed(error))?;
         let (key, message) = (record::header_key(record), Message::DoAbort);
         batch.guard(Keyspace::Record, key.clone(), Header::guard(before.as_ref()));

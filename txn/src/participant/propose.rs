@@ -3,7 +3,7 @@
 use super::service::{Halt, Participant};
 use super::state::{State, WHOLE_RANGE};
 use crate::api::{RecordKey, Reply};
-use crate::mvcc::Batch;
+use crate::mvcc::EntryBatch;
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
@@ -72,7 +72,7 @@ impl Drop for Latched {
 /// An entry to be proposed.
 pub(super) struct Entry {
     pub generation: u64,
-    pub batch: Batch,
+    pub batch: EntryBatch,
     pub admin: Option<Admin>,
     /// Held until the outcome is known.
     pub latched: Option<Latched>,
@@ -90,7 +90,7 @@ pub(super) struct Entry {
 
 impl Entry {
     /// An entry that a request waits for, with nothing latched.
-    pub fn new(generation: u64, batch: Batch) -> Entry {
+    pub fn new(generation: u64, batch: EntryBatch) -> Entry {
         let (admin, latched, wrote, open, commits, patient, siblings) = Default::default();
         Entry { generation, batch, admin, latched, wrote, open, commits, patient, siblings }
     }
@@ -176,7 +176,7 @@ impl Participant {
 
     /// Takes the command out of an entry.
     fn pending(&self, entry: &mut Entry) -> (Proposal, Pending) {
-        let Batch { guards, ops } = std::mem::take(&mut entry.batch);
+        let EntryBatch { guards, ops } = std::mem::take(&mut entry.batch);
         let command = Command { generation: entry.generation, term: self.term, guards, ops, admin: entry.admin.take() };
         let (reply, answer) = oneshot::channel();
         let pending = Pending { answer, seen: self.state.lock().max_seen };

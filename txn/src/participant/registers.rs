@@ -9,7 +9,7 @@ use super::service::{Halt, Participant};
 use crate::TxnId;
 use crate::api::{Prepare, RecordKey, Register, RegisterState, Reply};
 use crate::commit::{Core, Message, Step, step, step_arbiter};
-use crate::mvcc::Batch;
+use crate::mvcc::EntryBatch;
 use crate::record::{self, Header, Plan};
 use quorate_storage::store::{ReplicaView, Siblings};
 use quorate_storage::{Error, Keyspace};
@@ -147,7 +147,7 @@ impl Participant {
         before: Option<&Header>,
         header: &Header,
     ) -> Result<Applied, Halt> {
-        let mut batch = Batch::default();
+        let mut batch = EntryBatch::default();
         let key = record::header_key(record);
         batch.guard(Keyspace::Record, key.clone(), Header::guard(before));
         batch.put(Keyspace::Record, key, header.encode());

@@ -20,7 +20,7 @@ use super::service::{Halt, Participant};
 use crate::TxnId;
 use crate::api::{Prepare, RecordKey, RegisterState, Reply};
 use crate::lock::{Holder, Keys};
-use crate::mvcc::{self, Batch};
+use crate::mvcc::{self, EntryBatch};
 use crate::record::{self, Header, Intent};
 use quorate_storage::mutation::planted;
 use quorate_storage::range::{Admin, NewVersions};
@@ -86,7 +86,7 @@ impl Participant {
         if !self.state.lock().begin_fill(&record, TxnId(versions.id), self.runtime.now()) {
             return Ok(Reply::NotReady);
         }
-        let mut batch = Batch::default();
+        let mut batch = EntryBatch::default();
         batch.guard(Keyspace::Record, record::header_key(&record), Header::guard(Some(&header)));
         batch.put(Keyspace::Record, record::fill_key(&record), versions.id.to_be_bytes().to_vec());
         let rows = versions.rows.clone();
@@ -124,7 +124,7 @@ impl Participant {
             let all = blocks.len() == holder.keys.blocks().len();
             (undone, blocks, all, all && holder.keys.single().next().is_none())
         };
-        let mut batch = Batch::default();
+        let mut batch = EntryBatch::default();
         for block in &blocks {
             if let Some(id) = undone {
                 self.undo(generation, block, id).await?;
@@ -148,7 +148,7 @@ impl Participant {
     async fn undo(self: &Arc<Self>, generation: u64, keys: &Block, id: TxnId) -> Result<(), Halt> {
         let mut done = 0;
         while done < keys.count() {
-            let mut batch = Batch::default();
+            let mut batch = EntryBatch::default();
             done = batch.undo(self.engine.view().as_ref(), keys, done, id).map_err(|error| self.failed(error))?;
             if !batch.ops.is_empty() {
                 self.propose(Entry::new(generation, batch), |_| {}).await?;

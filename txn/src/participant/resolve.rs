@@ -37,7 +37,7 @@ use super::registers::latch_key;
 use super::service::{Halt, Participant};
 use crate::api::{RecordKey, RegisterState, Reply};
 use crate::commit::{MAX_ACCEPTORS, Message};
-use crate::mvcc::{self, Batch, Unresolved, Versions};
+use crate::mvcc::{self, EntryBatch, Unresolved, Versions};
 use crate::record::{self, Header, Intent, Plan};
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
@@ -166,7 +166,7 @@ impl Participant {
         if keys.is_empty() {
             return Ok(true);
         }
-        let mut batch = Batch::with_capacity(keys.len());
+        let mut batch = EntryBatch::with_capacity(keys.len());
         batch.guard(Keyspace::Record, record::header_key(record), Header::guard(Some(&header)));
         let taken = self.resolve_some(&mut batch, record, &header, &keys)?;
         let last = all && taken == keys.len();
@@ -192,7 +192,7 @@ impl Participant {
     /// Adds what becomes of the intents on `keys`, until an entry is full; returns how many of them are done.
     fn resolve_some(
         &self,
-        batch: &mut Batch,
+        batch: &mut EntryBatch,
         record: &RecordKey,
         header: &Header,
         keys: &[Vec<u8>],
@@ -238,7 +238,7 @@ impl Participant {
     /// asks the others first, arbiters included, so the record keeps their names.
     pub(super) fn leave_participants(
         &self,
-        batch: &mut Batch,
+        batch: &mut EntryBatch,
         record: &RecordKey,
         header: &Header,
     ) -> Result<(), Error> {
@@ -265,7 +265,12 @@ impl Participant {
 }
 
 /// See [`Participant::leave_participants`].
-fn leave_names(batch: &mut Batch, record: &RecordKey, header: &Header, Plan { mut participants, acceptors, .. }: Plan) {
+fn leave_names(
+    batch: &mut EntryBatch,
+    record: &RecordKey,
+    header: &Header,
+    Plan { mut participants, acceptors, .. }: Plan,
+) {
     let plan_key = record::plan_key(record);
     let arbiters: Vec<_> = acceptors.into_iter().filter(|acceptor| !participants.contains(acceptor)).collect();
     participants.extend(arbiters);
@@ -277,8 +282,8 @@ fn leave_names(batch: &mut Batch, record: &RecordKey, header: &Header, Plan { mu
 }
 
 /// The decision alone.
-fn decision(record: &RecordKey, before: Option<&Header>, header: &Header) -> Batch {
-    let (mut batch, key) = (Batch::default(), record::header_key(record));
+fn decision(record: &RecordKey, before: Option<&Header>, header: &Header) -> EntryBatch {
+    let (mut batch, key) = (EntryBatch::default(), record::header_key(record));
     batch.guard(Keyspace::Record, key.clone(), Header::guard(before));
     batch.put(Keyspace::Record, key, header.encode());
     batch

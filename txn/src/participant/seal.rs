@@ -15,7 +15,7 @@ use super::propose::{Applied, Entry};
 use super::service::{Halt, Participant};
 use super::state::Floors;
 use crate::api::{MergeOffer, MergeProposal, Reply, Request};
-use crate::mvcc::Batch;
+use crate::mvcc::EntryBatch;
 use quorate_storage::keys::USER_PREFIX;
 use quorate_storage::range::Admin;
 use quorate_storage::range::merge::{self, MOST_CONTENT_BYTES, Sealed, UNFLUSHED};
@@ -130,7 +130,7 @@ impl Participant {
         if self.state.lock().raising != floors || !self.may_leave()? || self.weigh(view, rule).await?.is_none() {
             return Ok(false);
         }
-        let mut batch = Batch::default();
+        let mut batch = EntryBatch::default();
         pins.guard(self.range, &mut batch);
         let entry = Entry::new(view.descriptor.generation, batch);
         // Before the proposal: the new generation is published before this task learns of it.

@@ -9,7 +9,7 @@ use super::service::{Halt, Participant};
 use super::state::Floors;
 use crate::api::RecordKey;
 use crate::lock::{Holder, Keys, Recent, Travelling, Vacant};
-use crate::mvcc::Batch;
+use crate::mvcc::EntryBatch;
 use crate::record::{self, Intent};
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
@@ -99,7 +99,7 @@ impl Participant {
 
     /// `takes`: with the locks that were left to this leader.
     async fn propose_floor(self: &Arc<Self>, generation: u64, floor: TxnId, takes: bool) -> Result<Applied, Halt> {
-        let mut batch = Batch::default();
+        let mut batch = EntryBatch::default();
         batch.put(Keyspace::Local, keys::local_key(self.range, FLOOR), floor.0.to_be_bytes().to_vec());
         if takes {
             self.take_packed(&mut batch);

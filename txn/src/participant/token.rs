@@ -17,7 +17,7 @@ use super::registers::MAX_RACES;
 use super::service::{Halt, Participant};
 use crate::Attempt;
 use crate::api::{Prepare, RecordKey, Reply};
-use crate::mvcc::Batch;
+use crate::mvcc::EntryBatch;
 use crate::record::{self, TokenState};
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Error, Keyspace};
@@ -25,7 +25,7 @@ use std::sync::Arc;
 
 impl Participant {
     /// Adds to an attempt's entry that it is the newest of its token; [`Reply::Aborted`] if it must not prepare any more.
-    pub(super) fn name_newest(&self, batch: &mut Batch, prepare: &Prepare) -> Result<(), Halt> {
+    pub(super) fn name_newest(&self, batch: &mut EntryBatch, prepare: &Prepare) -> Result<(), Halt> {
         let Some(first) = prepare.token else { return Ok(()) };
         let token = RecordKey { part_key: prepare.part_key.clone(), attempt: first };
         let attempt = prepare.meta.attempt;
@@ -60,7 +60,7 @@ impl Participant {
                 }
                 Some(TokenState::Newest(_)) | None => {}
             }
-            let mut batch = Batch::default();
+            let mut batch = EntryBatch::default();
             let key = record::token_key(token);
             batch.guard(Keyspace::Record, key.clone(), TokenState::guard(before));
             batch.put(Keyspace::Record, key, TokenState::Closed.encode());

@@ -10,7 +10,7 @@
 //! Each change of the record is a transaction of its own, so that a commit, a roll-back and recovery exclude each other
 //! ([`crate::detached`]). Volatile locks go as at a commit; intents keep the rows that were written.
 //!
-//! The gateway that prepares, commits or rolls back may die at any step. The participants then ask for the word of the
+//! The gateway that prepares, commits or rolls back may die at any step. The participants then ask for the verdict of the
 //! record, and a record that no participant asks about (none was prepared, or all have ended) is cleared away by
 //! [`Client::look_after_detached`].
 //!
@@ -26,7 +26,7 @@ use super::options::{Scan, TxnOptions};
 use crate::api::{LockMode, LockWait, RecordKey};
 use crate::commit::{Value, choose_acceptors};
 use crate::coordinator::{Abort, Coordinator, Members};
-use crate::detached::{Detached, Stage, Word, word};
+use crate::detached::{Detached, Stage, Verdict, verdict};
 use crate::error::{Error, Result, RetryReason};
 use crate::participant::{Ended, Resolver};
 use crate::record::Plan;
@@ -43,7 +43,7 @@ use tokio::sync::oneshot;
 
 /// Tries to change a record before its conflicts are told.
 const MOST_CHANGES: usize = 100;
-/// How long a client waits for the participants once its word is written. It decides nothing but when the client is told.
+/// How long a client waits for the participants once its verdict is written. It decides nothing but when the client is told.
 const TELLING: Duration = Duration::from_secs(2);
 /// How often records are looked through for what its gateway left behind.
 const SWEEP: Duration = Duration::from_secs(10);
@@ -297,8 +297,8 @@ impl Client {
     }
 
     async fn end_left_behind(&self, name: &[u8], detached: &Detached) {
-        match self.word_of(name, detached.attempt).await {
-            Ok(Word::Is(value)) => self.bring_behind(name, detached, value).await,
+        match self.verdict_of(name, detached.attempt).await {
+            Ok(Verdict::Is(value)) => self.bring_behind(name, detached, value).await,
             Ok(_) => {}
             Err(error) => tracing::debug!(attempt = %detached.attempt, %error, "a record is looked at again later"),
         }
@@ -344,10 +344,10 @@ impl Client {
 
     /// What the record says of the attempt; one that is neither prepared nor given up is given up, unless its gateway goes
     /// on with it.
-    async fn word_of(&self, name: &[u8], attempt: Attempt) -> Result<Word> {
+    async fn verdict_of(&self, name: &[u8], attempt: Attempt) -> Result<Verdict> {
         loop {
-            match word(self.detached(name).await?.as_ref(), attempt) {
-                Word::Open if !self.shared.participants.is_at_work(attempt) => self.drop_open(name, attempt).await?,
+            match verdict(self.detached(name).await?.as_ref(), attempt) {
+                Verdict::Open if !self.shared.participants.is_at_work(attempt) => self.drop_open(name, attempt).await?,
                 said => return Ok(said),
             }
         }
@@ -425,13 +425,13 @@ impl Resolver for Recovery {
         if let Some(name) = plan.detached.as_ref().filter(|_| !planted("detached-terminated")) {
             let Some(shared) = self.client.upgrade() else { return Ended::Perhaps };
             let client = Client { shared };
-            match client.word_of(name, attempt).await {
-                Ok(Word::Is(value)) => {
+            match client.verdict_of(name, attempt).await {
+                Ok(Verdict::Is(value)) => {
                     let members = Members { participants: &plan.participants, acceptors: &plan.acceptors };
                     client.bring(name, attempt, members, value).await;
                 }
-                Ok(Word::Wait) => return Ended::Detached,
-                Ok(Word::Open) => {}
+                Ok(Verdict::Wait) => return Ended::Detached,
+                Ok(Verdict::Open) => {}
                 Err(error) => tracing::debug!(%attempt, %error, "what is detached cannot be asked for now"),
             }
             return Ended::Perhaps;

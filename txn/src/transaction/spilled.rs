@@ -44,11 +44,11 @@ struct Piece {
     bytes: usize,
     /// No position in it is smaller.
     oldest: u64,
-    place: Place,
+    place: BlockLocation,
 }
 
 #[derive(Debug)]
-enum Place {
+enum BlockLocation {
     /// With its copy on disk, if that was written ahead.
     Memory(Block, Mutex<Option<StoredBlock>>),
     Disk(StoredBlock),
@@ -166,7 +166,7 @@ impl Spilled {
         let fresh = std::mem::take(&mut self.fresh);
         Some(move || {
             for piece in fresh.iter().filter_map(Weak::upgrade) {
-                if let Place::Memory(block, copy) = &piece.place {
+                if let BlockLocation::Memory(block, copy) = &piece.place {
                     let mut copy = copy.lock();
                     *copy = copy.take().or_else(|| file.write(block).ok());
                 }
@@ -183,12 +183,12 @@ impl Spilled {
         let file = self.file.take().map_or_else(|| scratch.block_file(), Ok)?;
         for piece in pieces(&self.take(|_| true)) {
             self.place(match &piece.place {
-                Place::Memory(block, copy) => {
+                BlockLocation::Memory(block, copy) => {
                     let mut copy = copy.lock();
                     *copy = Some(copy.take().map_or_else(|| file.write(block), Ok)?);
                     Piece::new(block, piece.oldest, copy.clone())
                 }
-                Place::Disk(_) => Arc::clone(piece),
+                BlockLocation::Disk(_) => Arc::clone(piece),
             });
         }
         Ok(Spilled { file: Some(file), ..self })
@@ -247,7 +247,7 @@ impl Spilled {
     fn lists(&self, key: &[u8], before: u64) -> Result<Vec<Bytes>, Error> {
         let mut lists = Vec::new();
         for piece in self.runs.iter().filter_map(|run| run.pieces.around(key)) {
-            if piece.oldest < before && !matches!(&piece.place, Place::Disk(stored) if !stored.may_have(key)) {
+            if piece.oldest < before && !matches!(&piece.place, BlockLocation::Disk(stored) if !stored.may_have(key)) {
                 let block = piece.read()?;
                 lists.extend(block.find(key).map(|place| block.pair(place).1));
             }
@@ -338,20 +338,20 @@ impl Run {
 
 impl Piece {
     fn new(block: &Block, oldest: u64, stored: Option<StoredBlock>) -> Arc<Piece> {
-        let place = stored.map_or_else(|| Place::Memory(block.clone(), Mutex::default()), Place::Disk);
+        let place = stored.map_or_else(|| BlockLocation::Memory(block.clone(), Mutex::default()), BlockLocation::Disk);
         let (first, last) = (block.first_key().to_vec(), block.last_key().to_vec());
         Arc::new(Piece { first, last, bytes: block.bytes().len(), oldest, place })
     }
 
     fn read(&self) -> Result<Block, Error> {
         match &self.place {
-            Place::Memory(block, _) => Ok(block.clone()),
-            Place::Disk(stored) => stored.read(),
+            BlockLocation::Memory(block, _) => Ok(block.clone()),
+            BlockLocation::Disk(stored) => stored.read(),
         }
     }
 
     fn resident(&self) -> usize {
-        if matches!(self.place, Place::Memory(..)) { self.bytes } else { 0 }
+        if matches!(self.place, BlockLocation::Memory(..)) { self.bytes } else { 0 }
     }
 }
 
@@ -414,7 +414,8 @@ mod tests {
         spilled = spilled.tidied(Some(&scratch)).unwrap();
         let [early, _never, late] = [1, 2, 3].map(|round| add(&mut spilled, round).unwrap());
         early();
-        let is_copied = |piece: &&Arc<Piece>| matches!(&piece.place, Place::Memory(_, copy) if copy.lock().is_some());
+        let is_copied =
+            |piece: &&Arc<Piece>| matches!(&piece.place, BlockLocation::Memory(_, copy) if copy.lock().is_some());
         assert!(pieces(&spilled.runs).filter(is_copied).map(|piece| piece.first[0]).eq([1; 200]));
         spilled = spilled.tidied(Some(&scratch)).unwrap();
         late();

@@ -1,8 +1,7 @@
 //! The gates that a statement passes, and LOCK TABLE or a schema change may close: one for each object that it relies on.
 
 use super::relied::uses;
-use crate::program::Program;
-use quorate_planner::plan::PlanBody;
+use quorate_planner::plan::{Plan, PlanBody};
 use quorate_txn::{Gate, Reliance};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,13 +13,13 @@ pub const GATE_OF_ROW_LOCKS: u8 = 1;
 /// The level of ROW EXCLUSIVE.
 pub const GATE_OF_WRITES: u8 = 2;
 
-/// The gates of a program. LOCK TABLE chooses its own, and schema changes wait for it at the descriptor instead.
-pub fn gates(program: &Program) -> Arc<[Gate]> {
-    if matches!(program.plan.body, PlanBody::LockTables { .. }) {
+/// The gates of a plan. LOCK TABLE chooses its own, and schema changes wait for it at the descriptor instead.
+pub fn gates(plan: &Plan) -> Arc<[Gate]> {
+    if matches!(plan.body, PlanBody::LockTables { .. }) {
         return Arc::default();
     }
     let mut levels = BTreeMap::<u32, u8>::new();
-    for Gate { object, level } in uses(&program.plan).iter().map(gate) {
+    for Gate { object, level } in uses(plan).iter().map(gate) {
         levels.entry(object).and_modify(|known| *known = level.max(*known)).or_insert(level);
     }
     levels.into_iter().map(|(object, level)| Gate { object, level }).collect()

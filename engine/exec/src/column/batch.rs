@@ -1,4 +1,4 @@
-//! `Batch`: some rows as one vector for each column. A selection is a list of ascending row numbers.
+//! `ColumnBatch`: some rows as one vector for each column. A selection is a list of ascending row numbers.
 
 use super::vector::Vector;
 use crate::Row;
@@ -26,12 +26,12 @@ pub fn all_rows(count: usize) -> Vec<u32> {
 
 /// Rows in columns. A column that no operator above needs is NULL.
 #[derive(Clone, Debug, Default)]
-pub struct Batch {
+pub struct ColumnBatch {
     pub count: usize,
     pub columns: Vec<Vector>,
 }
 
-impl Columns for Batch {
+impl Columns for ColumnBatch {
     fn count(&self) -> usize {
         self.count
     }
@@ -42,28 +42,28 @@ impl Columns for Batch {
     }
 }
 
-impl Batch {
+impl ColumnBatch {
     /// No rows of so many columns.
-    pub fn empty(width: usize) -> Batch {
-        Batch { count: 0, columns: vec![Vector::default(); width] }
+    pub fn empty(width: usize) -> ColumnBatch {
+        ColumnBatch { count: 0, columns: vec![Vector::default(); width] }
     }
 
     /// The selected `rows` of those columns of `source` that are `needed`.
-    pub fn read(source: &dyn Columns, needed: &[bool], rows: &[u32]) -> Option<Batch> {
+    pub fn read(source: &dyn Columns, needed: &[bool], rows: &[u32]) -> Option<ColumnBatch> {
         let column = |(slot, is_needed): (usize, &bool)| match is_needed {
             true => source.column(slot, rows).map(Cow::into_owned),
             false => Some(Vector::nulls(rows.len())),
         };
-        Some(Batch { count: rows.len(), columns: needed.iter().enumerate().map(column).collect::<Option<_>>()? })
+        Some(ColumnBatch { count: rows.len(), columns: needed.iter().enumerate().map(column).collect::<Option<_>>()? })
     }
 
-    pub fn from_rows(mut rows: Vec<Row>, needed: &[bool]) -> Batch {
+    pub fn from_rows(mut rows: Vec<Row>, needed: &[bool]) -> ColumnBatch {
         let count = rows.len();
         let column = |(slot, is_needed): (usize, &bool)| match is_needed {
             true => rows.iter_mut().map(|row| row.get_mut(slot).map(std::mem::take).unwrap_or_default()).collect(),
             false => Vector::nulls(count),
         };
-        Batch { count, columns: needed.iter().enumerate().map(column).collect() }
+        ColumnBatch { count, columns: needed.iter().enumerate().map(column).collect() }
     }
 
     pub fn to_rows(&self) -> Vec<Row> {
@@ -72,16 +72,16 @@ impl Batch {
     }
 
     /// Copies of `rows`, in any order, of the columns that are `needed`; those beyond that list are left out.
-    pub fn gather(&self, needed: &[bool], rows: &[u32]) -> Batch {
+    pub fn gather(&self, needed: &[bool], rows: &[u32]) -> ColumnBatch {
         let column = |(column, is_needed): (&Vector, &bool)| match is_needed {
             true => column.gather(rows),
             false => Vector::nulls(rows.len()),
         };
-        Batch { count: rows.len(), columns: self.columns.iter().zip(needed).map(column).collect() }
+        ColumnBatch { count: rows.len(), columns: self.columns.iter().zip(needed).map(column).collect() }
     }
 
     /// The selected `rows`; `None` of none.
-    pub fn select(self, needed: &[bool], rows: &[u32]) -> Option<Batch> {
+    pub fn select(self, needed: &[bool], rows: &[u32]) -> Option<ColumnBatch> {
         match rows.len() {
             0 => None,
             all if all == self.count => Some(self),
@@ -90,9 +90,9 @@ impl Batch {
     }
 
     /// Appends `rows` of a batch with the same columns.
-    pub fn extend_from(&mut self, other: &Batch, rows: &[u32]) {
+    pub fn extend_from(&mut self, other: &ColumnBatch, rows: &[u32]) {
         if self.count == 0 {
-            *self = Batch::empty(other.columns.len());
+            *self = ColumnBatch::empty(other.columns.len());
         }
         self.columns.iter_mut().zip(&other.columns).for_each(|(own, other)| own.extend_from(other, rows));
         self.count += rows.len();

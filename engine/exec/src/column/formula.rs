@@ -1,7 +1,7 @@
 //! `Formula`: an expression over batches at the gateway. Its kernel runs if it has one; if it has none, or the kernel gives up,
 //! the row evaluator takes the batch.
 
-use super::batch::Batch;
+use super::batch::ColumnBatch;
 use super::kernel::{Kernel, KernelReader, member};
 use super::vector::Vector;
 use crate::eval::{Context, Env};
@@ -49,7 +49,7 @@ impl Formula {
     pub async fn values<'b>(
         &self,
         expr: &Expr,
-        batch: &'b Batch,
+        batch: &'b ColumnBatch,
         rows: &[u32],
         context: &mut Context<'_>,
     ) -> Result<Cow<'b, Vector>> {
@@ -74,7 +74,7 @@ impl Formula {
     pub async fn select(
         &self,
         expr: &Expr,
-        batch: &Batch,
+        batch: &ColumnBatch,
         rows: &[u32],
         context: &mut Context<'_>,
     ) -> Result<Vec<u32>> {
@@ -91,7 +91,7 @@ impl Formula {
         Ok(selected)
     }
 
-    fn load(&self, batch: &Batch, number: u32, row: &mut [Value]) {
+    fn load(&self, batch: &ColumnBatch, number: u32, row: &mut [Value]) {
         for slot in &self.slots {
             if let Some(column) = batch.columns.get(*slot) {
                 row[*slot] = column.value(number as usize).into_owned();
@@ -104,7 +104,7 @@ impl Formula {
 pub async fn values_of<'b>(
     formulas: &[Formula],
     exprs: &[Expr],
-    batch: &'b Batch,
+    batch: &'b ColumnBatch,
     rows: &[u32],
     context: &mut Context<'_>,
 ) -> Result<Vec<Cow<'b, Vector>>> {

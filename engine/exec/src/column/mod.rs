@@ -23,7 +23,7 @@ mod stored;
 mod texts;
 pub(crate) mod vector;
 
-pub use batch::{Batch, Columns, Selected, all_rows};
+pub use batch::{ColumnBatch, Columns, Selected, all_rows};
 pub use formula::mark_slots;
 pub use groups::GroupTable;
 pub use kernel::{Kernel, KernelReader, type_of};

@@ -2,7 +2,7 @@
 //!
 //! With a small limit it keeps only rows that may come out. Rows with equal keys stay in the order in which they came.
 
-use super::batch::{Batch, all_rows};
+use super::batch::{ColumnBatch, all_rows};
 use super::vector::{Kind, Vector};
 use bincode::{Decode, Encode};
 use quorate_planner::plan::SortKey;
@@ -40,7 +40,7 @@ pub struct Ranking {
     /// The column and the direction of each key.
     keys: Vec<(usize, Direction)>,
     limit: Option<usize>,
-    rows: Batch,
+    rows: ColumnBatch,
     /// The row that a new one must precede to be kept.
     last_kept: Option<usize>,
     bytes: usize,
@@ -48,10 +48,10 @@ pub struct Ranking {
 
 impl Ranking {
     pub fn new(keys: Vec<(usize, Direction)>, limit: Option<usize>) -> Ranking {
-        Ranking { keys, limit, rows: Batch::default(), last_kept: None, bytes: 0 }
+        Ranking { keys, limit, rows: ColumnBatch::default(), last_kept: None, bytes: 0 }
     }
 
-    pub fn rows(&self) -> &Batch {
+    pub fn rows(&self) -> &ColumnBatch {
         &self.rows
     }
 
@@ -60,7 +60,7 @@ impl Ranking {
         self.bytes + 2 * self.rows.count * size_of::<Entry>()
     }
 
-    pub fn add(&mut self, batch: &Batch) {
+    pub fn add(&mut self, batch: &ColumnBatch) {
         let mut rows = all_rows(batch.count);
         if let Some(last) = self.last_kept {
             rows.retain(|row| self.compare((batch, *row as usize), (&self.rows, last)).is_lt());
@@ -136,7 +136,7 @@ impl Ranking {
         (one.0[0], one.0[1]).cmp(&(other.0[0], other.0[1])).then_with(by_keys).then(one.1.cmp(&other.1))
     }
 
-    fn compare(&self, (one, one_row): (&Batch, usize), (other, other_row): (&Batch, usize)) -> Ordering {
+    fn compare(&self, (one, one_row): (&ColumnBatch, usize), (other, other_row): (&ColumnBatch, usize)) -> Ordering {
         for (column, direction) in &self.keys {
             let (one, other) = (&one.columns[*column], &other.columns[*column]);
             let ordering = match (one.is_null(one_row), other.is_null(other_row)) {

@@ -1,7 +1,7 @@
 //! Stored pairs as columns. The fields of a batch are first only located; a column is decoded when a kernel asks for it,
 //! and only in the rows that have passed the conditions so far.
 
-use super::batch::{Batch, Columns};
+use super::batch::{ColumnBatch, Columns};
 use super::texts::Texts;
 use super::vector::{Kind, Vector, Words};
 use crate::keys::{KeyPart, decode_parts};
@@ -30,7 +30,7 @@ pub enum StoredPairs {
         in_key: usize,
         parts: Vec<KeyPart>,
         row: Vec<Value>,
-        batch: Batch,
+        batch: ColumnBatch,
     },
 }
 
@@ -54,7 +54,7 @@ impl StoredPairs {
 
     /// For index entries, of whose parts the first `in_key` are in the key; their slots are below `width`.
     pub fn of_entries(in_key: usize, parts: Vec<KeyPart>, width: usize) -> StoredPairs {
-        StoredPairs::Entries { in_key, parts, row: vec![Value::Null; width], batch: Batch::empty(width) }
+        StoredPairs::Entries { in_key, parts, row: vec![Value::Null; width], batch: ColumnBatch::empty(width) }
     }
 
     /// `None` if the pair is damaged.
@@ -93,7 +93,7 @@ impl StoredPairs {
                 rows.bytes.clear();
                 rows.fields.clear();
             }
-            StoredPairs::Entries { row, batch, .. } => *batch = Batch::empty(row.len()),
+            StoredPairs::Entries { row, batch, .. } => *batch = ColumnBatch::empty(row.len()),
         }
     }
 }

@@ -3,7 +3,7 @@
 use super::drop;
 use super::role::role_of;
 use super::writer::{Writer, name_taken};
-use crate::broadcast::Word;
+use crate::broadcast::Broadcast;
 use crate::catalog::store::{self, NameKind};
 use crate::sequence::{self, SequenceState};
 use quorate_planner::catalog::acl::ObjectClass;
@@ -52,7 +52,7 @@ pub async fn drop_database(writer: &mut Writer<'_, '_>, database: &Database, for
         return Err(Error::new(SqlState::OBJECT_IN_USE, "cannot drop the currently open database"));
     }
     if force {
-        Word::EndSessions(database.id).tell(writer.context.client).await;
+        Broadcast::EndSessions(database.id).tell(writer.context.client).await;
     }
     drop::drop_silently(writer, &[Object::whole(database.id.0)]).await
 }

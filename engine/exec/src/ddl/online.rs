@@ -181,7 +181,7 @@ async fn fill(client: &Client, runtime: &Runtime, env: &mut Env, mut filler: Fil
     let mut todo = vec![(Span::prefix(&filler.layout.primary.prefix), LARGE_BATCH)];
     // Follows the traffic on the table, so that few large batches are read in vain.
     let mut most = LARGE_BATCH;
-    let mut committing: Option<(Batch, AbortOnDropHandle<Result<(), TxnError>>)> = None;
+    let mut committing: Option<(BackfillBatch, AbortOnDropHandle<Result<(), TxnError>>)> = None;
     while !todo.is_empty() || committing.is_some() {
         interrupt::turn(1).await?;
         let next = todo.pop().map(|(span, size)| (span, size.min(most)));
@@ -221,7 +221,7 @@ async fn fill(client: &Client, runtime: &Runtime, env: &mut Env, mut filler: Fil
 }
 
 /// Rows of `span` whose entries are written by one transaction.
-struct Batch {
+struct BackfillBatch {
     span: Span,
     size: u64,
     rows: usize,
@@ -246,7 +246,7 @@ impl Filler<'_> {
         env: &mut Env,
         span: Span,
         size: u64,
-    ) -> Result<(Transaction, Batch, Option<Span>), Failed> {
+    ) -> Result<(Transaction, BackfillBatch, Option<Span>), Failed> {
         let options = TxnOptions { isolation: Isolation::Snapshot, ..TxnOptions::default() };
         let mut txn = client.begin(options).await?;
         let (mut rest, mut count, mut bytes) = (Some(span.clone()), 0, 0);
@@ -280,7 +280,7 @@ impl Filler<'_> {
         for relied in if count <= SMALL_BATCH { keys } else { vec![span.clone()] } {
             txn.must_stay_valid(relied, &self.columns);
         }
-        Ok((txn, Batch { rows: count as usize, span, size: size.min(count.max(SMALL_BATCH)) }, rest))
+        Ok((txn, BackfillBatch { rows: count as usize, span, size: size.min(count.max(SMALL_BATCH)) }, rest))
     }
 
     /// Buffers the entries of rows; returns their bytes.

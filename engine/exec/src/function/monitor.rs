@@ -2,7 +2,7 @@
 
 use super::Call;
 use super::session::{ask_cluster, refuse_others};
-use crate::broadcast::Word;
+use crate::broadcast::Broadcast;
 use crate::cluster::ClusterCall;
 use crate::monitor::call::{Counter, MonitorCall};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
@@ -40,9 +40,9 @@ pub fn blocking_pids(call: &Call<'_>) -> Result<Value> {
     ask(call, MonitorCall::Blocking(pid(call)))
 }
 
-pub fn reset(call: &Call<'_>, function: &str, word: Word) -> Result<Value> {
+pub fn reset(call: &Call<'_>, function: &str, broadcast: Broadcast) -> Result<Value> {
     refuse_others(call, function)?;
-    ask(call, MonitorCall::Reset(word))
+    ask(call, MonitorCall::Reset(broadcast))
 }
 
 pub fn scrub(call: &Call<'_>) -> Result<Value> {

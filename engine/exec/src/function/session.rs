@@ -2,7 +2,7 @@
 
 use super::privilege::check_sequence;
 use super::{Call, monitor, text_value};
-use crate::broadcast::Word;
+use crate::broadcast::Broadcast;
 use crate::cluster::{ClusterCall, call_is_misplaced};
 use crate::session_call::{SessionCall, advisory_claim, advisory_name, sharing};
 use crate::settings::table::SERVER_VERSION;
@@ -107,8 +107,8 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::CancelBackend => monitor::cancel(call),
         F::TerminateBackend => monitor::terminate(call),
         F::BlockingPids => monitor::blocking_pids(call),
-        F::ResetStatements => monitor::reset(call, "pg_stat_statements_reset", Word::ResetStatements),
-        F::ResetCounters => monitor::reset(call, "pg_stat_reset", Word::ResetCounters(facts.database_id)),
+        F::ResetStatements => monitor::reset(call, "pg_stat_statements_reset", Broadcast::ResetStatements),
+        F::ResetCounters => monitor::reset(call, "pg_stat_reset", Broadcast::ResetCounters(facts.database_id)),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::waits::Waits;
 use super::{Question, SessionStatus, TableCounts, ask, ask_all, tallies};
-use crate::broadcast::Word;
+use crate::broadcast::Broadcast;
 use crate::eval::{Context, Env, Notice};
 use futures::future::BoxFuture;
 use quorate_planner::catalog::{Relation, RoleId};
@@ -33,7 +33,7 @@ pub enum MonitorCall {
     /// `pg_stat_get_live_tuples(table)`
     LiveRows(u32),
     /// `pg_stat_reset()`, `pg_stat_statements_reset()`
-    Reset(Word),
+    Reset(Broadcast),
     /// `quorate.scrub()`
     Scrub,
 }
@@ -55,9 +55,9 @@ impl MonitorCall {
     async fn answer(&self, context: &mut Context<'_>) -> Result<Value> {
         let number = |number: u64| Value::Int8(i64::try_from(number).unwrap_or(i64::MAX));
         Ok(match self {
-            MonitorCall::Cancel(pid) => signal(context, *pid, Word::Cancel(*pid)).await?.into(),
+            MonitorCall::Cancel(pid) => signal(context, *pid, Broadcast::Cancel(*pid)).await?.into(),
             MonitorCall::Terminate(pid, patience) => {
-                let is_told = signal(context, *pid, Word::Terminate(*pid)).await?;
+                let is_told = signal(context, *pid, Broadcast::Terminate(*pid)).await?;
                 (is_told && (patience.is_zero() || ends(context.env, *pid, *patience).await)).into()
             }
             MonitorCall::Blocking(pid) => {
@@ -84,8 +84,8 @@ impl MonitorCall {
                 })
             }
             MonitorCall::Scrub => number(ask::<bool>(context.env, Question::BeginScrub).await.len() as u64),
-            MonitorCall::Reset(word) => {
-                word.tell(context.client).await;
+            MonitorCall::Reset(broadcast) => {
+                broadcast.tell(context.client).await;
                 Value::text("")
             }
         })
@@ -105,8 +105,8 @@ async fn find(env: &mut Env, pid: i32) -> Option<SessionStatus> {
     sessions.into_iter().map(|(_, session)| session).find(|session| session.pid == pid)
 }
 
-/// Gives `word` to a session under PostgreSQL's rules; whether there is such a session.
-async fn signal(context: &mut Context<'_>, pid: i32, word: Word) -> Result<bool> {
+/// Gives `broadcast` to a session under PostgreSQL's rules; whether there is such a session.
+async fn signal(context: &mut Context<'_>, pid: i32, broadcast: Broadcast) -> Result<bool> {
     let Some(session) = find(context.env, pid).await else {
         context
             .env
@@ -114,13 +114,14 @@ async fn signal(context: &mut Context<'_>, pid: i32, word: Word) -> Result<bool>
         return Ok(false);
     };
     let (facts, role) = (context.env.facts.clone(), RoleId(session.role));
-    let (verb, object) = if word == Word::Cancel(pid) { ("cancel", "query") } else { ("terminate", "process") };
+    let (verb, object) =
+        if broadcast == Broadcast::Cancel(pid) { ("cancel", "query") } else { ("terminate", "process") };
     let refused = |message: String| Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
     if facts.rights.role(role).is_none_or(|role| role.superuser) && !facts.actor.superuser {
         return refused(format!("must be a superuser to {verb} superuser {object}"));
     }
     if !facts.actor.holds(role) && !facts.actor.holds(SIGNAL_BACKEND) {
-        let done = if word == Word::Cancel(pid) { "canceled" } else { "terminated" };
+        let done = if broadcast == Broadcast::Cancel(pid) { "canceled" } else { "terminated" };
         return refused(format!(
             "must be a member of the role whose {object} is being {done} or member of pg_signal_backend"
         ));
@@ -128,7 +129,7 @@ async fn signal(context: &mut Context<'_>, pid: i32, word: Word) -> Result<bool>
     if let Some(monitor) = facts.cluster.monitor() {
         monitor.history.event("session", format!("{} asked to {verb} the {object} of session {pid}", facts.actor.name));
     }
-    word.tell(context.client).await;
+    broadcast.tell(context.client).await;
     Ok(true)
 }
 

@@ -2,7 +2,7 @@
 
 use super::channels::Inbox;
 use super::{Notification, slot};
-use crate::broadcast::Word;
+use crate::broadcast::Broadcast;
 use parking_lot::Mutex;
 use quorate_net::Runtime;
 use quorate_planner::catalog::DatabaseId;
@@ -14,11 +14,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Notify;
 
-/// The pause between two reads while no word comes: a word may be lost, or its node may stop before it sends it.
+/// The pause between two reads while no broadcast comes: a broadcast may be lost, or its node may stop before it sends it.
 const POLL: Duration = Duration::from_secs(1);
 /// The pause after a read that failed.
 const RETRY: Duration = Duration::from_millis(100);
-/// Commits within this time share one word.
+/// Commits within this time share one broadcast.
 const GATHER: Duration = Duration::from_millis(1);
 
 /// A channel of a database.
@@ -45,7 +45,7 @@ struct State {
     position: Option<TxnId>,
     /// The greatest commit with notifications that this node has heard of.
     heard: TxnId,
-    /// The greatest commit that a word is about to tell of.
+    /// The greatest commit that a broadcast is about to tell of.
     untold: Option<TxnId>,
     inboxes: u64,
     slots: u32,
@@ -84,7 +84,7 @@ impl Hub {
             drop(self.runtime.spawn(async move {
                 hub.runtime.sleep(GATHER).await;
                 let id = hub.state.lock().untold.take();
-                Word::Notified(id.unwrap_or_default()).tell(&hub.client).await;
+                Broadcast::Notified(id.unwrap_or_default()).tell(&hub.client).await;
             }));
         }
     }

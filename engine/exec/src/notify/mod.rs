@@ -1,12 +1,12 @@
 //! LISTEN and NOTIFY over all nodes.
 //!
 //! ```text
-//!   NOTIFY ─► a write of its transaction ─► commit ─► a word to all nodes
+//!   NOTIFY ─► a write of its transaction ─► commit ─► a broadcast to all nodes
 //!                                                          │
 //!   client ◄─ Inbox ◄─ Hub: reads the changes of those keys, in the order of their commits
 //! ```
 //! A notification is a version of a key, so it commits, rolls back and is retried with its transaction, and needs no lock. The
-//! word only saves time: a node with listeners also looks by itself, once a second.
+//! broadcast only saves time: a node with listeners also looks by itself, once a second.
 //!
 //! `channels` has the state of one session, `hub` that of a node, and `slot` the keys and values.
 //!

@@ -21,7 +21,6 @@ mod collect;
 pub(super) mod column;
 mod join;
 mod leaf;
-pub(super) mod locked_rows;
 mod memoize;
 mod probe;
 mod project_set;

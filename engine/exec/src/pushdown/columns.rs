@@ -7,7 +7,7 @@
 //! ```
 
 use super::wire::{Source, constant_values, decode_values, encode_values, put_item, source_of, take_item, unreadable};
-use crate::column::{Batch, Direction, KeyFilter, Texts, Vector, Words, mark_slots};
+use crate::column::{ColumnBatch, Direction, KeyFilter, Texts, Vector, Words, mark_slots};
 use crate::eval::Env;
 use crate::keys::ScanLayout;
 use bincode::{Decode, Encode};
@@ -140,7 +140,7 @@ impl ColumnProgram {
     }
 
     /// The batches in the output of a piece.
-    pub fn batches(&self, mut output: &[u8]) -> Result<Vec<Batch>> {
+    pub fn batches(&self, mut output: &[u8]) -> Result<Vec<ColumnBatch>> {
         let mut batches = Vec::new();
         while !output.is_empty() {
             let batch = decode_batch(take_item(&mut output)?);
@@ -186,7 +186,7 @@ fn smallest(mut filters: Vec<(usize, KeyFilter)>) -> Vec<(u16, KeyFilter)> {
 }
 
 /// Appends a batch to an output, unless it has no rows.
-pub(super) fn put_batch(batch: Batch, output: &mut Vec<u8>) {
+pub(super) fn put_batch(batch: ColumnBatch, output: &mut Vec<u8>) {
     let column = |column: Vector| match column {
         Vector::Repeated(Value::Null, _) => WireVector::Nulls,
         Vector::Repeated(value, rows) => WireVector::Values(encode_values(vec![value; rows])),
@@ -200,7 +200,7 @@ pub(super) fn put_batch(batch: Batch, output: &mut Vec<u8>) {
     }
 }
 
-fn decode_batch(bytes: &[u8]) -> Option<Batch> {
+fn decode_batch(bytes: &[u8]) -> Option<ColumnBatch> {
     /// More rows than any piece has.
     const MOST_ROWS: u32 = 1 << 20;
     let (count, columns): (u32, Vec<WireVector>) = codec::decode(bytes, bytes.len()).ok()?;
@@ -214,5 +214,5 @@ fn decode_batch(bytes: &[u8]) -> Option<Batch> {
         };
         (column.count() == count).then_some(column)
     };
-    Some(Batch { count, columns: columns.into_iter().map(column).collect::<Option<_>>()? })
+    Some(ColumnBatch { count, columns: columns.into_iter().map(column).collect::<Option<_>>()? })
 }

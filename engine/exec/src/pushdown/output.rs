@@ -3,7 +3,7 @@
 use super::columns::{self, put_batch};
 use super::wire::{encode_values, put_item};
 use crate::column::{
-    Batch, Columns, GroupTable, Kernel, KernelReader, MOST_RANKED, Partials, Ranking, Selected, Vector, all_rows,
+    ColumnBatch, Columns, GroupTable, Kernel, KernelReader, MOST_RANKED, Partials, Ranking, Selected, Vector, all_rows,
 };
 use quorate_planner::plan::fragment::{Code, Fold, PartialCall};
 use quorate_types::{Numeric, Value};
@@ -30,7 +30,7 @@ enum Form {
     GroupsAsRows(Groups),
     Groups(Groups),
     /// The slots that are sent, and rows that wait until there are so many for a batch.
-    Rows(Vec<bool>, Batch, usize),
+    Rows(Vec<bool>, ColumnBatch, usize),
     /// The slots that are sent, and the keys, which follow them in the ranking.
     First(Vec<bool>, Vec<Kernel>, Ranking),
 }
@@ -64,7 +64,7 @@ impl Output {
             reader.slots.extend((0..sent.len()).filter(|slot| sent[*slot]));
         }
         let form = match output {
-            columns::Output::Rows(sent) => Form::Rows(sent, Batch::default(), batch_rows),
+            columns::Output::Rows(sent) => Form::Rows(sent, ColumnBatch::default(), batch_rows),
             columns::Output::Groups(keys, calls) => Form::Groups(Groups::new(&keys, &calls, reader)?),
             columns::Output::First(_, _, limit) if limit > MOST_RANKED => return None,
             columns::Output::First(sent, keys, limit) => {
@@ -105,7 +105,7 @@ impl Output {
             }
             Form::Groups(groups) => groups.add(pairs, rows)?,
             Form::Rows(sent, waiting, batch_rows) => {
-                let batch = Batch::read(pairs, sent, rows)?;
+                let batch = ColumnBatch::read(pairs, sent, rows)?;
                 match waiting.count {
                     0 => *waiting = batch,
                     _ => waiting.extend_from(&batch, &all_rows(batch.count)),
@@ -115,7 +115,7 @@ impl Output {
                 }
             }
             Form::First(sent, keys, ranking) => {
-                let mut batch = Batch::read(pairs, sent, rows)?;
+                let mut batch = ColumnBatch::read(pairs, sent, rows)?;
                 for key in keys.iter() {
                     let values = key.values(&batch, &all_rows(batch.count))?.into_owned();
                     batch.columns.push(values);
@@ -187,12 +187,12 @@ impl Groups {
         self.table.size() + self.calls.iter().map(|(_, partials)| partials.size()).sum::<usize>()
     }
 
-    fn finish(self) -> Option<Batch> {
+    fn finish(self) -> Option<ColumnBatch> {
         let mut columns = self.table.keys().to_vec();
         for (_, partials) in self.calls {
             columns.extend(partials.columns().ok()?);
         }
-        Some(Batch { count: self.table.count(), columns })
+        Some(ColumnBatch { count: self.table.count(), columns })
     }
 
     fn put_rows(self, output: &mut Vec<u8>) -> Option<()> {

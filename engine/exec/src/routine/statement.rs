@@ -185,7 +185,7 @@ fn compiled(plan: Plan) -> Result<Compiled> {
         PlanBody::Explain { .. } | PlanBody::LockTables { .. } => None,
         _ => Some(program.plan.tag),
     };
-    Ok(Compiled { gates: gates(&program), program, relied, closed, changes, has_tables })
+    Ok(Compiled { gates: gates(&program.plan), program, relied, closed, changes, has_tables })
 }
 
 impl Planned {

@@ -302,7 +302,7 @@ impl Statistics {
             }
             self.install(entry, header, statistics);
         }
-        crate::broadcast::Word::Analyzed(table).tell(client).await;
+        crate::broadcast::Broadcast::Analyzed(table).tell(client).await;
         Ok(())
     }
 

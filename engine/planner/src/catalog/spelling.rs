@@ -8,7 +8,7 @@
 
 use super::names::spelled_name;
 use super::routine::{Mode, Routine};
-use super::stored::{Name, Place, quoted};
+use super::stored::{Name, NameRef, quoted};
 use super::{
     CatalogView, ColumnId, RoleId, SchemaId, SearchPath, Stored, Table, TableId, definition, quote_ident, system,
 };
@@ -63,7 +63,7 @@ impl Stored {
     /// The edits for its types, routines, attributes and constants, in no order. Schemas are left out where `path` needs none.
     pub fn respelling(&self, catalog: &CatalogView, path: Option<&SearchPath>) -> Edits {
         let (mut edits, mut outline) = (Edits::new(), None);
-        for Place { bytes, name } in self.places() {
+        for NameRef { bytes, name } in self.places() {
             edits.extend(name.spelled(catalog, path).map(|text| (bytes.clone(), text)));
             if let Name::Routine(id) = name
                 && let Some(routine) = catalog.routine(*id).filter(|routine| catalog.has_rivals(path, routine))
@@ -186,7 +186,7 @@ impl CatalogView {
     /// The text with each `(row).*` spelled out whose type has other attributes than it had.
     pub fn with_stars_listed(&self, stored: &Stored) -> String {
         let (mut text, mut grown) = (stored.written().to_owned(), 0);
-        for Place { bytes, name } in stored.places() {
+        for NameRef { bytes, name } in stored.places() {
             let Name::Attributes(holder, kept) = name else { continue };
             if self.attributes_of(*holder).into_iter().eq(kept.iter().map(|(id, name)| (*id, name.as_str()))) {
                 continue;

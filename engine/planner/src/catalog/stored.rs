@@ -35,7 +35,7 @@ use std::ops::Range;
 pub struct Stored {
     sql: String,
     /// `None`: bare text.
-    places: Option<Vec<Place>>,
+    places: Option<Vec<NameRef>>,
     /// The attributes that it means by their positions, as `ROW(1, 2)::pair` does. `None` in the forms before version 5.
     positional: Option<Vec<(u32, ColumnId)>>,
 }
@@ -65,7 +65,7 @@ impl Field for Stored {
     }
 
     fn read(bytes: &[u8]) -> Result<Stored, Unreadable> {
-        let ((sql, places), positional): ((String, Vec<Place>), _) = match bytes {
+        let ((sql, places), positional): ((String, Vec<NameRef>), _) = match bytes {
             [RESOLVED, rest @ ..] => Field::read(rest).map(|(text, positional)| (text, Some(positional)))?,
             [PLACED, rest @ ..] => (Field::read(rest)?, None),
             _ => return String::read(bytes).map(Stored::bare),
@@ -90,14 +90,14 @@ impl Field for Stored {
 
 /// A name in the text.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct NameRef {
     /// Its bytes.
     pub bytes: Range<usize>,
     /// Its meaning.
     pub name: Name,
 }
 
-tagged! { struct Place { 1 bytes, 2 name } }
+tagged! { struct NameRef { 1 bytes, 2 name } }
 
 /// The meaning of a name.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -224,7 +224,7 @@ impl Used {
 
 impl Stored {
     /// A text with the meanings of its names.
-    pub fn new(sql: String, mut places: Vec<Place>) -> Stored {
+    pub fn new(sql: String, mut places: Vec<NameRef>) -> Stored {
         places.sort_by_key(|place| place.bytes.start);
         places.dedup_by(|next, first| next.bytes.start < first.bytes.end);
         Stored { sql, places: Some(places), positional: Some(Vec::new()) }
@@ -298,7 +298,7 @@ impl Stored {
     }
 
     /// The names in [`Stored::written`].
-    pub fn places(&self) -> &[Place] {
+    pub fn places(&self) -> &[NameRef] {
         self.places.as_deref().unwrap_or_default()
     }
 
@@ -380,7 +380,7 @@ impl Stored {
     /// The relations that its `regclass` constants name; those of bare text are looked up in `context`.
     pub fn relations(&self, context: &TypeContext) -> Vec<u32> {
         let Some(places) = &self.places else { return definition::relations(&self.sql, context) };
-        let constant = |place: &Place| if let Name::Constant(oid) = place.name { Some(oid) } else { None };
+        let constant = |place: &NameRef| if let Name::Constant(oid) = place.name { Some(oid) } else { None };
         places.iter().filter_map(constant).collect()
     }
 
@@ -390,7 +390,8 @@ impl Stored {
         let mut cast = self.edited([(0..0, "(".to_owned()), (end..end, format!(")::{ty}"))]);
         let element = ty.element().filter(|_| matches!(ty, Type::Array(_))).unwrap_or(ty);
         if let (Some(places), Some(_)) = (&mut cast.places, definer(ty.oid())) {
-            places.push(Place { bytes: end + 4..end + 4 + element.to_string().len(), name: Name::Type(element.oid()) });
+            places
+                .push(NameRef { bytes: end + 4..end + 4 + element.to_string().len(), name: Name::Type(element.oid()) });
         }
         cast
     }
@@ -447,8 +448,8 @@ mod tests {
     use super::*;
     use crate::catalog::codec::fields::bytes_of;
 
-    fn column(bytes: Range<usize>, id: u32) -> Place {
-        Place { bytes, name: Name::Column(ColumnId(id)) }
+    fn column(bytes: Range<usize>, id: u32) -> NameRef {
+        NameRef { bytes, name: Name::Column(ColumnId(id)) }
     }
 
     #[test]
@@ -464,7 +465,7 @@ mod tests {
     #[test]
     fn constants_are_fixed_when_they_are_stored() {
         let session = TypeContext { now: 3_600_000_000, ..TypeContext::default() };
-        let now = Place { bytes: 0..5, name: Name::Unsettled(Type::TIMESTAMPTZ) };
+        let now = NameRef { bytes: 0..5, name: Name::Unsettled(Type::TIMESTAMPTZ) };
         let stored = Stored::new("'now' > a".to_owned(), vec![now, column(8..9, 1)]);
         let settled = stored.settled(&session, &TypeContext::default()).unwrap();
         assert_eq!(settled, Stored::new("'2000-01-01 01:00:00+00' > a".to_owned(), vec![column(27..28, 1)]));
@@ -472,7 +473,7 @@ mod tests {
 
     #[test]
     fn version_4_gets_the_bytes_that_it_knows() {
-        let attribute = Place { bytes: 4..5, name: Name::Attribute(20_000, ColumnId(2)) };
+        let attribute = NameRef { bytes: 4..5, name: Name::Attribute(20_000, ColumnId(2)) };
         let mut stored = Stored::new("(a).b".to_owned(), vec![column(1..2, 1), attribute]);
         assert_eq!(Stored::read(&bytes_of(&stored)), Ok(stored.clone()));
         stored.limit_to_version_4();

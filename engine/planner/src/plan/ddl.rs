@@ -253,9 +253,9 @@ pub struct SequenceChange {
 
 /// The default expression of a serial column, as PostgreSQL shows it.
 pub fn sequence_default(quoted_name: &str) -> Stored {
-    use crate::catalog::stored::{Name, Place, quoted};
+    use crate::catalog::stored::{Name, NameRef, quoted};
     let (call, name) = ("nextval(", quoted(quoted_name));
-    let place = Place { bytes: call.len()..call.len() + name.len(), name: Name::Unsettled(Type::Regclass) };
+    let place = NameRef { bytes: call.len()..call.len() + name.len(), name: Name::Unsettled(Type::Regclass) };
     Stored::new(format!("{call}{name}::regclass)"), vec![place])
 }
 

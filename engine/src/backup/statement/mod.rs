@@ -4,7 +4,7 @@ mod restore;
 pub(crate) mod runner;
 
 use crate::backup::job::{self, Job};
-use crate::backup::{Access, Archive, Place, inspect, shown_url};
+use crate::backup::{Access, Archive, StoreLocation, inspect, shown_url};
 use crate::error::{Error, Result, SqlState};
 use crate::session::cancel::Stop;
 use crate::session::cancel::unless_stopped;
@@ -180,10 +180,10 @@ impl Session {
     /// A store without a name. A relative path is that of this node's process.
     fn inline_store(&self, spec: &StoreSpec) -> Result<NamedStore> {
         let (mut spec, here) = (spec.clone(), self.gateway.cluster.node_id());
-        if let Place::Directory(path) = Place::of(&spec)? {
+        if let StoreLocation::Directory(path) = StoreLocation::of(&spec)? {
             spec.url = std::path::absolute(path)?.components().as_path().to_string_lossy().into_owned();
         }
-        let node = (!spec.shared && !matches!(Place::of(&spec)?, Place::S3 { .. })).then_some(here);
+        let node = (!spec.shared && !matches!(StoreLocation::of(&spec)?, StoreLocation::S3 { .. })).then_some(here);
         Ok(NamedStore { name: shown_url(&spec).to_owned(), spec, id: None, node })
     }
 
@@ -319,8 +319,8 @@ impl Session {
             created: gateway.runtime.wall(),
             work,
         };
-        let is_relayed =
-            runner::store_of(&stored).is_some_and(|it| matches!(Place::of(&it.spec), Ok(Place::Client(..))));
+        let is_relayed = runner::store_of(&stored)
+            .is_some_and(|it| matches!(StoreLocation::of(&it.spec), Ok(StoreLocation::Client(..))));
         stored.needs_client |= is_relayed;
         Ok((Job::create(&gateway.client, stored.clone(), self.process_id).await?, stored))
     }

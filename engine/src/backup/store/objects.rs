@@ -58,7 +58,7 @@ pub(in crate::backup) trait Objects: Send + Sync {
 
 /// The kinds of stores.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Place<'a> {
+pub(crate) enum StoreLocation<'a> {
     Directory(&'a Path),
     S3 {
         bucket: &'a str,
@@ -68,16 +68,16 @@ pub(crate) enum Place<'a> {
     Client(&'a str, &'a str),
 }
 
-impl Place<'_> {
+impl StoreLocation<'_> {
     /// The place of a store whose options fit it.
-    pub(crate) fn of(spec: &StoreSpec) -> Result<Place<'_>> {
+    pub(crate) fn of(spec: &StoreSpec) -> Result<StoreLocation<'_>> {
         let place = match spec.url.split_once("://") {
             None if spec.url.is_empty() => return Err(invalid("the URL of a backup store is empty")),
-            None => Place::Directory(Path::new(&spec.url)),
-            Some(("file", path)) => Place::Directory(Path::new(path)),
+            None => StoreLocation::Directory(Path::new(&spec.url)),
+            Some(("file", path)) => StoreLocation::Directory(Path::new(path)),
             Some(("client", rest)) => {
                 let (token, path) = rest.split_once('/').unwrap_or((rest, ""));
-                Place::Client(token, path)
+                StoreLocation::Client(token, path)
             }
             Some(("s3", rest)) => {
                 let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
@@ -85,7 +85,7 @@ impl Place<'_> {
                 if bucket.is_empty() || !bucket.chars().all(is_plain) || prefix.contains('?') {
                     return Err(invalid("the URL of an S3 store is s3://BUCKET/PREFIX, without secrets or options"));
                 }
-                Place::S3 { bucket, prefix: prefix.trim_matches('/') }
+                StoreLocation::S3 { bucket, prefix: prefix.trim_matches('/') }
             }
             Some((scheme, _)) => {
                 let hint =
@@ -101,9 +101,9 @@ impl Place<'_> {
             || spec.certificate.is_some()
             || spec.credentials.is_some();
         match place {
-            Place::S3 { .. } if spec.credentials.is_none() => Err(no_credentials()),
-            Place::S3 { .. } if spec.shared => Err(invalid("SHARED is for a directory")),
-            Place::Directory(_) | Place::Client(..) if has_s3_options => {
+            StoreLocation::S3 { .. } if spec.credentials.is_none() => Err(no_credentials()),
+            StoreLocation::S3 { .. } if spec.shared => Err(invalid("SHARED is for a directory")),
+            StoreLocation::Directory(_) | StoreLocation::Client(..) if has_s3_options => {
                 Err(invalid("an endpoint, a region, a certificate and credentials are for an s3:// store"))
             }
             _ if spec.key.as_ref().is_some_and(|key| key.0.is_empty()) => Err(invalid("the key is empty")),
@@ -114,8 +114,8 @@ impl Place<'_> {
 
 /// The URL of a store as messages show it.
 pub(crate) fn shown_url(spec: &StoreSpec) -> &str {
-    match Place::of(spec) {
-        Ok(Place::Client(_, path)) => path,
+    match StoreLocation::of(spec) {
+        Ok(StoreLocation::Client(_, path)) => path,
         _ => &spec.url,
     }
 }
@@ -125,16 +125,16 @@ pub(in crate::backup) fn connect(
     runtime: &Runtime,
     relays: Option<&Relays>,
 ) -> Result<Box<dyn Objects>> {
-    match Place::of(spec)? {
-        Place::Directory(root) => Ok(Box::new(Directory { root: root.to_owned(), runtime: runtime.clone() })),
-        Place::Client(token, _) => {
+    match StoreLocation::of(spec)? {
+        StoreLocation::Directory(root) => Ok(Box::new(Directory { root: root.to_owned(), runtime: runtime.clone() })),
+        StoreLocation::Client(token, _) => {
             let relays = relays.ok_or_else(|| invalid("a client:// store belongs to the command that opened it"))?;
             Ok(Box::new(relays.open(token, runtime)))
         }
         #[cfg(feature = "s3")]
-        Place::S3 { bucket, prefix } => Ok(Box::new(super::s3::S3::new(spec, bucket, prefix, runtime)?)),
+        StoreLocation::S3 { bucket, prefix } => Ok(Box::new(super::s3::S3::new(spec, bucket, prefix, runtime)?)),
         #[cfg(not(feature = "s3"))]
-        Place::S3 { .. } => Err(Error::unsupported(
+        StoreLocation::S3 { .. } => Err(Error::unsupported(
             "this program was built without S3",
             "Turn on the feature `s3` of the crate quorate.",
         )),

@@ -16,7 +16,7 @@ use crate::backup::successor_of;
 use crate::error::{Error, Result, SqlState};
 use crate::node::health::census::has_majority;
 use crate::node::options::{NodeOptions, Storage};
-use crate::node::start::storage::{self, Cluster, Opened, Place, Purpose, storage_error};
+use crate::node::start::storage::{self, Cluster, NodeHome, Opened, Purpose, storage_error};
 use crate::node::start::{self, Ground};
 use bincode::{Decode, Encode};
 use quorate_exec::backup::records::{self, Newest, Stored};
@@ -53,7 +53,7 @@ pub(in crate::node) struct Epoch {
 }
 
 impl Epoch {
-    pub(in crate::node) fn of(place: &Place, node: NodeId) -> Result<Epoch> {
+    pub(in crate::node) fn of(place: &NodeHome, node: NodeId) -> Result<Epoch> {
         Ok(place.epoch()?.unwrap_or(Epoch { number: node.0 / ID_GAP, is_usable: true }))
     }
 
@@ -90,7 +90,7 @@ pub struct RecoveryPlan {
 pub struct Recovery {
     /// The first becomes the cluster.
     survivors: Vec<Survivor>,
-    places: Vec<Place>,
+    places: Vec<NodeHome>,
     plan: RecoveryPlan,
     runtime: Runtime,
 }
@@ -188,7 +188,7 @@ fn name_of(storage: &Storage) -> String {
     }
 }
 
-async fn open_survivor(storage: Storage, runtime: &Runtime) -> Result<(Survivor, Place)> {
+async fn open_survivor(storage: Storage, runtime: &Runtime) -> Result<(Survivor, NodeHome)> {
     let name = name_of(&storage);
     let no_node = || Error::new(SqlState::CONFIG_FILE_ERROR, format!("{name} is not the directory of a node"));
     if matches!(&storage, Storage::Directory(path) if !path.join(storage::NODE_FILE).is_file()) {

@@ -21,7 +21,7 @@ use super::version::Noted;
 use crate::error::{Error, Result, SqlState};
 use crate::node::Inner;
 use crate::node::health::census::Census;
-use crate::node::start::storage::{Opened, Place, storage_error};
+use crate::node::start::storage::{NodeHome, Opened, storage_error};
 use crate::node::upkeep::rest;
 use bincode::{Decode, Encode};
 use quorate_net::identity::Identity;
@@ -75,7 +75,7 @@ impl std::fmt::Debug for Certificate {
 }
 
 /// Makes the directory that of its successor, if one is enrolled. Every step can be repeated.
-pub(in crate::node) fn resume(place: &Place) -> Result<()> {
+pub(in crate::node) fn resume(place: &NodeHome) -> Result<()> {
     let Rejoin { stage: Stage::Enrolled { former, successor, certificate }, former: mut all } = place.rejoin()? else {
         return Ok(());
     };

@@ -1,6 +1,6 @@
 //! How a node gets its certificate: from its own new cluster, or by joining one.
 
-use super::storage::{Cluster, Place};
+use super::storage::{Cluster, NodeHome};
 use crate::error::{Error, Result, SqlState};
 use crate::node::membership::records::NodeRecord;
 use crate::node::membership::version::Noted;
@@ -18,7 +18,7 @@ use std::net::SocketAddr;
 pub(in crate::node) async fn join(
     token: &JoinToken,
     network: &Network,
-    place: &Place,
+    place: &NodeHome,
     known: u16,
     runtime: &Runtime,
 ) -> Result<(NodeId, Cluster)> {
@@ -53,7 +53,7 @@ pub(in crate::node) async fn join(
 pub(in crate::node) async fn found(
     node: NodeId,
     network: &Network,
-    place: &Place,
+    place: &NodeHome,
     members: &Membership,
     runtime: &Runtime,
     known: &mut Cluster,

@@ -45,7 +45,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock, mpsc};
 use std::thread::JoinHandle;
 use std::time::Duration;
-use storage::{Cluster, Place, Purpose, storage_error};
+use storage::{Cluster, NodeHome, Purpose, storage_error};
 use tokio_util::sync::CancellationToken;
 
 /// The node that creates a cluster.
@@ -295,7 +295,7 @@ struct Known {
     identity: Option<Identity>,
     /// See [`identity::hold_name`].
     name: Option<Box<dyn Send>>,
-    place: Arc<Place>,
+    place: Arc<NodeHome>,
     profile: Profile,
     sizes: Arc<Sizes>,
     engine: Arc<dyn Engine>,

@@ -6,7 +6,7 @@
 //! Invariant: when [`Running::stop`] returns, no task and no thread of the node is left, and then its directory is unlocked.
 //! It can be opened again once the handles in here are dropped too.
 
-use super::storage::Place;
+use super::storage::NodeHome;
 use parking_lot::Mutex;
 use quorate_net::Transport;
 use quorate_net::runtime::Runtime;
@@ -74,7 +74,7 @@ pub(crate) struct Running {
     /// Taken by the first stop; held for moments only.
     pub(in crate::node) threads: Mutex<Vec<JoinHandle<()>>>,
     /// The node's own small facts; gone when the node has ended. Held while one is written.
-    pub(in crate::node) place: Mutex<Option<Arc<Place>>>,
+    pub(in crate::node) place: Mutex<Option<Arc<NodeHome>>>,
 }
 
 impl Running {

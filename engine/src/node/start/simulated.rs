@@ -6,7 +6,7 @@
 //! ```
 //! Everything above these seams is the code that ships.
 
-use super::storage::{Opened, Place};
+use super::storage::{NodeHome, Opened};
 use super::{Ground, Net, Profile, StoreRuns};
 use crate::error::Result;
 use crate::node::membership::version::Noted;
@@ -65,7 +65,7 @@ impl Node {
         let Simulated { node, founds, release, files, runtime, engine, log, pace, attach, settings, cluster, observer } =
             simulated;
         files.facts.lock().noted.get_or_insert_with(|| Noted::founded(release));
-        let place = Place::Memory(files);
+        let place = NodeHome::Memory(files);
         crate::node::membership::rejoin::resume(&place)?;
         let known = place.cluster()?;
         let ground = Ground {

@@ -57,18 +57,18 @@ pub(in crate::node) struct Opened {
     pub(in crate::node) log: Arc<dyn LogStore>,
     /// Puts the files back as they were found, unless it is forgotten.
     pub(in crate::node) kept: Option<Kept>,
-    pub(in crate::node) place: Place,
+    pub(in crate::node) place: NodeHome,
     /// Why engine and log are empty stand-ins, if opening has found the real ones unusable.
     pub(in crate::node) lost: Option<String>,
 }
 
 impl Opened {
-    pub(in crate::node) fn new(engine: Arc<dyn Engine>, log: Arc<dyn LogStore>, place: Place) -> Opened {
+    pub(in crate::node) fn new(engine: Arc<dyn Engine>, log: Arc<dyn LogStore>, place: NodeHome) -> Opened {
         Opened { engine, log, kept: None, place, lost: None }
     }
 
     /// For a node that has to get its data from the others again.
-    pub(super) fn without_data(place: Place, reason: String) -> Opened {
+    pub(super) fn without_data(place: NodeHome, reason: String) -> Opened {
         let (engine, log) = MemoryStorage::default().parts();
         Opened { lost: Some(reason), ..Opened::new(engine, log, place) }
     }
@@ -92,7 +92,7 @@ pub(in crate::node) enum Purpose {
 }
 
 /// Where the node's own small facts are kept.
-pub(in crate::node) enum Place {
+pub(in crate::node) enum NodeHome {
     Memory(Arc<MemoryStorage>),
     Directory(DataDir),
 }
@@ -141,25 +141,25 @@ fn open_now(
     Ok(open_data(place, purpose, cache_bytes))
 }
 
-fn open_place(storage: Storage, known: u16) -> Result<Place, quorate_storage::Error> {
+fn open_place(storage: Storage, known: u16) -> Result<NodeHome, quorate_storage::Error> {
     let directory = match storage {
-        Storage::Memory => return Ok(Place::Memory(Arc::default())),
-        Storage::Held(memory) => return Ok(Place::Memory(memory)),
+        Storage::Memory => return Ok(NodeHome::Memory(Arc::default())),
+        Storage::Held(memory) => return Ok(NodeHome::Memory(memory)),
         Storage::Directory(path) => DataDir::open(&path)?,
     };
     match noted(&directory)?.filter(|noted| noted.required > known) {
         Some(Noted { required: found, .. }) => Err(quorate_storage::Error::Outdated { found, known }),
-        None => Ok(Place::Directory(directory)),
+        None => Ok(NodeHome::Directory(directory)),
     }
 }
 
-fn open_data(place: Place, purpose: Purpose, cache_bytes: u64) -> Result<Opened, quorate_storage::Error> {
+fn open_data(place: NodeHome, purpose: Purpose, cache_bytes: u64) -> Result<Opened, quorate_storage::Error> {
     let mut directory = match place {
-        Place::Memory(memory) => {
+        NodeHome::Memory(memory) => {
             let (engine, log) = memory.parts();
-            return Ok(Opened::new(engine, log, Place::Memory(memory)));
+            return Ok(Opened::new(engine, log, NodeHome::Memory(memory)));
         }
-        Place::Directory(directory) => directory,
+        NodeHome::Directory(directory) => directory,
     };
     let settings = EngineSettings { cache_bytes, ..EngineSettings::default() };
     if directory.is_old() {
@@ -167,12 +167,13 @@ fn open_data(place: Place, purpose: Purpose, cache_bytes: u64) -> Result<Opened,
     }
     let (kept, can_repair) = (directory.keep_tails()?, can_repair(&directory)?);
     match open_files(&directory, &settings, can_repair) {
-        Ok((engine, log)) => {
-            Ok(Opened { kept: Some(kept), ..Opened::new(Arc::new(engine), Arc::new(log), Place::Directory(directory)) })
-        }
+        Ok((engine, log)) => Ok(Opened {
+            kept: Some(kept),
+            ..Opened::new(Arc::new(engine), Arc::new(log), NodeHome::Directory(directory))
+        }),
         Err(error @ quorate_storage::Error::Damaged(_)) if can_repair && purpose == Purpose::Node => {
             drop(kept);
-            Ok(Opened::without_data(Place::Directory(directory), error.to_string()))
+            Ok(Opened::without_data(NodeHome::Directory(directory), error.to_string()))
         }
         Err(error) => Err(error),
     }
@@ -220,28 +221,28 @@ fn load<T: Decode<()>>(directory: &DataDir, name: &str) -> Result<Option<T>> {
     directory.load(name).and_then(|bytes| bytes.map(|bytes| codec::decode(&bytes)).transpose()).map_err(storage_error)
 }
 
-impl Place {
+impl NodeHome {
     /// Room for what need not survive the node; memory has none to spare.
     pub(in crate::node) fn scratch(&self) -> Result<Option<Scratch>> {
         match self {
-            Place::Memory(_) => Ok(None),
-            Place::Directory(directory) => directory.scratch().map(Some).map_err(storage_error),
+            NodeHome::Memory(_) => Ok(None),
+            NodeHome::Directory(directory) => directory.scratch().map(Some).map_err(storage_error),
         }
     }
 
     /// The node whose data this is; `None` if it is new.
     pub(in crate::node) fn node(&self) -> Result<Option<NodeId>> {
         match self {
-            Place::Memory(memory) => Ok(memory.facts.lock().node),
-            Place::Directory(directory) => load(directory, NODE_FILE),
+            NodeHome::Memory(memory) => Ok(memory.facts.lock().node),
+            NodeHome::Directory(directory) => load(directory, NODE_FILE),
         }
     }
 
     /// Notes whose data this is.
     pub(in crate::node) fn set_node(&self, node: NodeId) -> Result<()> {
         match self {
-            Place::Memory(memory) => memory.facts.lock().node = Some(node),
-            Place::Directory(directory) => {
+            NodeHome::Memory(memory) => memory.facts.lock().node = Some(node),
+            NodeHome::Directory(directory) => {
                 directory.store(NODE_FILE, &codec::encode(&node)).map_err(storage_error)?;
             }
         }
@@ -251,16 +252,16 @@ impl Place {
     /// What was known of the cluster when the node ran last; nothing if it is new.
     pub(in crate::node) fn cluster(&self) -> Result<Cluster> {
         match self {
-            Place::Memory(memory) => Ok(memory.facts.lock().cluster.clone()),
-            Place::Directory(directory) => Ok(load(directory, CLUSTER_FILE)?.unwrap_or_default()),
+            NodeHome::Memory(memory) => Ok(memory.facts.lock().cluster.clone()),
+            NodeHome::Directory(directory) => Ok(load(directory, CLUSTER_FILE)?.unwrap_or_default()),
         }
     }
 
     /// Notes what is known of the cluster.
     pub(in crate::node) fn set_cluster(&self, cluster: &Cluster) -> Result<()> {
         match self {
-            Place::Memory(memory) => memory.facts.lock().cluster = cluster.clone(),
-            Place::Directory(directory) => {
+            NodeHome::Memory(memory) => memory.facts.lock().cluster = cluster.clone(),
+            NodeHome::Directory(directory) => {
                 directory.store(CLUSTER_FILE, &codec::encode(cluster)).map_err(storage_error)?;
             }
         }
@@ -270,8 +271,8 @@ impl Place {
     /// What is noted of the cluster's version, if anything is.
     pub(in crate::node) fn noted(&self) -> Result<Option<Noted>> {
         match self {
-            Place::Memory(memory) => Ok(memory.facts.lock().noted.clone()),
-            Place::Directory(directory) => noted(directory).map_err(storage_error),
+            NodeHome::Memory(memory) => Ok(memory.facts.lock().noted.clone()),
+            NodeHome::Directory(directory) => noted(directory).map_err(storage_error),
         }
     }
 
@@ -281,8 +282,8 @@ impl Place {
             return Ok(());
         }
         match self {
-            Place::Memory(memory) => memory.facts.lock().noted = Some(noted.clone()),
-            Place::Directory(directory) => {
+            NodeHome::Memory(memory) => memory.facts.lock().noted = Some(noted.clone()),
+            NodeHome::Directory(directory) => {
                 directory.store(VERSION_FILE, &codec::encode(noted)).map_err(storage_error)?;
             }
         }
@@ -292,17 +293,17 @@ impl Place {
     /// The settings of the cluster as last read.
     pub(in crate::node) fn settings(&self) -> Result<Values> {
         match self {
-            Place::Memory(memory) => Ok(memory.facts.lock().settings.clone()),
-            Place::Directory(directory) => Ok(load(directory, SETTINGS_FILE)?.unwrap_or_default()),
+            NodeHome::Memory(memory) => Ok(memory.facts.lock().settings.clone()),
+            NodeHome::Directory(directory) => Ok(load(directory, SETTINGS_FILE)?.unwrap_or_default()),
         }
     }
 
     /// Notes the settings of the cluster, if they have changed.
     pub(in crate::node) fn set_settings(&self, values: &Values) -> Result<()> {
         match self {
-            Place::Memory(memory) => memory.facts.lock().settings.clone_from(values),
-            Place::Directory(_) if self.settings()? == *values => {}
-            Place::Directory(directory) => {
+            NodeHome::Memory(memory) => memory.facts.lock().settings.clone_from(values),
+            NodeHome::Directory(_) if self.settings()? == *values => {}
+            NodeHome::Directory(directory) => {
                 directory.store(SETTINGS_FILE, &codec::encode(values)).map_err(storage_error)?
             }
         }
@@ -311,63 +312,63 @@ impl Place {
 
     /// What a recovery has noted. Only directories are recovered.
     pub(in crate::node) fn epoch(&self) -> Result<Option<Epoch>> {
-        let Place::Directory(directory) = self else { return Ok(None) };
+        let NodeHome::Directory(directory) = self else { return Ok(None) };
         load(directory, EPOCH_FILE)
     }
 
     pub(in crate::node) fn set_epoch(&self, epoch: Epoch) -> Result<()> {
-        let Place::Directory(directory) = self else { return Ok(()) };
+        let NodeHome::Directory(directory) = self else { return Ok(()) };
         directory.store(EPOCH_FILE, &codec::encode(&epoch)).map_err(storage_error)
     }
 
     /// How far the node has come on its way back, if it had lost data.
     pub(in crate::node) fn rejoin(&self) -> Result<Rejoin> {
         match self {
-            Place::Memory(memory) => Ok(memory.facts.lock().rejoin.clone()),
-            Place::Directory(directory) => Ok(load(directory, REJOIN_FILE)?.unwrap_or_default()),
+            NodeHome::Memory(memory) => Ok(memory.facts.lock().rejoin.clone()),
+            NodeHome::Directory(directory) => Ok(load(directory, REJOIN_FILE)?.unwrap_or_default()),
         }
     }
 
     pub(in crate::node) fn set_rejoin(&self, rejoin: &Rejoin) -> Result<()> {
         match self {
-            Place::Memory(memory) => memory.facts.lock().rejoin = rejoin.clone(),
-            Place::Directory(directory) => {
+            NodeHome::Memory(memory) => memory.facts.lock().rejoin = rejoin.clone(),
+            NodeHome::Directory(directory) => {
                 directory.store(REJOIN_FILE, &codec::encode(rejoin)).map_err(storage_error)?
             }
         }
         Ok(())
     }
 
-    /// Makes room for a new engine and log. A directory keeps those of `node` until [`Place::delete_former`].
+    /// Makes room for a new engine and log. A directory keeps those of `node` until [`NodeHome::delete_former`].
     pub(in crate::node) fn set_aside(&self, node: NodeId) -> Result<()> {
         match self {
-            Place::Memory(memory) => memory.clear(),
-            Place::Directory(directory) => directory.set_aside(node).map_err(storage_error)?,
+            NodeHome::Memory(memory) => memory.clear(),
+            NodeHome::Directory(directory) => directory.set_aside(node).map_err(storage_error)?,
         }
         Ok(())
     }
 
     pub(in crate::node) fn delete_former(&self) -> Result<()> {
-        let Place::Directory(directory) = self else { return Ok(()) };
+        let NodeHome::Directory(directory) = self else { return Ok(()) };
         directory.delete_former().map_err(storage_error)
     }
 
     /// The node's certificate and key, if it has them.
     pub(in crate::node) fn identity(&self) -> Result<Option<Identity>> {
         match self {
-            Place::Memory(memory) => Ok(memory.facts.lock().identity.clone()),
-            Place::Directory(directory) if Identity::exists(&directory.identity()) => {
+            NodeHome::Memory(memory) => Ok(memory.facts.lock().identity.clone()),
+            NodeHome::Directory(directory) if Identity::exists(&directory.identity()) => {
                 Identity::load(&directory.identity()).map(Some).map_err(crate::node::membership::identity_error)
             }
-            Place::Directory(_) => Ok(None),
+            NodeHome::Directory(_) => Ok(None),
         }
     }
 
     /// Keeps the node's certificate and key.
     pub(in crate::node) fn set_identity(&self, identity: &Identity) -> Result<()> {
         match self {
-            Place::Memory(memory) => memory.facts.lock().identity = Some(identity.clone()),
-            Place::Directory(directory) => {
+            NodeHome::Memory(memory) => memory.facts.lock().identity = Some(identity.clone()),
+            NodeHome::Directory(directory) => {
                 identity.save(&directory.identity()).map_err(crate::node::membership::identity_error)?;
             }
         }

@@ -2,7 +2,7 @@
 
 use super::rest;
 use crate::node::Inner;
-use crate::node::start::storage::Place;
+use crate::node::start::storage::NodeHome;
 use quorate_net::runtime::Instant;
 use quorate_storage::Space;
 use quorate_txn::Client;
@@ -47,7 +47,7 @@ impl Inner {
     /// The file system of the data directory.
     pub(in crate::node) fn space(&self) -> Option<Space> {
         let place = self.running.place.lock().clone();
-        let Some(Place::Directory(directory)) = place.as_deref() else { return None };
+        let Some(NodeHome::Directory(directory)) = place.as_deref() else { return None };
         Space::of(directory.path()).ok()
     }
 

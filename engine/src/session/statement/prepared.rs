@@ -338,7 +338,7 @@ impl Session {
         let declared = declared(plan.columns.as_deref());
         let program = Arc::new(Program::new(Arc::new(plan))?);
         let (path, options) = (self.path.clone(), self.planning());
-        let (gates, reads_lists) = (gates(&program), SessionLists::are_read_by(&program.plan));
+        let (gates, reads_lists) = (gates(&program.plan), SessionLists::are_read_by(&program.plan));
         Ok(Planned {
             class: None,
             gates,

@@ -2,7 +2,7 @@
 
 use super::super::variable;
 use super::aws;
-use crate::client::{Address, Place};
+use crate::client::{Address, LocalNode};
 use crate::exit::{Exit, Failure};
 use clap::Args;
 use quorate::backup::{RelayClient, Store};
@@ -73,7 +73,7 @@ impl StoreFlags {
 pub(super) fn relay(target: &Address, place: &str, may_write: bool) -> Option<RelayClient> {
     let is_elsewhere = match target {
         Address::Url(_) => true,
-        Address::Directory(directory) => Place::find(directory).is_some(),
+        Address::Directory(directory) => LocalNode::find(directory).is_some(),
         Address::Memory => false,
     };
     let root = std::path::absolute(place).ok().filter(|_| !place.contains("://") && is_elsewhere)?;

@@ -12,7 +12,7 @@ mod top;
 
 use super::sql::Opened;
 use super::{Context, runtime};
-use crate::client::{Address, Column, Connection, Kind, Place, Rows, SqlError, fetch};
+use crate::client::{Address, Column, Connection, Kind, LocalNode, Rows, SqlError, fetch};
 use crate::exit::{Exit, Failure};
 use crate::render::{Format, Palette, Style, write_result};
 use clap::{Args, Subcommand, ValueEnum};
@@ -230,7 +230,7 @@ impl What {
 /// A cluster is asked through a node that runs; a directory is never opened here.
 fn open(runtime: &Runtime, text: &str) -> Result<Opened, Failure> {
     match Address::parse(Some(text)) {
-        Address::Directory(path) => match Place::find(&path) {
+        Address::Directory(path) => match LocalNode::find(&path) {
             Some(place) => Opened::at(&place),
             None => Err(Failure::new(Exit::NoConnection, format!("no node is running in {}", path.display()))
                 .with_hint(format!("Start it with: quorate start {}", path.display()))),

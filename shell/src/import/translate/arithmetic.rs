@@ -2,7 +2,7 @@
 
 use super::Refusal;
 use super::expr::{Affinity, Expr, Kind, Parts, decimal};
-use super::scope::{Place, Scope};
+use super::scope::{ExprUse, Scope};
 
 /// Functions of one real: the name, and the condition on the argument under which they are defined.
 const OF_REALS: [(&str, &str); 6] =
@@ -17,7 +17,7 @@ impl Scope<'_> {
             _ => format!("({a} {operator} {b})"),
         };
         // The database converts the integer by itself, and a query finds an index only by the same spelling.
-        let is_key = self.context.place == Place::IndexKey;
+        let is_key = self.context.place == ExprUse::IndexKey;
         if is_key && matches!((left.kind, right.kind), (Kind::Real, Kind::Integer) | (Kind::Integer, Kind::Real)) {
             return Ok(Expr::new(Kind::Real, apply(&left.sql, &right.sql)));
         }

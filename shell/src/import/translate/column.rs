@@ -2,7 +2,7 @@
 
 use super::Refusal;
 use super::expr::{Affinity, Collation, Expr, Kind};
-use super::scope::{Context, Field, Place, Relation, Scope};
+use super::scope::{Context, ExprUse, Field, Relation, Scope};
 use crate::import::lex::Token;
 use crate::import::schema::{Column, Table};
 use crate::import::spelling::Spelling;
@@ -16,7 +16,7 @@ impl From<&Table> for Relation {
         let mut relation = Relation { name: table.name.clone(), fields: table.columns.iter().map(field).collect() };
         for (at, column) in table.columns.iter().enumerate() {
             let Some(tokens) = &column.generated else { continue };
-            let context = Context::new(&[], Place::Stored);
+            let context = Context::new(&[], ExprUse::Stored);
             if let Ok(value) = Scope::of_table(&context, &relation).generated(column, tokens) {
                 relation.fields[at].value = value.renamed(quoted(&column.name));
             }

@@ -5,7 +5,7 @@ use super::Refusal;
 use super::convert::{NUMBER, SPACE, constant_as, spelled_number};
 use super::expr::{Affinity, Collation, Expr, Kind};
 use super::query::Query;
-use super::scope::{Place, Scope};
+use super::scope::{ExprUse, Scope};
 use crate::import::spelling::Spelling;
 use crate::import::types::Type;
 use crate::import::value::Value;
@@ -161,7 +161,7 @@ impl Scope<'_> {
             // Queries and ON CONFLICT find a partial index by this comparison.
             (Kind::Text, Kind::Text)
                 if is_nocase
-                    && self.context.place == Place::Stored
+                    && self.context.place == ExprUse::Stored
                     && (is_keyword(value, other) || is_keyword(other, value)) =>
             {
                 value.sql.clone()

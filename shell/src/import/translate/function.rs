@@ -3,7 +3,7 @@
 use super::Refusal;
 use super::compare::{LOWER, UPPER};
 use super::expr::{Collation, Expr, Kind};
-use super::scope::{Place, Scope};
+use super::scope::{ExprUse, Scope};
 use crate::import::lex::{Cursor, Token};
 use crate::repl::literal;
 
@@ -55,10 +55,10 @@ impl Scope<'_> {
         };
         let (kind, sql) = match (name, arguments) {
             // Queries and ON CONFLICT find the index by this call.
-            ("lower" | "upper", [value]) if self.context.place == Place::IndexKey && value.is_nocase => {
+            ("lower" | "upper", [value]) if self.context.place == ExprUse::IndexKey && value.is_nocase => {
                 (Kind::Text, format!("{name}({})", value.sql))
             }
-            ("lower" | "upper", [_]) if self.context.place == Place::IndexKey => (Kind::Text, call(name)?),
+            ("lower" | "upper", [_]) if self.context.place == ExprUse::IndexKey => (Kind::Text, call(name)?),
             ("lower", [value]) => (Kind::Text, format!("translate({}, {UPPER}, {LOWER})", self.text(value)?)),
             ("upper", [value]) => (Kind::Text, format!("translate({}, {LOWER}, {UPPER})", self.text(value)?)),
             ("length", [value]) if value.kind == Kind::Blob => (Kind::Integer, format!("length({})", value.sql)),

@@ -41,7 +41,7 @@ pub use scope::Relation;
 use super::lex::Token;
 use super::schema::{Column, View};
 use crate::render::quoted;
-use scope::{Context, Place, Scope};
+use scope::{Context, ExprUse, Scope};
 
 /// Why there is no translation.
 pub type Refusal = String;
@@ -66,34 +66,34 @@ impl Translation {
 
 /// The condition of a check.
 pub fn check(table: &Relation, tokens: &[Token]) -> Result<Translation, Refusal> {
-    in_table(table, Place::Query, |scope| scope.truth(&scope.whole(tokens)?))
+    in_table(table, ExprUse::Query, |scope| scope.truth(&scope.whole(tokens)?))
 }
 
 /// The condition of a partial index.
 pub fn index_condition(table: &Relation, tokens: &[Token]) -> Result<Translation, Refusal> {
-    in_table(table, Place::Stored, |scope| scope.truth(&scope.whole(tokens)?))
+    in_table(table, ExprUse::Stored, |scope| scope.truth(&scope.whole(tokens)?))
 }
 
 /// An expression in the key of an index.
 pub fn index_key(table: &Relation, tokens: &[Token]) -> Result<Translation, Refusal> {
-    in_table(table, Place::IndexKey, |scope| Ok(scope.key(&scope.whole(tokens)?)))
+    in_table(table, ExprUse::IndexKey, |scope| Ok(scope.key(&scope.whole(tokens)?)))
 }
 
 /// The default of a column.
 pub fn default(column: &Column, tokens: &[Token]) -> Result<Translation, Refusal> {
-    in_table(&Relation::default(), Place::Query, |scope| scope.default_of(column, tokens))
+    in_table(&Relation::default(), ExprUse::Query, |scope| scope.default_of(column, tokens))
 }
 
 /// The type and the expression of a generated column.
 pub fn generated(table: &Relation, column: &Column, tokens: &[Token]) -> Result<(&'static str, Translation), Refusal> {
-    let context = Context::new(&[], Place::Stored);
+    let context = Context::new(&[], ExprUse::Stored);
     let value = Scope::of_table(&context, table).generated(column, tokens)?;
     Ok((value.type_name(), context.finish(value.sql)))
 }
 
 /// The statement that creates a view, and the view as later ones see it.
 pub fn view(view: &View, known: &[Relation]) -> Result<(Translation, Relation), Refusal> {
-    let context = Context::new(known, Place::Query);
+    let context = Context::new(known, ExprUse::Query);
     let query = Scope::new(&context).query(&view.query, None)?;
     let relation = Relation::of_query(&view.name, &view.columns, &query.fields)?;
     let sql = format!("CREATE VIEW {} ({}) AS {}", quoted(&view.name), relation.column_list(), query.sql);
@@ -102,7 +102,7 @@ pub fn view(view: &View, known: &[Relation]) -> Result<(Translation, Relation), 
 
 fn in_table(
     table: &Relation,
-    place: Place,
+    place: ExprUse,
     translate: impl FnOnce(&Scope<'_>) -> Result<String, Refusal>,
 ) -> Result<Translation, Refusal> {
     let context = Context::new(&[], place);

@@ -3,7 +3,7 @@
 use super::Refusal;
 use super::expr::{Collation, Expr, Kind};
 use super::query::is_query;
-use super::scope::{Place, Scope};
+use super::scope::{ExprUse, Scope};
 use crate::import::lex::{Cursor, Token, list};
 use crate::import::value::Value;
 
@@ -83,7 +83,7 @@ impl Scope<'_> {
         let operand = self.above(if operator == "NOT" { Level::Not } else { Level::Collate }, cursor)?;
         match operator {
             "NOT" => Ok(not(&self.truth(&operand)?)),
-            "-" if self.context.place == Place::IndexKey && matches!(operand.kind, Kind::Integer | Kind::Real) => {
+            "-" if self.context.place == ExprUse::IndexKey && matches!(operand.kind, Kind::Integer | Kind::Real) => {
                 Ok(Expr::new(operand.kind, format!("(- {})", operand.sql)))
             }
             "-" => self.arithmetic(&Expr::of_value(Value::Integer(0))?, "-", &operand),

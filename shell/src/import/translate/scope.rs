@@ -88,7 +88,7 @@ impl Relation {
 
 /// The use of an expression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Place {
+pub enum ExprUse {
     Query,
     /// A generated column or the condition of an index, which take only immutable functions.
     Stored,
@@ -99,7 +99,7 @@ pub enum Place {
 /// The state of one translation.
 pub struct Context<'a> {
     known: &'a [Relation],
-    pub place: Place,
+    pub place: ExprUse,
     doubts: RefCell<BTreeSet<String>>,
     depth: Cell<usize>,
     spent: Cell<usize>,
@@ -107,7 +107,7 @@ pub struct Context<'a> {
 }
 
 impl Context<'_> {
-    pub fn new(known: &[Relation], place: Place) -> Context<'_> {
+    pub fn new(known: &[Relation], place: ExprUse) -> Context<'_> {
         Context {
             known,
             place,

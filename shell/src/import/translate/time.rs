@@ -2,7 +2,7 @@
 
 use super::Refusal;
 use super::expr::{Expr, Kind};
-use super::scope::{Place, Scope};
+use super::scope::{ExprUse, Scope};
 use crate::import::spelling::Spelling;
 use crate::import::types::Type;
 use crate::import::value::Value;
@@ -153,7 +153,7 @@ impl Scope<'_> {
         let (pieces, patterns): (Vec<String>, Vec<Option<String>>) = pieces.into_iter().unzip();
         let sql = match patterns.into_iter().collect::<Option<String>>() {
             // `to_char` is shorter, but not immutable.
-            Some(pattern) if self.context.place == Place::Query && !pattern.is_empty() => {
+            Some(pattern) if self.context.place == ExprUse::Query && !pattern.is_empty() => {
                 let pattern = "-: /."
                     .chars()
                     .fold(pattern, |pattern, sign| pattern.replace(&format!("\"\"{sign}"), &sign.to_string()));

@@ -4,7 +4,7 @@ pub(super) mod accumulator;
 mod groups;
 
 use super::scan::ScanOperator;
-use super::scan::reduced::Batch;
+use super::scan::reduced::ScanOutput;
 use super::{BATCH, Operator};
 use crate::Row;
 use crate::eval::Context;
@@ -78,8 +78,8 @@ async fn gather(input: &Arc<Tree>, keys: &[Expr], shape: Shape<'_>, context: &mu
         only.push(if set.is_empty() { Some(found.begin(shape, vec![Value::Null; keys.len()], at)?) } else { None });
     }
     while let Some(batch) = source.next((keys, shape.calls), context).await? {
-        let is_partial = matches!(batch, Batch::Groups(_));
-        let (Batch::Rows(rows) | Batch::Groups(rows)) = batch;
+        let is_partial = matches!(batch, ScanOutput::Groups(_));
+        let (ScanOutput::Rows(rows) | ScanOutput::Groups(rows)) = batch;
         for row in &rows {
             interrupt::turn(1).await?;
             let (key, input) = if is_partial {
@@ -122,16 +122,17 @@ impl Source {
         }
     }
 
-    async fn next(&mut self, grouping: Grouping<'_>, context: &mut Context<'_>) -> Result<Option<Batch>> {
+    async fn next(&mut self, grouping: Grouping<'_>, context: &mut Context<'_>) -> Result<Option<ScanOutput>> {
         match self {
             Source::Scan(scan, origin, is_first) => {
                 let entered = context.enter(*origin, std::mem::take(is_first));
                 let batch = boxed(|| scan.next_batch(Some(grouping), context)).await;
-                let rows = batch.iter().flatten().map(|(Batch::Rows(rows) | Batch::Groups(rows))| rows.len()).sum();
+                let rows =
+                    batch.iter().flatten().map(|(ScanOutput::Rows(rows) | ScanOutput::Groups(rows))| rows.len()).sum();
                 context.leave(entered, rows);
                 batch
             }
-            Source::Other(operator) => Ok(operator.next(context).await?.map(Batch::Rows)),
+            Source::Other(operator) => Ok(operator.next(context).await?.map(ScanOutput::Rows)),
         }
     }
 }

@@ -3,7 +3,7 @@
 use super::{Chunk, ColumnOperator, batch_rows, fits};
 use crate::column::formula::{Formula, formulas_of, mark_slots, values_of};
 use crate::column::vector::Kind;
-use crate::column::{Batch, GroupTable, Partials, Vector, Words, all_rows};
+use crate::column::{ColumnBatch, GroupTable, Partials, Vector, Words, all_rows};
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
 use crate::operator::aggregate::accumulator::start;
@@ -102,7 +102,7 @@ impl Aggregate {
         groups
     }
 
-    fn merge(&mut self, partial: &Batch, width: usize, calls: &[AggregateCall]) -> Result<()> {
+    fn merge(&mut self, partial: &ColumnBatch, width: usize, calls: &[AggregateCall]) -> Result<()> {
         let (keys, partials) = partial.columns.split_at(width);
         let groups = self.groups_of(&keys.iter().collect::<Vec<_>>(), partial.count, calls);
         for (call, [counts, values]) in self.calls.iter_mut().zip(partials.as_chunks::<2>().0) {
@@ -114,7 +114,7 @@ impl Aggregate {
         Ok(())
     }
 
-    pub(super) fn next(&mut self, tree: &Tree, needed: &[bool], context: &Context<'_>) -> Result<Option<Batch>> {
+    pub(super) fn next(&mut self, tree: &Tree, needed: &[bool], context: &Context<'_>) -> Result<Option<ColumnBatch>> {
         let groups: Vec<u32> = self.rest.by_ref().take(batch_rows(context)).map(|group| group as u32).collect();
         if groups.is_empty() {
             return Ok(None);
@@ -128,7 +128,7 @@ impl Aggregate {
             let values = groups.iter().map(|group| state.states.finish(*group as usize, call, &context.env.types));
             columns.push(values.collect::<Result<Vector>>()?);
         }
-        Ok(Some(Batch { count: groups.len(), columns }))
+        Ok(Some(ColumnBatch { count: groups.len(), columns }))
     }
 }
 
@@ -146,7 +146,7 @@ impl Call {
     async fn add(
         &mut self,
         call: &AggregateCall,
-        batch: &Batch,
+        batch: &ColumnBatch,
         groups: &[u32],
         context: &mut Context<'_>,
     ) -> Result<bool> {

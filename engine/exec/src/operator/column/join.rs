@@ -11,7 +11,7 @@
 use super::{ColumnOperator, batch_rows, fits, key_slot};
 use crate::column::formula::{Formula, formulas_of, mark_slots, values_of};
 use crate::column::vector::NO_ROW;
-use crate::column::{Batch, GroupTable, KeyFilter, Vector, all_rows};
+use crate::column::{ColumnBatch, GroupTable, KeyFilter, Vector, all_rows};
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
 use crate::program::{Step, Tree};
@@ -32,7 +32,7 @@ pub(super) struct Join {
     pub(super) left: ColumnOperator,
     right: ColumnOperator,
     /// Left rows that were read before the right side.
-    ahead: VecDeque<Batch>,
+    ahead: VecDeque<ColumnBatch>,
     left_keys: Vec<Formula>,
     filter: Option<Formula>,
     /// The slots of a pair that the filter reads.
@@ -46,7 +46,7 @@ pub(super) struct Join {
 
 /// The right side.
 struct Hashed {
-    rows: Batch,
+    rows: ColumnBatch,
     table: GroupTable,
     first: Vec<u32>,
     following: Vec<u32>,
@@ -57,7 +57,7 @@ struct Hashed {
 /// The current left batch.
 #[derive(Default)]
 struct Probe {
-    rows: Batch,
+    rows: ColumnBatch,
     /// For each row, the right row to be tried next.
     candidates: Vec<u32>,
     /// The first row that is not done, and whether it has found a partner.
@@ -106,7 +106,7 @@ impl Join {
         let mut right = left.split_off(plan.left_width);
         plan.left_keys.iter().for_each(|key| mark_slots(key, &mut left));
         plan.right_keys.iter().for_each(|key| mark_slots(key, &mut right));
-        let (rows, table) = (Batch::empty(right.len()), GroupTable::new(plan.right_keys.len()));
+        let (rows, table) = (ColumnBatch::empty(right.len()), GroupTable::new(plan.right_keys.len()));
         Join {
             left: ColumnOperator::for_columns(&tree.inputs[0], left),
             right: ColumnOperator::for_columns(&tree.inputs[1], right),
@@ -166,12 +166,12 @@ impl Join {
         tree: &Tree,
         needed: &[bool],
         context: &mut Context<'_>,
-    ) -> Result<Option<Batch>> {
+    ) -> Result<Option<ColumnBatch>> {
         let (plan, most) = (Plan::of(tree), batch_rows(context));
         loop {
             if let Some(lonely) = &mut self.lonely {
                 let rights: Vec<u32> = lonely.take(most).collect();
-                self.probe.rows = Batch::empty(plan.left_width);
+                self.probe.rows = ColumnBatch::empty(plan.left_width);
                 return Ok((!rights.is_empty()).then(|| self.gather(needed, &vec![NO_ROW; rights.len()], &rights)));
             }
             if self.probe.at == self.probe.rows.count {
@@ -296,7 +296,7 @@ impl Join {
         Ok(passes)
     }
 
-    fn gather(&self, needed: &[bool], lefts: &[u32], rights: &[u32]) -> Batch {
+    fn gather(&self, needed: &[bool], lefts: &[u32], rights: &[u32]) -> ColumnBatch {
         let (of_left, of_right) = needed.split_at(self.probe.rows.columns.len().min(needed.len()));
         let mut pairs = self.probe.rows.gather(of_left, lefts);
         pairs.columns.extend(self.hashed.rows.gather(of_right, rights).columns);

@@ -24,7 +24,7 @@ mod suitability;
 pub use suitability::Suitability;
 
 use crate::Row;
-use crate::column::{Batch, KeyFilter};
+use crate::column::{ColumnBatch, KeyFilter};
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
 use crate::operator::Operator;
@@ -46,9 +46,9 @@ const MOST_KEPT_ROWS: usize = 1 << 30;
 /// Some rows of an operator; never none.
 enum Chunk {
     Rows(Vec<Row>),
-    Columns(Batch),
+    Columns(ColumnBatch),
     /// Groups that leaseholders have made for [`Demand::Groups`]: the keys, then count and value of each aggregate.
-    Groups(Batch),
+    Groups(ColumnBatch),
 }
 
 impl Chunk {
@@ -149,14 +149,14 @@ impl ColumnOperator {
     }
 
     /// The next rows as columns.
-    async fn next_batch(&mut self, context: &mut Context<'_>) -> Result<Option<Batch>> {
+    async fn next_batch(&mut self, context: &mut Context<'_>) -> Result<Option<ColumnBatch>> {
         let chunk = self.next(Demand::Rows, context).await?;
         Ok(chunk.map(|chunk| self.batch_of(chunk)))
     }
 
-    fn batch_of(&self, chunk: Chunk) -> Batch {
+    fn batch_of(&self, chunk: Chunk) -> ColumnBatch {
         match chunk {
-            Chunk::Rows(rows) => Batch::from_rows(rows, &self.needed),
+            Chunk::Rows(rows) => ColumnBatch::from_rows(rows, &self.needed),
             Chunk::Columns(batch) | Chunk::Groups(batch) => batch,
         }
     }

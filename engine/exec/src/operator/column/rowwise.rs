@@ -5,7 +5,7 @@
 use super::{Chunk, ColumnOperator};
 use crate::Row;
 use crate::column::formula::{Formula, formulas_of, mark_slots};
-use crate::column::{Batch, Vector, all_rows};
+use crate::column::{ColumnBatch, Vector, all_rows};
 use crate::eval::Context;
 use crate::program::{Step, Tree};
 use crate::pushdown::Demand;
@@ -96,10 +96,10 @@ impl Rowwise {
     async fn of_batch(
         &mut self,
         tree: &Tree,
-        batch: &Batch,
+        batch: &ColumnBatch,
         needed: &[bool],
         context: &mut Context<'_>,
-    ) -> Result<Batch> {
+    ) -> Result<ColumnBatch> {
         let (exprs, is_filter) = parts(tree);
         let formulas = &*self.formulas.get_or_insert_with(|| formulas_of(exprs, context));
         let rows = all_rows(batch.count);
@@ -113,7 +113,7 @@ impl Rowwise {
                 false => formulas[slot].values(expr, batch, &rows, context).await?.into_owned(),
             });
         }
-        Ok(Batch { count: batch.count, columns })
+        Ok(ColumnBatch { count: batch.count, columns })
     }
 }
 

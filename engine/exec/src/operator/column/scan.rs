@@ -3,7 +3,7 @@
 
 use super::{Chunk, batch_rows};
 use crate::column::formula::Formula;
-use crate::column::{Batch, KeyFilter, all_rows};
+use crate::column::{ColumnBatch, KeyFilter, all_rows};
 use crate::eval::Context;
 use crate::keys::ScanLayout;
 use crate::operator::{Evaluation, ScanOperator, next_piece};
@@ -31,7 +31,7 @@ pub(super) struct ColumnScan {
     residual: Vec<(usize, Formula)>,
     pieces: Option<ReducedScan>,
     /// The batches of the last piece.
-    ready: VecDeque<Batch>,
+    ready: VecDeque<ColumnBatch>,
 }
 
 impl ColumnScan {
@@ -137,7 +137,7 @@ impl ColumnScan {
         Ok(())
     }
 
-    async fn passing(&mut self, scan: &Scan, batch: &Batch, context: &mut Context<'_>) -> Result<Vec<u32>> {
+    async fn passing(&mut self, scan: &Scan, batch: &ColumnBatch, context: &mut Context<'_>) -> Result<Vec<u32>> {
         let mut rows = all_rows(batch.count);
         for (place, formula) in &self.residual {
             rows = formula.select(&conjuncts(scan)[*place], batch, &rows, context).await?;

@@ -2,7 +2,7 @@
 
 use super::{ColumnOperator, batch_rows, fits};
 use crate::column::formula::{Formula, mark_slots};
-use crate::column::{Batch, Direction, MOST_RANKED, Ranking, all_rows};
+use crate::column::{ColumnBatch, Direction, MOST_RANKED, Ranking, all_rows};
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
 use crate::program::{Step, Tree};
@@ -68,7 +68,7 @@ impl Sort {
         Ok(true)
     }
 
-    pub(super) fn next(&mut self, needed: &[bool], context: &Context<'_>) -> Option<Batch> {
+    pub(super) fn next(&mut self, needed: &[bool], context: &Context<'_>) -> Option<ColumnBatch> {
         let rows: Vec<u32> = self.rest.by_ref().take(batch_rows(context)).collect();
         (!rows.is_empty()).then(|| self.ranking.rows().gather(needed, &rows))
     }

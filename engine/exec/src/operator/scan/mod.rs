@@ -40,7 +40,7 @@ use quorate_txn::{Columns, Isolation, LockMode, LockWait, Reliance, Snapshot};
 use quorate_types::Value;
 use quorate_types::budget::Budget;
 use quorate_types::error::{Error, Result, SqlState};
-use reduced::{Batch, Evaluation};
+use reduced::{Evaluation, ScanOutput};
 use spans::{read_spans, with_calls_made};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -119,7 +119,7 @@ impl ScanOperator {
 
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        Ok(self.next_batch(None, context).await?.map(|(Batch::Rows(rows) | Batch::Groups(rows))| rows))
+        Ok(self.next_batch(None, context).await?.map(|(ScanOutput::Rows(rows) | ScanOutput::Groups(rows))| rows))
     }
 
     /// The next rows, or the groups that leaseholders have made of them by `grouping`.
@@ -127,13 +127,13 @@ impl ScanOperator {
         &mut self,
         grouping: Option<Grouping<'_>>,
         context: &mut Context<'_>,
-    ) -> Result<Option<Batch>> {
+    ) -> Result<Option<ScanOutput>> {
         let tree = self.tree.clone();
         let Step::Scan(scan, layout) = &tree.step else { return Ok(None) };
         if !self.started {
             self.started = true;
             if let Some(rows) = self.begin(scan, layout, context).await? {
-                return Ok(some_rows(rows).map(Batch::Rows));
+                return Ok(some_rows(rows).map(ScanOutput::Rows));
             }
         }
         while self.left != Some(0) {
@@ -152,7 +152,7 @@ impl ScanOperator {
                 && let Some(batch) =
                     boxed(|| self.evaluation.next(scan, layout, grouping, &mut self.spans, context)).await?
             {
-                let Batch::Rows(rows) = batch else { return Ok(Some(batch)) };
+                let ScanOutput::Rows(rows) = batch else { return Ok(Some(batch)) };
                 rows
             } else {
                 let Some(span) = self.spans.pop_front() else { return Ok(None) };
@@ -164,7 +164,7 @@ impl ScanOperator {
             }
             self.returned += rows.len() as u64;
             if !rows.is_empty() {
-                return Ok(Some(Batch::Rows(rows)));
+                return Ok(Some(ScanOutput::Rows(rows)));
             }
         }
         Ok(None)

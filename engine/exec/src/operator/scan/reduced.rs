@@ -25,7 +25,7 @@ use std::collections::VecDeque;
 const LONG: usize = 1_024;
 
 /// What a scan gives to an aggregation.
-pub enum Batch {
+pub enum ScanOutput {
     Rows(Vec<Row>),
     /// Groups of rows: the key, then count and value of each aggregate.
     Groups(Vec<Row>),
@@ -77,7 +77,7 @@ impl Evaluation {
         grouping: Option<Grouping<'_>>,
         spans: &mut VecDeque<Span>,
         context: &mut Context<'_>,
-    ) -> Result<Option<Batch>> {
+    ) -> Result<Option<ScanOutput>> {
         if let Evaluation::Offering { .. } = self {
             *self = Evaluation::Offered(std::mem::take(spans));
         }
@@ -98,8 +98,8 @@ impl Evaluation {
         match next_piece(pieces, scan, layout, context).await? {
             Reduced::Piece { output, .. } => {
                 return Ok(Some(match grouping.filter(|_| *aggregates) {
-                    Some(grouping) => Batch::Groups(pushdown::groups(&output, grouping)?),
-                    None => Batch::Rows(passed_rows(scan, layout, &output, context).await?),
+                    Some(grouping) => ScanOutput::Groups(pushdown::groups(&output, grouping)?),
+                    None => ScanOutput::Rows(passed_rows(scan, layout, &output, context).await?),
                 }));
             }
             Reduced::Declined(rest) => {

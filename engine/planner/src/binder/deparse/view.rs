@@ -16,7 +16,7 @@ use crate::binder::view::{with_query, with_room};
 use crate::binder::{BindContext, Binder};
 use crate::catalog::names::{parse_qualified, spelled_name};
 use crate::catalog::routine::Routine;
-use crate::catalog::stored::{Name, Place, Source};
+use crate::catalog::stored::{Name, NameRef, Source};
 use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, Stored, Table, View, quote_ident};
 use crate::parser::{Outline, room_of};
 use quorate_types::error::{Error, Result};
@@ -122,14 +122,14 @@ impl<'t> Text<'t> {
 
     /// Calls a parameter by its number if its name would now mean something else.
     fn variables(&mut self, routine: &Routine) {
-        let relation = |place: &Place| match &place.name {
+        let relation = |place: &NameRef| match &place.name {
             Name::Source(Source { relation: id, .. }) | Name::Target(id, _) => Some(*id),
             _ => None,
         };
         let places = self.view.query.places();
         let columns = places.iter().filter_map(relation).flat_map(|id| self.catalog.attributes_of(id));
         let columns: BTreeSet<&str> = columns.map(|(_, name)| name).collect();
-        for Place { bytes, name } in places {
+        for NameRef { bytes, name } in places {
             let Name::Variable(slot) = name else { continue };
             let is_lost = match parse_qualified(&self.outline.text[bytes.clone()]).as_deref() {
                 Some([name]) => columns.contains(name.as_str()),

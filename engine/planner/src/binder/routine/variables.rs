@@ -6,7 +6,7 @@ use super::super::{BindContext, Binder, view};
 use crate::binder::query::from::Source;
 use crate::binder::query::refuse::Alias;
 use crate::catalog::routine::{Language, Routine};
-use crate::catalog::stored::{Name, Place};
+use crate::catalog::stored::{Name, NameRef};
 use crate::catalog::{CatalogView, SearchPath};
 use crate::parser::plpgsql::{Code, Conflict, Purpose, Scope, SqlId, VariableType};
 use crate::parser::{Definition, RoutineStatement, Statement, StatementKind, bytes_of};
@@ -202,7 +202,7 @@ impl<'a> Binder<'a> {
     pub(in crate::binder) fn or_variable(&mut self, parts: &[ast::Ident], column: Result<Expr>) -> Result<Expr> {
         let Some(variables) = self.variables_in_sight() else { return column };
         let names: Vec<String> = parts.iter().map(ident).collect();
-        if let Some(Place { bytes, name: Name::Variable(slot) }) =
+        if let Some(NameRef { bytes, name: Name::Variable(slot) }) =
             parts.first().and_then(|first| self.place_at(first.span))
         {
             let taken = parts.iter().filter(|part| bytes_of(part.span).is_some_and(|it| it.end <= bytes.end)).count();

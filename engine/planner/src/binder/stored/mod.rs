@@ -23,7 +23,7 @@ pub(super) mod resolve;
 
 use super::Binder;
 use super::ddl::constraint::parse_expr;
-use crate::catalog::stored::{Name, Place};
+use crate::catalog::stored::{Name, NameRef};
 use crate::catalog::{Column, SearchPath, Stored, Table};
 use crate::parser::{ExpressionTexts, bytes_of};
 use crate::plan::Expr;
@@ -40,7 +40,7 @@ pub(super) enum Names {
     #[default]
     Path,
     /// The places of a stored text. A function or type without a place is built in.
-    Stored(Rc<[Place]>),
+    Stored(Rc<[NameRef]>),
 }
 
 impl Names {
@@ -49,7 +49,7 @@ impl Names {
     }
 
     /// The place that begins where `span` does.
-    pub(super) fn place_at(&self, span: Span) -> Option<&Place> {
+    pub(super) fn place_at(&self, span: Span) -> Option<&NameRef> {
         let Names::Stored(places) = self else { return None };
         let start = bytes_of(span)?.start;
         places.get(places.binary_search_by_key(&start, |place| place.bytes.start).ok()?)
@@ -71,7 +71,7 @@ impl<'a> Binder<'a> {
     }
 
     /// The place of a stored text that begins where `span` does.
-    pub(super) fn place_at(&self, span: Span) -> Option<&Place> {
+    pub(super) fn place_at(&self, span: Span) -> Option<&NameRef> {
         self.names.place_at(span)
     }
 

@@ -7,7 +7,7 @@ use super::Names;
 use crate::binder::Binder;
 use crate::catalog::definition::{depends_on_session, names_object};
 use crate::catalog::spelling::Edits;
-use crate::catalog::stored::{Name, Place, Source, quoted};
+use crate::catalog::stored::{Name, NameRef, Source, quoted};
 use crate::catalog::user_type::definer;
 use crate::catalog::{ColumnId, Stored, quote_ident};
 use crate::parser::{Outline, bytes_of};
@@ -339,10 +339,10 @@ impl Binder<'_> {
         let columns = notes.columns.iter().filter_map(|(col, span)| {
             let ((_, column), bytes) = (self.facts.get(col)?.origin?, bytes_of(*span)?);
             let bytes = if is_of_trigger(col) { outline.last_in(&bytes)? } else { bytes };
-            Some(Place { bytes, name: Name::Column(column) })
+            Some(NameRef { bytes, name: Name::Column(column) })
         });
         let rows = notes.rows.iter().filter(|_| notes.trigger_rows.is_empty());
-        let rows = rows.filter_map(|span| Some(Place { bytes: bytes_of(*span)?, name: Name::OwnRow }));
+        let rows = rows.filter_map(|span| Some(NameRef { bytes: bytes_of(*span)?, name: Name::OwnRow }));
         let edits = plain_operators(&outline).into_iter().chain(enclosed_stars(&outline, &notes.rows, true));
         notes.kept(&outline, columns.chain(rows).collect(), edits.collect())
     }
@@ -388,9 +388,9 @@ impl Notes {
     }
 
     /// The text with `places` and with those that all kinds of texts have, after `edits` and those that these places need.
-    pub(in crate::binder) fn kept(&self, outline: &Outline<'_>, mut places: Vec<Place>, mut edits: Edits) -> Stored {
+    pub(in crate::binder) fn kept(&self, outline: &Outline<'_>, mut places: Vec<NameRef>, mut edits: Edits) -> Stored {
         places.extend(
-            self.named.iter().filter_map(|(span, name)| Some(Place { bytes: bytes_of(*span)?, name: name.clone() })),
+            self.named.iter().filter_map(|(span, name)| Some(NameRef { bytes: bytes_of(*span)?, name: name.clone() })),
         );
         let mut positional = self.positional.clone();
         positional
@@ -401,13 +401,13 @@ impl Notes {
             if let Some((name, oid)) =
                 outline.name(at).filter(|_| is_type).and_then(|it| self.keyword_types.get_key_value(&it))
             {
-                places.push(Place { bytes: outline.bytes(at..at + 1), name: Name::Type(*oid) });
+                places.push(NameRef { bytes: outline.bytes(at..at + 1), name: Name::Type(*oid) });
                 edits.push((outline.bytes(at..at + 1), format!("\"{name}\"")));
             }
         }
         for (place, holder, count) in &self.cast_rows {
             let end = place.closing(outline, *count).map(|at| outline.bytes(at..at + 1));
-            places.extend(end.map(|bytes| Place { bytes, name: Name::RowEnd(*holder, *count) }));
+            places.extend(end.map(|bytes| NameRef { bytes, name: Name::RowEnd(*holder, *count) }));
         }
         let mut seen = BTreeSet::new();
         for StringNote { span, text, read_as } in &self.strings {
@@ -423,7 +423,7 @@ impl Notes {
             if !is_written && depends_on_session(ty) {
                 edits.push((bytes.end..bytes.end, format!("::{ty}")));
             }
-            places.push(Place { bytes, name: Name::Unsettled(ty.clone()) });
+            places.push(NameRef { bytes, name: Name::Unsettled(ty.clone()) });
         }
         edits.extend(self.text_casts(outline));
         edits.extend(self.unaliased.iter().filter_map(|span| implicit_alias(outline, *span)));

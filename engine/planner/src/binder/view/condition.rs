@@ -6,7 +6,7 @@ use super::super::scope::{Level, Scope, ScopeColumn, ScopeTable};
 use super::super::stored::Names;
 use super::{checked_as, with_query};
 use crate::binder::deparse::view as text;
-use crate::catalog::stored::{Name, Place};
+use crate::catalog::stored::{Name, NameRef};
 use crate::catalog::{CatalogView, Column, SearchPath, Stored, Table, TableId, View, quote_ident};
 use crate::parser::Outline;
 use crate::plan::Expr;
@@ -20,7 +20,7 @@ use std::sync::Arc;
 /// A kept condition with today's names, as a session with this search path would write it.
 pub fn condition_text(catalog: &CatalogView, path: &SearchPath, table: &Table, kept: &Stored) -> Option<String> {
     // The table cannot get an alias, as a relation in a view does when it is renamed.
-    let own = |place: &Place| {
+    let own = |place: &NameRef| {
         let id = match place.name {
             Name::Field(0, id) => id,
             Name::OwnRow => return Some((place.bytes.clone(), quote_ident(&table.name))),
@@ -30,7 +30,7 @@ pub fn condition_text(catalog: &CatalogView, path: &SearchPath, table: &Table, k
     };
     let kept = kept.edited(kept.places().iter().filter_map(own));
     let mut places = kept.places().to_vec();
-    if let Some(Place { name: Name::Source(source), .. }) = places.first_mut() {
+    if let Some(NameRef { name: Name::Source(source), .. }) = places.first_mut() {
         source.alias.clone_from(&table.name);
         source.columns = table.visible_columns().map(|(_, column)| (column.id, column.name.clone())).collect();
     }

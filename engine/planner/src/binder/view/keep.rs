@@ -14,7 +14,7 @@ use crate::binder::deparse::view::name_of_item;
 use crate::binder::query::refuse::Alias;
 use crate::binder::stored::notes::{Notes, enclosed_stars, implicit_alias, plain_operators};
 use crate::catalog::spelling::Edits;
-use crate::catalog::stored::{Name, Place, Source};
+use crate::catalog::stored::{Name, NameRef, Source};
 use crate::catalog::{ColumnId, Stored, Table, TableId, quote_ident};
 use crate::parser::{Outline, bytes_of};
 use crate::plan::logical::ColId;
@@ -70,7 +70,7 @@ impl<'a> Binder<'a> {
     }
 
     /// The places of the columns of functions in FROM, and of those of the relations that are changed.
-    fn attribute_places(&self, outline: &Outline<'_>, notes: &Notes) -> Vec<Place> {
+    fn attribute_places(&self, outline: &Outline<'_>, notes: &Notes) -> Vec<NameRef> {
         let of_sources: BTreeSet<ColId> =
             notes.sources.iter().flat_map(|(.., cols)| cols).map(|(col, _)| *col).collect();
         let of_target = |col: &ColId| {
@@ -83,7 +83,7 @@ impl<'a> Binder<'a> {
             // A list of names after an alias hides those of the attributes.
             let is_own = outline.name(outline.at_byte(bytes.start)).as_deref()
                 == self.context.catalog.attribute_name(holder, id);
-            is_own.then_some(Place { bytes, name: Name::Attribute(holder, id) })
+            is_own.then_some(NameRef { bytes, name: Name::Attribute(holder, id) })
         };
         notes.fields.iter().filter_map(place).collect()
     }
@@ -247,7 +247,7 @@ fn column_lists(outline: &Outline<'_>, notes: &Notes) -> Edits {
 }
 
 /// The places of the relations that a statement changes. One without an alias gets its name as one, which a rename leaves alone.
-fn targets(outline: &Outline<'_>, notes: &Notes) -> (Vec<Place>, Edits) {
+fn targets(outline: &Outline<'_>, notes: &Notes) -> (Vec<NameRef>, Edits) {
     let (mut places, mut edits) = (Vec::new(), Edits::new());
     for (id, bytes) in notes.targets.iter().filter_map(|(id, span)| Some((*id, bytes_of(*span)?))) {
         let next = outline.at_byte(bytes.end);
@@ -258,13 +258,13 @@ fn targets(outline: &Outline<'_>, notes: &Notes) -> (Vec<Place>, Edits) {
         let alias = outline.name(next - 1).filter(|_| has_none && !outline.follows(outline.at_byte(bytes.start), "("));
         let with_alias = |alias: &String| format!("{} AS {}", &outline.text[bytes.clone()], quote_ident(alias));
         edits.extend(alias.iter().map(|alias| (bytes.clone(), with_alias(alias))));
-        places.push(Place { bytes, name: Name::Target(id, alias) });
+        places.push(NameRef { bytes, name: Name::Target(id, alias) });
     }
     (places, edits)
 }
 
 /// The places of the relations in FROM and of their columns.
-fn source_places(outline: &Outline<'_>, notes: &Notes) -> Vec<Place> {
+fn source_places(outline: &Outline<'_>, notes: &Notes) -> Vec<NameRef> {
     // A part of a query may have been bound twice: its relations are told apart by where they stand.
     let mut sources: BTreeMap<usize, (Range<usize>, Source)> = BTreeMap::new();
     let mut origins: BTreeMap<ColId, (usize, ColumnId)> = BTreeMap::new();
@@ -284,9 +284,9 @@ fn source_places(outline: &Outline<'_>, notes: &Notes) -> Vec<Place> {
         let is_qualified = outline.is(outline.at_byte(bytes.start) + 1, ".");
         // The alias of a join hides those of its relations.
         let is_own = outline.name(outline.at_byte(bytes.start)).as_ref() == Some(&sources.get(start)?.1.alias);
-        (is_qualified && is_own).then_some(Place { bytes, name: Name::Field(starts.binary_search(start).ok()?, *id) })
+        (is_qualified && is_own).then_some(NameRef { bytes, name: Name::Field(starts.binary_search(start).ok()?, *id) })
     });
-    let mut places: Vec<Place> = fields.collect();
+    let mut places: Vec<NameRef> = fields.collect();
     // The table of a policy can get no alias, so its whole row is shown under today's name.
     let is_first = |bytes: &Range<usize>| {
         let named = outline.last_in(bytes).and_then(|last| outline.name(outline.at_byte(last.start)));
@@ -294,7 +294,7 @@ fn source_places(outline: &Outline<'_>, notes: &Notes) -> Vec<Place> {
         called.next().is_some_and(|(number, _)| number == 0) && called.next().is_none()
     };
     let rows = notes.rows.iter().filter_map(|span| bytes_of(*span)).filter(is_first);
-    places.extend(rows.map(|bytes| Place { bytes, name: Name::OwnRow }));
-    places.extend(sources.into_values().map(|(bytes, source)| Place { bytes, name: Name::Source(source) }));
+    places.extend(rows.map(|bytes| NameRef { bytes, name: Name::OwnRow }));
+    places.extend(sources.into_values().map(|(bytes, source)| NameRef { bytes, name: Name::Source(source) }));
     places
 }

@@ -52,17 +52,17 @@ impl Drop for NodeFile {
 
 /// A node that runs on this machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct LocalNode {
     /// Where it listens for clients.
     pub sql: SocketAddr,
     /// Its process.
     pub pid: Option<u32>,
 }
 
-impl Place {
+impl LocalNode {
     /// The node that has `directory` open and accepts connections; none if there is no such node.
-    pub fn find(directory: &Path) -> Option<Place> {
-        let place = Place::parse(&fs::read_to_string(directory.join(NAME)).ok()?)?;
+    pub fn find(directory: &Path) -> Option<LocalNode> {
+        let place = LocalNode::parse(&fs::read_to_string(directory.join(NAME)).ok()?)?;
         if place.pid.is_none() || holder(directory) != place.pid {
             return None;
         }
@@ -74,9 +74,9 @@ impl Place {
         holder(directory).is_some()
     }
 
-    fn parse(text: &str) -> Option<Place> {
+    fn parse(text: &str) -> Option<LocalNode> {
         let field = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
-        Some(Place { sql: field("sql")?.parse().ok()?, pid: field("pid").and_then(|pid| pid.parse().ok()) })
+        Some(LocalNode { sql: field("sql")?.parse().ok()?, pid: field("pid").and_then(|pid| pid.parse().ok()) })
     }
 
     /// The URL of the node's database `postgres`.
@@ -102,19 +102,19 @@ mod tests {
     #[test]
     fn a_listening_node_is_found_and_a_dead_one_is_not() {
         let directory = tempfile::tempdir().unwrap();
-        assert_eq!(Place::find(directory.path()), None);
+        assert_eq!(LocalNode::find(directory.path()), None);
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let file = NodeFile::write(directory.path(), address).unwrap();
-        assert_eq!(Place::find(directory.path()), None, "another program listens where a node did that was killed");
+        assert_eq!(LocalNode::find(directory.path()), None, "another program listens where a node did that was killed");
         let lock = fs::File::create(directory.path().join(LOCK)).unwrap();
         lock.lock().unwrap();
         fs::write(directory.path().join(LOCK), std::process::id().to_string()).unwrap();
-        let place = Place::find(directory.path()).unwrap();
-        assert_eq!(place, Place { sql: address, pid: Some(std::process::id()) });
+        let place = LocalNode::find(directory.path()).unwrap();
+        assert_eq!(place, LocalNode { sql: address, pid: Some(std::process::id()) });
         assert_eq!(place.url(), format!("postgres://root@{address}/postgres"));
         drop(listener);
-        assert_eq!(Place::find(directory.path()), None);
+        assert_eq!(LocalNode::find(directory.path()), None);
         drop(file);
         assert!(!directory.path().join(NAME).exists());
     }
