@@ -1,33 +1,33 @@
-//! Words: news of one session that concerns the sessions of all nodes.
+//! `Broadcast`: a message from one session to the sessions of all nodes.
 
 use quorate_planner::catalog::{DatabaseId, SequenceId, TableId};
 use quorate_txn::Client;
 
-/// Known since `Feature::NamedLocks`. On the wire a letter and an id.
+/// Requires `Feature::NamedLocks`. Encoded as a letter and an id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Broadcast {
-    /// `setval` has moved a sequence: the values that nodes have at hand are outdated.
+    /// `setval` has changed a sequence: the values that nodes have cached are stale.
     SequenceSet(SequenceId),
-    /// The sessions of a database shall end, as it is being dropped.
+    /// Terminate the sessions of a database that is being dropped.
     EndSessions(DatabaseId),
-    /// The session with this process id shall cancel its statement.
+    /// Cancel the statement of the session with this process id.
     Cancel(i32),
-    /// The session with this process id shall end.
+    /// Terminate the session with this process id.
     Terminate(i32),
-    /// The counters of a database and its tables begin anew.
+    /// Reset the counters of a database and its tables.
     ResetCounters(DatabaseId),
-    /// The counters of statements begin anew.
+    /// Reset the counters of statements.
     ResetStatements,
     /// New statistics of a table are stored.
     Analyzed(TableId),
-    /// There are durable jobs, which the runner of each node shall watch.
+    /// Durable jobs exist, so the job runner of each node must watch them.
     Jobs,
     /// A transaction with notifications has committed at this ID.
     Notified(quorate_txn::TxnId),
 }
 
 impl Broadcast {
-    /// Gives it to the nodes that can be reached, and waits until they have it.
+    /// Sends the message to all reachable nodes, and waits until they have it.
     pub async fn tell(self, client: &Client) {
         let (letter, id) = match self {
             Broadcast::SequenceSet(id) => (b's', id.0),

@@ -33,13 +33,13 @@ impl Change {
         row
     }
 
-    /// As [`Change::row`].
+    /// Like [`Change::row`], but takes ownership.
     pub fn into_row(self) -> Row {
         let (Change::Insert(row) | Change::Update { new: row, .. } | Change::Delete(row)) = self;
         row
     }
 
-    /// Cuts the values off that indexes have computed.
+    /// Removes the trailing values that were computed for indexes.
     pub(super) fn truncate(&mut self, width: usize) {
         match self {
             Change::Insert(row) | Change::Delete(row) => row.truncate(width),
@@ -47,7 +47,7 @@ impl Change {
         }
     }
 
-    /// Whether it leaves the values at these places as they are.
+    /// Whether the values at these positions stay unchanged.
     pub(super) fn keeps(&self, places: &[usize]) -> bool {
         matches!(self, Change::Update { old, new } if places.iter().all(|place| old[*place] == new[*place]))
     }

@@ -1,4 +1,4 @@
-//! Where rows live: keys of rows and index entries, and the spans that a scan reads.
+//! The storage layout of tables: keys of rows and index entries, and the spans that a scan reads.
 //!
 //! ```text
 //!   primary     prefix(table, primary index) key columns...                       ─► the row's value
@@ -8,7 +8,8 @@
 //! The value of an index entry repeats the encoded primary key, so that the row's key is found without decoding. The entries of
 //! inverted indexes are in `dml/inverted.rs`.
 //!
-//! The values of predicates and expressions stand behind the columns of a row, index by index (`TableLayout::compute`).
+//! The values of predicates and expressions are appended to the columns of a row, index by index
+//! (`TableLayout::compute`).
 //!
 //! Invariant: an index entry of a row is a function of the row, so that deleting it needs no search.
 
@@ -27,7 +28,7 @@ use std::borrow::Cow;
 /// One column of a key.
 #[derive(Clone, Debug)]
 pub struct KeyColumn {
-    /// Place in the row.
+    /// Position in the row.
     pub place: usize,
     /// The column's type; unknown for an expression, which is never decoded.
     pub ty: Type,
@@ -52,7 +53,7 @@ impl KeyColumn {
     }
 }
 
-/// The keys of an index; the values of its expressions begin at the place `computed`.
+/// The key columns of an index. The values of its expressions start at position `computed` of a row.
 fn key_columns(table: &Table, index: &Index, computed: usize) -> Vec<KeyColumn> {
     let mut computed = computed..;
     let column = |key: &IndexColumn| {
@@ -73,9 +74,10 @@ fn key_columns(table: &Table, index: &Index, computed: usize) -> Vec<KeyColumn> 
 /// A key that no two rows may have.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct UniqueKey {
-    /// Its bytes.
+    /// The encoded key.
     pub key: Vec<u8>,
-    /// It is deferrable, or has a NULL that counts as equal: entries go on with the row's own key, and any that begins so is in the way.
+    /// Whether entries continue with the row's primary key, so that any entry with this prefix conflicts. True if the
+    /// key is deferrable, or has a NULL that counts as equal.
     pub is_prefix: bool,
 }
 
@@ -84,9 +86,9 @@ pub struct UniqueKey {
 pub struct IndexLayout {
     /// First bytes of all its keys.
     pub prefix: Vec<u8>,
-    /// Its key columns.
+    /// The key columns.
     pub columns: Vec<KeyColumn>,
-    /// The class of each, if the index is inverted.
+    /// The operator class of each key column, if the index is inverted.
     pub classes: Vec<Class>,
     /// Whether keys without NULL are unique.
     pub unique: bool,
@@ -94,9 +96,9 @@ pub struct IndexLayout {
     pub nulls_equal: bool,
     /// Whether rows may share a unique key until it is checked.
     pub deferrable: bool,
-    /// The place of the value that tells whether a row has an entry.
+    /// The position of the predicate's value, which says whether a row has an entry.
     predicate: Option<usize>,
-    /// Places of the values that an entry holds behind the primary key.
+    /// Positions of the INCLUDE values, which an entry stores after the primary key.
     included: Vec<usize>,
     /// The directions of the primary key's columns, if values follow them.
     suffix: Vec<bool>,
@@ -128,12 +130,12 @@ impl IndexLayout {
         !self.classes.is_empty()
     }
 
-    /// The places of the values that decide about the entries of a row, besides its primary key.
+    /// The positions of the values that determine a row's entries, besides its primary key.
     pub fn places(&self) -> impl Iterator<Item = usize> {
         self.columns.iter().map(|column| column.place).chain(self.predicate)
     }
 
-    /// The same with those that an entry includes.
+    /// Like [`Self::places`], plus the INCLUDE values.
     pub fn all_places(&self) -> impl Iterator<Item = usize> {
         self.places().chain(self.included.iter().copied())
     }
@@ -148,7 +150,7 @@ impl IndexLayout {
         self.columns.iter().map(|column| row[column.place].clone()).collect()
     }
 
-    /// Appends the key columns of `row`; whether one of them is NULL.
+    /// Appends the key columns of `row`. Returns whether one of them is NULL.
     pub fn append_columns(&self, row: &[Value], key: &mut Vec<u8>) -> bool {
         let mut has_null = false;
         for column in &self.columns {
@@ -166,7 +168,7 @@ impl IndexLayout {
         key
     }
 
-    /// The key of a row that no other may have, if there is one.
+    /// The row's unique key in this index, if it has one.
     pub fn unique_key(&self, row: &[Value]) -> Option<UniqueKey> {
         if !self.unique || !self.holds(row) {
             return None;
@@ -177,7 +179,7 @@ impl IndexLayout {
         (!has_null || self.nulls_equal).then_some(UniqueKey { key, is_prefix: has_null || self.deferrable })
     }
 
-    /// Makes `key` that of a row in this index: the primary one, or another with the row's primary key columns as `suffix`.
+    /// Sets `key` to the key of a row in this index. For a secondary index, `suffix` holds the primary key columns.
     pub fn set_key(&self, key: &mut Vec<u8>, row: &[Value], suffix: &[u8]) {
         key.clear();
         key.extend_from_slice(&self.prefix);
@@ -186,7 +188,7 @@ impl IndexLayout {
         }
     }
 
-    /// Makes `entry` key and value of a row in this ordered secondary index; whether it has one.
+    /// Sets the pair to a row's entry in this ordered secondary index. Returns whether the row has an entry.
     pub fn set_entry(&self, (key, value): &mut (Vec<u8>, Vec<u8>), primary: &IndexLayout, row: &[Value]) -> bool {
         if !self.holds(row) || self.is_inverted() {
             return false;
@@ -205,7 +207,7 @@ impl IndexLayout {
         Ok([primary, &entry[..entry.len() - included.len()]].concat())
     }
 
-    /// The encoding of as many of the first columns as are among `places`, whose values are `values`.
+    /// Encodes the longest prefix of key columns that are among the positions `places`, whose values are `values`.
     pub fn key_from(&self, places: &[usize], values: &[Value]) -> Vec<u8> {
         let mut key = self.prefix.clone();
         for column in &self.columns {
@@ -225,7 +227,7 @@ impl IndexLayout {
     }
 }
 
-/// What a scan needs to know to read and decode, worked out once per plan.
+/// The layout that a scan needs to read and decode, computed once per plan.
 #[derive(Clone, Debug)]
 pub struct ScanLayout {
     /// The index that is read.
@@ -234,9 +236,9 @@ pub struct ScanLayout {
     pub is_primary: bool,
     /// The primary index, to fetch rows.
     pub primary_prefix: Vec<u8>,
-    /// Columns to decode from a row's value, by id: column id, place in the output, type.
+    /// Columns to decode from a row's value, ordered by id: column id, output position, type.
     pub row_columns: Vec<(u32, usize, Type)>,
-    /// The values of those columns in a stored row that lacks them, by their places in the output, unless they are NULL.
+    /// The non-NULL values, by output position, of those columns that a stored row may lack.
     pub defaults: Vec<(usize, Value)>,
     /// The ids of those columns: all that this scan uses of a row.
     pub used: Columns,
@@ -249,16 +251,16 @@ pub struct ScanLayout {
 /// One column of an index entry's key, in the order in which they are encoded.
 #[derive(Clone, Debug)]
 pub struct KeyPart {
-    /// Its type.
+    /// The column's type.
     pub ty: Type,
     /// Largest first.
     pub descending: bool,
-    /// Place in the output, if it is wanted.
+    /// Position in the output, if the column is wanted.
     pub slot: Option<usize>,
 }
 
 impl ScanLayout {
-    /// The layout of a scan; XX000 if the plan names an index that the table has not.
+    /// The layout of a scan; XX000 if the plan names an index that the table does not have.
     pub fn new(scan: &Scan) -> Result<ScanLayout> {
         let table = &scan.table;
         if table.partitioning.is_some() {

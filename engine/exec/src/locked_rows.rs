@@ -1,7 +1,7 @@
-//! The rows of a cursor with FOR UPDATE or its kin, between their lock and their FETCH.
+//! The rows of a cursor with FOR UPDATE or another row lock, between their lock and their FETCH.
 //!
 //! A scan leaves out the rows that a later statement of its transaction has changed. It reads a page at a time, so the cursor
-//! asks again for each row that it hands out.
+//! checks again for each row that it returns.
 
 use crate::keys::IndexLayout;
 use crate::run::Run;
@@ -15,7 +15,7 @@ use std::ops::Range;
 #[derive(Debug)]
 pub struct LockedRows {
     snapshot: Snapshot,
-    /// The places of a key in the cursor's rows, once for each table or partition that may store it.
+    /// The positions of a key in the cursor's rows, once for each table or partition that may store it.
     keys: Vec<(Range<usize>, IndexLayout)>,
 }
 
@@ -37,10 +37,10 @@ impl LockedRows {
         Some(LockedRows { snapshot, keys })
     }
 
-    /// Whether the transaction has changed one of them since DECLARE.
+    /// Whether the transaction has changed one of the stored rows since DECLARE.
     ///
     /// # Errors
-    /// As [`Transaction::written_since`].
+    /// Those of [`Transaction::written_since`].
     pub fn are_changed(&self, txn: &Transaction, row: &[Value]) -> Result<bool> {
         if txn.snapshot().position() == self.snapshot.position() {
             return Ok(false);

@@ -42,18 +42,18 @@ pub struct Program {
 /// A node of a program.
 #[derive(Debug, quorate_derive::SendSync)]
 pub struct Tree {
-    /// What it does.
+    /// The operation of the node.
     pub step: Step,
-    /// Where rows come from.
+    /// The nodes that supply its input rows.
     pub inputs: Vec<Arc<Tree>>,
     /// Types of the values of its rows.
     pub types: Vec<Type>,
-    /// Names its node in the plan, for EXPLAIN ANALYZE.
+    /// Identifies its node in the plan, for EXPLAIN ANALYZE.
     pub origin: usize,
     pub(crate) suitability: Suitability,
 }
 
-/// What a node does; see [`NodeKind`], whose cases these are.
+/// The operation of a node. The variants are those of [`NodeKind`].
 #[derive(Debug)]
 pub enum Step {
     /// Rows of a table.
@@ -61,7 +61,7 @@ pub enum Step {
     /// Rows of a system table.
     VirtualScan {
         table: Arc<VirtualTable>,
-        /// Places of the wanted columns.
+        /// Positions of the wanted columns.
         columns: Vec<usize>,
         /// Columns that must have one of some values.
         keys: Vec<(usize, Vec<Expr>)>,
@@ -72,16 +72,16 @@ pub enum Step {
     FunctionScan {
         function: TableFunction,
         args: Vec<Expr>,
-        /// A last column that counts.
+        /// WITH ORDINALITY: appends a column with the row number.
         ordinality: bool,
     },
-    /// Rows given.
+    /// The rows of VALUES.
     Values(Vec<Vec<Expr>>),
-    /// A condition.
+    /// Keeps the rows that satisfy a condition.
     Filter(Expr),
     /// A condition that reads no row: all rows pass, or none is made.
     Gate(Expr),
-    /// New values.
+    /// Computes new values from each row.
     Project(Vec<Expr>),
     /// Set-returning functions of the select list.
     ProjectSet(Vec<(TableFunction, Vec<Expr>)>),
@@ -89,11 +89,11 @@ pub enum Step {
     HashJoin {
         /// Which rows come out.
         kind: JoinKind,
-        /// Over the left row.
+        /// Key expressions over the left row.
         left_keys: Vec<Expr>,
-        /// Over the right row.
+        /// Key expressions over the right row.
         right_keys: Vec<Expr>,
-        /// Over both.
+        /// A further condition over both rows.
         filter: Option<Expr>,
         /// The hashed side serves later runs of the join too.
         reuse: bool,
@@ -102,7 +102,7 @@ pub enum Step {
     NestedLoop {
         /// Which rows come out.
         kind: JoinKind,
-        /// Over both rows.
+        /// A condition over both rows.
         filter: Option<Expr>,
         /// The right input sees the left row.
         lateral: bool,
@@ -111,11 +111,11 @@ pub enum Step {
     LookupJoin {
         /// The table.
         scan: Box<Scan>,
-        /// Its encoding.
+        /// The layout of the table's keys and rows.
         layout: ScanLayout,
         /// Which rows come out.
         kind: JoinKind,
-        /// Over both rows.
+        /// A condition over both rows.
         filter: Option<Expr>,
     },
     /// Rows whose keys equal values from outside: keys over the row, and values.
@@ -228,7 +228,8 @@ impl Program {
         self.source.iter().chain(&self.ctes).chain(init).filter_map(|tree| tree.lock()).max()
     }
 
-    /// Whether it has SKIP LOCKED or NOWAIT without LIMIT: then its client decides how many rows it takes from the others.
+    /// Whether it has SKIP LOCKED or NOWAIT without LIMIT. The client then decides how many rows it locks away from
+    /// other sessions.
     pub fn takes_free_rows(&self) -> bool {
         self.source.as_ref().is_some_and(|tree| tree.takes_free_rows())
     }
@@ -255,7 +256,7 @@ impl Tree {
         Ok(Arc::new(Tree { step, inputs, types: node.types.clone(), origin, suitability }))
     }
 
-    /// Leaves those columns of a plain scan NULL that a DELETE has no use for: they are most of a wide row.
+    /// Skips decoding the columns of a plain scan that a DELETE does not need. They are most of a wide row.
     fn narrow_for(&mut self, delete: &Delete) {
         let Step::Scan(scan, layout) = &mut self.step else { return };
         let Scan { table, filter, sort, .. } = scan.as_ref();

@@ -43,12 +43,12 @@ impl Run {
         Run { program, env, ctes, operator: None, started: false, changed: 0, returned: 0 }
     }
 
-    /// What expressions see.
+    /// The evaluation environment.
     pub fn env(&self) -> &Env {
         &self.env
     }
 
-    /// The program.
+    /// The compiled plan that is running.
     pub fn program(&self) -> &Arc<Program> {
         &self.program
     }
@@ -62,12 +62,12 @@ impl Run {
         Context { txn, client, env: &mut self.env, ctes: &mut self.ctes, program: &self.program }
     }
 
-    /// What expressions see, to be changed.
+    /// Mutable access to the evaluation environment.
     pub fn env_mut(&mut self) -> &mut Env {
         &mut self.env
     }
 
-    /// Begins anew with other parameters: the fields of a line of COPY.
+    /// Replaces the parameters, as for the fields of each line of COPY.
     pub fn set_params(&mut self, params: Vec<Value>) {
         self.env.params = params;
         self.env.kept = Kept::default();
@@ -123,7 +123,8 @@ impl Run {
     }
 }
 
-/// The operators and events go first: trees that they share with the program are dropped with it, where there is the stack for them.
+/// Drops the operators and events first, so that the trees they share with the program are freed with it, where there
+/// is enough stack.
 impl Drop for Run {
     fn drop(&mut self) {
         self.operator = None;

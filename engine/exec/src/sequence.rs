@@ -21,15 +21,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Values that a node takes at a time, unless the sequence's CACHE is larger.
 const BLOCK: i64 = 64;
-/// Each block costs a commit, so a statement doubles their size after so many, so often. What a stop of the node loses stays small
-/// beside what the statement took.
+/// Each block costs a commit, so a statement doubles the block size after this many blocks, a limited number of times.
+/// The values lost when the node stops stay few compared with those that the statement used.
 const DOUBLING_AFTER: u32 = 16;
 const MOST_DOUBLINGS: u32 = 7;
 /// Blocks of values on this node. The lock is held for one look-up, inside no other.
 #[derive(Debug, Default)]
 pub struct Sequences {
     blocks: Mutex<BTreeMap<SequenceId, Block>>,
-    /// The next id of a row without primary key; begins at a random place of 63 bits, so that nodes do not meet.
+    /// The next id of a row without a primary key. It starts at a random 63-bit number, so that nodes do not collide.
     rowids: OnceLock<AtomicU64>,
     /// Counts `setval`s, by the lowest bits of the id: a block that was taken before one must not be used after it.
     sets: [AtomicU64; 32],
@@ -43,7 +43,7 @@ struct Block {
 }
 
 impl Block {
-    /// Whether `other` begins right behind it.
+    /// Whether `other` begins right after this block.
     fn goes_on_in(self, other: Block) -> bool {
         let end = i128::from(self.next) + i128::from(self.left) * i128::from(self.increment);
         self.increment == other.increment && end == i128::from(other.next)
@@ -80,14 +80,14 @@ impl SequenceState {
         }
     }
 
-    /// As stored.
+    /// Encodes the state for storage.
     pub fn to_bytes(self) -> Vec<u8> {
         let mut bytes = self.last.to_be_bytes().to_vec();
         bytes.push(u8::from(self.called));
         bytes
     }
 
-    /// From what was stored.
+    /// Decodes a stored state.
     pub fn from_bytes(bytes: &[u8]) -> Result<SequenceState> {
         let damaged = || Error::new(SqlState::DATA_CORRUPTED, "the state of a sequence is damaged");
         let (last, called) = bytes.split_first_chunk::<8>().ok_or_else(damaged)?;
@@ -96,7 +96,7 @@ impl SequenceState {
 }
 
 impl Sequences {
-    /// The next value, if the node has one at hand.
+    /// The next value, if the node has one cached.
     pub fn take(&self, id: SequenceId) -> Option<i64> {
         let mut blocks = self.blocks.lock();
         let block = blocks.get_mut(&id)?;
@@ -125,13 +125,13 @@ impl Sequences {
         self.forget(id);
     }
 
-    /// Forgets what is at hand: the sequence was changed or dropped.
+    /// Discards the cached values of a sequence that was changed or dropped.
     pub fn forget(&self, id: SequenceId) {
         self.blocks.lock().remove(&id);
     }
 }
 
-/// The counter of a sequence. That of one which is being made has the given id.
+/// The counter of a sequence. A sequence that is being created uses its own id.
 pub fn counter_of(facts: &Facts, id: SequenceId) -> SequenceId {
     facts.catalog.sequence(id).map_or(id, |sequence| sequence.counter())
 }
@@ -157,7 +157,7 @@ pub async fn refill(client: &Client, facts: &Facts, id: SequenceId, earlier: u32
     Ok(())
 }
 
-/// The last values that were given out, as far as this node knows: what is left of its own blocks does not count.
+/// The last values handed out, as far as this node knows. The unused rest of its own blocks does not count.
 pub async fn last_states(
     client: &Client,
     facts: &Facts,

@@ -24,11 +24,11 @@ pub struct SessionState {
     pub keeper: Keeper,
     pub(crate) client: Client,
     pub(crate) routines: crate::routine::Routines,
-    /// Its row of `pg_stat_activity`, and its counters.
+    /// The session's row of `pg_stat_activity`, and its counters.
     pub activity: Activity,
     /// The statistics of tables, and its changes that they do not count yet.
     pub statistics: SessionStatistics,
-    /// Its part in LISTEN and NOTIFY.
+    /// The session's LISTEN and NOTIFY state.
     pub channels: crate::notify::Channels,
     /// The answer of `txid_current()` in the open transaction; 0 until it is called.
     transaction_id: AtomicU64,
@@ -62,7 +62,7 @@ impl SessionState {
         }
     }
 
-    /// Forgets what belonged to the transaction. Its locks are released by the next [`Keeper::settle`].
+    /// Clears the state of the transaction. Its locks are released by the next [`Keeper::settle`].
     pub fn end_transaction(&self) {
         self.transaction_id.store(0, Ordering::Relaxed);
         self.keeper.give_up_since(0);
@@ -74,7 +74,7 @@ impl SessionState {
         self.last_commit.store(id.0, Ordering::Relaxed);
     }
 
-    /// The ID of the last such commit.
+    /// The ID of the session's last commit that wrote.
     pub fn last_commit(&self) -> Option<TxnId> {
         Some(self.last_commit.load(Ordering::Relaxed)).filter(|id| *id != 0).map(TxnId)
     }
@@ -85,10 +85,10 @@ impl SessionState {
     }
 }
 
-/// The request of such a function.
+/// The request of a function that needs the session.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SessionCall {
-    /// `pg_advisory_lock` and its kin; with [`LockWait::NoWait`], `pg_try_advisory_lock`.
+    /// `pg_advisory_lock` and related functions; with [`LockWait::NoWait`], `pg_try_advisory_lock`.
     Lock(Claim, LockWait),
     /// `pg_advisory_unlock`, `pg_advisory_unlock_shared`
     Unlock(Vec<u8>, Sharing),
@@ -189,7 +189,7 @@ pub(crate) fn sharing(shared: bool) -> Sharing {
     if shared { Sharing::Shared } else { Sharing::Exclusive }
 }
 
-/// The ID behind an answer of `pg_export_snapshot()`.
+/// The ID encoded in a result of `pg_export_snapshot()`.
 pub fn snapshot_id(identifier: &str) -> Option<TxnId> {
     let (high, low) = identifier.strip_suffix("-1")?.split_once('-')?;
     let half = |digits| u32::from_str_radix(digits, 16).ok().map(u64::from);

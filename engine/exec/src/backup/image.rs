@@ -1,6 +1,6 @@
-//! The rows of the catalog that a backup saves, and the catalog that is made of them again.
+//! `Image`: the catalog rows that a backup saves, and the catalog that a restore rebuilds from them.
 //!
-//! Names and stamps are left out, since they follow from the descriptors; so is all that belongs to one cluster.
+//! Names and stamps are left out, since they follow from the descriptors. So is everything specific to one cluster.
 
 use crate::catalog::store::{COMMENT, DESCRIPTOR, RECORD, key, read_id};
 use crate::sequence::SequenceState;
@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 const NEXT_ID: u8 = b'a';
 const COUNTER: u8 = b'b';
-/// The places of the records of system objects begin here (`record_id`).
+/// The first id of the records of system objects (see `record_id`).
 const SYSTEM_RECORDS: u32 = 0xf000_0000;
 
 /// The meaning of a saved key.
@@ -30,7 +30,7 @@ pub enum SavedKey {
 }
 
 impl SavedKey {
-    /// `None` if it is no key of [`saved_spans`].
+    /// Returns `None` for a key outside [`saved_spans`].
     pub fn parse(bytes: &[u8]) -> Option<SavedKey> {
         let (kind, rest) = bytes.strip_prefix(&prefix(0)[..2])?.split_first()?;
         let number = |at: usize| read_id(rest.get(at..at + 4)?).ok();
@@ -59,7 +59,7 @@ pub fn counters_span() -> Span {
     Span::prefix(&prefix(COUNTER))
 }
 
-/// All pairs of some spans, which must fit into memory.
+/// Reads all key-value pairs of the spans. They must fit into memory.
 pub async fn read_spans(txn: &mut Transaction, spans: Vec<Span>) -> Result<Vec<(Bytes, Bytes)>> {
     let mut pairs = Vec::new();
     for span in spans {
@@ -73,22 +73,22 @@ pub async fn read_spans(txn: &mut Transaction, spans: Vec<Span>) -> Result<Vec<(
     Ok(pairs)
 }
 
-/// The catalog of another moment or another cluster.
+/// The catalog of an earlier point in time, or of another cluster.
 #[derive(Debug)]
 pub struct Image {
     pub(crate) catalog: Arc<CatalogView>,
     /// No object has this id or a greater one.
     pub(crate) next_id: u32,
-    /// The changed rights on system objects, by the places of their records.
+    /// The changed rights on system objects, by record id.
     pub(crate) system_records: Vec<(u32, Ownership)>,
     /// The snapshot ID, if the image is from this cluster's history: its object ids are then those of the current catalog.
     pub(crate) past: Option<TxnId>,
-    /// The state of each counter at the moment, and perhaps later ones.
+    /// The state of each sequence counter at the time of the image, and possibly later states.
     counters: BTreeMap<u32, Vec<SequenceState>>,
 }
 
 impl Image {
-    /// The catalog of these saved rows. The key of a counter may come several times.
+    /// Builds the catalog from saved rows. The key of a counter may occur several times.
     pub fn new(rows: &[(Bytes, Bytes)], past: Option<TxnId>) -> Result<Image> {
         let (mut entries, mut next_id, mut system_records) = (Entries::default(), FIRST_USER_OID, Vec::new());
         let mut counters: BTreeMap<u32, Vec<SequenceState>> = BTreeMap::new();
@@ -97,7 +97,7 @@ impl Image {
                 Some(SavedKey::NextId) => next_id = next_id.max(read_id(value)?),
                 Some(SavedKey::Counter(id)) => counters.entry(id).or_default().push(SequenceState::from_bytes(value)?),
                 Some(SavedKey::Descriptor(id)) => {
-                    // An object can commit at a lower ID than the transaction that took its ids.
+                    // An object can commit at a lower ID than the transaction that allocated its ids.
                     let descriptor = Descriptor::from_bytes(value)?;
                     next_id = descriptor.mentioned_ids()?.last().map_or(next_id, |last| next_id.max(last + 1));
                     entries.descriptors.insert(id, descriptor);
@@ -116,12 +116,13 @@ impl Image {
         Ok(Image { catalog, next_id, system_records, past, counters })
     }
 
-    /// Whether it is the past of this cluster.
+    /// Whether the image comes from this cluster's own history.
     pub(crate) fn is_own(&self) -> bool {
         self.past.is_some()
     }
 
-    /// The furthest state that is known of a sequence: a row can commit at a lower ID than the block that its value is from.
+    /// The furthest known state of a sequence. A row can commit at a lower ID than the allocation of the block of
+    /// values that it used.
     pub(crate) fn state_of(&self, sequence: &Sequence) -> SequenceState {
         let states = self.counters.get(&sequence.counter().0).into_iter().flatten().copied();
         states.max_by_key(|state| progress(sequence, *state)).unwrap_or(SequenceState::start(&sequence.options))

@@ -7,7 +7,7 @@
 //!   03 'B' 'n' store (8, BE) database (4, BE)   Newest: the series that this cluster writes there; database 0 is the cluster
 //!   03 'B' 's' name                             NamedStore
 //! ```
-//! They come before the descriptors, as all that changes without a change of the catalog does. No backup saves them.
+//! They sort before the descriptors, like all keys that change without a catalog change. No backup saves them.
 //!
 //! Invariant: no system table shows a secret.
 
@@ -33,7 +33,7 @@ const MOST_BYTES: usize = 4 << 20;
 
 /// A kind of row.
 pub trait Stored: Encode + Decode<()> {
-    /// The third byte of its keys.
+    /// The third byte of the keys of this kind.
     const LETTER: u8;
 
     /// The key of the row with this name or number.
@@ -71,9 +71,10 @@ pub struct NamedStore {
     /// The store's name, or its URL if no CREATE BACKUP STORE has named it.
     pub name: String,
     pub spec: StoreSpec,
-    /// The number in its header, by which a node knows that it sees the right place; `None` until it is opened.
+    /// The id in the store's header, by which a node checks that it sees the right store. `None` until the store is
+    /// opened.
     pub id: Option<u64>,
-    /// The only node that sees it.
+    /// The only node that can access the store, if it is local to one.
     pub node: Option<u64>,
 }
 
@@ -91,19 +92,20 @@ pub struct Newest {
     pub id: u64,
     /// All commits up to this time are in the store, in microseconds since 1970; 0 before the first backup is complete.
     pub time: u64,
-    /// The marks of the manifests that this cluster has written last, or begun to. Any other is that of a copy of the cluster.
+    /// The marks of the last manifests that this cluster wrote or began to write. A manifest with another mark comes
+    /// from a copy of the cluster.
     pub marks: Vec<u64>,
 }
 
 impl Newest {
-    /// The end of its key.
+    /// The suffix of the record's key.
     pub fn suffix(&self) -> Vec<u8> {
         let database = self.database.as_ref().map_or(0, |(id, _)| *id);
         [self.store_id.to_be_bytes().as_slice(), &database.to_be_bytes()].concat()
     }
 }
 
-/// A state of the past.
+/// A point in the past.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Moment {
     Id(u64),
@@ -111,7 +113,7 @@ pub enum Moment {
     Time(u64),
 }
 
-/// The order of a BACKUP.
+/// The parameters of a BACKUP job.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct BackupWork {
     pub store: NamedStore,
@@ -122,7 +124,7 @@ pub struct BackupWork {
     pub keep: Option<Duration>,
 }
 
-/// The order of a RESTORE.
+/// The parameters of a RESTORE job.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct RestoreWork {
     /// `None` for the history of this cluster.
@@ -147,16 +149,16 @@ pub enum Work {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct StoredJob {
     pub id: u64,
-    /// Raised by each new owner, so that the former one commits nothing more.
+    /// Incremented by each new owner, so that the former owner can no longer commit.
     pub epoch: u64,
     pub node: u64,
     /// The process of the owner; `None` while the job waits for one.
     pub incarnation: Option<u64>,
-    /// It is of no use without its client.
+    /// Whether the job is pointless once its client is gone.
     pub needs_client: bool,
     pub user: String,
     pub database: String,
-    /// Without secrets.
+    /// The text of the statement, without secrets.
     pub statement: String,
     /// In microseconds since 1970.
     pub created: u64,
@@ -173,7 +175,7 @@ pub struct Pulse {
     pub session: Option<i32>,
     pub rows_read: u64,
     pub rows_written: u64,
-    /// Done, of how many, and what is counted.
+    /// Progress: the count done, the total, and the unit.
     pub stage: Option<(u64, u64, String)>,
     /// The error of the last attempt, which will be repeated.
     pub error: Option<String>,

@@ -1,15 +1,15 @@
-//! The newest version of the catalog that a node has read, and the way from it to another version.
+//! The newest version of the catalog that a node has read, and its incremental update to another version.
 //!
-//! The oracle shows every transaction the ID of the newest catalog change. A node whose view has another version reads at the
-//! transaction's S, and so meets the intents of a change under way. Stamps tell it which rows differ:
+//! The oracle gives every transaction the ID of the newest catalog change. A node that has cached another version reads
+//! the catalog at the transaction's S, and so meets the intents of a change in flight. Stamps show which rows differ:
 //!
 //! ```text
 //!   a writer of any row of the id N     overwrites the coarse stamp N / 4096 and the fine stamp N / 64
 //!   a reader                            compares the coarse stamps, the fine ones below those that differ,
 //!                                       and reads the rows of the 64 ids below each of these
 //! ```
-//! Releases before 0.3.0 write no stamps. A stamp says whether its writer knew that none of them was left, and only snapshots
-//! with such a stamp are compared; all others are read whole.
+//! Releases before 0.3.0 write no stamps. A stamp records whether its writer knew that no such node was left. Only
+//! snapshots with such a stamp are compared; all others are read in full.
 //!
 //! Invariant: a transaction never works with a view older than its own S.
 
@@ -27,9 +27,9 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-/// Bits of an id that a fine stamp leaves open, and that many more for a coarse one.
+/// The low bits of an id that a fine stamp ignores. A coarse stamp ignores twice as many.
 const BITS: u32 = 6;
-/// The number of a coarse stamp has this bit, which puts it behind all fine ones.
+/// Set in the number of a coarse stamp, so that it sorts after all fine ones.
 const COARSE: u32 = 1 << 31;
 /// No stamp has this number. Its key is only locked, so a transaction that waits for it finds no newer version.
 const TURN: u32 = u32::MAX;
@@ -51,11 +51,11 @@ pub fn stamp(client: &Client, txn: &mut Transaction, id: u32) {
     txn.changes_catalog();
 }
 
-/// Before a commit that changes the catalog: waits until no other is under way. Of two commits over several ranges that meet at a
-/// stamp, one would be refused, however little their changes have in common.
+/// Waits until no other catalog change is committing; call it before committing one. If two multi-range commits wrote
+/// the same stamp at once, one would be refused, even if their changes were unrelated.
 ///
 /// # Errors
-/// As [`Transaction::get`].
+/// Those of [`Transaction::get`].
 pub async fn await_turn_to_stamp(txn: &mut Transaction) -> Result<()> {
     if planted("stamps-without-turns") {
         return Ok(());
@@ -77,7 +77,7 @@ struct Snapshot {
     stamps: Stamps,
 }
 
-/// The newest catalog that a node has read. The lock is held to swap a pointer, inside no other.
+/// The newest catalog that a node has read. The lock is held only to swap a pointer, and never inside another lock.
 #[derive(Debug, Default)]
 pub struct CatalogCache {
     current: RwLock<Option<Snapshot>>,
@@ -89,7 +89,7 @@ impl CatalogCache {
         CatalogCache::default()
     }
 
-    /// The newest catalog read, if any was; may be old. For completion and the like.
+    /// The newest catalog read so far, if any. It may be stale, which suits uses such as name completion.
     pub fn latest(&self) -> Option<Arc<CatalogView>> {
         self.current.read().as_ref().map(|current| current.view.clone())
     }
@@ -145,7 +145,7 @@ async fn changed_ids(txn: &mut Transaction, stamps: &mut Stamps) -> Result<Optio
     Ok(Some(runs_below(changed)).filter(|runs| runs.len() <= MOST_RUNS))
 }
 
-/// The numbers one level below these ascending ones, as runs.
+/// The numbers covered by these ascending stamp numbers, one level down, as contiguous runs.
 fn runs_below(numbers: impl IntoIterator<Item = u32>) -> Vec<RangeInclusive<u32>> {
     let mut runs: Vec<RangeInclusive<u32>> = Vec::new();
     for first in numbers.into_iter().map(|number| number << BITS) {
@@ -155,7 +155,7 @@ fn runs_below(numbers: impl IntoIterator<Item = u32>) -> Vec<RangeInclusive<u32>
     runs
 }
 
-/// Replaces some stamps by the stored ones; the numbers of those that differed.
+/// Replaces some stamps by the stored ones. Returns the numbers of those that differed.
 async fn read_stamps(
     txn: &mut Transaction,
     stamps: &mut Stamps,

@@ -32,8 +32,8 @@ impl Compare for ValueCompare {
     }
 }
 
-/// Whether a plan made for `before` is right for `now`: names are none of its business, nor whether an index that it writes to
-/// is ready, or a check that it makes holds for old rows.
+/// Whether a plan made for `before` is valid for `now`. Names do not matter, nor whether an index that the plan writes
+/// to is ready, nor whether a constraint that it checks has been validated for old rows.
 fn serves_plans_of(before: &Table, now: &Table) -> bool {
     // A plan made for a closed table only reads it.
     let is_open = before.closed || !now.closed;
@@ -51,7 +51,7 @@ fn serves_writes_of(before: &Table, now: &Table) -> bool {
     serves_plans_of(&before.without_partition_changes(), &now.clone().without_partition_changes())
 }
 
-/// Whether the rows that were locked or looked for under `before` are under the same keys, and mean the same.
+/// Whether the rows that were locked or looked up under `before` still have the same keys and meaning.
 fn serves_locks_of(before: &Table, now: &Table) -> bool {
     let mut keys = before.indexes.iter().filter(|index| guards_rows(before, index));
     let (old, new) = (plain(before), plain(now));
@@ -60,13 +60,14 @@ fn serves_locks_of(before: &Table, now: &Table) -> bool {
         && old.columns.iter().all(|column| new.column(column.id).is_some_and(|kept| kept.ty == column.ty))
 }
 
-/// Whether a constraint may have been checked in an index. Any other can go without harm to those that have written its entries.
+/// Whether an index may have been used to check a constraint. Any other index can be dropped without harm to
+/// transactions that have written its entries.
 fn guards_rows(table: &Table, index: &Index) -> bool {
     let finds_children = || table.foreign_keys.iter().any(|key| index.begins_with(&key.columns));
     index.deferral.is_deferrable() || index.ready && (index.unique || finds_children())
 }
 
-/// Whether a type has no constraint now that values were not checked against under `before`.
+/// Whether every constraint that the type has now was already checked under `before`.
 pub(crate) fn admits_values_of(before: &UserType, now: &UserType) -> bool {
     (before.not_null || !now.not_null)
         && now.checks.iter().all(|check| before.checks.iter().any(|it| it.id == check.id))

@@ -3,7 +3,7 @@
 //! ```text
 //!   03 'b' gid     quorate_txn::detached::Detached; its `about` is an `About`
 //! ```
-//! They come before the descriptors, as all that changes without a change of the catalog does (see `store`).
+//! They sort before the descriptors, like all keys that change without a catalog change (see `store`).
 
 use bincode::{Decode, Encode};
 use quorate_net::codec;
@@ -13,42 +13,42 @@ use quorate_txn::history::holds::PREPARED;
 use quorate_txn::{Attempt, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
 
-/// Most bytes of a gid, as in PostgreSQL.
+/// Maximum length of a gid in bytes, as in PostgreSQL.
 const MOST_GID: usize = 199;
-/// Bound on one `About`.
+/// Maximum size of an encoded `About`, in bytes.
 const MOST_ABOUT: usize = 4 << 10;
 
-/// What SQL wants to know of a prepared transaction.
+/// The SQL-level attributes of a prepared transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct About {
     /// When it was prepared, in microseconds since 2000.
     pub prepared: i64,
     /// The role that prepared it.
     pub owner: String,
-    /// The database where.
+    /// The database in which it was prepared.
     pub database: String,
 }
 
 /// A row of `pg_prepared_xacts`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PreparedTransaction {
-    /// Its name.
+    /// The name given in PREPARE TRANSACTION.
     pub gid: String,
-    /// Its attempt.
+    /// The commit attempt that is prepared.
     pub attempt: Attempt,
-    /// Where it will be committed, if it is.
+    /// The ID at which it will commit, unless it is rolled back.
     pub commit_id: TxnId,
-    /// Its owner, time and database.
+    /// The owner, time and database.
     pub about: About,
 }
 
 impl About {
-    /// Its bytes.
+    /// Encodes the attributes for the transaction's record.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
-    /// What the record says.
+    /// Decodes the attributes from a transaction's record.
     ///
     /// # Errors
     /// XX001 when it is damaged.
@@ -67,7 +67,7 @@ pub fn detached_key(gid: &str) -> Vec<u8> {
     [&PREPARED, gid.as_bytes()].concat()
 }
 
-/// All of them.
+/// The keys of all prepared transactions.
 pub fn detached_span() -> Span {
     Span::prefix(&PREPARED)
 }
@@ -84,7 +84,7 @@ pub fn check_gid(gid: &str) -> Result<()> {
     Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint(format!("Use {MOST_GID} bytes at most.")))
 }
 
-/// Those among these records that are prepared and wait for their client.
+/// Selects the records of transactions that are prepared and wait for their client.
 ///
 /// # Errors
 /// XX001 when a record is damaged.

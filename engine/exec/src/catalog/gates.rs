@@ -1,4 +1,5 @@
-//! The gates that a statement passes, and LOCK TABLE or a schema change may close: one for each object that it relies on.
+//! The gates of a plan. A gate is a cheap table-level lock: a statement passes one for each object that it relies on,
+//! and LOCK TABLE or a schema change can close it.
 
 use super::relied::uses;
 use quorate_planner::plan::{Plan, PlanBody};

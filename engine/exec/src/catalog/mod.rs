@@ -1,4 +1,14 @@
 //! The catalog in the transactional map. Descriptors themselves are defined in [`quorate_planner::catalog`].
+//!
+//! ```text
+//!   store.rs        the keys of the catalog, and its first rows
+//!   cache.rs        each node's cached catalog, and its incremental update
+//!   relied.rs       the objects that a plan relies on
+//!   compare.rs      whether a changed definition invalidates a plan or a write
+//!   gates.rs        the table-level locks that a plan takes
+//!   table_lock.rs   LOCK TABLE
+//!   detached.rs     the records of prepared transactions
+//! ```
 
 mod cache;
 mod compare;

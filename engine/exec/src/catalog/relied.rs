@@ -1,10 +1,10 @@
-//! The objects of the catalog that a plan was made from, each with the use that is made of it: a transaction that has run the plan
-//! cannot commit once others have changed what this use depends on (`compare`).
+//! The catalog objects that a plan relies on, each with the kind of use. A transaction that has run the plan cannot
+//! commit once another has changed something that this use depends on (see `compare`).
 //!
 //! ```text
 //!   read     the objects that the statement names
-//!   lock     tables under FOR UPDATE and its kin, and those that foreign keys lead to
-//!   write    the table that is changed, the tables above it, those whose rows follow, and the domains of new values
+//!   lock     tables under FOR UPDATE and the other row locks, and those that foreign keys refer to
+//!   write    the changed table, its partition ancestors, tables that cascades change, and the domains of new values
 //!   whole    the objects that a schema change names
 //! ```
 //! A partition that is reached through its parent counts from the moment that rows in it are locked or written
@@ -12,7 +12,8 @@
 //!
 //! A plan may write to tables only while they are open ([`Table::closed`]).
 //!
-//! What system tables show is not among them, as in PostgreSQL, whose SERIALIZABLE does not watch the catalog either.
+//! Objects that are only shown by system tables do not count, as in PostgreSQL, whose SERIALIZABLE ignores the catalog
+//! too.
 
 use super::gates::gate;
 use crate::catalog::store::descriptor_key;
@@ -51,7 +52,7 @@ pub(crate) fn relied_ids(plan: &Plan) -> BTreeSet<u32> {
     ids
 }
 
-/// The objects of which any change counts.
+/// The objects for which any change invalidates the plan.
 pub(crate) fn wholly_relied(plan: &Plan) -> Vec<u32> {
     uses(plan).into_iter().filter(|(_, reliance)| *reliance == Reliance::Whole).map(|(id, _)| id).collect()
 }
@@ -89,10 +90,10 @@ pub(super) fn uses(plan: &Plan) -> Uses {
     uses
 }
 
-/// Relies on a partition and on the tables above it, and passes their gates, before rows in it are locked or written.
+/// Relies on a partition and its ancestors, and passes their gates, before rows in it are locked or written.
 ///
 /// # Errors
-/// As [`Transaction::pass`] and [`must_be_current`].
+/// Those of [`Transaction::pass`] and [`must_be_current`].
 pub(crate) async fn enter_partition(
     txn: &mut Transaction,
     env: &mut Env,
@@ -113,8 +114,8 @@ pub(crate) async fn enter_partition(
     Ok(())
 }
 
-/// Reliance counts from the transaction's present catalog. So a statement that comes to rely on more while it runs begins anew if
-/// a wait has moved the transaction past the catalog that it was planned with.
+/// Reliance is checked from the transaction's current catalog onwards. So a statement that adds objects while it runs
+/// must restart if a wait has moved the transaction past the catalog that it was planned with.
 pub(crate) fn must_be_current(txn: &Transaction, env: &Env) -> Result<()> {
     let is_current = txn.catalog_id().0 == env.facts.catalog.version() || planted("late-reliance-unchecked");
     if is_current { Ok(()) } else { Err(quorate_txn::Error::RestartStatement.into()) }
@@ -161,7 +162,7 @@ fn named(need: &Need) -> Option<u32> {
 fn each_target(body: &PlanBody, visit: &mut dyn FnMut(&WriteRules, bool)) {
     match body {
         PlanBody::Insert(insert) => visit(&insert.rules, false),
-        // It cannot begin anew when it finds a partition changed.
+        // COPY cannot restart when it finds that a partition has changed.
         PlanBody::CopyFrom(copy) => visit(&copy.insert.rules, true),
         PlanBody::Update(update) => visit(&update.rules, false),
         PlanBody::Delete(delete) => visit(&delete.rules, false),

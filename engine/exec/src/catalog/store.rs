@@ -7,13 +7,13 @@
 //!   03 'c' 'b' sequence id (4, BE)              state of a sequence
 //!   03 'c' 'c' number (4, BE)                   stamp of the last change among some ids (see `cache`)
 //!   03 'c' 'd' id (4, BE)                       descriptor
-//!   03 'c' 'e' id (4, BE) column (4, BE)        comment on an object (column 0) or a column; earlier releases pass it over
-//!   03 'c' 'f' id (4, BE)                       record beside a descriptor (see `role`); earlier releases pass it over
+//!   03 'c' 'e' id (4, BE) column (4, BE)        comment on an object (column 0) or a column; earlier releases skip it
+//!   03 'c' 'f' id (4, BE)                       record beside a descriptor (see `role`); earlier releases skip it
 //!   03 'c' 'n' kind parent (4, BE) name         id of the object of that name (4, BE); so that names are unique
 //!   03 'c' 'u' id (4, BE)                       empty; written whenever a definition begins to use the object
 //! ```
-//! What changes without a change of the catalog comes first: the reads of a large transaction are merged into wide spans,
-//! from its first catalog key to its last row, and must not meet the counters that it moved itself.
+//! Keys that change without a catalog change sort first. The reads of a large transaction are merged into wide spans,
+//! from its first catalog key to its last row, and these must not cover the counters that it advanced itself.
 
 use super::stamp;
 use crate::retry::retry;
@@ -56,7 +56,7 @@ pub fn record_key(id: u32) -> Vec<u8> {
     key(RECORD, id)
 }
 
-/// The key by which a change of an object notices that it has got a new user.
+/// The key that a new dependent of an object writes, so that a concurrent change of the object conflicts with it.
 pub fn users_key(id: u32) -> Vec<u8> {
     key(b'u', id)
 }
@@ -87,7 +87,7 @@ fn next_id_key() -> Vec<u8> {
     vec![CATALOG_PREFIX, CATALOG, b'a']
 }
 
-/// Takes `count` ids that follow each other; the first.
+/// Allocates `count` consecutive ids, and returns the first.
 pub async fn allocate_ids(client: &Client, count: u32) -> Result<u32> {
     retry(client, |txn| {
         Box::pin(async move {
@@ -102,7 +102,7 @@ pub async fn allocate_ids(client: &Client, count: u32) -> Result<u32> {
     .await
 }
 
-/// Takes all ids below `end` that are still free; returns the first of them.
+/// Allocates all ids below `end` that are still free, and returns the first.
 pub async fn skip_ids(client: &Client, end: u32) -> Result<u32> {
     retry(client, |txn| {
         Box::pin(async move {
@@ -170,7 +170,8 @@ pub fn names_of(descriptor: &Descriptor) -> Vec<(NameKind, u32, String)> {
 /// 55000 if that format cannot express it: one unknown descriptor would keep an older node from reading the whole catalog.
 pub fn encode(client: &Client, descriptor: &Descriptor) -> Result<Vec<u8>> {
     let mut limited = None;
-    // A node that has yet to hear of the version may be rewriting what another has written under it.
+    // A node that has not yet learned the new version may be rewriting a descriptor that another node wrote in the new
+    // format.
     if client.version().required() < Feature::ResolvedNames.since()
         && !limited.insert(descriptor.clone()).limit_to_version_4()
     {

@@ -11,8 +11,8 @@
 //!   EXCLUSIVE                                   lock rows     exclusive
 //!   ACCESS EXCLUSIVE                            read          exclusive
 //! ```
-//! A statement that passes a gate passes those above it in this list too, which gives PostgreSQL's table of conflicts. Every mode
-//! also shares the lock of the descriptor, which a change of the table needs for itself.
+//! A statement that passes a gate also passes those above it in this list, which gives PostgreSQL's conflict table.
+//! Every mode also takes a shared lock on the descriptor, which a change of the table locks exclusively.
 //!
 //! A node that does not answer cannot be kept out. Then the transaction commits only if no other has written to the table.
 
@@ -31,7 +31,7 @@ use quorate_types::row::TableKey;
 pub struct Locked {
     /// The next statement must see what the former holder has committed.
     pub may_have_waited: bool,
-    /// The rows of tables that a silent node could still write.
+    /// The rows of tables that an unresponsive node could still write.
     pub unguarded: Vec<Span>,
 }
 

@@ -1,4 +1,5 @@
-//! A secondary index against the rows. Sums of hashes tell in one scan whether they agree; only if not are entries looked up.
+//! Checks a secondary index against the rows. One scan compares sums of hashes; entries are looked up only if the sums
+//! differ.
 
 use super::Checker;
 use crate::dml::TableLayout;
@@ -24,7 +25,7 @@ impl Sum {
     }
 }
 
-/// Passes the entries that a row should have in the secondary index at `place` to `visit`.
+/// Calls `visit` with each entry that a row should have in the secondary index at position `place`.
 pub(super) fn entries(
     layout: &TableLayout,
     place: usize,
@@ -51,7 +52,7 @@ impl Checker {
         self.find_stray(context, place, &subject).await
     }
 
-    /// Names the rows whose entries are not stored.
+    /// Reports the rows whose index entries are missing.
     async fn find_missing(&mut self, context: &mut Context<'_>, place: usize, subject: &str) -> Result<()> {
         let mut rest = Some(Span::prefix(&self.layout.primary.prefix));
         while let Some(span) = rest {
@@ -59,7 +60,7 @@ impl Checker {
             rest = page.resume;
             let mut wanted = Vec::new();
             for (row_key, value) in &page.pairs {
-                // A row that cannot be read has its finding already.
+                // A row that cannot be decoded has been reported already.
                 let Ok(row) = self.decoded(context, value).await else { continue };
                 entries(&self.layout, place, &row, &mut |key, value| {
                     wanted.push((row_key, key.to_vec(), value.to_vec()))
@@ -80,7 +81,7 @@ impl Checker {
         Ok(())
     }
 
-    /// Names the entries that no row has.
+    /// Reports the index entries that belong to no row.
     async fn find_stray(&mut self, context: &mut Context<'_>, place: usize, subject: &str) -> Result<()> {
         let index = self.layout.secondary[place].clone();
         let primary = self.layout.primary.prefix.clone();

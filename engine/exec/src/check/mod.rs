@@ -181,7 +181,7 @@ impl Checker {
         Ok(())
     }
 
-    /// Looks for the parents of many rows at once, and halves them until the rows without one are known.
+    /// Looks up the parents of many rows at once, and bisects to find the rows that have none.
     async fn check_parents(&mut self, context: &mut Context<'_>, rows: &[Row]) -> Result<()> {
         for link in self.links.clone() {
             let (subject, mut waiting) = (format!("constraint {}", link.key.name), vec![rows]);
@@ -235,7 +235,7 @@ async fn value_of(context: &mut Context<'_>, expr: &Expr, row: &Row) -> Result<R
     }
 }
 
-/// The message of an error that comes of a row's values or of the owner's rights; any other error ends the check.
+/// The message of an error caused by a row's values or the owner's rights. Any other error aborts the check.
 fn finding_of(error: Error) -> Result<String> {
     let is_of_data =
         |state: SqlState| ["22", "23", "42501", "XX001", "P0"].iter().any(|class| state.as_str().starts_with(class));

@@ -1,6 +1,6 @@
 //! Keys in readable form, `/table/index/value/...`, and the rule for which role sees their values.
 //!
-//! Invariant: the values of a key are data of its row, so a role that a policy binds never sees them.
+//! Invariant: the values in a key are row data, so a role that is subject to a policy never sees them.
 
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Actor, CatalogView, FIRST_USER_OID, Index, IndexId, Table, TableId};
@@ -25,7 +25,8 @@ impl<'a> Viewer<'a> {
         Viewer { actor: &facts.actor, catalog: &facts.catalog, rights: &facts.rights }
     }
 
-    /// Whether the role may see the values in a key: it is a monitor or may read the table, and no policy binds it.
+    /// Whether the role may see the values in a key: it is a monitor or may read the table, and no policy applies to
+    /// it.
     pub fn sees_values(self, key: &[u8]) -> bool {
         let Viewer { actor, rights, .. } = self;
         let Some(id) = user_table(key).filter(|_| !actor.superuser) else { return true };

@@ -1,4 +1,4 @@
-//! The cluster as SQL sees it: what may be asked of it, and the rows of `quorate.*`, SHOW NODES and SHOW RANGES.
+//! The cluster as SQL sees it: the calls that SQL can make, and the rows of `quorate.*`, SHOW NODES and SHOW RANGES.
 //!
 //! ```text
 //!   quorate.nodes         one row per member                          SHOW NODES
@@ -10,7 +10,7 @@
 //!   quorate.in_doubt      one row per undecided transaction and range
 //!   quorate.commits       one row per node, way of committing and reason for it
 //! ```
-//! `keys.rs` writes their keys, as far as the role may see them.
+//! `keys.rs` formats their keys, hiding values that the role may not see. `jobs.rs` makes the rows of `quorate.jobs`.
 //!
 //! Invariant: rows have the columns that the catalog defines for the table, in its order.
 
@@ -43,7 +43,7 @@ use std::sync::Arc;
 /// A node as `SHOW NODES` shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeStatus {
-    /// Its id.
+    /// The node's id.
     pub id: u64,
     /// Where other nodes reach it.
     pub address: String,
@@ -55,7 +55,7 @@ pub struct NodeStatus {
     pub replicas: u64,
     /// Ranges that it leads.
     pub leases: u64,
-    /// Its release.
+    /// The release that the node runs.
     pub version: String,
     /// The newest cluster version that its release knows.
     pub max_cluster_version: u16,
@@ -64,16 +64,16 @@ pub struct NodeStatus {
     pub standing: &'static str,
     /// Estimated bytes of its replicas, before compression.
     pub bytes: u64,
-    /// Its failure domains; empty if it has none.
+    /// The node's failure domains; empty if it has none.
     pub locality: String,
 }
 
 /// A row of `quorate.warnings`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Warning {
-    /// A word for programs to select by.
+    /// A stable keyword that programs can filter on.
     pub kind: &'static str,
-    /// The condition and its remedy, without a final stop.
+    /// The condition and its remedy, without a final period.
     pub message: String,
 }
 
@@ -89,22 +89,22 @@ pub enum Trust {
 /// A row of `quorate.cluster_settings`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SettingStatus {
-    /// Its name.
+    /// The name of the setting.
     pub name: &'static str,
     /// The value in effect, with its unit.
     pub value: String,
     /// The value if none is set.
     pub default: String,
-    /// What it means, and its bounds.
+    /// The meaning of the setting, and its limits.
     pub description: &'static str,
 }
 
 /// A range as `SHOW RANGES` shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RangeStatus {
-    /// Its id.
+    /// The range's id.
     pub id: u64,
-    /// Its keys.
+    /// The keys that the range covers.
     pub span: Span,
     /// The node that leads it, if one is known.
     pub leaseholder: Option<u64>,
@@ -112,7 +112,7 @@ pub struct RangeStatus {
     pub voters: Vec<u64>,
     /// The nodes whose replicas do not vote, in order.
     pub learners: Vec<u64>,
-    /// Its estimated bytes before compression, if its leader has answered.
+    /// Estimated bytes before compression, if the leader has answered.
     pub bytes: Option<u64>,
 }
 
@@ -139,7 +139,7 @@ pub trait ClusterInfo: Send + Sync {
     async fn lagging_voters(&self, _ranges: &[RangeStatus]) -> Vec<(u64, u64)> {
         Vec::new()
     }
-    /// Why this node stopped itself, if it did.
+    /// The error with which this node stopped itself, if it did.
     fn failure(&self) -> Option<Error>;
     /// Makes a boundary between ranges, or lets merges remove some.
     async fn set_boundary(&self, boundary: Boundary) -> Result<()>;
@@ -149,46 +149,47 @@ pub trait ClusterInfo: Send + Sync {
     async fn join_tokens(&self) -> Result<Vec<(String, String, u64)>>;
     /// The transactions that are prepared under a gid, by gid.
     async fn prepared(&self) -> Result<Vec<PreparedTransaction>>;
-    /// What each node that can be reached has to show.
+    /// The ranges, locks, transactions and commit counts of each reachable node.
     async fn inspect(&self) -> Result<Vec<(u64, Inspection)>>;
     /// The counters and the history of this node.
     #[doc(hidden)]
     fn monitor(&self) -> Option<Arc<Monitor>> {
         None
     }
-    /// Puts a question to all nodes, for a second at most.
+    /// Sends a question to all nodes, and waits at most a second for the answers.
     #[doc(hidden)]
     async fn ask(&self, _question: &Question) -> Answers {
         Answers { answers: Vec::new(), silent: vec![self.node_id()] }
     }
-    /// Lets the replicas of a node go to others, or stay after all.
+    /// Starts moving a node's replicas to other nodes, or cancels that.
     async fn decommission(&self, _node: u64, _leaves: bool) -> Result<()> {
         Err(no_authority())
     }
-    /// Makes a node a member no more that runs no longer, or has no replicas.
+    /// Removes a node from the cluster. It must be down or hold no replicas.
     async fn remove_node(&self, _node: u64) -> Result<()> {
         Err(no_authority())
     }
-    /// Asks a node to hand over what it leads and to stop.
+    /// Asks a node to transfer the leadership of its ranges and stop.
     async fn drain(&self, node: u64) -> Result<()>;
     /// The settings of the cluster.
     async fn cluster_settings(&self) -> Result<Vec<SettingStatus>>;
-    /// Changes one of them.
+    /// Changes a setting of the cluster.
     async fn set_cluster_setting(&self, name: &str, value: &str) -> Result<()>;
-    /// The members that this node cannot reach and the ranges that this stops, in words, if there are any.
+    /// Describes the members that this node cannot reach and the ranges that are unavailable as a result, if there are
+    /// any.
     fn outage(&self) -> Option<String>;
     /// Compares the replicas of the ranges that share a key with `span`.
     #[doc(hidden)]
     async fn check_replicas(&self, _span: &Span) -> Result<Vec<crate::check::Finding>> {
         Err(no_authority())
     }
-    /// Makes a token useless; `false` if there is none with this id.
+    /// Revokes a join token. Returns `false` if there is none with this id.
     async fn revoke_join_token(&self, id: &str) -> Result<bool>;
-    /// Passes a cancel request on to the node that has given out the process id.
+    /// Forwards a cancel request to the node that assigned the process id.
     async fn cancel(&self, process_id: i32, _secret: i32) {
         tracing::debug!(process_id, "cancel request for no session");
     }
-    /// Whether the cluster has an authority that certifies its nodes.
+    /// Whether the cluster has a certificate authority for its nodes.
     fn has_authority(&self) -> bool {
         false
     }
@@ -200,11 +201,11 @@ pub trait ClusterInfo: Send + Sync {
     async fn server_certificate(&self, _names: &[String]) -> Result<ServerCertificate> {
         Err(no_authority())
     }
-    /// Whether the cluster's setting makes every client show a password.
+    /// Whether the cluster setting requires a password of every client.
     async fn requires_password(&self) -> Result<bool> {
         Ok(false)
     }
-    /// A listener of this node says how it treats that setting.
+    /// Records whether a listener of this node admits clients without a password.
     fn note_listener(&self, _trust: Trust) {}
     /// The conditions that need an operator.
     async fn warnings(&self) -> Result<Vec<Warning>> {
@@ -222,7 +223,7 @@ pub fn no_authority() -> Error {
         .with_hint("Start it with: quorate start DIR")
 }
 
-/// What a function asks of the cluster while it is evaluated.
+/// A request that a SQL function makes of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ClusterCall {
     /// `quorate.create_join_token()`
@@ -245,12 +246,12 @@ pub enum ClusterCall {
     Session(SessionCall),
     /// A function that asks all nodes, or acts on their sessions.
     Monitor(MonitorCall),
-    /// A function of the feed of changes.
+    /// A function of the change feed.
     History(crate::history::HistoryCall),
 }
 
 impl ClusterCall {
-    /// Does it.
+    /// Performs the call.
     ///
     /// # Errors
     /// Those of the cluster.
@@ -272,10 +273,10 @@ impl ClusterCall {
     }
 }
 
-/// How the transaction of `token` ended.
+/// The outcome of the transaction of `token`.
 ///
 /// # Errors
-/// 40003 while those that decide cannot be reached.
+/// 40003 while the ranges that decide it are unreachable.
 pub async fn txn_status(client: &Client, token: &CommitToken) -> Result<TxnStatus> {
     client.status(token).await.map_err(|error| match error {
         quorate_txn::Error::Ambiguous => {
@@ -412,8 +413,8 @@ pub async fn range_rows(cluster: &dyn ClusterInfo, viewer: Viewer<'_>, table: Op
     Ok(ranges.into_iter().map(row).collect())
 }
 
-/// Rows of `quorate.locks` of one node, by range and key; `sessions` of all nodes. With `own`, only those
-/// sessions show their statements.
+/// Rows of `quorate.locks` for one node, ordered by range and key. `sessions` are those of all nodes. If `own` is
+/// given, only those sessions show their statements.
 fn lock_rows(
     shown: &Inspection,
     viewer: Viewer<'_>,
@@ -545,7 +546,7 @@ async fn token_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
     Ok(cluster.join_tokens().await?.into_iter().map(row).collect())
 }
 
-/// What evaluation answers when a call of the cluster cannot be made where it stands.
+/// The error for a cluster function in a context that cannot wait for the call.
 pub fn call_is_misplaced(function: &str) -> Error {
     Error::new(SqlState::FEATURE_NOT_SUPPORTED, format!("quorate.{function} is not supported here"))
         .with_hint(format!("Use it alone: SELECT quorate.{function}."))

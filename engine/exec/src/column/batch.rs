@@ -5,7 +5,7 @@ use crate::Row;
 use std::borrow::Cow;
 use std::cell::OnceCell;
 
-/// Rows whose columns can be asked for.
+/// A set of rows that can be read column by column.
 pub trait Columns {
     /// The number of rows.
     fn count(&self) -> usize;
@@ -13,13 +13,14 @@ pub trait Columns {
     /// The values of the selected `rows` in a slot; `None` if they cannot be read.
     fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, Vector>>;
 
-    /// `->>` with a key, of a `jsonb` column whose documents need not be parsed for it; otherwise `None`.
+    /// Computes `->>` with a key on a `jsonb` column without parsing the documents. `None` if the source cannot do
+    /// that.
     fn json_member(&self, _slot: usize, _key: &str, _rows: &[u32]) -> Option<Vector> {
         None
     }
 }
 
-/// The selection of all of so many rows.
+/// The selection of all `count` rows.
 pub fn all_rows(count: usize) -> Vec<u32> {
     (0..count as u32).collect()
 }
@@ -43,7 +44,7 @@ impl Columns for ColumnBatch {
 }
 
 impl ColumnBatch {
-    /// No rows of so many columns.
+    /// An empty batch with `width` columns.
     pub fn empty(width: usize) -> ColumnBatch {
         ColumnBatch { count: 0, columns: vec![Vector::default(); width] }
     }
@@ -80,7 +81,7 @@ impl ColumnBatch {
         ColumnBatch { count: rows.len(), columns: self.columns.iter().zip(needed).map(column).collect() }
     }
 
-    /// The selected `rows`; `None` of none.
+    /// The selected `rows`; `None` if there are none.
     pub fn select(self, needed: &[bool], rows: &[u32]) -> Option<ColumnBatch> {
         match rows.len() {
             0 => None,

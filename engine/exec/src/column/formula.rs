@@ -11,14 +11,14 @@ use quorate_types::Value;
 use quorate_types::error::Result;
 use std::borrow::Cow;
 
-/// The compiled form of an expression. Each call takes the expression again: an execution knows the parts of its program by
-/// their addresses (`kept.rs`), so they are never copied.
+/// The compiled form of an expression. Each call takes the expression again: an execution identifies the parts of its
+/// program by address (`eval/kept.rs`), so they are never copied.
 pub struct Formula {
     kernel: Option<Kernel>,
     slots: Vec<usize>,
 }
 
-/// Sets the slots that `expr` reads.
+/// Marks the slots that `expr` reads.
 pub fn mark_slots(expr: &Expr, slots: &mut [bool]) {
     expr.walk(&mut |part| {
         if let Expr::Column { slot, .. } = part
@@ -57,7 +57,7 @@ impl Formula {
             return Ok(values);
         }
         let (mut row, mut values) = (vec![Value::Null; batch.columns.len()], Vector::default());
-        // A batch has a bounded number of rows, but what is computed for each may be of any size.
+        // A batch has a bounded number of rows, but each computed value may be of any size.
         let mut memory = context.reserve("computed values");
         for number in rows {
             self.load(batch, *number, &mut row);
@@ -70,7 +70,7 @@ impl Formula {
         Ok(Cow::Owned(values))
     }
 
-    /// Those of `rows` for which the condition `expr` is true.
+    /// Filters `rows` by the condition `expr`.
     pub async fn select(
         &self,
         expr: &Expr,
@@ -126,8 +126,8 @@ fn compile(expr: &Expr, env: &Env) -> Option<Kernel> {
     of_code(expr, env).or_else(|| of_long_list(expr, env))
 }
 
-/// IN with more constants than the code of a fragment holds. A subquery would sort them for each run, so it keeps to the set of
-/// the row evaluator.
+/// The kernel for an IN list with more constants than a fragment's code can hold. In a subquery it would sort them on
+/// each run, so there the row evaluator's set is used instead.
 fn of_long_list(expr: &Expr, env: &Env) -> Option<Kernel> {
     let Expr::InList { input, list, negated } = expr else { return None };
     let varies = &mut |part: &Expr| !matches!(part, Expr::Literal { .. } | Expr::Parameter { .. } | Expr::Cast { .. });

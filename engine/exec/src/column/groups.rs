@@ -1,6 +1,7 @@
 //! `GroupTable`: numbers the distinct keys of rows in the order in which they come. Groups, DISTINCT and hash joins use it.
 //!
-//! Keys lie in vectors. The table itself is open-addressed, and a slot holds 32 bits of the hash and the key's number.
+//! Keys are stored in vectors. The table itself uses open addressing; a slot holds 32 bits of the hash and the key's
+//! number.
 
 use super::vector::{NO_ROW, Vector};
 use quorate_types::Value;
@@ -165,7 +166,7 @@ impl Hasher for Mixer {
         self.write_u64(rest.iter().fold(0, |word, byte| word << 8 | u64::from(*byte)));
     }
 
-    /// Mixed once more, since neighbouring slots must not go to keys that follow a pattern.
+    /// Mixes once more, so that keys that follow a pattern do not get neighbouring slots.
     #[inline]
     fn finish(&self) -> u64 {
         self.0.wrapping_mul(0xd6e8_feb8_6659_fd93)

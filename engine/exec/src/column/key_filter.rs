@@ -1,16 +1,16 @@
 //! `KeyFilter`: the integer keys of a join's hashed side as bits, with which a scan of the other side drops rows early.
 //!
-//! A key sets the bit at its distance from the least key. If the keys lie further apart than there are bits, distances wrap
-//! around, and some rows pass that have no partner; the join drops those.
+//! A key sets the bit at its distance from the smallest key. If the keys spread wider than the bitmap, distances wrap
+//! around and some rows without a match pass. The join drops those.
 
 use super::batch::Columns;
 use super::vector::Vector;
 use bincode::{Decode, Encode};
 use quorate_types::row::{Field, locate_fields};
 
-/// Bits of a filter at most, which is sent for each piece of a scan: 256 KiB.
+/// Maximum bits of a filter: 256 KiB. It is sent with each piece of a scan.
 const MOST_BITS: u64 = 1 << 21;
-/// Bits for each key at most.
+/// Maximum bits per key.
 const BITS_PER_KEY: u64 = 256;
 
 /// A superset of some integers.
@@ -23,7 +23,7 @@ pub struct KeyFilter {
 }
 
 impl KeyFilter {
-    /// The filter for these keys; `None` if they are no integers, or too many to drop much.
+    /// The filter for these keys; `None` if they are not integers, or too many for it to drop much.
     pub fn of(keys: &Vector) -> Option<KeyFilter> {
         if let Vector::Repeated(quorate_types::Value::Null, _) = keys {
             return Some(KeyFilter { least: 0, greatest: 0, bits: vec![0] });
@@ -45,12 +45,12 @@ impl KeyFilter {
         Some(filter)
     }
 
-    /// Whether bytes from outside are a filter.
+    /// Whether a filter received from another node is well formed.
     pub fn is_valid(&self) -> bool {
         self.bits.len().is_power_of_two()
     }
 
-    /// Bytes in a program.
+    /// The bytes that the filter adds to a program.
     pub fn size(&self) -> usize {
         self.bits.len()
     }
@@ -67,7 +67,8 @@ impl KeyFilter {
         (self.least..=self.greatest).contains(&word) & (self.bits[byte] & bit != 0)
     }
 
-    /// Whether a stored row has an integer in the column `id` that is no key. Only the fields before that one are passed.
+    /// Whether the stored row's column `id` holds an integer that is not among the keys. Reads the row only up to that
+    /// column.
     #[inline]
     pub fn excludes(&self, row: &[u8], id: u32) -> bool {
         let mut field = [Field::ABSENT];
@@ -75,7 +76,7 @@ impl KeyFilter {
         word.is_some_and(|word| !self.may_contain(word))
     }
 
-    /// Those of `rows` whose value in `slot` may be a key.
+    /// Keeps the `rows` whose value in `slot` may be a key.
     pub fn select(&self, columns: &dyn Columns, slot: usize, mut rows: Vec<u32>) -> Option<Vec<u32>> {
         let column = columns.column(slot, &rows)?;
         let Vector::Words(values) = &*column else { return Some(rows) };

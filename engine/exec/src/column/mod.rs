@@ -4,7 +4,7 @@
 //!   data        vector.rs (one column), texts.rs, batch.rs (some rows of all columns), stored.rs (stored pairs as columns)
 //!   kernels     kernel/ (expressions over a batch), formula.rs (a kernel, or else the row evaluator)
 //!   state       groups.rs (keys to numbers), partial.rs (counts, sums, extremes), ranking.rs (order), key_filter.rs
-//!   operators   operator/
+//!   operators   ../operator/column/
 //! ```
 //! Data, kernels and state are synchronous and know no session, so leaseholders run them too (`pushdown`).
 //!

@@ -11,12 +11,12 @@ use quorate_types::{Numeric, Value};
 /// One aggregate call over all groups.
 pub struct Partials {
     fold: Fold,
-    /// Values that are not NULL, or rows.
+    /// The number of non-NULL values, or of rows, in each group.
     counts: Vec<i64>,
     /// Sums of the words of one scale. They cannot overflow: there are fewer than 2^64 words.
     totals: Vec<i128>,
     scale: Option<u16>,
-    /// The best value; or the sum of all other numbers, with their count. Empty until there is one.
+    /// The minimum or maximum; or the sum of the numbers not in `totals`, with their count. Empty until there is one.
     others: Vec<(Option<Value>, i64)>,
     heap_bytes: usize,
 }
@@ -34,7 +34,7 @@ impl Partials {
         }
     }
 
-    /// Takes a value, or without `values` a row, for each of `groups`.
+    /// Adds one value to each of `groups`; without `values`, counts one row each.
     pub fn add(&mut self, groups: &[u32], values: Option<&Vector>) -> Result<()> {
         match values {
             Some(values) if self.fold != Fold::Count => return self.fold_values(groups, values, None),
@@ -48,7 +48,7 @@ impl Partials {
         Ok(())
     }
 
-    /// Takes the [`Partials::columns`] of later rows.
+    /// Merges the [`Partials::columns`] of later rows.
     pub fn merge(&mut self, groups: &[u32], counts: &Vector, values: &Vector) -> Result<()> {
         let counts = counts.words().ok_or_else(misfit)?;
         if self.fold != Fold::Count {
@@ -94,7 +94,7 @@ impl Partials {
         self.counts[group]
     }
 
-    /// The sum as a numeric, or the best value; NULL of no values, and for a count.
+    /// The sum as a numeric, or the minimum or maximum. NULL if there were no values, and for a count.
     #[inline]
     pub fn value(&self, group: usize) -> Result<Value> {
         let (other, others) = self.others.get(group).map_or((None, 0), |(value, count)| (value.as_ref(), *count));

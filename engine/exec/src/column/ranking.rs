@@ -10,13 +10,13 @@ use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::cmp::Ordering;
 
-/// The greatest limit up to which rows are dropped on the way.
+/// The greatest limit for which rows are dropped as they arrive.
 pub const MOST_RANKED: usize = 16_384;
-/// Rows that are sorted without a turn for other tasks.
+/// Rows that are sorted without yielding to other tasks.
 const RUN: usize = 65_536;
-/// Rows that are merged likewise.
+/// Rows that are merged without yielding to other tasks.
 const MERGED: usize = 4_096;
-/// Rows that are kept at least before some are dropped.
+/// The minimum number of rows kept before any are dropped.
 const LEAST_KEPT: usize = 64;
 
 /// The order of one key.
@@ -81,7 +81,7 @@ impl Ranking {
         self.last_kept = self.rows.count.checked_sub(1).filter(|_| self.limit == Some(self.rows.count));
     }
 
-    /// The numbers of the rows within the limit, in order. Gives way in between, however many there are.
+    /// The numbers of the rows within the limit, in order. Yields to other tasks regularly.
     pub async fn sorted(&self) -> Result<Vec<u32>> {
         let mut entries = self.entries();
         for run in entries.chunks_mut(RUN) {
@@ -159,7 +159,7 @@ fn abbreviate(column: &Vector, row: usize, direction: Direction) -> u64 {
     let word = match column {
         _ if column.is_null(row) => return if direction.nulls_first { 0 } else { u64::MAX },
         Vector::Words(words) if words.kind == Kind::Float8 => {
-            // Adding zero makes both zeros one.
+            // Adding zero turns -0.0 into 0.0.
             let number = f64::from_bits(words.words[row].cast_unsigned()) + 0.0;
             match number.to_bits() {
                 _ if number.is_nan() => u64::MAX,

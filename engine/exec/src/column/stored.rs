@@ -79,7 +79,7 @@ impl StoredPairs {
         Some(())
     }
 
-    /// Ends the batch, whose columns can be asked for then. `None` if a row is damaged.
+    /// Ends the batch, so that its columns can be read. `None` if a row is damaged.
     pub fn seal(&mut self) -> Option<()> {
         let StoredPairs::Rows(rows) = self else { return Some(()) };
         rows.fields.resize(rows.ends.len() * rows.ids.len(), Field::ABSENT);
@@ -117,7 +117,7 @@ impl Columns for StoredPairs {
     fn json_member(&self, slot: usize, key: &str, rows: &[u32]) -> Option<Vector> {
         let StoredPairs::Rows(stored) = self else { return None };
         let (column, fields) = stored.fields(slot, rows).filter(|(column, _)| column.ty == Type::Jsonb)?;
-        // A document is stored as it is printed, so its parts are too.
+        // A document is stored in its printed form, and so is each of its members.
         let member = |field: &Field| {
             if column.is_null(*field) {
                 return Some(None);

@@ -3,7 +3,7 @@
 //! ```text
 //!   text     "MAILSHIP"      bounds  0 4 4 8      blanks  6 0 6      nulls  row 1
 //! ```
-//! A `char(n)` lies here without its trailing blanks, as it is compared. A NULL is an empty string.
+//! A `char(n)` is stored without its trailing blanks, as it is compared. A NULL is an empty string.
 
 use super::vector::{NO_ROW, Nulls};
 use bincode::{Decode, Encode};
@@ -55,7 +55,7 @@ impl Texts {
         (texts.text.is_ascii() || texts.is_valid()).then_some(texts)
     }
 
-    /// Whether the parts fit together, which bytes from outside need not.
+    /// Whether the parts are consistent. Those received from another node may not be.
     pub fn is_valid(&self) -> bool {
         let Some(count) = self.bounds.len().checked_sub(1) else { return false };
         self.bounds.is_sorted()
@@ -80,7 +80,7 @@ impl Texts {
         &self.text.as_bytes()[self.bounds[row]..self.bounds[row + 1]]
     }
 
-    /// Most strings that differ do so in their length or their first byte, which needs no call.
+    /// Most unequal strings differ in length or in the first byte, which can be checked without a function call.
     #[inline]
     pub fn equals(&self, row: usize, other: &[u8]) -> bool {
         let own = self.bytes(row);
@@ -113,7 +113,7 @@ impl Texts {
         if self.is_padded() { Value::Bpchar(text) } else { Value::Text(text) }
     }
 
-    /// The same strings as `text`, which drops the padding.
+    /// Converts the strings to `text`, which drops the padding.
     pub fn unpadded(self) -> Texts {
         Texts { blanks: None, ..self }
     }

@@ -124,7 +124,7 @@ impl Nulls {
         self.0.iter().enumerate().filter_map(|(row, is_null)| is_null.then_some(row))
     }
 
-    /// Whether it names no row beyond so many.
+    /// Whether all NULL rows are below `rows`.
     pub fn is_within(&self, rows: usize) -> bool {
         self.0.len() <= rows
     }

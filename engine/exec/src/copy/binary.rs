@@ -5,7 +5,7 @@
 //!   row       i16 fields, then for each an i32 length (-1 is NULL) and its bytes
 //!   trailer   i16 -1
 //! ```
-//! Invariant: what is buffered is at most the unfinished row, and that is bounded by `MAX_LINE`.
+//! Invariant: at most the unfinished row is buffered, and it is bounded by `MAX_LINE`.
 
 use super::{MAX_LINE, bad};
 use crate::Row;
@@ -42,7 +42,7 @@ pub struct RowDecoder {
     number: u64,
 }
 
-/// The bytes that have come. A read gives `None` if they end before it does.
+/// The bytes received so far. A read returns `None` if there are too few.
 struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {
@@ -66,7 +66,7 @@ impl RowDecoder {
         RowDecoder { table: table.to_owned(), columns, encoding, buffer: Vec::new(), stage: Stage::Header, number: 0 }
     }
 
-    /// Takes a piece of the data, and gives `out` the rows that it completes with their numbers.
+    /// Consumes a chunk of data, and calls `out` with each completed row and its number.
     pub fn feed(&mut self, data: &[u8], mut out: impl FnMut(u64, Row)) -> Result<()> {
         let mut buffer = std::mem::take(&mut self.buffer);
         buffer.extend_from_slice(data);
@@ -91,7 +91,7 @@ impl RowDecoder {
         Ok(())
     }
 
-    /// The data are complete. As in PostgreSQL, they may lack the trailer.
+    /// Ends the input. As in PostgreSQL, the trailer may be missing.
     pub fn finish(&self) -> Result<()> {
         match self.stage {
             Stage::Header => Err(bad("COPY file signature not recognized")),

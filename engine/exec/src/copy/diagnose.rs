@@ -1,4 +1,4 @@
-//! Files as spreadsheets and editors save them: what COPY accepts of that, and the cause that it names for the rest.
+//! Files saved by spreadsheets and editors: the quirks that COPY accepts, and the hints that it gives for the rest.
 
 use super::{Layout, csv};
 use quorate_types::Encoding;

@@ -1,12 +1,12 @@
-//! Where lines of COPY end: at a newline that no quote and no backslash takes in.
+//! Finds the line ends in COPY data: newlines that are neither quoted nor escaped.
 //!
-//! The first line decides what ends all of them: a newline, a carriage return, or both. Another of these in the data is an
-//! error, because it would be lost in silence.
+//! The first line fixes the terminator for all: a newline, a carriage return, or both. A different terminator later is
+//! an error, because it would be lost silently.
 
 use super::{Layout, bad};
 use quorate_types::error::Error;
 
-/// What ends the lines of a text.
+/// The line terminator of the data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Ending {
     Newline,
@@ -14,7 +14,7 @@ enum Ending {
     Both,
 }
 
-/// A scan for the end of a line, which goes on where it stopped when more data come.
+/// A scan for the end of a line, which resumes where it stopped when more data arrive.
 #[derive(Debug, Default)]
 pub struct LineScanner {
     ending: Option<Ending>,
@@ -32,8 +32,8 @@ impl LineScanner {
         self.in_quotes
     }
 
-    /// Looks on from `at`. `Ok(Some((end, next)))`: the line ends before `end`, the next begins at `next`. Otherwise more data
-    /// are wanted, and `at` says from where to look on.
+    /// Scans from `at`. `Ok(Some((end, next)))`: the line ends before `end`, and the next begins at `next`. Otherwise
+    /// more data are needed, and `at` is where to resume.
     pub fn end(
         &mut self,
         data: &[u8],
@@ -43,7 +43,7 @@ impl LineScanner {
     ) -> Result<Option<(usize, usize)>, Error> {
         while let Some(&byte) = data.get(*at) {
             if byte == b'\r' && !self.is_inside() && *at + 1 == data.len() && !is_all {
-                // Whether a newline belongs to it shows with the next data.
+                // Only the next chunk shows whether a newline follows.
                 return Ok(None);
             }
             let here = *at;
@@ -99,7 +99,7 @@ impl LineScanner {
     }
 }
 
-/// An ending of another kind than that of the lines before.
+/// The error for a terminator that differs from that of the earlier lines.
 fn stray(found: Ending, csv: bool) -> Error {
     let (what, hint) = match (found == Ending::Newline, csv) {
         (true, true) => ("unquoted newline found in data", "Use quoted CSV field to represent newline."),

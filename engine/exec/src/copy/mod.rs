@@ -1,11 +1,11 @@
-//! COPY's layouts: bytes that come in any pieces to fields of text, and back. The one without text is in [`binary`].
+//! COPY's text formats: converts a stream of bytes to text fields, and back. The binary format is in [`binary`].
 //!
 //! ```text
 //!   text   fields between delimiters (tab), rows between newlines; \N is NULL; \t \n \\ \x41 \101 are escapes;
 //!          a line of only \. ends the data
 //!   csv    RFC 4180: quoted fields may hold delimiters and newlines; "" is a quote; an unquoted NULL string is NULL
 //! ```
-//! Invariant: what is buffered is at most the unfinished line, and that is bounded by `MAX_LINE`.
+//! Invariant: at most the unfinished line is buffered, and it is bounded by `MAX_LINE`.
 
 pub mod binary;
 mod csv;
@@ -31,7 +31,7 @@ pub type Fields = Vec<Option<String>>;
 /// A line that was read.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Line {
-    /// Its number in the data, from 1.
+    /// The line number in the data, from 1.
     pub number: u64,
     /// A field per column.
     pub fields: Fields,
@@ -77,7 +77,7 @@ impl Decoder {
         }
     }
 
-    /// Takes a piece of the data and appends the lines that it completes to `out`.
+    /// Consumes a chunk of data, and appends the completed lines to `out`.
     pub fn feed(&mut self, data: &[u8], out: &mut Vec<Line>) -> Result<(), Error> {
         self.take(data, false, out)?;
         if self.buffer.len() > MAX_LINE {
@@ -86,7 +86,7 @@ impl Decoder {
         Ok(())
     }
 
-    /// The data are complete: a last line may lack its newline.
+    /// Ends the input. The last line may lack its newline.
     pub fn finish(&mut self, out: &mut Vec<Line>) -> Result<(), Error> {
         self.take(&[], true, out)?;
         let line = std::mem::take(&mut self.buffer);
@@ -166,7 +166,7 @@ impl Decoder {
         Ok(())
     }
 
-    /// As many fields as columns, NULL where the options say so.
+    /// Checks that there is one field per column, and applies the NULL options.
     fn complete(&self, mut fields: Fields) -> Result<Fields, Error> {
         if let Some(missing) = self.names.get(fields.len()) {
             let message = format!("missing data for column \"{missing}\"");
@@ -211,12 +211,12 @@ impl Decoder {
         })
     }
 
-    /// Says that an error came before the next line.
+    /// Adds the number of the next line to an error.
     pub fn at_next_line(&self, error: Error) -> Error {
         self.located(error, self.number + 1, None)
     }
 
-    /// Says which line an error comes from, and what it holds if that explains it.
+    /// Adds the line number to an error, and the line's content if that explains it.
     pub fn at_line(&self, error: Error, number: u64, fields: Option<&Fields>) -> Error {
         let mut text = Vec::new();
         let is_shown = fields.is_some_and(|fields| encode_line(&self.layout, fields, &[], &mut text).is_ok());
@@ -224,7 +224,7 @@ impl Decoder {
         self.located(error, number, is_shown.then_some(text))
     }
 
-    /// Says which field of which line an error of a value comes from.
+    /// Adds the line and the field to the error of a value.
     pub fn at_field(&self, error: Error, number: u64, column: usize, value: Option<&str>) -> Error {
         let name = self.names.get(column).map_or("", String::as_str);
         let value = value.map_or("null input".to_owned(), |value| format!("\"{}\"", shortened(value)));
@@ -232,7 +232,7 @@ impl Decoder {
     }
 }
 
-/// The beginning of long data.
+/// Truncates long data for a message.
 fn shortened(text: &str) -> String {
     match text.char_indices().nth(MAX_SHOWN) {
         Some((end, _)) => format!("{}...", &text[..end]),
@@ -308,7 +308,7 @@ mod tests {
     }
 
     proptest! {
-        /// Where the pieces end makes no difference, and no bytes are too strange.
+        /// The result does not depend on how the input is chunked, and no input causes a panic.
         #[test]
         fn any_bytes_are_fields_or_an_error(data in data(), cut: prop::sample::Index, csv: bool) {
             let read = |pieces: &[&[u8]]| {

@@ -44,7 +44,7 @@ fn field(raw: &[u8], layout: &Layout) -> Result<Option<String>, Error> {
     decoded(out, layout).map(Some)
 }
 
-/// Reads what follows a backslash; returns what is left.
+/// Decodes the escape after a backslash, and returns the remaining input.
 fn unescape<'a>(rest: &'a [u8], out: &mut Vec<u8>) -> &'a [u8] {
     let [letter, tail @ ..] = rest else {
         out.push(b'\\');

@@ -39,7 +39,7 @@ pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, action
             AlterAction::AddPrimaryKey(index) => super::key_change::add_primary_key(writer, id, index).await?,
             AlterAction::Keys(change) => super::key_change::apply(writer, id, change).await?,
             AlterAction::Reindex(index) if table.partitioning.is_some() => {
-                // It has no entries, and the partitions name it by its id.
+                // A partitioned index has no entries, and the partitions refer to it by id.
                 let mut table = Table::clone(&*writer.table(id)?);
                 let renewed = create::for_cluster(writer.context.client, index);
                 table.indexes.iter_mut().filter(|own| own.id == index.id).for_each(|own| own.clone_from(&renewed));
@@ -314,7 +314,7 @@ fn refuse_viewed(writer: &Writer<'_, '_>, id: TableId, types: &[(ColumnId, Type)
     Err(Error::unsupported(message, "Drop the view, and create it again afterwards.").with_detail(detail))
 }
 
-/// Writes the table anew under its primary key.
+/// Rewrites the table under its new primary key.
 pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, index: &NewIndex) -> Result<()> {
     let before = writer.table(id)?;
     if before.has_primary_key() {
@@ -348,7 +348,7 @@ pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, index: &N
     writer.put_table(table).await
 }
 
-/// Writes the table anew under a hidden row id.
+/// Rewrites the table under a hidden row id.
 pub async fn drop_primary_key(writer: &mut Writer<'_, '_>, id: TableId) -> Result<()> {
     let before = writer.table(id)?;
     let mut table = before.as_ref().clone();
@@ -403,7 +403,7 @@ async fn convert_rows(
         *text = definition::settled(writer, text).await?;
     }
     table.replace_texts(&texts);
-    // Every row is written anew, with all its values.
+    // Every row is rewritten with all its values.
     table.columns.iter_mut().for_each(|column| column.missing = MissingValue::default());
     quorate_planner::binder::fit_indexes(&writer.view, &mut table)?;
     let place = |(column, value)| before.place(column).map(|place| (place, value));

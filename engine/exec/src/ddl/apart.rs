@@ -1,4 +1,5 @@
-//! Changes of one table's descriptor in transactions of their own: steps of a statement that others have to see before it goes on.
+//! Changes one table's descriptor in a separate transaction, for steps that other transactions must see before the
+//! statement continues.
 
 use super::writer::name_taken;
 use crate::catalog::store::{NameKind, descriptor_key, encode, name_key, names_of};
@@ -8,7 +9,7 @@ use quorate_txn::{Client, Error as TxnError, LockMode, LockWait, RetryReason, Tr
 use quorate_types::error::wants_restart;
 use quorate_types::error::{Error, Result};
 
-/// Tries before a conflict is told.
+/// Attempts before a conflict is reported.
 const ATTEMPTS: u32 = 100;
 
 /// Changes a table; does nothing if it is gone.

@@ -1,7 +1,7 @@
-//! Building indexes, and tables anew, from the rows that exist.
+//! Builds indexes and rewrites tables from the existing rows.
 //!
-//! The keys of a unique index are not looked up at first: the index is new, so a key that is taken makes the commit of its chunk fail.
-//! The next attempt looks them up, and finds the duplicate.
+//! The keys of a unique index are not looked up at first: the index is new, so a duplicate key makes the commit of its
+//! chunk fail. The retry looks the keys up, and finds the duplicate.
 
 use super::writer::Writer;
 use crate::Row;
@@ -21,7 +21,7 @@ use quorate_types::interrupt;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Rows that are converted and written at a time, and the bytes after which they are fewer.
+/// Limits, in rows and in bytes, of one chunk that is converted and written together.
 const CHUNK_ROWS: usize = 64 << 10;
 const CHUNK_BYTES: usize = 8 << 20;
 /// Keys that one request looks up.
@@ -93,7 +93,7 @@ pub async fn compute(
     compute_again(env, layout, bound, rows).await
 }
 
-/// Appends those values to rows that have had them before. The caller has taken the authority of the owner.
+/// Recomputes the index values of rows that have had them before. The caller already acts as the owner.
 pub async fn compute_again(env: &mut Env, layout: &TableLayout, bound: &[BoundIndex], rows: &mut [Row]) -> Result<()> {
     for row in rows.iter_mut().filter(|_| !bound.is_empty()) {
         interrupt::turn(8).await?;
@@ -119,7 +119,7 @@ pub async fn rebuild(
     Ok(())
 }
 
-/// Writes rows into all indexes of a table that is built anew.
+/// Writes rows into all indexes of a table that is being rewritten.
 pub async fn write_rows(writer: &mut Writer<'_, '_>, layout: &TableLayout, mut rows: Vec<Row>) -> Result<()> {
     writer.context.env.facts.job.wrote(rows.len());
     let bound = bind_indexes(&writer.view, &layout.table)?;
@@ -131,7 +131,7 @@ pub async fn write_rows(writer: &mut Writer<'_, '_>, layout: &TableLayout, mut r
     Ok(())
 }
 
-/// Writes the entries of restored rows into the other indexes. The writer must have the authority of the table's owner.
+/// Writes the secondary index entries of restored rows. The writer must have the authority of the table's owner.
 pub async fn write_secondary(writer: &mut Writer<'_, '_>, layout: &TableLayout, mut rows: Vec<Row>) -> Result<()> {
     let bound = bind_indexes(&writer.view, &layout.table)?;
     compute_again(writer.context.env, layout, &bound, &mut rows).await?;
@@ -145,7 +145,7 @@ pub async fn write_secondary(writer: &mut Writer<'_, '_>, layout: &TableLayout, 
 /// Gives every index of the table a new id, so that its data can be written beside the old.
 pub async fn renew_index_ids(writer: &mut Writer<'_, '_>, table: &mut Table) -> Result<()> {
     if table.partitioning.is_some() {
-        // It has no entries, and its partitions name its indexes by their ids.
+        // A partitioned table has no entries, and its partitions refer to its indexes by id.
         return Ok(());
     }
     let has_shapes = writer.context.client.version().has(Feature::ExactKeys);
@@ -157,7 +157,8 @@ pub async fn renew_index_ids(writer: &mut Writer<'_, '_>, table: &mut Table) -> 
     Ok(())
 }
 
-/// Writes the entries of rows into the index at `place`: in a transaction of its own, unless the statement is part of a block.
+/// Writes the entries of rows into the index at position `place`. Uses a separate transaction, unless the statement is
+/// in a block.
 async fn write_entries(
     writer: &mut Writer<'_, '_>,
     of_table: &TableLayout,
@@ -194,7 +195,8 @@ async fn write_entries(
     duplicate.map_or(Ok(()), |at| Err(not_unique(writer.context.env, of_table, place, &rows[at])))
 }
 
-/// Buffers entries of a unique index that was empty at `empty_at`, unless their keys have to be looked up; whether it has.
+/// Buffers entries of a unique index that was empty at `empty_at`, unless their keys must be looked up. Returns whether
+/// it did.
 pub async fn write_unread(
     txn: &mut Transaction,
     index: &IndexLayout,
@@ -206,8 +208,8 @@ pub async fn write_unread(
     Ok(index.unique && !index.nulls_equal && !index.deferrable && txn.write_new(batch, empty_at).await?)
 }
 
-/// Buffers the entries of `rows`, or returns the place of one whose key is taken. That is a duplicate, never an entry of an attempt
-/// before: what `retry` runs again has not committed.
+/// Buffers the entries of `rows`, or returns the position of a row whose key is taken. That is a real duplicate, never
+/// an entry of an earlier attempt: `retry` repeats only work that has not committed.
 async fn write_chunk(
     txn: &mut Transaction,
     index: &IndexLayout,
@@ -231,7 +233,7 @@ async fn write_chunk(
     Ok(None)
 }
 
-/// The error of an index that cannot be unique, because of this row.
+/// The error for a row that keeps the index from being unique.
 pub fn not_unique(env: &Env, layout: &TableLayout, place: Option<usize>, row: &Row) -> Error {
     let (table, index) = (&layout.table, layout.descriptor(place));
     let key = duplicated_key(env, table, index, &layout.index(place).values(row));

@@ -1,16 +1,17 @@
 //! Schema changes that scan all rows of a table under concurrent writes.
 //!
 //! ```text
-//!   1  a small table     as it is; what others write meanwhile makes the commit fail, and the statement begins anew
-//!   2  otherwise         the table is closed, by a transaction of its own. Writes planned before that cannot commit
-//!                        any more, unless they are waited for (`lull`); later ones wait (`session::closed`)
-//!   3                    the statement begins anew, takes the lock of the descriptor, and has the rows for itself. What it
-//!                        writes of the table opens it
+//!   1  a small table     stays open; a concurrent write makes the commit fail, and the statement restarts
+//!   2  otherwise         a separate transaction closes the table. Writes planned before that can no longer commit,
+//!                        unless the change waits for them (`lull`); later ones wait (`session::statement::closed`)
+//!   3                    the statement restarts, locks the descriptor, and has the rows to itself. Writing the new
+//!                        descriptor reopens the table
 //! ```
-//! So a change ends, however many others write. Readers go on all the time. A block does without: what it has read is fixed.
-//! The parent of a foreign key that is checked is closed with its child: among many keys that were read, a new one is a conflict.
+//! So a change finishes however busy the table is, and readers are never blocked. A transaction block does not close
+//! tables, because it cannot restart. When a foreign key is checked, the parent is closed with the child: a new key
+//! among many that were read would be a conflict.
 //!
-//! A change that fails opens the table again. If its node is gone, a waiting statement does so ([`open_abandoned`]).
+//! A change that fails reopens the table. If its node is gone, a waiting statement does so ([`open_abandoned`]).
 
 use super::apart::change_table;
 use super::lull;
@@ -25,10 +26,10 @@ use quorate_types::error::{Result, SqlState};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Rows that are changed without closing the table, if no writer interferes.
+/// Up to this many rows, a table is changed without closing it, if no writer interferes.
 const FEW: u64 = 2_000;
 
-/// The table whose rows a statement looks at, all of them, and behind it the parents in which it looks them up.
+/// The table that a statement scans in full, followed by the parents in which it looks those rows up.
 pub fn looks_through(ddl: &Ddl, catalog: &CatalogView, client: &Client) -> Vec<Arc<Table>> {
     if let Ddl::Partition(change) = ddl {
         return super::partition::scanned(change, catalog, client);
@@ -56,7 +57,7 @@ fn checked_parent(action: &AlterAction, table: &Table) -> Option<TableId> {
     }
 }
 
-/// Whether the value of a new column is the same in all rows, and the descriptor may keep it in their place.
+/// Whether a new column has the same value in all rows, so that the descriptor can store it instead of the rows.
 pub fn is_constant(column: &Column, fill: &Expr, client: &Client) -> bool {
     !column.generated && !fill.has_effects() && client.version().has(Feature::TaggedDescriptors)
 }
@@ -64,7 +65,7 @@ pub fn is_constant(column: &Column, fill: &Expr, client: &Client) -> bool {
 /// Whether an action looks at all rows of its table.
 pub fn needs_rows(action: &AlterAction, table: &Table, client: &Client) -> bool {
     match action {
-        // Without its primary key a table is written anew.
+        // Dropping a column of the primary key rewrites the table.
         AlterAction::DropColumn { column, .. } => table.primary.used_columns().contains(column),
         AlterAction::DropConstraint { name, .. } => table.has_primary_key() && table.primary.name == *name,
         AlterAction::AddColumn { column, serial: None, fill: Some(fill) } => !is_constant(column, fill, client),
@@ -84,10 +85,10 @@ pub fn needs_rows(action: &AlterAction, table: &Table, client: &Client) -> bool 
 /// Closes the tables to writers if the first is large, or if an earlier attempt met a conflict.
 ///
 /// # Errors
-/// 40001 once they are closed: the statement has to begin anew, to see the last rows.
+/// 40001 once they are closed: the statement must restart, to see the last rows written.
 pub async fn keep_out(context: &mut Context<'_>, tables: &[Arc<Table>], ddl: &Ddl) -> Result<()> {
     let Some(first) = tables.first() else { return Ok(()) };
-    // An index that is not built online has been found quick.
+    // CREATE INDEX gets here only if the table was already found small and idle; otherwise it is built online.
     if matches!(ddl, Ddl::CreateIndex { .. }) || !first.closed && is_quick(context, first).await? {
         let validates = |action: &AlterAction| matches!(action, AlterAction::Validate { .. });
         if matches!(ddl, Ddl::AlterTable { actions, .. } if actions.iter().all(validates)) {
@@ -125,7 +126,7 @@ async fn has_few_rows(context: &mut Context<'_>, table: &Table) -> Result<bool> 
     Ok(page.pairs.len() as u64 <= FEW && page.resume.is_none())
 }
 
-/// Opens a table behind the back of the statement that has closed it and failed.
+/// Reopens a table in the background, after the statement that closed it has failed.
 pub fn open_again(context: &Context<'_>, table: TableId) {
     let client = context.client.clone();
     let opening = async move {

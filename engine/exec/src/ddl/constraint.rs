@@ -1,4 +1,4 @@
-//! Foreign keys and checks of tables that exist.
+//! Foreign keys and CHECK constraints of existing tables.
 
 use super::build::Rows;
 use super::definition;
@@ -14,7 +14,7 @@ use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
-/// Adds a foreign key; rows that exist are checked unless there can be none (`validate` false leaves them unchecked).
+/// Adds a foreign key. Existing rows are checked, unless there can be none or `validate` is false.
 pub async fn add_foreign_key(
     writer: &mut Writer<'_, '_>,
     child: TableId,
@@ -75,7 +75,7 @@ async fn validate_check(writer: &mut Writer<'_, '_>, table: TableId, name: &str,
     Ok(())
 }
 
-/// VALIDATE CONSTRAINT: of a check with its condition, or of a foreign key.
+/// VALIDATE CONSTRAINT, for a CHECK constraint with its condition or for a foreign key.
 pub async fn validate(writer: &mut Writer<'_, '_>, id: TableId, name: &str, condition: Option<&Expr>) -> Result<()> {
     match condition {
         Some(condition) => validate_check(writer, id, name, condition).await?,
@@ -85,7 +85,7 @@ pub async fn validate(writer: &mut Writer<'_, '_>, id: TableId, name: &str, cond
                 validate_foreign_key(writer, id, key).await?;
                 let parent = writer.table(key.parent)?;
                 if parent.closed {
-                    // Writing it opens it.
+                    // Writing the parent's descriptor reopens it.
                     writer.put_table(parent.as_ref().clone()).await?;
                 }
             }
@@ -114,7 +114,7 @@ fn violated(table: &Table, name: &str) -> Error {
     Error::new(SqlState::CHECK_VIOLATION, message).with_table(table.name.clone()).with_constraint(name)
 }
 
-/// Takes a foreign key from its table and from its parent.
+/// Removes a foreign key from its table and from its parent.
 pub async fn drop_foreign_key(writer: &mut Writer<'_, '_>, child: TableId, id: u32) -> Result<()> {
     let mut table = writer.table(child)?.as_ref().clone();
     let Some(place) = table.foreign_keys.iter().position(|key| key.id == id) else { return Ok(()) };

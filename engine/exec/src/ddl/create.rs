@@ -20,7 +20,7 @@ use quorate_txn::Client;
 use quorate_types::error::{Error, Result};
 use std::sync::Arc;
 
-/// CREATE TABLE; the number of rows of CREATE TABLE AS.
+/// CREATE TABLE. Returns the number of rows for CREATE TABLE AS.
 pub async fn create_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Result<Option<u64>> {
     let id = make_table(writer, create).await?;
     match &create.source {
@@ -122,7 +122,7 @@ pub async fn create_serial(
     let schema = writer.view.schema_name(schema).unwrap_or_default();
     // The inserting session may have another search path.
     let default = sequence_default(&format!("{}.{}", quote_ident(schema), quote_ident(name)));
-    // The session's names do not know the sequence yet.
+    // The session's name resolver does not know the sequence yet.
     let names = for_all(&writer.view, writer.database());
     let default = default.settled(&names, &names)?;
     Ok((sequence, definition::for_cluster(writer.context.client, default)))
@@ -137,8 +137,8 @@ pub async fn new_index(writer: &mut Writer<'_, '_>, index: &NewIndex) -> Result<
     Ok(index)
 }
 
-/// An index that is to be built, with the newest keys that all nodes make. It lacks operator classes and bytewise collations if the
-/// cluster has nodes of 0.2.0: those accept them, and cannot keep them.
+/// Adapts a new index to the cluster version: it gets the newest key format that all nodes write. It loses its operator
+/// classes and bytewise collations if the cluster has nodes of 0.2.0, which accept them but cannot store them.
 pub fn for_cluster(client: &Client, index: &NewIndex) -> NewIndex {
     let mut index = Index { has_shapes: client.version().has(Feature::ExactKeys), ..index.clone() };
     if !client.version().has(Feature::TaggedDescriptors) {

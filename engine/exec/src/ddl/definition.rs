@@ -1,5 +1,5 @@
-//! Definitions that name objects: how their texts are kept, and told of renames.
-//! See `catalog::definition` for the texts.
+//! Prepares the SQL text of definitions for storage, and updates it after renames. See `catalog::definition` for the
+//! format.
 
 use super::writer::Writer;
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
@@ -11,8 +11,8 @@ use quorate_txn::Client;
 use quorate_types::error::Result;
 use std::sync::Arc;
 
-/// The text as the catalog keeps it: constants as this session reads them, written for all. The objects that it names cannot be
-/// dropped by a concurrent transaction.
+/// The text in its stored form: constants are parsed with this session's settings, and printed independently of any
+/// session. The objects that it refers to cannot be dropped by a concurrent transaction.
 pub async fn settled(writer: &mut Writer<'_, '_>, stored: &Stored) -> Result<Stored> {
     let for_all = for_all(&writer.view, writer.context.env.facts.database_id);
     let stored = stored.settled(&writer.context.env.types, &for_all)?;
@@ -35,7 +35,7 @@ pub fn for_cluster(client: &Client, mut stored: Stored) -> Stored {
     stored
 }
 
-/// A partition key as it is kept.
+/// A partition key in its stored form.
 pub async fn settled_key(writer: &mut Writer<'_, '_>, partitioning: &Partitioning) -> Result<Arc<Partitioning>> {
     let mut kept = partitioning.clone();
     kept.is_exact = writer.context.client.version().has(Feature::ExactKeys);
@@ -45,31 +45,31 @@ pub async fn settled_key(writer: &mut Writer<'_, '_>, partitioning: &Partitionin
     Ok(Arc::new(kept))
 }
 
-/// The column with its default as it is kept.
+/// The column with its default in stored form.
 pub async fn settled_column(writer: &mut Writer<'_, '_>, column: &Column) -> Result<Column> {
     let default = match &column.default {
         Some(default) => Some(settled(writer, default).await?),
         None => None,
     };
-    // Nodes of 0.2.0 accept the collations that order by bytes, and cannot keep them.
+    // Nodes of 0.2.0 accept bytewise collations, but cannot store them.
     let is_kept = column.ty.collation().is_some_and(|collation| collation.is_linguistic())
         || writer.context.client.version().has(Feature::TaggedDescriptors);
     let ty = if is_kept { &column.ty } else { column.ty.uncollated() };
     Ok(Column { default, ty: ty.clone(), ..column.clone() })
 }
 
-/// A view with its query as it is kept.
+/// A view with its query in stored form.
 pub async fn settled_view(writer: &mut Writer<'_, '_>, view: &View) -> Result<Arc<View>> {
     Ok(Arc::new(View { query: settled(writer, &view.query).await?, ..view.clone() }))
 }
 
-/// A new CHECK constraint as it is kept.
+/// A new CHECK constraint in its stored form.
 pub async fn settled_check(writer: &mut Writer<'_, '_>, check: &NewCheck, validated: bool) -> Result<Check> {
     let expression = settled(writer, &check.expression).await?;
     Ok(Check { id: writer.id().await?, name: check.name.clone(), expression, validated })
 }
 
-/// Tells the bare texts of a database the names that objects have now and had in `before`.
+/// Rewrites the bare texts of a database from the object names in `before` to the current ones.
 pub async fn rename(writer: &mut Writer<'_, '_>, before: &Arc<CatalogView>, database: DatabaseId) -> Result<()> {
     let (from, to) = (for_all(before, database), for_all(&writer.view, database));
     let has_bare_text = |table: &&Arc<Table>| {

@@ -1,4 +1,4 @@
-//! DROP of any object: a walk of the dependency graph finds all that goes with it, and each of these is removed.
+//! DROP of any object: walks the dependency graph to find everything that must be dropped with it, and removes each.
 //!
 //! The walk and its messages follow PostgreSQL's: an object that only a normal edge leads to needs CASCADE.
 
@@ -9,15 +9,15 @@ use quorate_planner::catalog::{CatalogView, Dependency, NameKind, Object, Part, 
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Dependent objects that a message lists.
+/// The maximum number of dependent objects that a message lists.
 const MOST_LINES: usize = 100;
 
 /// The objects that one DROP removes.
 #[derive(Default)]
 struct Removal {
-    /// Each after those that depend on it.
+    /// The objects in the order of removal: each comes after its dependents.
     order: Vec<Object>,
-    /// For each, the object whose removal it follows from; `None` if it goes without saying.
+    /// For each object, the one whose removal causes its own; `None` if it needs no CASCADE.
     causes: BTreeMap<Object, Option<Object>>,
 }
 
@@ -58,7 +58,7 @@ impl Removal {
         edges
     }
 
-    /// Whether the object with this id goes as a whole.
+    /// Whether the whole object with this id is removed.
     fn takes(&self, id: u32) -> bool {
         self.causes.contains_key(&Object::whole(id))
     }
@@ -70,7 +70,7 @@ impl Removal {
     }
 }
 
-/// Drops objects; with `cascade` also those that need them, which are an error otherwise.
+/// Drops objects. Their dependents are dropped too with `cascade`, and are an error without it.
 pub async fn drop_objects(writer: &mut Writer<'_, '_>, objects: &[Object], cascade: bool) -> Result<()> {
     let what = match objects {
         [first, rest @ ..] if rest.iter().all(|other| other == first) => Some(*first),
@@ -79,7 +79,7 @@ pub async fn drop_objects(writer: &mut Writer<'_, '_>, objects: &[Object], casca
     drop_as(writer, what, objects, cascade).await
 }
 
-/// The same, where errors speak of `what` alone.
+/// Like [`drop_objects`], but errors name only `what`.
 pub async fn drop_as(
     writer: &mut Writer<'_, '_>,
     what: Option<Object>,
@@ -103,13 +103,13 @@ pub async fn drop_as(
     remove(writer, &removal).await
 }
 
-/// Drops objects with all that needs them, without a notice.
+/// Drops objects with all their dependents, without a notice.
 pub async fn drop_silently(writer: &mut Writer<'_, '_>, objects: &[Object]) -> Result<()> {
     let removal = Removal::of(&writer.view, objects);
     remove(writer, &removal).await
 }
 
-/// An internal part of an object goes only with it.
+/// An internal part of an object can be dropped only with that object.
 fn refuse_internal(writer: &Writer<'_, '_>, removal: &Removal, object: Object) -> Result<()> {
     let stays = |owner: Object| !removal.takes(owner.id) && !removal.causes.contains_key(&owner);
     let mut edges = writer.view.uses_of(object.id).iter();
@@ -155,7 +155,7 @@ fn still_needed(writer: &Writer<'_, '_>, what: Option<Object>, cascaded: &[(Obje
         .with_hint("Use DROP ... CASCADE to drop the dependent objects too.")
 }
 
-/// Changes the descriptors that stay, then removes those that go.
+/// Updates the surviving descriptors, then removes the dropped ones.
 async fn remove(writer: &mut Writer<'_, '_>, removal: &Removal) -> Result<()> {
     let before = writer.view.clone();
     let (mut wholes, mut parts) = (Vec::new(), BTreeMap::<u32, BTreeSet<Object>>::new());
@@ -191,7 +191,7 @@ async fn remove_parts(writer: &mut Writer<'_, '_>, holder: u32, parts: &BTreeSet
     let (columns, others): (Vec<&Object>, Vec<&Object>) =
         parts.iter().partition(|object| matches!(object.part, Part::Column(_)));
     remove_from(writer, holder, &others).await?;
-    // The rows are written anew under a hidden key, for which the columns of the old one must still be there.
+    // The rows are rewritten under a hidden key, which needs the columns of the old key to still exist.
     if let Some(Shared::Table(table)) = writer.view.descriptor(holder).cloned()
         && parts.contains(&Object::whole(table.primary.id.0))
     {
@@ -204,13 +204,13 @@ async fn remove_from(writer: &mut Writer<'_, '_>, holder: u32, parts: &[&Object]
     if parts.is_empty() {
         return Ok(());
     }
-    // From the last, since the attributes of a composite type are numbered by their places.
+    // Last to first, since the attributes of a composite type are numbered by position.
     writer.change(holder, |descriptor| parts.iter().rev().for_each(|part| descriptor.remove(**part))).await
 }
 
 async fn remove_whole(writer: &mut Writer<'_, '_>, whole: &Shared) -> Result<()> {
     let id = whole.id();
-    // A concurrent CREATE must not put anything into a database or schema that goes.
+    // A concurrent CREATE must not put anything into a database or schema that is being dropped.
     match whole {
         Shared::Database(_) => writer.rely_on_names(NameKind::Schema, id),
         Shared::Schema(_) => NameKind::IN_SCHEMA.into_iter().for_each(|kind| writer.rely_on_names(kind, id)),

@@ -21,13 +21,13 @@ struct Wanted {
     columns: Vec<(String, Rights)>,
 }
 
-/// What an access list belongs to.
+/// The object or column that an access list belongs to.
 struct On<'a> {
     class: ObjectClass,
     id: u32,
     column: Option<(ColumnId, &'a str)>,
     owner: RoleId,
-    /// Where grant options are looked for: of a column, also the list of its table.
+    /// The list that is searched for grant options. For a column it includes that of the table.
     options: Acl,
 }
 
@@ -35,7 +35,7 @@ fn wrong_grant<T>(message: impl Into<std::borrow::Cow<'static, str>>) -> Result<
     Err(Error::new(SqlState::INVALID_GRANT_OPERATION, message))
 }
 
-/// `as_tables`: the objects were named without SEQUENCE, which takes the rights of both.
+/// With `as_tables`, the objects were named without SEQUENCE, so the rights of both tables and sequences are accepted.
 fn wanted(grant: &Grant, class: ObjectClass, as_tables: bool) -> Result<Wanted> {
     let both = ObjectClass::Table.all().and(ObjectClass::Sequence.all());
     let (allowed, shown) = if as_tables { (both, "relation") } else { (class.all(), class.name()) };
@@ -141,7 +141,7 @@ fn changed(
     }
     let of_columns = wanted.rights.common(ObjectClass::Column.all());
     if !grant.grant && !of_columns.is_none() {
-        // What is revoked of a table is revoked of its columns, too.
+        // Rights revoked on a table are revoked on its columns too.
         columns.extend(ownership.columns.iter().map(|(column, _)| (*column, String::new(), of_columns)));
     }
     for (column, name, rights) in columns {

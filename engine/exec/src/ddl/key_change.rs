@@ -63,7 +63,7 @@ pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, key: &Ind
     create::create_index(writer, id, key).await
 }
 
-/// Fails if a statement would change a table whose rows still have deferred checks before them.
+/// Fails if a statement would change a table that has pending deferred checks.
 pub fn refuse_with_open_checks(env: &Env, ddl: &Ddl) -> Result<()> {
     // REINDEX of a deferrable key checks all rows itself.
     let is_harmless = |it: &AlterAction| matches!(it, AlterAction::Reindex(_) | AlterAction::RenameConstraint { .. });

@@ -1,12 +1,13 @@
 //! Waiting for the open transactions that a schema change would keep from committing.
 //!
 //! ```text
-//!   any change                   waits for those at READ COMMITTED, and holds new ones off until it ends: before it reads rows,
-//!                                and before it writes a descriptor that they would not survive (`catalog::compare`)
-//!   CREATE INDEX CONCURRENTLY    waits for the writers of all levels. New ones wait behind the gate, so it opens again after a
-//!                                short time, and tries later with more patience
+//!   any change                   waits for those at READ COMMITTED, and blocks new ones until it ends: before it reads
+//!                                rows, and before it writes a descriptor that would abort them (`catalog::compare`)
+//!   CREATE INDEX CONCURRENTLY    waits for writers at all levels. New ones queue at the gate, so it reopens the gate
+//!                                after a short time, and retries later with a longer time limit
 //! ```
-//! Invariant: the wait only spares transactions a 40001. The change is right without it, also if a node does not answer.
+//! Invariant: the wait only spares transactions a 40001. The change is correct without it, even if a node does not
+//! answer.
 
 use crate::catalog::store::descriptor_key;
 use crate::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
@@ -22,10 +23,10 @@ use quorate_types::row::TableKey;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long the first try holds new writers back, and the longest that a later one does.
+/// How long the first attempt blocks new writers, and the limit for later attempts.
 const FIRST_PATIENCE: Duration = Duration::from_millis(50);
 const MOST_PATIENCE: Duration = Duration::from_secs(1);
-/// The gate stays open so many times as long as it was closed.
+/// Between attempts, the gate stays open this many times as long as it was closed.
 const OPEN_SHARE: u32 = 4;
 
 /// Whether other sessions can have rows of a table in their transactions.
@@ -50,7 +51,8 @@ pub async fn close_all<'t>(
     if let Ddl::Partition(change) = ddl
         && let PartitionDdl::Detach { child } = &**change
     {
-        // A writer may come from the partition to a table that refers to it, or the other way. Both pass the gate of the target.
+        // A writer may reach the partition and a table that refers to it in either order. Both paths pass the gate of
+        // the referenced table.
         let catalog = context.env.facts.catalog.clone();
         let target = catalog.ancestors(child).filter(|above| !above.referenced_by.is_empty()).last().cloned();
         if let Some(target) = target.filter(|target| is_shared(context, target)) {
@@ -69,7 +71,7 @@ pub async fn close_all<'t>(
     Ok((closed, has_waited))
 }
 
-/// As [`close_all`], and lets the statement see the rows that were committed until then.
+/// Like [`close_all`], and lets the statement see the rows that were committed until then.
 pub async fn before_scan(context: &mut Context<'_>, tables: &[Arc<Table>], ddl: &Ddl) -> Result<()> {
     let (closed, has_waited) = close_all(context, tables, ddl).await?;
     let txn = &mut *context.txn;
@@ -91,8 +93,8 @@ pub async fn before_scan(context: &mut Context<'_>, tables: &[Arc<Table>], ddl: 
     Ok(())
 }
 
-/// The partitioned table that a statement changes, and the lowest gate that it may need. It closes that one at once: a transaction
-/// that has locked a row and comes to write it would otherwise wait for the statement, which then waits for that transaction.
+/// The partitioned table that a statement changes, and the lowest gate that it may need. That gate is closed at once.
+/// Otherwise a transaction that has locked a row and then writes it would deadlock with the statement.
 fn reach_of(ddl: &Ddl) -> (Option<&Arc<Table>>, u8) {
     let level = |actions: &[AlterAction]| {
         use AlterAction::{AddCheck, AddColumn, AddForeignKey, AddUnique, SetDefault, SetNullable, Validate};

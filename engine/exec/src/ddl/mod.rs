@@ -4,7 +4,19 @@
 //!   statement ─► Writer: descriptors changed in the transaction and in a copy of the view (the session's overlay)
 //!                  └► data: built under new index ids, which no query reads before the commit
 //! ```
-//! Others may write to the table meanwhile: see `closing` and `online`, and `lull` for those that are waited for.
+//! Other transactions may write to the table meanwhile: see `closing` and `online`, and `lull` for those that are
+//! waited for.
+//!
+//! ```text
+//!   core         writer.rs (descriptors), apart.rs (steps in separate transactions)
+//!   stored SQL   definition.rs, resolve.rs
+//!   tables       create.rs, alter.rs, constraint.rs, key_change.rs, truncate.rs, refresh.rs, temporary.rs, partition/
+//!   rows         build.rs, online.rs, closing.rs, lull.rs
+//!   any object   name.rs, drop.rs, owner.rs
+//!   other kinds  object.rs, schema_elements.rs, routine.rs, user_type.rs
+//!   access       role.rs, password.rs, grant.rs, policy.rs
+//!   history      undrop/, readmit.rs (checks old rows; RESTORE in `backup` uses it too)
+//! ```
 //!
 //! Data of a statement outside a block are written in chunks, each in a transaction of its own; the statement's transaction
 //! has read the whole table, so that its commit fails if another transaction wrote to it meanwhile. Inside a block the data
@@ -60,9 +72,9 @@ pub use routine::adopt;
 use std::sync::Arc;
 use writer::Writer;
 
-/// What a DDL statement works with.
+/// The context of a DDL statement.
 pub struct DdlContext<'a> {
-    /// The transaction, and what expressions see.
+    /// The transaction and the evaluation environment.
     pub context: Context<'a>,
     /// Whether later statements of the same transaction may follow.
     pub in_block: bool,
@@ -74,14 +86,14 @@ impl HasEnv for DdlContext<'_> {
     }
 }
 
-/// What a DDL statement did.
+/// The outcome of a DDL statement.
 #[derive(Debug, Default)]
 pub struct CatalogChange {
     /// The catalog as the transaction sees it from now on; `None` if nothing changed.
     pub view: Option<Arc<CatalogView>>,
     /// Rows that CREATE TABLE AS filled in, or that UNDO TRANSACTION wrote.
     pub rows: Option<u64>,
-    /// Boundaries of ranges that are to be made or given up.
+    /// Range boundaries to pin or unpin.
     pub splits: Vec<Boundary>,
     /// The temporary schema, if it was made for the session.
     pub temporary: Option<SchemaId>,
@@ -229,7 +241,8 @@ async fn change_in(
     user_type::refresh_users(&mut writer, &view).await?;
     if ddl_context.in_block && writer.context.txn.isolation() == Isolation::ReadCommitted {
         if writer.has_waited {
-            // The rows that it has checked may be outdated. Outside a block, the commit notices that and the statement is run again.
+            // The rows that the statement has checked may be stale. Outside a block, the commit detects that and the
+            // statement is retried.
             return Err(quorate_txn::Error::RestartStatement.into());
         }
         keep_named(&mut writer).await?;
@@ -237,7 +250,7 @@ async fn change_in(
     Ok(CatalogChange { temporary: writer.temporary, view: writer.finish().await?, rows, splits })
 }
 
-/// Makes the changes wait that would end the transaction: those of the objects that its statement names.
+/// Blocks concurrent changes of the objects that the statement names, since they would abort this transaction.
 async fn keep_named(writer: &mut Writer<'_, '_>) -> Result<()> {
     let mut named = crate::catalog::wholly_relied(&writer.context.program.plan);
     // Nearly every statement names a schema, and only a rename or a drop changes that.
@@ -255,7 +268,8 @@ async fn keep_named(writer: &mut Writer<'_, '_>) -> Result<()> {
 async fn access(writer: &mut Writer<'_, '_>, statement: &Access, objects: &[(ObjectClass, u32)]) -> Result<()> {
     let facts = writer.context.env.facts.clone();
     change_access(writer, statement, objects).await?;
-    // The changes would count in this transaction at once, although they rest on attributes or memberships that are gone.
+    // The changes would take effect in this transaction at once, although they rest on revoked attributes or
+    // memberships.
     let roles = facts.catalog.roles_of(facts.actor.role, facts.database_id, false);
     if roles.into_iter().any(|role| facts.catalog.role(role) != facts.rights.role(role)) {
         return Err(quorate_txn::Error::Retry(quorate_txn::RetryReason::CatalogChanged).into());

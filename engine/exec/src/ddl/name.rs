@@ -1,4 +1,4 @@
-//! Names of objects of any kind: RENAME TO, SET SCHEMA, and how messages call them.
+//! Names of objects of any kind: RENAME TO, SET SCHEMA, and their descriptions in messages.
 
 use super::writer::Writer;
 use quorate_planner::catalog::{
@@ -12,7 +12,7 @@ pub async fn rename(writer: &mut Writer<'_, '_>, id: u32, name: &str) -> Result<
     change_name(writer, id, |old| Name { text: name.to_owned(), ..old }).await
 }
 
-/// SET SCHEMA; the sequences of columns go along.
+/// SET SCHEMA. The sequences of a table's columns move with it.
 pub async fn set_schema(writer: &mut Writer<'_, '_>, id: u32, schema: SchemaId) -> Result<()> {
     let sequences: Vec<u32> = writer.view.sequences_owned_by(id).map(|sequence| sequence.id.0).collect();
     for id in std::iter::once(id).chain(sequences) {
@@ -53,7 +53,7 @@ impl Writer<'_, '_> {
         }
     }
 
-    /// The same of any object, such as `constraint positive on table t`.
+    /// The kind and name of any object or part, such as `constraint positive on table t`.
     pub fn describe_object(&self, object: Object) -> String {
         match object.part {
             Part::Column(column) => self.describe_column(object.id, column),

@@ -30,7 +30,7 @@ pub async fn create_database(
     }
     writer.owner = owner_of(writer, owner)?;
     let id = DatabaseId(writer.id().await?);
-    // Nodes of 0.2.0 accept the locales that order by bytes, and cannot keep their names.
+    // Nodes of 0.2.0 accept bytewise locales, but cannot store their names.
     let is_kept = locale.collation != 0 || writer.context.client.version().has(Feature::TaggedDescriptors);
     let locale = if is_kept { locale.clone() } else { Locale::default() };
     writer.put(Descriptor::Database(Database { id, name: name.to_owned(), locale })).await?;
@@ -38,7 +38,7 @@ pub async fn create_database(
     put_schema(writer, id, "public").await
 }
 
-/// Another owner than the current role, which must be a member of it.
+/// The owner that the statement names, if any. The current role must be a member of it.
 fn owner_of(writer: &Writer<'_, '_>, owner: Option<&RoleSpec>) -> Result<Option<RoleId>> {
     let Some(owner) = owner else { return Ok(None) };
     let owner = role_of(writer, owner)?;
@@ -128,13 +128,13 @@ pub async fn alter_sequence(writer: &mut Writer<'_, '_>, change: &SequenceChange
     renew_sequence(writer, &changed, state).await
 }
 
-/// Lets a sequence begin anew.
+/// Restarts a sequence.
 pub async fn restart_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence) -> Result<()> {
     renew_sequence(writer, sequence, SequenceState::start(&sequence.options)).await
 }
 
-/// Lets a sequence go on from a state with a new counter: nodes that hold values of the old one use them no more, and a
-/// transaction that is rolled back has changed nothing.
+/// Resumes a sequence from `state` under a new counter. Nodes then discard their cached values of the old counter, and
+/// a rollback leaves the sequence unchanged.
 pub async fn renew_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence, state: SequenceState) -> Result<()> {
     let id = SequenceId(writer.id().await?);
     writer.start_sequence(id, state).await?;
@@ -145,7 +145,8 @@ pub async fn renew_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence, st
     writer.put_sequence(Sequence { renewed: Some(id), ..sequence.clone() }).await
 }
 
-/// Nodes of 0.2.0 take the id of a sequence for that of its counter, so beside them the sequence itself gets the new id.
+/// Nodes of 0.2.0 use the id of a sequence as that of its counter, so while they may exist the sequence itself gets the
+/// new id.
 async fn replace_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence, id: SequenceId) -> Result<()> {
     {
         let (values, newest) = &mut *writer.context.env.facts.session_sequences.values.lock();
@@ -162,7 +163,7 @@ async fn replace_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence, id: 
     let users: Vec<u32> = users.filter_map(|user| Some(writer.view.holder(user)?.id())).collect();
     remove_sequence(writer, sequence.id).await?;
     writer.put_sequence(Sequence { id, ..sequence.clone() }).await?;
-    // Texts name the sequence, so their edges lead to the new id once they are written again.
+    // Stored SQL refers to the sequence by name, so rewriting it points the dependencies at the new id.
     for user in users {
         writer.change(user, |_| ()).await?;
     }
@@ -180,6 +181,6 @@ pub async fn remove_sequence(writer: &mut Writer<'_, '_>, id: SequenceId) -> Res
 
 fn remove_counter(writer: &mut Writer<'_, '_>, counter: SequenceId) {
     writer.context.env.facts.session_sequences.dropped.lock().push(counter);
-    // Its users write it in transactions of their own, perhaps since this one began.
+    // Sessions write the counter in separate transactions, possibly since this one began.
     writer.context.txn.delete_any(store::sequence_key(counter));
 }

@@ -1,9 +1,9 @@
 //! CREATE INDEX under concurrent writes.
 //!
 //! ```text
-//!   1  the index is there, not ready: writers maintain it, queries do not use it
-//!   2  batches of rows, each in a transaction of its own that fails if their indexed columns change meanwhile; then it is made
-//!      smaller, down to one row that is locked
+//!   1  the index exists but is not ready: writers maintain it, queries do not use it
+//!   2  backfill in batches, each in a separate transaction that fails if an indexed column changes meanwhile; the
+//!      batch is then made smaller, down to a single locked row
 //!   3  the index is ready
 //! ```
 //! A write planned without the index cannot commit after step 1, so the statement waits for such writes first (`lull`): with
@@ -12,8 +12,8 @@
 //!
 //! The keys of a unique index are looked up only after a batch has failed, as in `build`.
 //!
-//! If the statement fails or its client goes, the index goes with it. If the node is lost, it stays as one that is not ready:
-//! `\d` shows it as invalid, and it can be dropped. CREATE INDEX IF NOT EXISTS takes its build up again.
+//! If the statement fails or its client disconnects, the index is dropped. If the node is lost, the index stays, not
+//! ready: `\d` shows it as invalid, and it can be dropped. CREATE INDEX IF NOT EXISTS resumes the build.
 
 use super::apart::change_table;
 use super::build::{LOOKUPS, compute, not_unique, write_unread};
@@ -40,15 +40,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio_util::task::AbortOnDropHandle;
 
-/// Rows of a batch on a quiet table, and the bytes of entries after which it ends earlier. Writers of its rows wait while it commits.
+/// Limits of a batch on a quiet table, in rows and in bytes of entries. Writers of its rows wait while it commits.
 const LARGE_BATCH: u64 = 160 << 10;
 const BATCH_BYTES: usize = 32 << 20;
-/// Up to so many rows, a batch relies on its rows alone, not on the gaps between them: inserts do not disturb it.
+/// Up to this many rows, a batch validates only its rows and not the gaps between them, so inserts do not conflict with
+/// it.
 const SMALL_BATCH: u64 = 4_000;
 /// Bytes of rows whose entries are checked and sorted at a time.
 const SORTED_BYTES: usize = 3 << 20;
 
-/// Builds an index; the table is as the statement was planned for it.
+/// Builds an index. `table` is the descriptor that the statement was planned with.
 ///
 /// # Errors
 /// 40001 if the table has changed since, 23505 if the index cannot be unique, 42P07 if its name is taken.
@@ -95,7 +96,7 @@ async fn unready(context: &mut Context<'_>, index: &NewIndex) -> Result<Index> {
     Ok(index)
 }
 
-/// Step 1.
+/// Step 1: adds the index to the table as not ready.
 async fn announce(client: &Client, table: &Table, index: &Index) -> Result<()> {
     change_table(client, table.id, LockWait::Wait, |now| {
         if *now != table.without_lists() {
@@ -107,7 +108,7 @@ async fn announce(client: &Client, table: &Table, index: &Index) -> Result<()> {
     .await
 }
 
-/// An index that is being built; when it is dropped on the way, so is the index.
+/// A guard for an index that is being built. Dropping it before the build ends removes the index.
 struct Unfinished {
     client: Client,
     runtime: Runtime,
@@ -165,7 +166,7 @@ async fn remove(client: &Client, table: TableId, index: IndexId) -> Result<()> {
 /// Why an index was not filled.
 struct Failed {
     error: Error,
-    /// A row whose key another one has.
+    /// A row with a duplicate key.
     row: Option<Row>,
 }
 
@@ -179,7 +180,7 @@ impl<E: Into<Error>> From<E> for Failed {
 async fn fill(client: &Client, runtime: &Runtime, env: &mut Env, mut filler: Filler<'_>) -> Result<(), Failed> {
     // Of two batches, one is read while a task commits the other, on another processor if there is one.
     let mut todo = vec![(Span::prefix(&filler.layout.primary.prefix), LARGE_BATCH)];
-    // Follows the traffic on the table, so that few large batches are read in vain.
+    // Adapts to the traffic on the table, so that few large batches are wasted.
     let mut most = LARGE_BATCH;
     let mut committing: Option<(BackfillBatch, AbortOnDropHandle<Result<(), TxnError>>)> = None;
     while !todo.is_empty() || committing.is_some() {
@@ -209,7 +210,7 @@ async fn fill(client: &Client, runtime: &Runtime, env: &mut Env, mut filler: Fil
                 todo.extend(rest.map(|rest| (rest, (batch.size * 2).min(LARGE_BATCH))));
                 let commit = runtime.spawn(async move { txn.commit().await.map(drop) });
                 committing = Some((batch, AbortOnDropHandle::new(commit)));
-                // A new task stays on this thread until the current one gives way.
+                // A new task stays on this thread until the current one yields.
                 tokio::task::yield_now().await;
             }
             (Err(Failed { error, row: None }), Some(next)) if error.is_retryable() => todo.push(disturbed(next)),
@@ -234,12 +235,12 @@ struct Filler<'j> {
     bound: Vec<BoundIndex>,
     /// The columns that an entry depends on.
     columns: Columns,
-    /// When the index was empty; `None` once keys are looked up.
+    /// An ID at which the index was empty; `None` once keys are looked up.
     empty_at: Option<TxnId>,
 }
 
 impl Filler<'_> {
-    /// Prepares a batch of the first rows of `span`; also what is left of it.
+    /// Prepares a batch of the first rows of `span`, and returns the rest of the span too.
     async fn batch(
         &self,
         client: &Client,
@@ -258,7 +259,7 @@ impl Filler<'_> {
             self.job.read(pairs.len());
             (rest, count) = (resume, count + pairs.len() as u64);
             if let ([(key, value)], 1) = (pairs.as_mut_slice(), size) {
-                // The lock keeps the row as it is; and it is the first that the transaction reads, so this is its newest state.
+                // The lock keeps the row unchanged. It is the transaction's first read, so it sees the newest state.
                 match txn.get(key, Some((LockMode::Update, LockWait::Wait))).await? {
                     Some(newest) => *value = newest,
                     None => pairs.clear(),
@@ -313,13 +314,14 @@ impl Filler<'_> {
         Ok(bytes)
     }
 
-    /// The first row whose key another row has; its own writer may have put its entry there.
+    /// The first row whose key belongs to another row. A concurrent writer may already have written the row's own
+    /// entry.
     async fn first_taken(&self, txn: &mut Transaction, rows: &[Row], entries: &WriteBatch) -> Result<Option<usize>> {
         let (mut seen, mut stored) = (BTreeSet::new(), Vec::new());
         for (place, row) in rows.iter().enumerate() {
             interrupt::turn(16).await?;
             if place % LOOKUPS == 0 {
-                // What is read here is written, too, so the commit validates it.
+                // Each key read here is written too, so the commit validates it.
                 let keys = entries.keys().skip(place).take(LOOKUPS).map(<[u8]>::to_vec).collect();
                 stored = txn.get_many(keys, None).await?;
             }

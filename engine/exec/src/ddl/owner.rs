@@ -1,4 +1,4 @@
-//! Owners: OWNER TO, REASSIGN OWNED, DROP OWNED, and what keeps a role from being dropped.
+//! Owners: OWNER TO, REASSIGN OWNED, DROP OWNED, and the dependencies that block DROP ROLE.
 
 use super::drop;
 use super::role::{role_of, roles_of};
@@ -113,7 +113,7 @@ pub async fn reassign(writer: &mut Writer<'_, '_>, from: &[RoleSpec], to: &RoleS
     Ok(())
 }
 
-/// DROP OWNED: what belongs to the roles in this database, and their rights on what belongs to others.
+/// DROP OWNED: drops the roles' objects in this database, and revokes their rights on other objects.
 pub async fn drop_owned(writer: &mut Writer<'_, '_>, specs: &[RoleSpec], cascade: bool) -> Result<()> {
     let roles = affected(writer, specs, "drop", "drop objects owned by")?;
     let ids: Vec<RoleId> = roles.iter().map(|role| role.id).collect();
@@ -142,7 +142,7 @@ fn names_any(ownership: &Ownership, roles: &[RoleId]) -> bool {
     ownership.acl.as_ref().is_some_and(names) || ownership.columns.iter().any(|(_, acl)| names(acl))
 }
 
-/// Default rights of these roles go, and what those of others give them.
+/// Removes the default privileges of these roles, and the grants to them in those of other roles.
 async fn forget_defaults(writer: &mut Writer<'_, '_>, ids: &[RoleId]) -> Result<()> {
     let with_defaults: Vec<Arc<Role>> =
         writer.view.roles().filter(|role| !role.record.defaults.is_empty()).cloned().collect();
@@ -212,7 +212,7 @@ fn default_lines(writer: &Writer<'_, '_>, role: &Role) -> Vec<(u32, String)> {
     lines
 }
 
-/// What depends on a role in other databases, by number.
+/// Counts the objects in other databases that depend on a role.
 fn elsewhere(writer: &Writer<'_, '_>, role: &Role) -> Vec<String> {
     let view = &writer.view;
     let needs = |class, id| {

@@ -1,4 +1,4 @@
-//! What is kept of a password: PostgreSQL's verifier, which checks a login without revealing the password.
+//! The stored form of a password: PostgreSQL's verifier, which checks a login without revealing the password.
 //!
 //! ```text
 //!   SCRAM-SHA-256$4096:SALT$STORED_KEY:SERVER_KEY        the parts after the number in base64
@@ -11,13 +11,13 @@ use quorate_types::error::{Error, Result};
 
 /// Bytes of the two keys.
 const KEY_BYTES: usize = 32;
-/// What MD5 hashes begin with, and how long they are.
+/// The prefix and the length of an MD5 hash.
 const MD5: (&str, usize) = ("md5", 35);
 
 /// Bytes of a salt, as in PostgreSQL.
 pub const SALT_BYTES: usize = 16;
 
-/// The verifier of what `PASSWORD '...'` gives: of a password with a fresh `salt`, or one that was ready-made.
+/// The verifier for `PASSWORD '...'`: hashes a password with a fresh `salt`, or accepts a ready-made verifier.
 ///
 /// # Errors
 /// 0A000 for a hash of MD5.
@@ -41,7 +41,7 @@ pub fn verifier_of(given: &str, salt: [u8; SALT_BYTES]) -> Result<String> {
     Ok(format!("SCRAM-SHA-256${iterations}:{salt}${stored_key}:{server_key}"))
 }
 
-/// Takes a verifier apart; `None` if the text is none.
+/// Parses a verifier; `None` if the text is not one.
 pub fn read(verifier: &str) -> Option<ScramSecret> {
     let (iterations, rest) = verifier.strip_prefix("SCRAM-SHA-256$")?.split_once(':')?;
     let (salt, keys) = rest.split_once('$')?;

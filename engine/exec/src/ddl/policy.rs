@@ -56,7 +56,7 @@ pub fn naming(writer: &Writer<'_, '_>, role: RoleId) -> Vec<(u32, String)> {
     named.map(|policy| (policy.id, format!("target of {}", describe(writer, policy.id).unwrap_or_default()))).collect()
 }
 
-/// DROP OWNED: takes roles out of the policies of this database. A policy that is left without roles goes.
+/// DROP OWNED: removes roles from the policies of this database. A policy that is left without roles is dropped.
 pub async fn forget_roles(writer: &mut Writer<'_, '_>, roles: &[RoleId]) -> Result<()> {
     let names_one = |table: &&Arc<Table>| {
         table.security.policies.iter().flat_map(|policy| &policy.roles).any(|role| roles.contains(role))

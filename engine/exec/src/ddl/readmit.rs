@@ -1,8 +1,8 @@
-//! The gate through which rows of the past become live again, for RESTORE and UNDROP.
+//! The checks that old rows must pass before RESTORE or UNDROP makes them live again.
 //!
 //! ```text
 //!   Comparison   whether stored values mean the same today, and which constraints they have not met yet
-//!   Recheck      those constraints, held against the rows before any query sees them
+//!   Recheck      checks the rows against those constraints, before any query sees them
 //! ```
 //! Invariant: old rows become live only if they mean the same and pass today's constraints.
 //! Invariant: a constraint is evaluated as its owner.
@@ -27,11 +27,11 @@ pub enum Origin {
     Foreign,
     /// The past of this cluster: an id means the same object.
     Past,
-    /// The beginning of this statement, which cannot take an attribute out of stored values.
+    /// The catalog at the start of this statement, which cannot remove an attribute from stored values.
     Statement,
 }
 
-/// Two catalogs.
+/// The catalog under which values were stored, and the current one.
 #[derive(Clone, Copy)]
 pub struct Comparison<'c> {
     pub then: &'c CatalogView,
@@ -92,7 +92,8 @@ impl Comparison<'_> {
         }
     }
 
-    /// Whether each field of `old` is at the same place in `new`. Names decide unless the catalogs can tell a rename from a drop.
+    /// Whether each field of `old` has the same position in `new`. Names decide, unless the catalogs can distinguish a
+    /// rename from a drop.
     fn keeps_places(&self, new: &RowType, old: &RowType, is_same: bool) -> bool {
         let id = old.oids.filter(|_| is_same).map_or(0, |(oid, _)| id_within(oid));
         match self.then.descriptor(id).zip(self.now.descriptor(id)) {
@@ -105,8 +106,9 @@ impl Comparison<'_> {
         }
     }
 
-    /// The constraints of `new` that the rows of `old` need not have met. The two have the same columns, and `now` has `new` with
-    /// all that is restored beside it. `is_restored` tells the tables and domains that have the definitions of `then`.
+    /// The constraints of `new` that the rows of `old` may not satisfy. The two have the same columns, and `now`
+    /// contains `new` with everything restored alongside. `is_restored` is true for the tables and domains that have
+    /// their definitions from `then`.
     pub fn recheck(&self, new: &Table, old: &Table, is_restored: impl Fn(u32) -> bool) -> Recheck {
         let mut recheck = Recheck::default();
         if new.plain_view().is_some() || new.partitioning.is_some() {
@@ -130,7 +132,7 @@ impl Comparison<'_> {
         recheck
     }
 
-    /// Whether a table that is in both catalogs still takes all keys that it took.
+    /// Whether a partition that is in both catalogs still accepts all keys that it accepted before.
     pub fn keeps_bounds(&self, table: &Table) -> bool {
         let above = self.now.ancestors(table).map(|above| &**above);
         std::iter::once(table).chain(above).all(|now| {
@@ -152,9 +154,9 @@ fn is_stricter(now: &UserType, then: Option<&UserType>) -> bool {
 /// Constraints that the rows of one table have yet to pass.
 #[derive(Clone, Debug, Default)]
 pub struct Recheck {
-    /// Places of columns.
+    /// Positions of the columns to check for NULL.
     not_null: Vec<usize>,
-    /// Domains, each with the place of a column that holds its values.
+    /// Domains, each with the position of a column that holds its values.
     domains: BTreeSet<(u32, usize)>,
     checks: Vec<Check>,
     /// The bounds of the partition and of all tables above it.
@@ -204,7 +206,7 @@ impl Recheck {
     }
 }
 
-/// Adds the way to the rows to an error that says that they break a constraint.
+/// Adds a hint on how to recover the rows to a constraint violation.
 pub fn with_way_out(error: Error, table: &Table, hint: String) -> Error {
     match error.sqlstate().filter(|state| state.as_str().starts_with("23")) {
         Some(state) => {

@@ -1,7 +1,8 @@
 //! REFRESH MATERIALIZED VIEW.
 //!
 //! A plain refresh writes the rows under new index ids, as TRUNCATE and INSERT would. CONCURRENTLY replaces them in place and
-//! leaves the definition as it is, so plans and open transactions that read the view go on. Readers never wait for either.
+//! leaves the definition as it is, so plans and open transactions that read the view stay valid. Readers never wait for
+//! either.
 
 use super::build::{self, Rows};
 use super::create;

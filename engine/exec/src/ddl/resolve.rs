@@ -1,5 +1,5 @@
-//! Stored SQL that gets its places in the executor: the statements of a new body, and older texts before a change that they would
-//! miss. See `binder::resolve_again`.
+//! Records the name references of stored SQL in the executor: for the statements of a new routine body, and for older
+//! texts before a change that they would otherwise miss. See `binder::resolve_again`.
 
 use super::definition::settled;
 use super::writer::Writer;
@@ -16,7 +16,7 @@ use quorate_types::TypeContext;
 use quorate_types::error::Result;
 use std::sync::Arc;
 
-/// The statements of a standard body as they are kept; none while the cluster cannot keep them.
+/// The statements of a standard SQL body in stored form; none while the cluster version cannot store them.
 pub async fn statements(writer: &mut Writer<'_, '_>, routine: &Routine) -> Result<Vec<Stored>> {
     if !writer.context.client.version().has(Feature::ResolvedNames) {
         return Ok(Vec::new());
@@ -31,7 +31,7 @@ pub async fn statements(writer: &mut Writer<'_, '_>, routine: &Routine) -> Resul
     Ok(statements)
 }
 
-/// Before a statement changes a name, a label or the attributes of a row: gives the older texts of the database their places.
+/// Resolves the older texts of the database before a statement changes a name, a label or the attributes of a row type.
 pub async fn before_change(writer: &mut Writer<'_, '_>, ddl: &Ddl) -> Result<()> {
     let changes_names = match ddl {
         Ddl::Rename { .. } | Ddl::RenameRelation { .. } | Ddl::SetSchema { .. } => true,
@@ -45,7 +45,7 @@ pub async fn before_change(writer: &mut Writer<'_, '_>, ddl: &Ddl) -> Result<()>
     if changes_names { resolve_older(writer).await } else { Ok(()) }
 }
 
-/// As [`before_change`], for ALTER TABLE.
+/// Like [`before_change`], for ALTER TABLE.
 pub async fn before_actions(writer: &mut Writer<'_, '_>, id: TableId, actions: &[AlterAction]) -> Result<()> {
     use AlterAction::{AddColumn, DropColumn, RenameColumn};
     let changes_row =
@@ -54,7 +54,7 @@ pub async fn before_actions(writer: &mut Writer<'_, '_>, id: TableId, actions: &
     if changes_row && writer.table(id)?.partition_of.is_none() { resolve_older(writer).await } else { Ok(()) }
 }
 
-/// A new routine could take the calls in bodies whose names were not kept.
+/// Resolves the routine bodies that have no name references yet, since a new routine could capture their calls.
 pub async fn resolve_bodies(writer: &mut Writer<'_, '_>) -> Result<()> {
     let (view, is_possible) = (writer.view.clone(), writer.context.client.version().has(Feature::ResolvedNames));
     let older: Vec<_> =
@@ -82,14 +82,16 @@ async fn resolve_older(writer: &mut Writer<'_, '_>) -> Result<()> {
     Ok(())
 }
 
-/// After columns of a table have got other types, its calls may mean other routines.
+/// Resolves the calls in a table's stored SQL again after column types have changed, since they may now match other
+/// routines.
 pub async fn after_new_types(writer: &mut Writer<'_, '_>, id: TableId) -> Result<()> {
     let calls = |text: &Stored| text.places().iter().any(|place| matches!(place.name, Name::Routine(_)));
     let table = writer.table(id)?;
     resolve(writer, Descriptor::Table(table.as_ref().clone()), calls).await
 }
 
-/// Writes the descriptor if any of its texts gets other places. A view is written in any case, so that it is bound only once.
+/// Writes the descriptor if the name references of any of its texts change. A view is always written, so that it is
+/// bound only once.
 async fn resolve(writer: &mut Writer<'_, '_>, known: Descriptor, wants: fn(&Stored) -> bool) -> Result<()> {
     let (view, database, mut descriptor) = (writer.view.clone(), writer.database(), known.clone());
     resolve_again(&view, database, &mut descriptor, wants);

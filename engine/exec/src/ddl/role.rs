@@ -1,4 +1,4 @@
-//! Roles: what they are, whose members they are, and what their sessions begin with.
+//! Roles: their attributes, memberships and default settings.
 //!
 //! The rules are those of PostgreSQL 15: superusers change superusers, CREATEROLE changes the others, and every role its
 //! own password and settings.
@@ -52,7 +52,7 @@ fn refuse_reserved(name: &str) -> Result<()> {
     Err(error.with_detail("Role names starting with \"pg_\" are reserved."))
 }
 
-/// What is kept of the password in `PASSWORD '...'`; an empty one allows no login.
+/// The verifier to store for `PASSWORD '...'`. An empty password allows no login.
 fn verifier(writer: &Writer<'_, '_>, password: Option<&str>) -> Result<Option<String>> {
     let env = &writer.context.env;
     match password {
@@ -65,7 +65,7 @@ fn verifier(writer: &Writer<'_, '_>, password: Option<&str>) -> Result<Option<St
     }
 }
 
-/// Applies what the options say of the role itself.
+/// Applies the options that set attributes of the role itself.
 fn apply(writer: &Writer<'_, '_>, role: &mut Role, options: &[RoleOption]) -> Result<()> {
     use RoleOption as O;
     for option in options {
@@ -186,7 +186,7 @@ pub async fn alter(writer: &mut Writer<'_, '_>, spec: &RoleSpec, options: &[Role
     writer.put(Descriptor::Role(role)).await
 }
 
-/// Roles that every cluster has stay as they are.
+/// Predefined roles cannot be changed.
 fn refuse_predefined(role: &Role) -> Result<()> {
     if !role.name.starts_with("pg_") {
         return Ok(());
@@ -404,7 +404,7 @@ pub async fn set(
         }
         (None, None) => {
             unless_denied(actor.superuser, "must be superuser to alter settings globally")?;
-            // What holds everywhere is kept like that of a database without a number.
+            // Settings for all roles and databases are stored like those of a database, under id 0.
             let mut ownership = writer.ownership(ObjectClass::Parameter, 0);
             change_settings(writer, &mut ownership.settings, change)?;
             writer.put_ownership(ObjectClass::Parameter, 0, ownership).await
@@ -435,7 +435,7 @@ fn change_settings(writer: &Writer<'_, '_>, settings: &mut Settings, change: &Se
     Ok(())
 }
 
-/// Lets go of what roles had in databases and schemas that are gone: settings, and rights on what would be made there.
+/// Removes the roles' settings and default privileges for databases and schemas that no longer exist.
 pub async fn forget_places(writer: &mut Writer<'_, '_>) -> Result<()> {
     let view = writer.view.clone();
     let has = |database: DatabaseId| view.database(database).is_some();

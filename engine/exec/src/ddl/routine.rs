@@ -46,7 +46,7 @@ async fn put(
     check: Option<&RoutineCall>,
 ) -> Result<()> {
     if let Some(known) = writer.view.routine(routine.id).filter(|_| check.is_none()) {
-        // The plan is older than the places that the body may have got just now.
+        // The plan may predate the name references that the body has just been given.
         (routine.parameters, routine.statements) = (known.parameters.clone(), known.statements.clone());
     }
     let was_leakproof = writer.view.routine(routine.id).is_some_and(|known| known.is_leakproof) && check.is_none();
@@ -136,7 +136,7 @@ pub async fn truncate(ddl_context: &mut DdlContext<'_>, ddl: &Ddl, tables: &[Arc
     Ok(CatalogChange::default())
 }
 
-/// Goes on with the catalog that DDL has made.
+/// Continues with the catalog that a DDL statement has produced.
 pub fn adopt(env: &mut Env, change: &mut CatalogChange) {
     let Some(catalog) = change.view.take() else { return };
     let nested = &mut env.effects.get_mut().nested;

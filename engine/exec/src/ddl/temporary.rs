@@ -49,7 +49,7 @@ impl Writer<'_, '_> {
         Ok(())
     }
 
-    /// The persistence that a table is stored with: beside nodes of 0.2.0, UNLOGGED is accepted and not noted.
+    /// The persistence to store for a table. While nodes of 0.2.0 may exist, UNLOGGED is accepted but not recorded.
     pub(super) fn persistence(&self, declared: Persistence) -> Persistence {
         let is_noted = self.context.client.version().has(Feature::TaggedDescriptors);
         if is_noted { declared } else { Persistence::Plain }
@@ -74,7 +74,7 @@ impl Writer<'_, '_> {
     }
 }
 
-/// The tables of a foreign key end together.
+/// The tables of a foreign key must have compatible lifetimes.
 pub fn check_foreign_key(writer: &Writer<'_, '_>, child: &Table, parent: &Table) -> Result<()> {
     let message = match [child, parent].map(|table| writer.view.is_temporary(table.schema)) {
         [true, false] => "constraints on temporary tables may reference only temporary tables",

@@ -9,7 +9,7 @@ use quorate_planner::plan::needs::denied_object;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
-/// TRUNCATE: the tables go on under new index ids.
+/// TRUNCATE: gives the tables new index ids.
 pub async fn truncate(
     writer: &mut Writer<'_, '_>,
     tables: &[Arc<Table>],

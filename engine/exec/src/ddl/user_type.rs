@@ -41,7 +41,7 @@ pub async fn put(writer: &mut Writer<'_, '_>, change: &TypeChange) -> Result<()>
     }
     let id = after.id;
     writer.put(Descriptor::Type(after)).await?;
-    // The constraint is code of the domain's owner, who must not gain the rights of those whose tables use it.
+    // The constraint is code of the domain's owner, so it must not run with the rights of the owners of the tables.
     let writer = &mut *writer.as_owner(quorate_planner::catalog::acl::ObjectClass::Type, id)?;
     for validation in &change.validate {
         validate(writer, validation).await?;
@@ -85,7 +85,7 @@ fn refuse_used_attributes(writer: &Writer<'_, '_>, after: &UserType, is_rename: 
     Ok(())
 }
 
-/// Gives the stored SQL that uses a composite type the numbers that its attributes have after some were dropped.
+/// Renumbers the references of stored SQL to the attributes of a composite type, after some attributes were dropped.
 async fn move_attributes(writer: &mut Writer<'_, '_>, before: &CatalogView, id: u32) -> Result<()> {
     let view = writer.view.clone();
     if view.user_type(id).is_none() {
@@ -129,7 +129,7 @@ async fn validate(writer: &mut Writer<'_, '_>, validation: &Validation) -> Resul
     Ok(())
 }
 
-/// Ends a statement: gives the users of each type or table that it changed the new definition.
+/// At the end of a statement, copies each changed type or table definition into the descriptors that use it.
 pub async fn refresh_users(writer: &mut Writer<'_, '_>, before: &CatalogView) -> Result<()> {
     let mut waiting: BTreeSet<u32> = writer.redefined(before);
     for id in &waiting {
@@ -187,7 +187,7 @@ fn refuse_changed_values(comparison: Comparison<'_>, new: &Table, table: &Table)
     Err(Error::unsupported(format!("cannot alter type {} in this way because {user} uses it", ty.sql_name()), hint))
 }
 
-/// A table or a type with today's types inside it; `None` if it has them.
+/// A table or type with its embedded types brought up to date; `None` if they already are.
 pub(crate) fn refreshed(view: &CatalogView, descriptor: &Shared) -> Result<Option<Descriptor>> {
     Ok(match descriptor {
         Shared::Table(table) => refreshed_table(view, table)?.map(Descriptor::Table),
@@ -196,7 +196,7 @@ pub(crate) fn refreshed(view: &CatalogView, descriptor: &Shared) -> Result<Optio
     })
 }
 
-/// The table with today's types; `None` if it has them.
+/// The table with its column types brought up to date; `None` if they already are.
 pub(crate) fn refreshed_table(view: &CatalogView, table: &Table) -> Result<Option<Table>> {
     if parts_of::<Type>(table).into_iter().all(|ty| !ty.has_named() || view.current_type(ty) == *ty) {
         return Ok(None);
@@ -207,7 +207,7 @@ pub(crate) fn refreshed_table(view: &CatalogView, table: &Table) -> Result<Optio
     Ok(Some(changed))
 }
 
-/// The domain or composite type with today's types inside it; `None` if it has them.
+/// The domain or composite type with its embedded types brought up to date; `None` if they already are.
 fn refreshed_type(view: &CatalogView, known: &UserType) -> Result<Option<UserType>> {
     let mut after = known.clone();
     if let Some(base) = known.domain_base() {

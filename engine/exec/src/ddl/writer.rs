@@ -1,4 +1,4 @@
-//! Changes of descriptors: in the transaction, and in the view that its later statements work with.
+//! `Writer`: writes descriptors to the transaction, and to the catalog view that its later statements use.
 
 use super::grant::default_letter;
 use super::lull;
@@ -22,12 +22,12 @@ use quorate_types::row::TableKey;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The work of writing a descriptor or a record. One statement may write thousands without a wait.
+/// The steps that writing a descriptor or record counts for. One statement may write thousands without waiting.
 const WRITE_STEPS: usize = 256;
 
 /// Changes the catalog.
 pub struct Writer<'w, 'a> {
-    /// The transaction, and what expressions see.
+    /// The transaction and the evaluation environment.
     pub context: &'w mut Context<'a>,
     /// The catalog with the changes so far.
     pub view: Arc<CatalogView>,
@@ -35,13 +35,13 @@ pub struct Writer<'w, 'a> {
     pub in_block: bool,
     /// The owner of new objects, if that is not the current role.
     pub owner: Option<RoleId>,
-    /// A moment at which nothing was stored under the ids that it gives out.
+    /// An ID at which nothing was stored yet under the object ids that this writer allocates.
     pub began: TxnId,
     /// The temporary schema, if this statement has made it.
     pub temporary: Option<SchemaId>,
     /// Whether tables are stored without their lists (see [`Links`]). It is decided once, since both ends must agree.
     pub derives_lists: bool,
-    /// It has waited for other transactions, whose rows the statement does not see.
+    /// Whether the statement has waited for other transactions, whose rows it does not see.
     pub has_waited: bool,
     changed: bool,
     /// The descriptors that this statement has locked and written.
@@ -51,7 +51,7 @@ pub struct Writer<'w, 'a> {
     ids: std::ops::Range<u32>,
 }
 
-/// Ids taken at a time.
+/// Ids allocated at a time.
 const ID_BLOCK: u32 = 8;
 
 impl<'w, 'a> Writer<'w, 'a> {
@@ -77,7 +77,7 @@ impl<'w, 'a> Writer<'w, 'a> {
 
     /// Ends the statement. Returns the view, if it changed.
     pub async fn finish(mut self) -> Result<Option<Arc<CatalogView>>> {
-        // Only now, since two statements that shared a lock and then changed the object would wait for each other.
+        // Done last, since two statements that shared a lock and then changed the object would deadlock.
         let used: Vec<u32> = self.used.difference(&self.written).copied().collect();
         let used = Vec::from_iter(used.into_iter().filter(|id| self.view.descriptor(*id).is_some()));
         if !used.is_empty() {
@@ -90,8 +90,9 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(self.changed.then_some(self.view))
     }
 
-    /// The ids of the descriptors that the statement has written, but for those that are the types that they were `before`. A table
-    /// that only got a partition or a reference may have thousands of users, none of which is concerned.
+    /// The ids of the descriptors that the statement has written, except those that define the same type as in
+    /// `before`. A table that only gained a partition or a reference may have thousands of dependents, none of which is
+    /// affected.
     pub fn redefined(&self, before: &CatalogView) -> BTreeSet<u32> {
         let differs = |id: &u32| match (before.descriptor(*id), self.view.descriptor(*id)) {
             (Some(Shared::Table(old)), Some(Shared::Table(new))) => {
@@ -107,7 +108,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         self.context.env.facts.actor.clone()
     }
 
-    /// The writer, while it evaluates the expressions of a table or a domain as the owner of that.
+    /// Makes the writer evaluate expressions as the owner of a table or domain, until the result is dropped.
     pub fn as_owner(&mut self, class: ObjectClass, id: u32) -> Result<AsOwner<'_, Self>> {
         let owner = self.view.owner(class, id);
         as_owner(self, owner, Authority::Restricted)
@@ -144,8 +145,8 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(())
     }
 
-    /// A new object belongs to its creator, with that role's default privileges; the sequence of a column to the owner of
-    /// the table. What PostgreSQL's first role owns without any needs no record.
+    /// Records the owner of a new object: its creator, with that role's default privileges, or the table's owner for
+    /// the sequence of a column. An object of `postgres` without default privileges needs no record.
     fn own(&mut self, descriptor: &Descriptor) -> Result<()> {
         let Some(class) = descriptor.class() else { return Ok(()) };
         let of_table = match descriptor {
@@ -197,8 +198,9 @@ impl<'w, 'a> Writer<'w, 'a> {
             .ok_or_else(|| Error::new(SqlState::UNDEFINED_TABLE, format!("relation with OID {id} does not exist")))
     }
 
-    /// Keeps an object that a definition uses from being dropped or changed by a concurrent transaction. Many may do so at once;
-    /// beside older nodes the descriptor is written again, since those notice nothing else.
+    /// Keeps an object that a definition uses from being dropped or changed by a concurrent transaction. Many
+    /// transactions may do so at once. While older nodes may exist, the descriptor is rewritten instead, since they
+    /// detect nothing else.
     pub async fn rely_on(&mut self, object: u32) -> Result<()> {
         let Some(holder) = self.view.holder(object).filter(|holder| !self.written.contains(&holder.id())) else {
             return Ok(());
@@ -210,8 +212,8 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(())
     }
 
-    /// At READ COMMITTED, takes a table for a statement that leaves its descriptor as it is. Changes and other such statements wait
-    /// until the transaction ends, and then find a new key of users, so they begin anew.
+    /// At READ COMMITTED, locks a table for a statement that leaves its descriptor unchanged. Schema changes and other
+    /// such statements wait until the transaction ends, then see that the table's users key has changed, and restart.
     pub async fn occupy(&mut self, TableId(id): TableId) -> Result<()> {
         let waits = self.context.txn.isolation() == Isolation::ReadCommitted;
         if waits && self.context.client.version().has(Feature::Reliance) {
@@ -241,8 +243,8 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(())
     }
 
-    /// Waits for all that write or lock rows of a table, before the statement comes to its partitions or dependents. They would
-    /// otherwise be held off there while the statement waits for them here.
+    /// Waits for all transactions that write or lock rows of a table, before the statement turns to its partitions or
+    /// dependents. Otherwise they would be blocked there while the statement waits for them here.
     pub async fn await_table(&mut self, id: TableId) -> Result<()> {
         self.await_users(id.0, None).await
     }
@@ -259,7 +261,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(())
     }
 
-    /// Changes a descriptor of any kind. A table is open to all from then on.
+    /// Changes a descriptor of any kind. This reopens a closed table.
     pub async fn change(&mut self, id: u32, change: impl FnOnce(&mut Descriptor)) -> Result<()> {
         let mut descriptor = self.current(id).ok_or_else(|| Error::internal("a plan names an object that is gone"))?;
         change(&mut descriptor);
@@ -269,7 +271,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         }
     }
 
-    /// Nothing may come into a database or schema that is looked through.
+    /// Makes the commit fail if another transaction adds a name to this database or schema.
     pub fn rely_on_names(&mut self, kind: NameKind, parent: u32) {
         let names = Span::prefix(&store::name_key(kind, parent, ""));
         self.context.txn.rely_on(&[names]);
@@ -331,14 +333,14 @@ impl<'w, 'a> Writer<'w, 'a> {
             table.links.bound = None;
         }
         match self.view.table(table.id) {
-            // This node may be the last to hear of the cluster's version.
+            // This node may be the last to learn the cluster version.
             Some(before) if self.derives_lists || before.links != Links::default() => table.revise(before),
             None if !self.derives_lists => table.links = Links::default(),
             _ => {}
         }
     }
 
-    /// Rights on columns go with the columns.
+    /// Removes the rights on dropped columns.
     async fn forget_dropped_columns(&mut self, table: &Table) -> Result<()> {
         let mut ownership = self.ownership(ObjectClass::Table, table.id.0);
         let granted = ownership.columns.len();
@@ -349,7 +351,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         self.put_ownership(ObjectClass::Table, table.id.0, ownership).await
     }
 
-    /// Comments follow indexes that go on under another id, and go with the parts of a table that go.
+    /// Moves the comments of indexes that get a new id, and deletes those of dropped parts of the table.
     fn keep_comments(&mut self, before: &Table, after: &Table) {
         for index in before.all_indexes().filter(|index| after.index(index.id).is_none()) {
             let next = after.all_indexes().find(|next| next.name == index.name);
@@ -373,7 +375,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         }
     }
 
-    /// Gives the comments on an object to the one that takes its place, if there is one.
+    /// Moves the comments on an object to its replacement, if there is one.
     pub fn move_comments(&mut self, from: u32, to: Option<u32>) {
         let comments: Vec<(u32, String)> =
             self.view.comments_on(from).map(|(column, comment)| (column, comment.to_owned())).collect();
@@ -398,13 +400,13 @@ impl<'w, 'a> Writer<'w, 'a> {
         self.mark_changed(object);
     }
 
-    /// Adds or replaces a table, which is open to all from then on.
+    /// Adds or replaces a table. This reopens it if it was closed.
     pub async fn put_table(&mut self, table: Table) -> Result<()> {
         self.put(Descriptor::Table(Table { closed: false, ..table })).await
     }
 
-    /// Sets the last value of a new sequence, for its users in this transaction too: they take values in transactions of
-    /// their own, and this one's commit must not undo that.
+    /// Sets the last value of a new sequence, visibly to this transaction's own `nextval` calls. These run in separate
+    /// transactions, and this one's commit must not undo them.
     pub async fn start_sequence(&mut self, id: SequenceId, state: SequenceState) -> Result<()> {
         let (client, facts) = (self.context.client, self.context.env.facts.clone());
         sequence::set(client, &facts, id, state.last, state.called).await
@@ -448,11 +450,11 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(())
     }
 
-    /// Waits for transactions that have locked the object (LOCK TABLE), change it or begin to use it. Returns whether it has a key
-    /// of users.
+    /// Waits for transactions that have locked the object (LOCK TABLE), are changing it, or are adding a dependency on
+    /// it. Returns whether its users key exists.
     async fn lock(&mut self, id: u32) -> Result<bool> {
         let mut keys = vec![store::descriptor_key(id)];
-        // Another node may have heard of the version first.
+        // Another node may have learned the cluster version first.
         if self.view.descriptor(id).is_some() && self.context.client.version().required() >= Feature::Reliance.since() {
             keys.push(store::users_key(id));
         }
@@ -475,7 +477,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(txn.get_many(keys, Some((mode, LockWait::Wait))).await?)
     }
 
-    /// Reads a key of the catalog in a way that a concurrent change of it is noticed at commit; whether it exists.
+    /// Reads a key of the catalog so that a concurrent change of it fails the commit. Returns whether the key exists.
     async fn read(&mut self, key: Vec<u8>) -> Result<bool> {
         self.context.txn.must_stay_valid(Span::point(&key), &None);
         Ok(self.context.txn.get(&key, None).await?.is_some())

@@ -1,4 +1,4 @@
-//! Referential actions: the fate of children whose parent is deleted or changes its key.
+//! Referential actions: the changes to child rows whose parent is deleted or changes its key.
 //!
 //! A cascade is a statement on the table that has the foreign key, as its owner, one level of triggers deeper. Children that follow
 //! their parents may be parents too: their [`TableWriter`] queues the next step, so rows can refer to each other in chains of any
@@ -48,7 +48,7 @@ struct LostKey {
 struct Family {
     search: u64,
     found_at: Snapshot,
-    /// Each with the key that it is stored under, in the columns of the table that has the foreign key.
+    /// The child rows, each with its storage key, in the columns of the table that has the foreign key.
     children: Vec<(Vec<u8>, Row)>,
 }
 
@@ -65,7 +65,7 @@ impl LostKey {
 }
 
 impl Cascade {
-    /// As [`Work::size`].
+    /// Like [`Work::size`].
     pub(super) fn size(&self) -> (&[Value], usize) {
         (&self.key.old, self.key.new.iter().flatten().map(Value::size).sum::<usize>() + LISTED)
     }
@@ -83,7 +83,7 @@ impl Cascade {
         let (own, others) = (&self.action().link, &other.action().link);
         let may_share_children =
             own.child.id == others.child.id || own.child.partition_of.is_some() || others.child.partition_of.is_some();
-        // Of two foreign keys to one parent, the older one decides the fate of a child that both reach.
+        // If two foreign keys to one parent reach the same child, the older one acts first.
         let is_older = own.parent.id == others.parent.id && other.action < self.action;
         let both_fire = self.action().fires_triggers && other.action().fires_triggers;
         !(self.has_action_of(other) || both_fire || is_older && may_share_children)
@@ -155,7 +155,7 @@ fn parts<'a>(actions: &'a [ForeignKeyAction], whole: &ForeignKeyLink) -> Vec<&'a
     of_key.map(|it| &it.link).filter(|link| link.child.partitioning.is_none()).collect()
 }
 
-/// Runs a cascade that was taken from the queue, and with it those that no trigger can tell from it.
+/// Runs a cascade taken from the queue, together with the later ones that can be batched without a trigger noticing.
 pub(super) async fn run(context: &mut Context<'_>, mut first: Cascade) -> Result<()> {
     if first.family.is_none() {
         search_ahead(context, &mut first).await?;
@@ -187,7 +187,7 @@ pub(super) async fn run(context: &mut Context<'_>, mut first: Cascade) -> Result
     changed
 }
 
-/// Takes the later cascades of the same search out of the queue, up to the first event that must not be passed.
+/// Takes the later cascades of the same search out of the queue, up to the first event that they must not overtake.
 fn take_batch(env: &mut Env, first: Cascade) -> Vec<Cascade> {
     // A BEFORE trigger may change the children of later keys.
     let is_alone = first.action().rules.as_ref().is_some_and(WriteRules::has_triggers_before);
@@ -228,12 +228,12 @@ async fn search_ahead(context: &mut Context<'_>, first: &mut Cascade) -> Result<
     found
 }
 
-/// Finds those families anew of which a child has been written since it was found.
+/// Repeats the search for each family in which a child has been written since it was found.
 async fn search_again(context: &mut Context<'_>, batch: &mut [Cascade]) -> Result<()> {
     let (now, mut stale) = (context.txn.snapshot(), Vec::new());
     for cascade in batch {
         let Some(family) = cascade.family.as_ref().filter(|family| family.found_at != now) else { continue };
-        // At a newer S, the lock no longer tells of the changes of others.
+        // Once S has moved, taking the lock no longer detects changes by other transactions.
         let mut is_stale = family.found_at.read_id() != now.read_id() && !family.children.is_empty();
         // While its key is deferred, a child may join a family whose parent is gone.
         let key = &cascade.action().link.key;
@@ -247,7 +247,7 @@ async fn search_again(context: &mut Context<'_>, batch: &mut [Cascade]) -> Resul
     search(context, &mut stale).await
 }
 
-/// Gives cascades of one action their families.
+/// Finds the families of cascades that share one action.
 async fn search(context: &mut Context<'_>, cascades: &mut [&mut Cascade]) -> Result<()> {
     let Some((actions, place)) = cascades.first().map(|it| (it.actions.clone(), it.action)) else { return Ok(()) };
     context.env.events.searches += 1;
@@ -273,7 +273,7 @@ async fn search(context: &mut Context<'_>, cascades: &mut [&mut Cascade]) -> Res
     Ok(())
 }
 
-/// The statement on the children of some keys.
+/// Runs the update or delete on the children of some keys.
 async fn change_children(
     context: &mut Context<'_>,
     (actions, action, rules): (&Arc<[ForeignKeyAction]>, &ForeignKeyAction, &WriteRules),

@@ -1,7 +1,8 @@
 //! The source of INSERT, UPDATE, DELETE and MERGE, and the rule that a statement changes each row once.
 //!
-//! The source reads the statement's snapshot, so each batch is written before the next is read. It may still give a row that has
-//! been changed since: a join gives one twice, or another part of WITH, a trigger or a function was first.
+//! The source reads the statement's snapshot, so each batch is written before the next is read. It may still return a
+//! row that has been changed since: a join can return one twice, or another part of WITH, a trigger or a function may
+//! have changed it first.
 
 use super::{Row, layout};
 use crate::eval::Context;
@@ -18,9 +19,9 @@ pub struct Source {
     operator: Operator,
     /// Rows that are read, and wait for a later batch.
     rest: VecDeque<Row>,
-    /// The most rows of a batch.
+    /// Maximum rows in a batch.
     most: usize,
-    /// Nothing but the statement's own scan leads to a row, so none comes twice.
+    /// Whether only the statement's own scan can reach a row, so that none comes twice.
     is_plain: bool,
     /// Keys of the rows that were claimed in the current batch; `None` if it has only one.
     claimed: Option<BTreeSet<Vec<u8>>>,
@@ -38,8 +39,8 @@ impl Source {
         Ok(Source { operator: Operator::new(tree), rest: VecDeque::new(), most, is_plain, claimed: None })
     }
 
-    /// The next batch. `frees_keys` tells whether rows may take unique keys that others give up: these are checked when all old
-    /// ones of a batch are gone, so all rows are one batch then.
+    /// The next batch. With `frees_keys`, rows may take unique keys that other rows release. Keys are checked once a
+    /// batch has released all its old ones, so in that case all rows form one batch.
     pub async fn next(
         &mut self,
         context: &mut Context<'_>,
@@ -89,14 +90,15 @@ impl Source {
     }
 }
 
-/// The error for a row that cannot be "updated" or "deleted", since code that the statement has run was first.
+/// The error for a row that cannot be "updated" or "deleted", because a trigger or function of the statement changed it
+/// first.
 pub fn changed_by_trigger(verb: &str) -> Error {
     let message = format!("tuple to be {verb} was already modified by an operation triggered by the current command");
     Error::new(SqlState::TRIGGERED_DATA_CHANGE_VIOLATION, message)
         .with_hint("Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.")
 }
 
-/// Whether setting the columns at these places may change a unique key, of the table or of one of its partitions.
+/// Whether setting the columns at these positions may change a unique key of the table or one of its partitions.
 pub fn sets_key(table: &Table, rules: &WriteRules, places: impl Iterator<Item = usize>) -> bool {
     let set: BTreeSet<&str> = places.map(|place| table.columns[place].name.as_str()).collect();
     let leaves = rules.routing.iter().flat_map(|routing| &routing.leaves).map(|leaf| &*leaf.rules.table);

@@ -16,7 +16,7 @@ use std::sync::Arc;
 /// Evaluates the conditions of one writer.
 #[derive(Default)]
 pub(super) struct Conditions {
-    /// The trees of those with subqueries, by the addresses of their plans.
+    /// The compiled trees of the conditions that have subqueries, by the address of their plan.
     trees: Vec<(usize, Arc<Tree>)>,
 }
 

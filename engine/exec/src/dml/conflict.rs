@@ -23,7 +23,8 @@ use std::ops::Range;
 /// Rows of DO UPDATE whose keys are read at a time.
 const READ_AHEAD: usize = 256;
 
-/// As [`TableWriter::apply`], for new rows that are written as the clause says. `touched` has the keys of the rows that the
+/// Like [`TableWriter::apply`], for new rows that are written as the clause says. `touched` has the keys of the rows
+/// that the
 /// statement has written.
 pub async fn apply(
     context: &mut Context<'_>,
@@ -52,7 +53,8 @@ pub async fn apply(
     Ok(())
 }
 
-/// The admitted row at `at` with the place of its partition. `routed` has the copies from `first` on, if there are partitions.
+/// The admitted row at `at`, with the index of its partition. If there are partitions, `routed` has the copies from
+/// `first` on.
 fn admitted<'c>(changes: &'c [Change], (routed, first): (&'c [Routed], usize), at: usize) -> (usize, &'c Row) {
     routed.get(at - first).map_or((0, changes[at].row()), |copy| (copy.leaf, copy.change.row()))
 }
@@ -95,7 +97,7 @@ async fn do_nothing(
     Ok(())
 }
 
-/// Writes each admitted row, or an update of the row that is in its way.
+/// Writes each admitted row, or updates the row that it conflicts with.
 async fn do_update(
     context: &mut Context<'_>,
     writer: &mut TableWriter<'_>,
@@ -139,7 +141,7 @@ async fn do_update(
     Ok(())
 }
 
-/// Reads the keys that writing admitted rows one by one will ask for, with the same locks, so that the transaction knows them.
+/// Prefetches the keys that writing the admitted rows one by one will read, with the same locks.
 async fn read_ahead(
     context: &mut Context<'_>,
     writer: &TableWriter<'_>,
@@ -201,22 +203,22 @@ async fn read_keys_ahead(
     Ok(())
 }
 
-/// Whether the clause means conflicts in the index at this place; in a partition, that is its part of an index that is named.
+/// Whether the index at this position is an arbiter of the clause. In a partition, that is its part of a named index.
 fn is_arbiter(store: Store<'_>, clause: &OnConflict, index: Option<usize>) -> bool {
     let (Some(named), own) = (&clause.arbiters, store.layout.descriptor(index).id) else { return true };
     let Some(leaf) = store.leaf else { return named.contains(&own) };
     leaf.indexes.iter().any(|(whole, part)| *part == own && named.contains(whole))
 }
 
-/// The keys of an admitted row in the arbiters, each with the place of its index.
+/// The keys of an admitted row in the arbiters, each with the position of its index.
 fn arbiter_keys(store: Store<'_>, clause: &OnConflict, row: &Row) -> Vec<(Option<usize>, UniqueKey)> {
     let layout = store.layout;
     let arbiters = layout.indexes().filter(|index| layout.checks_keys(*index) && is_arbiter(store, clause, *index));
     arbiters.filter_map(|index| Some((index, layout.index(index).unique_key(row)?))).collect()
 }
 
-/// The value of each key that is there. Only those that are free are locked, if any: the holder of a row must be able to take its
-/// key away while the statement passes over the row, or waits for it.
+/// The value of each key that exists. At most the free keys are locked: a transaction that holds a row must be able to
+/// change its key while this statement skips the row or waits for it.
 async fn entries_of(context: &mut Context<'_>, keys: &[UniqueKey]) -> Result<Vec<Option<Bytes>>> {
     if !waits(context.txn) {
         return read_keys(context.txn, keys).await;
@@ -230,7 +232,7 @@ async fn entries_of(context: &mut Context<'_>, keys: &[UniqueKey]) -> Result<Vec
     Ok(entries)
 }
 
-/// DO UPDATE: the new row for an existing one that is in the way of `proposed`, unless WHERE leaves it alone.
+/// DO UPDATE: the new version of the row that conflicts with `proposed`, unless WHERE excludes it.
 async fn updated(
     context: &mut Context<'_>,
     update: &ConflictUpdate,
@@ -255,7 +257,7 @@ async fn updated(
         (None, None) => Some(both),
     };
     let Some(read) = read else {
-        // No write makes sure that the row stays as it is.
+        // The row is not written, so the commit must validate the read.
         depend_on(context.txn, row_key);
         return Ok(None);
     };
@@ -281,7 +283,7 @@ fn touch(context: &mut Context<'_>, touched: &mut BTreeSet<Vec<u8>>, key: Vec<u8
     if touched.insert(key) { context.env.memory.grow(bytes) } else { Ok(()) }
 }
 
-/// The row in the way of `row`, locked, with its key.
+/// Finds and locks the row that conflicts with `row`, and returns it with its key.
 async fn existing_row(
     context: &mut Context<'_>,
     store: Store<'_>,

@@ -1,8 +1,8 @@
 //! Deferrable UNIQUE and PRIMARY KEY constraints.
 //!
-//! Their entries end in the row's own key, as those of a plain index do, so duplicates can stand side by side for a while. Two
-//! transactions that insert the same key therefore write different entries, and only the check sets them against each other:
-//! it reads all entries of the key, and that read must hold at the commit.
+//! Their entries end in the row's primary key, like those of a non-unique index, so duplicates can coexist for a while.
+//! Two transactions that insert the same key therefore write different entries, and only the check makes them conflict:
+//! it reads all entries of the key, and the commit validates that read.
 
 use super::events::{Cause, Check, Turn, Work, queue};
 use super::unique::{first_entries, waits};
@@ -17,7 +17,8 @@ use quorate_txn::{LockMode, LockWait, Scan, Transaction};
 use quorate_types::Value;
 use quorate_types::error::Result;
 
-/// Queues a check for each new key of the index at `place`; of many keys, for those that are duplicates by now.
+/// Queues a check for each new key of the index at position `place`. With many keys, queues only those that are
+/// duplicates now.
 pub(super) async fn entries_written(
     context: &mut Context<'_>,
     layout: &TableLayout,
@@ -68,7 +69,8 @@ pub(super) async fn verify(
 async fn are_duplicates(txn: &mut Transaction, keys: Vec<Vec<u8>>) -> Result<Vec<bool>> {
     let (waits, looks_only) = (waits(txn), planted("deferred-key-unread"));
     if waits {
-        // No entry has this very key. Its lock makes the later of two writers wait, and then see the other's entry.
+        // No entry has exactly this key. Locking it makes the later of two writers wait, and then see the other's
+        // entry.
         txn.get_many_columns(&keys, Some((LockMode::NoKeyUpdate, LockWait::Wait)), &None).await?;
     }
     let lock = waits.then_some((LockMode::KeyShare, LockWait::Wait));

@@ -15,7 +15,8 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Once so many checks wait, keys are looked up as they are written, and only those that fail for now wait too.
+/// Once this many checks are pending, keys are looked up as they are written, and only those that fail for now are
+/// deferred.
 const MANY_WAITING: usize = 4_096;
 
 /// The deferred work of a session's open transaction. The lock is held for one step, inside no other.
@@ -28,7 +29,8 @@ pub struct Deferred {
 struct Log {
     checks: Vec<Arc<Work>>,
     settings: Vec<Setting>,
-    /// The places of the triggers that a [`Round`] has taken. One of them may run SET CONSTRAINTS, which leaves these alone.
+    /// The positions of the triggers that a [`Round`] has taken. One of them may run SET CONSTRAINTS, which must not
+    /// fire these again.
     taken: BTreeSet<usize>,
     memory: Option<MemoryCharge>,
 }
@@ -69,7 +71,7 @@ impl Drop for Round {
 /// One SET CONSTRAINTS.
 #[derive(Debug)]
 struct Setting {
-    /// `None`: ALL.
+    /// The constraint ids; `None` means ALL.
     constraints: Option<Vec<u32>>,
     deferred: bool,
     /// The number of checks that it has settled; `None` for DEFERRED, and until the checks have passed.
@@ -94,7 +96,7 @@ impl Log {
         Ok(())
     }
 
-    /// The entries from place `from` on that no SET CONSTRAINTS has settled, with their places, the newest first.
+    /// The entries from position `from` on that no SET CONSTRAINTS has settled, with their positions, newest first.
     fn open(&self, from: usize) -> impl Iterator<Item = (usize, &Arc<Work>)> {
         let settling = || self.settings.iter().rev().filter_map(|it| Some((&it.constraints, it.settled?)));
         let first = settling().find(|(constraints, _)| constraints.is_none()).map_or(0, |(_, checks)| checks);
@@ -128,14 +130,15 @@ impl Deferred {
         log.settings.truncate(mark.settings);
     }
 
-    /// The transaction begins anew without its writes. SET CONSTRAINTS is not run again, so its settings stay.
+    /// Drops the checks when the transaction restarts without its writes. SET CONSTRAINTS is not run again, so its
+    /// settings stay.
     pub fn forget_checks(&self) {
         let mut log = self.log.lock();
         (log.checks, log.memory) = (Vec::new(), None);
         log.settings.iter_mut().for_each(|setting| setting.settled = None);
     }
 
-    /// The transaction has ended.
+    /// Clears everything at the end of the transaction.
     pub fn clear(&self) {
         *self.log.lock() = Log::default();
     }
@@ -178,7 +181,7 @@ impl Deferred {
             if checks.is_empty() {
                 return Ok(());
             }
-            // Only if a key is broken now does it matter which triggers fire before its check.
+            // The order of triggers and checks matters only if a constraint is violated now.
             let all = Vec::from_iter(checks.iter().rev().filter_map(|work| work.as_check()));
             let (are_held, mut due) = (all_hold(txn, env, &all).await?, Vec::new());
             for work in checks.iter().rev() {
@@ -205,14 +208,15 @@ impl Deferred {
         log.settings.iter().rfind(covers).map_or(deferral == Deferral::Deferred, |setting| setting.deferred)
     }
 
-    /// Extends what SET CONSTRAINTS has said of a key to the index that replaces its own. The old id may return by ROLLBACK TO.
+    /// Carries the SET CONSTRAINTS mode of a key over to the index that replaces it. ROLLBACK TO may bring the old id
+    /// back.
     pub(crate) fn renew(&self, old: IndexId, new: IndexId) {
         let mut log = self.log.lock();
         let lists = log.settings.iter_mut().filter_map(|setting| setting.constraints.as_mut());
         lists.filter(|ids| ids.contains(&old.0)).for_each(|ids| ids.push(new.0));
     }
 
-    /// Whether so many keys may wait without being looked at first.
+    /// Whether this many more keys can be deferred without checking them first.
     pub(super) fn has_room(&self, keys: usize) -> bool {
         self.log.lock().checks.len() + keys <= MANY_WAITING
     }

@@ -3,9 +3,9 @@
 //! ```text
 //!   DELETE of two parents    row 1: cascade, check, AFTER ROW │ row 2: the same │ AFTER STATEMENT │ the children's events │ ...
 //! ```
-//! Events are taken from the front, and those of the rows that a cascade writes join at the back, as in PostgreSQL. Only triggers
-//! can tell the order, so between two of them the cascades go first, in batches, and then the checks, all at once. The events of
-//! deferred constraints go on waiting with the transaction (`deferred.rs`).
+//! Events are taken from the front, and those of the rows that a cascade writes join at the back, as in PostgreSQL.
+//! Only triggers can observe the order, so between two triggers the cascades run first, in batches, and then all checks
+//! at once. The events of deferred constraints move to the transaction (`deferred.rs`).
 //!
 //! A check names a constraint and a key, not a row: whatever has happened to the rows since, it asks whether the constraint
 //! holds for that key now. A later write queues checks of its own, so one that passes early need not be made again.
@@ -31,7 +31,7 @@ const CHECKED_AT_ONCE: usize = 2_048;
 #[derive(Default)]
 pub struct Events {
     pub(super) queue: VecDeque<Event>,
-    /// Those of deferred constraints, until the transaction takes them.
+    /// The events of deferred constraints, until the transaction takes them.
     later: Vec<Work>,
     /// The number of checks that were queued.
     checks: usize,
@@ -42,7 +42,7 @@ pub struct Events {
 }
 
 pub(super) struct Event {
-    /// The place of its row in their batch, and its own among the events of that row.
+    /// The position of the event's row in its batch, and of the event among those of that row.
     order: (usize, Half, Turn),
     pub work: Work,
 }
@@ -133,12 +133,12 @@ impl Events {
         self.queue.len()
     }
 
-    /// Whether so many keys may wait without being looked at first.
+    /// Whether this many more keys can be queued without checking them first.
     pub(super) fn has_room(&self, keys: usize) -> bool {
         self.checks + keys <= CHECKED_AT_ONCE
     }
 
-    /// Gives the events from `first` on, which number the rows of a partition, the places of these rows in the whole batch.
+    /// Renumbers the events from `first` on, from row positions within a partition to positions in the whole batch.
     pub(super) fn renumber(&mut self, first: usize, origin: impl Fn(usize) -> (usize, Half)) {
         for Event { order, .. } in self.queue.range_mut(first..) {
             (order.0, order.1) = origin(order.0);
@@ -159,7 +159,7 @@ impl Events {
     }
 }
 
-/// Queues an event of the row at this place of its batch.
+/// Queues an event for the row at this position in its batch.
 pub(super) fn queue(env: &mut Env, row: usize, turn: Turn, work: Work) -> Result<()> {
     let (values, overhead) = work.size();
     env.memory.charge(values, overhead)?;
@@ -187,7 +187,7 @@ async fn run_queue(context: &mut Context<'_>) -> Result<()> {
                 if !due.is_empty() {
                     boxed(|| check_before_trigger(context, std::mem::take(&mut due), &mut looks_ahead)).await?;
                 }
-                // The trigger's statements leave their deferred events behind these. A failure takes back all.
+                // The trigger's statements queue their deferred events after these. A failure undoes them all.
                 context.env.before_call()?;
                 hand_over(context.env)?;
                 boxed(|| queued.fire(context)).await?;
@@ -202,7 +202,8 @@ fn hand_over(env: &mut Env) -> Result<()> {
     Deferred::add(env, later)
 }
 
-/// Makes the checks that are due, and all later ones with them for as long as that succeeds.
+/// Runs the checks that are due. While `looks_ahead` holds, it tries all later checks with them, and stops doing so
+/// after a failure.
 async fn check_before_trigger(context: &mut Context<'_>, due: Vec<Check>, looks_ahead: &mut bool) -> Result<()> {
     if *looks_ahead {
         let mut queue = std::mem::take(&mut context.env.events.queue);
@@ -215,7 +216,7 @@ async fn check_before_trigger(context: &mut Context<'_>, due: Vec<Check>, looks_
     if *looks_ahead || all_hold(context.txn, context.env, &due).await? {
         return Ok(());
     }
-    // A key is broken only if it is still so after all cascades. The triggers among them keep their order.
+    // A key is a violation only if it still is after all cascades. The triggers between them keep their order.
     let mut passed = VecDeque::new();
     while let Some(event) = context.env.events.queue.pop_front() {
         match event.work {
@@ -227,7 +228,7 @@ async fn check_before_trigger(context: &mut Context<'_>, due: Vec<Check>, looks_
     verify(context.txn, context.env, &due).await
 }
 
-/// As [`verify`], with false for a broken constraint.
+/// Like [`verify`], but returns false for a violation.
 pub(super) async fn all_hold(txn: &mut Transaction, env: &mut Env, checks: &[&Check]) -> Result<bool> {
     match verify(txn, env, checks).await {
         Err(error) if error.is(SqlState::FOREIGN_KEY_VIOLATION) || error.is(SqlState::UNIQUE_VIOLATION) => Ok(false),
@@ -235,7 +236,7 @@ pub(super) async fn all_hold(txn: &mut Transaction, env: &mut Env, checks: &[&Ch
     }
 }
 
-/// Fails if a constraint is broken at one of the keys. Constraints take turns in the order of their first checks.
+/// Fails if a constraint is violated at one of the keys. Constraints are checked in the order of their first checks.
 pub(super) async fn verify(txn: &mut Transaction, env: &mut Env, checks: &[&Check]) -> Result<()> {
     let (mut places, mut groups) = (BTreeMap::new(), Vec::<Vec<&Check>>::new());
     for check in checks {

@@ -2,12 +2,12 @@
 //!
 //! ```text
 //!   a child gets a key     the parent is looked up with the batch; only keys without one wait for the end of the statement
-//!                          (a deferred key waits unseen, unless very many do)
+//!                          (a deferred key is queued without a lookup, unless very many are)
 //!   a parent loses a key   at the end of the statement it has no children, or another row has taken the key
 //! ```
-//! A read promised at commit, not a lock on the parent: rows of one parent are inserted side by side. At READ COMMITTED, whose
-//! clients do not expect to run a transaction again, both sides take locks as PostgreSQL does: the deletion of a parent and the
-//! insertion of a child wait for each other, and the later one fails.
+//! The parent is not locked. Its read is validated at commit, so children of one parent can be inserted concurrently.
+//! At READ COMMITTED, whose clients do not expect to retry, both sides take locks as in PostgreSQL: the deletion of a
+//! parent and the insertion of a child wait for each other, and the later one fails.
 //!
 //! Invariant: a key with a NULL has no parent; it needs none, unless MATCH FULL finds other values beside the NULL.
 
@@ -28,13 +28,13 @@ use quorate_types::error::Result;
 use quorate_types::{CastKind, Value, cast, interrupt};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Entries of a page of children at most, and the keys whose children are looked for at a time.
+/// Maximum entries in a page of children, and the number of keys whose children are searched for together.
 const PAGE: usize = 1_024;
 
 /// A foreign key, with the catalog that has the partitions of its parent.
 pub type Parent<'p> = (&'p CatalogView, &'p ForeignKeyLink);
 
-/// The values of a row at some places, unless one is NULL.
+/// The values of a row at these positions, unless one is NULL.
 pub(super) fn key_at(row: &[Value], places: &[usize]) -> Option<Row> {
     places.iter().all(|place| !row[*place].is_null()).then(|| places.iter().map(|place| row[*place].clone()).collect())
 }
@@ -74,7 +74,7 @@ pub(super) async fn children_written(
     Ok(())
 }
 
-/// Reads the parents of rows that are about to be written one by one, so that the transaction knows them.
+/// Prefetches the parents of rows that are about to be written one by one.
 pub(super) async fn read_parents_ahead(context: &mut Context<'_>, link: &ForeignKeyLink, rows: &[&Row]) -> Result<()> {
     // A conversion may fail, which must not happen for a row that is never written.
     if !link.converts && !context.env.facts.deferred.defers(link.key.id, link.key.deferral) {
@@ -90,7 +90,7 @@ pub async fn check_children(context: &mut Context<'_>, link: &ForeignKeyLink, ro
     check_children_in(context, (&catalog, link), rows).await
 }
 
-/// As [`check_children`], where the parent has the partitions that it has in this catalog.
+/// Like [`check_children`], but takes the parent's partitions from the given catalog.
 pub async fn check_children_in(context: &mut Context<'_>, parent: Parent<'_>, rows: &[Row]) -> Result<()> {
     let keys: Vec<Row> = rows.iter().filter_map(|row| key_of_child(parent.1, row)).collect();
     match without_parent_in(context.txn, context.env, parent, &keys).await?.first() {
@@ -159,7 +159,7 @@ pub(super) async fn verify(
         return Err(violation::still_referenced(env, link, &lost[places[*at]]));
     }
     for at in without_parent(txn, env, link, &keys).await? {
-        // The row that was written spares a search of the table, unless it has changed again.
+        // Reading the written row avoids a search of the table, unless the row has changed again.
         let row = txn.get(children[at], None).await?.map(|value| layout.decode(&value)).transpose()?;
         let wanted = [as_parent(env, link, &keys[at])?];
         if row.is_some_and(|row| key_of_child(link, &row).as_ref() == Some(&keys[at]))
@@ -171,7 +171,7 @@ pub(super) async fn verify(
     Ok(())
 }
 
-/// The places of those keys of children that no parent has, ascending; of equal keys the first.
+/// The ascending positions of the child keys that have no parent. Of equal keys, only the first is listed.
 async fn without_parent(
     txn: &mut Transaction,
     env: &mut Env,
@@ -188,7 +188,7 @@ async fn without_parent(
     Box::pin(without_parent_in(txn, env, (&catalog, link), keys)).await
 }
 
-/// As [`without_parent`], partition by partition.
+/// Like [`without_parent`], partition by partition.
 async fn without_parent_in(
     txn: &mut Transaction,
     env: &mut Env,
@@ -218,7 +218,7 @@ async fn without_parent_in(
     Ok((0..keys.len()).filter(|at| chances[*at] == 0).collect())
 }
 
-/// As [`without_parent`], for a parent that stores rows itself.
+/// Like [`without_parent`], for a parent that stores rows itself.
 async fn without_parent_here(
     txn: &mut Transaction,
     env: &mut Env,
@@ -254,7 +254,7 @@ async fn without_parent_here(
     Ok(missing)
 }
 
-/// Reads keys of which only the presence counts: a parent may be changed meanwhile.
+/// Reads keys only for their existence, so that a concurrent update of a parent is no conflict.
 async fn look_up(
     txn: &mut Transaction,
     keys: &[Vec<u8>],
@@ -267,7 +267,7 @@ async fn look_up(
     })
 }
 
-/// The lock that keeps a row from being deleted while another refers to it, where that is not left to the commit.
+/// The lock that keeps a referenced row from being deleted; `None` if the commit validates that instead.
 fn lock_of_rows(txn: &Transaction) -> Option<(LockMode, LockWait)> {
     (txn.isolation() == Isolation::ReadCommitted).then_some((LockMode::KeyShare, LockWait::Wait))
 }
@@ -291,8 +291,8 @@ fn as_child(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Option<Row> {
     as_parent(env, link, &converted).is_ok_and(|back| back == key).then_some(converted)
 }
 
-/// For each of these keys of parents, the whole rows of the child table that refer to it, up to `most`. Keys that the index
-/// cannot tell apart share one scan, so a table without an index is read once for all of them.
+/// For each of these parent keys, up to `most` whole child rows that refer to it. Keys that the index cannot
+/// distinguish share one scan, so a table without an index is read once for all of them.
 pub(super) async fn find_children(
     txn: &mut Transaction,
     env: &mut Env,
@@ -308,7 +308,7 @@ pub(super) async fn find_children(
         prefixes.entry(index.key_from(&link.child_columns, &key)).or_default().push(at);
         places.entry(key).or_default().push(at);
     }
-    // The spans that are left, each with the places of its keys.
+    // The spans left to scan, each with the positions of its keys.
     let mut open: Vec<(Span, Vec<usize>)> = prefixes.into_iter().map(|(key, at)| (Span::prefix(&key), at)).collect();
     // Without an index of the key the spans have other rows too, whose other columns may change.
     let columns = BTreeSet::from_iter(link.key.columns.iter().map(|column| column.0));

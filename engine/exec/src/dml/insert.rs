@@ -27,7 +27,7 @@ pub struct Inserter {
     layout: Arc<TableLayout>,
     /// Rows inserted or updated.
     pub count: u64,
-    /// The row of the current batch that was looked at last: the one to blame for an error.
+    /// The position in the current batch of the row processed last, which an error is attributed to.
     pub place: usize,
     returned: Vec<Row>,
     /// Keys of the rows that ON CONFLICT DO UPDATE has written.

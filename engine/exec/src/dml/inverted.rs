@@ -1,9 +1,10 @@
 //! The entries of inverted indexes: one for each term of each key of a row.
 //!
 //! ```text
-//!   prefix(table, index)   place of the key   term   primary key columns...      ─► nothing
+//!   prefix(table, index)   key position   term   primary key columns...      ─► nothing
 //! ```
-//! The entries of a term are in the order of the rows. Every entry names its row, so writers of different rows never meet.
+//! The entries of a term are in the order of the rows. Every entry names its row, so writers of different rows never
+//! conflict.
 
 use super::layout::TableLayout;
 use crate::change::Change;

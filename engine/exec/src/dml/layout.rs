@@ -27,11 +27,11 @@ pub struct TableLayout {
     pub primary: IndexLayout,
     /// The secondary indexes, in the order of the descriptor.
     pub secondary: Vec<IndexLayout>,
-    /// Columns of a whole row, by id: column id, place, type.
+    /// The columns of a whole row, ordered by id: column id, position, type.
     pub all_columns: Vec<(u32, usize, quorate_types::Type)>,
-    /// The values of columns in a stored row that lacks them, by place, unless they are NULL; `None` if one is damaged.
+    /// The non-NULL values, by position, of columns that a stored row may lack; `None` if one is damaged.
     defaults: Option<Vec<(usize, Value)>>,
-    /// Place of the hidden row id, if there is one.
+    /// Position of the hidden row id, if there is one.
     pub rowid: Option<usize>,
     /// The number of values that its indexes compute from a row.
     computed: usize,
@@ -69,7 +69,7 @@ impl TableLayout {
         self.append_computed(env, indexes, row, false)
     }
 
-    /// As [`TableLayout::compute`], for a row that is being written. Keys that may be new need EXECUTE.
+    /// Like [`TableLayout::compute`], for a row that is being written. Keys that may be new need EXECUTE.
     pub(crate) fn compute_new(&self, env: &mut Env, rules: &WriteRules, row: &mut Row) -> Result<()> {
         self.append_computed(env, &rules.indexes, row, rules.has_new_keys)
     }
@@ -78,7 +78,7 @@ impl TableLayout {
         if self.computed == 0 {
             return Ok(());
         }
-        // An entry is found again by computing it again, perhaps in a session that writes numbers differently.
+        // An entry is located by recomputing it, possibly in a session with other output settings.
         let style = std::mem::take(&mut env.types.style);
         let done = env.execute_if(is_new, || indexes.iter().try_for_each(|index| append_values(env, index, row)));
         env.types.style = style;
@@ -87,7 +87,8 @@ impl TableLayout {
         if is_whole { Ok(()) } else { Err(Error::internal("the expressions of an index are not bound")) }
     }
 
-    /// Makes `pair` key and value of a row in an index (`None` is the primary one); whether it has an entry there.
+    /// Sets `pair` to the key and value of a row in an index (`None` is the primary one). Returns whether the row has
+    /// an entry there.
     pub fn set_pair(&self, pair: &mut Pair, index: Option<usize>, row: &[Value]) -> bool {
         let has_entry = self.set_keys(pair, index, row);
         if index.is_none() {
@@ -109,7 +110,7 @@ impl TableLayout {
         pair
     }
 
-    /// As [`TableLayout::set_pair`], without the row's value.
+    /// Like [`TableLayout::set_pair`], without the row's value.
     pub fn set_keys(&self, pair: &mut Pair, index: Option<usize>, row: &[Value]) -> bool {
         pair.1.clear();
         match index {
@@ -127,7 +128,7 @@ impl TableLayout {
         self.primary.places().all(is_same) && index.is_none_or(|place| self.secondary[place].all_places().all(is_same))
     }
 
-    /// The places of all indexes, the primary one first.
+    /// The positions of all indexes, starting with the primary one.
     pub fn indexes(&self) -> impl Iterator<Item = Option<usize>> + use<> {
         [None].into_iter().chain((0..self.secondary.len()).map(Some))
     }
@@ -146,12 +147,12 @@ impl TableLayout {
         index.map_or(self.rowid.is_none(), |place| self.secondary[place].unique && !self.secondary[place].deferrable)
     }
 
-    /// An index by its place.
+    /// The descriptor of the index at a position.
     pub fn descriptor(&self, place: Option<usize>) -> &Index {
         place.map_or(&self.table.primary, |place| &self.table.indexes[place])
     }
 
-    /// The layout of an index by its place.
+    /// The layout of the index at a position.
     pub fn index(&self, place: Option<usize>) -> &IndexLayout {
         place.map_or(&self.primary, |place| &self.secondary[place])
     }
@@ -173,7 +174,8 @@ fn is_identical(one: &Value, other: &Value) -> bool {
     }
 }
 
-/// The keys of a row without an entry are NULL: the predicate may guard them against errors.
+/// If the predicate excludes a row, its keys are NULL and are not evaluated, since the predicate may guard against
+/// errors.
 fn append_values(env: &Env, index: &BoundIndex, row: &mut Row) -> Result<()> {
     let has_entry = index.predicate.as_ref().map(|predicate| env.holds(predicate, row)).transpose()?;
     row.extend(has_entry.map(Value::Bool));

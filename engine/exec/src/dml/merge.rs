@@ -22,7 +22,7 @@ pub async fn run(context: &mut Context<'_>, merge: &Merge) -> Result<(u64, Optio
     Ok((count, None))
 }
 
-/// Whether one of its rows may take a unique key that another gives up.
+/// Whether a row of the statement may take a unique key that another row releases.
 fn frees_keys(merge: &Merge) -> bool {
     merge.actions.iter().any(|action| match action {
         MergeAction::Update(set) => sets_key(&merge.table, &merge.rules, set.iter().map(|(place, _)| *place)),

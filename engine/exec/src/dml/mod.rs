@@ -1,4 +1,4 @@
-//! INSERT, UPDATE, DELETE, MERGE: rows to keys and values, with every constraint held.
+//! INSERT, UPDATE, DELETE, MERGE: turns rows into keys and values, and enforces all constraints.
 //!
 //! ```text
 //!   statement ─► changes of rows ─► TableWriter ─► Store ─► the transaction's buffer: rows and index entries
@@ -7,7 +7,15 @@
 //! ```
 //! * Every row meets the same steps in the same order (`writer.rs`), and leaves its events in one queue (`events.rs`).
 //! * Rows go in batches, one index after the other (`store.rs`). The source reads the statement's snapshot (`changed_rows.rs`).
-//! * Reads that a constraint depends on are validated at commit at every isolation level: by the write of the same key, or as promises.
+//! * Reads that a constraint depends on are validated at commit at every isolation level: by the write of the same key,
+//! or as promises.
+//!
+//! ```text
+//!   statements    insert.rs, conflict.rs, update.rs, delete.rs, merge.rs, parts.rs (WITH), changed_rows.rs
+//!   writing       writer.rs, partition.rs, store.rs, layout.rs, inverted.rs
+//!   constraints   unique.rs, deferrable_key.rs, foreign_key.rs, cascade.rs, check_option.rs, violation.rs (messages)
+//!   later work    events.rs, deferred.rs, trigger.rs
+//! ```
 //!
 //! Invariant: an error leaves the session to undo the statement's writes; nothing is undone here.
 
@@ -50,7 +58,7 @@ use crate::eval::Context;
 use quorate_planner::plan::{Expr, PlanBody};
 use quorate_types::error::{Error, Result};
 
-/// Runs the statement; the number of rows changed, and the rows of RETURNING.
+/// Runs the statement. Returns the number of rows changed, and the rows of RETURNING.
 pub async fn run(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>)> {
     let program = context.program;
     let done = match &program.plan.body {

@@ -1,6 +1,7 @@
-//! The way of a row to its partition, and its columns there.
+//! Routes a row to its partition, and maps its columns to the partition's.
 //!
-//! A partition is known by its place in [`Routing::leaves`]. A table without partitions is its own only one, at place 0.
+//! A partition is identified by its index in [`Routing::leaves`]. A table without partitions is its own single
+//! partition, at index 0.
 
 use super::events::Half;
 use super::store::Store;
@@ -16,20 +17,20 @@ use quorate_types::error::{Error, Result};
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
-/// The layouts of the partitions of a table, by their places; each is made when it is first written.
+/// The layouts of a table's partitions, by index. Each is built when its partition is first written.
 #[derive(Debug, Default)]
 pub struct LeafLayouts(OnceLock<Vec<OnceLock<Box<TableLayout>>>>);
 
 /// A change in the columns of a partition.
 pub(super) struct Routed {
     pub leaf: usize,
-    /// The place of the change that it is a copy of.
+    /// The position of the change that this is a copy of.
     pub origin: usize,
     pub half: Half,
     pub change: Change,
 }
 
-/// The partition at a place, of the table that has this layout and these rules.
+/// The partition at an index, for the table with this layout and these rules.
 pub(super) fn store<'s>(layout: &'s TableLayout, rules: &'s WriteRules, place: usize) -> Store<'s> {
     let Some(routing) = &rules.routing else { return Store { layout, rules, leaf: None } };
     let (all, leaf) = (layout.leaves.0.get_or_init(|| vec_of_locks(routing.leaves.len())), &routing.leaves[place]);
@@ -81,7 +82,7 @@ pub(super) fn refuse_move(env: &Env, rules: &WriteRules, source: Store<'_>) -> R
     Err(Error::unsupported(message, hint).with_detail(format!("A foreign key points to ancestor \"{}\".", table.name)))
 }
 
-/// The place of the partition that stores a row.
+/// The index of the partition that stores a row.
 fn leaf_of(env: &Env, routing: &Routing, row: &[Value]) -> Result<usize> {
     let mut route = &routing.root;
     loop {
@@ -96,12 +97,12 @@ fn leaf_of(env: &Env, routing: &Routing, row: &[Value]) -> Result<usize> {
     }
 }
 
-/// As [`leaf_of`], for a row that exists. It must be found whatever was revoked since it was written.
+/// Like [`leaf_of`], for a row that exists. It must be found whatever was revoked since it was written.
 fn leaf_of_stored(env: &Env, routing: &Routing, row: &[Value]) -> Result<usize> {
     env.execute_if(false, || leaf_of(env, routing, row))
 }
 
-/// Whether the tables `above` a partition lead a row to it.
+/// Whether the tables `above` a partition route a row to it.
 pub fn belongs(env: &Env, mut partition: TableId, above: &[Split], row: &[Value]) -> Result<bool> {
     for split in above {
         if split.partitioning.table_for(&env.eval_all(&split.keys, row)?) != Some(partition) {
@@ -133,7 +134,8 @@ pub(super) fn change_in(leaf: &Leaf, change: &Change, arrives: bool) -> Change {
     }
 }
 
-/// A row of a partition in the columns of `table`, which has the partition's at `places`.
+/// Maps a row of a partition to the columns of `table`. `places` gives the position in `table` of each column of the
+/// partition.
 pub(super) fn row_above(table: &Table, places: &[Option<usize>], row: Row) -> Row {
     let mut out = vec![Value::Null; table.columns.len()];
     for (place, value) in places.iter().zip(row) {

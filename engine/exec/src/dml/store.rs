@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   a new row    row id ─► generated columns  ···  types, NOT NULL, CHECK ─► values of index expressions
-//!   a batch      old entries go ─► unique keys must be free ─► rows and new entries ─► events
+//!   a batch      delete old entries ─► unique keys must be free ─► rows and new entries ─► events
 //! ```
 //! A batch is written one index after the other. Its unique keys are checked when all its old ones are gone, so rows of one
 //! batch may exchange keys. Rows are in the columns of this table, which may be a partition of the statement's.
@@ -69,13 +69,13 @@ impl Store<'_> {
         if self.holds(env, row)? { Ok(()) } else { Err(violation::partition(env, table, row)) }
     }
 
-    /// Whether the tables above it, if any, lead a row here.
+    /// Whether the row routes to this partition. True if the table is not a partition.
     pub fn holds(&self, env: &Env, row: &[Value]) -> Result<bool> {
         partition::belongs(env, self.layout.table.id, &self.rules.above, row)
     }
 
-    /// Writes changes whose new rows are checked and have the values of their indexes, and queues their events. `place` is set to
-    /// the change that is to blame for an error.
+    /// Writes changes whose new rows are checked and have their index values, and queues their events. On an error,
+    /// `place` is the position of the change that caused it.
     pub async fn write(&self, context: &mut Context<'_>, changes: &mut [Change], place: &mut usize) -> Result<()> {
         let (layout, rules) = (self.layout, self.rules);
         if layout.table.partition_of.is_some() {
@@ -172,7 +172,7 @@ impl Store<'_> {
         Ok(claims)
     }
 
-    /// Writes the new rows, and those of their entries that are not there yet.
+    /// Writes the new rows, and their missing index entries.
     async fn add_new(&self, txn: &mut Transaction, changes: &[Change]) -> Result<()> {
         let layout = self.layout;
         let (mut writes, mut before, mut after) = (Writes::of(changes), Pair::default(), spare_pair());
@@ -201,7 +201,7 @@ impl Store<'_> {
     }
 }
 
-/// Writes on their way into the transaction: those of a single row go there at once, others as a batch.
+/// Pending writes. Those of a single row go straight to the transaction, others as a batch.
 struct Writes {
     batch: Option<WriteBatch>,
     is_pending: bool,

@@ -3,11 +3,12 @@
 //! ```text
 //!   BEFORE STATEMENT ─► for each row: BEFORE ROW or INSTEAD OF ─► write ─► AFTER ROW is queued ─► AFTER STATEMENT is queued
 //! ```
-//! A BEFORE ROW trigger must see the rows before its own. Most only compute, so rows stay in their batch until a trigger is about
-//! to look at a table: it pauses, the batch is written, and it goes on.
+//! A BEFORE ROW trigger must see the rows before its own. Most triggers only compute, so rows stay in their batch until
+//! a trigger is about to read a table. Then the trigger pauses, the batch is written, and the trigger resumes.
 //!
-//! A cascade is a statement too, but all that make one kind of change to one table count as one: BEFORE STATEMENT fires for the
-//! first, and AFTER STATEMENT behind the last. Once a trigger has seen their transition tables, the next one begins anew.
+//! A cascade is a statement too, but all cascades that make one kind of change to one table count as one: BEFORE
+//! STATEMENT fires for the first, and AFTER STATEMENT after the last. Once a trigger has seen their transition tables,
+//! the next cascade counts as a new statement.
 
 use super::events::{Turn, Work, queue};
 use super::partition::row_in;
@@ -40,7 +41,7 @@ struct Firing {
     issuer: (Authority, RoleId),
 }
 
-/// An AFTER trigger whose WHEN has held.
+/// An AFTER trigger whose WHEN condition was true.
 #[derive(Debug)]
 pub(super) struct Queued {
     firing: Firing,
@@ -54,7 +55,7 @@ pub(super) struct Queued {
 #[derive(Default)]
 pub(super) struct Statements {
     all: Vec<Statement>,
-    /// The places of those that may get more rows, by table and event.
+    /// The indexes of the statements that may get more rows, by table and event.
     open: BTreeMap<(TableId, u8), usize>,
 }
 
@@ -73,7 +74,7 @@ impl Statements {
         !queued.firing.trigger().for_each_row && self.all[queued.statement.0].ends != queued.statement.1
     }
 
-    /// The transition tables, if the trigger has any. They take no more rows then.
+    /// The transition tables, if the trigger has any. No rows are added to them afterwards.
     fn tables_for(&mut self, queued: &Queued) -> Option<[Value; 2]> {
         let (firing, statement) = (&queued.firing, &mut self.all[queued.statement.0]);
         firing.triggers.list[firing.place].call.tables.first()?;
@@ -103,7 +104,7 @@ impl Firing {
         &self.triggers.list[self.place].trigger
     }
 
-    /// Whether its WHEN holds for the old and the new row.
+    /// Whether the trigger's WHEN condition holds for the old and the new row.
     async fn applies(&self, context: &mut Context<'_>, rows: &[Value; 2]) -> Result<bool> {
         let Some(condition) = &self.triggers.list[self.place].condition else { return Ok(true) };
         let (width, mut both) = (self.triggers.table.visible_columns().count(), Row::new());
@@ -116,7 +117,7 @@ impl Firing {
         context.holds(condition, &both).await
     }
 
-    /// The call of its function. `tables` are all old and all new rows.
+    /// The call of the trigger's function. `tables` are the old and new transition tables.
     fn invocation(&self, env: &mut Env, [old, new]: [Value; 2], tables: Option<&[Value; 2]>) -> Result<Invocation> {
         let (trigger, table, text) = (self.trigger(), &self.triggers.table, |text: &str| Value::text(text));
         let arguments = (!trigger.arguments.is_empty()).then(|| {
@@ -145,7 +146,7 @@ impl Firing {
         Ok(Invocation::new(env, &self.triggers.list[self.place].call, variables)?.with_tables(tables))
     }
 
-    /// Fires a trigger whose result does not count.
+    /// Fires a trigger whose result is ignored.
     async fn fire(
         &self,
         (txn, client): (&mut Transaction, &Client),
@@ -167,7 +168,7 @@ impl Queued {
         Some((self.firing.trigger().id, self.firing.trigger().deferral?))
     }
 
-    /// As [`Work::size`].
+    /// Like [`Work::size`].
     pub(super) fn size(&self) -> (&[Value], usize) {
         (&self.rows, 0)
     }
@@ -177,8 +178,8 @@ impl Queued {
         self.firing.fire((&mut *context.txn, context.client), context.env, self.rows, tables.as_ref()).await
     }
 
-    /// Fires it after its statement, unless it was dropped. Its role is that of the statement if a SECURITY DEFINER routine has
-    /// begun or ended since.
+    /// Fires the trigger after its statement has ended, unless it was dropped. It runs as the role of that statement if
+    /// a SECURITY DEFINER routine has begun or ended since.
     pub(super) async fn fire_deferred(&self, host: (&mut Transaction, &Client), env: &mut Env) -> Result<()> {
         let (firing, rows) = (&self.firing, self.rows.clone());
         if env.facts.catalog.trigger(firing.trigger().id).is_none() {
@@ -217,7 +218,7 @@ pub(super) async fn begin(context: &mut Context<'_>, triggers: &Arc<Triggers>, e
     Ok(())
 }
 
-/// Begins one kind of change unless it is under way; its place in [`Statements`].
+/// Begins one kind of change unless it is in progress. Returns its index in [`Statements`].
 async fn begin_one(context: &mut Context<'_>, triggers: &Arc<Triggers>, event: Events) -> Result<usize> {
     let Statements { all, open } = &mut context.env.events.statements;
     let place = *open.entry((triggers.table.id, event.0)).or_insert(all.len());
@@ -309,8 +310,8 @@ fn queue_row(env: &mut Env, row: usize, queued: Queued) -> Result<()> {
 }
 
 impl TableWriter<'_> {
-    /// Fires the BEFORE ROW or INSTEAD OF triggers of one table for the change at `at`, which they may alter; false if it is to be
-    /// skipped. The changes that wait are written if a trigger may look at them.
+    /// Fires the BEFORE ROW or INSTEAD OF triggers of one table for the change at `at`, which they may alter. Returns
+    /// false if the change is to be skipped. Pending changes are written first if a trigger may read them.
     pub(super) async fn before_row(
         &mut self,
         context: &mut Context<'_>,
@@ -377,7 +378,7 @@ impl TableWriter<'_> {
     }
 }
 
-/// A trigger of a partitioned table fires when the partition of a new row has been chosen.
+/// The error for a BEFORE trigger that moves a row to another partition: it fires after the partition has been chosen.
 fn other_partition(store: Store<'_>, firing: &Firing) -> Error {
     let message = "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported";
     let (trigger, table) = (&firing.trigger().name, &store.layout.table.name);

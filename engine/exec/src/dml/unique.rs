@@ -7,20 +7,21 @@ use quorate_txn::{Isolation, LockMode, LockWait, Scan, Transaction};
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 
-/// Keys for which it pays to look whether there is anything between them.
+/// From this many keys on, it pays to check first whether the span that they cover is empty.
 pub const MANY: usize = 64;
 /// Spans that are read at a time.
 const AT_ONCE: usize = 1_024;
 
-/// Below SERIALIZABLE, reads that constraints depend on must be said to matter.
+/// Makes the commit validate a read that a constraint depends on. Below SERIALIZABLE, reads are not validated by
+/// default.
 pub fn depend_on(txn: &mut Transaction, key: &[u8]) {
     if txn.isolation() != Isolation::Serializable {
         txn.must_stay_valid(Span::point(key), &Some([].into()));
     }
 }
 
-/// Whether a write waits for other writers of its key instead of conflicting at commit: at READ COMMITTED, whose clients do
-/// not expect to run a transaction again, and when that has happened once.
+/// Whether a write waits for other writers of its key instead of conflicting at commit. It does at READ COMMITTED,
+/// whose clients do not expect to retry, and in a transaction that has been retried once.
 pub fn waits(txn: &Transaction) -> bool {
     txn.isolation() == Isolation::ReadCommitted || txn.is_again()
 }
@@ -30,7 +31,7 @@ fn lock_of(txn: &Transaction) -> Option<(LockMode, LockWait)> {
     waits(txn).then_some((LockMode::NoKeyUpdate, LockWait::Wait))
 }
 
-/// As [`read_keys`], of one whole key.
+/// Like [`read_keys`], of one whole key.
 pub async fn read_key(txn: &mut Transaction, key: &[u8]) -> Result<Option<bytes::Bytes>> {
     let found = txn.get(key, lock_of(txn)).await?;
     if found.is_some() {
@@ -39,7 +40,8 @@ pub async fn read_key(txn: &mut Transaction, key: &[u8]) -> Result<Option<bytes:
     Ok(found)
 }
 
-/// Reads keys that are to be absent; the value of each. That a free one stays so is checked by its write.
+/// Reads keys that are expected to be free, and returns their values. The write of a free key validates that it stayed
+/// free.
 pub async fn read_keys(txn: &mut Transaction, keys: &[UniqueKey]) -> Result<Vec<Option<bytes::Bytes>>> {
     let lock = lock_of(txn);
     let found = find_keys(txn, keys, lock).await?;
@@ -49,8 +51,8 @@ pub async fn read_keys(txn: &mut Transaction, keys: &[UniqueKey]) -> Result<Vec<
     Ok(found)
 }
 
-/// Whether one look shows that the keys of these rows in a unique index differ and are free, as when a table is empty or loaded in
-/// order. If not, they have to be read one by one.
+/// Whether a single scan shows that the keys of these rows in a unique index are distinct and free, as when a table is
+/// empty or loaded in order. If not, they must be read one by one.
 pub async fn are_new(txn: &mut Transaction, index: &IndexLayout, rows: &[Row]) -> Result<bool> {
     if rows.len() < MANY {
         return Ok(false);
@@ -59,7 +61,7 @@ pub async fn are_new(txn: &mut Transaction, index: &IndexLayout, rows: &[Row]) -
     are_free(txn, &Vec::from_iter(&unique)).await
 }
 
-/// The same of the keys themselves.
+/// Like [`are_new`], for keys that are already encoded.
 pub async fn are_free(txn: &mut Transaction, unique: &[&UniqueKey]) -> Result<bool> {
     let mut keys: Vec<&[u8]> = unique.iter().map(|unique| unique.key.as_slice()).collect();
     keys.sort_unstable();

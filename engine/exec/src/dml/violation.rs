@@ -73,7 +73,7 @@ pub fn unique(env: &Env, table: &Table, index: &Index, key: &[Value]) -> Error {
     }
 }
 
-/// `Key (a, b)=(1, 2)` of a key of an index, if the role may read it. An expression may tell of any column.
+/// `Key (a, b)=(1, 2)` for a key of an index, if the role may read it. An expression key may reveal any column.
 pub fn duplicated_key(env: &Env, table: &Table, index: &Index, key: &[Value]) -> Option<String> {
     if index.expressions.is_empty() {
         return key_detail(env, table, table.key_places(index).into_iter().zip(key));
@@ -114,7 +114,7 @@ pub fn still_referenced(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Erro
         .with_detail(detail)
 }
 
-/// `Key (a, b)=(1, 2)` of places and values, if the role may read all of them.
+/// `Key (a, b)=(1, 2)` for column positions and values, if the role may read all of them.
 fn key_detail<'a>(env: &Env, table: &Table, key: impl Iterator<Item = (usize, &'a Value)>) -> Option<String> {
     let (mut names, mut values) = (Vec::new(), Vec::new());
     for (place, value) in key {

@@ -5,8 +5,8 @@
 //!                       ON CONFLICT (`conflict.rs`) leaves the row out, or admits an update in its place
 //!   flush, in batches   keys and rows (`store.rs`) ─► check options ─► transition tables ─► events, in the order of the rows
 //! ```
-//! A plain table has nothing to route, and a view nothing to store. Admitted rows wait for their batch until code is about to run
-//! that may look at them.
+//! A plain table has nothing to route, and a view nothing to store. Admitted rows are batched until code that may read
+//! them is about to run.
 //!
 //! Invariant: the caller's changes stay in the columns of the table that it names; a partition gets copies.
 
@@ -30,17 +30,17 @@ use std::sync::Arc;
 pub struct TableWriter<'r> {
     pub(super) layout: Arc<TableLayout>,
     pub(super) rules: &'r WriteRules,
-    /// The actions of the whole statement, those of other tables among them.
+    /// The referential actions of the whole statement, including those of other tables.
     actions: &'r Arc<[ForeignKeyAction]>,
-    /// The change of the last batch that is to blame for an error.
+    /// The position in the last batch of the change that an error is attributed to.
     pub(super) place: usize,
-    /// The changes of the last batch that were left out, in order.
+    /// The positions of the skipped changes of the last batch, in order.
     pub(super) skipped: Vec<usize>,
     /// The first change that is admitted and not written.
     pub(super) first: usize,
     /// The copies of those changes for partitions.
     pub(super) routed: Vec<Routed>,
-    /// The updates are those of ON CONFLICT.
+    /// Whether the updates come from ON CONFLICT.
     pub(super) is_upsert: bool,
     pub(super) conditions: Conditions,
 }
@@ -84,7 +84,7 @@ impl<'r> TableWriter<'r> {
         Err(refusal)
     }
 
-    /// Takes out of a list, which has an item for each change of the last batch, those of the changes that were left out.
+    /// Removes the items of skipped changes from a list that has one item per change of the last batch.
     pub(super) fn drop_skipped<T>(&self, items: &mut Vec<T>) {
         if !self.skipped.is_empty() {
             let mut places = 0..;
@@ -163,8 +163,8 @@ impl<'r> TableWriter<'r> {
         Ok(())
     }
 
-    /// A row that moves is deleted in one partition and inserted in another, with the triggers of both. This takes it as far as
-    /// the insertion's; false if one of them has ended its way.
+    /// Deletes a moving row from its old partition, and prepares its insertion into the new one, with the triggers of
+    /// both. Returns false if a trigger has cancelled the move.
     async fn leave(
         &mut self,
         context: &mut Context<'_>,
@@ -193,7 +193,7 @@ impl<'r> TableWriter<'r> {
         Ok(false)
     }
 
-    /// Leaves out the change at `at`, so that those which wait stay next to each other.
+    /// Skips the change at `at`, and keeps the pending changes contiguous.
     pub(super) async fn skip(&mut self, context: &mut Context<'_>, changes: &mut [Change], at: usize) -> Result<()> {
         self.flush(context, changes, at).await?;
         self.skipped.push(at);
@@ -201,7 +201,7 @@ impl<'r> TableWriter<'r> {
         Ok(())
     }
 
-    /// Whether changes wait, when the one at `at` is being admitted.
+    /// Whether there are pending changes before the one at `at`.
     pub(super) fn has_admitted(&self, at: usize) -> bool {
         self.first < at || !self.routed.is_empty()
     }
@@ -237,7 +237,8 @@ impl<'r> TableWriter<'r> {
         Ok(())
     }
 
-    /// Writes the copies for partitions, one partition after the other. `first` is the place of the first of their changes.
+    /// Writes the copies for partitions, one partition at a time. `first` is the position of the first of their
+    /// changes.
     async fn store_routed(&mut self, context: &mut Context<'_>, first: usize) -> Result<()> {
         for (leaf, mut changes, origins) in partition::batches(std::mem::take(&mut self.routed)) {
             let (store, queued, mut blamed) =

@@ -7,7 +7,8 @@
 //! | `Restricted` | an owner | builds of indexes, REFRESH, validation of rows that exist, CHECK, RESTORE, UNDO |
 //!
 //! Invariant: code runs as its caller or its owner, never as a role that only maintains or restores it.
-//! Invariant: a role cannot use its search path to place code where it runs as an owner that did not declare SECURITY DEFINER.
+//! Invariant: a role cannot use its search path to inject code that runs as an owner who did not declare SECURITY
+//! DEFINER.
 //! Invariant: restricted code stays restricted in all that it calls, and leaves the session as it found it.
 
 use super::Context;
@@ -27,9 +28,10 @@ use std::sync::Arc;
 pub enum Authority {
     #[default]
     Session,
-    /// The role cannot be changed.
+    /// An owner's role, which the code cannot change.
     Definer(RoleId),
-    /// Also: no temporary objects, deferred triggers or LISTEN, and settings are restored afterwards.
+    /// Like `Definer`, but temporary objects, deferred triggers and LISTEN are refused, and settings are restored
+    /// afterwards.
     Restricted(RoleId),
 }
 
@@ -37,7 +39,7 @@ pub enum Authority {
 pub type Mode = fn(RoleId) -> Authority;
 
 impl Authority {
-    /// The role that stands in for the session's.
+    /// The role that replaces the session's, if any.
     pub fn role(self) -> Option<RoleId> {
         match self {
             Authority::Session => None,
@@ -54,7 +56,8 @@ impl Authority {
 }
 
 impl Env {
-    /// The authority of an owner's code inside this one. An object or a role that is gone has none.
+    /// The authority for an owner's code that is called from the current code. Fails if the object or the role no
+    /// longer exists.
     pub(crate) fn authority_of(&self, owner: Option<RoleId>, mode: Mode) -> Result<Authority> {
         let Some(owner) = owner.filter(|owner| self.facts.rights.role(*owner).is_some()) else {
             let message = "permission denied to run code of an object whose owner no longer exists";
@@ -66,8 +69,8 @@ impl Env {
         })
     }
 
-    /// Takes on the roles that the settings name, if they named others `before`. A name is looked up only then: it may pass to
-    /// another role later.
+    /// Switches to the roles that the settings name, if they differ from `before`. A name is looked up only then,
+    /// because it may later refer to another role.
     pub(crate) fn follow_role(&mut self, before: &Settings) {
         let changed = |name| self.settings.get(name).filter(|value| before.get(name) != Some(*value));
         let (session, current) = (changed("session_authorization"), changed("role"));
@@ -99,8 +102,8 @@ impl Env {
         may_execute(&self.facts.rights, &self.facts.actor, routine)
     }
 
-    /// Computes keys or generated columns, and asks for EXECUTE only if the values may be new: old rows must be found and restored
-    /// whatever was revoked since.
+    /// Computes keys or generated columns, and checks EXECUTE only if the values may be new. Old rows must be found and
+    /// restored even if rights were revoked since.
     pub(crate) fn execute_if<T>(&self, is_new: bool, compute: impl FnOnce() -> T) -> T {
         let outer = self.nesting.skips_execute.replace(!is_new);
         let computed = compute();
@@ -140,7 +143,7 @@ struct Outer {
     facts: Arc<Facts>,
     types: TypeContext,
     settings: Arc<Settings>,
-    /// The changes of settings that the effects held, if the owner's own are to be undone.
+    /// The pending changes of settings, saved so that the owner's own changes can be undone.
     pending: Option<(Option<Settings>, Option<Arc<Settings>>)>,
 }
 

@@ -13,17 +13,17 @@ use quorate_txn::{Client, Reader, Transaction};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Value, interrupt};
 
-/// What an operator works with while it is pulled.
+/// Everything that an operator needs while it runs.
 pub struct Context<'a> {
-    /// Reads and writes.
+    /// The transaction that reads and writes.
     pub txn: &'a mut Transaction,
-    /// For transactions of their own (blocks of sequence values).
+    /// Starts separate transactions, such as those that allocate blocks of sequence values.
     pub client: &'a Client,
-    /// What expressions see.
+    /// The evaluation environment.
     pub env: &'a mut Env,
-    /// Rows of WITH queries as far as they have run.
+    /// The rows that WITH queries have produced so far.
     pub ctes: &'a mut Vec<Spool>,
-    /// The program.
+    /// The compiled plan that is running.
     pub program: &'a Program,
 }
 
@@ -33,7 +33,7 @@ impl Context<'_> {
         self.txn.reader(self.env.snapshot)
     }
 
-    /// Evaluates `exprs` over `row`, with all that they wait for: routines, sequences and the cluster.
+    /// Evaluates `exprs` over `row`, waiting for routines, sequences and the cluster as needed.
     pub async fn evaluate(&mut self, exprs: &[Expr], row: &[Value]) -> Result<Row> {
         if self.env.nesting.calls != Calls::None && exprs.iter().any(Expr::calls_routine) {
             return routine::values(self, exprs, row).await;
@@ -41,7 +41,7 @@ impl Context<'_> {
         self.compute(|env| env.eval_all(exprs, row)).await
     }
 
-    /// As [`Context::evaluate`], of one expression.
+    /// Like [`Context::evaluate`], of one expression.
     pub async fn value(&mut self, expr: &Expr, row: &[Value]) -> Result<Value> {
         if self.env.nesting.calls != Calls::None && expr.calls_routine() {
             return routine::value(self, expr, row).await;
@@ -57,7 +57,7 @@ impl Context<'_> {
         self.compute(|env| env.holds(condition, row)).await
     }
 
-    /// Evaluates expressions whose routines have been called, and again whenever a function has had to wait.
+    /// Evaluates expressions whose routines have already been called. Retries whenever a function needs to wait.
     pub(crate) async fn compute<T>(&mut self, evaluate: impl Fn(&Env) -> Result<T>) -> Result<T> {
         interrupt::turn(1).await?;
         loop {
@@ -75,12 +75,12 @@ impl Context<'_> {
         }
     }
 
-    /// If evaluation failed only because a sequence had no value at hand, or because the cluster must be asked, does
-    /// that; otherwise passes the error on.
+    /// Handles an evaluation that failed only because it needs more sequence values or a call to the cluster. Returns
+    /// any other error.
     async fn provide(&mut self, error: Error) -> Result<()> {
         let (sequence, call) = {
             let mut effects = self.env.effects.borrow_mut();
-            // The row is evaluated again, and is given the same again.
+            // The row is evaluated again, and replays the values that it got before.
             (effects.answers.1, effects.taken.1, effects.sleep) = (0, 0, 0);
             (effects.wanted_sequence.take(), effects.wanted_call.take())
         };

@@ -44,7 +44,7 @@ impl Context<'_> {
 }
 
 impl Env {
-    /// As [`Context::check_value`], where nothing can wait.
+    /// Like [`Context::check_value`], for contexts that cannot wait.
     pub(crate) fn check_value(&self, value: &Value, rules: &[ValueRule]) -> Result<()> {
         each_rule(value, rules, &mut |rule, part| match rule.condition() {
             Some(condition) => self.must_obey(rule, &self.eval(condition, std::slice::from_ref(part))?),

@@ -1,4 +1,4 @@
-//! What the synchronous part of an execution sees: parameters, rows outside, facts of the session.
+//! `Env`: the environment of synchronous evaluation, with parameters, outer rows and facts of the session.
 
 use super::kept::Kept;
 use super::notice::Notice;
@@ -29,9 +29,9 @@ pub struct Facts {
     pub actor: Arc<Actor>,
     /// The role that connected.
     pub login: RoleId,
-    /// What SET SESSION AUTHORIZATION has made of it.
+    /// The session's role after SET SESSION AUTHORIZATION.
     pub session: RoleId,
-    /// Its name.
+    /// The name of the session's role.
     pub session_user: Arc<str>,
     /// The database's name.
     pub database: Arc<str>,
@@ -64,7 +64,7 @@ pub struct Facts {
     /// The catalog whose rights count: the newest one, with the transaction's own changes and with the last state of the objects
     /// that have been dropped from `catalog`.
     pub rights: Arc<CatalogView>,
-    /// The transaction reads AS OF a moment of the past.
+    /// Whether the transaction reads AS OF a point in the past.
     pub is_as_of: bool,
     /// The locks of the session, and the ID of its transaction.
     pub state: Arc<SessionState>,
@@ -84,7 +84,7 @@ impl Facts {
 /// The last values that a session took from sequences. The lock is held for one look-up, inside no other.
 #[derive(Debug, Default)]
 pub struct SessionSequences {
-    /// By sequence, and the sequence that `nextval` was called for last.
+    /// The last value of each sequence, and the sequence that `nextval` was last called for.
     pub values: Mutex<(BTreeMap<SequenceId, i64>, Option<SequenceId>)>,
     /// The sequences that the open transaction drops. The node keeps their values until it commits.
     pub dropped: Mutex<Vec<SequenceId>>,
@@ -96,7 +96,8 @@ pub struct Env {
     pub params: Vec<Value>,
     /// Values of subqueries that ran before the body, or the errors that reading them raises.
     pub init: Vec<std::result::Result<Value, (SqlState, String)>>,
-    /// The state that its queries and stable functions read. A volatile routine has none: each of its statements takes its own.
+    /// The snapshot that the statement's queries and stable functions read. A volatile routine has none: each of its
+    /// statements takes its own.
     pub snapshot: Option<quorate_txn::Snapshot>,
     /// Rows of enclosing Applies, the nearest last.
     pub outer: Vec<Row>,
@@ -118,11 +119,11 @@ pub struct Env {
     pub shared: RefCell<Vec<Value>>,
     /// Large values that the expressions under evaluation have computed.
     pub(crate) operands: super::operands::Operands,
-    /// Sets and relations that have been asked more than once.
+    /// Cached sets and relations that were used more than once.
     pub kept: Kept,
     /// Memory for rows that stay until the statement ends.
     pub memory: MemoryCharge,
-    /// What evaluation did or wants besides its value.
+    /// The side effects and pending requests of evaluation.
     pub effects: RefCell<Effects>,
     /// Work that written rows leave for the end of the statement.
     pub events: Events,
@@ -130,30 +131,31 @@ pub struct Env {
     pub settings: Arc<Settings>,
     /// Volatile expressions are evaluated for one row at a time, so that rows which are never asked for have no effects.
     pub row_by_row: bool,
-    /// The statement's place among routines that call each other.
+    /// The statement's position in the stack of routine calls.
     pub(crate) nesting: super::Nesting,
-    /// The statement is a transaction of its own.
+    /// Whether the statement is a transaction of its own.
     pub is_alone: bool,
-    /// The reads that the runs of a subquery share, while one of them is under way.
+    /// The reads that the runs of a subquery share, while one of them is running.
     pub(crate) batching: Option<Box<crate::operator::Batching>>,
     /// The measurements of EXPLAIN ANALYZE.
     pub(crate) profile: Option<Box<super::profile::Profile>>,
 }
 
-/// What evaluation did or wants besides its value.
+/// The side effects and pending requests of evaluation.
 #[derive(Default)]
 pub struct Effects {
-    /// `nextval` found no value at hand: fetch some and evaluate again.
+    /// A sequence for which `nextval` had no cached value. The caller fetches some, and evaluates again.
     pub wanted_sequence: Option<SequenceId>,
-    /// How often the statement has done so.
+    /// How often the statement has fetched sequence values.
     pub refills: u32,
-    /// What `nextval` gave to the row under evaluation, in order; how much of it this attempt took.
+    /// The values that `nextval` returned for the current row, in order, and how many of them this attempt has
+    /// replayed.
     pub taken: (Vec<(SequenceId, i64)>, usize),
-    /// A function wants this of the cluster: do it and evaluate again.
+    /// A cluster call that a function needs. The caller performs it, and evaluates again.
     pub wanted_call: Option<ClusterCall>,
-    /// Answers of the cluster to the calls of the row under evaluation, in order; how many of them this attempt took.
+    /// The results of the current row's cluster calls, in order, and how many of them this attempt has replayed.
     pub answers: (Vec<Value>, usize),
-    /// `pg_sleep`: microseconds to wait before going on.
+    /// Microseconds that `pg_sleep` has asked to wait.
     pub sleep: u64,
     /// Settings after `set_config`.
     pub settings: Option<Settings>,
@@ -161,13 +163,13 @@ pub struct Effects {
     pub has_locked: bool,
     pub notices: Vec<Notice>,
     pub(crate) notice_memory: super::notice::NoticeMemory,
-    /// Left by routines.
+    /// The effects left by routines.
     pub nested: super::Nested,
 }
 
 impl Effects {
-    /// The next value of a sequence for the row under evaluation: what an earlier attempt at the row was given at this place,
-    /// or what `take` gives.
+    /// The next value of a sequence for the current row: the one that an earlier attempt got for the same call, or else
+    /// a new one from `take`.
     pub fn next_value(&mut self, id: SequenceId, take: impl FnOnce() -> Option<i64>) -> Option<i64> {
         let (taken, place) = &mut self.taken;
         let value = match taken.get(*place) {
@@ -183,7 +185,7 @@ impl Effects {
         Some(value)
     }
 
-    /// Ends the evaluation of a row: its calls of the cluster are over.
+    /// Ends the evaluation of a row, and drops the results of its cluster calls.
     pub fn forget_answers(&mut self) {
         self.taken.0.clear();
         self.taken.1 = 0;
@@ -194,7 +196,7 @@ impl Effects {
 }
 
 impl Env {
-    /// What the expressions of one statement see.
+    /// The environment of one statement.
     pub fn new(
         params: Vec<Value>,
         types: TypeContext,
@@ -263,7 +265,7 @@ impl Env {
 /// Microseconds between 1970-01-01 and 2000-01-01.
 const EPOCH_OFFSET: i64 = 946_684_800_000_000;
 
-/// Microseconds since 2000 as microseconds since 1970; what lies before that is 0.
+/// Converts microseconds since 2000 to microseconds since 1970. Times before 1970 become 0.
 pub fn pg_to_wall(time: i64) -> u64 {
     u64::try_from(time.saturating_add(EPOCH_OFFSET)).unwrap_or(0)
 }
@@ -273,17 +275,18 @@ pub fn wall_to_pg(wall: u64) -> i64 {
     i64::try_from(wall).unwrap_or(i64::MAX).saturating_sub(EPOCH_OFFSET)
 }
 
-/// Calls inside each other whose statements are not charged for the rows on their way, like the outermost statement.
+/// Up to this depth of nested calls, rows in flight between operators are not charged, as in the outermost statement.
 const FREE_LEVELS: u32 = 2;
 
 impl Env {
-    /// Whether this statement may be one level of a recursion, each of which has rows on their way between its operators.
+    /// Whether this statement may be one level of a recursion, where every level has rows in flight between its
+    /// operators.
     #[inline]
     pub(crate) fn may_recurse(&self) -> bool {
         self.nesting.depth > FREE_LEVELS && self.nesting.plan.is_some()
     }
 
-    /// Charges values that wait while a routine is called.
+    /// Charges the memory of values that are held while a routine is called.
     pub(crate) fn hold(&self, values: &[Value]) -> Result<Option<Hold>> {
         self.facts.memory.hold_all(values, if self.nesting.depth == 0 { Origin::Statement } else { Origin::Routine })
     }

@@ -1,4 +1,4 @@
-//! A plan under way goes on with the definitions that it was made for, so a routine that it calls cannot change them.
+//! A running plan keeps using the definitions that it was made for, so a routine that it calls must not change them.
 
 use quorate_planner::catalog::acl::Rights;
 use quorate_planner::catalog::{CatalogView, Table, TableId};
@@ -7,12 +7,12 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// How much of a table a plan has taken for granted. Each includes those before it.
+/// How much of a table's definition a plan relies on. Each variant includes those before it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Use {
     /// The encoding of the table's keys and values.
     Layout,
-    /// The table's place in a tree of partitions.
+    /// The table's position in a tree of partitions.
     Read,
     /// The table's constraints.
     Written,
@@ -71,7 +71,8 @@ fn each_rules(body: &PlanBody, visit: &mut dyn FnMut(&WriteRules)) {
     }
 }
 
-/// Whether a plan that was made for one descriptor does right by another. A new field does not compile until it is decided here.
+/// Whether a plan made for one descriptor is still valid for another. A new field does not compile until it is handled
+/// here.
 fn serves(before: &Arc<Table>, after: &Arc<Table>, used: Use) -> bool {
     let Table {
         columns,
@@ -89,7 +90,7 @@ fn serves(before: &Arc<Table>, after: &Arc<Table>, used: Use) -> bool {
         closed: _,
         persistence: _,
         links: _,
-        // These count from the next statement on.
+        // These take effect from the next statement on.
         referenced_by: _,
         security: _,
         view: _,

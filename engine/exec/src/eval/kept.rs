@@ -4,8 +4,8 @@
 //!   x IN (1, 2, ... 5000)   x = ANY ($1)   x IN (SELECT ...)     Members: the candidates as a set
 //!   a subquery that runs for each row of the query around it     ByKey: the rows of its relations by what they must equal
 //! ```
-//! Parts of a program are known by their address: an execution keeps its program to its end, and evaluates nothing else.
-//! The first use goes through the list, the second makes a set of it: most lists are asked once.
+//! Parts of a program are identified by address: an execution keeps its program until it ends, and evaluates no other.
+//! The first use scans the list, and the second builds a set, because most lists are used once.
 
 use super::compare_rows;
 use crate::Row;
@@ -17,12 +17,12 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Everything that an execution has kept.
+/// The cached values of one execution.
 #[derive(Default)]
 pub struct Kept {
     members: Uses<Members>,
     relations: Uses<ByKey>,
-    /// Hashed sides of joins that serve many runs of them.
+    /// Hashed sides of joins that are reused across runs.
     pub hashed: BTreeMap<usize, Arc<Hashed>>,
     /// The nodes whose column operators have run out of memory.
     pub too_large_for_columns: std::collections::BTreeSet<usize>,
@@ -41,22 +41,22 @@ type Uses<T> = RefCell<BTreeMap<usize, Use<T>>>;
 enum Use<T> {
     Once,
     Kept(Arc<T>),
-    /// Making it again and again is better.
+    /// Never cached: recomputing it is better.
     Never,
 }
 
-/// What to do for a part of the program.
+/// How to evaluate a part of the program this time.
 pub enum Next<T> {
-    /// Go through it as if it were the only time.
+    /// Evaluate it without caching.
     Pass,
-    /// Make it, and give it to be kept.
+    /// Build it and cache it.
     Make,
-    /// Ask what is kept.
+    /// Use the cached value.
     Ask(Arc<T>),
 }
 
 impl Kept {
-    /// The candidates that `list` gives as a set, from the second use on; `None` if they must be gone through.
+    /// The candidates from `list` as a set, from the second use on. `None` if they must be scanned.
     pub fn members(&self, part: usize, list: impl FnOnce() -> Option<Vec<Row>>) -> Option<Arc<Members>> {
         match next(&self.members, part) {
             Next::Pass => None,
@@ -65,12 +65,12 @@ impl Kept {
         }
     }
 
-    /// What to do for a relation that is asked by key.
+    /// How to evaluate a relation that is looked up by key.
     pub fn relation(&self, part: usize) -> Next<ByKey> {
         next(&self.relations, part)
     }
 
-    /// Keeps a relation; `None` if it is too large for that.
+    /// Caches a relation. Pass `None` if it is too large.
     pub fn keep_relation(&self, part: usize, relation: Option<ByKey>) -> Option<Arc<ByKey>> {
         keep(&self.relations, part, relation)
     }
@@ -98,7 +98,7 @@ fn keep<T>(uses: &Uses<T>, part: usize, made: Option<T>) -> Option<Arc<T>> {
 /// Candidates of `IN` as a set.
 pub struct Members {
     whole: Table<()>,
-    /// Those with a NULL in them: they equal nothing, but may leave it open.
+    /// Candidates that contain a NULL. They equal nothing, but may make the result unknown.
     open: Vec<Row>,
 }
 
@@ -116,11 +116,11 @@ impl Members {
         members
     }
 
-    /// Whether `values` are among them; `None` if a NULL leaves that open.
+    /// Whether `values` is among the candidates; `None` if a NULL makes that unknown.
     pub fn contains(&self, values: &[Value]) -> Option<bool> {
         let is_open = |row: &Row| compare_rows(CompareOp::Eq, values, row).is_none();
         let open = if values.iter().any(Value::is_null) {
-            // NULL leaves it open for every candidate of one value.
+            // A single NULL compares as unknown with every candidate.
             (values.len() == 1 && !self.whole.is_empty()) || self.whole.keys().chain(&self.open).any(is_open)
         } else if self.whole.contains_key(values) {
             return Some(true);

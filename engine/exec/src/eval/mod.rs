@@ -1,10 +1,21 @@
-//! Evaluation of bound expressions over one row. Synchronous: whatever must be waited for has been fetched before.
+//! Evaluation of bound expressions over one row. It is synchronous: anything that needs a wait has been fetched before.
 //!
 //! ```text
 //!   Column      row[slot]                    Init        value of a subquery that ran before the body
 //!   Outer       rows of enclosing Applies    Parameter   value given by the client
 //! ```
 //! Leaves are borrowed, so that comparing a column with a parameter copies nothing.
+//!
+//! ```text
+//!   env.rs               `Env`: parameters, outer rows, session facts, side effects
+//!   context.rs           `Context`: the transaction, and evaluation that may wait
+//!   operator_kernel.rs   binary operators          domain.rs      constraints of domains
+//!   kept.rs              cached sets and relations operands.rs    memory of intermediate values
+//!   authority.rs         the role that code runs as
+//!   nesting.rs           state shared with called routines
+//!   in_use.rs            definitions that a called routine must not change
+//!   notice.rs            notices and warnings      profile.rs     EXPLAIN ANALYZE
+//! ```
 //!
 //! Invariant: AND, OR, CASE and COALESCE evaluate left to right and stop when the result is known.
 //! Invariant: a strict operator whose side is NULL answers NULL without looking at the other kernel's rules.
@@ -42,7 +53,7 @@ use quorate_types::{Array, Value};
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// Shorter lists are gone through faster than they are hashed.
+/// Below this length, scanning a list is faster than hashing it.
 const LONG: usize = 24;
 
 impl Env {
@@ -87,7 +98,8 @@ impl Env {
         }
     }
 
-    /// The value of a field of a column or parameter. It is not weighed like a computed value, since it may be a long array.
+    /// The value of a field of a column or parameter. It is not measured like a computed value, since it may be a long
+    /// array.
     fn field<'a>(&'a self, expr: &Expr, row: &'a [Value]) -> Option<&'a Value> {
         let (whole, at) = field_of(expr)?;
         let whole = match whole {
@@ -208,7 +220,7 @@ impl Env {
     }
 
     fn compare(&self, op: CompareOp, left: &Expr, right: &Expr, row: &[Value]) -> Result<Value> {
-        // Only rows that are written down have the plain type `record`; in other rows, NULL is a value like any.
+        // Only row constructors have the plain type `record`. In other rows, NULL compares like any other value.
         let is_written = matches!((left.ty(), right.ty()), (quorate_types::Type::Record, quorate_types::Type::Record));
         if let (true, Expr::Row { fields: left, .. }, Expr::Row { fields: right, .. }) = (is_written, left, right) {
             return self.compare_fields(op, left, right, row);
@@ -220,7 +232,7 @@ impl Env {
         }))
     }
 
-    /// Rows written down for `<` and its kin: what comes after the first pair that is not equal is not evaluated.
+    /// Compares row constructors with `<` and similar operators. Fields after the first unequal pair are not evaluated.
     fn compare_fields(&self, op: CompareOp, left: &[Expr], right: &[Expr], row: &[Value]) -> Result<Value> {
         for (left, right) in left.iter().zip(right) {
             let (left, right) = (self.look(left, row)?, self.look(right, row)?);
@@ -254,7 +266,7 @@ impl Env {
         Ok(if unknown { Value::Null } else { Value::Bool(negated) })
     }
 
-    /// The value of an expression that is one wherever it stands.
+    /// The value of an expression that is the same for every row.
     fn constant<'a>(&'a self, expr: &'a Expr) -> Option<&'a Value> {
         match expr {
             Expr::Literal { value, .. } => Some(value),
@@ -349,7 +361,7 @@ impl Env {
     }
 }
 
-/// The row and the place, if `expr` reads a field.
+/// The row expression and the field's position, if `expr` reads a field.
 pub(crate) fn field_of(expr: &Expr) -> Option<(&Expr, usize)> {
     match expr {
         Expr::Call { function, args, .. } if std::ptr::eq(*function, &ROW_FIELD) => match args.as_slice() {

@@ -1,7 +1,7 @@
 //! The state that passes between a statement and the routines and statements inside it.
 //!
 //! Only one of them runs at a time, so they share one `Effects`, which moves to the innermost. Changes of settings and of the
-//! catalog travel in it; each level [follows](follow) them when it goes on, and the session adopts them at the end.
+//! catalog travel in it; each level [follows](follow) them when it resumes, and the session adopts them at the end.
 
 use super::in_use::refuse_in_use;
 use crate::dml::DeferredMark;
@@ -20,9 +20,9 @@ use std::sync::Arc;
 pub enum Calls {
     #[default]
     None,
-    /// Only such as write nothing.
+    /// Only routines that write nothing.
     Stable,
-    /// Some that may write.
+    /// At least one routine that may write.
     Volatile,
 }
 
@@ -41,28 +41,29 @@ impl Calls {
     }
 }
 
-/// The place of an `Env` among the calls and statements that are under way.
+/// The position of an `Env` in the stack of running calls and statements.
 #[derive(Default)]
 pub struct Nesting {
     pub calls: Calls,
     /// The plan of its statement, if that may call routines.
     pub plan: Option<Arc<Plan>>,
-    /// Triggers around it.
+    /// The number of enclosing triggers.
     pub triggers: u32,
-    /// Calls around it.
+    /// The number of enclosing calls.
     pub depth: u32,
-    /// It is evaluated where nothing can wait, and so has no transaction.
+    /// Whether evaluation cannot wait here, and so has no transaction.
     pub is_detached: bool,
     pub authority: Authority,
     /// The authority and role of its statement, while a step of that runs as an owner.
     pub(crate) issuer: Option<(Authority, Arc<Actor>)>,
-    /// The routines that it calls itself need no EXECUTE.
+    /// Whether the routines that it calls directly need no EXECUTE.
     pub(crate) skips_execute: Cell<bool>,
-    /// Of a statement: the positions of the transaction's writes that its functions and triggers have made, ascending.
+    /// For a statement: the positions of the writes that its functions and triggers have made in the transaction,
+    /// ascending.
     inner_writes: Vec<Range<u64>>,
     /// Values of parts of the expression under evaluation, by the addresses of the parts.
     pub(crate) awaited: Vec<(usize, Value)>,
-    /// Of the outermost statement, the state before its first call.
+    /// For the outermost statement: the state before its first call.
     start: Option<Checkpoint>,
 }
 
@@ -88,7 +89,7 @@ impl Nesting {
         !self.inner_writes.is_empty()
     }
 
-    /// Whether one of them has made the write at a position.
+    /// Whether a function or trigger of this statement has made the write at a position.
     pub fn is_inner_write(&self, position: u64) -> bool {
         let later = self.inner_writes.partition_point(|positions| positions.end <= position);
         self.inner_writes.get(later).is_some_and(|positions| positions.contains(&position))
@@ -109,9 +110,9 @@ pub struct Nested {
     pub temporary: Option<SchemaId>,
     /// Roles or rights were changed.
     pub changes_rights: bool,
-    /// A table that DDL has closed; the statement fails, waits for it, and begins anew.
+    /// A table that DDL has closed. The statement fails, waits for the table, and restarts.
     pub closed: Option<TableId>,
-    /// A lock was granted, or time was waited, since the transaction chose what it reads.
+    /// Whether a lock was granted or a wait has passed since the transaction chose its snapshot.
     pub(crate) is_behind: bool,
     /// The size of the notices that were raised.
     pub(crate) notice_bytes: usize,
@@ -195,7 +196,7 @@ pub(crate) fn follow(env: &mut Env) -> Result<()> {
     Ok(())
 }
 
-/// Works out what depends on the settings, the catalog and the authority.
+/// Recomputes the state that depends on the settings, the catalog and the authority.
 pub(crate) fn derive(env: &mut Env, catalog: Option<Arc<CatalogView>>) {
     let mut facts = Facts::clone(&env.facts);
     if let Some(catalog) = catalog {
@@ -223,7 +224,7 @@ pub(crate) fn derive(env: &mut Env, catalog: Option<Arc<CatalogView>>) {
     env.facts = Arc::new(facts);
 }
 
-/// Undoes what the calls of a statement that has failed have left beside their writes.
+/// Undoes the effects, other than writes, of the calls of a failed statement.
 pub fn abandon(env: &mut Env) {
     let Some(start) = env.nesting.start.take() else { return };
     start.restore(&env.facts);

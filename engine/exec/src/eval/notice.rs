@@ -1,22 +1,22 @@
-//! Messages beside the results of a statement.
+//! Notices and warnings that accompany the results of a statement.
 
 use super::env::Env;
 use crate::memory::{LISTED, MemoryCharge};
 use quorate_types::error::{Error, Result, SqlState};
 
-/// How loud a notice is.
+/// The severity of a notice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Severity {
-    /// For the curious.
+    /// Information that the client may filter out.
     Notice,
     /// Something was not done as asked.
     Warning,
-    /// For the curious, always sent.
+    /// Information that is always sent.
     Info,
 }
 
 impl Severity {
-    /// Whether a client is told that wants nothing below `least`; `None`: errors only.
+    /// Whether to send this to a client whose minimum level is `least`; `None` means errors only.
     pub fn is_told(self, least: Option<Severity>) -> bool {
         match self {
             Severity::Notice => least == Some(Severity::Notice),
@@ -35,10 +35,10 @@ impl Severity {
     }
 }
 
-/// A message beside the results.
+/// A message that accompanies the results.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
-    /// How loud.
+    /// The level of the message.
     pub severity: Severity,
     /// PostgreSQL's code.
     pub sqlstate: SqlState,
@@ -75,7 +75,7 @@ const MOST_BYTES: usize = 64 << 20;
 #[derive(Default)]
 pub(crate) struct NoticeMemory {
     charge: Option<Box<MemoryCharge>>,
-    /// The client is told that some are left out.
+    /// Whether the client has been warned that some notices are omitted.
     is_cut: bool,
 }
 
@@ -101,7 +101,7 @@ impl Env {
         Ok(())
     }
 
-    /// Adds a message of the engine. Where there is no room for it, one warning stands for all that are left out.
+    /// Adds a message from the engine. If memory is short, one warning replaces all omitted messages.
     pub fn notice(&self, notice: Notice) {
         let Err(error) = self.try_notice(notice) else { return };
         let effects = &mut *self.effects.borrow_mut();

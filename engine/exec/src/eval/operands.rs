@@ -8,7 +8,7 @@ use quorate_types::budget::{Budget, weight};
 use quorate_types::error::Result;
 use std::cell::{Cell, RefCell};
 
-/// Lighter operands are bounded by the length of the statement.
+/// Smaller operands are not charged: their total is bounded by the length of the statement.
 const LARGE: usize = 1 << 10;
 
 #[derive(Default)]
@@ -33,7 +33,7 @@ impl Operands {
         result
     }
 
-    /// Charges a computed value. One that no expression is around must only fit: operators charge the values that they keep.
+    /// Charges a computed value. A top-level result only has to fit, since operators charge the values that they keep.
     #[inline]
     pub fn hold(&self, value: &Value) -> Result<()> {
         match weight(value)? {

@@ -97,7 +97,7 @@ impl Context<'_> {
         Some(Entered { caller, began: self.env.facts.runtime.now(), is_first })
     }
 
-    /// Ends the call, which has given so many rows.
+    /// Ends the call, which has returned `rows` rows.
     pub(crate) fn leave(&mut self, entered: Option<Entered>, rows: usize) {
         let (Some(entered), Some(profile)) = (entered, &mut self.env.profile) else { return };
         profile.count_requests(self.txn);

@@ -197,7 +197,7 @@ fn type_is_visible(call: &Call<'_>, oid: u32) -> Value {
 fn format_type(call: &Call<'_>) -> Value {
     let Some(oid) = call.args.first().and_then(Value::as_i64) else { return Value::Null };
     let oid = u32::try_from(oid).unwrap_or_default();
-    // Without a modifier the name is that of the standard; with one, even -1, that of this very type.
+    // Without a modifier, use the SQL standard's name; with one, even -1, the name of exactly this type.
     let typmod = call.given(1).and_then(Value::as_i64);
     match typmod.and_then(|typmod| Type::from_oid(oid, typmod as i32)) {
         Some(ty) => text_value(catalog(call).spelled_type(Some(&*call.env.facts.search_path), &ty)),

@@ -30,15 +30,15 @@ pub fn shown_expression(env: &Env, expression: ShownExpression<'_>) -> String {
     expression.write(&env.facts.catalog, &env.facts.search_path, &env.types)
 }
 
-/// The default of a column or its generation expression, unless it goes without saying.
+/// The default or generation expression of a column, unless it is implicit.
 pub fn shown_default(env: &Env, table: &Table, column: &Column) -> Option<String> {
     let text = &column.shown_default()?.sql(&env.facts.catalog, Some(table));
     let table = Some(table).filter(|_| column.generated);
     Some(shown_expression(env, ShownExpression { text, table, target: Some(&column.ty), pretty: false }))
 }
 
-/// The default of a column as `pg_attrdef.adbin` has it: what `pg_get_expr` needs to show it. Only a literal depends on the
-/// column's type.
+/// The default of a column in the form of `pg_attrdef.adbin`, which `pg_get_expr` can print. Only a literal depends on
+/// the column's type.
 pub fn kept_default(env: &Env, table: &Table, column: &Column) -> Option<String> {
     let text = &column.shown_default()?.sql(&env.facts.catalog, Some(table));
     let quoted = text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
@@ -128,7 +128,7 @@ pub fn type_name(env: &Env, oid: u32) -> String {
     name.unwrap_or_else(|| if oid == 0 { "-".to_owned() } else { "???".to_owned() })
 }
 
-/// A built-in function, by its facts.
+/// A built-in function, as the catalog facts describe it.
 struct BuiltIn<'a> {
     env: &'a Env,
     oid: u32,
@@ -228,7 +228,8 @@ impl BuiltIn<'_> {
     }
 }
 
-/// The parts that `pg_get_functiondef`, `pg_get_function_arguments` and their relatives tell of a function.
+/// The parts of a function's definition that `pg_get_functiondef`, `pg_get_function_arguments` and their relatives
+/// return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FunctionPart {
     /// CREATE FUNCTION.

@@ -83,7 +83,7 @@ pub(super) fn is_call(text: &str) -> bool {
     is_name && name != "ROW" && end.is_some_and(|(at, _)| at + 1 == arguments.len())
 }
 
-/// The words behind a key: its collation, operator class and order, unless they go without saying.
+/// The suffix of a key: its collation, operator class and order, unless they are the defaults.
 fn key_order(env: &Env, key: &IndexColumn) -> String {
     let schema = |extension| env.facts.catalog.qualifier(&env.facts.search_path, extension);
     let class = match key.operator_class() {

@@ -58,7 +58,8 @@ pub fn live_rows(call: &Call<'_>) -> Result<Value> {
     ask(call, MonitorCall::LiveRows(oid(call)))
 }
 
-/// The size of a table or an index. Rows lie in the primary index, which counts as the table and has no size of its own.
+/// The size of a table or an index. Rows are stored in the primary index, which counts as the table and has no size of
+/// its own.
 pub fn relation_size(call: &Call<'_>, function: CatalogFn) -> Result<Value> {
     let fork = call.given(1).and_then(Value::as_str).unwrap_or("main");
     let (rows, indexes) = match function {
@@ -96,7 +97,7 @@ pub fn database_size(call: &Call<'_>) -> Result<Value> {
     size(call, view.tables_of(database.id).flat_map(|table| spans(table, |_| true)).collect())
 }
 
-/// All tables lie in the one tablespace, `pg_default`.
+/// All tables are in the only tablespace, `pg_default`.
 pub fn tablespace_size(call: &Call<'_>) -> Result<Value> {
     const DEFAULT: u32 = 1_663;
     let is_default = call.arg(0).as_str().map_or_else(|| oid(call) == DEFAULT, |name| name == "pg_default");

@@ -1,6 +1,6 @@
 //! Functions that ask for rights: `has_table_privilege` and its relatives, `pg_has_role`, `aclexplode`, `acldefault`.
 //!
-//! Roles and objects are given by name or by OID; an OID that is nothing gives NULL.
+//! Roles and objects are given by name or by OID. An unknown OID gives NULL.
 
 use super::{Call, text_value};
 use crate::eval::Env;
@@ -43,12 +43,13 @@ fn view<'a>(call: &'a Call<'_>) -> &'a Arc<CatalogView> {
     &call.env.facts.catalog
 }
 
-/// Objects have the names of the statement's catalog, but roles and rights are today's, also in an older state.
+/// The catalog whose rights count. Names come from the statement's catalog, but roles and rights are current even when
+/// it reads the past.
 fn rights<'a>(call: &'a Call<'_>) -> &'a Arc<CatalogView> {
     &call.env.facts.rights
 }
 
-/// Whose rights are meant: those of the first argument, or of the current role. `None`: an OID that is no role's.
+/// The role to check: the first argument if `given`, else the current role. `None` for an OID that is not a role.
 fn asked<'a>(call: &'a Call<'_>, given: bool) -> Result<Option<Cow<'a, Actor>>> {
     let facts = &call.env.facts;
     if !given {
@@ -119,7 +120,7 @@ fn has_any_column_privilege(call: &Call<'_>) -> Result<Value> {
     Ok(is_any(&wanted, has, actor.grantable_on(view, class_of(view, id), id)))
 }
 
-/// The object of the argument in this place; `None` for an OID that is nothing.
+/// The object that the argument at this position names; `None` for an unknown OID.
 fn object(call: &Call<'_>, class: ObjectClass, place: usize) -> Result<Option<u32>> {
     let (view, facts) = (view(call), &call.env.facts);
     let Some(Value::Text(name)) = call.args.get(place) else {

@@ -16,7 +16,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
-/// What `version()` answers: PostgreSQL's form, which clients parse.
+/// The result of `version()`, in PostgreSQL's form, which clients parse.
 fn version() -> String {
     format!("PostgreSQL {SERVER_VERSION} (Quorate {})", env!("CARGO_PKG_VERSION"))
 }
@@ -140,7 +140,7 @@ fn sequence(call: &Call<'_>) -> Result<SequenceId> {
     }
 }
 
-/// `nextval`: a value at hand, or a wish for more.
+/// `nextval`: returns a cached value, or requests more and fails so that the row is evaluated again.
 fn next_value(call: &Call<'_>) -> Result<Value> {
     refuse_in_read_only(call, "nextval()")?;
     let id = sequence(call)?;
@@ -192,7 +192,8 @@ fn set_cluster_setting(call: &Call<'_>) -> Result<Value> {
     ask_cluster(call, ClusterCall::SetSetting(call.text(0).to_lowercase(), call.text(1).to_owned()), shown)
 }
 
-/// The cluster's answer if it was asked already, or a wish to ask it.
+/// Returns the result of a cluster call if it was made already. Otherwise requests it, and fails so that the row is
+/// evaluated again.
 pub(super) fn ask_cluster(call: &Call<'_>, wanted: ClusterCall, function: &str) -> Result<Value> {
     let mut effects = call.env.effects.borrow_mut();
     let (answers, taken) = &mut effects.answers;

@@ -25,9 +25,9 @@ use std::time::Duration;
 const CURSOR: &str = "cursor";
 /// Bytes of a cursor's name, as of any identifier.
 const MOST_NAME_BYTES: usize = 63;
-/// How far a feed stays behind the oracle. A writer that takes longer from drawing its ID to its vote must draw another.
+/// How far a feed trails the oracle. A writer that takes longer between getting its ID and voting must get a new ID.
 const TRAIL: Duration = Duration::from_millis(20);
-/// The pause between two looks at an oracle that hands out nothing.
+/// The pause between two polls of an idle oracle.
 const IDLE_PAUSE: Duration = Duration::from_millis(40);
 
 /// The request of a function of the feed.

@@ -9,7 +9,7 @@ use quorate_types::json::check_depth;
 use quorate_types::{Json, Numeric, Text, TypeContext, Value, row};
 use std::sync::Arc;
 
-/// The values at some places of a row, by column name, as `to_jsonb` writes them.
+/// The values at these positions of a row, by column name, as `to_jsonb` writes them.
 pub(super) fn object(table: &Table, places: impl Iterator<Item = usize>, row: &[Value], types: &TypeContext) -> Json {
     let field = |place: usize| {
         let (column, value) = (&table.columns[place], &row[place]);

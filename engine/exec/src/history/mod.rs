@@ -1,6 +1,6 @@
 //! The past of tables: their changes as rows, undo, cursors, and the space of what was dropped.
 //!
-//! All of it is the read of changes of [`quorate_txn::history`], decoded with the catalog of each commit.
+//! All of it reads changes through [`quorate_txn::history`], and decodes them with the catalog of each commit.
 //!
 //! | file | what it does |
 //! |---|---|
@@ -58,7 +58,7 @@ fn id_value(id: TxnId) -> Value {
     Value::Int8(i64::try_from(id.0).unwrap_or(i64::MAX))
 }
 
-/// The error of a read of changes, in the words of its user.
+/// Rewords an error of a history read for the SQL user.
 fn of_history(error: quorate_txn::Error) -> Error {
     let quorate_txn::Error::TooOld { read_id, floor } = error else { return error.into() };
     Error::new(SqlState::SNAPSHOT_TOO_OLD, format!("the changes after transaction {read_id} are no longer kept"))

@@ -3,9 +3,9 @@
 //! ```text
 //!   within a commit   drop, alter, truncate, create ─► all rows of each new primary index ─► changed rows, by table and key
 //! ```
-//! A primary index is read whole at the commit that puts it into the catalog, since a rewrite, a restore or UNDROP has written
-//! its rows under lower IDs. Its changes up to that commit are passed over. A partition is shown for as long as it is below a table
-//! that is shown, so it may come and go like a new or a dropped table.
+//! A primary index is read in full at the commit that puts it into the catalog, since a rewrite, a restore or UNDROP
+//! has written its rows under lower IDs. Its changes up to that commit are skipped. A partition is shown while it
+//! belongs to a table that is shown, so it may appear and disappear like a new or a dropped table.
 
 use super::timeline::{Placed, Timeline, lasting_tables, needed_rights, own_rights};
 use super::{id_of, id_value, json, need_changes, of_history, steps};
@@ -30,7 +30,7 @@ use std::time::Duration;
 const BATCH: (usize, usize) = (512, 1 << 20);
 /// The precision of the column `time`.
 const TIME_STEP: Duration = Duration::from_millis(1);
-/// Tries to begin at the horizon, which may move meanwhile.
+/// Attempts to begin at the horizon, which may move meanwhile.
 const ATTEMPTS: u32 = 3;
 
 /// The state of one call.
@@ -41,12 +41,12 @@ pub struct ChangeRows {
     roots: BTreeSet<u32>,
     /// Dropped columns whose values the role is not shown.
     withdrawn: BTreeSet<(TableId, ColumnId)>,
-    /// `None` once it has given its last page.
+    /// The stream of changes; `None` after its last page.
     changes: Option<OrderedChanges>,
     page: VecDeque<KeyChange>,
     /// Primary indexes to be read whole: the commit, the table, and the rest of the span.
     loads: VecDeque<(TxnId, u32, Span)>,
-    /// The commit at which each table got its primary index, if that lies in the interval.
+    /// The commit at which each table got its primary index, if that is within the interval.
     loaded: BTreeMap<u32, TxnId>,
     sources: BTreeMap<u32, Arc<Source>>,
     marks: Option<TimeMarks>,
@@ -58,12 +58,12 @@ pub struct ChangeRows {
 struct Source {
     placed: Placed,
     layout: TableLayout,
-    /// The places of the columns that are shown, and of those of the key.
+    /// The positions of the columns that are shown, and of the key columns.
     shown: Vec<usize>,
     key: Vec<usize>,
 }
 
-/// One row of the result but for its time.
+/// One row of the result, without its time.
 struct Event {
     id: TxnId,
     source: Arc<Source>,
@@ -87,7 +87,7 @@ impl ChangeRows {
             let horizon = holds::horizon(&mut reading(context.client).await?).await?;
             match ChangeRows::between(context, (horizon, upto), relation).await {
                 Err(error) if error.is(SqlState::SNAPSHOT_TOO_OLD) && attempt < ATTEMPTS => {
-                    // An earlier release has collected without a horizon.
+                    // An earlier release has collected old versions without recording a horizon.
                     context.client.advance_horizon().await?;
                     attempt += 1;
                 }
@@ -100,7 +100,7 @@ impl ChangeRows {
         let (after, upto) = interval;
         let _beginning = context.client.begin_as_of(after).await?;
         if after == TxnId(0) {
-            // A cursor that a recovery has given up stands here, although no version may have been collected.
+            // A cursor that a recovery has invalidated fails here, even if no version has been collected.
             holds::require(&mut reading(context.client).await?, after).await.map_err(of_history)?;
         }
         let timeline = Timeline::read(context, after, upto).await?;
@@ -128,7 +128,7 @@ impl ChangeRows {
     /// The next rows; none at the end.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Vec<Row>> {
         let (mut events, mut bytes) = (Vec::new(), 0);
-        // Changes that are passed over count too, but must not end a batch that is still empty: that would end the call.
+        // Skipped changes count too, but must not end a batch that is still empty: that would end the call.
         while events.is_empty() || events.len() < BATCH.0 && bytes < BATCH.1 {
             interrupt::turn(8).await?;
             if let Some((id, table, span)) = self.loads.pop_front() {

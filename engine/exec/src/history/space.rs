@@ -30,7 +30,7 @@ const LOOKUPS: usize = 256;
 /// Ids of tables, each with that of an index.
 type Indexes = BTreeSet<(u32, u32)>;
 
-/// Frees those indexes of this node's replicas that nothing can read any more; their number.
+/// Frees the indexes in this node's replicas that nothing can read any more, and returns their number.
 ///
 /// # Errors
 /// Those of transactions. What is left is found again by the next call.
@@ -94,7 +94,7 @@ async fn stored_indexes(client: &Client) -> Result<Indexes> {
     Ok(stored)
 }
 
-/// Takes the indexes out that the catalog has now; returns the ID at which it was read.
+/// Removes from `indexes` those that the catalog has now. Returns the ID at which it read the catalog.
 async fn keep_unlisted(client: &Client, indexes: &mut Indexes) -> Result<TxnId> {
     let tables: BTreeSet<u32> = indexes.iter().map(|(table, _)| *table).collect();
     let tables = Vec::from_iter(tables);

@@ -43,7 +43,7 @@ pub(super) fn in_order(steps: impl Iterator<Item = Step>) -> Vec<Step> {
     ordered
 }
 
-/// Whether the rows of a table are others, or read differently, although no row was written.
+/// Whether the rows of a table have been replaced or now read differently, although no row was written.
 pub(super) fn is_rewritten(before: &Table, after: &Table) -> bool {
     let mut types = after.columns.iter().filter_map(|column| Some((&column.ty, &before.column(column.id)?.ty)));
     before.primary.id != after.primary.id || types.any(|(new, old)| new != old && !reads_alike(new, old))

@@ -186,7 +186,7 @@ impl Timeline {
         concerned
     }
 
-    /// Applies that change.
+    /// Applies the next change of the catalog.
     pub fn apply_next(&mut self) {
         for (id, descriptor) in self.commits.pop_front().map(|(_, edits)| edits).unwrap_or_default() {
             self.set(id, descriptor);
@@ -206,8 +206,8 @@ fn below<'t>(roots: impl IntoIterator<Item = u32>, tables: impl Iterator<Item = 
     found
 }
 
-/// Puts the descriptor or record that a change deletes into `known`. A dropped role and a dropped SECURITY DEFINER routine stay
-/// out, so that they lend no rights.
+/// Puts the descriptor or record that a change deletes into `known`. Dropped roles and SECURITY DEFINER routines are
+/// left out, so that they confer no rights.
 fn keep_last(known: &mut CatalogView, change: &KeyChange) -> Result<()> {
     let (id, Some(last)) = (object_of(change), change.old.as_deref().filter(|_| change.value.is_none())) else {
         return Ok(());
@@ -281,14 +281,14 @@ fn whole_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Rights {
     lineage(catalog, table).map(|table| own_rights(catalog, actor, table)).fold(Rights::NONE, Rights::and)
 }
 
-/// The same without the tables above.
+/// Like [`whole_rights`], but ignores the partitioned tables above.
 pub(super) fn own_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Rights {
     let is_open = actor.rights_on(catalog, ObjectClass::Schema, table.schema.0).has(Rights::USAGE)
         && !catalog.hides_rows(actor, table);
     if is_open { actor.rights_on(catalog, ObjectClass::Table, table.id.0) } else { Rights::NONE }
 }
 
-/// The same of a table that a statement has to read.
+/// Like [`whole_rights`], for a table that a statement must read.
 ///
 /// # Errors
 /// 42501 unless they include SELECT.

@@ -1,12 +1,13 @@
 //! UNDO TRANSACTION: writes the old values of one commit back, as an ordinary transaction.
 //!
 //! ```text
-//!   pass 1   each row must be as the commit left it ─► inserted rows go; updates are reversed, or their rows go if a unique key moves
-//!   pass 2   deleted rows, and those that went in pass 1, come back
+//!   pass 1   each row must be as the commit left it ─► inserted rows are deleted; updates are reversed, or their rows
+//!            are deleted if a unique key changes
+//!   pass 2   deleted rows, including those of pass 1, are reinserted
 //!   end      foreign keys are checked
 //! ```
-//! So rows may have exchanged unique keys in any way. Neither cascades nor triggers fire: what they did is part of the commit.
-//! Only the owner of a table may pass its triggers, and its checks and indexes are evaluated as that role.
+//! This works however the rows exchanged unique keys. Neither cascades nor triggers fire: their effects are part of the
+//! commit. Only the owner of a table may bypass its triggers, and its checks and indexes are evaluated as that role.
 
 use super::timeline::{Timeline, lasting_tables, lineage, needed_rights};
 use super::{id_of, need_changes, of_history};
@@ -56,8 +57,9 @@ struct Undo {
     moves: BTreeMap<TableId, Moves>,
 }
 
-/// The kinds of changes that the commit made to a table. A change of a key is stored as a delete and an insert, and a shift of keys also as updates between
-/// them. Nothing tells which belong together, and undoing one without the others would double or lose the row.
+/// The kinds of changes that the commit made to a table. A key change is stored as a delete and an insert, and a shift
+/// of keys also as updates in between. Nothing records which belong together, and undoing one without the others would
+/// duplicate or lose the row.
 #[derive(Default)]
 struct Moves {
     inserts: bool,
@@ -70,16 +72,16 @@ struct Target {
     layout: Arc<TableLayout>,
     rules: UndoRules,
     rights: Rights,
-    /// The kinds of writes that a trigger would see, unless the role may pass it.
+    /// The kinds of writes that would fire a trigger which the role may not bypass.
     watched: Rights,
     owner: Option<RoleId>,
-    /// The places of the columns that unique indexes depend on.
+    /// The positions of the columns that unique indexes depend on.
     unique: Vec<usize>,
-    /// The table itself or the top of its tree, unless its rows keep their keys for life.
+    /// The table itself or the root of its partition tree, unless its rows never change their keys.
     root: Option<TableId>,
 }
 
-/// Undoes the transaction with this ID, or the session's last; the number of rows.
+/// Undoes the transaction with this ID, or the session's last one. Returns the number of rows.
 pub async fn undo(context: &mut Context<'_>, id: Option<&Expr>, skip_changed: bool) -> Result<u64> {
     need_changes(context.client, "UNDO TRANSACTION")?;
     let id = commit_id(context, id).await?;

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
-/// Bytes that are held, and the most that were.
+/// The current and the peak number of bytes.
 #[derive(Debug, Default)]
 pub struct Gauge {
     now: AtomicUsize,

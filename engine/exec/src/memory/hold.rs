@@ -1,10 +1,10 @@
 //! Memory for single values that outlast an expression: variables, arguments, and operands that wait for a call.
 //!
 //! ```text
-//!   f(doc) calls f(doc) calls f(doc)       three holds of one document, which is weighed and charged once
-//!   row := (1, 'a', list)                  a row is held field by field, so a new row around the same list weighs nothing again
+//!   f(doc) calls f(doc) calls f(doc)       three holds of one document, which is measured and charged once
+//!   row := (1, 'a', list)                  a row is held field by field, so a new row around the same list is free
 //! ```
-//! Large values are shared by count, and a session knows those that it holds by their addresses.
+//! Large values are reference-counted, and a session tracks those that it holds by address.
 //!
 //! A hold should be dropped with its value. Until it is, a new value at the same address is charged at the old one's size.
 
@@ -43,8 +43,8 @@ pub struct Hold {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Origin {
     Routine,
-    /// The outermost statement. It answers for the arrays and documents that it shares with a call; weighing them for each
-    /// call would take longer than most calls.
+    /// The outermost statement. It accounts for the arrays and documents that it shares with a call; measuring them for
+    /// each call would take longer than most calls.
     Statement,
 }
 

@@ -5,11 +5,13 @@
 //!   SessionMemory   all reservations of a session     charges the node for each full `STEP`
 //!   QueryMemory     all sessions of a node            refuses a step beyond its limit: 53200
 //! ```
-//! A session that holds less than one step never touches the node's account, so small statements cost no shared write and go on
-//! beside a statement that has taken everything. Sizes are estimates that include the allocator's share.
+//! A session that holds less than one step never touches the node's account, so small statements cost no shared write
+//! and can run beside a statement that has taken everything. Sizes are estimates that include the allocator's overhead.
 //!
 //! An operator that can spill asks [`MemoryCharge::must_spill`]. Its share is a quarter of the node's limit, and the last quarter
 //! of the limit is left to those that cannot spill.
+//!
+//! `hold.rs` charges single values that outlast an expression. `gauge.rs` measures one operator for EXPLAIN ANALYZE.
 //!
 //! Invariant: an operator whose state grows with its input has a reservation for it.
 
@@ -31,9 +33,9 @@ use std::sync::atomic::{AtomicBool, AtomicUsize};
 
 /// One MiB, the unit of the node's account.
 const STEP: usize = 1 << 20;
-/// Bytes of a row besides its values: its allocation, and its place in a list that grows by doubling.
+/// Overhead of a row in a list: its allocation, and its slot in a list that grows by doubling.
 pub const LISTED: usize = 64;
-/// The same in a hash table.
+/// Overhead of a row in a hash table.
 pub const HASHED: usize = 160;
 /// Shorter strings are counted for each row that shares them.
 const SHARED_BYTES: usize = 256;
@@ -63,13 +65,13 @@ impl QueryMemory {
         self.limit.store(usize::try_from(bytes).unwrap_or(usize::MAX) / STEP, Relaxed);
     }
 
-    /// Sets the place of the rows that do not fit.
+    /// Sets the area for spilled rows.
     pub fn spill_to(&self, area: SpillArea) {
         self.has_disk.store(area.is_on_disk(), Relaxed);
         *self.area.lock() = Arc::new(area);
     }
 
-    /// The place of the rows that do not fit.
+    /// The area for spilled rows.
     pub fn spill_area(&self) -> Arc<SpillArea> {
         self.area.lock().clone()
     }
@@ -79,7 +81,7 @@ impl QueryMemory {
         self.limit.load(Relaxed).max(1).saturating_mul(STEP) / 4
     }
 
-    /// The share of a new session.
+    /// The account of a new session.
     pub fn session(self: &Arc<Self>) -> Arc<SessionMemory> {
         Arc::new(SessionMemory {
             node: self.clone(),
@@ -90,7 +92,7 @@ impl QueryMemory {
     }
 }
 
-/// What one session holds.
+/// The memory that one session holds.
 #[derive(Debug)]
 pub struct SessionMemory {
     node: Arc<QueryMemory>,
@@ -202,7 +204,7 @@ impl MemoryCharge {
         self.bytes > self.share() || self.is_node_short()
     }
 
-    /// Whether a holder that could do with less should stop growing: at half its share, also on a node without a disk.
+    /// Whether a cache should stop growing: at half its share, even on a node without a disk.
     pub fn fills_cache(&self) -> bool {
         self.bytes > self.share().min(self.session.node.share()) / 2 || self.is_node_short()
     }
@@ -237,7 +239,7 @@ impl MemoryCharge {
         self.grow(bytes)
     }
 
-    /// Returns everything.
+    /// Releases all charged memory.
     pub fn clear(&mut self) {
         if self.bytes > 0 {
             if let Some(gauges) = &self.gauges {
@@ -268,7 +270,7 @@ impl Drop for MemoryCharge {
     }
 }
 
-/// Where the contents of a value lie, if they may be large.
+/// The address of a value's contents, if they may be large.
 pub(crate) fn address(value: &Value) -> Option<usize> {
     match value {
         Value::Bytea(bytes) => (bytes.len() >= SHARED_BYTES).then(|| bytes.as_ptr().addr()),

@@ -68,9 +68,9 @@ pub struct SessionStatus {
     pub application: String,
     pub peer: Option<Peer>,
     pub connected: i64,
-    /// The begin of its transaction block.
+    /// The start of its transaction block.
     pub transaction: Option<i64>,
-    /// The begin of the statement that runs, or ran last.
+    /// The start of the current or last statement.
     pub statement: Option<i64>,
     /// The last change of its state.
     pub changed: Option<i64>,
@@ -89,7 +89,7 @@ pub struct Counts {
     pub retries: u64,
     /// Statements that failed with 40001 or 40P01.
     pub conflicts: u64,
-    /// Commits whose outcome the client was not told.
+    /// Commits whose outcome was reported to the client as unknown.
     pub ambiguous: u64,
     pub lock_wait: Duration,
     pub deadlocks: u64,
@@ -102,7 +102,7 @@ pub struct Counts {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct TableCounts {
     pub scans: u64,
-    /// The rows or entries that those have read.
+    /// The rows or entries that the scans have read.
     pub read: u64,
     pub inserted: u64,
     pub updated: u64,
@@ -113,7 +113,7 @@ pub struct TableCounts {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Tally {
     pub counts: Counts,
-    /// By table and index. No index stands for writes, and for scans of the whole table.
+    /// Counters by table and index. The entry without an index counts writes, and scans of the whole table.
     pub tables: BTreeMap<(u32, Option<u32>), TableCounts>,
 }
 
@@ -160,7 +160,7 @@ impl Tally {
         self.tables.get(&(table, index)).copied().unwrap_or_default()
     }
 
-    /// The counters that are exported as metrics stay: those never fall.
+    /// Resets the counters, except those exported as metrics, which must never decrease.
     fn reset(&mut self) {
         self.tables.clear();
         let Counts { deadlocks, commits, rollbacks, sessions, .. } = &mut self.counts;
@@ -187,7 +187,7 @@ pub(super) struct Sessions(
 struct Register {
     serial: u64,
     present: BTreeMap<u64, (Arc<Mutex<Live>>, Keeper)>,
-    /// The counters that sessions have handed in, by database.
+    /// The counters that sessions have handed over to the node, by database.
     retired: BTreeMap<u32, Tally>,
 }
 
@@ -308,8 +308,8 @@ impl Activity {
             (State::Active, None, Some(now), Some(now));
     }
 
-    /// The session waits for its client, in a transaction block that began at `transaction` if there is one. `finished` is the
-    /// statement that has just ended, with its id.
+    /// Marks the session as waiting for its client. `transaction` is the start of its transaction block, if any.
+    /// `finished` is the statement that has just ended, with its id.
     pub fn rest(&self, state: State, transaction: Option<i64>, now: Instant, finished: Option<(i64, &Finished)>) {
         let mut live = self.live.lock();
         (live.status.state, live.status.transaction, live.changed) = (state, transaction, Some(now));
@@ -334,7 +334,7 @@ impl Activity {
         *if committed { &mut counts.commits } else { &mut counts.rollbacks } += 1;
     }
 
-    /// Counts `scans` descents into the index of `scan`, and `read` entries that came of them.
+    /// Counts `scans` searches of the index of `scan`, and the `read` entries that they returned.
     pub(crate) fn scanned(&self, scan: &Scan, scans: usize, read: usize) {
         let is_whole = |span: &IndexSpan| {
             span.equal.is_empty() && matches!((&span.lower, &span.upper), (Bound::Unbounded, Bound::Unbounded))

@@ -14,10 +14,10 @@ use std::time::Duration;
 
 /// `pg_signal_backend`
 const SIGNAL_BACKEND: RoleId = RoleId(4_200);
-/// Between two looks for a session that shall end.
+/// The polling interval while waiting for a session to terminate.
 const ENDING: Duration = Duration::from_millis(20);
 
-/// The request of such a function.
+/// The request of a monitoring function.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MonitorCall {
     /// `pg_cancel_backend(pid)`
@@ -26,9 +26,9 @@ pub enum MonitorCall {
     Terminate(i32, Duration),
     /// `pg_blocking_pids(pid)`
     Blocking(i32),
-    /// `pg_relation_size` and its kin.
+    /// `pg_relation_size` and related functions.
     Size(Vec<Span>),
-    /// `pg_stat_get_numscans` and its kin, of a table or an index.
+    /// `pg_stat_get_numscans` and related functions, of a table or an index.
     Count(u32, Counter),
     /// `pg_stat_get_live_tuples(table)`
     LiveRows(u32),
@@ -105,7 +105,7 @@ async fn find(env: &mut Env, pid: i32) -> Option<SessionStatus> {
     sessions.into_iter().map(|(_, session)| session).find(|session| session.pid == pid)
 }
 
-/// Gives `broadcast` to a session under PostgreSQL's rules; whether there is such a session.
+/// Sends `broadcast` to a session, under PostgreSQL's permission rules. Returns whether the session exists.
 async fn signal(context: &mut Context<'_>, pid: i32, broadcast: Broadcast) -> Result<bool> {
     let Some(session) = find(context.env, pid).await else {
         context
@@ -133,7 +133,7 @@ async fn signal(context: &mut Context<'_>, pid: i32, broadcast: Broadcast) -> Re
     Ok(true)
 }
 
-/// Whether the session is gone within `patience`.
+/// Whether the session ends within `patience`.
 async fn ends(env: &mut Env, pid: i32, patience: Duration) -> bool {
     let runtime = env.facts.runtime.clone();
     let began = runtime.now();

@@ -34,9 +34,9 @@ pub const SERIES: [&str; 16] = [
 const AVERAGED: usize = 60;
 /// The buckets that one sample of keys is cut into, besides the cuts between indexes.
 const HEAT_BUCKETS: usize = 64;
-/// How long heat is kept.
+/// How long samples of the key heat map are kept.
 const HEAT_MICROS: i64 = 15 * 60 * 1_000_000;
-/// The least time between two commits that are kept.
+/// The minimum time between two sampled commits.
 const COMMIT_MICROS: i64 = 50_000;
 
 /// A row of `quorate.events`.
@@ -83,7 +83,7 @@ pub struct CommitSample {
 /// One step of a commit.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct CommitStep {
-    /// When the step began, counted from the begin of the commit.
+    /// When the step began, counted from the start of the commit.
     pub at: Duration,
     pub took: Duration,
     pub event: String,
@@ -117,7 +117,7 @@ impl<T: Clone, const MOST: usize> Ring<T, MOST> {
         Ring(Mutex::default())
     }
 
-    /// Adds an entry, and returns the one that makes room for it.
+    /// Adds an entry, and returns the evicted one, if any.
     pub fn push(&self, entry: T) -> Option<T> {
         let mut entries = self.0.lock();
         let oldest = if entries.len() == MOST { entries.pop_front() } else { None };
@@ -144,7 +144,7 @@ pub struct History {
     recent: Ring<Sample, 720>,
     /// The samples that have left `recent` and are not averaged yet.
     leaving: Mutex<Vec<Sample>>,
-    /// The day before.
+    /// Averages for the 23 hours before that.
     averages: Ring<Sample, 276>,
 }
 

@@ -7,9 +7,9 @@
 //!
 //!   system table, function (call.rs) ──Question──► every node ──► Monitor::answer        waits.rs: who blocks whom
 //! ```
-//! All of it lives in memory, so it begins anew with the node, and it is there when no range has a majority.
+//! All of it lives in memory, so it is reset when the node restarts, and stays available when no range has a majority.
 //!
-//! Invariant: nothing is decided by what is counted here.
+//! Invariant: no decision depends on these counters.
 //! Invariant: every collection has a bound.
 
 mod activity;
@@ -43,11 +43,11 @@ pub struct Monitor {
     /// `pg_stat_statements`
     pub shapes: Shapes,
     pub history: History,
-    /// The leaderships that the node has gained.
+    /// The elections that the node has won.
     pub elections: AtomicU64,
 }
 
-/// A request to a node, each with the type of its answer. Known since `Feature::Monitoring`.
+/// A request to a node. Each variant names the type of its answer. Requires `Feature::Monitoring`.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Question {
     /// A list of [`SessionStatus`].

@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-/// Shapes of a node. Beyond them, the twentieth with the fewest calls is forgotten.
+/// Maximum shapes per node. Beyond that, the 5 % with the fewest calls are evicted.
 const MOST_SHAPES: usize = 5_000;
 /// Bytes of a shape's text that are kept.
 const TEXT_BYTES: usize = 2_000;
@@ -27,7 +27,7 @@ pub struct Finished {
     pub retries: u64,
     pub lock_wait: Duration,
     pub error: Option<SqlState>,
-    /// The way of the commit, if it has committed a transaction.
+    /// The commit path, if the statement has committed a transaction.
     pub path: Option<CommitPath>,
 }
 
@@ -88,7 +88,7 @@ impl ShapeCounts {
 }
 
 impl Shape {
-    /// The same on all nodes.
+    /// The query id, which is the same on all nodes.
     pub fn query_id(&self) -> i64 {
         self.key.2
     }
@@ -135,7 +135,7 @@ pub struct Shapes(
 );
 
 impl Shapes {
-    /// The shape of `sql` for a role in a database. `known` keeps the first that was found for this text.
+    /// The shape of `sql` for a role in a database. `known` caches the first shape found for this text.
     pub fn of(&self, known: &OnceLock<Arc<Shape>>, sql: &str, role: u32, database: u32) -> Arc<Shape> {
         let first = known.get_or_init(|| {
             let text = parser::shape(sql);

@@ -6,7 +6,7 @@ use quorate_txn::Attempt;
 use quorate_txn::inspect::Contention;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The answers of all nodes, put together. They are of no one moment.
+/// The combined answers of all nodes. They are not a consistent snapshot.
 pub struct Waits {
     pub all: Contention,
     sessions: BTreeMap<Attempt, i32>,

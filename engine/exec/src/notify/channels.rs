@@ -10,9 +10,9 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use tokio::sync::Notify;
 
-/// Bytes of notifications that wait for one session. Beyond them it has lost its place.
+/// Maximum bytes of notifications queued for one session. Beyond that, notifications are lost.
 const INBOX_BYTES: usize = 16 << 20;
-/// Channels of one session, and changes of them in one transaction.
+/// Maximum channels of one session, and maximum changes of them in one transaction.
 const MAX_CHANNELS: usize = 100_000;
 
 /// The notifications that a session has not taken yet.
@@ -50,16 +50,16 @@ impl Inbox {
         self.filled.notify_waiters();
     }
 
-    /// Some notifications will never come.
+    /// Records that notifications were lost.
     pub(super) fn lose(&self) {
         self.queue.lock().has_lost = true;
         self.filled.notify_waiters();
     }
 
-    /// The oldest notification, if one waits.
+    /// The oldest queued notification, if any.
     ///
     /// # Errors
-    /// 54000 in the place of the first one that was lost, and from then on.
+    /// 54000 instead of the first lost notification, and on every later call.
     pub fn take(&self) -> Result<Option<Notification>> {
         let mut queue = self.queue.lock();
         let next = queue.waiting.pop_front();
@@ -72,7 +72,7 @@ impl Inbox {
         Ok(next)
     }
 
-    /// Returns when [`Inbox::take`] has something to tell.
+    /// Waits until [`Inbox::take`] has a notification or an error to return.
     pub async fn filled(&self) {
         loop {
             let filled = self.filled.notified();
@@ -88,7 +88,7 @@ impl Inbox {
         queue.has_lost || !queue.waiting.is_empty()
     }
 
-    /// The share of its room that is used.
+    /// The fraction of the inbox's capacity that is used.
     pub fn usage(&self) -> f64 {
         self.queue.lock().bytes as f64 / INBOX_BYTES as f64
     }
@@ -108,12 +108,12 @@ pub enum Listen {
     AllOff,
 }
 
-/// The part that one session has in notifications.
+/// The LISTEN and NOTIFY state of one session.
 #[derive(Debug)]
 pub struct Channels {
     hub: Arc<Hub>,
     inbox: Arc<Inbox>,
-    /// Only its session takes it, and never while it waits.
+    /// Only the session itself takes this lock, and never across a wait.
     state: Mutex<State>,
 }
 
@@ -144,12 +144,12 @@ impl State {
 }
 
 impl Channels {
-    /// Those of a new session.
+    /// The state of a new session, which listens on no channel.
     pub fn new(hub: Arc<Hub>) -> Channels {
         Channels { inbox: hub.new_inbox(), hub, state: Mutex::default() }
     }
 
-    /// The notifications that have come for it.
+    /// The notifications that have arrived for the session.
     pub fn inbox(&self) -> &Arc<Inbox> {
         &self.inbox
     }
@@ -159,7 +159,7 @@ impl Channels {
         self.state.lock().listening.iter().map(|(_, name)| name.clone()).collect()
     }
 
-    /// Whether it listens on any.
+    /// Whether the session listens on any channel.
     pub fn listens(&self) -> bool {
         !self.state.lock().listening.is_empty()
     }
@@ -227,7 +227,8 @@ impl Channels {
         Ok(())
     }
 
-    /// Tells the nodes of a commit, if it has notifications. A session that listens waits for its own, as in PostgreSQL.
+    /// Announces a commit to all nodes, if it has notifications. A listening session waits for its own, as in
+    /// PostgreSQL.
     pub async fn after_commit(&self, id: TxnId) {
         let (has_sent, listens) = {
             let state = self.state.lock();

@@ -33,7 +33,7 @@ pub struct Hub {
     state: Mutex<State>,
     /// Wakes the reading task.
     news: Notify,
-    /// Tells that `position` has moved.
+    /// Signals that `position` has advanced.
     progress: Notify,
 }
 
@@ -43,9 +43,9 @@ struct State {
     listeners: BTreeMap<Channel, BTreeMap<u64, (TxnId, Arc<Inbox>)>>,
     /// While the task runs: all notifications up to this ID are delivered.
     position: Option<TxnId>,
-    /// The greatest commit with notifications that this node has heard of.
+    /// The highest commit with notifications that this node knows of.
     heard: TxnId,
-    /// The greatest commit that a broadcast is about to tell of.
+    /// The highest commit that the next broadcast will announce.
     untold: Option<TxnId>,
     inboxes: u64,
     slots: u32,
@@ -73,7 +73,7 @@ impl Hub {
         }
     }
 
-    /// The same for a transaction of this node, of which the other nodes are told.
+    /// Like [`Self::hear`], for a transaction of this node. Also announces it to the other nodes.
     pub(super) fn announce(self: &Arc<Self>, id: TxnId) {
         self.hear(id);
         let mut state = self.state.lock();
@@ -89,7 +89,7 @@ impl Hub {
         }
     }
 
-    /// Waits, for a while, until the notifications of a commit are in the inboxes.
+    /// Waits a limited time until the notifications of a commit are in the inboxes.
     pub(super) async fn delivered(&self, id: TxnId) {
         let reached = async {
             loop {
@@ -112,7 +112,7 @@ impl Hub {
         })
     }
 
-    /// Gives back a slot of which so many keys may be stored.
+    /// Releases a slot, in which up to `stored` keys may exist.
     pub(super) fn give_slot(self: &Arc<Self>, slot: u32, stored: u64) {
         if stored <= slot::KEPT {
             return self.state.lock().free_slots.push(slot);
@@ -154,7 +154,8 @@ impl Hub {
         }
     }
 
-    /// The position of the task, and the newest commit that is known; `None`, and the task has ended, without listeners.
+    /// The position of the task, and the newest known commit. Without listeners, returns `None` and marks the task as
+    /// ended.
     fn next_interval(&self) -> Option<(TxnId, TxnId)> {
         let mut state = self.state.lock();
         if state.listeners.is_empty() {

@@ -6,7 +6,7 @@
 //!   client ◄─ Inbox ◄─ Hub: reads the changes of those keys, in the order of their commits
 //! ```
 //! A notification is a version of a key, so it commits, rolls back and is retried with its transaction, and needs no lock. The
-//! broadcast only saves time: a node with listeners also looks by itself, once a second.
+//! broadcast only saves time: a node with listeners also polls once a second.
 //!
 //! `channels` has the state of one session, `hub` that of a node, and `slot` the keys and values.
 //!

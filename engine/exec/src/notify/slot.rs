@@ -14,7 +14,7 @@ use quorate_txn::{Client, TxnOptions};
 
 /// Below the catalog's own keys: the reads of a large transaction are merged into spans that begin there.
 const PREFIX: [u8; 2] = [CATALOG_PREFIX, b'N'];
-/// Keys of a slot that stay. Those beyond are deleted before the slot is used again.
+/// Keys of a slot that are kept. Any beyond are deleted before the slot is reused.
 pub(super) const KEPT: u64 = 32;
 /// Keys that one transaction deletes.
 const DELETED_AT_ONCE: usize = 4_096;

@@ -25,7 +25,7 @@ pub struct Apply {
     memory: Option<MemoryCharge>,
 }
 
-/// What an uncorrelated subquery gave.
+/// The cached result of an uncorrelated subquery.
 enum Once {
     Value(Value),
     Rows(Vec<Row>),
@@ -34,7 +34,7 @@ enum Once {
 }
 
 impl Apply {
-    /// An operator at its beginning.
+    /// An operator that has not started.
     pub fn new(tree: Arc<Tree>) -> Apply {
         let input = Operator::new(&tree.inputs[0]);
         let enough = if let Step::Apply(kind, ..) = &tree.step { enough_rows(kind) } else { usize::MAX };

@@ -12,7 +12,7 @@ use quorate_txn::{Columns, LockMode, LockWait, Page, Scan, Transaction};
 use quorate_types::error::{Error, Result};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Entries after which a run reads for itself: it is long enough to be worth its requests, and costly to repeat.
+/// After this many entries, a run does its own reads: it is long enough to be worth its requests, and costly to repeat.
 const LONG_RUN: usize = 2_048;
 /// Bytes of answers after which no more are asked for in a round.
 const ANSWER_BYTES: usize = 8 << 20;
@@ -24,7 +24,7 @@ pub struct Batching {
     by_columns: Vec<Reads>,
     /// Entries that the current run has read.
     work: usize,
-    /// The current run has ended for want of an answer.
+    /// Whether the current run has stopped to wait for a read.
     is_waiting: bool,
     memory: MemoryCharge,
 }
@@ -76,7 +76,7 @@ impl Batching {
         self.by_columns.iter().map(|reads| reads.wanted_rows.len() + reads.wanted_pages.len()).sum()
     }
 
-    /// Sends the noted reads; whether all of them found room.
+    /// Sends the noted reads. Returns whether all their answers fit.
     pub(super) async fn send(&mut self, txn: &mut Transaction) -> Result<bool> {
         let mut has_room = true;
         for reads in &mut self.by_columns {
@@ -150,7 +150,7 @@ pub(super) fn is_unanswered(page: &Page) -> bool {
 }
 
 impl Context<'_> {
-    /// As [`Transaction::get_columns`].
+    /// Like [`Transaction::get_columns`].
     pub(super) async fn get_row(&mut self, key: &[u8], lock: Lock, columns: &Columns) -> Result<Option<Bytes>> {
         if let Some(batching) = &mut self.env.batching
             && let Some(mut values) = batching.rows(&[key.to_vec()], columns)?
@@ -160,7 +160,7 @@ impl Context<'_> {
         Ok(self.reader().get_columns(key, lock, columns).await?)
     }
 
-    /// As [`Transaction::get_many_columns`].
+    /// Like [`Transaction::get_many_columns`].
     pub(super) async fn get_rows(
         &mut self,
         keys: &[Vec<u8>],
@@ -175,7 +175,7 @@ impl Context<'_> {
         Ok(self.reader().get_many_columns(keys, lock, columns).await?)
     }
 
-    /// As [`Transaction::scan_columns`].
+    /// Like [`Transaction::scan_columns`].
     pub(super) async fn scan_page(&mut self, scan: Scan, columns: &Columns) -> Result<Page> {
         if self.env.batching.is_some() {
             let scans = [scan];
@@ -184,7 +184,7 @@ impl Context<'_> {
         Ok(self.reader().scan_columns(scan, columns).await?)
     }
 
-    /// As [`Transaction::scan_many`].
+    /// Like [`Transaction::scan_many`].
     pub(super) async fn scan_pages(&mut self, scans: &[Scan], columns: &Columns) -> Result<Vec<Page>> {
         if let Some(batching) = &mut self.env.batching
             && let Some(pages) = batching.pages(scans, columns)?

@@ -16,21 +16,21 @@ impl Context<'_> {
     }
 }
 
-/// Runs the subqueries that the rest reads the values of.
+/// Runs the init plans: the subqueries whose values the rest of the statement reads.
 pub async fn run_init(context: &mut Context<'_>) -> Result<()> {
     // A statement of several parts runs each of them before the first part that needs it.
     let count = if context.program.parts.is_empty() { context.program.init.len() } else { 0 };
     run_init_up_to(context, count).await
 }
 
-/// Runs those of the first `count` of them that have not run.
+/// Runs the first `count` init plans, unless they have run already.
 pub async fn run_init_up_to(context: &mut Context<'_>, count: usize) -> Result<()> {
     for (kind, tree) in context.program.init.iter().take(count).skip(context.env.init.len()) {
         let value = match subquery_value(context, kind, tree, &[]).await {
             Ok(value) => Ok(value),
             Err(error) => match error.sqlstate().filter(|state| is_about_data(*state)) {
                 Some(state) => {
-                    // A WITH query that failed on the way begins anew for its next reader.
+                    // A WITH query that failed meanwhile restarts for its next reader.
                     context.ctes.iter_mut().for_each(Spool::forget_if_broken);
                     Err((state, error.message().to_owned()))
                 }
@@ -43,7 +43,7 @@ pub async fn run_init_up_to(context: &mut Context<'_>, count: usize) -> Result<(
     Ok(())
 }
 
-/// Whether an error lies in the values that a subquery met. It counts only if the value of the subquery is read.
+/// Whether an error was caused by the data that a subquery read. It is raised only if the subquery's value is used.
 fn is_about_data(state: SqlState) -> bool {
     state == SqlState::CARDINALITY_VIOLATION || state.as_str().starts_with("22")
 }

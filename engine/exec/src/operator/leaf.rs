@@ -18,12 +18,12 @@ pub struct Leaf {
     place: usize,
     returned: Option<Returned>,
     changes: Option<Box<ChangeRows>>,
-    /// Of a system table: keys that the operators above have added.
+    /// For a system table: keys that the operators above have added.
     keys: Vec<Key>,
 }
 
 impl Leaf {
-    /// An operator at its beginning.
+    /// An operator that has not started.
     pub fn new(tree: Arc<Tree>) -> Leaf {
         Leaf { tree, place: 0, returned: None, changes: None, keys: Vec::new() }
     }

@@ -1,4 +1,5 @@
-//! The rows of a correlated subquery or a LATERAL side, kept by the outer values that they depend on.
+//! Caches the rows of a correlated subquery or a LATERAL side by the outer values that they depend on. A pass computes
+//! them for many outer values at once.
 //!
 //! ```text
 //!   outer rows    x = 7, 3, 7, NULL, 3       read ahead, if the plan has a pass
@@ -6,10 +7,11 @@
 //!   the pass      (a, 1) (b, 0) (c, 1)       rows with the number that they belong to
 //!   cache         7: b    3: a, c    NULL: no row
 //! ```
-//! Values that are not in the cache run by themselves (`subquery.rs`). Values are the same only if their bytes are, since a
-//! subquery can tell `1.0` from `1.00`.
+//! Values that are not in the cache are run one by one (`subquery.rs`). Values are the same only if their bytes are,
+//! since a subquery can distinguish `1.0` from `1.00`.
 //!
-//! Invariant: a pass raises no error of its data. It is given up, and the outer rows that are read meet their own errors.
+//! Invariant: a pass raises no data error. It is abandoned, and each outer row that is actually read raises its own
+//! errors.
 
 use super::subquery::Subquery;
 use super::{BATCH, Operator};
@@ -54,7 +56,7 @@ struct Cache {
     enough: usize,
     rows: ByValues<Vec<Row>>,
     memory: Option<MemoryCharge>,
-    /// The pass and its condition on outer rows, until it is given up.
+    /// The pass and its condition on outer rows, until it is abandoned.
     pass: Option<(Arc<Tree>, Expr)>,
     ahead: Ahead,
     /// For EXPLAIN ANALYZE.
@@ -67,16 +69,16 @@ struct Ahead {
     batches: VecDeque<Vec<Row>>,
     /// The first batches, whose values a pass has served.
     served: usize,
-    /// The error of the row behind the last batch.
+    /// The error of the row after the last batch.
     failed: Option<Error>,
-    /// Rows for the next pass, and the most that have not been found too many.
+    /// The number of rows for the next pass, and the largest number not yet found to be too many.
     size: usize,
     most: usize,
     memory: Option<MemoryCharge>,
 }
 
 impl Dependent {
-    /// A side of whose rows the first `enough` are wanted for each outer row.
+    /// A dependent side of which only the first `enough` rows are wanted for each outer row.
     pub fn new(tree: &Arc<Tree>, enough: usize) -> Dependent {
         let Step::Memoize(memoize) = &tree.step else {
             return Dependent { subquery: Subquery::new(tree, enough), cache: None };
@@ -136,7 +138,7 @@ impl Cache {
         self.keys.iter().for_each(|slot| put_value(&row[*slot], key));
     }
 
-    /// The rows for the first of the `outer` rows, as far as they are kept.
+    /// The cached rows for the leading `outer` rows, up to the first that is not cached.
     fn known(&self, outer: &[&Row]) -> Vec<Vec<Row>> {
         let (mut results, mut key, mut held) = (Vec::new(), Vec::new(), 0);
         for row in outer {
@@ -148,7 +150,7 @@ impl Cache {
         results
     }
 
-    /// The same after the subquery has run for values that are not kept, of which the first outer row has one.
+    /// Like [`Self::known`], after running the subquery for uncached values. The first outer row must be uncached.
     async fn run_missing(
         &mut self,
         subquery: &mut Subquery,
@@ -327,8 +329,8 @@ impl Ahead {
     }
 }
 
-/// Whether an error lies in the values or the amount of rows, of which the statement may need only some. Conflicts, a cancel and
-/// failures of the cluster end the statement in any case.
+/// Whether an error was caused by the values or the number of rows, of which the statement may need only some.
+/// Conflicts, a cancel and cluster failures always end the statement.
 pub(super) fn may_be_unasked(error: &Error) -> bool {
     const CLASSES: [&str; 8] = ["0A", "21", "22", "23", "3F", "42", "53", "54"];
     error.sqlstate().is_some_and(|state| CLASSES.iter().any(|class| state.as_str().starts_with(class)))

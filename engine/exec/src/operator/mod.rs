@@ -1,16 +1,16 @@
 //! Operators: each owns its part of the program and its state, and is pulled for batches of rows.
 //!
 //! ```text
-//!   leaf       scan.rs (tables), reduced.rs (the same at the leaseholders), leaf.rs (values, functions, WITH, system tables)
+//!   leaves     scan/ (tables), leaf.rs (values, functions, WITH, system tables)
 //!   row-wise   rowwise.rs (filter, project, limit), project_set.rs (set-returning functions)
-//!   joins      join.rs (nested loop), hash_join.rs, lookup.rs and adaptive.rs, probe.rs (for subqueries)
-//!   whole      sort.rs, aggregate.rs, set.rs (distinct, append, set operations), apply.rs, window/
-//!   batches    spans.rs (IN on an index), subquery.rs and batching.rs (correlated subqueries, LATERAL)
-//!   caches     memoize.rs (the same for distinct outer values, or for all of them in one pass)
-//!   spilling   sorted_join.rs (hash joins), groups.rs (aggregations); the other operators spill in their own files
+//!   joins      join/ (nested loop, hash, lookup)
+//!   whole      sort.rs, aggregate/, set.rs (distinct, append, set operations), window/
+//!   subquery   apply.rs (in expressions), collect.rs (init plans), probe.rs (relations cached by key)
+//!   batches    subquery.rs and batching.rs (shared reads of correlated subqueries and LATERAL)
+//!   caches     memoize.rs (their rows by distinct outer values, or for all of them in one pass)
 //!   WITH       spool.rs (rows that several scans read), recursive.rs
 //! ```
-//! The call between them is in pull.rs. Long scans and the operators above them run in `column`.
+//! The call between them is in pull.rs. Long scans and the operators above them run in column batches (column/).
 //!
 //! Invariant: a batch is never empty; the end is `None`, and stays so.
 
@@ -65,9 +65,9 @@ pub struct Operator {
     state: State,
     /// See [`Tree::origin`].
     origin: usize,
-    /// Under EXPLAIN ANALYZE: it has been pulled.
+    /// Whether the operator has been pulled, for EXPLAIN ANALYZE.
     is_begun: bool,
-    /// In a recursion of routines: the charges for the rows that it gave last.
+    /// In a recursion of routines: the memory charges for the rows that it returned last.
     given: Option<Box<[Hold]>>,
 }
 
@@ -89,7 +89,7 @@ enum State {
     Apply(Box<apply::Apply>),
     Window(Box<window::WindowOperator>),
     Recursive(Box<recursive::Recursive>),
-    /// It is being dropped.
+    /// The operator is being dropped.
     Gone,
 }
 
@@ -115,7 +115,7 @@ impl Operator {
         }
     }
 
-    /// The same with a row operator at the root.
+    /// Like [`Self::new`], but the root is always a row operator.
     pub fn by_rows(tree: &Arc<Tree>) -> Operator {
         stack::deeper(|| Operator { state: State::new(tree), origin: tree.origin, is_begun: false, given: None })
     }
@@ -183,8 +183,8 @@ impl Operator {
         }
     }
 
-    /// Tells an operator that has not begun which values in a place of its rows matter: others may be missing. Only
-    /// scans of system tables listen.
+    /// Tells an operator that has not started which values in a slot matter; it may omit rows with other values. Only
+    /// scans of system tables use this.
     pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
         stack::deeper(|| match &mut self.state {
             State::Leaf(leaf) => leaf.ask_for(slot, values),
@@ -194,7 +194,8 @@ impl Operator {
         });
     }
 
-    /// Tells an operator that has not begun that only so many of its first rows may be wanted, so that it reads little ahead.
+    /// Tells an operator that has not started that only its first `rows` rows may be wanted, so that it reads little
+    /// ahead.
     pub fn expect(&mut self, rows: usize) {
         stack::deeper(|| match &mut self.state {
             _ if rows >= BATCH => {}
@@ -210,7 +211,7 @@ impl Operator {
         });
     }
 
-    /// All rows that are left, charged to `held`.
+    /// All remaining rows, charged to `memory`.
     pub async fn collect_into(&mut self, memory: &mut MemoryCharge, context: &mut Context<'_>) -> Result<Vec<Row>> {
         let mut rows = Vec::new();
         while let Some(batch) = self.next(context).await? {
@@ -283,13 +284,13 @@ impl BatchSize {
     }
 }
 
-/// Lets others run now and then where time stands still while a statement computes, as in a simulation: elsewhere, the clock
-/// decides in `Pull`.
+/// Yields now and then where time stands still while a statement computes, as in a simulation. Elsewhere `Pull` yields
+/// by the clock.
 async fn give_way() {
     tokio::task::coop::consume_budget().await;
 }
 
-/// The end, instead of an empty batch.
+/// Turns an empty batch into `None`.
 fn some_rows(rows: Vec<Row>) -> Option<Vec<Row>> {
     (!rows.is_empty()).then_some(rows)
 }

@@ -1,5 +1,5 @@
-//! Rows of a relation whose keys equal values from outside: what a subquery reads of a table, for each row of the query around
-//! it. From its second run on, the relation is read no more, but asked by key.
+//! The rows of a relation whose keys equal outer values, as a correlated subquery reads them for each outer row. From
+//! the second run on, the relation is cached and looked up by key.
 
 use super::{BATCH, Operator, some_rows};
 use crate::Row;
@@ -12,7 +12,7 @@ use quorate_types::Value;
 use quorate_types::error::Result;
 use std::sync::Arc;
 
-/// Larger relations are not kept.
+/// Larger relations are not cached.
 const MOST_ROWS: usize = 2_000_000;
 
 /// State of a probe.
@@ -25,13 +25,13 @@ enum Source {
     New,
     /// The relation itself, and the values wanted.
     Input(Operator, Vec<Value>),
-    /// What was kept of it, the values wanted, and how many rows have been returned.
+    /// The cached relation, the values wanted, and the number of rows returned so far.
     Kept(Arc<ByKey>, Vec<Value>, usize),
     Done,
 }
 
 impl Probe {
-    /// An operator at its beginning.
+    /// An operator that has not started.
     pub fn new(tree: Arc<Tree>) -> Probe {
         Probe { tree, source: Source::New }
     }

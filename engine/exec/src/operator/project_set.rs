@@ -14,12 +14,12 @@ pub struct ProjectSet {
     tree: Arc<Tree>,
     input: Operator,
     rows: std::vec::IntoIter<Row>,
-    /// The row at hand, and what its functions have not returned yet.
+    /// The current row, and the remaining results of its functions.
     current: Option<(Row, Vec<Returned>)>,
 }
 
 impl ProjectSet {
-    /// An operator at its beginning.
+    /// An operator that has not started.
     pub fn new(tree: Arc<Tree>) -> ProjectSet {
         let input = Operator::new(&tree.inputs[0]);
         ProjectSet { tree, input, rows: Vec::new().into_iter(), current: None }
@@ -55,7 +55,7 @@ impl ProjectSet {
     }
 }
 
-/// The row with the next value of each function; NULL for those that are over, `None` when all are.
+/// The row with the next value of each function, or NULL for an exhausted one. `None` when all are exhausted.
 fn side_by_side(row: &Row, returned: &mut [Returned], context: &Context<'_>) -> Result<Option<Row>> {
     let mut values = Vec::with_capacity(row.len() + returned.len());
     values.extend_from_slice(row);

@@ -1,7 +1,7 @@
-//! The call that all operators share: one batch of rows, on its way.
+//! `Pull`: the future through which every operator returns its next batch of rows.
 //!
-//! Whatever an operator does, it asks the one below it for rows, or the one above asks it. So this is where a statement is
-//! stopped, lets others run, and finds the stack for one more operator.
+//! All work in a plan passes through these calls. So this is where a statement is cancelled, yields to other tasks, and
+//! gets the stack for one more operator.
 
 use crate::Row;
 use futures::future::BoxFuture;
@@ -19,12 +19,12 @@ pub struct Pull<'s> {
 }
 
 impl<'s> Pull<'s> {
-    /// What `rows` gives.
+    /// Wraps the future of a batch.
     pub fn new(rows: BoxFuture<'s, Result<Option<Vec<Row>>>>) -> Pull<'s> {
         Pull { rows: Some(rows), started: false }
     }
 
-    /// The end.
+    /// A pull that returns the end at once.
     pub fn ended() -> Pull<'s> {
         Pull { rows: None, started: true }
     }
@@ -46,7 +46,7 @@ impl Future for Pull<'_> {
     }
 }
 
-/// A statement that is given up in the middle drops all operators that wait for each other, one inside the other.
+/// Abandoning a statement midway drops the futures of all nested operators, recursively.
 impl Drop for Pull<'_> {
     fn drop(&mut self) {
         if let Some(rows) = self.rows.take() {

@@ -25,7 +25,7 @@ pub struct Recursive {
 }
 
 impl Recursive {
-    /// An operator at its beginning.
+    /// An operator that has not started.
     pub fn new(tree: Arc<Tree>) -> Recursive {
         let term = Operator::new(&tree.inputs[0]);
         Recursive { tree, term, last: None, round: None, seen: None }
@@ -50,7 +50,7 @@ impl Recursive {
         }
     }
 
-    /// The rows of a batch that count, which are also kept for the next round.
+    /// The new rows of a batch, which are also kept for the next round.
     fn keep(&mut self, batch: Vec<Row>, context: &Context<'_>) -> Result<Vec<Row>> {
         let reserve = || context.reserve("a recursive query");
         let mut kept = Vec::with_capacity(batch.len());

@@ -17,7 +17,7 @@ pub struct Rowwise {
     input: Operator,
     /// Rows of the input that have not been looked at.
     rest: std::vec::IntoIter<Row>,
-    /// The error of the row behind those that were given last.
+    /// The error of the row after those returned last.
     failed: Option<Error>,
     is_volatile: Option<bool>,
     /// The input has no rows beyond `rest`.
@@ -25,7 +25,7 @@ pub struct Rowwise {
 }
 
 impl Rowwise {
-    /// An operator at its beginning.
+    /// An operator that has not started.
     pub fn new(tree: Arc<Tree>) -> Rowwise {
         let input = Operator::new(&tree.inputs[0]);
         Rowwise { tree, input, rest: Vec::new().into_iter(), failed: None, is_volatile: None, is_last: false }
@@ -76,7 +76,8 @@ impl Rowwise {
         Ok(Some(out))
     }
 
-    /// Moves the rows of `rest` to `out`; only the first, where rows that are never asked for must have no effects.
+    /// Processes the rows of `rest` into `out`. Takes only the first one if rows that are never asked for must have no
+    /// side effects.
     async fn work(&mut self, context: &mut Context<'_>, out: &mut Vec<Row>) -> Result<()> {
         let (exprs, is_filter) = match &self.tree.step {
             Step::Filter(predicate) => (std::slice::from_ref(predicate), true),
@@ -114,7 +115,7 @@ pub struct Gate {
 }
 
 impl Gate {
-    /// An operator at its beginning.
+    /// An operator that has not started.
     pub fn new(tree: Arc<Tree>) -> Gate {
         let input = Operator::new(&tree.inputs[0]);
         Gate { tree, input, is_open: false }
@@ -146,7 +147,7 @@ pub struct Limit {
 }
 
 impl Limit {
-    /// An operator at its beginning.
+    /// An operator that has not started.
     pub fn new(tree: Arc<Tree>) -> Limit {
         let input = Operator::new(&tree.inputs[0]);
         Limit { tree, input, window: None, last: None }
@@ -190,7 +191,7 @@ impl Limit {
     }
 }
 
-/// Takes the first of `rows` as far as they equal the last row within the limit; after the first other one, there are none.
+/// Takes the leading `rows` that tie with the last row within the limit. The first row that differs ends the ties.
 async fn take_ties(
     ties: &[SortKey],
     last: &mut Option<Vec<Value>>,
@@ -212,7 +213,7 @@ async fn take_ties(
     Ok(())
 }
 
-/// The number of LIMIT or OFFSET; NULL is none.
+/// The value of LIMIT or OFFSET; `None` for NULL.
 async fn count(expr: Option<&Expr>, clause: &str, context: &mut Context<'_>) -> Result<Option<u64>> {
     let Some(expr) = expr else { return Ok(None) };
     let value = match expr {

@@ -1,7 +1,7 @@
 //! DISTINCT, UNION ALL, UNION, EXCEPT and INTERSECT. Rows count as equal if none of their values is distinct.
 //!
-//! A table counts the rows of the right side, and those that have come out. When it passes its share of the memory, its counts
-//! and all further rows are sorted on disk, and the same rule decides with one count at a time.
+//! A hash table counts the rows of the right side, and those already returned. When it exceeds its share of the memory,
+//! its counts and all further rows are sorted on disk, and the same rule is applied to one key at a time.
 
 use super::join::hash::{Table, table};
 use super::{Operator, some_rows};
@@ -18,7 +18,7 @@ use quorate_types::interrupt;
 use std::sync::Arc;
 
 const PURPOSE: &str = "distinct rows";
-/// The lowest bit of the number of a spilled record: set for a count, clear for the place of a row.
+/// The lowest bit of the number of a spilled record: set for a count, clear for the position of a row.
 const COUNT: u64 = 1;
 
 /// State of a set operator.
@@ -28,7 +28,8 @@ pub struct Set {
     current: usize,
     /// The side whose rows are only counted, until it has been read.
     right: Option<Operator>,
-    /// The rest of the batch in which the table has passed its share: of the right side if that is still read.
+    /// The rest of the batch in which the table exceeded its share. It is from the right side if that is still being
+    /// read.
     rest: Vec<Row>,
     seen: Table<usize>,
     last: Option<Vec<Value>>,
@@ -62,7 +63,7 @@ impl Rule {
 }
 
 impl Set {
-    /// An operator at its beginning.
+    /// An operator that has not started.
     pub fn new(tree: Arc<Tree>) -> Set {
         let mut inputs: Vec<Operator> = tree.inputs.iter().map(Operator::new).collect();
         let has_right = matches!(tree.step, Step::SetOp(SetOperation::Except | SetOperation::Intersect, _));
@@ -166,7 +167,7 @@ impl Set {
     /// All rows that have yet to come out. The sort is stable, so the counts of a key come before its rows.
     async fn spill(&mut self, rule: Rule, context: &mut Context<'_>) -> Result<SortedRows> {
         let mut sorter = RowSorter::new(context.env, PURPOSE);
-        // The sorter is charged only when the table has gone, so the table's order decides nothing.
+        // The sorter is charged only after the table is freed, so the table's iteration order has no effect.
         for (row, count) in std::mem::replace(&mut self.seen, table()) {
             interrupt::turn(1).await?;
             sorter.push(&[&row[..]], (count as u64) << 1 | COUNT, &[])?;

@@ -1,5 +1,5 @@
-//! ORDER BY. With a limit, only the rows that can come out are kept. Rows that pass the share of the memory are sorted
-//! on disk (`spill`).
+//! ORDER BY. With a limit, only the rows that can come out are kept. Rows that exceed the share of the memory are
+//! sorted on disk (`spill`).
 
 use super::{BATCH, Operator, some_rows};
 use crate::Row;
@@ -40,7 +40,7 @@ enum Output {
 type Keyed = (Vec<Value>, Row);
 
 impl Sort {
-    /// An operator at its beginning.
+    /// An operator that has not started.
     pub fn new(tree: Arc<Tree>) -> Sort {
         Sort { tree, output: None }
     }
@@ -102,7 +102,7 @@ async fn sort(mut input: Operator, keys: &[SortKey], limit: usize, context: &mut
     Ok(Output::Memory { rows: rows.into_iter(), _memory: memory })
 }
 
-/// Sorts the rows that were kept, and behind them a batch and the rest of the input.
+/// Sorts the rows kept so far, the current batch and the rest of the input on disk.
 async fn on_disk(
     (kept, memory): (Vec<Keyed>, MemoryCharge),
     (batch, mut input): (Vec<Row>, Operator),
@@ -136,7 +136,7 @@ pub(super) async fn key_values(keys: &[SortKey], row: &[Value], context: &mut Co
     Ok(values)
 }
 
-/// The list in the order of `keys`; what is equal stays as it was. Gives way in between, however long the list is.
+/// Sorts the list by `keys`, stably. Yields to other tasks regularly.
 pub async fn sorted<T: Send>(mut list: Vec<(Vec<Value>, T)>, keys: &[SortKey]) -> Result<Vec<(Vec<Value>, T)>> {
     if list.len() <= RUN {
         list.sort_by(|left, right| compare_keys(keys, &left.0, &right.0));

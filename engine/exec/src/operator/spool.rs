@@ -8,22 +8,22 @@ use crate::spill::RowBuffer;
 use quorate_planner::plan::CteId;
 use quorate_types::error::{Error, Result, SqlState};
 
-/// A WITH query under way.
+/// A running WITH query.
 #[derive(Default)]
 pub struct Spool {
-    /// The rows of one that has changed a table, which its statement has charged.
+    /// The rows of a data-modifying query, which its statement has charged.
     given: Vec<Row>,
-    /// The rows of any other so far.
+    /// The rows that any other query has produced so far.
     read: Option<Box<RowBuffer>>,
     /// `None` before the first row and after the last.
     source: Option<Operator>,
     is_complete: bool,
-    /// The error behind the rows so far. A dependent join goes on after it, so later readers must meet it too.
+    /// The error that follows the rows so far. A dependent join continues after it, so later readers must get it too.
     failed: Option<(SqlState, String)>,
 }
 
 impl Spool {
-    /// Rows that are all there.
+    /// A spool whose rows are complete.
     pub fn of(rows: Vec<Row>) -> Spool {
         Spool { given: rows, read: None, source: None, is_complete: true, failed: None }
     }

@@ -7,9 +7,9 @@
 //!   round 2   each run starts again, and stops at its rows  one request for each range fetches them all
 //!   round 3   each run ends
 //! ```
-//! This needs no knowledge of the plan: the rounds are as many as reads depend on each other, and nothing is read that a run
-//! would not have read alone, so guards, limits and the read set stay as they are. Repeating a run costs CPU, which a read on
-//! the same node does not earn back. So runs go one by one until one of them has asked another node.
+//! This needs no knowledge of the plan. The number of rounds is the depth of dependent reads, and nothing is read that
+//! a run would not have read alone, so guards, limits and the read set are unchanged. Repeating a run costs CPU, which
+//! a local read does not earn back. So runs go one by one until one of them has sent a request to another node.
 //!
 //! Invariant: a subquery that locks, is volatile or calls a routine runs once for each row.
 
@@ -25,7 +25,7 @@ use quorate_types::error::Result;
 use quorate_types::stack;
 use std::sync::Arc;
 
-/// Rounds after which the runs that are left read for themselves.
+/// After this many rounds, the remaining runs do their own reads.
 const ROUNDS: usize = 8;
 /// Result rows, and reads of a round, after which the other outer rows are left to the next call.
 const HELD_ROWS: usize = 8 * BATCH;
@@ -44,7 +44,7 @@ pub struct Subquery {
 }
 
 impl Subquery {
-    /// A subquery of whose runs the first `enough` rows are wanted.
+    /// A subquery of which only the first `enough` rows of each run are wanted.
     pub fn new(tree: &Arc<Tree>, enough: usize) -> Subquery {
         Subquery { tree: tree.clone(), enough, is_repeatable: None, is_remote: false, width: BATCH }
     }
@@ -192,7 +192,7 @@ impl Subquery {
     }
 }
 
-/// Whether a run that is given up leaves no trace.
+/// Whether an abandoned run has no side effects.
 fn is_repeatable(tree: &Tree) -> bool {
     let mut exprs: Vec<&Expr> = Vec::new();
     match &tree.step {

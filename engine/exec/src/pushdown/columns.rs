@@ -22,7 +22,7 @@ use quorate_types::{Type, Value};
 pub(super) const MARK: u32 = 2;
 /// Bytes of a program, which is sent for each piece.
 pub(super) const MOST_BYTES: usize = 1 << 20;
-/// Of these, those of key filters.
+/// The part of those bytes that key filters may take.
 const MOST_FILTER_BYTES: usize = 512 << 10;
 
 /// The use that the operator above a scan makes of its rows, as far as leaseholders can help with it.
@@ -30,13 +30,13 @@ const MOST_FILTER_BYTES: usize = 512 << 10;
 pub enum Demand<'p> {
     Rows,
     Groups(Grouping<'p>),
-    /// The first so many in this order.
+    /// Only the first rows in this order, up to the given number.
     First(&'p [SortKey], usize),
 }
 
 /// All that is known of the use of a scan's rows.
 pub struct Wanted<'p> {
-    /// Of each slot, its type and whether it is needed.
+    /// For each slot, its type and whether it is needed.
     pub types: &'p [Type],
     pub needed: &'p [bool],
     pub demand: Demand<'p>,
@@ -54,7 +54,7 @@ pub(super) struct Wire {
     pub constants: Vec<u8>,
     pub batch_rows: usize,
     pub key_filters: Vec<(u16, KeyFilter)>,
-    /// All must hold.
+    /// Filter conditions, which must all hold.
     pub conditions: Vec<Code>,
     pub output: Output,
 }
@@ -65,7 +65,7 @@ pub(super) enum Output {
     /// For each slot, whether it is sent.
     Rows(Vec<bool>),
     Groups(Vec<Code>, Vec<PartialCall<Code>>),
-    /// The same as `Rows`, but only the first so many in an order.
+    /// Like `Rows`, but only the first rows in an order, up to the given number.
     First(Vec<bool>, Vec<(Code, Direction)>, usize),
 }
 
@@ -81,7 +81,7 @@ enum WireVector {
 pub struct ColumnProgram {
     pub bytes: Bytes,
     pub is_grouped: bool,
-    /// The places in [`conjuncts`] of the conditions that the gateway must check.
+    /// The positions in [`conjuncts`] of the conditions that the gateway must check.
     pub residual: Vec<usize>,
     /// The work of the leaseholders, for EXPLAIN ANALYZE.
     pub summary: String,

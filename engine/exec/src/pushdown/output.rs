@@ -9,16 +9,16 @@ use quorate_planner::plan::fragment::{Code, Fold, PartialCall};
 use quorate_types::{Numeric, Value};
 use std::borrow::Cow;
 
-/// Output at which a piece takes no further pairs.
+/// Bytes of output at which a piece takes no further pairs.
 const FULL_BYTES: usize = 512 << 10;
-/// The same for groups in memory: the more rows a piece folds, the less the gateway has to merge.
+/// Bytes of groups in memory at which a piece ends. The more rows a piece folds, the less the gateway has to merge.
 const FULL_GROUP_BYTES: usize = 3 << 20;
-/// Output at which a piece is declined; far below the limit of a message.
+/// Bytes of output at which a piece is declined; far below the limit of a message.
 const MOST_BYTES: usize = 4 << 20;
 /// Keys and aggregates of all groups that are sent as rows. With more, that costs about as much as sending the pairs.
 const MOST_CELLS: usize = 32_768;
 
-/// An output under way.
+/// The output of a piece while it is being built.
 pub(super) struct Output {
     form: Form,
     bytes: Vec<u8>,
@@ -29,13 +29,13 @@ enum Form {
     Pairs(Vec<u8>, Vec<usize>),
     GroupsAsRows(Groups),
     Groups(Groups),
-    /// The slots that are sent, and rows that wait until there are so many for a batch.
+    /// The slots that are sent, the pending rows, and the number of rows that makes a batch.
     Rows(Vec<bool>, ColumnBatch, usize),
     /// The slots that are sent, and the keys, which follow them in the ranking.
     First(Vec<bool>, Vec<Kernel>, Ranking),
 }
 
-/// The groups of a piece, in the order in which they were met first.
+/// The groups of a piece, in order of first appearance.
 struct Groups {
     keys: Vec<Kernel>,
     calls: Vec<(PartialCall<Kernel>, Partials)>,

@@ -42,7 +42,7 @@ pub(super) enum Source {
 
 /// The program for a scan; `None` if the gateway has to do the work.
 pub fn program(scan: &Scan, layout: &ScanLayout, grouping: Option<Grouping<'_>>, env: &Env) -> Option<Bytes> {
-    // This format has no place for the values of columns that a stored row lacks.
+    // This format cannot carry the values of columns that a stored row lacks.
     let (fragment, constants) = Fragment::of(scan, grouping).filter(|_| layout.defaults.is_empty())?;
     let (source, constants) = (source_of(layout)?, constant_values(&constants, env)?);
     let bytes = codec::encode(&Program { source, constants, fragment });

@@ -23,7 +23,7 @@ use quorate_types::{Array, Type, Value};
 
 /// Shorter arrays are copied faster than an edit is recognized.
 const LONG: usize = 16;
-/// The general way has the limits on larger arrays.
+/// Larger arrays are left to the general evaluator, which enforces the size limits.
 const MOST_ASSIGNED: i64 = 1 << 24;
 
 #[derive(Clone, Copy)]
@@ -44,7 +44,7 @@ struct Edit<'e> {
     element: &'e Type,
 }
 
-/// The change of an array's first dimension, and the place of the new elements after it.
+/// The change of an array's first dimension, and the position of the new elements after the change.
 struct Placement<'v> {
     before: usize,
     after: usize,
@@ -63,7 +63,7 @@ pub(super) fn has_long_array(value: &Value) -> bool {
 }
 
 impl Machine<'_, '_> {
-    /// Takes the step of an assignment if it is an edit; false if it is none.
+    /// Runs an assignment in place if it is such an edit. Returns false otherwise.
     pub(super) async fn edit_array(&mut self, target: &Target, id: SqlId) -> Result<bool> {
         let (planned, slot) = (self.planned(id)?, target.slot);
         let mut path = Vec::new();
@@ -170,7 +170,7 @@ fn type_at<'t>(ty: &'t Type, path: &[usize]) -> Option<&'t Type> {
     path.iter().try_fold(ty, |ty, at| if let Type::Row(row) = ty { Some(&row.fields.get(*at)?.1) } else { None })
 }
 
-/// The place of an edit in an array that is not empty; `None` if the operands do not fit.
+/// The position of an edit in a non-empty array; `None` if the operands do not fit.
 fn placement<'v>(kind: Kind, array: &Array, operands: &'v [Value]) -> Option<Placement<'v>> {
     let ([first, inner @ ..], [new, subscripts @ ..]) = (array.dimensions(), operands) else { return None };
     let subscripts: Vec<i64> = subscripts.iter().map(Value::as_i64).collect::<Option<_>>()?;

@@ -1,5 +1,5 @@
-//! Values on their way into variables and results. As in PL/pgSQL, a value for which there is no assignment cast goes through
-//! its text.
+//! Converts values for assignment to variables and results. As in PL/pgSQL, a value that has no assignment cast is
+//! converted through its text.
 
 use super::machine::Machine;
 use crate::Row;
@@ -28,7 +28,7 @@ pub(super) fn row_type_of(value: &Value, ty: &Type) -> Type {
     Type::Row(Arc::new(RowType { table: None, oids: None, fields }))
 }
 
-/// A row gets NULL for the fields that the value lacks, and leaves out those that are too many.
+/// Converts a value. A row gets NULL for missing fields, and drops surplus ones.
 fn convert(value: Value, from: &Type, to: &Type, types: &TypeContext) -> Result<Value> {
     let (from, to) = (from.base(), to.base());
     match (&value, to) {
@@ -100,7 +100,7 @@ impl Machine<'_, '_> {
         self.set(slot, value)
     }
 
-    /// The place and type of a field of a variable.
+    /// The position and type of a field of a variable.
     pub(super) fn field(&self, slot: usize, field: &str) -> Result<(usize, &Type)> {
         let (name, ty) = (&self.instance.code.variables[slot].name, &self.frame.types[slot]);
         let found = fields_of(ty).iter().enumerate().find(|(_, (known, _))| known == field);
@@ -132,7 +132,7 @@ impl Machine<'_, '_> {
         }
     }
 
-    /// Assigns a row of type `ty` to one variable that is a row, or field by field. No row is one of NULLs.
+    /// Assigns a row of type `ty` to one row variable, or field by field. A missing row assigns NULLs.
     pub(super) fn store_row(&mut self, targets: &[Target], row: Option<Row>, ty: &Type) -> Result<()> {
         let fields = fields_of(ty);
         let row = row.unwrap_or_else(|| vec![Value::Null; fields.len()]);

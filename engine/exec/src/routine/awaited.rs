@@ -15,7 +15,7 @@ use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Poll, Waker};
 
-/// One level of a recursion of futures. It finds the stack to be polled and dropped on.
+/// One level of a recursion of futures. It makes sure of enough stack when it is polled and dropped.
 pub struct Deeper<'a, T>(Option<BoxFuture<'a, T>>);
 
 pub(super) fn deeper<'a, F: Future + Send + 'a>(make: impl FnOnce() -> F) -> Deeper<'a, F::Output> {
@@ -184,7 +184,7 @@ pub fn call_detached(env: &Env, call: &Arc<RoutineCall>, args: &[Expr], row: &[V
     let result = {
         let host = Host { txn: None, client: &state.client };
         let mut work = pin!(tokio::task::coop::unconstrained(invocation.run(host, &mut caller)));
-        // It is pending only when it gives way to others, which it cannot do here.
+        // The future is pending only to yield to other tasks, which it cannot do here.
         loop {
             if let Poll::Ready(result) = work.as_mut().poll(&mut std::task::Context::from_waker(Waker::noop())) {
                 break result;

@@ -46,7 +46,7 @@ fn check_statements(env: &Env, instance: &Instance) -> Result<()> {
         };
         let is_ddl = matches!(&planned.work, super::statement::Work::Program(it) if matches!(it.program.plan.body, PlanBody::Ddl(_)));
         if is_ddl || planned.changes() == Some("SET") {
-            // The statements behind it may depend on it.
+            // The following statements may depend on this one.
             return Ok(());
         }
         last = planned.row.clone();

@@ -1,7 +1,8 @@
 //! COMMIT and ROLLBACK in a procedure or DO that stands alone.
 //!
-//! The call keeps its variables and its place, and ends. The session commits, and runs the statement again; the call then goes on
-//! from what it kept. So each of its transactions is an attempt like any other, and is run again after a conflict.
+//! The call saves its variables and its position, and ends. The session commits and runs the statement again, and the
+//! call resumes from the saved state. So each of its transactions is an ordinary attempt, and is retried after a
+//! conflict.
 
 use super::instance::Instance;
 use super::machine::{Frame, Machine};
@@ -26,7 +27,7 @@ pub(super) struct Progress {
     is_alone: bool,
     /// The state at the last commit.
     pub committed: Option<Arc<Suspended>>,
-    /// The state that the attempt under way has reached.
+    /// The state that the current attempt has reached.
     pub reached: Option<Arc<Suspended>>,
 }
 
@@ -36,7 +37,7 @@ impl SessionState {
         *self.routines.progress() = Progress { is_alone, ..Progress::default() };
     }
 
-    /// After an attempt at a CALL or DO: whether it has committed on its way, and is to go on.
+    /// After an attempt at a CALL or DO: whether it stopped at a COMMIT or ROLLBACK, and must be resumed.
     pub fn call_goes_on(&self, has_succeeded: bool) -> bool {
         let mut progress = self.routines.progress();
         let reached = progress.reached.take();
@@ -48,7 +49,7 @@ impl SessionState {
 }
 
 impl Machine<'_, '_> {
-    /// The step of COMMIT, or else ROLLBACK: the call ends for now.
+    /// Runs a COMMIT or ROLLBACK step, which suspends the call.
     pub(super) async fn end_transaction(&mut self, commits: bool) -> Result<()> {
         let (routine, state) = (&self.instance.call.routine, self.env.facts.state.clone());
         let is_free = routine.is_called_alone() && !routine.is_definer && routine.settings.is_empty();

@@ -28,7 +28,7 @@ struct Cursor {
     number: u64,
     ty: Type,
     rows: Vec<Row>,
-    /// The number of the current row: 0 before the first, and one more than there are behind the last.
+    /// The number of the current row: 0 before the first, and the row count plus one after the last.
     position: i64,
     _memory: MemoryCharge,
 }
@@ -88,7 +88,7 @@ impl SessionState {
         })
     }
 
-    /// The client's CLOSE of such a cursor, or of all; whether there was any.
+    /// The client's CLOSE of such a cursor, or of all. Returns whether there was any.
     pub fn close_cursor(&self, name: Option<&str>) -> bool {
         let open = &mut self.routines.cursors().open;
         let before = open.len();

@@ -1,7 +1,7 @@
 //! The bodies that a session has parsed, with the plans of their statements.
 //!
-//! A plan is made when its statement first runs. It serves until the catalog answers one of its look-ups differently, the role or
-//! the search path is another, or a `record` that it reads has other fields.
+//! A plan is made when its statement first runs. It stays valid until one of its catalog look-ups gives another result,
+//! the role or the search path changes, or a `record` that it reads gets other fields.
 
 use super::commit::Progress;
 use super::cursor::Cursors;
@@ -18,7 +18,7 @@ use quorate_types::error::Result;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
-/// Bodies that a session keeps, and those of one routine: it has one for each set of types, and for each table.
+/// Maximum cached bodies per session and per routine. A routine has one for each set of types, and for each table.
 const MOST_KEPT: usize = 1_024;
 const MOST_OF_ONE: usize = 128;
 
@@ -70,7 +70,7 @@ pub(super) struct Validity {
     basis: Arc<Basis>,
     path: Arc<SearchPath>,
     role: RoleId,
-    /// The catalog and the rights under which it last held.
+    /// The catalog and the rights under which it was last found valid.
     seen: Mutex<[Weak<CatalogView>; 2]>,
 }
 
@@ -89,7 +89,8 @@ impl Validity {
         self.holds_if(facts, || true)
     }
 
-    /// `is_allowed` is asked when the catalog or the rights are others than last time.
+    /// Whether the binding is still valid. `is_allowed` is called only if the catalog or the rights have changed since
+    /// the last time.
     pub(super) fn holds_if(&self, facts: &Facts, is_allowed: impl FnOnce() -> bool) -> bool {
         if self.role != facts.actor.role || self.path != facts.search_path {
             return false;

@@ -7,9 +7,9 @@ use quorate_planner::parser::plpgsql::{Op, SqlId, Target};
 use quorate_planner::plan::{Expr, Operator};
 use quorate_types::{Type, Value};
 
-/// Steps between two looks at the cancel request.
+/// Steps between two checks for a cancel request.
 const MOST_STEPS: usize = 256;
-/// Levels of an expression; deeper ones need the care for the stack that the general evaluator takes.
+/// Maximum depth of an expression. Deeper ones need the stack checks of the general evaluator.
 const MOST_LEVELS: u32 = 16;
 
 fn number(value: &Value) -> Option<i64> {
@@ -21,7 +21,7 @@ fn number(value: &Value) -> Option<i64> {
     }
 }
 
-/// Whether a type is one of integers, and has this one.
+/// Whether `ty` is an integer type that can hold `number`.
 fn fits(number: i64, ty: &Type) -> bool {
     match ty {
         Type::Int2 => i16::try_from(number).is_ok(),
@@ -55,7 +55,7 @@ fn integer(expr: &Expr, variables: &[Value], levels: u32) -> Option<i64> {
 }
 
 impl Machine<'_, '_> {
-    /// Takes such steps for a while; returns how many.
+    /// Runs integer steps up to a limit, and returns how many it ran.
     pub(super) fn take_integer_steps(&mut self) -> usize {
         (0..MOST_STEPS).take_while(|_| self.take_integer_step().is_some()).count()
     }

@@ -14,7 +14,7 @@ use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
-/// Calls inside each other, those of triggers included.
+/// Maximum depth of nested calls, including those of triggers.
 const MAX_DEPTH: u32 = 1_000;
 
 /// The transaction that a call runs in; a detached call has none.
@@ -66,7 +66,7 @@ impl Invocation {
         Ok(Invocation { call, env, tables: Vec::new(), begun: None })
     }
 
-    /// The call of a CALL or DO that has committed on its way, if this is one.
+    /// The suspended call of a CALL or DO that has committed, if there is one.
     pub(super) fn resumed(caller: &mut Env, call: &Arc<RoutineCall>) -> Result<Option<Invocation>> {
         if caller.nesting.depth > 0 || !call.routine.is_called_alone() {
             return Ok(None);
@@ -96,7 +96,7 @@ impl Invocation {
         deeper(move || async move { Ok(self.resume(host, caller, false).await?.unwrap_or_default()) })
     }
 
-    /// Runs for as long as it only computes; `None` if it has stopped before a step that may look at tables.
+    /// Runs as long as the routine only computes. `None` if it has paused before a step that may read tables.
     pub fn compute<'a>(&'a mut self, host: Host<'a>, caller: &'a mut Env) -> Deeper<'a, Result<Option<Value>>> {
         deeper(move || async move {
             if self.call.routine.settings.is_empty() { self.resume(host, caller, true).await } else { Ok(None) }
@@ -136,8 +136,8 @@ impl Invocation {
         Ok(result)
     }
 
-    /// Takes on the role and the settings of the routine. If it has any settings: those before, those now, and those that the
-    /// effects held.
+    /// Switches to the role and the settings of the routine. If it has settings, returns the previous ones, the new
+    /// ones, and those that were pending in the effects.
     fn enter(&mut self) -> Result<Option<(Arc<Settings>, Arc<Settings>, Option<Arc<Settings>>)>> {
         let (routine, env) = (&self.call.routine, &mut self.env);
         if env.nesting.authority.role().is_some_and(|role| role != env.facts.actor.role) {
@@ -189,7 +189,7 @@ impl Invocation {
     }
 }
 
-/// An owner lends its rights only to the definition that a routine has today, whichever catalog the call was planned with.
+/// Only the current definition of a routine runs with its owner's rights, whichever catalog the call was planned with.
 fn newest_if_definer(facts: &Facts, call: &Arc<RoutineCall>) -> Result<Arc<RoutineCall>> {
     let planned = &call.routine;
     if !planned.is_definer && Arc::ptr_eq(&facts.rights, &facts.catalog) {

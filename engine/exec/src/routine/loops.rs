@@ -9,7 +9,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
-/// A loop under way.
+/// A running loop.
 #[derive(Clone)]
 pub(super) struct Loop {
     items: Items,

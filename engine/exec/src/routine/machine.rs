@@ -48,7 +48,7 @@ enum Guard {
 
 /// The state at the start of a block with handlers.
 pub(super) struct Savepoint {
-    /// The place of its `Op::Try`.
+    /// The position of its `Op::Try`.
     step: usize,
     mark: Option<Mark>,
     claims: u64,
@@ -73,7 +73,7 @@ impl Frame {
         }
     }
 
-    /// A copy that goes on in the next transaction.
+    /// A copy that resumes in the next transaction.
     pub(super) fn resumed(&self) -> Frame {
         let handling = |(steps, guard): &(Range<usize>, Guard)| match guard {
             Guard::Handling(error) => Some((steps.clone(), Guard::Handling(error.clone()))),
@@ -114,7 +114,7 @@ pub(super) struct Machine<'a, 'h> {
     pub env: &'a mut Env,
     pub instance: &'a Instance,
     pub frame: &'a mut Frame,
-    /// It is to stop before the first step that may look at tables; that step is taken again later.
+    /// Whether to pause before the first step that may read tables. That step is run again later.
     pub may_pause: bool,
     pub is_paused: bool,
     pub looped: Looped,
@@ -222,7 +222,7 @@ impl Machine<'_, '_> {
         }
     }
 
-    /// Fails, to pause, if the call is to stop before it looks at tables.
+    /// Returns an error that pauses the call, if it must stop before reading tables.
     pub(super) fn may_go_on(&mut self) -> Result<()> {
         self.is_paused = self.may_pause;
         if self.is_paused { Err(Error::internal("the call is paused")) } else { Ok(()) }
@@ -254,7 +254,7 @@ impl Machine<'_, '_> {
         }
     }
 
-    /// The same for the step that is being taken.
+    /// The context line for the current step.
     pub(super) fn place(&self) -> String {
         self.place_of(&self.instance.code.steps[self.frame.next - 1])
     }
@@ -281,7 +281,7 @@ impl Machine<'_, '_> {
         })
     }
 
-    /// Goes on with the handler for an error, or fails with it.
+    /// Continues in the handler for an error, or fails with the error if there is none.
     async fn catch(&mut self, error: Error) -> Result<()> {
         let Some(state) = error.sqlstate().filter(|state| is_catchable(*state)) else { return Err(error) };
         let instance = self.instance;

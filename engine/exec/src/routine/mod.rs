@@ -1,18 +1,19 @@
 //! Running functions and procedures, inside the statement that calls them and in its transaction.
 //!
 //! ```text
-//!   awaited     expressions that call routines           invocation  one call: role, settings, result
+//!   awaited     expressions that call routines            invocation  one call: role, settings, result
 //!   instance    a body with its plans, kept by a session  machine     its steps, and EXCEPTION
-//!   statement   a statement inside another               assign, query, loops, report, cursor   the kinds of steps
-//!   nesting     what a call inherits, and what it hands back: settings, notices, a changed catalog
+//!   statement   a statement inside another                assign, query, loops, report, cursor   the kinds of steps
 //!   commit      COMMIT and ROLLBACK in a procedure        integer     the fast path of loops
 //!   variables   their values and memory                   array_edit  assignments that change an array in place
-//!   authority   the role that code runs as                in_use      definitions that cannot change under a statement
+//!   check       the checks of a body at CREATE
 //! ```
 //! A call gets an `Env` of its own, whose parameters are its variables. An expression without subqueries is evaluated over
-//! these directly; any other SQL is a `Run`.
+//! these directly; any other SQL is a `Run`. The role that code runs as, and the state shared with the caller, are in
+//! `eval`.
 //!
-//! Invariant: a body has no effects outside its transaction but notices, so a statement that is run again has run it once.
+//! Invariant: a body has no effects outside its transaction except notices, so a retried statement has in effect run it
+//! once.
 //! Invariant: EXCEPTION never catches a conflict, a cancel or a time-out: those belong to the statement as a whole.
 
 mod array_edit;

@@ -17,7 +17,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use std::sync::Arc;
 
-/// The plans of expressions that a call with a loop has at hand, without the locks of its instance.
+/// The expression plans that a call with a loop caches for itself, to avoid the locks of its instance.
 #[derive(Default)]
 pub(super) struct Looped {
     /// By `SqlId`; empty before the second round.
@@ -27,7 +27,7 @@ pub(super) struct Looped {
 }
 
 impl Looped {
-    /// Begins to keep the plans of a body with so many.
+    /// Starts caching for a body with `count` plans.
     pub(super) fn begin(&mut self, count: usize) {
         if self.plans.is_empty() {
             self.plans.resize(count, None);
@@ -153,7 +153,7 @@ impl Machine<'_, '_> {
         statement::run(&mut self.host, self.env, planned, params, most).await
     }
 
-    /// Runs a statement, or those of an EXECUTE; keeps `most` rows of the last, as many as it asks for.
+    /// Runs a statement, or the statements of an EXECUTE. Keeps as many rows of the last one as `most` asks for.
     pub(super) async fn query(&mut self, source: &Source, most: fn(&Planned) -> usize) -> Result<(Arc<Planned>, Done)> {
         self.may_go_on()?;
         match source {
@@ -334,7 +334,7 @@ fn computed(env: &mut Env, planned: &Planned) -> Option<Result<(Value, Type)>> {
 
 /// Evaluates the expression of a plan, or parts of it, unless that has to wait.
 fn compute<T>(env: &mut Env, planned: &Planned, evaluate: impl FnOnce(&Env) -> Result<T>) -> Option<Result<T>> {
-    // Its sets are known by their addresses, and were made of other values of the variables.
+    // The cached sets are keyed by address, and were built from earlier values of the variables.
     if !env.kept.is_empty() {
         env.kept = Kept::default();
     }

@@ -80,7 +80,7 @@ impl Machine<'_, '_> {
         }
         let mut budget = Budget::default();
         for (option, id) in &raise.options {
-            // The texts so far wait for an option that may call routines.
+            // The texts so far are held while the next option is evaluated, which may call routines.
             budget.reach(fields.iter().map(|(_, text)| text.len()).sum())?;
             let null = || Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "RAISE statement option cannot be null");
             let text = self.text(*id).await?.ok_or_else(null)?;

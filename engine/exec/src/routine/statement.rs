@@ -37,7 +37,7 @@ pub(super) struct Planned {
     pub is_plain: bool,
     /// The type of its rows; `None` if it returns none.
     pub row: Option<Type>,
-    /// Of a CALL: for each output, the place of its argument.
+    /// For a CALL: the position of the argument of each output.
     pub outputs: Vec<Option<usize>>,
     /// The variables that it reads, with the types that they had.
     used: Vec<(usize, Type)>,
@@ -226,7 +226,7 @@ impl Planned {
     }
 }
 
-/// Runs a statement inside `env`. It keeps `most` rows; a query that has them ends, unless they are none.
+/// Runs a statement inside `env`, and keeps `most` rows. A query stops once it has them, unless `most` is 0.
 pub(super) async fn run(
     host: &mut Host<'_>,
     env: &mut Env,
@@ -325,7 +325,7 @@ pub(super) async fn catch_up(txn: &mut Transaction, env: &mut Env) -> Result<()>
     Ok(())
 }
 
-/// Begins the outermost statement anew if `error` is about a name that the former holder of a row lock may have created.
+/// Restarts the outermost statement if `error` is about a name that the former holder of a row lock may have created.
 pub(super) async fn restart_if_outdated(host: &mut Host<'_>, env: &mut Env, error: &Error) -> Result<()> {
     use SqlState as S;
     let missing =
@@ -338,7 +338,7 @@ pub(super) async fn restart_if_outdated(host: &mut Host<'_>, env: &mut Env, erro
     if txn.has_passed_catalog() { Err(TxnError::RestartStatement.into()) } else { Ok(()) }
 }
 
-/// The checks before a statement that uses tables. After a wait the outermost statement begins anew.
+/// The checks before a statement that uses tables. After a wait, the outermost statement restarts.
 async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &Compiled) -> Result<()> {
     if env.facts.read_only {
         compiled.program.refuse_writes()?;

@@ -1,7 +1,7 @@
 //! The values of variables, and the memory that they are charged for.
 //!
 //! Invariant: an assignment that fails leaves the old value.
-//! Invariant: only values of fixed size are written to `Env::params` past this file.
+//! Invariant: code outside this file writes only fixed-size values to `Env::params`.
 
 use super::machine::Machine;
 use crate::eval::Env;
@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// The charges for the variables of a call, whose values are the parameters of its `Env`.
 #[derive(Default)]
 pub(super) struct Variables {
-    /// By slot; those behind the last are light.
+    /// The holds by slot. Slots past the end have small values that need none.
     holds: Vec<Option<Hold>>,
     has_begun: bool,
 }
@@ -62,7 +62,7 @@ impl Variables {
     }
 }
 
-/// The field that `path` leads to, by the places of the fields on the way.
+/// The field that `path`, a list of field positions, leads to.
 pub(super) fn part<'v>(value: &'v Value, path: &[usize]) -> Option<&'v Value> {
     path.iter().try_fold(value, |value, at| if let Value::Record(fields) = value { fields.get(*at) } else { None })
 }
@@ -96,7 +96,7 @@ impl Machine<'_, '_> {
         self.frame.variables.set(self.env, slot, value)
     }
 
-    /// Charges the values that the call begins with, and a mean size for each light one.
+    /// Charges the initial values of the call, with an average size for each small one.
     pub(super) fn hold_arguments(&mut self) -> Result<()> {
         if std::mem::replace(&mut self.frame.variables.has_begun, true) {
             return Ok(());
@@ -106,7 +106,7 @@ impl Machine<'_, '_> {
         }
         let count = self.instance.code.variables.len();
         self.env.memory.grow(count * LIGHT / 2)?;
-        // A procedure that goes on after COMMIT has values of its own.
+        // A procedure that resumes after COMMIT has values of its own.
         let origin =
             if self.env.nesting.depth == 1 && self.frame.next == 0 { Origin::Statement } else { Origin::Routine };
         for (slot, value) in self.env.params.iter().enumerate().take(count).filter(|(_, value)| !value.is_null()) {

@@ -14,7 +14,7 @@ pub(super) fn changeable(definition: &Definition) -> Result<(), Error> {
     Err(Error::new(SqlState::CANT_CHANGE_RUNTIME_PARAM, format!("parameter \"{}\" {why}", definition.name)))
 }
 
-/// A value as it is kept.
+/// Checks a value, and returns it in its stored form.
 pub(super) fn check(definition: &Definition, value: &str) -> Result<String, Error> {
     match definition.kind {
         // `Settings::check` looks at styles, the session at roles.
@@ -45,7 +45,7 @@ pub(super) fn check(definition: &Definition, value: &str) -> Result<String, Erro
     }
 }
 
-/// Encodings of PostgreSQL's that clients may not have here, as far as programs are known to ask for them.
+/// PostgreSQL encodings that are not supported here, as far as clients are known to ask for them.
 const OTHER_ENCODINGS: [&str; 22] = [
     "BIG5", "EUCCN", "EUCJP", "EUCKR", "EUCTW", "GB18030", "GBK", "KOI8R", "KOI8U", "LATIN2", "LATIN5", "LATIN9",
     "SJIS", "UHC", "WIN1250", "WIN1251", "WIN1253", "WIN1254", "WIN1255", "WIN1256", "WIN1257", "WIN1258",
@@ -67,7 +67,8 @@ fn encoding(value: &str) -> Result<String, Error> {
     Ok(name.to_owned())
 }
 
-/// `DateStyle` after SET to `value`: the format, the order of day and month, or both; what is not named stays.
+/// `DateStyle` after SET to `value`, which gives the format, the order of day and month, or both. The rest is
+/// unchanged.
 pub(super) fn changed_date_style(value: &str, present: &str) -> Result<String, String> {
     let (mut format, mut order) = (None, None);
     for word in value.split(',').map(str::trim) {

@@ -1,4 +1,4 @@
-//! Settings of a session: what SET, SHOW, RESET and `set_config` reach, and what startup parameters may give.
+//! Settings of a session, as used by SET, SHOW, RESET, `set_config` and startup parameters.
 //!
 //! ```text
 //!   definition (static)   table.rs: name, default, kind (kinds.rs, value.rs: how a value is checked and printed)
@@ -6,12 +6,12 @@
 //!   session value         SET; undone if the transaction that set it rolls back
 //!   local value           SET LOCAL; gone at the end of the transaction
 //! ```
-//! A name with a period (`app.tenant`) belongs to the application: any text, and no definition. Once it was set, it stays,
-//! empty, when its value has gone, as in PostgreSQL.
+//! A name with a period (`app.tenant`) is a custom setting: it takes any text, and has no definition. Once set, it
+//! still exists, as an empty string, after its value is gone, as in PostgreSQL.
 //!
 //! Settings that the code asks for on every statement are kept decoded in [`Derived`].
 //!
-//! Invariant: a stored value has passed its kind's check; what SHOW prints is what a later SET accepts.
+//! Invariant: a stored value has passed its kind's check, and SET accepts every value that SHOW prints.
 
 mod kinds;
 mod memory;
@@ -58,7 +58,7 @@ pub struct Derived {
     pub idle_timeout: u64,
     /// `log_min_duration_statement`; `None` logs nothing.
     pub slow_after: Option<std::time::Duration>,
-    /// `client_min_messages`: the least severity that the client is told of.
+    /// `client_min_messages`: the lowest severity that is sent to the client.
     pub least_severity: Option<Severity>,
     /// `commit_protocol`
     pub commit_protocol: CommitProtocol,
@@ -70,7 +70,7 @@ pub struct Derived {
     pub operator_memory: usize,
     /// `column_batch_rows`; 0 runs everything in rows.
     pub column_batch_rows: usize,
-    /// `scan_page_rows`; the greatest number if it is 0.
+    /// `scan_page_rows`; the maximum `usize` if the setting is 0.
     pub scan_page_rows: usize,
     /// Bytes that the session may spill.
     pub temp_file_limit: Option<usize>,
@@ -91,9 +91,9 @@ pub struct Derived {
 /// Which setting.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Key {
-    /// One of [`DEFINITIONS`], by its place.
+    /// An index into [`DEFINITIONS`].
     Defined(usize),
-    /// One of the application's.
+    /// The name of a custom setting.
     Own(Arc<str>),
 }
 
@@ -104,7 +104,7 @@ pub struct Settings {
     local: BTreeMap<Key, Kept>,
     before_transaction: Option<BTreeMap<Key, Kept>>,
     defaults: BTreeMap<Key, Kept>,
-    /// Names of the application that were ever set.
+    /// The names of all custom settings that were ever set.
     own: BTreeSet<Arc<str>>,
     derived: Derived,
     memory: Memory,
@@ -117,7 +117,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Whether any differs from what the session began with.
+    /// Whether any setting differs from its value at the start of the session.
     pub fn are_set(&self) -> bool {
         !self.values.is_empty() || !self.own.is_empty()
     }
@@ -176,7 +176,7 @@ impl Settings {
         DEFINITIONS.iter().enumerate().map(|(index, definition)| (definition, self.value(&Key::Defined(index))))
     }
 
-    /// Settings that clients are told of.
+    /// The settings whose changes are reported to clients.
     pub fn reported(&self) -> impl Iterator<Item = (&'static str, &str)> {
         self.all().filter(|(definition, _)| definition.reported).map(|(definition, value)| (definition.name, value))
     }
@@ -210,15 +210,15 @@ impl Settings {
         self.derive(&key)
     }
 
-    /// Sets what the session itself decides (`is_superuser`, ...).
+    /// Sets a value that the server decides, such as `is_superuser`.
     pub fn set_fixed(&mut self, name: &str, value: impl Into<String>) {
         if let Ok(key) = find(name) {
             self.defaults.insert(key, Kept::free(value.into()));
         }
     }
 
-    /// SET: `value` as text. `in_transaction` says whether the end of one may have to undo it; without one, a local value
-    /// is checked and gone at once.
+    /// SET, with `value` as text. `in_transaction` says whether the end of a transaction may have to undo it. Outside
+    /// one, a local value is checked and then discarded.
     pub fn set(&mut self, name: &str, value: &str, local: bool, in_transaction: bool) -> Result<(), Error> {
         let (key, value) = self.check(name, value)?;
         let value = self.keep(value)?;
@@ -259,7 +259,7 @@ impl Settings {
         keys.iter().try_for_each(|key| self.derive(key))
     }
 
-    /// The transaction has ended: local values go, and if it rolled back, so do the others that it set.
+    /// Ends the transaction: drops the local values and, after a rollback, the other values that it set.
     pub fn end_transaction(&mut self, committed: bool) {
         let mut touched: BTreeSet<Key> = std::mem::take(&mut self.local).into_keys().collect();
         if let Some(before) = self.before_transaction.take()
@@ -302,7 +302,7 @@ impl Settings {
         let definition = &DEFINITIONS[index];
         changeable(definition)?;
         let value = match definition.kind {
-            // What a new style does not name stays.
+            // The parts that the new style does not name stay unchanged.
             Kind::DateStyle => changed_date_style(value, self.get("DateStyle").unwrap_or_default())
                 .map_err(|detail| invalid(definition.name, value).with_detail(detail))?,
             Kind::Text if definition.name == "optimizer_rules_off" => value::rules(value)?.names().join(", "),

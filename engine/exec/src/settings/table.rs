@@ -1,9 +1,9 @@
 //! The settings that exist.
 //!
-//! Those that only say what this server is like are fixed. Those whose other values would change what PostgreSQL answers,
-//! but not what this server does, are accepted with the values that are true here (`Definition::only`). The many that steer
-//! PostgreSQL's planner, memory and logs (`on`, `off`, `int`, `size`, `real`, `word`) are checked and kept, so that clients
-//! may set them: no result depends on them, and this server decides for itself.
+//! Settings that only describe this server are fixed. Settings whose other values would change PostgreSQL's behaviour,
+//! but are not implemented here, accept only the values that are true here (`Definition::only`). The many that tune
+//! PostgreSQL's planner, memory and logs (`on`, `off`, `int`, `size`, `real`, `word`) are checked and stored, so that
+//! clients may set them, but have no effect.
 
 use super::value::{Unit, general};
 
@@ -47,17 +47,17 @@ pub enum Kind {
 /// A setting.
 #[derive(Debug)]
 pub struct Definition {
-    /// Its name, in the case in which PostgreSQL prints it.
+    /// The name, in the case in which PostgreSQL prints it.
     pub name: &'static str,
-    /// Its value unless set.
+    /// The default value.
     pub default: &'static str,
     /// How values are checked.
     pub kind: Kind,
-    /// Values that are refused although PostgreSQL takes them are those that are not listed here; none if it is empty.
+    /// If not empty, the only values accepted here, although PostgreSQL takes others.
     pub supported: &'static [&'static str],
-    /// Whether clients are told of changes.
+    /// Whether changes are reported to clients.
     pub reported: bool,
-    /// What it does, in one line.
+    /// A one-line description.
     pub about: &'static str,
 }
 
@@ -97,7 +97,7 @@ impl Definition {
         }
     }
 
-    /// The words that it may be, if it is one of some.
+    /// The allowed words, if the setting is a choice.
     pub fn words(&self) -> Option<&'static [&'static str]> {
         match self.kind {
             Kind::Choice(words) => Some(words),
@@ -160,7 +160,7 @@ const fn word(
     define(name, default, Kind::Choice(words), about)
 }
 
-/// The release of PostgreSQL whose behaviour is followed; clients decide by it what to ask.
+/// The PostgreSQL release whose behaviour is followed. Clients choose their queries by it.
 pub const SERVER_VERSION: &str = "15.13";
 
 /// Isolation levels by their SQL names.

@@ -27,10 +27,10 @@ pub fn joined(name: &str, values: &[String]) -> Result<String, Error> {
     }
 }
 
-/// What a number of a setting counts.
+/// The unit of a numeric setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unit {
-    /// Nothing in particular.
+    /// No unit.
     None,
     Bytes,
     /// 1024 bytes.
@@ -107,7 +107,7 @@ impl Unit {
     }
 }
 
-/// Why a text is no number of a setting.
+/// Why a text is not a valid number for a setting.
 pub enum Misread {
     NoNumber,
     NoUnit,

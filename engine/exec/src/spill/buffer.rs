@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 /// Rows of one read from memory, at most.
 const READ_ROWS: usize = 1_024;
-/// Decoded blocks that are kept for access by place: a window looks at its row and at both ends of its frames.
+/// Decoded blocks that are cached for access by position: a window reads its row and both ends of its frames.
 const CACHED_BLOCKS: usize = 6;
 
 /// Rows in the order in which they were added.
@@ -27,15 +27,15 @@ pub struct RowBuffer {
     count: usize,
 }
 
-/// The rows behind those in memory.
+/// The rows after those in memory.
 #[derive(Debug)]
 struct Tail {
     file: Arc<File>,
-    /// Each with the place of its first row.
+    /// The written blocks, each with the position of its first row.
     blocks: Vec<(usize, Extent)>,
-    /// The block that is being filled, and the place of its first row.
+    /// The block that is being filled, and the position of its first row.
     open: (usize, Vec<u8>),
-    /// By the places of their first rows; the one used last comes first. The lock is held for one look-up.
+    /// Decoded blocks by the position of their first row, most recently used first. The lock is held for one look-up.
     cache: Mutex<Vec<(usize, Arc<[Row]>)>>,
 }
 
@@ -99,8 +99,8 @@ impl RowBuffer {
         Ok(Cow::Owned(rows))
     }
 
-    /// Looks at the row at `place`, for code that cannot wait: the thread is blocked for the read of one block, if that is not
-    /// among those used last.
+    /// Reads the row at position `place`, for code that cannot wait. Blocks the thread for the read of one block,
+    /// unless that is cached.
     pub fn look<T>(&self, place: usize, look: impl FnOnce(&[Value]) -> Result<T>) -> Result<T> {
         if let Some(row) = self.head.get(place) {
             return look(row);

@@ -121,7 +121,7 @@ pub fn put_value(value: &Value, out: &mut Vec<u8>) {
     }
 }
 
-/// Appends a tag, and behind their length the bytes that `write` appends.
+/// Appends a tag, a length, and the bytes that `write` appends.
 fn put_sized(tag: u8, out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
     out.extend([tag, 0]);
     let start = out.len();

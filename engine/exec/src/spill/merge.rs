@@ -22,7 +22,7 @@ pub(super) fn put_record(key: &[u8], value: &[u8], block: &mut Vec<u8>) {
     block.extend_from_slice(value);
 }
 
-/// The places of the key and the value of the record at `offset`.
+/// The byte ranges of the key and the value of the record at `offset`.
 pub(super) fn record_at(block: &[u8], offset: usize) -> Option<(Range<usize>, Range<usize>)> {
     let length = |at: usize| Some(u32::from_le_bytes(*block.get(at..)?.first_chunk()?) as usize);
     let key = offset + 8..offset + 8 + length(offset)?;
@@ -30,10 +30,10 @@ pub(super) fn record_at(block: &[u8], offset: usize) -> Option<(Range<usize>, Ra
     (value.end <= block.len()).then_some((key, value))
 }
 
-/// A place in a run.
+/// A cursor in a run.
 #[derive(Debug)]
 struct Reader {
-    /// The place of the run; of equal keys, that of the earlier run comes first.
+    /// The index of the run. For equal keys, the earlier run comes first.
     run: usize,
     /// The blocks that are left, the next one last.
     rest: Option<Run>,
@@ -47,7 +47,7 @@ impl Reader {
         (&self.block[self.key.clone()], self.run)
     }
 
-    /// Moves to the next record; whether there is one.
+    /// Moves to the next record. Returns whether there is one.
     async fn advance(&mut self) -> Result<bool> {
         let mut offset = self.value.end;
         if offset == self.block.len() {
@@ -63,7 +63,7 @@ impl Reader {
 /// A cursor over the pairs of a [`Sorter`](super::Sorter), in the order of their keys.
 #[derive(Debug)]
 pub struct Sorted {
-    /// A binary heap; the first stands at the least key.
+    /// A binary heap; the first reader has the smallest key.
     readers: Vec<Reader>,
     memory: MemoryCharge,
 }
@@ -98,7 +98,7 @@ impl Sorted {
         self.readers.first().map(|reader| (&reader.block[reader.key.clone()], &reader.block[reader.value.clone()]))
     }
 
-    /// Moves to the next pair. Behind the last one, memory and disk are returned.
+    /// Moves to the next pair. After the last one, memory and disk are released.
     ///
     /// # Errors
     /// 58030 if the disk fails; 57014 if the statement is cancelled.

@@ -1,4 +1,4 @@
-//! Rows on disk, for operators whose state passes their share of the memory ([`MemoryCharge::must_spill`]).
+//! Rows on disk, for operators whose state exceeds their share of the memory ([`MemoryCharge::must_spill`]).
 //!
 //! ```text
 //!   sorter.rs   a stable external merge sort of pairs of bytes; merge.rs reads its runs
@@ -40,7 +40,7 @@ const LEAST_BLOCK_BYTES: usize = 256;
 /// The memory and the disk that one holder of rows may use.
 #[derive(Debug)]
 pub struct Spill {
-    /// Empty; the charges of the holder are made in its likeness.
+    /// An empty charge that serves as the template for the holder's charges.
     account: MemoryCharge,
     runtime: Runtime,
     /// `temp_file_limit`, in bytes.

@@ -1,4 +1,5 @@
-//! The external sort of rows by the values of a key. Each row carries a number for its operator, such as its place in the input.
+//! The external sort of rows by the values of a key. Each row carries a number for its operator, such as its position
+//! in the input.
 
 use super::codec::{put_key, put_number, put_row, take_number, take_row};
 use super::{Sorted, Sorter, Spill};
@@ -8,11 +9,11 @@ use quorate_planner::plan::SortKey;
 use quorate_types::Value;
 use quorate_types::error::Result;
 
-/// Rows of a batch at most, and their encoded bytes after which it ends.
+/// Limits of one batch, in rows and in encoded bytes.
 const BATCH_ROWS: usize = 1_024;
 const BATCH_BYTES: usize = 256 << 10;
 
-/// Rows on their way into the order of their keys; those of equal keys keep their order.
+/// A stable external sorter of rows.
 #[derive(Debug)]
 pub struct RowSorter {
     sorter: Sorter,
@@ -42,7 +43,7 @@ impl RowSorter {
         self.push_value(0, &[row])
     }
 
-    /// Adds a row that is to come out at this place.
+    /// Adds a row that is to come out at this position.
     pub async fn push_at(&mut self, place: u64, row: &[Value]) -> Result<()> {
         self.key.clear();
         self.key.extend_from_slice(&place.to_be_bytes());
@@ -86,7 +87,7 @@ impl SortedRows {
         Ok(Some(numbered))
     }
 
-    /// Passes over the next rows as far as they have this key.
+    /// Skips the next rows that have this key.
     pub async fn skip(&mut self, key: &[u8]) -> Result<()> {
         while self.key() == Some(key) {
             self.0.advance().await?;

@@ -1,6 +1,7 @@
 //! A stable external merge sort of pairs of bytes, by key.
 //!
-//! Pairs gather in one buffer. When that passes the share, it is sorted and written as a run of blocks. At the end the runs
+//! Pairs gather in one buffer. When that exceeds the share, it is sorted and written as a run of blocks. At the end the
+//! runs
 //! are merged: all at once if a block of each fits in memory, otherwise in passes.
 //!
 //! ```text
@@ -19,7 +20,7 @@ const RUN_BYTES: usize = 32 << 20;
 /// Runs that are merged at a time, at most.
 const FAN_IN: usize = 256;
 
-/// Pairs on their way into the order of their keys; those of equal keys keep their order.
+/// A stable external sorter of key-value pairs.
 #[derive(Debug)]
 pub struct Sorter {
     spill: Spill,
@@ -69,10 +70,10 @@ impl Sorter {
         Ok(())
     }
 
-    /// All pairs in order, standing at the first.
+    /// Ends the input, and returns a cursor at the first pair.
     ///
     /// # Errors
-    /// As [`Sorter::make_room`]; 53200 if the node has no memory left for two blocks.
+    /// Those of [`Sorter::make_room`]; 53200 if the node has no memory left for two blocks.
     pub async fn finish(mut self) -> Result<Sorted> {
         if self.runs.is_empty() {
             let buffer = self.buffer;

@@ -44,7 +44,7 @@ pub(crate) async fn analyze(context: &mut Context<'_>, named: &[Arc<Table>]) -> 
     Ok(())
 }
 
-/// The reason for which a table is passed over, in PostgreSQL's words.
+/// The reason why a table is skipped, in PostgreSQL's words.
 fn refusal(facts: &Facts, table: &Table) -> Option<&'static str> {
     let owns = |class, id| facts.actor.superuser || facts.actor.owns(&facts.catalog, class, id);
     if !owns(ObjectClass::Table, table.id.0) && !owns(ObjectClass::Database, facts.database_id.0) {

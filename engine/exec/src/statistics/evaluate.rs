@@ -1,4 +1,4 @@
-//! The executor's evaluator in the service of estimates.
+//! Lets the optimizer evaluate expressions with the executor's evaluator, for its estimates.
 
 use crate::eval::Env;
 use crate::eval::kept::Kept;
@@ -36,7 +36,7 @@ impl Evaluator {
         Knowledge { source: Some(source), evaluator: Some(Rc::new(self)) }
     }
 
-    /// Lists are kept by their addresses, which the next expression may have as well.
+    /// Lists are cached by address, and the next expression may reuse an address.
     fn with_env<T>(&self, work: impl FnOnce(&Env) -> T) -> T {
         let mut env = self.0.borrow_mut();
         env.kept = Kept::default();

@@ -7,8 +7,8 @@
 //!   sample.rs    rows chosen at random        summary.rs   their statistics
 //!   store.rs     the stored records           evaluate.rs  the evaluator that estimates use
 //! ```
-//! A node loads the statistics of a table when a plan first asks for them. One that stores new ones tells the others, and a
-//! node that plans also looks now and then, in case it has missed that.
+//! A node loads the statistics of a table when a plan first asks for them. A node that stores new ones notifies the
+//! others. A node that plans also polls now and then, in case it has missed a notification.
 //!
 //! Invariant: statistics abort no transaction: their reads enter no read set, and no plan relies on their records.
 //! Invariant: planning reads only memory.
@@ -47,7 +47,7 @@ const LEAST_CHANGES: u64 = 500;
 pub struct Statistics {
     state: Mutex<State>,
     version: AtomicU64,
-    /// A plan has relied on them since the last look at the stored headers.
+    /// Whether a plan has used statistics since the stored headers were last polled.
     is_used: AtomicBool,
     work: Notify,
 }
@@ -58,7 +58,7 @@ struct State {
     /// Tables whose stored statistics are wanted in memory.
     missing: BTreeSet<TableId>,
     due: BTreeMap<TableId, Due>,
-    /// The times that the stored headers may have changed, and the last of these that they have been read after.
+    /// A counter of possible changes of the stored headers, and its value when they were last read.
     changes: u64,
     polled: Option<u64>,
 }
@@ -89,9 +89,9 @@ struct Written {
 /// The reason to analyze a table, the weakest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Due {
-    /// A plan has met it without statistics, which matters unless it is small.
+    /// A plan has used the table without statistics. It is analyzed unless it is small.
     IfLarge,
-    /// The same beside a table that has them.
+    /// A plan has used the table without statistics, beside a table that has them.
     IfMissing,
     Changed,
 }
@@ -179,7 +179,7 @@ impl Statistics {
         !state.missing.is_empty() || state.polled.is_none() && !state.tables.is_empty()
     }
 
-    /// Another node has stored statistics, or may have.
+    /// Notes that another node may have stored new statistics.
     pub fn outdate(&self) {
         let mut state = self.state.lock();
         state.changes += 1;
@@ -210,14 +210,14 @@ impl Statistics {
             let entry = state.tables.entry(id).or_default();
             match stored {
                 Some((header, statistics)) => self.install(entry, header, statistics),
-                // It is gone, or a later release has written it.
+                // The record is gone, or a later release has written it.
                 None => entry.header = None,
             }
         }
         Ok(())
     }
 
-    /// The same with a look at the headers in any case, and with the statistics of these tables.
+    /// Like [`Self::load`], but always reads the headers, and loads the statistics of these tables.
     pub(crate) async fn load_now(&self, client: &Client, tables: &[Arc<Table>]) -> Result<()> {
         self.state.lock().changes += 1;
         self.load(client).await?;
@@ -285,7 +285,7 @@ impl Statistics {
         self.state.lock().tables.get(&id).map(|entry| entry.written).unwrap_or_default()
     }
 
-    /// Stores the result of an analysis that has seen the changes `seen`, and tells the other nodes.
+    /// Stores the result of an analysis that has seen the changes `seen`, and notifies the other nodes.
     async fn publish(&self, analysis: Analysis, client: &Client) -> Result<()> {
         let Analysis { table, statistics, seen, time, is_automatic } = analysis;
         let before = self.state.lock().tables.get(&table).and_then(|entry| entry.header.clone());

@@ -18,7 +18,7 @@ use std::time::Duration;
 
 /// The age of the state that is analyzed.
 const AGE: Duration = Duration::from_secs(3);
-/// The pause between two looks at the stored headers, and after a failure.
+/// The pause between two polls of the stored headers, and after a failure.
 const POLL: Duration = Duration::from_secs(30);
 /// Seconds of pause for a second of work, and the most seconds of work that can be saved up.
 const PAUSE_PER_WORK: f64 = 50.0;
@@ -92,7 +92,7 @@ impl Refresher {
                 statistics.state.lock().due.insert(id, due);
             }
             analyzed?;
-            // The changes behind the state that was read may call for another analysis.
+            // The changes made after the state that was read may call for another analysis.
             statistics.count(id, Written { primary: statistics.written(id).primary, ..Written::default() });
         }
         txn.rollback().await;

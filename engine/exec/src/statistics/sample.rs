@@ -1,7 +1,8 @@
 //! A random sample of the rows of a table, and their number.
 //!
-//! A table of a few ranges is read whole. Of a larger one, the ranges at both ends are read whole, and so is one between them,
-//! which tells the rows per byte. Each other range gives a run of its first rows, which stand for all that its size suggests.
+//! A table of a few ranges is read in full. In a larger one, the ranges at both ends are read in full, and so is one
+//! between them, which gives the rows per byte. From each other range only a run of the first rows is read, weighted by
+//! the range's size.
 //!
 //! The sample is the rows with the least priority: a hash of the key, divided by the number of rows that the row stands for.
 
@@ -22,7 +23,7 @@ const SAMPLE_ROWS: usize = 20_000;
 const SAMPLE_BYTES: usize = 16 << 20;
 /// A larger value is only counted.
 const LONG_VALUE: usize = 4 << 10;
-/// Bytes after which the ranges of a table are asked for.
+/// After reading this many bytes, the sampler looks up the table's ranges instead of reading on.
 const READ_WHOLE: u64 = 64 << 20;
 /// Rows in the runs of all ranges together, and in the shortest run.
 const RUN_ROWS: u64 = 10 * SAMPLE_ROWS as u64;
@@ -30,11 +31,11 @@ const SHORTEST_RUN: u64 = 256;
 const PAGE: u64 = 4_096;
 
 pub(super) struct SampledRow {
-    /// Its place among the rows that were read, which come in the order of their keys.
+    /// The row's position among the rows read, which come in key order.
     pub position: u64,
-    /// One for each column of the table; NULL in the place of a long value.
+    /// One value for each column of the table; NULL instead of a long value.
     pub values: Row,
-    /// The places and sizes of the long values.
+    /// The positions and sizes of the long values.
     pub long: Vec<(usize, usize)>,
 }
 
@@ -55,7 +56,7 @@ pub(super) struct Sample {
 struct Reader<'a> {
     txn: &'a mut Transaction,
     sample: &'a mut Sample,
-    /// The ids of the columns to decode, with their places in a sampled row and their types.
+    /// The ids of the columns to decode, with their positions in a sampled row and their types.
     columns: Vec<(u32, usize, Type)>,
     /// A sampled row before it is decoded: the values of the columns that a stored row may lack.
     blank: Row,
@@ -132,7 +133,8 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Reads at most so many rows, each of which stands for `weight`; their number and the rest of the span.
+    /// Reads at most `most` rows, each of which stands for `weight` rows. Returns their number and the rest of the
+    /// span.
     async fn read(&mut self, span: Span, most: u64, weight: f64) -> Result<(u64, Option<Span>)> {
         let hasher = RandomState::with_seeds(1, 2, 3, 4);
         let (mut rows, mut rest) = (0, Some(span));

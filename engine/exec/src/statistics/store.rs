@@ -4,8 +4,8 @@
 //!   03 'a' 's' table (4, BE)     a `Record`
 //!   03 'a' 't' table (4, BE)     its `Header`; all headers are read to learn which records are new
 //! ```
-//! They come before the descriptors, as all that changes without a change of the catalog does. Each value begins with a byte
-//! for its format. One that cannot be read counts as missing, and the next analysis replaces it.
+//! They sort before the descriptors, like all keys that change without a catalog change. Each value begins with a
+//! format byte. One that cannot be read counts as missing, and the next analysis replaces it.
 
 use crate::retry::retry;
 use bincode::{Decode, Encode};
@@ -37,12 +37,12 @@ pub(crate) struct Header {
     pub width: f64,
     /// The number of runs of ANALYZE, and the time of the last in microseconds since 2000.
     pub manual: (u64, i64),
-    /// The same of the analyses in the background.
+    /// The number of background analyses, and the time of the last.
     pub automatic: (u64, i64),
 }
 
 impl Header {
-    /// Rises with each new record.
+    /// The total number of analyses, which rises with each new record.
     pub(super) fn analyses(&self) -> u64 {
         self.manual.0.saturating_add(self.automatic.0)
     }
@@ -64,7 +64,7 @@ struct StoredColumn {
     distinct: f64,
     correlation: Option<f64>,
     is_sampled: bool,
-    /// The shares of the common values.
+    /// The frequencies of the common values.
     shares: Vec<f64>,
     bounds: u32,
     /// A row whose columns 0, 1, ... are the common values, and then the bounds.

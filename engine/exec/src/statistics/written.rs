@@ -1,4 +1,4 @@
-//! A session's part in statistics. Its changes count when it commits: an analysis before that would not see them.
+//! A session's row changes, for statistics. They count when it commits, since an earlier analysis would not see them.
 
 use super::{Due, State, Statistics, Written};
 use crate::change::Change;
@@ -8,7 +8,7 @@ use quorate_planner::statistics::TableStatistics;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The statistics of the node, and what the open transaction of a session has done to their tables.
+/// The statistics of the node, and the changes that a session's open transaction has made to tables.
 #[derive(Debug)]
 pub struct SessionStatistics {
     pub node: Arc<Statistics>,

@@ -1,5 +1,5 @@
-//! What a query asks of a system table: columns, and keys such as `attrelid = 16384`, so that a look-up of one table
-//! costs the same whether there are ten others or ten thousand.
+//! The columns and keys that a query asks of a system table, such as `attrelid = 16384`. With them, a look-up of one
+//! table costs the same whether there are ten others or ten thousand.
 
 use super::Env;
 use quorate_planner::catalog::{Object, Relation, SchemaId, Sequence, Table, VirtualTable, system};
@@ -23,7 +23,7 @@ const BY_NAME: [&str; 8] = [
 /// A column that must have one of these values.
 #[derive(Clone, Debug)]
 pub struct Key {
-    /// Its place in the table.
+    /// The column's position in the table.
     pub column: usize,
     /// The values.
     pub values: Vec<Value>,
@@ -36,17 +36,17 @@ impl Key {
             (Value::Oid(wanted), Value::Oid(value)) => wanted == value,
             (Value::Text(wanted), Value::Text(value)) => wanted == value,
             (Value::Null, _) | (_, Value::Null) => false,
-            // Whether others are equal is for the condition above to say.
+            // For other kinds of values, the filter above the scan decides.
             _ => true,
         })
     }
 }
 
-/// A system table with what a query asks of it.
+/// A system table with the columns and keys that a query asks of it.
 pub struct Asked<'a> {
     /// The table.
     pub table: &'a VirtualTable,
-    /// Places of the wanted columns.
+    /// Positions of the wanted columns.
     pub columns: &'a [usize],
     /// All of these must hold; rows for which they do not may be left out.
     pub keys: Vec<Key>,
@@ -125,7 +125,7 @@ impl Asked<'_> {
 }
 
 impl Asked<'_> {
-    /// Of `pg_depend`: the relations whose objects depend on something or are depended on, if the query names some.
+    /// For `pg_depend`: the relations whose objects are the dependent or the referenced ones, if the query names any.
     fn dependent(&self, env: &Env) -> Option<Vec<Relation>> {
         let catalog = &env.facts.catalog;
         let mut found = Vec::new();

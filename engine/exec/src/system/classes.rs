@@ -9,7 +9,7 @@ use quorate_planner::catalog::{
 };
 use quorate_types::{Type, Value};
 
-/// Fills the table if it is one of these; whether it was.
+/// Fills the table if this file provides it. Returns whether it did.
 pub fn fill(rows: &mut Rows<'_>) -> bool {
     match rows.name() {
         "pg_class" => classes(rows),
@@ -73,7 +73,7 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
         (kind, None) => (kind, method),
     };
     let bound = table.filter(|_| rows.wants("relpartbound")).and_then(|it| partition::bound_text(rows.env, it).ok()?);
-    // What every database begins with is not told: dumps would repeat it.
+    // The initial rights of every database are not shown, since dumps would repeat them.
     let acl = view.ownership(object, class.id).and_then(|known| known.acl.as_ref());
     let access = acl.map_or(Value::Null, |acl| acl_value(view, acl));
     let owner = rights::owner(rows, composite.map_or(object, |_| ObjectClass::Type), composite.unwrap_or(class.id));
@@ -228,7 +228,7 @@ fn attribute(rows: &mut Rows<'_>, it: Attribute<'_>) {
     ]);
 }
 
-/// What is left of a column that was dropped.
+/// The row for a dropped column.
 fn dropped(rows: &mut Rows<'_>, relation: u32, number: i16) {
     rows.push([
         ("attrelid", oid(relation)),

@@ -33,7 +33,7 @@ pub fn fill(rows: &mut Rows<'_>) {
     }
 }
 
-/// The catalog that holds an object, and the column of it; `None` if it is of another database.
+/// The system catalog and the column number of a commented object; `None` if it belongs to another database.
 fn place(env: &Env, id: u32, column: u32) -> Option<(u32, u32)> {
     let catalog = &env.facts.catalog;
     let holder = catalog.holder(id)?;

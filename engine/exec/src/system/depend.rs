@@ -1,4 +1,4 @@
-//! `pg_depend`: which object goes, or cannot go, with which other.
+//! `pg_depend`: the dependencies between objects.
 //!
 //! Its rows are the edges of the catalog's graph, and those that PostgreSQL has for the things that are no objects of their
 //! own here: row types, and the index of a key beside its constraint.
@@ -65,7 +65,7 @@ fn wants(rows: &Rows<'_>, class: u32) -> bool {
     rows.asked.values_of("classid").is_none_or(|values| values.iter().any(fits))
 }
 
-/// The place of an object in PostgreSQL's catalogs.
+/// The address of an object in PostgreSQL's catalogs.
 fn address(catalog: &CatalogView, Object { id, part }: Object) -> Option<Address> {
     Some(match (part, catalog.holder(id)) {
         (Part::Column(column), Some(Shared::Type(composite))) => (CLASS, composite.class_oid()?, number(column)),

@@ -169,7 +169,7 @@ fn operator_classes(rows: &mut Rows<'_>) {
     }
 }
 
-/// The collations beyond the facts.
+/// The collations that are not among the built-in facts.
 fn collations(rows: &mut Rows<'_>) {
     let is_listed = |it: &Collation| system::collations().any(|(known, _)| known == it.oid());
     for collation in Collation::all().filter(|it| if it.is_linguistic() { HAS_LOCALES } else { !is_listed(it) }) {

@@ -10,7 +10,7 @@ use quorate_planner::catalog::{
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
-/// Fills the table if it is one of these; whether it was.
+/// Fills the table if this file provides it. Returns whether it did.
 pub fn fill(rows: &mut Rows<'_>) -> bool {
     match rows.name() {
         "pg_index" => rows.asked.relations(rows.env).tables.iter().for_each(|table| indexes(rows, table)),

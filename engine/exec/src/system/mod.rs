@@ -10,11 +10,14 @@
 //!   user_views.rs   pg_views, pg_matviews, pg_rewrite, information_schema.views
 //!   information/    information_schema                         rights.rs    pg_authid, pg_auth_members, pg_default_acl, ...
 //!   monitor/        pg_stat_*, pg_locks, quorate.events, ...: from all nodes
+//!   partitions.rs   pg_partitioned_table, pg_inherits             policies.rs  pg_policy, pg_policies
+//!   comments.rs     pg_description, pg_shdescription              session.rs   pg_cursors, pg_prepared_statements
+//!   extensions.rs   extensions, collations, operator classes      zones.rs     pg_timezone_names, pg_timezone_abbrevs
 //! ```
 //! Built-in functions, operators, types and the like are facts (`catalog::system::facts`). Tables of things that do not
 //! exist here (foreign tables, publications, ...) are empty, as they would be in a fresh PostgreSQL database.
 //!
-//! Invariant: OIDs are consistent between the tables, so that joins of tools find what they expect.
+//! Invariant: OIDs are consistent between the tables, so that the joins that tools make find what they expect.
 
 mod asked;
 mod classes;
@@ -51,13 +54,13 @@ use std::collections::BTreeMap;
 pub use asked::{Asked, Key};
 pub use user_types::domain_constraint;
 
-/// Rows under way; columns are set by name, and NULL otherwise.
+/// A builder of rows. Columns are set by name, and are NULL otherwise.
 pub struct Rows<'a> {
     asked: &'a Asked<'a>,
     env: &'a Env,
-    /// Where the values of a column of the table go in the rows of the query.
+    /// For each column of the table, its position in the query's rows.
     places: Vec<Option<usize>>,
-    /// The columns that values in this place of `push` went to before.
+    /// For each position in a call of `push`, the column that it named last time.
     guesses: Vec<usize>,
     /// States of sequences, where the query wants them.
     sequences: BTreeMap<SequenceId, SequenceState>,
@@ -254,7 +257,7 @@ pub fn yes_no(yes: bool) -> Value {
     text(if yes { "YES" } else { "NO" })
 }
 
-/// The owner of what every database has.
+/// The owner of the built-in objects.
 pub const OWNER: u32 = POSTGRES_ROLE.0;
 /// The access method of tables, as in PostgreSQL.
 pub const HEAP_AM: u32 = 2;

@@ -9,7 +9,7 @@ use quorate_planner::catalog::{SchemaId, system};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
-/// Fills the table if it is one of these; others stay empty.
+/// Fills the table if this file provides it. Others stay empty.
 pub fn fill(rows: &mut Rows<'_>) {
     match rows.name() {
         "pg_namespace" => namespaces(rows),

@@ -7,7 +7,7 @@ use crate::function::shown_stored;
 use quorate_planner::catalog::{Table, system};
 use quorate_types::{Type, Value};
 
-/// Fills the table if it is one of these; whether it was.
+/// Fills the table if this file provides it. Returns whether it did.
 pub fn fill(rows: &mut Rows<'_>) -> bool {
     let push = match rows.name() {
         "pg_partitioned_table" => partitioned,

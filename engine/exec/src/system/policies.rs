@@ -15,7 +15,7 @@ pub fn is_policy(catalog: &CatalogView, id: u32) -> bool {
     catalog.table_of_constraint(id).is_some_and(|table| table.security.policy(id).is_some())
 }
 
-/// Fills the table if it is one of these; whether it was.
+/// Fills the table if this file provides it. Returns whether it did.
 pub fn fill(rows: &mut Rows<'_>) -> bool {
     let push = match rows.name() {
         "pg_policy" => policy_row,

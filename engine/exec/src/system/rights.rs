@@ -7,7 +7,7 @@ use quorate_planner::catalog::{DatabaseId, Role, RoleId, Settings, system};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
-/// Fills the table if it is one of these; whether it was.
+/// Fills the table if this file provides it. Returns whether it did.
 pub fn fill(rows: &mut Rows<'_>) -> bool {
     let roles: Vec<Arc<Role>> = rows.env.facts.catalog.roles().cloned().collect();
     match rows.name() {
@@ -23,7 +23,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
     true
 }
 
-/// The rights on an object as they were written down.
+/// The stored access list of an object.
 pub fn written(rows: &Rows<'_>, class: ObjectClass, id: u32) -> Value {
     let view = &rows.env.facts.catalog;
     view.written_acl(class, id).map_or(Value::Null, |acl| acl_value(view, &acl))
@@ -44,7 +44,7 @@ pub fn role_name(rows: &Rows<'_>, role: RoleId) -> Value {
     rows.env.facts.catalog.role(role).map_or(Value::Null, |role| text(&role.name))
 }
 
-/// Stars in the views that all may read, elsewhere the verifier.
+/// The password column: stars in the views that all roles may read, and the verifier elsewhere.
 fn password(rows: &Rows<'_>, role: &Role) -> Value {
     match &role.verifier {
         _ if matches!(rows.name(), "pg_roles" | "pg_user") => text("********"),

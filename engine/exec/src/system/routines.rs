@@ -50,7 +50,7 @@ pub fn fill(rows: &mut Rows<'_>) {
     }
 }
 
-/// An array, or NULL if its items would tell nothing.
+/// An array, or NULL if its items carry no information.
 fn list_if(is_telling: bool, ty: Type, items: impl Iterator<Item = Value>) -> Value {
     if is_telling { Value::Array(Arc::new(Array::new(ty, items.collect()))) } else { Value::Null }
 }

@@ -1,4 +1,5 @@
-//! The cursors and prepared statements of the own session: `pg_cursors`, `pg_prepared_statements`, WHERE CURRENT OF.
+//! The cursors and prepared statements of the current session: `pg_cursors`, `pg_prepared_statements`, WHERE CURRENT
+//! OF.
 
 use super::{Rows, text};
 use crate::Row;
@@ -50,7 +51,7 @@ impl SessionLists {
     }
 }
 
-/// Fills the table if it is one of these; whether it was.
+/// Fills the table if this file provides it. Returns whether it did.
 pub fn fill(rows: &mut Rows<'_>) -> bool {
     let Some(lists) = rows.env.facts.lists.as_deref() else { return false };
     match rows.name() {

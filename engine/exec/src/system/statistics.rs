@@ -12,7 +12,7 @@ use quorate_types::error::Result;
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
-/// PostgreSQL's, in which `relpages` counts.
+/// PostgreSQL's page size, the unit of `relpages`.
 const PAGE_BYTES: f64 = 8_192.0;
 
 /// Brings the node's statistics up to date, if the query reads any.

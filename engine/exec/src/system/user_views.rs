@@ -17,7 +17,7 @@ use std::sync::Arc;
 /// The name of the rule that holds the query of a view.
 pub const RULE: &str = "_RETURN";
 
-/// Fills the table if it is one of these; whether it was.
+/// Fills the table if this file provides it. Returns whether it did.
 pub fn fill(rows: &mut Rows<'_>) -> bool {
     let (row, tables): (fn(&mut Rows<'_>, &Arc<Table>, &View), _) = match rows.name() {
         "pg_views" => (plain, rows.asked.relations(rows.env).tables),

@@ -6,7 +6,7 @@ use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{Sequence, SequenceId, system};
 use quorate_types::Value;
 
-/// Fills the table if it is one of these; whether it was.
+/// Fills the table if this file provides it. Returns whether it did.
 pub fn fill(rows: &mut Rows<'_>) -> bool {
     match rows.name() {
         "pg_type" => types::fill(rows),

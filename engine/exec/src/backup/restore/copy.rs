@@ -1,6 +1,6 @@
 //! Makes the descriptors, rights and comments of the chosen objects for this cluster.
 //!
-//! An object keeps its id if this cluster has never given that out, so a restore into a new cluster keeps all OIDs.
+//! An object keeps its id if this cluster has never allocated that id, so a restore into a new cluster keeps all OIDs.
 
 use super::select::{Choice, detach, differs};
 use super::{Restoration, sequences, withdrawn};
@@ -30,9 +30,9 @@ struct Copier<'a> {
     /// The newest catalog with the last state of dropped objects, if the image is of this cluster's past.
     last: Option<Arc<CatalogView>>,
     descriptors: BTreeMap<u32, Descriptor>,
-    /// Foreign keys to tables of this cluster: the child and its key in the image, and the parent here.
+    /// Foreign keys to existing tables: the child and its key in the image, and the parent in this cluster.
     outward: Vec<(u32, u32, Arc<Table>)>,
-    /// The id here of each id of the image.
+    /// Maps each id of the image to its id in this cluster.
     ids: BTreeMap<u32, u32>,
     restoration: Restoration,
 }
@@ -57,7 +57,7 @@ pub async fn plan(client: &Client, choice: Choice<'_>, caller: RoleId) -> Result
 }
 
 impl Copier<'_> {
-    /// Takes out unfinished indexes, and ties foreign keys to the tables that will be there.
+    /// Removes unfinished indexes, and points foreign keys at the tables that will exist after the restore.
     fn settle_tables(&mut self) -> Result<()> {
         let mut descriptors = std::mem::take(&mut self.descriptors);
         for descriptor in descriptors.values_mut() {
@@ -87,7 +87,8 @@ impl Copier<'_> {
         Ok(())
     }
 
-    /// The foreign key for a parent that is not restored; `None` if this cluster has no such table or key.
+    /// Points a foreign key whose parent is not restored at the existing table. `None` if this cluster has no such
+    /// table or key.
     fn tie(&mut self, child: &Table, key: ForeignKey) -> Result<Option<ForeignKey>> {
         let image = self.choice.image;
         let Some(described @ Shared::Table(old)) = image.catalog.descriptor(key.parent.0) else { return Ok(None) };
@@ -125,7 +126,7 @@ impl Copier<'_> {
         columns.iter().map(here).collect::<Option<Vec<_>>>().filter(|columns| new.unique_over(columns).is_some())
     }
 
-    /// Gives the table or database its new name, and the objects that come with a table names that are free.
+    /// Gives the table or database its new name, and picks free names for the objects that come with a table.
     fn rename(&mut self) {
         let Some((root, new_name)) = self.choice.root.clone() else { return };
         let Some(named) = self.descriptors.get_mut(&root) else { return };
@@ -160,7 +161,7 @@ impl Copier<'_> {
         self.retell();
     }
 
-    /// Tells the bare texts of releases before 0.3.0 the new names.
+    /// Applies the new names to SQL that releases before 0.3.0 stored as plain text.
     fn retell(&mut self) {
         let before = &self.choice.image.catalog;
         let after = Arc::new(self.descriptors.values().fold(before.as_ref().clone(), |view, it| view.with(it.clone())));
@@ -181,7 +182,7 @@ impl Copier<'_> {
         let image = self.choice.image;
         let mut wanted = self.choice.copied.clone();
         for descriptor in self.descriptors.values() {
-            // Parts without a holder are those like the labels of an enum.
+            // Parts without a holder are, for example, the labels of an enum.
             let is_part = |id: &u32| image.catalog.holder(*id).is_none_or(|it| self.choice.copied.contains(&it.id()));
             wanted.extend(descriptor.mentioned_ids()?.into_iter().filter(|id| *id >= FIRST_USER_OID).filter(is_part));
         }
@@ -236,7 +237,7 @@ impl Copier<'_> {
         Ok(())
     }
 
-    /// Gives the new sequences their states, and lets those that are here pass the values of the restored rows.
+    /// Sets the states of the new sequences, and advances existing sequences past the values in the restored rows.
     async fn resume_sequences(&mut self, client: &Client) -> Result<()> {
         let (image, target) = (self.choice.image, self.choice.target);
         for old in image.catalog.sequences() {
@@ -252,7 +253,8 @@ impl Copier<'_> {
         Ok(())
     }
 
-    /// Gives the copies the types as they are here, and notes the constraints of these that the rows have not met.
+    /// Updates the copies to this cluster's definitions of their types, and records the type constraints that the rows
+    /// have not been checked against.
     fn admit_tables(&mut self) -> Result<()> {
         let (image, descriptors) = (self.choice.image, &mut self.restoration.descriptors);
         let mut now = descriptors.iter().fold(self.choice.target.clone(), |view, it| view.with(it.clone()));
@@ -270,7 +272,7 @@ impl Copier<'_> {
         let comparison = Comparison { now: &now, ..self.choice.comparison() };
         for old in self.choice.copied.iter().filter_map(|id| image.catalog.get::<Table>(*id)) {
             let Some(new) = self.ids.get(&old.id.0).and_then(|id| now.get::<Table>(*id)) else { continue };
-            // 0.3.0 left some copies of types behind their definitions.
+            // Release 0.3.0 left some embedded copies of types out of date.
             let settled = refreshed_table(&image.catalog, old)?;
             if let Some((ty, _)) = comparison.misread_type(new, settled.as_ref().unwrap_or(old)) {
                 let used = definer(ty.oid()).and_then(|id| image.catalog.descriptor(id));
@@ -319,7 +321,8 @@ impl Copier<'_> {
         }
     }
 
-    /// Adds what belongs to whole databases and lies outside of them, and removes a schema `public` that the image lacks.
+    /// Adds the objects that belong to a whole database but are not its children, and removes a schema `public` that
+    /// the image lacks.
     fn fill_databases(&mut self) {
         let (image, target) = (self.choice.image, self.choice.target);
         for database in image.catalog.databases().filter(|it| self.choice.copied.contains(&it.id.0)) {
@@ -356,7 +359,7 @@ impl Copier<'_> {
         if role == PUBLIC { Some(role) } else { self.ids.get(&role.0).copied().map(RoleId) }
     }
 
-    /// A role's record without what concerns databases that are not restored.
+    /// A role's record without the entries for databases that are not restored.
     fn role_record(&self, old: &RoleRecord) -> RoleRecord {
         let database = |id: DatabaseId| self.choice.copied.contains(&id.0).then(|| DatabaseId(self.id(id.0)));
         let member_of = old.member_of.iter().filter_map(|it| {
@@ -407,7 +410,7 @@ impl Copier<'_> {
 }
 
 impl Restoration {
-    /// Notes an object whose owner is missing, and keeps it from lending the rights of the role that gets it.
+    /// Records an object whose owner is missing, and keeps it from running with the rights of its new owner.
     fn disown(&mut self, object: &mut Descriptor) {
         self.orphans.insert(object.id());
         let message = format!("the owner of {} \"{}\" is missing", object.noun(), object.name().shown());

@@ -1,5 +1,5 @@
-//! RESTORE TABLE from history, of a table that is still here: like TRUNCATE it goes on under new index ids, which are filled with
-//! the rows of the past. Its rights, indexes and users stay as they are now.
+//! RESTORE TABLE from history, for a table that still exists. As with TRUNCATE, the table gets new index ids, which are
+//! then filled with the old rows. Its rights, indexes and dependent objects stay as they are now.
 
 use super::Restoration;
 use super::select::Choice;
@@ -66,7 +66,7 @@ pub async fn plan(client: &Client, choice: &Choice<'_>, root: TableId) -> Result
     Ok(restoration)
 }
 
-/// Whether the rows that `old` had are rows of `new`.
+/// Whether rows written for `old` are valid rows of `new`.
 fn takes_rows(comparison: Comparison<'_>, new: &Table, old: &Table) -> bool {
     let columns_agree = new.columns.iter().all(|column| {
         old.column(column.id).is_some_and(|old| {

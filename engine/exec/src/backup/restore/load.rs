@@ -20,7 +20,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 /// Bytes of the writes of one transaction.
 const CHUNK_BYTES: usize = 16 << 20;
-/// Rows whose index entries are written at a time, and the bytes after which they are fewer.
+/// Limits, in rows and in bytes, of one batch whose index entries are written together.
 const INDEXED_ROWS: usize = 64 << 10;
 const INDEXED_BYTES: usize = 8 << 20;
 /// Attempts at a chunk whose outcome is unknown.
@@ -98,7 +98,7 @@ async fn commit(client: Client, batch: WriteBatch) -> Result<()> {
     }
 }
 
-/// Holds the loaded rows of a table against its newer constraints, builds its other indexes, and counts them.
+/// Checks the loaded rows of a table against its newer constraints, builds its secondary indexes, and counts the rows.
 async fn complete(writer: &mut Writer<'_, '_>, table: &Table, recheck: &Recheck) -> Result<u64> {
     let layout = TableLayout::new(Arc::new(table.clone()));
     let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };

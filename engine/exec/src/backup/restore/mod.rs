@@ -1,11 +1,11 @@
-//! RESTORE: objects of another catalog come into this one, with their rows.
+//! RESTORE: copies objects of another catalog into this one, with their rows.
 //!
 //! ```text
-//!   select.rs    which objects are copied, and which of those that they name are here already
+//!   select.rs    chooses the objects to copy, and finds those of their dependencies that already exist
 //!   copy.rs      their descriptors and rights under the ids of this cluster
 //!   withdrawn.rs the rights and policies of a copy from history, without the access that was withdrawn since
-//!   in_place.rs  a table that is still here keeps its definition, and gets the rows of the past
-//!   sequences.rs the states from which sequences go on
+//!   in_place.rs  a table that still exists keeps its definition, and gets its old rows
+//!   sequences.rs the states at which sequences resume
 //!   load.rs      rows and index entries, in small transactions, under ids that no descriptor has yet; newer constraints
 //!   publish      one transaction writes all descriptors
 //! ```
@@ -73,15 +73,15 @@ pub struct Restoration {
     orphans: BTreeSet<u32>,
     comments: Vec<(u32, u32, String)>,
     counters: Vec<(SequenceId, SequenceState)>,
-    /// Sequences that are here, and must count on from a later state.
+    /// Existing sequences that must advance to a later state.
     advanced: Vec<(Sequence, SequenceState)>,
     /// For each primary index of the image, the table that gets its rows, and the constraints that they have yet to pass.
     tables: BTreeMap<IndexKey, (Table, Recheck)>,
-    /// The rows that are loaded.
+    /// The number of rows loaded.
     pub rows: u64,
-    /// The descriptors of this cluster that it was planned for.
+    /// The existing descriptors that the restore was planned against.
     relied: Vec<Shared>,
-    /// Facts that the client is told once it is published.
+    /// Notices to send to the client once the restore is published.
     pub notices: Vec<Notice>,
 }
 
@@ -109,18 +109,19 @@ impl Restoration {
         self.tables.len()
     }
 
-    /// Whether the objects of this cluster that it relies on are as they were.
+    /// Whether the existing objects that the restore relies on are unchanged.
     pub fn holds_in(&self, catalog: &CatalogView) -> bool {
         self.relied.iter().all(|known| catalog.descriptor(known.id()) == Some(known))
     }
 
-    /// Writes the catalog in the transaction of `context`, in whose catalog it must hold.
+    /// Writes the descriptors in the transaction of `context`. [`Self::holds_in`] must be true of that transaction's
+    /// catalog.
     pub async fn publish(&self, context: &mut Context<'_>) -> Result<CatalogChange> {
         let before = context.env.facts.catalog.clone();
         let relied: Arc<[Span]> = self.relied.iter().map(|it| Span::point(&store::descriptor_key(it.id()))).collect();
         context.txn.rely_on(&relied);
         let mut writer = Writer::new(context, before.clone(), false);
-        // A new constraint or partition that is under way has not seen these rows.
+        // A constraint or partition that is being added has not been checked against these rows.
         for known in self.relied.iter().filter(|known| matches!(known, Shared::Type(_) | Shared::Table(_))) {
             writer.rely_on(known.id()).await?;
         }
@@ -169,7 +170,7 @@ impl Restoration {
         self.notices.push(Notice { hint: Some(hint), ..Notice::warning(SqlState::WARNING, message) });
     }
 
-    /// Warns that the rows on the two sides of a foreign key are now of different moments.
+    /// Warns that the two tables of a foreign key now hold rows from different points in time.
     fn warn_not_valid(&mut self, table: &str, key: &str) {
         let quote = quorate_planner::catalog::quote_ident;
         let hint = format!("Check it with: ALTER TABLE {} VALIDATE CONSTRAINT {}", quote(table), quote(key));

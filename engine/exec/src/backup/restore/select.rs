@@ -1,7 +1,8 @@
-//! Chooses the objects of an image that a restore copies, and finds the others that they name in this cluster.
+//! Chooses the objects of an image that a restore copies, and finds their dependencies in this cluster.
 //!
-//! A table comes with all that would be dropped silently with it. An object that it uses is looked for by name, or by id in the
-//! cluster's own past, and is copied too if it is not there. Roles are copied only with a whole cluster.
+//! A table comes with everything that would be dropped silently with it. An object that it uses is looked up by name
+//! (by id in the cluster's own history), and is copied too if it is missing. Roles are copied only with a whole
+//! cluster.
 
 use crate::backup::image::Image;
 use crate::ddl::readmit::{Comparison, Origin};
@@ -21,19 +22,20 @@ pub struct Choice<'a> {
     pub is_cluster: bool,
     /// The descriptors that are written.
     pub copied: BTreeSet<u32>,
-    /// The ids in this cluster of the objects that are here. One that is copied too is overwritten.
+    /// This cluster's ids of the objects that already exist. If such an object is also copied, it is overwritten.
     pub found: BTreeMap<u32, u32>,
     /// The table or database that was asked for, and the name that it gets.
     pub root: Option<(u32, String)>,
     /// The descriptors that are copied only because others use them.
     pub needed: Vec<u32>,
-    /// The table that is still here and gets its former rows.
+    /// The existing table that gets its former rows back.
     pub replaced: Option<TableId>,
-    /// A table is restored under another name, to be looked at. No live object must change for it, nor change it.
+    /// Whether a table is restored under another name, for inspection. Then no live object may change for it, or change
+    /// it.
     pub is_aside: bool,
     /// The descriptors of the image by their parent.
     children: BTreeMap<u32, Vec<u32>>,
-    /// Pairs of a descriptor and an extension that it uses, which it does not state itself.
+    /// Pairs of a descriptor and an extension that it uses without recording the dependency.
     extensions: BTreeSet<(u32, u32)>,
 }
 
@@ -82,7 +84,7 @@ impl<'a> Choice<'a> {
         Ok(choice)
     }
 
-    /// The catalog of the image beside that of this cluster.
+    /// Compares the catalog of the image with that of this cluster.
     pub fn comparison(&self) -> Comparison<'a> {
         let origin = if self.image.is_own() { Origin::Past } else { Origin::Foreign };
         Comparison { then: &self.image.catalog, now: self.target, origin }
@@ -189,7 +191,8 @@ impl<'a> Choice<'a> {
         Ok(())
     }
 
-    /// The error for a name that has passed from a table which is still here. Its rows are replaced only under today's name.
+    /// The error for the former name of a table that still exists. Its rows can be replaced only under its current
+    /// name.
     fn renamed(&self, name: &str, here: &Shared) -> Error {
         let schema = here.schema().and_then(|schema| self.target.schema_name(schema)).unwrap_or_default();
         let today = format!("{}.{}", quote_ident(schema), quote_ident(&here.name().text));
@@ -198,7 +201,7 @@ impl<'a> Choice<'a> {
             .with_hint("Restore a copy with AS. To replace the rows of that table, give the name that it has now.")
     }
 
-    /// Copies an object with its contents and all that goes with it; returns the descriptors that this adds.
+    /// Copies an object with its contents and everything that is dropped with it. Returns the descriptors added.
     fn take(&mut self, id: u32) -> Vec<u32> {
         let (catalog, mut waiting, mut taken) = (&self.image.catalog, vec![id], Vec::new());
         while let Some(id) = waiting.pop() {
@@ -217,7 +220,7 @@ impl<'a> Choice<'a> {
         taken
     }
 
-    /// Finds or copies all that these copied descriptors name.
+    /// Finds or copies every object that these copied descriptors refer to.
     fn resolve_all(&mut self, mut waiting: Vec<u32>) -> Result<()> {
         let image = self.image;
         while let Some(id) = waiting.pop() {
@@ -230,7 +233,7 @@ impl<'a> Choice<'a> {
         Ok(())
     }
 
-    /// The other descriptors that one names. A table can do without the parents of its foreign keys, and a partition without
+    /// The descriptors that `user` requires. A table does not require the parents of its foreign keys, nor a partition
     /// its partitioned table.
     fn named_by(&self, user: &Shared) -> Result<Vec<&'a Shared>> {
         let mut descriptor = user.to_descriptor();
@@ -246,7 +249,7 @@ impl<'a> Choice<'a> {
         Ok(ids.into_iter().filter_map(|id| image.catalog.holder(id)).filter(|it| it.id() != user.id()).collect())
     }
 
-    /// Finds an object here, or else copies it; returns the descriptors that this adds.
+    /// Finds an object in this cluster, or else copies it. Returns the descriptors added.
     fn resolve(&mut self, used: &'a Shared, seen: &mut BTreeSet<u32>) -> Result<Vec<u32>> {
         let (id, mut added) = (used.id(), Vec::new());
         if self.copied.contains(&id) || self.found.contains_key(&id) || !seen.insert(id) {
@@ -284,7 +287,7 @@ impl<'a> Choice<'a> {
         (self.found.get(&database) == Some(&database)).then_some(here)
     }
 
-    /// The object of this cluster that stands for one of the image.
+    /// The object of this cluster that corresponds to one of the image.
     pub fn look_for(&self, used: &Shared) -> Result<Option<&'a Shared>> {
         if let Some(same) = self.same_here(used.id()) {
             return Ok(Some(same));
@@ -318,7 +321,7 @@ impl<'a> Choice<'a> {
         Ok(())
     }
 
-    /// Stored SQL names the columns of other tables by number, so these must mean the same here.
+    /// Stored SQL refers to the columns of other tables by number, so the numbers must mean the same in this cluster.
     fn check_columns(&self, user: &Shared) -> Result<()> {
         let catalog = &self.image.catalog;
         let is_key = |id| matches!(user, Shared::Table(table) if table.foreign_keys.iter().any(|key| key.id == id));
@@ -341,7 +344,7 @@ impl<'a> Choice<'a> {
     }
 }
 
-/// Makes a partition a table by itself.
+/// Makes a partition a standalone table.
 pub fn detach(table: &mut Table) {
     table.partition_of = None;
     table.indexes.iter_mut().chain([&mut table.primary]).for_each(|index| index.parent = None);

@@ -1,7 +1,7 @@
-//! The states from which sequences go on after a restore.
+//! The states at which sequences resume after a restore.
 //!
-//! A row can commit at a lower ID than the block that its value is from, and later values may have left the database. So a sequence
-//! resumes at the furthest state that is known of it, not at that of the moment.
+//! A row can commit at a lower ID than the allocation of the block of values that it used, and applications may have
+//! seen later values. So a sequence resumes at its furthest known state, not at its state in the image.
 
 use super::Restoration;
 use crate::backup::image::{Image, progress};
@@ -38,7 +38,7 @@ pub async fn furthest(client: &Client, image: &Image, last: &CatalogView, old: &
 }
 
 impl Restoration {
-    /// Lets a sequence of this cluster go on above the values that the restored rows have from `old`.
+    /// Advances an existing sequence past the values that the restored rows took from `old`.
     pub(super) async fn advance(
         &mut self,
         client: &Client,

@@ -5,7 +5,7 @@ use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, Rights};
 use quorate_planner::catalog::{CatalogView, Ownership, Policy, Table, View};
 use std::sync::Arc;
 
-/// Takes the rights that were revoked since out of the record of an object; whether there were any.
+/// Removes from an object's record the rights that were revoked since. Returns whether there were any.
 pub fn revoke(record: &mut Ownership, last: &CatalogView, class: ObjectClass, id: u32) -> bool {
     if last.owner(class, id).is_none() {
         return false;
@@ -30,8 +30,9 @@ pub fn revoke(record: &mut Ownership, last: &CatalogView, class: ObjectClass, id
     *record != before
 }
 
-/// Gives a table the row security, and a view the options, that it has gained since; whether there were any. Later policies may
-/// name what the table lacks, so they are not added: it keeps those that are unchanged, and none without each restrictive one.
+/// Gives a table the row security, and a view the options, that it has gained since. Returns whether anything changed.
+/// Later policies may refer to something that the table lacks, so they are not added. The table keeps its restrictive
+/// policies. It keeps its unchanged permissive ones only if it has all of the later restrictive ones.
 pub fn secure(table: &mut Table, last: &CatalogView) -> bool {
     let Some(later) = last.table(table.id) else { return false };
     let before = (table.security.clone(), table.view.clone());

@@ -10,11 +10,11 @@ use std::borrow::Cow;
 
 type Truths = Vec<Option<bool>>;
 
-/// Shorter lists are gone through faster than they are searched.
+/// Up to this length, a linear scan of a list is faster than a binary search.
 const FEW: usize = 8;
 
 impl Kernel {
-    /// Those of `rows` for which it is true.
+    /// Filters `rows` by this kernel.
     pub fn select(&self, columns: &dyn Columns, rows: &[u32]) -> Option<Vec<u32>> {
         if let Kernel::Connect(false, parts) = self {
             return parts.iter().try_fold(rows.to_vec(), |rows, part| part.select(columns, &rows));
@@ -62,7 +62,8 @@ impl Kernel {
     }
 }
 
-/// AND or OR of `parts`. Each is asked about the rows that no part before it `decides`, and given their places in `rows`.
+/// AND or OR of `parts`. Each part is evaluated only for the rows that no earlier part `decides`, and gets their
+/// positions in `rows`.
 fn connect(
     parts: &[Kernel],
     decides: bool,
@@ -88,7 +89,7 @@ fn compare(op: CompareOp, left: &Vector, right: &Vector, count: usize) -> Truths
     if let Some(truths) = words::compare(op, left, right) {
         return truths;
     }
-    // A constant takes the form of its value once, and all rows read its first place.
+    // The vector and its stride. A constant is converted once to a typed vector, and all rows read its first element.
     fn with_step(side: &Vector) -> (Cow<'_, Vector>, usize) {
         match side {
             Vector::Repeated(value, _) => (Cow::Owned(Vector::from_iter([value.clone()])), 0),

@@ -3,10 +3,11 @@
 //! ```text
 //!   read.rs        code, which may be malformed ─► Kernel
 //!   value.rs       a kernel's values in the selected rows
-//!   condition.rs   its truth there; AND, OR and CASE narrow the selection, so that they are as lazy as in `eval.rs`
+//!   condition.rs   its truth in those rows; AND, OR and CASE narrow the selection, so they are as lazy as in `eval`
 //!   words.rs       arithmetic, casts and comparisons in 64 bits
 //! ```
-//! Where 64 bits do not do, a kernel calls the function that `eval.rs` calls, value by value. `None` stands for any error.
+//! Where 64 bits are not enough, a kernel calls the same function as `eval`, value by value. `None` stands for any
+//! error.
 
 mod condition;
 mod read;
@@ -35,10 +36,10 @@ pub enum Kernel {
     Negate(Box<Kernel>),
     Cast(Box<Kernel>, Type, Type),
     In(Box<Kernel>, Vec<Kernel>),
-    /// IN with constants: those that are not NULL, sorted, and whether one is NULL.
+    /// IN with constants: the input, the sorted non-NULL constants, and whether one is NULL.
     Member(Box<Kernel>, Vector, bool),
     Like(Box<Kernel>, LikePattern),
-    /// Conditions and results in turn, and ELSE.
+    /// Alternating conditions and results, and ELSE.
     Case(Vec<Kernel>, Box<Kernel>),
     Coalesce(Vec<Kernel>),
     /// A function, its arguments, and the type of its result.

@@ -9,7 +9,7 @@ use quorate_types::{Type, Value};
 use std::collections::BTreeSet;
 use std::slice::Iter;
 
-/// Matching takes up to pattern times text, and a leaseholder gives way only between batches.
+/// Matching takes time up to pattern length times text length, and a leaseholder yields only between batches.
 const MOST_PATTERN_BYTES: usize = 128;
 
 /// Makes the kernels of one program.

@@ -92,7 +92,7 @@ fn call(function: Function, args: &[Kernel], ty: &Type, columns: &dyn Columns, r
 /// A result whose rows are computed in several sets.
 struct Assembly {
     values: Vector,
-    /// For each row of the batch, its place in `values`.
+    /// For each row of the batch, its position in `values`.
     places: Vec<u32>,
 }
 

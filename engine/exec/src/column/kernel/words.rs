@@ -1,4 +1,5 @@
-//! Arithmetic, casts and comparisons of words. Each answers `None` if 64 bits do not do for every row; that is no error.
+//! Arithmetic, casts and comparisons of 64-bit words. Each returns `None` if some row does not fit in 64 bits; that is
+//! not an error.
 
 use super::super::vector::{Kind, Vector, Words};
 use quorate_planner::plan::CompareOp;
@@ -21,7 +22,7 @@ fn scaled(words: &[i64], factor: i64) -> Option<Cow<'_, [i64]>> {
     combine(words, words, |word, _| word.overflowing_mul(factor)).map(Cow::Owned)
 }
 
-/// `operate` gives a result and whether it is wrong.
+/// Applies `operate` pairwise. It returns the result and whether it failed, as on overflow.
 #[inline]
 fn combine(left: &[i64], right: &[i64], operate: impl Fn(i64, i64) -> (i64, bool)) -> Option<Vec<i64>> {
     let (mut results, mut has_failed) = (vec![0; left.len()], false);
@@ -33,7 +34,7 @@ fn combine(left: &[i64], right: &[i64], operate: impl Fn(i64, i64) -> (i64, bool
     (!has_failed).then_some(results)
 }
 
-/// Both sides in one unit.
+/// Brings both sides to the same unit.
 fn aligned<'w>(left: &'w Words, right: &'w Words) -> Option<[Cow<'w, [i64]>; 2]> {
     let factors = match (left.kind, right.kind) {
         (Kind::Float8, _) => return None,

@@ -1,4 +1,4 @@
-//! A table becomes a partition, or ceases to be one.
+//! ATTACH PARTITION and DETACH PARTITION.
 
 use super::super::build::Rows;
 use super::super::writer::Writer;
@@ -17,9 +17,9 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Partitions of one table: each plan over it looks at all.
+/// Maximum partitions of one table. Each plan over the table looks at all of them.
 const MAX_PARTITIONS: usize = 4_096;
-/// Levels of partitions below a table.
+/// Maximum levels of partitions below a table.
 const MAX_DEPTH: usize = 16;
 
 fn fail(state: SqlState, message: String) -> Result<()> {
@@ -224,14 +224,14 @@ pub async fn detach(writer: &mut Writer<'_, '_>, child: &Table) -> Result<()> {
     Ok(())
 }
 
-/// Takes a partition from the list of its parent.
+/// Removes a partition from the list of its parent.
 pub async fn leave_parent(writer: &mut Writer<'_, '_>, child: &Table) -> Result<()> {
     let Some(parent) = writer.view.parent_of(child) else { return Ok(()) };
     let partitioning = parent.partitioning.as_ref().map(|all| Arc::new(all.retained(|table| table != child.id)));
     writer.put_table(Table { partitioning, ..Table::clone(parent) }).await
 }
 
-/// The index of a partition goes only with the partitioned index that it is a part of.
+/// The index of a partition can be dropped only with the partitioned index that it belongs to.
 pub fn refuse_inherited(writer: &Writer<'_, '_>, object: Object, goes: impl Fn(u32) -> bool) -> Result<()> {
     let index = writer.view.table_of_constraint(object.id).and_then(|table| table.index(IndexId(object.id)));
     // See `attach_index` for parents that do not exist.

@@ -11,8 +11,8 @@ use quorate_planner::plan::ddl::{NewCheck, NewForeignKey};
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
-/// Passes on the indexes and constraints that a partitioned table has got since `before`. With `only`, its new indexes are
-/// invalid instead, until each partition has attached one.
+/// Propagates the indexes and constraints that a partitioned table has gained since `before`. With `only`, its new
+/// indexes are invalid instead, until each partition has attached one.
 pub async fn after_change(writer: &mut Writer<'_, '_>, before: &Table, only: bool) -> Result<()> {
     let table = writer.table(before.id)?;
     refuse_keys(&table)?;
@@ -28,7 +28,7 @@ pub async fn after_change(writer: &mut Writer<'_, '_>, before: &Table, only: boo
     Ok(())
 }
 
-/// A unique index of a partitioned table has all columns of the key, so that equal values meet in one partition.
+/// A unique index of a partitioned table must contain the partition key, so that equal values land in one partition.
 pub fn refuse_keys(table: &Table) -> Result<()> {
     let Some(partitioning) = &table.partitioning else { return Ok(()) };
     for index in named_indexes(table).filter(|index| index.unique) {
@@ -56,7 +56,8 @@ pub fn refuse_equal_triggers(writer: &Writer<'_, '_>, id: TableId, is_new: impl 
     Ok(())
 }
 
-/// Gives a partition and all tables below it the parts of their parents. Only a new one gets those of invalid indexes.
+/// Gives a partition and all tables below it the indexes and constraints of their parents. Only a new partition
+/// inherits invalid indexes.
 pub async fn into_tree(writer: &mut Writer<'_, '_>, id: TableId, is_new: bool) -> Result<()> {
     let tree = writer.view.partition_tree(&writer.table(id)?);
     for table in &tree {
@@ -178,7 +179,7 @@ async fn inherit_foreign_key(
 fn free_name(parent: &Table, above: &ForeignKey, table: &Table) -> String {
     let columns = Vec::from_iter(above.columns.iter().filter_map(|id| Some(parent.column(*id)?.name.as_str())));
     let own = format!("{}_{}", table.name, columns.join("_"));
-    // Room for the ending in the 63 bytes of a name.
+    // Leaves room for the suffix in the 63 bytes of a name.
     let own = &own[..own.floor_char_boundary(54)];
     let numbered = (1..).map(|number: u32| format!("{own}_fkey{number}"));
     let mut names = [above.name.clone(), format!("{own}_fkey")].into_iter().chain(numbered);

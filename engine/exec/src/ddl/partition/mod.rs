@@ -4,7 +4,8 @@
 //!   this file   the statements          attach   a table becomes a partition, or ceases to be one
 //!   inherit     a partition gets the indexes, checks and foreign keys of its parent
 //! ```
-//! Invariant: every row lies in the partition that its key leads to. A new bound is checked against all rows that it concerns.
+//! Invariant: every row is stored in the partition that its key routes to. A new bound is checked against all affected
+//! rows.
 
 mod attach;
 mod inherit;
@@ -57,13 +58,14 @@ pub async fn run(writer: &mut Writer<'_, '_>, ddl: &PartitionDdl) -> Result<()> 
         narrow_default(writer, parent).await?;
     }
     for table in scanned.iter().filter(|table| table.closed) {
-        // Writing it opens it.
+        // Writing the descriptor reopens the table.
         writer.change(table.id.0, |_| ()).await?;
     }
     Ok(())
 }
 
-/// Tells the writers of a default partition that it has lost keys to a new one. They do not mind the change of the parent.
+/// Invalidates concurrent writes to a default partition that has lost keys to a new one. The change of the parent alone
+/// does not.
 async fn narrow_default(writer: &mut Writer<'_, '_>, parent: &Table) -> Result<()> {
     let default = parent.partitioning.as_ref().and_then(|partitioning| partitioning.default_partition());
     let Some(default) = default.filter(|_| !planted("default-partition-untold")) else { return Ok(()) };
@@ -75,7 +77,7 @@ async fn narrow_default(writer: &mut Writer<'_, '_>, parent: &Table) -> Result<(
     writer.put_table(table).await
 }
 
-/// The tables whose rows a statement looks at, all of them.
+/// The tables that a statement scans in full.
 pub fn scanned(ddl: &PartitionDdl, catalog: &CatalogView, client: &quorate_txn::Client) -> Vec<Arc<Table>> {
     let default = |parent: &Table| catalog.table(parent.partitioning.as_ref()?.default_partition()?);
     let needs_rows =
@@ -99,7 +101,7 @@ pub fn scanned(ddl: &PartitionDdl, catalog: &CatalogView, client: &quorate_txn::
     tables.into_iter().flat_map(|table| catalog.leaves_of(table)).collect()
 }
 
-/// The indexes of a table that have names, to be changed.
+/// Mutable access to the named indexes of a table.
 fn indexes_mut(table: &mut Table) -> impl Iterator<Item = &mut Index> {
     let skipped = usize::from(!table.has_primary_key());
     std::iter::once(&mut table.primary).chain(&mut table.indexes).skip(skipped)

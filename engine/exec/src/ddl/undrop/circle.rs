@@ -1,7 +1,9 @@
-//! What returns in one statement: the named table, and the tables, views and routines that it needs and that need it in turn, as two
-//! tables do whose policies read each other. None of these could come back first, and without one policy the others might show more.
+//! The circle of an UNDROP: the named table, and the tables, views and routines in a dependency cycle with it, such as
+//! two tables whose policies read each other. They are restored in one statement: none could come back first, and
+//! leaving out a policy might expose rows.
 //!
-//! Invariant: all members went in one commit and have been gone since, so the catalog before that commit has their last definitions.
+//! Invariant: all members were dropped in one commit and have been gone since, so the catalog before that commit has
+//! their last definitions.
 
 use super::Dropped;
 use quorate_planner::catalog::{Descriptor, Shared, Table, TableId, Tie};
@@ -11,7 +13,7 @@ use std::sync::Arc;
 /// A table with its partitions, a view, or a routine.
 pub(super) struct Member {
     pub head: Descriptor,
-    /// Each before its own partitions.
+    /// The partitions, each before its own partitions.
     pub partitions: Vec<Table>,
 }
 
@@ -85,7 +87,8 @@ pub(super) fn left_out(dropped: &Dropped, returning: &BTreeSet<u32>) -> Vec<Arc<
     tables.flat_map(|table| dropped.then.partitions_of(table)).filter(|it| !returning.contains(&it.id.0)).collect()
 }
 
-/// Makes the foreign keys NOT VALID whose rows may refer to those of a partition that is `left_out`. Returns their tables and names.
+/// Marks foreign keys NOT VALID if their rows may refer to a partition that is `left_out`. Returns their tables and
+/// names.
 pub(super) fn doubt_keys(dropped: &Dropped, members: &mut [Member], left_out: &[Arc<Table>]) -> Vec<(TableId, String)> {
     let above: BTreeSet<TableId> = left_out.iter().flat_map(|it| dropped.then.ancestors(it)).map(|it| it.id).collect();
     let mut doubted = Vec::new();
@@ -111,7 +114,7 @@ pub(super) fn members(dropped: &Dropped) -> Vec<Member> {
         }
         needed.insert(id, member);
     }
-    // The circle is what the named table needs, directly or not, and what needs the named table in turn.
+    // The circle is the strongly connected component of the named table in the graph of needs.
     let (mut members, mut waiting) = (Vec::new(), vec![named]);
     while let Some(id) = waiting.pop() {
         members.extend(needed.remove(&id));

@@ -1,8 +1,9 @@
 //! UNDROP TABLE: puts the last descriptor of a dropped table back into the catalog. Its rows have never moved.
 //!
-//! The statement depends on the horizon, so either it commits or the table's space is freed, never both. `circle.rs` finds what has to
-//! return with the table, `needs.rs` tells whether a definition can be as it was, `names.rs` avoids the names that were taken meanwhile,
-//! and `users.rs` brings back the foreign keys and views that went with the table.
+//! The statement depends on the horizon, so either it commits or the table's space is freed, never both. `circle.rs`
+//! finds the objects that must return with the table, `needs.rs` checks that their dependencies are intact, `names.rs`
+//! avoids names that were taken meanwhile, and `users.rs` restores the foreign keys and views that were dropped with
+//! the table.
 
 mod circle;
 mod names;
@@ -41,10 +42,10 @@ struct Dropped {
     by: TxnId,
     /// The tables, views and routines that this commit dropped, and that have been gone since.
     went: BTreeSet<u32>,
-    /// Reads just before that commit.
+    /// A transaction that reads just before that commit.
     txn: Transaction,
     then: Arc<CatalogView>,
-    /// The tables that were gone at that moment and are back, as they were before they went.
+    /// The tables that were already dropped at that point and have been restored since, as they were before their drop.
     returned: Vec<Table>,
 }
 
@@ -58,14 +59,14 @@ impl Dropped {
     }
 }
 
-/// The drops of tables that the history has, each with its commit.
+/// The table drops found in the history, each with its commit ID.
 #[derive(Default)]
 struct Drops {
-    /// Of the tables with one name that are still gone.
+    /// Drops of tables with the wanted name that are still gone.
     named: Vec<(TxnId, Table)>,
-    /// Of the tables that are back.
+    /// Drops of tables that have been restored.
     undone: Vec<(TxnId, Table)>,
-    /// The last one of each table, view and routine that is still gone, with its id.
+    /// The last drop of each table, view and routine that is still gone, with the object's id.
     last: Vec<(TxnId, u32)>,
 }
 
@@ -128,7 +129,8 @@ pub async fn undrop(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &st
     users::restore(writer, &mut dropped, &ids, new_name != name).await
 }
 
-/// Gives a member today's schemas and types. Fails unless the role may bring it back, and it can be as it was beside the `returning`.
+/// Updates a member to the current schemas and types. Fails unless the role may restore it, and its dependencies exist
+/// or are `returning`.
 async fn admit(
     writer: &mut Writer<'_, '_>,
     dropped: &Dropped,
@@ -205,7 +207,7 @@ async fn restore(
     }
     let sequences: Vec<Arc<Sequence>> = then.sequences_owned_by(table.id.0).cloned().collect();
     for sequence in sequences {
-        // A new counter: a concurrent UNDROP that fails must not set back the one in use.
+        // Uses a new counter, because a concurrent UNDROP that fails must not reset the one in use.
         let (counter, state) = (SequenceId(writer.id().await?), sequence::state(&mut dropped.txn, &sequence).await?);
         writer.start_sequence(counter, state).await?;
         let (name, renewed) = (names.free(&writer.view, schema, &sequence.name), Some(counter));
@@ -220,7 +222,7 @@ async fn restore(
     restore_records(writer, &then, ObjectClass::Table, id, members).await
 }
 
-/// Takes the roles that are gone out of the policies. A policy that is left without any would bind no role.
+/// Removes dropped roles from the policies. A policy that is left without roles would apply to no role.
 fn forget_roles(writer: &mut Writer<'_, '_>, table: &mut Table) {
     for policy in &mut table.security.policies {
         policy.roles.retain(|role| *role == PUBLIC || writer.view.role(*role).is_some());
@@ -232,10 +234,10 @@ fn forget_roles(writer: &mut Writer<'_, '_>, table: &mut Table) {
     table.security.policies.retain(|policy| !policy.roles.is_empty());
 }
 
-/// Reads the rows of a table that is back only if its domains have got constraints meanwhile.
+/// Checks the rows of a restored table. They are read only if its domains have gained constraints meanwhile.
 async fn recheck(writer: &mut Writer<'_, '_>, dropped: &Dropped, old: &Table) -> Result<()> {
     let table = writer.table(old.id)?;
-    // A constraint that is being added to one of them has not seen these rows.
+    // A constraint that is being added to one of the domains has not been checked against these rows.
     for domain in table.columns.iter().flat_map(|column| column.ty.domains()).collect::<BTreeSet<u32>>() {
         writer.rely_on(domain).await?;
     }
@@ -251,7 +253,8 @@ async fn recheck(writer: &mut Writer<'_, '_>, dropped: &Dropped, old: &Table) ->
     Ok(())
 }
 
-/// The schema that stands for a lasting one of `then` in the session's database: itself, or one that has taken its name.
+/// The current schema for a non-temporary schema of `then` in the session's database: itself, or one that has taken its
+/// name.
 fn schema_now(writer: &Writer<'_, '_>, then: &CatalogView, id: SchemaId) -> Option<SchemaId> {
     let own = then.schema(id).filter(|own| own.node.is_none() && own.database == writer.database())?;
     writer.view.schema(own.id).map(|same| same.id).or_else(|| writer.view.schema_named(own.database, &own.name))
@@ -262,7 +265,7 @@ async fn find(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str) -> 
     let mut after = holds::horizon(writer.context.txn).await?;
     let Drops { named: mut candidates, mut undone, last } = loop {
         match drops(writer, name, after, upto).await {
-            // An earlier release has collected without a horizon.
+            // An earlier release has collected old versions without recording a horizon.
             Err(TxnError::TooOld { floor, .. }) if floor > after => after = floor,
             found => break found?,
         }
@@ -272,7 +275,7 @@ async fn find(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str) -> 
         let txn = client.begin_as_of(TxnId(by.0 - 1)).await?;
         let then = CatalogCache::new().at(&txn).await?;
         if schema_now(writer, &then, table.schema).is_some_and(|schema| schemas.contains(&schema)) {
-            // Only a whole catalog has the lists of a table.
+            // A table's derived lists are filled only when it is read through a catalog.
             let table = then.table(table.id).map_or(table, |whole| Table::clone(whole));
             undone.retain(|(at, other)| *at < by && then.table(other.id).is_none());
             undone.dedup_by_key(|(_, other)| other.id);

@@ -6,10 +6,10 @@ use quorate_planner::catalog::{CatalogView, Name, NameKind, SchemaId, quote_iden
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
 
-/// Bytes of an identifier.
+/// Maximum length of an identifier, in bytes.
 const MOST_NAME_BYTES: usize = 63;
 
-/// Gives out the names of one statement.
+/// Assigns the names of the objects that one UNDROP restores.
 #[derive(Default)]
 pub(super) struct Names {
     given: BTreeSet<(NameKind, u32, String)>,
@@ -50,7 +50,7 @@ impl Names {
         Ok(())
     }
 
-    /// The name of a partition, index or sequence.
+    /// A free name for a partition, index or sequence.
     pub fn free(&mut self, view: &CatalogView, schema: SchemaId, name: &str) -> String {
         let is_free = |name: &str| !self.is_taken(view, NameKind::Relation, schema.0, name);
         let stem = match name.strip_prefix(&self.table.0) {

@@ -1,4 +1,5 @@
-//! Whether the objects that a dropped table, view or routine used are still as it needs them. Nothing has kept them so meanwhile.
+//! Checks that the objects which a dropped table, view or routine used still suit it. Nothing has protected them since
+//! the drop.
 
 use super::super::user_type::refreshed_table;
 use super::super::writer::Writer;
@@ -10,7 +11,8 @@ use quorate_types::row::TableKey;
 use quorate_types::{Category, Type};
 use std::sync::Arc;
 
-/// The reason why a definition cannot come back, as a sentence. `comes_back` tells the objects that return with it.
+/// The reason why a definition cannot be restored, as a sentence. `comes_back` is true for the objects restored with
+/// it.
 pub(super) async fn unmet(
     writer: &mut Writer<'_, '_>,
     dropped: &Dropped,
@@ -42,8 +44,8 @@ pub(super) async fn unmet(
     Ok(misread.map(|ty| format!("It has values of type {}, which has other attributes now.", ty.sql_name())))
 }
 
-/// The first object that the edges of a definition lead to and that is gone or has changed, as a sentence. With `is_exact`, the columns
-/// that it reads must have the very types that they had.
+/// Describes the first dependency of a definition that is gone or has changed. With `is_exact`, the columns that it
+/// reads must have exactly their former types.
 pub(super) fn missed(
     writer: &mut Writer<'_, '_>,
     dropped: &Dropped,
@@ -76,14 +78,15 @@ pub(super) fn missed(
     None
 }
 
-/// Whether stored SQL still fits a column of another table that has gone from one type to another. The columns of a view and the result
-/// of a routine have the very types that their queries gave; a policy is content with any number, or any string.
+/// Whether stored SQL still fits a column of another table whose type has changed. The columns of a view and the result
+/// of a routine need exactly the types that their queries produced. A policy accepts any numeric type for a number, and
+/// any string type for a string.
 fn still_fits(old: &Type, new: &Type, is_exact: bool) -> bool {
     let is_plain = matches!(old.category(), Category::Numeric | Category::String);
     old == new || !is_exact && (old.same_base(new) || is_plain && old.category() == new.category())
 }
 
-/// The name of a table whose primary key a view relies on, if that is another one now.
+/// The name of a table whose primary key a view relies on, if that key has changed.
 fn lost_key<'c>(table: &Table, then: &CatalogView, now: &'c CatalogView) -> Option<&'c str> {
     let sources = table.view.iter().flat_map(|view| view.query.sources()).filter(|source| source.by_key);
     let mut pairs =

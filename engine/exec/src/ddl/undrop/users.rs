@@ -1,5 +1,6 @@
-//! The foreign keys and views that went with a table. One that ties several tables returns with the last of them, if
-//! they went together or come back in the reverse order; a foreign key in any order.
+//! Restores the foreign keys and views that were dropped with a table. One that depends on several tables returns with
+//! the last of them. For a view, the tables must have been dropped together or be restored in reverse order; a foreign
+//! key returns in any order.
 //!
 //! Invariant: an object of another table or role comes back only for a role that could have made it.
 
@@ -18,8 +19,9 @@ use quorate_types::error::Result;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Completes the objects that are back with their foreign keys and their users, and names what stays lost. Under another name
-/// (`is_aside`) a table and its circle are not what their users meant, and no cascade must take their rows.
+/// Restores the foreign keys and dependents of the restored objects, and reports those that stay lost. Under another
+/// name (`is_aside`), a table and its circle are not the objects that the dependents referred to, and no cascade may
+/// delete their rows.
 pub(super) async fn restore(
     writer: &mut Writer<'_, '_>,
     dropped: &mut Dropped,
@@ -79,7 +81,8 @@ fn has_key_like(table: &Table, key: &ForeignKey) -> bool {
     table.foreign_keys.iter().any(|own| own.name == key.name && ends(own) == ends(key))
 }
 
-/// The objects that CASCADE has taken with some tables, views and routines or their sequences, at any depth, and that are still gone.
+/// The objects that CASCADE dropped with these tables, views and routines or their sequences, at any depth, and that
+/// are still gone.
 fn lost_users(then: &CatalogView, now: &CatalogView, restored: &BTreeSet<u32>) -> BTreeSet<Object> {
     let sequences = restored.iter().flat_map(|id| then.sequences_owned_by(*id)).map(|sequence| sequence.id.0);
     let mut waiting: Vec<Object> = restored.iter().copied().chain(sequences).map(Object::whole).collect();
@@ -95,7 +98,7 @@ fn lost_users(then: &CatalogView, now: &CatalogView, restored: &BTreeSet<u32>) -
     lost
 }
 
-/// Adds a foreign key as NOT VALID, since rows may have changed on either side; whether it could.
+/// Adds a foreign key as NOT VALID, since rows may have changed on either side. Returns whether it could.
 async fn restore_key(writer: &mut Writer<'_, '_>, child: TableId, key: &ForeignKey) -> Result<bool> {
     let child = writer.table(child)?;
     let is_allowed = writer.actor().rights_on(&writer.view, ObjectClass::Table, key.parent.0).has(Rights::REFERENCES);
@@ -119,7 +122,7 @@ pub(super) fn not_valid(table: &str, key: &str) -> Notice {
     Notice { hint: Some(hint), ..Notice::new(format!("foreign key \"{key}\" is restored as NOT VALID")) }
 }
 
-/// Gives other tables the foreign keys that they had to these.
+/// Restores the foreign keys from other tables to the restored ones.
 async fn restore_references(writer: &mut Writer<'_, '_>, dropped: &Dropped, parents: &BTreeSet<u32>) -> Result<()> {
     let references =
         parents.iter().filter_map(|id| dropped.then.get::<Table>(*id)).flat_map(|parent| &parent.referenced_by);

@@ -21,11 +21,11 @@ pub fn start(call: &AggregateCall) -> State {
     call.function.start(&Shape { args, result: &call.ty })
 }
 
-/// An aggregate of one group under way.
+/// The running state of one aggregate call for one group.
 #[derive(Clone)]
 pub struct Accumulator {
     state: State,
-    /// The most bytes that the state has had, which are charged.
+    /// The peak size of the state in bytes, which is what is charged.
     charged: usize,
     distinct: Option<HashSet<Vec<Value>, RandomState>>,
     /// Sort keys and arguments.
@@ -33,7 +33,7 @@ pub struct Accumulator {
 }
 
 impl Accumulator {
-    /// The accumulator of no rows.
+    /// An empty accumulator.
     pub fn new(call: &AggregateCall) -> Accumulator {
         let distinct = call.distinct.then(|| HashSet::with_hasher(RandomState::with_seeds(1, 2, 3, 4)));
         Accumulator { state: start(call), charged: 0, distinct, ordered: Vec::new() }
@@ -72,7 +72,7 @@ impl Accumulator {
         Ok(())
     }
 
-    /// Takes the sum, or the best, of `rows` values from a leaseholder.
+    /// Merges the sum, minimum or maximum of `rows` values from a leaseholder.
     pub fn merge(&mut self, rows: i64, value: &Value, memory: &mut MemoryCharge) -> Result<()> {
         if rows > 0 {
             self.state.add_partial(rows, value)?;

@@ -1,7 +1,7 @@
-//! The groups of an aggregation, in memory and beyond it.
+//! The groups of an aggregation, in memory and spilled.
 //!
 //! ```text
-//!   the table passes its share   its groups go on; the rows of further ones are sorted by key, and folded one group at a time
+//!   the table exceeds its share  its groups stay; rows of further ones are sorted by key, and folded group by group
 //!   DISTINCT in a call           values that its set has not seen by then are sorted, and folded once each at the end
 //! ```
 
@@ -25,7 +25,7 @@ pub struct Shape<'p> {
     pub calls: &'p [AggregateCall],
     /// Empty without GROUPING SETS.
     pub sets: &'p [Vec<usize>],
-    /// Values of a key.
+    /// The number of values in a key.
     pub width: usize,
 }
 
@@ -37,7 +37,7 @@ pub enum Input<'r> {
     Partial(&'r [Value]),
 }
 
-/// A group under way.
+/// A group that is being aggregated.
 pub struct Group {
     key: Row,
     set: usize,
@@ -69,14 +69,14 @@ fn missing_keys(call: &AggregateCall, set: Option<&Vec<usize>>) -> Value {
 
 /// The groups met so far.
 pub struct Groups {
-    /// In the order in which they were met first.
+    /// The groups in order of first appearance.
     pub list: Vec<Group>,
     pub memory: MemoryCharge,
-    /// For each grouping set, the places of the groups by their keys.
+    /// For each grouping set, the indexes of its groups by key.
     places: Vec<Table<usize>>,
-    /// The inputs of the groups that found no room, and their number.
+    /// The spilled inputs of the groups that did not fit, and their number.
     pub overflow: Option<(Box<RowSorter>, u64)>,
-    /// The arguments of DISTINCT calls that found no room, behind the places of their group and their call.
+    /// The spilled arguments of DISTINCT calls, keyed first by the indexes of their group and call.
     unseen: Option<Box<RowSorter>>,
 }
 
@@ -86,7 +86,7 @@ impl Groups {
         Groups { list: Vec::new(), memory: env.reserve(PURPOSE), places, overflow: None, unseen: None }
     }
 
-    /// Makes a group, and returns its place.
+    /// Creates a group, and returns its index.
     pub fn begin(&mut self, shape: Shape<'_>, key: Row, set: usize) -> Result<usize> {
         let states = shape.calls.len() * (size_of::<Accumulator>() + LISTED);
         self.memory.charge(&key, HASHED + 2 * LISTED + size_of_val(&key[..]) + states)?;
@@ -94,7 +94,7 @@ impl Groups {
         Ok(self.list.len() - 1)
     }
 
-    /// Gives an input to the group of `key` in a grouping set.
+    /// Adds an input to the group of `key` in a grouping set.
     pub fn add(&mut self, shape: Shape<'_>, key: &[Value], set: usize, input: Input<'_>, env: &Env) -> Result<()> {
         if let Some(&place) = self.places[set].get(key) {
             return self.feed(shape, place, input, env);
@@ -114,7 +114,7 @@ impl Groups {
         sorter.push(&[&set[..], key], *count << 1 | kind, &[&set[..], key, values])
     }
 
-    /// Gives an input to the group at `place`.
+    /// Adds an input to the group at index `place`.
     pub fn feed(&mut self, shape: Shape<'_>, place: usize, input: Input<'_>, env: &Env) -> Result<()> {
         let states = &mut self.list[place].states;
         let row = match input {
@@ -181,7 +181,7 @@ impl Groups {
     }
 }
 
-/// The finished groups of the inputs in `overflow`, in the order in which they were met first.
+/// Aggregates the inputs in `overflow`, and returns the groups in order of first appearance.
 pub async fn fold(shape: Shape<'_>, overflow: RowSorter, context: &mut Context<'_>) -> Result<SortedRows> {
     let (mut sorted, mut finished) = (overflow.finish().await?, RowSorter::new(context.env, PURPOSE));
     let mut one = Groups::new(shape, context.env);

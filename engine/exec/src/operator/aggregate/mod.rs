@@ -1,4 +1,10 @@
-//! GROUP BY and aggregates. Groups come out in the order in which they were met first; `groups.rs` holds them.
+//! GROUP BY and aggregates. Groups come out in order of first appearance.
+//!
+//! ```text
+//!   this file        the operator: reads its input, or partial groups from the leaseholders
+//!   groups.rs        the table of groups, and its spilling
+//!   accumulator.rs   the state of one aggregate call, with DISTINCT and ORDER BY
+//! ```
 
 pub(super) mod accumulator;
 mod groups;
@@ -33,7 +39,7 @@ pub struct Aggregate {
 }
 
 impl Aggregate {
-    /// An operator at its beginning.
+    /// An operator that has not started.
     pub fn new(tree: Arc<Tree>) -> Aggregate {
         Aggregate { tree, is_begun: false, groups: Vec::new().into_iter(), memory: None, overflow: None, spilled: None }
     }
@@ -72,7 +78,7 @@ async fn gather(input: &Arc<Tree>, keys: &[Expr], shape: Shape<'_>, context: &mu
     let (mut source, mut found) = (Source::new(input, shape.sets), Groups::new(shape, context.env));
     let all: Vec<usize> = (0..keys.len()).collect();
     let sets = if shape.sets.is_empty() { std::slice::from_ref(&all) } else { shape.sets };
-    // A set without keys has one group, also of no rows.
+    // A set without keys has one group, even if there are no rows.
     let mut only = Vec::with_capacity(sets.len());
     for (at, set) in sets.iter().enumerate() {
         only.push(if set.is_empty() { Some(found.begin(shape, vec![Value::Null; keys.len()], at)?) } else { None });

@@ -1,4 +1,4 @@
-//! GROUP BY, aggregates and DISTINCT over batches. Groups come out in the order in which they were met first.
+//! GROUP BY, aggregates and DISTINCT over batches. Groups come out in order of first appearance.
 
 use super::{Chunk, ColumnOperator, batch_rows, fits};
 use crate::column::formula::{Formula, formulas_of, mark_slots, values_of};
@@ -67,7 +67,7 @@ impl Aggregate {
         let (formulas, mut memory) = (formulas_of(&keys, context), context.reserve("an aggregation"));
         self.calls = calls.iter().map(|call| Call::new(call, context)).collect();
         if keys.is_empty() && matches!(tree.step, Step::Aggregate { .. }) {
-            // Without keys there is one group, also of no rows.
+            // Without keys there is one group, even if there are no rows.
             self.groups_of(&[], 1, calls);
         }
         while let Some(chunk) = self.input.next(Demand::Groups((&keys[..], calls)), context).await? {

@@ -20,9 +20,9 @@ use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::collections::VecDeque;
 
-/// Bytes of a right row besides its values: its places in the chains, and whether it has a partner.
+/// Overhead of a right row in bytes: its links in the chains, and whether it has a match.
 const CHAINED: usize = 2 * size_of::<u32>() + 1;
-/// The left side is read first if the right one is expected to have so many times its rows.
+/// The left side is read first if the right one is expected to have this many times its rows.
 const FAR_LONGER: f64 = 4.0;
 /// Left rows that are read ahead at most.
 const MOST_AHEAD: usize = 1 << 17;
@@ -39,7 +39,7 @@ pub(super) struct Join {
     filter_reads: Vec<bool>,
     hashed: Hashed,
     probe: Probe,
-    /// Once the left side has ended: the right rows without partner that are still to come.
+    /// Once the left side has ended: the unmatched right rows that are still to be returned.
     lonely: Option<std::vec::IntoIter<u32>>,
     _memory: Option<MemoryCharge>,
 }
@@ -121,7 +121,7 @@ impl Join {
         }
     }
 
-    /// The input that an output slot comes from and the slot there, if leaving out its rows only leaves out their pairs.
+    /// The input and slot that an output slot comes from, if dropping that input's rows only drops their pairs.
     pub(super) fn side_of(&mut self, tree: &Tree, slot: usize) -> Option<(&mut ColumnOperator, usize)> {
         let plan = Plan::of(tree);
         match slot.checked_sub(plan.left_width) {
@@ -233,7 +233,7 @@ impl Join {
         Ok(())
     }
 
-    /// The next pairs that come out, of about `most` that are tried.
+    /// Tries about `most` pairs, and returns those that pass.
     async fn pairs(&mut self, plan: &Plan<'_>, most: usize, context: &mut Context<'_>) -> Result<(Vec<u32>, Vec<u32>)> {
         let (mut lefts, mut rights) = self.probe.candidates(&self.hashed.following, most, plan.keeps_left());
         interrupt::turn(lefts.len()).await?;

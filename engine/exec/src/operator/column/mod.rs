@@ -9,9 +9,9 @@
 //!   aggregate.rs     GROUP BY and DISTINCT
 //!   sort.rs          ORDER BY and top N
 //! ```
-//! An operator is told which of its columns are needed, and leaves the others NULL. Joins, aggregations and sorts first read
-//! an input to its end. If that does not fit into memory, they have given no row yet: they free everything, and the row operator
-//! of the same node, which spills, runs from the beginning.
+//! An operator is told which of its columns are needed, and leaves the others NULL. Joins, aggregations and sorts first
+//! read an input to its end. If that does not fit into memory, they have returned no row yet: they free everything, and
+//! the row operator of the same node, which spills, runs from the beginning.
 
 mod aggregate;
 mod append;
@@ -43,7 +43,7 @@ use std::task::Poll;
 /// Rows that one operator may keep, since it numbers them in 32 bits.
 const MOST_KEPT_ROWS: usize = 1 << 30;
 
-/// Some rows of an operator; never none.
+/// A non-empty batch of an operator's output.
 enum Chunk {
     Rows(Vec<Row>),
     Columns(ColumnBatch),
@@ -67,7 +67,7 @@ pub struct ColumnOperator {
     needed: Vec<bool>,
     state: State,
     is_prepared: bool,
-    /// Under EXPLAIN ANALYZE: it has been pulled.
+    /// Whether the operator has been pulled, for EXPLAIN ANALYZE.
     is_begun: bool,
 }
 
@@ -79,7 +79,7 @@ enum State {
     Aggregate(Box<aggregate::Aggregate>),
     Sort(Box<sort::Sort>),
     Rows(Operator),
-    /// It has given its last rows, and holds no memory.
+    /// The operator has returned its last rows, and holds no memory.
     Done,
 }
 
@@ -120,7 +120,7 @@ impl ColumnOperator {
             State::Append(append) => append.expected = Some(rows),
             State::Join(join) => join.left.expect(rows),
             State::Rows(operator) => operator.expect(rows),
-            // The row operator gives each row when it meets it.
+            // The row operator returns each distinct row as soon as it sees it.
             State::Aggregate(_) if matches!(self.tree.step, Step::Distinct(_)) => {
                 (self.state, self.is_prepared) = (State::Rows(Operator::by_rows(&self.tree)), true);
             }
@@ -136,7 +136,8 @@ impl ColumnOperator {
         }))
     }
 
-    /// The next chunk for another column operator, which gives the same `demand` each time. It is meant for a scan.
+    /// The next chunk for another column operator, which passes the same `demand` each time. The demand is meant for a
+    /// scan.
     fn next<'s>(&'s mut self, demand: Demand<'s>, context: &'s mut Context<'_>) -> Deeper<'s> {
         Deeper(Some(boxed(|| async move {
             let entered = context.enter(self.tree.origin, !std::mem::replace(&mut self.is_begun, true));
@@ -201,7 +202,7 @@ impl ColumnOperator {
             _ => true,
         };
         if !fits {
-            // An operator above may begin anew too, and each level would double the wasted work.
+            // An operator above may restart too, and each level would double the wasted work.
             context.env.kept.too_large_for_columns.insert(address);
             if let (Some(profile), Some(counts)) = (&mut context.env.profile, counts) {
                 profile.return_to(&counts);
@@ -211,7 +212,8 @@ impl ColumnOperator {
         Ok(fits)
     }
 
-    /// Tells an operator that rows may be missing whose value in `slot` does not pass `filter`. Scans under way ignore it.
+    /// Allows the operator to omit rows whose value in `slot` does not pass `filter`. Scans that have started ignore
+    /// it.
     fn restrict(&mut self, slot: usize, filter: KeyFilter) {
         let tree = &*self.tree;
         let below = match (&mut self.state, &tree.step) {
@@ -255,7 +257,7 @@ fn fits(memory: &mut MemoryCharge, bytes: usize, rows: usize) -> bool {
         && !memory.must_spill()
 }
 
-/// The call of an input, with the stack for one more operator; as `Pull` is for rows.
+/// The future of an input's next chunk, polled with enough stack for one more operator, like `Pull` for rows.
 struct Deeper<'s>(Option<BoxFuture<'s, Result<Option<Chunk>>>>);
 
 impl Future for Deeper<'_> {

@@ -17,7 +17,7 @@ pub(super) struct Rowwise {
     pub(super) input: ColumnOperator,
     /// Made for the first batch.
     formulas: Option<Vec<Formula>>,
-    /// The error of the row behind those that were given last.
+    /// The error of the row after those returned last.
     failed: Option<Error>,
 }
 

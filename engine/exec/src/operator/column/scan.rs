@@ -27,7 +27,7 @@ pub(super) struct ColumnScan {
     key_filters: Vec<(usize, KeyFilter)>,
     /// Made when the first long span is met.
     program: Option<ColumnProgram>,
-    /// The conditions that the program leaves to the gateway, by their places in the filter.
+    /// The conditions that the program leaves to the gateway, by their positions in the filter.
     residual: Vec<(usize, Formula)>,
     pieces: Option<ReducedScan>,
     /// The batches of the last piece.
@@ -48,7 +48,7 @@ impl ColumnScan {
         }
     }
 
-    /// Only the first rows may be wanted, so the span has to show that they are hard to find.
+    /// Only the first rows may be wanted, so the span goes to the leaseholders only once they prove hard to find.
     pub(super) fn expect(&mut self, rows: usize) {
         self.rows.expect(rows);
         self.first_entries = BATCH_ROWS;

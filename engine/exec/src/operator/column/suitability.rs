@@ -11,7 +11,7 @@ const MANY_ROWS: f64 = 10_000.0;
 /// The facts about a node and all below it that decide how it runs.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Suitability {
-    /// It has no effects, so that it may run a second time.
+    /// Whether the subtree has no side effects, so that it may run a second time.
     is_repeatable: bool,
     runs_in_columns: bool,
     /// The planner's estimate.
@@ -19,7 +19,7 @@ pub struct Suitability {
 }
 
 impl Suitability {
-    /// Of a node with so many estimated `rows`.
+    /// The suitability of a node with an estimate of `rows`.
     pub fn of(step: &Step, inputs: &[Arc<Tree>], rows: f64) -> Suitability {
         let all = |test: fn(&Suitability) -> bool| inputs.iter().all(|input| test(&input.suitability));
         let is_repeatable = all(|input| input.is_repeatable) && has_no_effects(step);

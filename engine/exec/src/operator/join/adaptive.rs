@@ -1,11 +1,11 @@
-//! The turn of a lookup join to hashing its table, once its look-ups have cost as much as that would. A wrong estimate of the
-//! left rows then costs a factor of two.
+//! Switches a lookup join to hashing its table, once its look-ups have cost as much as hashing would. A wrong estimate
+//! of the left rows then costs at most a factor of two.
 //!
-//! The turn is given up if the table is far larger than its statistics say, if it does not fit in memory, or if its filter
-//! fails for a row, which the join might never have asked for.
+//! The switch is abandoned if the table is far larger than its statistics say, if it does not fit in memory, or if its
+//! filter fails for a row, which the join might never have asked for.
 //!
-//! Invariant: a join that locks never turns. Nor does one whose transaction may have to validate the whole table in place of
-//! a few keys.
+//! Invariant: a join that locks never switches. Nor does one whose transaction may have to validate the whole table
+//! instead of a few keys.
 
 use super::lookup::Found;
 use crate::eval::Context;
@@ -20,9 +20,9 @@ use quorate_types::{Value, interrupt};
 
 /// Rows that are scanned and hashed in the time of one look-up.
 const ROWS_PER_KEY: f64 = 3.0;
-/// Left rows before which no join turns.
+/// No join switches before this many left rows.
 const LEAST_ROWS: usize = 2 * BATCH;
-/// A table with so many times the expected rows is not read to its end.
+/// A table with this many times the expected rows is not read to its end.
 const MOST_GROWTH: f64 = 4.0;
 
 /// The work of a join's look-ups so far.
@@ -54,7 +54,8 @@ impl Spent {
     }
 }
 
-/// Adds all rows of the table to `found`, under the keys that the join looks up; their memory, or `None` if it gives up.
+/// Adds all rows of the table to `found`, under the keys that the join looks up. Returns their memory, or `None` if it
+/// gives up.
 pub async fn hash_table(
     scan: &Scan,
     layout: &ScanLayout,

@@ -1,5 +1,5 @@
-//! Join by equality: the right input is hashed, the left one probes. If the right input passes the share of the memory, the
-//! join goes on in `sorted.rs`.
+//! Hash join: the right input is hashed, and the left one probes. If the right input exceeds its share of the memory,
+//! the join continues in `sorted.rs`.
 
 use super::sorted::{self, Side};
 use super::{Matched, Pairing};
@@ -34,7 +34,7 @@ pub struct HashJoin {
     /// Left rows that have no partners yet.
     rows: std::vec::IntoIter<Row>,
     hashed: Option<Arc<Hashed>>,
-    /// Of a join that keeps right rows without a partner: whether each has found one.
+    /// For a join that keeps unmatched right rows: whether each right row has a match.
     marks: Vec<bool>,
     /// The joined rows, if the right side did not fit.
     spilled: Option<SortedRows>,
@@ -49,7 +49,7 @@ pub struct Hashed {
 }
 
 impl HashJoin {
-    /// A join at its beginning.
+    /// A join that has not started.
     pub fn new(tree: Arc<Tree>) -> HashJoin {
         let left = Operator::new(&tree.inputs[0]);
         let rows = Vec::new().into_iter();
@@ -84,7 +84,7 @@ impl HashJoin {
         let Step::HashJoin { kind, left_keys, right_keys, filter, reuse } = &tree.step else { return Ok(None) };
         let pairing = Pairing { kind: *kind, filter: filter.as_ref(), right_width: tree.inputs[1].types.len() };
         if self.hashed.is_none() && !self.left_done {
-            // Of a system table, only the partners of one run are hashed.
+            // For a system table, only the rows that one run needs are hashed, so it is not reused.
             let part = (*reuse && !reads_system_table(&tree.inputs[1])).then(|| Arc::as_ptr(&tree).addr());
             self.hashed = part.and_then(|part| context.env.kept.hashed.get(&part).cloned());
             if self.hashed.is_none() {
@@ -189,7 +189,7 @@ impl HashJoin {
     }
 }
 
-/// Left rows for which it is worth to make rows of a system table one by one.
+/// Up to this many left rows, it pays to generate only the matching rows of a system table.
 const MOST_PARTNERS: usize = 64;
 
 fn reads_system_table(tree: &Tree) -> bool {
@@ -230,8 +230,8 @@ impl Hashed {
     }
 }
 
-/// The rows of `right`, and whether they are all: the others are left unread when these have to spill. A side that `is_reused`
-/// would spill once for each run, so it takes more than its share.
+/// Reads the rows of `right`, and returns whether that is all of them: reading stops when they would have to spill. A
+/// side that `is_reused` would spill once for each run, so it may exceed its share.
 async fn hash(
     right: &mut Operator,
     keys: &[Expr],

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   a whole unique key   get_many    one request for each range
-//!   a part of a key      scan_many   the same; a key with more partners than a page holds goes on alone
+//!   a part of a key      scan_many   likewise; a key with more matches than a page holds continues alone
 //!   a secondary index    then one get_many for the rows of all keys
 //! ```
 //! Batches begin at the number of rows that a LIMIT above expects, and double. After many of them the join may hash its table
@@ -31,7 +31,7 @@ use quorate_types::error::Result;
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
-/// Keys of the first batch at least: fewer would cost the same request.
+/// Minimum keys in the first batch: fewer would cost the same request.
 const LEAST_KEYS: usize = 16;
 /// Index entries whose rows are held at a time.
 const PAGE: usize = 4 * BATCH;
@@ -43,7 +43,7 @@ pub(super) type Found = HashMap<Vec<u8>, Partners, RandomState>;
 #[derive(Default)]
 pub(super) struct Partners {
     pub rows: Vec<Row>,
-    /// The entries of the others.
+    /// The span of the entries that are not read yet.
     rest: Option<Span>,
 }
 
@@ -56,7 +56,7 @@ pub struct Lookup {
     size: BatchSize,
     found: Found,
     memory: Option<MemoryCharge>,
-    /// The entries that the first pending row has yet to meet, if it has met some.
+    /// The entries that the first pending row has yet to be joined with, if it is partly joined.
     begun: Option<(Span, Matched)>,
     spent: Spent,
     /// `found` holds the whole table.
@@ -64,7 +64,7 @@ pub struct Lookup {
 }
 
 impl Lookup {
-    /// A join at its beginning.
+    /// A join that has not started.
     pub fn new(tree: Arc<Tree>) -> Lookup {
         let (left, found) = (Operator::new(&tree.inputs[0]), Found::with_hasher(RandomState::with_seeds(1, 2, 3, 4)));
         let (pending, size, spent) = Default::default();
@@ -166,7 +166,7 @@ impl Lookup {
     }
 }
 
-/// Joins the first pending row with `partners`, and takes it off unless it has to meet more.
+/// Joins the first pending row with `partners`, and removes it unless it has more matches to come.
 async fn join_first(
     pending: &mut VecDeque<(Row, Option<Vec<u8>>)>,
     pairing: &Pairing<'_>,
@@ -238,7 +238,7 @@ impl TableSide<'_> {
         Ok(rows)
     }
 
-    /// The first partners in each of the first spans; of one span at least.
+    /// The first matches in each of the leading spans; at least one span is read.
     async fn read_spans(&self, spans: Vec<Span>, context: &mut Context<'_>) -> Result<Vec<Partners>> {
         let (scan, layout) = (self.scan, self.layout);
         let lock = if layout.is_primary && scan.filter.is_none() { lock_request(scan.lock) } else { None };

@@ -1,4 +1,9 @@
-//! The common parts of joins, and the nested-loop join.
+//! Joins: their common parts, and the nested-loop join. A partner is a row of the other side that matches.
+//!
+//! ```text
+//!   hash.rs       hash join                      sorted.rs     its fallback on disk: sort both sides and merge
+//!   lookup.rs     index lookup join, in batches  adaptive.rs   its switch to hashing after many look-ups
+//! ```
 
 mod adaptive;
 pub(super) mod hash;
@@ -24,7 +29,7 @@ pub struct Pairing<'a> {
     pub kind: JoinKind,
     /// Further condition over both rows.
     pub filter: Option<&'a Expr>,
-    /// Values of a right row.
+    /// The number of values in a right row.
     pub right_width: usize,
 }
 
@@ -33,7 +38,8 @@ pub struct Pairing<'a> {
 pub struct Matched(bool);
 
 impl Pairing<'_> {
-    /// Tries a pair; `true` if no further partner of this left row matters. [`Matched`] tells whether it fitted.
+    /// Tries a pair. Returns `true` if no further partner of this left row matters. [`Matched`] records whether it
+    /// matched.
     pub async fn pair(
         &self,
         left: &[Value],
@@ -63,8 +69,8 @@ impl Pairing<'_> {
         Ok(false)
     }
 
-    /// Tries a left row with each of `rights`, and sets the `marks` of those that fit, as far as there are marks; `true` if no
-    /// further partner matters.
+    /// Tries a left row with each of `rights`, and sets the `marks` of those that match, if marks are kept. Returns
+    /// `true` if no further partner matters.
     pub async fn pair_each(
         &self,
         left: &[Value],
@@ -93,7 +99,7 @@ impl Pairing<'_> {
         matches!(self.kind, JoinKind::Right | JoinKind::Full)
     }
 
-    /// All partners of a left row have been tried.
+    /// Finishes a left row after all its partners have been tried.
     pub fn finish(&self, mut left: Row, matched: &Matched, out: &mut Vec<Row>) {
         match (self.kind, matched.0) {
             (JoinKind::Semi, true) | (JoinKind::Anti, false) => out.push(left),
@@ -105,7 +111,7 @@ impl Pairing<'_> {
         }
     }
 
-    /// A right row without partner, if the kind of join wants it.
+    /// Emits an unmatched right row, if the kind of join keeps those.
     pub fn lonely_right(&self, left_width: usize, right: &[Value], out: &mut Vec<Row>) {
         if self.keeps_right() {
             let mut row = vec![Value::Null; left_width];
@@ -121,9 +127,10 @@ pub struct NestedLoop {
     left: Operator,
     /// Left rows that have no partners yet.
     rows: VecDeque<Row>,
-    /// The right rows of a join that is not lateral, and for one that keeps them without a partner, whether each has found one.
+    /// The right rows of a non-lateral join, and whether each has a match if the join keeps unmatched ones.
     right: Option<(RowBuffer, Vec<bool>)>,
-    /// The right rows that the first left row has met; behind the last left row, those that were looked at once more.
+    /// The number of right rows tried for the first left row. After the last left row, the number checked for being
+    /// unmatched.
     met: (usize, Matched),
     left_done: bool,
     lateral: Dependent,
@@ -131,7 +138,7 @@ pub struct NestedLoop {
 }
 
 impl NestedLoop {
-    /// A join at its beginning.
+    /// A join that has not started.
     pub fn new(tree: Arc<Tree>) -> NestedLoop {
         let (left, lateral) = (Operator::new(&tree.inputs[0]), Dependent::new(&tree.inputs[1], usize::MAX));
         let (rows, met, size) = Default::default();
@@ -208,7 +215,7 @@ impl NestedLoop {
         Ok(true)
     }
 
-    /// Runs the right side anew for the next left rows.
+    /// Runs the right side again for each of the next left rows.
     async fn join_lateral(
         &mut self,
         pairing: &Pairing<'_>,

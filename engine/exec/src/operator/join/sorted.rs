@@ -10,7 +10,7 @@ use quorate_types::Value;
 use quorate_types::error::Result;
 
 const PURPOSE: &str = "a hash join";
-/// The place of the first right row, behind all left ones: those without a partner come out last.
+/// The output position of the first right row, after all left ones, so that unmatched right rows come out last.
 const RIGHT_PLACES: u64 = 1 << 62;
 
 /// The rows of one side so far.

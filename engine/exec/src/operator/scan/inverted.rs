@@ -1,8 +1,9 @@
 //! The rows of a table that inverted indexes find, as pages of a scan of its primary index.
 //!
-//! The entries of a term are a list of rows in the order of the table. The lists are merged: each tells its first row from a
-//! target on, and the target moves to where enough of them could agree. A list is read in pages from the target, so a common term
-//! beside a rare one costs a seek for each row of the rare one. A prefix or range of terms is read at once and sorted.
+//! The entries of a term are a list of rows in table order. The lists are merged: each reports its first row at or
+//! after a target, and the target advances to where enough of them could agree. A list is read in pages from the
+//! target, so a common term beside a rare one costs one seek per row of the rare one. A prefix or range of terms is
+//! read at once and sorted.
 //!
 //! Invariant: every stretch of the table that is skipped was read as empty in enough lists, so a row that a concurrent
 //! transaction puts there is a conflict.
@@ -22,7 +23,7 @@ use quorate_types::row::{self, TableKey};
 use quorate_types::{Value, interrupt};
 use std::collections::VecDeque;
 
-/// Entries that one read of a list asks for: at first, at least and at most.
+/// Entries that one read of a list asks for: initial, minimum and maximum.
 const FIRST_PAGE: u64 = 128;
 const MIN_PAGE: u64 = 4;
 const MAX_PAGE: u64 = 4_096;
@@ -40,7 +41,7 @@ struct List {
     unread: Option<Span>,
     rows: VecDeque<Bytes>,
     page: u64,
-    /// Rows of the last page that were passed over in one step.
+    /// Rows of the last page that were skipped in one step.
     skipped: u64,
 }
 
@@ -49,7 +50,7 @@ enum Condition {
     AtLeast(usize, Vec<Condition>),
 }
 
-/// The list that has to be read on before there is an answer.
+/// The index of a list that must be read further before there is an answer.
 struct Unread(usize);
 
 impl Condition {
@@ -66,7 +67,8 @@ impl Condition {
         }
     }
 
-    /// A row from `target` on before which none meets the condition; `target` itself only if that does.
+    /// A lower bound, from `target` on, for the next row that meets the condition. It is `target` itself only if that
+    /// row does.
     fn bound(&self, lists: &mut [List], target: &[u8]) -> Result<Option<Bytes>, Unread> {
         match self {
             Condition::List(place) => {

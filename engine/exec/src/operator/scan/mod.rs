@@ -1,4 +1,4 @@
-//! Rows of a table through one of its indexes.
+//! Scans: the rows of a table, read through one of its indexes.
 //!
 //! ```text
 //!   point, primary      get                       one request
@@ -13,10 +13,10 @@
 //! pass the filter are locked and read again, since their newest versions may differ. With SKIP LOCKED, the transaction
 //! depends on the rows that it locked, not on those that it looked at.
 //!
-//! If only the first rows are wanted, no others are locked. In an order that the index does not have, all are read and
-//! sorted before any is locked. Where joins or subqueries above may drop rows, as many are locked at once as are wanted,
-//! and more only in proportion to those that were dropped. This goes for the table that a join begins with; of the others,
-//! all rows are locked that the join reads, whether they come out or not.
+//! If only the first rows are wanted, no others are locked. For an order that the index does not provide, all rows are
+//! read and sorted before any is locked. Where joins or subqueries above may drop rows, the scan locks as many at once
+//! as are wanted, and more only in proportion to those dropped. This applies to the first table of a join. In the
+//! others, every row that the join reads is locked, whether it comes out or not.
 
 mod inverted;
 pub(super) mod reduced;
@@ -47,13 +47,13 @@ use std::sync::Arc;
 
 /// Entries of the first page of a scan without limit; at least doubled from page to page.
 const FIRST_PAGE: u64 = 256;
-/// The least entries of a first page if there is a limit and a row has to be fetched for each.
+/// Minimum entries of the first page if there is a limit and a row must be fetched for each.
 const FIRST_FETCHES: u64 = 16;
 /// Entries of later pages at most.
 const MAX_PAGE: u64 = 8_192;
 /// Bytes of later pages, if their entries are as large as those before.
 const MAX_PAGE_BYTES: u64 = 16 << 20;
-/// One more row may be locked at once for so many that those above have dropped.
+/// One extra row may be locked at once for every so many rows that the operators above have dropped.
 const DROPPED_PER_SPARE: u64 = 8;
 
 /// State of a scan.
@@ -78,13 +78,13 @@ pub struct ScanOperator {
     matches: Option<Box<Matches>>,
 }
 
-/// A lock in the words of the transactional map.
+/// Converts a plan's lock to that of the transaction layer.
 pub fn lock_request(lock: Option<Lock>) -> Option<(LockMode, LockWait)> {
     lock.map(|lock| (lock.mode, lock.wait))
 }
 
 impl ScanOperator {
-    /// A scan at its beginning.
+    /// A scan that has not started.
     pub fn new(tree: Arc<Tree>) -> ScanOperator {
         ScanOperator {
             tree,
@@ -351,7 +351,7 @@ impl ScanOperator {
             self.unfiltered = page.pairs.into_iter();
             return Ok(Vec::new());
         }
-        // The filter may call the routine that this scan is in, while the page waits decoded and as it came.
+        // The filter may call the routine that this scan is in, while the page is held both raw and decoded.
         let _page = if context.env.may_recurse() { Some(Budget::of(2 * bytes)?) } else { None };
         if !locks || scan.filter.is_none() {
             return read_entries(scan, layout, page.pairs, context).await;
@@ -402,14 +402,15 @@ pub async fn take_row(
     Ok(hold(scan, key, context)?.then_some(row))
 }
 
-/// As [`take_row`], of a row that passed the filter before it was locked. A volatile filter is not asked twice about the same row.
+/// Like [`take_row`], of a row that passed the filter before it was locked. A volatile filter is not asked twice about
+/// the same row.
 async fn retake_row(
     scan: &Scan,
     layout: &ScanLayout,
     (key, value): (&[u8], &[u8]),
     context: &mut Context<'_>,
 ) -> Result<Option<Row>> {
-    // Any other scan has noted its first read, so S has moved only where the row is the same.
+    // Any other scan has recorded its first read, so S can have moved only if the row is unchanged.
     let may_differ =
         skips_locked(scan) && context.env.snapshot.map(Snapshot::read_id) != Some(context.reader().read_id());
     if may_differ || !scan.filter.as_ref().is_some_and(Expr::is_volatile) {
@@ -418,7 +419,8 @@ async fn retake_row(
     hold(scan, key, context)?.then(|| layout.decode_row(value)).transpose()
 }
 
-/// Holds a row for FOR UPDATE and its kin. False if a later statement of the transaction has changed it: it is left out.
+/// Holds a row for FOR UPDATE or another row lock. False if a later statement of the transaction has changed it, so
+/// that it is left out.
 fn hold(scan: &Scan, key: &[u8], context: &mut Context<'_>) -> Result<bool> {
     let Some(lock @ Lock { must_hold: true, .. }) = scan.lock else { return Ok(true) };
     if let Some(snapshot) = context.env.snapshot
@@ -431,7 +433,7 @@ fn hold(scan: &Scan, key: &[u8], context: &mut Context<'_>) -> Result<bool> {
     Ok(true)
 }
 
-/// What others may not change while the row is locked in this mode.
+/// The columns that other transactions may not change while the row is locked in this mode.
 fn kept_columns(scan: &Scan, mode: LockMode) -> Columns {
     (mode == LockMode::KeyShare).then(|| scan.table.key_columns().into())
 }
@@ -455,7 +457,7 @@ pub async fn read_entries(
     Ok(entry_rows(scan, layout, pairs, context).await?.into_iter().flatten().collect())
 }
 
-/// The same with one place for each entry.
+/// Like [`read_entries`], but returns one slot for each entry.
 pub(super) async fn entry_rows(
     scan: &Scan,
     layout: &ScanLayout,
@@ -509,7 +511,7 @@ async fn stored_rows(
     Ok(stored_pairs(scan, layout, pairs, locks, context).await?.into_iter().flatten().collect())
 }
 
-/// The same with one place for each entry; `None` for a row that is skipped.
+/// Like [`stored_rows`], but returns one slot for each entry, with `None` for a skipped row.
 async fn stored_pairs(
     scan: &Scan,
     layout: &ScanLayout,

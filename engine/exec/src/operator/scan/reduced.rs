@@ -1,6 +1,7 @@
-//! When a scan leaves its filter, and the aggregates above it, to the leaseholders (`pushdown`).
+//! Decides when a scan pushes its filter, and the aggregates above it, down to the leaseholders (`pushdown`).
 //!
-//! Scans that are expected to be long run in columns (`column`). In the others a span has to show that it is long, and a short one costs nothing more:
+//! Scans that are expected to be long run in columns (`column`). Other scans push a span down only once it proves long,
+//! so a short one costs nothing extra:
 //!
 //! ```text
 //!   aggregate of a whole index   at once, unless it is in a subquery that runs for each row
@@ -24,7 +25,7 @@ use std::collections::VecDeque;
 /// Entries of a span after which its filter goes to the leaseholders.
 const LONG: usize = 1_024;
 
-/// What a scan gives to an aggregation.
+/// The output of a scan to an aggregation.
 pub enum ScanOutput {
     Rows(Vec<Row>),
     /// Groups of rows: the key, then count and value of each aggregate.
@@ -69,7 +70,7 @@ impl Evaluation {
         }
     }
 
-    /// The next piece of the first of `spans`. `None`: the gateway goes on with what `spans` holds then.
+    /// The next piece of the first of `spans`. On `None`, the gateway continues with the spans left in `spans`.
     pub async fn next(
         &mut self,
         scan: &Scan,
@@ -146,7 +147,8 @@ pub async fn next_piece(
     Ok(next)
 }
 
-/// The rows that have passed the filter at a leaseholder. It is applied again only to those that are read anew under a lock.
+/// The rows that have passed the filter at a leaseholder. The filter is reapplied only to rows that are reread under a
+/// lock.
 async fn passed_rows(scan: &Scan, layout: &ScanLayout, output: &[u8], context: &mut Context<'_>) -> Result<Vec<Row>> {
     let pairs = pushdown::pairs(output)?;
     if locks_rows(scan, context) {

@@ -1,7 +1,7 @@
-//! A scan that gives the first rows of each group of its index, and jumps over the others.
+//! Skip scan: returns the first rows of each group of an index, and jumps over the rest.
 //!
-//! A page that ends inside a group which has given enough goes on behind that group. Pages grow while groups are short, so a
-//! scan of many small groups costs about as much as a plain one.
+//! If a page ends inside a group that has returned enough rows, the next page starts after that group. Pages grow while
+//! groups are short, so a scan of many small groups costs about as much as a plain one.
 
 use super::read_entries;
 use crate::Row;
@@ -19,7 +19,7 @@ use std::collections::VecDeque;
 const SPARE: u64 = 8;
 const MAX_PAGE: u64 = 8_192;
 
-/// The place of a skip scan among its groups.
+/// The position of a skip scan among its groups.
 #[derive(Default)]
 pub struct Skipping {
     /// The key prefix of the last group, and the rows that it has given.

@@ -1,7 +1,7 @@
 //! Many short spans of one scan, as of `IN` on an index, read with one request for each range.
 //!
-//! A page takes the spans in their order up to the first one that is cut short. The answers behind that are dropped;
-//! the next batch is sized by what this one has used.
+//! A page takes the spans in order, up to the first one that is cut short. The answers after that are dropped, and the
+//! next batch is sized by how many this one used.
 
 use crate::eval::Context;
 use crate::operator::BATCH;

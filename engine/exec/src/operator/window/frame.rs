@@ -15,7 +15,7 @@ pub struct Frames<'p> {
     units: FrameUnits,
     start: Edge,
     end: Edge,
-    /// Of RANGE with an offset: the key of a row.
+    /// For RANGE with an offset: the ordering key of a row.
     key: Option<&'p Expr>,
     /// The last start and the last end that were found by that key.
     found: [Cell<usize>; 2],
@@ -34,7 +34,7 @@ impl<'p> Frames<'p> {
     pub fn new(frame: &'p Frame, window: &Window, partition: &Partition<'_>, env: &Env) -> Result<Frames<'p>> {
         let mut known = 0..0;
         if let Some(key) = &frame.key {
-            // NULLs lie at one of the ends.
+            // NULLs sort at one end.
             let is_null = |place: usize| partition.eval(key, place, env).map(|value| value.is_null());
             let (begins_null, count) = (is_null(0)?, partition.count());
             let border = first_not(0..count, count, |place| Ok(is_null(place)? == begins_null))?;
@@ -57,7 +57,7 @@ impl<'p> Frames<'p> {
         Ok(start..self.edge(&self.end, true, place, partition, env)?.max(start))
     }
 
-    /// The first row of the frame, or with `is_end` the first one behind it.
+    /// The first row of the frame, or with `is_end` the first row after it.
     fn edge(&self, edge: &Edge, is_end: bool, place: usize, partition: &Partition<'_>, env: &Env) -> Result<usize> {
         let steps = match edge {
             Edge::Unbounded => return Ok(if is_end { partition.count() } else { 0 }),
@@ -108,7 +108,7 @@ impl<'p> Frames<'p> {
                 Some(limit) if is_nan(limit) && !is_nan(own) && !is_nan(key) => Ordering::Equal,
                 Some(limit) if is_nan(limit) && !is_nan(own) => Ordering::Greater,
                 Some(limit) => key.compare(limit),
-                // The limit lies beyond all values of the type, but for NaN.
+                // The limit is beyond all values of the type except NaN.
                 None if is_less || is_nan(key) => Ordering::Greater,
                 None => Ordering::Less,
             };

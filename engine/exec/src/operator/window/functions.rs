@@ -8,7 +8,7 @@ use quorate_planner::plan::window::{WindowCall, WindowFunction};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 
-/// A call under way in one partition.
+/// The state of one call in one partition.
 pub struct Function<'p> {
     call: &'p WindowCall,
     frames: Frames<'p>,

@@ -2,7 +2,7 @@
 //! for it.
 //!
 //! ```text
-//!   partition.rs   rows by their places, and groups of peers
+//!   partition.rs   rows by position, and groups of peers
 //!   functions.rs   ranks, and values of other rows
 //!   frame.rs       the rows that a call sees from each row
 //!   sliding.rs     aggregates over frames
@@ -33,7 +33,7 @@ const PURPOSE: &str = "a window";
 pub struct WindowOperator {
     tree: Arc<Tree>,
     input: Operator,
-    /// Rows that are read but lie beyond the partitions so far.
+    /// Rows already read that belong to later partitions.
     ahead: std::vec::IntoIter<Row>,
     /// The partition whose end has not been seen, and its key.
     open: Option<(RowBuffer, Vec<Value>)>,
@@ -44,7 +44,7 @@ pub struct WindowOperator {
 }
 
 impl WindowOperator {
-    /// An operator at its beginning.
+    /// An operator that has not started.
     pub fn new(tree: Arc<Tree>) -> WindowOperator {
         let input = Operator::new(&tree.inputs[0]);
         WindowOperator { tree, input, ahead: Vec::new().into_iter(), open: None, spilled: None, memory: None }

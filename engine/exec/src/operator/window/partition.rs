@@ -1,4 +1,4 @@
-//! The rows of one partition by their places, and its groups of peers in two bits for each row.
+//! The rows of one partition by position, and its groups of peers, stored in two bits per row.
 
 use super::{Env, same};
 use crate::spill::RowBuffer;
@@ -52,7 +52,7 @@ impl<'r> Partition<'r> {
         before + (bits << (WORD - 1 - place % WORD)).count_ones() as usize - 1
     }
 
-    /// The first row of a group; behind the last group, the number of rows.
+    /// The first row of a group; past the last group, the number of rows.
     pub fn start(&self, group: usize) -> usize {
         if group >= self.groups {
             return self.count();
@@ -77,7 +77,7 @@ impl<'r> Partition<'r> {
     }
 }
 
-/// Makes `last` the values of `keys` over `row`; whether any of them has changed.
+/// Sets `last` to the values of `keys` over `row`. Returns whether any of them has changed.
 pub fn replace_keys<'e>(
     keys: impl Iterator<Item = &'e Expr>,
     row: &[Value],

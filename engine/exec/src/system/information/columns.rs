@@ -10,7 +10,7 @@ use quorate_planner::catalog::extension::is_citext;
 use quorate_planner::catalog::{Column, Identity, Table, system};
 use quorate_types::{Collation, Type, Value};
 
-/// Fills the view if it is one of these; whether it was.
+/// Fills the view if this file provides it. Returns whether it did.
 pub fn fill(rows: &mut Rows<'_>) -> bool {
     let relations = match rows.name() {
         "columns" | "element_types" => relations(rows, false),

@@ -10,7 +10,7 @@ use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{Check, ColumnId, Deferral, ForeignKey, ForeignKeyRule, Index, Table};
 use quorate_types::Value;
 
-/// What a constraint is.
+/// The kind of a constraint.
 enum Kind<'a> {
     Key(&'a Index),
     Check(&'a Check),
@@ -18,7 +18,7 @@ enum Kind<'a> {
     Foreign(&'a ForeignKey),
 }
 
-/// Fills the view if it is one of these; others stay empty.
+/// Fills the view if this file provides it. Others stay empty.
 pub fn fill(rows: &mut Rows<'_>) {
     let row = match rows.name() {
         "table_constraints" => table_constraint,
@@ -89,7 +89,7 @@ fn key_columns(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) 
         Kind::Check(_) | Kind::NotNull(_) => return,
     };
     for (at, id) in columns.iter().enumerate() {
-        // The place of the parent's column in the index that the foreign key relies on.
+        // The position of the parent's column in the index that the foreign key relies on.
         let position = match kind {
             Kind::Foreign(key) => referenced_index(rows, key)
                 .and_then(|index| index.columns.iter().position(|own| Some(&own.column) == key.parent_columns.get(at))),

@@ -20,7 +20,7 @@ use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::system;
 use quorate_types::Value;
 
-/// Fills the view if it is one of these; others stay empty.
+/// Fills the view if this file provides it. Others stay empty.
 pub fn fill(rows: &mut Rows<'_>) {
     match rows.name() {
         "tables" => tables(rows),

@@ -11,7 +11,7 @@ use quorate_planner::catalog::{Role, RoleId, system};
 use quorate_types::Value;
 use std::sync::Arc;
 
-/// Fills the view if it is one of these; whether it was.
+/// Fills the view if this file provides it. Returns whether it did.
 pub fn fill(rows: &mut Rows<'_>) -> bool {
     match rows.name() {
         "table_privileges" | "role_table_grants" => table_privileges(rows),
@@ -102,7 +102,7 @@ fn column_privileges(rows: &mut Rows<'_>) {
         let view = rows.env.facts.catalog.clone();
         let (whole, owner) = (view.acl(ObjectClass::Table, id).into_owned(), owner(rows, ObjectClass::Table, id));
         for (_, column) in table.visible_columns() {
-            // What is granted on the table is granted on each column.
+            // A right on the table is a right on each column.
             let mut acl = whole.clone();
             if let Some(own) = view.ownership(ObjectClass::Table, id).and_then(|known| known.column_acl(column.id)) {
                 acl.merge(own);

@@ -1,4 +1,4 @@
-//! The rows of the tables that show the rings of the nodes.
+//! The rows of the system tables that show the recent history of the nodes.
 
 use super::{HIDDEN, may_see, milliseconds, number};
 use crate::cluster::Viewer;

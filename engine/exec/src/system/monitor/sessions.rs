@@ -99,7 +99,7 @@ fn target(lock: &Locked) -> Option<(Target, &'static str)> {
     match (kind, rest) {
         (b'a', _) => advisory(1),
         (b'b', _) => advisory(2),
-        // A schema change shares the name, and the statements that wait for it ask for it alone.
+        // A schema change locks the name in shared mode, and the statements that wait for it request it exclusively.
         (b'd', [1]) => Some((Target::Table(id), if is_shared { "ExclusiveLock" } else { "RowShareLock" })),
         (b'd', _) => Some((Target::Table(id), if is_shared { "ShareLock" } else { "RowExclusiveLock" })),
         (b'g', [0]) => Some((Target::Table(id), "AccessExclusiveLock")),
