@@ -1,5 +1,5 @@
-//! What a gateway asks of a participant (the leaseholder of a range), and the answers: plain data that crosses the
-//! network or a function call. Expected protocol outcomes are replies, not errors.
+//! Requests from a gateway to a participant (the leaseholder of a range), and their replies: plain data that crosses
+//! the network or a function call. Expected protocol outcomes are replies, not errors.
 //!
 //! Every request may be lost, duplicated, delayed and reordered. A refused [`Request::CommitOne`],
 //! [`Request::CanCommit`] or [`Request::PrepareFast`] stays refused: its reason is permanent (a newer version, a promise
@@ -31,9 +31,9 @@ use quorate_storage::{NodeId, RangeDescriptor, RangeId, Span};
 pub struct RangeRequest {
     /// The range that the router believes holds the keys.
     pub range: RangeId,
-    /// Its generation in the router's descriptor.
+    /// The range's generation, according to the router's descriptor.
     pub generation: u64,
-    /// What to do.
+    /// The operation to perform.
     pub request: Request,
 }
 
@@ -42,9 +42,9 @@ pub struct RangeRequest {
 pub struct TxnMeta {
     /// The attempt.
     pub attempt: Attempt,
-    /// Its age.
+    /// The transaction's age.
     pub start: StartId,
-    /// The ID it reads at.
+    /// The transaction's S.
     pub read_id: TxnId,
 }
 
@@ -59,7 +59,7 @@ pub enum Read {
     /// Pairs of a span.
     Scan {
         span: Span,
-        /// At most so many pairs (0: as many as fit into one reply).
+        /// Maximum number of pairs (0: as many as fit into one reply).
         limit: u64,
         /// Descending order.
         reverse: bool,
@@ -82,18 +82,18 @@ pub enum Request {
     /// Drops the volatile locks of an attempt that ends without a commit here; its requests that wait for locks are
     /// answered [`Reply::Aborted`].
     Unlock {
-        /// Whose volatile locks in this range to drop (also those it waits for).
+        /// The attempt whose locks and lock waits in this range are dropped.
         attempt: Attempt,
     },
-    /// Refresh: are these spans unchanged by others in `(from, to]`? If so, promise them at `to`. What would take long is
-    /// answered in parts: see [`Reply::Unfinished`].
+    /// Checks that no other transaction changed these spans in `(from, to]`, and if so promises them at `to`. A long
+    /// check is answered in parts: see [`Reply::Unfinished`].
     Refresh {
         meta: TxnMeta,
-        /// What was read.
+        /// The spans that were read.
         spans: Vec<ReadSpan>,
-        /// Where the reads are valid now.
+        /// The ID at which the reads are known to be valid.
         from: TxnId,
-        /// Where they shall be valid.
+        /// The ID up to which to validate them.
         to: TxnId,
         /// Whether the attempt holds intents anywhere (it has been prepared): then it may wait only for intents of
         /// older transactions, or two of them could wait for each other.
@@ -110,14 +110,14 @@ pub enum Request {
     Inquire {
         /// The participant's record.
         record: RecordKey,
-        /// The fence.
+        /// Proposals with a lower ballot are refused from now on.
         ballot: Ballot,
     },
     /// Second phase, or a terminator's proposal: the attempt shall commit at this ID.
     PreCommit {
         /// The participant's record.
         record: RecordKey,
-        /// Whose proposal.
+        /// The proposer's ballot.
         ballot: Ballot,
         /// The commit ID.
         commit_id: TxnId,
@@ -126,7 +126,7 @@ pub enum Request {
     PreAbort {
         /// The participant's record.
         record: RecordKey,
-        /// Whose proposal.
+        /// The proposer's ballot.
         ballot: Ballot,
     },
     /// Third phase: intents become versions.
@@ -136,12 +136,12 @@ pub enum Request {
         /// The commit ID.
         commit_id: TxnId,
     },
-    /// The attempt has aborted: intents go.
+    /// The attempt has aborted: its intents are removed.
     DoAbort {
         /// The participant's record.
         record: RecordKey,
     },
-    /// The final outcome of a one-range attempt: if no marker exists, writes ABORTED and says so.
+    /// Returns the final outcome of a one-range attempt. If it has no record, writes ABORTED first.
     Settle {
         /// The attempt's record.
         record: RecordKey,
@@ -150,15 +150,15 @@ pub enum Request {
     /// carries the last chunk and names all participants. Chunks of one attempt in one range share a `part_key` and
     /// hold disjoint keys; a chunk may be sent again.
     Spill(Prepare),
-    /// Cuts the range at `key` (inside it); the part from `key` on becomes range `right`.
+    /// Splits the range at `key` (inside it); the part from `key` on becomes range `right`.
     Split {
         /// First key of the new range.
         key: Vec<u8>,
         /// The new range's id, from the directory.
         right: RangeId,
     },
-    /// Which of these records, all of committed attempts, need not be asked about ever again: decided and without
-    /// intents, or forgotten.
+    /// Asks which of these records, all of committed attempts, are finished: decided and without intents, or already
+    /// collected. The range will never ask about those again.
     Ended {
         /// The records.
         records: Vec<RecordKey>,
@@ -171,7 +171,7 @@ pub enum Request {
         aborted: Attempt,
     },
     // From here on: known since `Feature::LockGrants`.
-    /// A [`Request::Read`] that locks, of a transaction that keeps track of its locks. Answered by [`Reply::Locked`].
+    /// A locking [`Request::Read`] from a transaction that tracks its locks. Answered by [`Reply::Locked`].
     Lock {
         meta: TxnMeta,
         reads: Vec<Read>,
@@ -179,33 +179,34 @@ pub enum Request {
         lock: (LockMode, LockWait),
         /// As in [`Request::Read`].
         speculative: bool,
-        /// Counts the requests for locks of the transaction, so that some of them can be given back.
+        /// Sequence number of this lock request in its transaction, so that a subset of the locks can be released.
         order: u32,
-        /// What its locks here were called before, if it has any. Are they gone, the answer is [`Reply::LocksLost`].
+        /// The grant of the transaction's earlier locks in this range, if any. If they are lost, the reply is
+        /// [`Reply::LocksLost`].
         held: Option<Grant>,
     },
-    /// Gives back the locks that requests of an order in `(after, up_to]` got.
+    /// Releases the locks taken by requests whose `order` is in `(after, up_to]`.
     UnlockSince {
         attempt: Attempt,
-        /// See above.
+        /// Exclusive lower bound of the orders.
         after: u32,
-        /// See above.
+        /// Inclusive upper bound of the orders.
         up_to: u32,
     },
-    /// A [`Request::CommitOne`] of a transaction that still has these locks; else [`Reply::LocksLost`].
+    /// A [`Request::CommitOne`] that fails with [`Reply::LocksLost`] unless the transaction still holds these locks.
     CommitOneHolding(Prepare, Holding),
-    /// A [`Request::PrepareFast`] of the same kind.
+    /// A [`Request::PrepareFast`] that fails with [`Reply::LocksLost`] unless the transaction still holds these locks.
     PrepareFastHolding(Prepare, Holding),
-    /// Whether the range that has `key` had these locks at some moment after the question: [`Reply::Ok`] or
-    /// [`Reply::LocksLost`].
+    /// Checks that the range of `key` still held these locks at some moment after the request was sent. Answered by
+    /// [`Reply::Ok`] or [`Reply::LocksLost`].
     Holds {
         /// A key of the range.
         key: Vec<u8>,
         /// The locks.
         holding: Holding,
     },
-    /// Scans the first part of a span as [`Request::Read`] does, and answers with what a program makes of the pairs (see
-    /// [`crate::reduce`]). Known since `Feature::Reductions`.
+    /// Scans the first part of a span as [`Request::Read`] does, runs a program over the pairs, and returns its output
+    /// (see [`crate::reduce`]). Known since `Feature::Reductions`.
     Reduce {
         meta: TxnMeta,
         span: Span,
@@ -213,8 +214,8 @@ pub enum Request {
         program: Blob,
     },
     // From here on: known since `Feature::LargeWrites`.
-    /// As a [`Request::Spill`] without writes, but with a block of keys whose rows come after the vote. The blocks of an attempt
-    /// do not overlap.
+    /// Like a [`Request::Spill`] without writes, but reserves a block of keys whose rows are sent after the vote. The
+    /// blocks of an attempt do not overlap.
     Reserve(Prepare, Block),
     /// Rows for keys that a prepared attempt has reserved, always under the same ID. Answered by [`Reply::Ok`],
     /// [`Reply::WriteConflict`], [`Reply::TooMuch`], or the register if that is not PREPARED.
@@ -228,7 +229,7 @@ pub enum Request {
     /// transaction needs them.
     Discard { span: Span, floor: TxnId },
     // From here on: known since `Feature::Merges`.
-    /// As [`Request::Split`], and no merge removes the boundary.
+    /// Like [`Request::Split`], but also pins the boundary, so that no merge removes it.
     Pin { key: Vec<u8>, right: RangeId },
     /// Lets merges remove the boundary at `key`, if there is one.
     Unpin { key: Vec<u8> },
@@ -248,53 +249,54 @@ pub struct RecordKey {
 }
 
 impl RecordKey {
-    /// Whether it is that of an arbiter: no row lies there.
+    /// Whether this is an arbiter's record. No row has such a key.
     pub(crate) fn is_arbiters(&self) -> bool {
         self.part_key.first() == Some(&ARBITER_PREFIX)
     }
 }
 
-/// What one participant is asked to prepare (or to commit at once).
+/// One participant's share of a commit, to be prepared or committed at once.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Prepare {
-    /// `meta.read_id` is S, where all `reads` are valid that do not say otherwise.
+    /// The transaction. Its `read_id` is S, at which all `reads` are valid unless they carry their own ID.
     pub meta: TxnMeta,
-    /// This participant's record.
+    /// The key of this participant's record.
     pub part_key: Vec<u8>,
     /// The commit ID (paths ONE and FAST); 0 in three-phase commit, which learns it later.
     pub commit_id: TxnId,
     /// The writes of this range, ascending by key.
     pub writes: Vec<Write>,
-    /// What was read in this range and must still be valid at the commit ID.
+    /// The reads in this range, which must still be valid at the commit ID.
     pub reads: Vec<ReadSpan>,
-    /// Part keys of every participant of the attempt.
+    /// The part keys (see [`RecordKey`]) of all participants of the attempt.
     pub participants: Vec<Vec<u8>>,
-    /// Part keys of those whose registers form the deciding quorum of three-phase commit.
+    /// The part keys of the acceptors, whose majority decides a three-phase commit.
     pub acceptors: Vec<Vec<u8>>,
     /// Whether the transaction read in ranges where it does not write (recovery may not commit on its own then).
     pub foreign_reads: bool,
-    /// What the transaction knows of the catalog, if another component may choose its commit ID, as long as the catalog has
-    /// not changed since: on path ONE, if nothing was read elsewhere, a participant that must refuse the one of the
-    /// prepare; in three-phase commit, recovery.
+    /// The newest catalog change that the transaction knows of. If set, another component may choose the commit ID,
+    /// provided that the catalog has not changed since. On path ONE, if nothing was read elsewhere, that is a
+    /// participant that must refuse the proposed ID. In three-phase commit it is recovery.
     pub catalog_id: Option<TxnId>,
-    /// For the participant of the anchor, in every attempt but the first: the first, which the commit token names.
+    /// The first attempt, which the commit token names. Set only for the anchor's participant, from the second attempt
+    /// on.
     pub token: Option<Attempt>,
-    /// An earlier attempt of the transaction over the same ranges, with the same writes, that was refused for ever: the vote
-    /// ends it in this range, and takes the place of what it holds.
+    /// An earlier, permanently refused attempt of the transaction with the same ranges and writes. This vote aborts it
+    /// in this range and takes over its keys.
     pub supersedes: Option<Attempt>,
     /// The key of the record that decides this attempt, if it is detached for a later statement (see [`crate::detached`]).
     pub detached: Option<Vec<u8>>,
-    /// The votes of all participants, if their ranges lie on the same nodes; set when they are asked for.
+    /// Groups the votes of all participants, if their ranges are on the same nodes. Set when the votes are requested.
     pub siblings: Option<Siblings>,
 }
 
 impl Prepare {
-    /// The attempts whose latches and intents it need not wait for.
+    /// The attempts whose latches and intents do not block this prepare.
     pub(crate) fn own(&self) -> Own {
         [self.meta.attempt, self.supersedes.unwrap_or(self.meta.attempt)]
     }
 
-    /// Its record of the attempt that it supersedes.
+    /// The key of this participant's record of the superseded attempt.
     pub(crate) fn superseded(&self) -> Option<RecordKey> {
         let record = |attempt| RecordKey { part_key: self.part_key.clone(), attempt };
         self.supersedes.map(record)
@@ -308,23 +310,23 @@ pub struct Write {
     pub key: Vec<u8>,
     /// The new value, `None` to delete.
     pub value: Option<Vec<u8>>,
-    /// What must still be the newest version for the write to be right.
+    /// The condition that the key's newest version must still meet.
     pub base: Base,
 }
 
-/// What a write assumes of the version that it replaces.
+/// A write's assumption about the version that it replaces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Base {
     /// Nothing newer than this ID (the S at which the row was read or found absent, or its lock's ID).
     NotAfter(TxnId),
-    /// This version, which was read before it was applied.
+    /// Exactly this version, which was read speculatively, before it was applied.
     Is(TxnId),
-    /// Whatever is there (blind write).
+    /// Any version (blind write).
     Any,
 }
 
 impl Base {
-    /// The greatest ID that it accepts.
+    /// The greatest version ID that this base accepts.
     pub(crate) fn limit(self) -> u64 {
         match self {
             Base::NotAfter(id) | Base::Is(id) => id.0,
@@ -354,26 +356,26 @@ pub enum Reply {
     Rows {
         /// One result per read.
         results: Vec<ReadResult>,
-        /// Of a locking read only: `Some(n)` if what was read is the state at `n > read_id` instead of at `read_id`.
-        /// The gateway moves to a new S >= n, with its earlier reads refreshed there; above n it reads these again.
+        /// For a locking read: `Some(n)` if the results show the state at `n > read_id` instead of at `read_id`. The
+        /// gateway then refreshes its earlier reads to a new S >= n. If that S is above n, it repeats this read.
         newest: Option<TxnId>,
-        /// Of a locking read that had to wait only: a commit ID that was drawn for it meanwhile.
+        /// For a locking read that had to wait: a commit ID that was allocated for it meanwhile.
         drawn: Option<CommitIds>,
-        /// Of a speculative read only: the version that was read, if it is not applied yet. It may never be.
+        /// For a speculative read: the ID of the version read, if that is not applied yet. It may never be applied.
         speculated: Option<TxnId>,
     },
-    /// Done; nothing to say.
+    /// Success, without a result.
     Ok,
     /// Committed at this ID.
     Committed {
         /// The commit ID.
         commit_id: TxnId,
-        /// Raft index of the entry; 0 if it was so before.
+        /// Raft index of the entry; 0 if the attempt was already committed.
         index: u64,
     },
     /// The register of a participant.
     Register(Register),
-    /// A value that was read has been overwritten at this ID: refresh failed.
+    /// A key that was read has since been overwritten: the refresh failed.
     ReadInvalid {
         /// The key.
         key: Vec<u8>,
@@ -385,15 +387,15 @@ pub enum Reply {
         /// The newer version's ID.
         newest: TxnId,
     },
-    /// Promised to a reader already: come again with an ID above this one.
+    /// The commit ID is at or below a promise made to a reader: retry with a higher one.
     NeedHigherId {
-        /// Greatest promise met.
+        /// The new commit ID must exceed this, the greatest promise found.
         above: TxnId,
     },
-    /// The commit replaces more than one entry may. Nothing was done, but a copy of the request may be taken when there is less
-    /// to replace: end the attempt, and commit in pieces.
+    /// The commit replaces more data than one entry may. Nothing was done, but a duplicate of the request could still
+    /// succeed later, so abort the attempt and then commit in chunks.
     TooMuch,
-    /// The request waited for a lock, and transactions waited for each other: abort and run again.
+    /// The request waited for a lock and was chosen as a deadlock victim: abort and run again.
     Deadlock {
         /// The cycle, starting with the requester: each waited for the next, the last for the first.
         circle: Vec<Attempt>,
@@ -412,32 +414,32 @@ pub enum Reply {
         /// Whether a proposal of this request may still take effect.
         maybe_applied: bool,
     },
-    /// This node leads the range but is still starting to serve, or the range is busy with a change of itself: come
-    /// again soon. Nothing was done.
+    /// This node leads the range but is not serving yet, or the range itself is being changed: retry soon. Nothing was
+    /// done.
     NotReady,
-    /// The range is not (any more) what the router thinks.
+    /// The router's descriptor of the range is out of date.
     EpochMismatch {
-        /// Descriptors of what this node holds there now.
+        /// The current descriptors of this node's replicas of those keys.
         descriptors: Vec<RangeDescriptor>,
     },
     /// The store stopped or a limit was reached, with a message.
     Failed(String),
-    /// Old versions are gone up to this ID, and the request needs to see them: never possible again, nothing was done.
+    /// The request needs versions that are garbage collected. Nothing was done, and a retry cannot succeed.
     TooOld {
         /// Reads at or above it are possible.
         floor: TxnId,
     },
-    /// There is no record of this attempt, and will not be: it is so old that what was decided about it may be
-    /// forgotten. The range holds no intent of it.
+    /// This attempt has no record and will never get one: it is so old that its outcome may have been collected. The
+    /// range holds no intent of it.
     Forgotten,
     /// Answers to [`Request::Ended`], in its order.
     Ended(Vec<bool>),
     /// Answer to [`Request::CloseToken`]: the newest attempt that has prepared under the token; `None` if it is closed.
     Token(Option<Attempt>),
-    /// Answer to a [`Request::Refresh`]: its spans are unchanged but for these, which have yet to be looked at. Ask again for
-    /// them.
+    /// Partial answer to a [`Request::Refresh`]: the spans checked so far are unchanged. Send another refresh for the
+    /// rest.
     Unfinished {
-        /// The rest.
+        /// The spans that are not checked yet.
         spans: Vec<ReadSpan>,
     },
     // From here on: known since `Feature::LockGrants`.
@@ -451,16 +453,16 @@ pub enum Reply {
         drawn: Option<CommitIds>,
         /// As in [`Reply::Rows`].
         speculated: Option<TxnId>,
-        /// What the transaction's locks in this range are called; `None` if nothing was locked.
+        /// The grant that identifies the transaction's locks in this range; `None` if nothing was locked.
         grant: Option<Grant>,
     },
-    /// The range does not have the locks any more that it once granted; nor will it ever have them again.
+    /// The range has permanently lost locks that it had granted to the transaction.
     LocksLost,
     /// Answer to a [`Request::Reduce`]: one piece.
     Reduced {
-        /// What the program made of it.
+        /// The program's output.
         output: Blob,
-        /// How many pairs it had.
+        /// The number of pairs in the piece.
         pairs: u64,
         /// Where the next piece begins, unless this one reaches the end of the span.
         resume: Option<Vec<u8>>,
@@ -472,20 +474,21 @@ pub enum Reply {
     Changes { versions: Vec<ChangedVersion>, resume: Option<ChangesResume> },
     /// See [`crate::history::Frontier`].
     Frontier { reached: TxnId, prepared: Option<Attempt> },
-    /// Answer to a [`Request::MayAbsorb`], or to a [`Request::Split`] soon after a merge: not now. Known since `Feature::Merges`.
+    /// Answer to a [`Request::MayAbsorb`], or to a [`Request::Split`] soon after a merge: try again later. Known since
+    /// `Feature::Merges`.
     Busy,
 }
 
 /// The answer to one [`Read`].
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum ReadResult {
-    /// Of a get: the value, if the key exists.
+    /// The result of a get: the value, if the key exists.
     Value(Option<Blob>),
-    /// Of a scan.
+    /// The result of a scan.
     Pairs {
         /// Keys and values, in scan order.
         pairs: Vec<(Blob, Blob)>,
-        /// Where to go on if the scan was cut short by a limit of size or work, perhaps before its first pair: the next span.
+        /// The rest of the span, if a limit on size or work stopped the scan, perhaps before its first pair.
         resume: Option<Span>,
     },
 }
@@ -493,7 +496,7 @@ pub enum ReadResult {
 /// State of a participant's register (protocol chapter in [`crate::commit`]).
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Register {
-    /// Where it stands.
+    /// The register's position in the protocol.
     pub state: RegisterState,
     /// Highest ballot promised.
     pub promised: Ballot,
@@ -505,22 +508,22 @@ pub struct Register {
     pub min_commit_id: TxnId,
     /// All participants' part keys.
     pub participants: Vec<Vec<u8>>,
-    /// The deciding ones.
+    /// The acceptors' part keys.
     pub acceptors: Vec<Vec<u8>>,
     /// See [`Prepare::foreign_reads`].
     pub foreign_reads: bool,
-    /// The newest change of the catalog that recovery may commit it after.
+    /// Recovery may commit the attempt only if the catalog has no change newer than this.
     pub catalog_id: TxnId,
     /// See [`Prepare::detached`].
     pub detached: bool,
     /// The reads to refresh if recovery commits.
     pub reads: Box<[ReadSpan]>,
-    /// S of the attempt, where all `reads` are valid that do not say otherwise.
+    /// The attempt's S, at which all `reads` are valid unless they carry their own ID.
     pub read_id: TxnId,
     /// Age of the attempt: recovery waits for the same transactions as its coordinator would, or two of them could wait
     /// for each other.
     pub start: StartId,
-    /// Raft index of the entry that made it so, if this request did; else 0.
+    /// Raft index of the entry that produced this state, if this request proposed it; else 0.
     pub index: u64,
 }
 
@@ -534,10 +537,10 @@ impl Register {
 /// States of a register; it never leaves `Committed` or `Aborted`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub enum RegisterState {
-    /// Never heard of the attempt.
+    /// The range has no record of the attempt.
     #[default]
     None,
-    /// Intents are being laid in chunks.
+    /// Intents are being written in chunks.
     Pending,
     /// Voted yes.
     Prepared,

@@ -1,6 +1,7 @@
-//! Posts: news that a gateway gives to all nodes, itself among them, before it answers its client.
+//! Posts: messages that a gateway broadcasts to all nodes, itself included, before it answers its client.
 //!
-//! A post is sent once, to the nodes that are connected. Its sender learns whether all have answered, and must be right without.
+//! A post is sent once, to the nodes that are connected. The sender learns whether all have answered, but must stay
+//! correct if some have not.
 
 use crate::inspect::Open;
 use crate::service::{MOST_BYTES, kind};
@@ -15,10 +16,10 @@ use quorate_storage::Feature;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-/// Known since `Feature::NamedLocks`. Answered by a list of attempts.
+/// A message to all nodes, answered by a list of attempts. Known since `Feature::NamedLocks`.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) enum Post {
-    /// Mark a gate, and name the transactions inside.
+    /// Marks a gate as closed, and asks for the transactions that have already passed it.
     Close(Gate),
     /// The catalog has changed at this ID.
     Catalog(TxnId),
@@ -28,9 +29,9 @@ pub(crate) enum Post {
     Change(Gate),
 }
 
-/// Takes the words that [`Client::tell_all`] sends. It must not block.
+/// Receives the broadcasts that [`Client::tell_all`] sends. It must not block.
 pub trait Listener: Send + Sync {
-    /// A broadcast has come, perhaps late or for the second time.
+    /// Handles a broadcast, which may be late or a duplicate.
     fn hear(&self, broadcast: &[u8]);
 }
 
@@ -64,7 +65,7 @@ impl Bulletin {
 }
 
 impl Client {
-    /// The answers of the nodes, and whether none is missing.
+    /// Sends a post. Returns the attempts that the nodes named, and whether every node answered.
     pub(crate) async fn post(&self, post: &Post) -> (Vec<Attempt>, bool) {
         let mut attempts = self.server().bulletin.read(post);
         let Some(transport) = self.router().transport() else { return (attempts, true) };
@@ -82,24 +83,24 @@ impl Client {
         (attempts, all_answered)
     }
 
-    /// Tells the nodes that can be reached of a change of the catalog that open transactions shall notice.
+    /// Notifies the reachable nodes of a catalog change that open transactions must notice.
     #[crate::boxed]
     pub async fn post_catalog(&self, changed_at: TxnId) {
         self.post(&Post::Catalog(changed_at)).await;
     }
 
-    /// The newest change that [`Client::post_catalog`] has told this node of.
+    /// The newest catalog change that this node received through [`Client::post_catalog`].
     pub fn posted_catalog(&self) -> TxnId {
         TxnId(self.server().bulletin.catalog.load(Ordering::Relaxed))
     }
 
-    /// Gives a broadcast to the listeners of the nodes that can be reached, and waits until they have it.
+    /// Delivers a broadcast to the listeners of all reachable nodes, and waits until they have it.
     #[crate::boxed]
     pub async fn tell_all(&self, broadcast: Vec<u8>) {
         self.post(&Post::Broadcast(broadcast)).await;
     }
 
-    /// Sets the listener of this node. The first one stays.
+    /// Sets the listener of this node. Later calls have no effect.
     pub fn listen(&self, listener: Arc<dyn Listener>) {
         self.server().bulletin.listener.get_or_init(|| listener);
     }

@@ -1,11 +1,11 @@
-//! Reads that used only some columns of what they read.
+//! Reads that depend on only some columns of their rows.
 //!
-//! A transaction that read a row's tax rate is not disturbed by another one that changed its balance. So a read may say
-//! which columns it used, and is still valid where they are the same. What a value is made of only its owner knows: the map
-//! asks [`Compare`].
+//! A transaction that read a row's tax rate does not conflict with one that changed the row's balance. So a read may
+//! list the columns that it used, and stays valid while these are unchanged. The map does not know the layout of
+//! values, so it asks [`Compare`].
 //!
-//! Invariant: a read with columns promises its keys as any other: no transaction writes there at or below the commit ID
-//! afterwards, whatever the column.
+//! Invariant: a read with columns promises its keys like any other read: afterwards no transaction writes them at or
+//! below the commit ID, whatever the column.
 
 use crate::TxnId;
 use bincode::{Decode, Encode};
@@ -13,12 +13,14 @@ use quorate_storage::Span;
 use std::fmt;
 use std::sync::Arc;
 
-/// The columns that a read used, by number, ascending; `None` for all, an empty list if only that the key is there.
+/// The numbers of the columns that a read used, ascending. `None` for all; empty if it relied only on the key's
+/// existence.
 pub type Columns = Option<Arc<[u32]>>;
 
-/// Instead of a column, which are numbered from 1: whether a definition means the same to transactions that have used it.
+/// A pseudo-column (real ones start at 1): the meaning of a catalog definition to the transactions that have used it.
 pub const DEFINITION: u32 = 0;
-/// Behind [`DEFINITION`]: whether it means the same to a transaction that has only locked rows. Known since `Feature::Reliance`.
+/// Follows [`DEFINITION`] in a list: compare only the parts that matter to a transaction that has only locked rows.
+/// Known since `Feature::Reliance`.
 pub const LOCKED: u32 = 1;
 /// As [`LOCKED`], for a transaction that has written rows.
 pub const WRITTEN: u32 = 2;
@@ -29,24 +31,24 @@ pub trait Compare: Send + Sync {
     fn same(&self, one: &[u8], other: &[u8], columns: &[u32]) -> bool;
 }
 
-/// What a transaction read and wants to be still valid.
+/// A read that must still be valid when its transaction commits.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct ReadSpan {
-    /// The keys: those that exist, and that there are no others.
+    /// The keys read. The absence of other keys in the span counts as read too.
     pub span: Span,
-    /// What of their values was used.
+    /// The columns of the values that were used.
     pub columns: Columns,
-    /// Where it was read, if not at the S that it is sent with: by an earlier statement, at READ COMMITTED.
+    /// The ID of the read, if it differs from the S of the request: an earlier statement's S, at READ COMMITTED.
     pub since: Option<TxnId>,
 }
 
 impl ReadSpan {
-    /// Whether only the meaning of definitions was read: that of the catalog, which lies in a range of its own.
+    /// Whether the read depends only on the meaning of definitions in the catalog, which has its own range.
     pub fn is_of_definition(&self) -> bool {
         matches!(self.columns.as_deref(), Some([DEFINITION, ..]))
     }
 
-    /// Where the oldest of `reads` was read; `read_id` is the S that they are sent with.
+    /// The ID of the oldest of `reads`; `read_id` is the S that they are sent with.
     pub(crate) fn oldest(reads: &[ReadSpan], read_id: TxnId) -> TxnId {
         reads.iter().filter_map(|read| read.since).fold(read_id, TxnId::min)
     }

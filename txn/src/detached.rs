@@ -10,11 +10,11 @@
 //!                         └──────────► (none)                      └──────────► (none)
 //! ```
 //! Deleting the record is the decision to abort: it is written before any participant is asked to prepare, so an attempt
-//! without a record that is not decided everywhere never will be committed, and its name is free at once. (A state "rolling
-//! back" would need a clean-up of its own.)
+//! without a record that is not decided everywhere will never be committed, and its name is free at once. (A state
+//! "rolling back" would need a clean-up of its own.)
 //!
-//! The participants keep the key of the record in their plans. Silence makes them ask what it says: nothing, while it is
-//! prepared, for as long as its client likes.
+//! The participants keep the record's key in their plans, and read the record when the coordinator is silent. While the
+//! attempt is prepared the record gives no outcome, for as long as the client likes.
 //!
 //! Invariant: `Committing` follows `Prepared` at the same C, and nothing else; it is removed only when every participant has
 //! acknowledged the commit.
@@ -25,7 +25,7 @@ use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use quorate_storage::{Error, codec};
 
-/// How far a detached attempt has come.
+/// The progress of a detached attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Stage {
     /// Its participants are being asked for their votes.
@@ -36,47 +36,47 @@ pub enum Stage {
     Committing(TxnId),
 }
 
-/// The record. No key of it says whose it is: that is its own key in the map.
+/// The record of a detached transaction. It does not contain the transaction's name, which is in its key.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Detached {
     /// The attempt.
     pub attempt: Attempt,
-    /// How far it has come.
+    /// The attempt's progress.
     pub stage: Stage,
     /// Part keys of all participants; none if nothing was written.
     pub participants: Vec<Vec<u8>>,
-    /// Part keys of the deciding ones.
+    /// Part keys of the acceptors.
     pub acceptors: Vec<Vec<u8>>,
-    /// What the layer above wants to know of it.
+    /// Opaque data of the layer above.
     pub about: Vec<u8>,
 }
 
-/// What a record says about an attempt.
+/// The instruction that a record gives about an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// Nothing yet: a client is yet to decide.
+    /// No outcome yet: a client has still to decide.
     Wait,
-    /// It is to become `Prepared` or to go; only a transaction on the record can tell.
+    /// The record will either become `Prepared` or be deleted; only a transaction on the record can settle which.
     Open,
     Is(Value),
 }
 
 impl Detached {
-    /// Its bytes.
+    /// Serializes the record.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
-    /// The record with these bytes.
+    /// Parses a record.
     ///
     /// # Errors
-    /// They are none.
+    /// The bytes are not a valid record.
     pub fn decode(bytes: &[u8]) -> Result<Detached, Error> {
         codec::decode(bytes)
     }
 }
 
-/// What the record under an attempt's name says about that attempt.
+/// Interprets the record stored under an attempt's name for that attempt.
 pub fn verdict(record: Option<&Detached>, attempt: Attempt) -> Verdict {
     match record.filter(|detached| detached.attempt == attempt).map(|detached| detached.stage) {
         None => Verdict::Is(Value::Abort),

@@ -1,17 +1,17 @@
-//! Why an operation on the map failed, by what the caller does next.
+//! The errors of the map, classified by what the caller does next.
 //!
 //! ```text
 //!  Retry             nothing was committed: run the whole transaction again, with the same start id   40001, 40P01
 //!  RestartStatement  READ COMMITTED: undo the statement's writes, `restart_statement`, run it again   (never shown)
 //!  LockNotAvailable  NOWAIT, or LockTimeout: the statement fails                                      55P03
 //!  Unavailable       a range has had no leader for a while; nothing was committed                     58C00
-//!  Ambiguous         the commit may or may not have happened, and the range that knows is away        40003
+//!   Ambiguous         the commit may or may not have happened, and its range is unreachable            40003
 //!  TooOld            the versions that it would read are collected                                    72000
 //!  NotYet            a read at an ID that has not been handed out                                     22023
 //!  TooLarge          one key or value does not fit into a proposal                                    54000
 //!  TooManyRanges     the writes lie in too many ranges                                                54000
 //!  OutOfMemory       open transactions have written more than the node has memory for                 53200
-//!  DiskFull          the disk has no room for what memory should not hold                            53100
+//!   DiskFull          the disk has no room for writes that spill from memory                           53100
 //!  ReadOnly          a write in a read-only transaction                                               25006
 //!  Finished          the transaction has ended already: a fault of the caller
 //!  Stopped           this node's store stopped; the text says why
@@ -46,28 +46,28 @@ pub enum Error {
     /// The commit may or may not have happened, and the ranges that know are unreachable (SQLSTATE 40003).
     #[error("the outcome of the commit is unknown")]
     Ambiguous,
-    /// What the transaction would read was collected as garbage; nothing was committed (SQLSTATE 72000).
+    /// The versions that the transaction needs are garbage collected; nothing was committed (SQLSTATE 72000).
     #[error("snapshot too old: {read_id} is below {floor}, where the history that is kept begins")]
     TooOld {
-        /// Where it reads.
+        /// The ID at which the transaction reads.
         read_id: TxnId,
-        /// Where it could read.
+        /// The oldest ID that is still readable.
         floor: TxnId,
     },
     /// A read in the future (SQLSTATE 22023).
     #[error("transaction ID {read_id} has not been handed out yet; the newest is {newest}")]
     NotYet {
-        /// Where it would read.
+        /// The requested read ID.
         read_id: TxnId,
         /// The largest ID handed out.
         newest: TxnId,
     },
-    /// A key, or a key with its value, is larger than what is stored as one (SQLSTATE 54000).
+    /// A key, or a key with its value, exceeds the size limit (SQLSTATE 54000).
     #[error("{what} takes {size} bytes; the limit is {limit}")]
     TooLarge {
-        /// Which of them.
+        /// Names the part that is too large.
         what: &'static str,
-        /// Its bytes.
+        /// The actual size in bytes.
         size: usize,
         /// Bytes allowed.
         limit: usize,
@@ -95,28 +95,28 @@ pub enum Error {
     Stopped(String),
 }
 
-/// What another transaction did so that this attempt could not commit.
+/// The reason, usually another transaction, why this attempt could not commit.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RetryReason {
-    /// It changed something in the catalog that this attempt relies on.
+    /// Another transaction changed something in the catalog that this attempt relies on.
     #[error("a table that this transaction has used was changed")]
     CatalogChanged,
-    /// It overwrote something that this attempt had read.
+    /// Another transaction overwrote something that this attempt had read.
     #[error("a value read by this transaction was changed by another one")]
     ReadConflict,
-    /// It wrote, at `newest`, a key that this attempt writes (or locks, at snapshot isolation).
+    /// Another transaction wrote, at `newest`, a key that this attempt writes (or locks, at snapshot isolation).
     #[error("could not serialize access due to concurrent update")]
     WriteConflict {
         /// The newer version.
         newest: TxnId,
     },
-    /// It waited, perhaps over others, for a lock of this attempt, which waited for one of it (SQLSTATE 40P01).
+    /// This attempt was the victim of a cycle of lock waits (SQLSTATE 40P01).
     #[error("deadlock detected")]
     Deadlock {
         /// The cycle, starting with this attempt: each waited for the next, the last for the first.
         circle: Vec<Attempt>,
     },
-    /// A range has lost a lock that it had granted to this attempt, with the node that led it; others may have it by now.
+    /// A range lost its leader, and with it a lock of this attempt; another transaction may hold the lock by now.
     #[error("a lock of this transaction was lost with the node that kept it")]
     LocksLost,
     /// The attempt was aborted by recovery, or by a reader that waited for too long.
@@ -134,7 +134,7 @@ impl Error {
     }
 }
 
-/// As the disk fails on which a large transaction keeps its writes.
+/// Converts a failure of the disk to which a large transaction spills its writes.
 impl From<quorate_storage::Error> for Error {
     fn from(error: quorate_storage::Error) -> Error {
         match error {

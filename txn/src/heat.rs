@@ -1,25 +1,25 @@
 //! A sample of the keys that this node's leaders are asked for.
 //!
-//! One request in 64 is noted. The node takes the sample away every few seconds; one that grows too large meanwhile is thinned
-//! out, and each of its keys then stands for more requests.
+//! One request in 64 is sampled. The node collects the sample every few seconds. A sample that grows too large
+//! meanwhile is thinned out, and each of its keys then stands for more requests.
 
 use crate::api::{Read, Request};
 
-/// One request in 2 to the power of this is noted.
+/// One request in 2 to the power of this is sampled.
 const RARITY: u32 = 6;
-/// Keys of a sample.
+/// Maximum number of keys in a sample.
 const MOST_KEYS: usize = 4096;
 /// Bytes of a key that are kept.
 const KEY_BYTES: usize = 48;
 
-/// The beginning of a key that a request has named.
+/// The prefix of a key that a sampled request accessed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Touch {
     pub key: Vec<u8>,
     pub is_write: bool,
 }
 
-/// The keys that were noted since the sample was last taken.
+/// The keys sampled since the node last collected the sample.
 #[derive(Debug, Default)]
 pub struct HeatSample {
     /// In the order of their requests.
@@ -30,7 +30,7 @@ pub struct HeatSample {
 }
 
 impl HeatSample {
-    /// The requests that each key stands for.
+    /// The number of requests that each key stands for.
     pub fn weight(&self) -> u64 {
         1 << (RARITY + self.halvings)
     }
@@ -48,8 +48,8 @@ impl HeatSample {
     }
 }
 
-/// The key to note of a range's request number `serial`, if it is one of the sample. Multiples of the golden ratio choose
-/// evenly, also where transactions repeat one sequence of requests.
+/// The key to record for a range's request number `serial`, if that request is sampled. Multiples of the golden ratio
+/// choose evenly, even if transactions repeat one sequence of requests.
 pub(crate) fn sampled(serial: u64, request: &Request) -> Option<Touch> {
     let mixed = serial.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     if mixed >> (u64::BITS - RARITY) != 0 {

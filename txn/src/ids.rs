@@ -1,4 +1,4 @@
-//! The words that name transactions: global IDs, attempts, ballots.
+//! The identifiers of transactions: global IDs, attempts, ballots.
 
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
@@ -24,7 +24,8 @@ pub struct Attempt {
     pub incarnation: u64,
     /// Counts up inside the incarnation.
     pub counter: u64,
-    /// An ID that had been handed out when its transaction began. Ranges forget decided attempts by it.
+    /// An ID that had been handed out when its transaction began. It determines when ranges may forget a decided
+    /// attempt.
     pub birth: TxnId,
 }
 

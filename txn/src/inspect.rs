@@ -1,7 +1,7 @@
-//! What a node reports to operators: locks, undecided transactions, and counts of commits.
+//! A node's report to operators: locks, undecided transactions, and counts of commits.
 //!
-//! Every node answers for the ranges that it leads and for its own gateway; the caller merges the answers. They are of no
-//! one moment, and nothing is decided by them.
+//! Every node answers for the ranges that it leads and for its own gateway; the caller merges the answers. They are not
+//! a consistent snapshot, and no decision depends on them.
 
 use crate::api::{LockMode, RecordKey, RegisterState};
 use crate::jobs::{Job, JobStatus};
@@ -17,10 +17,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Locks, undecided transactions and waits of a node that are told.
+/// Maximum number of locks, undecided transactions and waits that a node reports.
 pub(crate) const MOST: usize = 10_000;
 
-/// What a node has to show.
+/// One node's report.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Inspection {
     /// The ranges that it leads.
@@ -29,9 +29,9 @@ pub struct Inspection {
     pub locks: Vec<Locked>,
     /// Undecided transactions with intents in those ranges.
     pub in_doubt: Vec<InDoubt>,
-    /// What the open transactions of its gateway are at.
+    /// The current statements of its gateway's open transactions.
     pub sessions: Vec<Work>,
-    /// Commits of its gateway since it started, by the way taken and the reason for it.
+    /// Commits of its gateway since it started, by commit path and the reason for that path.
     pub commits: Vec<(String, Option<String>, u64)>,
 }
 
@@ -54,7 +54,7 @@ pub struct Locked {
 pub struct InDoubt {
     /// The range.
     pub range: RangeId,
-    /// Its record there.
+    /// The key of the attempt's record in that range.
     pub record: RecordKey,
     /// The register.
     pub state: RegisterState,
@@ -62,16 +62,16 @@ pub struct InDoubt {
     pub commit_id: Option<TxnId>,
     /// How many keys it holds in the range.
     pub keys: u64,
-    /// How long nothing was heard of it.
+    /// The time since the range last heard of the attempt.
     pub silence: Duration,
-    /// Whether recovery is under way.
+    /// Whether recovery is running.
     pub recovering: bool,
 }
 
-/// What an open transaction is at.
+/// The current statement of an open transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Work {
-    /// Its attempt.
+    /// The transaction's current attempt.
     pub attempt: Attempt,
     /// The number of its session.
     pub session: i32,
@@ -103,19 +103,19 @@ pub(crate) struct Open {
 #[derive(Clone, Debug)]
 struct Working {
     attempt: Attempt,
-    /// Session and statement, as far as they were told.
+    /// Session and statement, if the transaction has reported them.
     at: Option<Arc<Job>>,
     passed: Passed,
     isolation: Isolation,
 }
 
 impl Open {
-    /// None yet.
+    /// An empty list.
     pub fn new(runtime: Runtime) -> Open {
         Open { runtime, transactions: Mutex::default() }
     }
 
-    /// A transaction begins with this attempt.
+    /// Registers a transaction under its first attempt.
     pub fn begins(&self, first: Attempt, isolation: Isolation) {
         self.transactions.lock().insert(
             (first.birth, first.counter),
@@ -123,21 +123,21 @@ impl Open {
         );
     }
 
-    /// It goes on as this attempt.
+    /// Records that the transaction continues as `attempt`.
     pub fn goes_on(&self, first: Attempt, attempt: Attempt) {
         if let Some(working) = self.transactions.lock().get_mut(&(first.birth, first.counter)) {
             working.attempt = attempt;
         }
     }
 
-    /// It runs a statement for a session.
+    /// Records the statement that the transaction runs for its session.
     pub fn works_on(&self, first: Attempt, job: Arc<Job>) {
         if let Some(working) = self.transactions.lock().get_mut(&(first.birth, first.counter)) {
             working.at = Some(job);
         }
     }
 
-    /// Lets `pass` add to the gates that it has passed.
+    /// Lets `pass` add to the gates that the transaction has passed.
     pub fn passes<T>(&self, first: Attempt, pass: impl FnOnce(&mut Passed) -> Option<T>) -> Option<T> {
         pass(&mut self.transactions.lock().get_mut(&(first.birth, first.counter))?.passed)
     }
@@ -151,7 +151,7 @@ impl Open {
             .collect()
     }
 
-    /// It has ended.
+    /// Unregisters a transaction that has ended.
     pub fn ended(&self, first: Attempt) {
         self.transactions.lock().remove(&(first.birth, first.counter));
     }
@@ -160,12 +160,12 @@ impl Open {
         self.transactions.lock().len()
     }
 
-    /// The oldest one: where it began, and its first attempt's counter.
+    /// The oldest open transaction: the ID at which it began, and its first attempt's counter.
     pub fn oldest(&self) -> Option<(TxnId, u64)> {
         self.transactions.lock().keys().next().copied()
     }
 
-    /// What those are at that told it.
+    /// The current statements of the transactions that have reported one.
     pub fn list(&self) -> Vec<Work> {
         let all = self.transactions.lock();
         let work = |working: &Working| {
@@ -192,15 +192,15 @@ impl Open {
     }
 }
 
-/// Commits of a gateway, counted.
+/// Counts the commits of a gateway.
 #[derive(Debug, Default)]
 pub(crate) struct Commits {
-    /// By way and reason. Held for one addition.
+    /// Counts by commit path and reason. Locked for one addition.
     counts: Mutex<BTreeMap<(&'static str, Option<&'static str>), u64>>,
 }
 
 impl Commits {
-    /// One more.
+    /// Counts one commit.
     pub fn count(&self, path: CommitPath) {
         let way = match path {
             CommitPath::ReadOnly => ("read only", None),
@@ -211,7 +211,7 @@ impl Commits {
         *self.counts.lock().entry(way).or_default() += 1;
     }
 
-    /// All of them.
+    /// All counts, by commit path and reason.
     pub fn list(&self) -> Vec<(String, Option<String>, u64)> {
         let counts = self.counts.lock();
         counts.iter().map(|((way, reason), count)| ((*way).to_owned(), reason.map(str::to_owned), *count)).collect()

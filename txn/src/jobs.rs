@@ -1,7 +1,7 @@
-//! How far the statements of a gateway have come.
+//! The progress of a gateway's statements.
 //!
-//! A session makes a [`Job`] for each statement and names it to its transaction. The job is listed while the transaction is
-//! open and a [`Running`] of it exists. Its counters are for display: nothing is decided by them.
+//! A session creates a [`Job`] for each statement and registers it with its transaction. The job is listed while the
+//! transaction is open and a [`Running`] of it exists. Its counters are only for display.
 
 use crate::inspect::shown_statement;
 use crate::transaction::Progress;
@@ -26,22 +26,22 @@ pub struct Job {
     commit: OnceLock<Arc<Progress>>,
     rows_read: AtomicU64,
     rows_written: AtomicU64,
-    /// Held for one copy.
+    /// Locked only to copy the value.
     stage: Mutex<Option<Stage>>,
 }
 
 /// A part of a job whose size is known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Stage {
-    /// What is counted.
+    /// The unit of the two counts.
     pub unit: Unit,
-    /// How many are done.
+    /// The number of units finished.
     pub done: u64,
-    /// Of how many.
+    /// The number of units in all.
     pub total: u64,
 }
 
-/// What a [`Stage`] counts.
+/// The unit that a [`Stage`] counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Unit {
     /// Ranges of a scan.
@@ -67,7 +67,7 @@ pub struct JobStatus {
     pub rows_read: u64,
     /// Rows that it has written.
     pub rows_written: u64,
-    /// What it is at, if the size of that is known.
+    /// The current stage, if its size is known.
     pub stage: Option<Stage>,
 }
 
@@ -84,7 +84,7 @@ impl Job {
         Running(Arc::clone(self))
     }
 
-    /// The same, for the commit of its transaction.
+    /// Like `run`, for the commit of the job's transaction.
     pub fn commit(self: &Arc<Self>, progress: Arc<Progress>) -> Running {
         self.commit.get_or_init(|| progress);
         self.run()
@@ -105,7 +105,7 @@ impl Job {
         *self.stage.lock() = ranges.map(|(done, total)| Stage { unit: Unit::Ranges, done, total });
     }
 
-    /// `None` if it does not run.
+    /// The job's status; `None` if it is not running.
     pub(crate) fn status(&self, now: Instant) -> Option<JobStatus> {
         (self.running.load(Relaxed) > 0).then(|| JobStatus {
             session: self.session,

@@ -1,8 +1,9 @@
 //! The text of a statement as other sessions see it: shortened, and cut off before a password.
 //!
-//! The text may be mistyped, or stand in a string of another statement, so the rules go by its words and not by its grammar.
+//! The text may have syntax errors, or be a string inside another statement, so the rules look at words and not at
+//! grammar.
 
-/// Characters of a statement that are shown.
+/// Maximum number of characters shown of a statement.
 const MOST_CHARS: usize = 1_000;
 
 /// The part of a statement that other sessions may see.
@@ -40,14 +41,14 @@ fn begins_definition(verb: &str, noun: &str) -> bool {
     is_role && (is_near(verb, "create") || is_near(verb, "alter")) || is_near(verb, "backup") && is_near(noun, "store")
 }
 
-/// PostgreSQL's word, a slip of it, or the word of another database.
+/// Whether `word` is PostgreSQL's keyword for a password, a misspelling of it, or another database's keyword.
 fn announces_password(word: &str) -> bool {
     word.contains("password")
         || strsim::osa_distance(word, "password") <= 2
         || ["pass", "pwd", "pw", "secret", "identified"].contains(&word)
 }
 
-/// A comment may stand before the literal, and a placeholder of `format` for it.
+/// Whether `text` begins with a literal. A comment may precede it, and a placeholder of `format` may stand for it.
 fn begins_literal(text: &str) -> bool {
     ["'", "$", "/*", "--", "e'", "n'", "u&'", "%l", "%s"].iter().any(|begin| text.starts_with(begin))
 }

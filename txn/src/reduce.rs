@@ -12,11 +12,11 @@
 
 /// Runs programs over values that the map does not understand.
 pub trait Reduce: Send + Sync {
-    /// A reduction of no pairs yet; `None` declines the program, which may be any bytes.
+    /// Starts a reduction; `None` declines the program, which may be arbitrary bytes.
     fn begin(&self, program: &[u8]) -> Option<Box<dyn Reduction>>;
 }
 
-/// One piece under way. Its output depends on the program and the pairs alone.
+/// The reduction of one piece. Its output depends only on the program and the pairs.
 pub trait Reduction: Send {
     /// Takes the next pair in key order; `None` declines the piece.
     fn add(&mut self, key: &[u8], value: &[u8]) -> Option<()>;

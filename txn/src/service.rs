@@ -30,7 +30,7 @@ pub mod kind {
     pub const ORACLE: u16 = 0x0202;
     /// A request to the directory.
     pub const DIRECTORY: u16 = 0x0203;
-    /// A gateway tells that it lives, so that its volatile locks stay.
+    /// A gateway's heartbeat, which keeps its volatile locks alive.
     pub const ALIVE: u16 = 0x0204;
     /// Asks for an [`crate::inspect::Inspection`].
     pub const INSPECT: u16 = 0x0205;
@@ -42,7 +42,7 @@ pub mod kind {
     pub const WAITS: u16 = 0x0207;
     /// Several encoded [`crate::api::RangeRequest`]s; answered by their replies, in order.
     pub const RANGES: u16 = 0x0211;
-    /// News for every node, such as a closed gate. Known since `Feature::NamedLocks`.
+    /// A broadcast to every node, such as a closed gate. Known since `Feature::NamedLocks`.
     pub const POST: u16 = 0x0218;
     /// Asks the oracle for the times of IDs. Known since `Feature::Changes`.
     pub const MARKS: u16 = 0x0220;
@@ -55,26 +55,26 @@ pub const MOST_BYTES: usize = 16 << 20;
 /// Pauses of a request that is looking for a leader.
 pub const REQUEST_BACKOFF: Backoff = Backoff::new(Duration::from_millis(2), Duration::from_millis(250));
 
-/// What a node that was asked has to say.
+/// A node's answer to a request for a service.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Answer<T> {
-    /// It leads, and this is the answer.
+    /// The node leads, and this is the answer.
     Done(T),
-    /// It does not lead; perhaps this node does.
+    /// The node does not lead; it names the leader if it knows one.
     NotLeader(Option<NodeId>),
-    /// It leads, but cannot answer yet.
+    /// The node leads, but cannot answer yet.
     NotReady,
 }
 
-/// What is served by the leader of one fixed range.
+/// A service that the leader of one fixed range provides.
 pub trait Service: Send + Sync + 'static {
     /// The range.
     const RANGE: RangeId;
     /// Kind of the messages that carry requests.
     const KIND: u16;
-    /// What is asked.
+    /// The type of its requests.
     type Request: Encode + Decode<()> + Send + Sync;
-    /// What is answered.
+    /// The type of its replies.
     type Reply: Encode + Decode<()> + Send;
 
     /// Answers a request on this node.
@@ -90,16 +90,16 @@ pub struct Caller<S> {
     hint: AtomicU64,
 }
 
-/// What it takes to reach other nodes.
+/// The components needed to reach other nodes.
 #[derive(Clone)]
 pub(crate) struct Peers {
     /// This node's replicas.
     pub store: StoreHandle,
-    /// The way to other nodes; a node without a cluster has none.
+    /// The transport to other nodes; a node without a cluster has none.
     pub transport: Option<Arc<dyn Transport>>,
     /// Time and randomness.
     pub runtime: Runtime,
-    /// What goes on behind callers' backs.
+    /// The node's background tasks.
     pub tasks: Tasks,
 }
 
@@ -115,7 +115,7 @@ impl Peers {
         self.tasks.is_closed() || self.store.failure().is_some()
     }
 
-    /// The connected peer number `try_number`, counted round.
+    /// The connected peer at index `try_number`, modulo their number.
     pub fn any(&self, try_number: usize) -> Option<NodeId> {
         let connected: Vec<PeerId> =
             self.transport.as_ref()?.reachable().into_iter().filter(|peer| peer.1).map(|peer| peer.0).collect();
@@ -130,7 +130,7 @@ enum Target {
 }
 
 impl<S: Service> Caller<S> {
-    /// Asks `service` here or elsewhere.
+    /// Creates a caller; `service` answers when this node leads.
     pub(crate) fn new(node: NodeId, service: Arc<S>, peers: Peers) -> Caller<S> {
         Caller { node, service, peers, hint: AtomicU64::new(0) }
     }
@@ -145,12 +145,12 @@ impl<S: Service> Caller<S> {
         self.node
     }
 
-    /// Its replicas.
+    /// The store of the asking node.
     pub(crate) fn store(&self) -> &StoreHandle {
         &self.peers.store
     }
 
-    /// What goes on behind callers' backs.
+    /// The node's background tasks.
     pub(crate) fn tasks(&self) -> &Tasks {
         &self.peers.tasks
     }
@@ -158,7 +158,7 @@ impl<S: Service> Caller<S> {
     /// Asks until a leader has answered.
     ///
     /// # Errors
-    /// [`Error::Unavailable`] when none did for [`UNAVAILABLE_AFTER`]; [`Error::Stopped`] when the answer is nonsense.
+    /// [`Error::Unavailable`] when none did for [`UNAVAILABLE_AFTER`]; [`Error::Stopped`] when the answer is malformed.
     pub async fn ask(&self, request: &S::Request) -> Result<S::Reply> {
         let runtime = &self.peers.runtime;
         let start = runtime.now();

@@ -1,4 +1,4 @@
-//! Work that goes on behind a caller's back: telling outcomes, dropping locks, batching for the oracle.
+//! Background tasks: sending outcomes, releasing locks, batching for the oracle.
 //!
 //! Invariant: after [`Tasks::close`] has returned, no task started here is left, so nothing holds the store any more.
 
@@ -7,7 +7,7 @@ use std::future::Future;
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// Starts tasks that end with the node. Clones share their end.
+/// Spawns tasks that end with the node. Closing one clone closes all.
 #[derive(Clone, Debug)]
 pub struct Tasks {
     runtime: Runtime,
@@ -21,7 +21,7 @@ impl Tasks {
         &self.runtime
     }
 
-    /// No tasks yet.
+    /// An empty set of tasks.
     pub fn new(runtime: Runtime) -> Tasks {
         Tasks { runtime, closed: Arc::new(watch::Sender::new(false)) }
     }
@@ -30,7 +30,7 @@ impl Tasks {
     pub fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
         let mut closed = self.closed.subscribe();
         drop(self.runtime.spawn(async move {
-            // Whichever way the sender goes, there is nothing left to work for.
+            // Stop whether the sender signals the close or is dropped.
             tokio::select! {
                 biased;
                 () = work => {}
@@ -44,7 +44,7 @@ impl Tasks {
         *self.closed.borrow()
     }
 
-    /// Stops all tasks, at whatever they wait for, and returns when they are gone.
+    /// Cancels all tasks at their current await, and returns when they have ended.
     pub async fn close(&self) {
         self.closed.send_replace(true);
         self.closed.closed().await;

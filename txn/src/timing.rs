@@ -44,7 +44,7 @@ const _: () = {
 /// How long a coordinator waits for votes, including their waits for other transactions. It doubles for large commits, and
 /// after a miss.
 pub const VOTE_TIMEOUT: Duration = Duration::from_millis(1200);
-/// The same for a wide attempt, whose participants do not recover while its gateway announces it.
+/// The time-out for the votes of a wide attempt, whose participants do not recover while its gateway announces it.
 pub const WIDE_VOTE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time-out of one call with requests for many ranges, after which they are sent one by one.
 pub const BATCH_CALL: Duration = Duration::from_secs(3);
@@ -54,9 +54,10 @@ pub const COORDINATOR_HEARTBEAT: Duration = Duration::from_secs(1);
 pub const PAUSED_HEARTBEAT: Duration = Duration::from_millis(500);
 /// A participant that has voted starts recovery after this much silence, plus up to half as much jitter.
 pub const PREPARED_SILENCE: Duration = Duration::from_millis(1500);
-/// The same after it has accepted a proposal. Shorter, because the outcome is probably decided already.
+/// The silence before recovery once a participant has accepted a proposal. Shorter, because the outcome is probably
+/// decided.
 pub const PROPOSED_SILENCE: Duration = Duration::from_millis(500);
-/// The same for the chunks of a large transaction before its vote, if its gateway is silent too.
+/// The silence before the chunks of a large transaction that has not voted are recovered, if its gateway is silent too.
 pub const PENDING_SILENCE: Duration = Duration::from_secs(10);
 /// How often participants check for silence.
 pub const HOUSEKEEPING_TICK: Duration = Duration::from_millis(250);
@@ -78,9 +79,9 @@ pub const GATEWAY_HEARTBEAT: Duration = Duration::from_millis(500);
 /// After this much silence a gateway loses its volatile locks, and its transactions stop protecting old versions from
 /// collection. If it is alive after all, it learns of the loss before it commits.
 pub const GATEWAY_SILENCE: Duration = Duration::from_millis(2500);
-/// How often a session checks that its named locks are still known, and locks again what a leader has lost.
+/// How often a session checks that its named locks are still held, and retakes those that a leader has lost.
 pub const HOLDER_CHECK: Duration = Duration::from_millis(500);
-/// How long a contender waits for that before it takes the lock over.
+/// How long a contender waits for the holder to retake a named lock before it takes the lock over.
 pub const HOLDER_SILENCE: Duration = Duration::from_secs(10);
 /// How long a lock wait lasts before it is reported to the deadlock detector, and how often the report is repeated.
 pub const WAITS_REPORT: Duration = Duration::from_millis(50);

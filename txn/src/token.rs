@@ -15,14 +15,14 @@
 //!   later attempt n   its prepare at the anchor makes the token's record "newest: n", in the same entry
 //!   status            end the first attempt; ABORTED: close the token, unless it names a newer attempt: end that; ...
 //! ```
-//! Every attempt before the newest can never be committed (its gateway would not have taken the next one before), and
-//! once the token is closed, no attempt of it prepares at the anchor. That makes the answer final.
+//! No attempt before the newest can ever commit (otherwise its gateway would not have begun the next), and once the
+//! token is closed, none of its attempts prepares at the anchor. That makes the answer final.
 //!
-//! All attempts of a transaction are of one birth. Once a range has forgotten what is so old, nothing of the token prepares
-//! there any more, and what had become of it may be forgotten: the status is "expired". That is a minute after the
-//! transaction began at the earliest, and not while an older one is open ([`crate::participant`]).
+//! All attempts of a transaction have the same birth. Once a range has collected records of that age, no attempt of the
+//! token prepares there any more, and its outcome may be forgotten: the status is "expired". That happens no sooner
+//! than a minute after the transaction began, and not while an older one is open ([`crate::participant`]).
 //!
-//! Invariant: a text with one changed character is no token.
+//! Invariant: a token with one changed character is rejected.
 //! Invariant: an answer "aborted" is given only when the token is closed and its newest attempt is ABORTED.
 
 use crate::record::{attempt_bytes, attempt_of};
@@ -41,14 +41,14 @@ pub struct CommitToken {
     pub anchor: Vec<u8>,
 }
 
-/// How a transaction ended, for ever.
+/// The final outcome of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TxnStatus {
     /// Committed at this ID.
     Committed(TxnId),
     /// Not committed, and it never will be.
     Aborted,
-    /// So old that what was decided may be forgotten.
+    /// So old that its outcome may be forgotten.
     Expired,
 }
 
@@ -66,7 +66,7 @@ impl fmt::Display for TxnStatus {
 /// Why a text is not a token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
-    /// It does not begin as tokens do.
+    /// The text lacks the prefix of tokens.
     #[error("a token of a commit begins with \"{PREFIX}\"")]
     Prefix,
     /// Characters were changed, or are missing.

@@ -1,5 +1,5 @@
-//! The story of one commit: which way it took and why, what each participant said and when. For operators, and for tests
-//! that count rounds.
+//! The trace of one commit: which path it took and why, and what each participant answered and when. For operators, and
+//! for tests that count rounds.
 //!
 //! ```text
 //!   Attempt(way) ─ CommitId ─ Refreshed ─ Answer of each participant ... ─ (the next attempt) ─ the client's answer
@@ -71,12 +71,12 @@ impl Reason {
     }
 }
 
-/// How a commit came about.
+/// The trace of a commit.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CommitTrace {
-    /// What happened, in the order in which it ended.
+    /// The steps, in the order in which they ended.
     pub steps: Vec<Step>,
-    /// Raft rounds before the answer, one after the other: those of several ranges at once count once.
+    /// Sequential Raft rounds before the answer. Concurrent rounds in several ranges count once.
     pub rounds: u32,
     /// Messages to other nodes and their answers before the answer, without those of Raft itself and of the oracle.
     pub messages: u32,
@@ -84,47 +84,47 @@ pub struct CommitTrace {
     pub took: Duration,
 }
 
-/// Something that happened on the way.
+/// One step of a commit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Step {
     /// When it began, since COMMIT.
     pub at: Duration,
     /// How long it took.
     pub took: Duration,
-    /// What it was.
+    /// The kind of step, with its details.
     pub event: Event,
 }
 
-/// What happened.
+/// The kinds of steps.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
     /// An attempt began.
     Attempt {
-        /// Its name.
+        /// The new attempt.
         attempt: Attempt,
-        /// The way chosen.
+        /// The commit path chosen.
         path: CommitPath,
     },
     /// The oracle gave a commit ID.
     CommitId(TxnId),
-    /// Reads were asked to hold at the commit ID.
+    /// Reads were validated at the commit ID.
     Refreshed {
-        /// How many spans.
+        /// The number of spans.
         spans: usize,
-        /// Whether they do.
+        /// Whether the reads were still valid.
         valid: bool,
     },
     /// A participant answered.
     Answered {
-        /// What it was asked.
+        /// The request that it answered.
         phase: Phase,
         /// Its range.
         range: RangeId,
         /// Its record's key.
         part_key: Vec<u8>,
-        /// What it said.
+        /// The participant's answer.
         said: Said,
-        /// Raft index of the entry that made it so; 0 if nothing was written.
+        /// Raft index of the entry that the request wrote; 0 if nothing was written.
         index: u64,
     },
     /// A vote was missing: every register was asked, under a ballot of this node's own.
@@ -134,14 +134,14 @@ pub enum Event {
     },
 }
 
-/// What a participant is asked.
+/// The kinds of requests to a participant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
     /// Commit in this range alone.
     CommitOne,
     /// Vote for a commit at an ID.
     PrepareFast,
-    /// Lay a chunk of intents.
+    /// Write a chunk of intents.
     Spill,
     /// Reserve a block of keys.
     Reserve,
@@ -154,12 +154,12 @@ pub enum Phase {
     PreAbort,
 }
 
-/// What a participant said.
+/// A participant's answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Said {
-    /// Its register is this now.
+    /// The new state of its register.
     Register(RegisterState),
-    /// No, because of this.
+    /// A refusal, with its reason.
     Refused(&'static str),
 }
 
@@ -194,7 +194,7 @@ impl fmt::Display for CommitPath {
     }
 }
 
-/// Notes steps. Clones note into the same story.
+/// Records steps. Clones share one trace.
 #[derive(Clone, Debug)]
 pub(crate) struct Recorder {
     runtime: Runtime,
@@ -204,23 +204,23 @@ pub(crate) struct Recorder {
 }
 
 impl Recorder {
-    /// A story that begins now.
+    /// Starts a trace now.
     pub fn new(runtime: &Runtime) -> Recorder {
         Recorder { runtime: runtime.clone(), began: runtime.now(), trace: Arc::default() }
     }
 
-    /// Time since the story began.
+    /// Time since the trace began.
     pub fn now(&self) -> Duration {
         self.runtime.now().saturating_duration_since(self.began)
     }
 
-    /// Something that began at `at` has ended.
+    /// Records a step that began at `at` and has just ended.
     pub fn note(&self, at: Duration, event: Event) {
         let took = self.now().saturating_sub(at);
         self.trace.lock().steps.push(Step { at, took, event });
     }
 
-    /// A participant answered, or did not.
+    /// Records a participant's answer, or its absence.
     pub fn answered(&self, at: Duration, phase: Phase, part: (RangeId, &[u8]), delivery: &Delivery) {
         let (said, index) = said(&delivery.answer);
         let event = Event::Answered { phase, range: part.0, part_key: part.1.to_vec(), said, index };
@@ -228,12 +228,12 @@ impl Recorder {
         self.note(at, event);
     }
 
-    /// Entries were written that the answer waits for.
+    /// Counts a Raft round that the client's answer waits for.
     pub fn round(&self) {
         self.trace.lock().rounds += 1;
     }
 
-    /// The whole story.
+    /// Returns the complete trace.
     pub fn finish(self) -> CommitTrace {
         let took = self.now();
         CommitTrace { took, ..std::mem::take(&mut *self.trace.lock()) }
@@ -247,7 +247,7 @@ fn said(answer: &Answer) -> (Said, u64) {
         Answer::Reply(reply) => match reply {
             Reply::Register(register) => (Said::Register(register.state), register.index),
             Reply::Committed { index, .. } => (Said::Register(RegisterState::Committed), *index),
-            // The answer to rows, which only a prepared attempt writes.
+            // `Ok` answers a Fill, which only a prepared attempt sends.
             Reply::Ok => (Said::Register(RegisterState::Prepared), 0),
             Reply::Aborted => (Said::Register(RegisterState::Aborted), 0),
             Reply::ReadInvalid { .. } => (Said::Refused("something read has changed"), 0),

@@ -1,14 +1,14 @@
-//! Where the requests for a range come from: one node and one number, however many nodes there are.
+//! Tracks which node sends most of a range's requests, in constant space: one node and one number.
 //!
-//! A request of the node that is noted adds a vote, one of another takes three away, and with none left the other is noted.
-//! So votes gather only where more than three of four requests come from one node, and a range that two share alike favours
-//! neither. (A weighted form of the majority vote of Boyer and Moore, 1981.)
+//! A request from the current candidate adds a vote; one from another node takes three away, and with none left that
+//! node becomes the candidate. So votes accumulate only if more than three of four requests come from one node, and a
+//! range that two nodes use equally favours neither. (A weighted form of the majority vote of Boyer and Moore, 1981.)
 
 use quorate_storage::NodeId;
 
-/// More votes say nothing more, and a node that comes later has to overcome them.
+/// The cap on votes: more would add no information, and a node that comes later has to overcome them.
 const MOST_VOTES: u32 = 4096;
-/// What a request of another node takes away.
+/// The votes that a request from another node takes away.
 const AGAINST: u32 = 3;
 
 /// The node that most requests to a range come from.
@@ -16,7 +16,7 @@ const AGAINST: u32 = 3;
 pub struct Usage {
     /// The node that most requests came from.
     pub node: NodeId,
-    /// How clear that is; zero before any request.
+    /// The confidence in `node`; zero before any request.
     pub votes: u32,
     /// All requests so far, of any node.
     pub requests: u64,

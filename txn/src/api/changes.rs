@@ -29,7 +29,7 @@ pub struct ChangedVersion {
     pub old: Option<Blob>,
 }
 
-/// The place at which the next page begins.
+/// The position at which the next page begins.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ChangesResume {
     pub key: Vec<u8>,

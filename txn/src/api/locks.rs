@@ -5,7 +5,7 @@ use crate::lock::Grant;
 use bincode::{Decode, Encode};
 use std::cmp::Ordering;
 
-/// Volatile lock wanted on what is read; the stronger is the greater.
+/// The mode of a volatile lock. A stronger mode compares greater.
 ///
 /// ```text
 ///                   KeyShare  Share  NoKeyUpdate  Update       x: one transaction waits for the other
@@ -22,7 +22,7 @@ pub enum LockMode {
     Update,
     /// `FOR KEY SHARE`. Known since [`Feature::LockGrants`](quorate_storage::Feature::LockGrants).
     KeyShare,
-    /// `FOR NO KEY UPDATE`, and rows about to change otherwise. Known since then too.
+    /// `FOR NO KEY UPDATE`, and rows about to change without a change of key. Known since `Feature::LockGrants`.
     NoKeyUpdate,
 }
 
@@ -36,7 +36,7 @@ impl LockMode {
         }
     }
 
-    /// Whether two transactions cannot hold these on one key at the same time.
+    /// Whether two transactions cannot hold these modes on one key at the same time.
     pub fn conflicts(self, other: LockMode) -> bool {
         self.strength() + other.strength() > 2
     }
@@ -62,19 +62,19 @@ impl Ord for LockMode {
 /// The volatile locks of an attempt in one range, as they were granted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Holding {
-    /// Whose they are: the attempt that asked for them, which need not be the one that commits.
+    /// The attempt that requested the locks, which need not be the one that commits.
     pub owner: Attempt,
-    /// What the range called them.
+    /// The identifier that the range gave to these locks.
     pub grant: Grant,
 }
 
-/// What to do when a lock is held.
+/// The behaviour of a request when another transaction holds the lock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub enum LockWait {
     #[default]
     Wait,
     /// Answer [`super::Reply::LockNotAvailable`].
     NoWait,
-    /// Leave the row out.
+    /// Skip the row.
     SkipLocked,
 }

@@ -5,7 +5,7 @@ use bincode::{Decode, Encode};
 use quorate_storage::Op;
 use quorate_storage::range::merge::Sealed;
 
-/// Asked before a range is sealed.
+/// Asks the left neighbour whether it would absorb a range, before that range is sealed.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct MergeProposal {
     /// The first key of the range that asks.
@@ -14,7 +14,7 @@ pub struct MergeProposal {
     pub room: Option<u64>,
     /// The floor of the history, which the left range must reach.
     pub history: TxnId,
-    /// The same for the floor of attempts.
+    /// The floor of attempts, which the left range must reach too.
     pub attempts: TxnId,
 }
 

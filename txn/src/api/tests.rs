@@ -1,4 +1,4 @@
-//! Bytes from other nodes are read or refused, whatever they are.
+//! Arbitrary bytes from other nodes are decoded or rejected, without a panic.
 
 use super::{RangeRequest, Reply, Request};
 use crate::oracle::{Allocation, Ask};

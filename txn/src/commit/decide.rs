@@ -1,11 +1,11 @@
-//! What recovery concludes from the registers it could read.
+//! The decision rule of recovery: derives the next step from the registers that could be read.
 
 use crate::api::{Register, RegisterState};
 use crate::{Ballot, TxnId};
 use quorate_storage::mutation::planted;
 use std::collections::BTreeMap;
 
-/// Acceptors at most; more would only add messages.
+/// Maximum number of acceptors; more would only add messages.
 pub const MAX_ACCEPTORS: usize = 5;
 
 /// Whether an attempt has so many participants that only its acceptors name them all.
@@ -13,7 +13,7 @@ pub fn is_wide(participants: usize) -> bool {
     participants > 16
 }
 
-/// What a proposal proposes.
+/// The outcome that a ballot proposes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Value {
     /// Commit at this ID.
@@ -32,14 +32,14 @@ pub struct Survey<'a> {
     pub ballot: Ballot,
     /// Registers by part key; those that could not be reached are missing.
     pub replies: &'a BTreeMap<Vec<u8>, Register>,
-    /// What the record of a detached attempt says it shall become, if it says so.
+    /// The outcome that a detached attempt's record prescribes, if any.
     pub word: Option<Value>,
 }
 
-/// What to do next.
+/// The next step of recovery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Decision {
-    /// It has been decided: tell all participants.
+    /// The outcome is decided: send it to all participants.
     Finish(Value),
     /// Propose this to the acceptors at the survey's ballot.
     Propose(Value),
@@ -56,8 +56,8 @@ pub fn quorum(acceptors: usize) -> usize {
     acceptors / 2 + 1
 }
 
-/// Whether so many participants need an arbiter, to be an odd number of acceptors together: then the decision is made
-/// without any one of two, or any two of four.
+/// Whether this many participants need an arbiter to make the number of acceptors odd. A decision then survives the
+/// loss of one of two participants, or two of four.
 pub fn wants_arbiter(participants: usize) -> bool {
     participants.is_multiple_of(2) && participants < MAX_ACCEPTORS
 }
@@ -182,7 +182,7 @@ mod tests {
         told(replies, None)
     }
 
-    /// The same with the decision of the attempt's record.
+    /// Like `decide`, with the outcome that the attempt's record prescribes.
     fn told(replies: [Option<Register>; 3], word: Option<Value>) -> Decision {
         let parts: Vec<Vec<u8>> = (0..3).map(|n| vec![n]).collect();
         let replies = parts.iter().cloned().zip(replies).filter_map(|(part, reply)| Some((part, reply?))).collect();

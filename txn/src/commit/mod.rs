@@ -1,4 +1,4 @@
-//! Commit over several ranges as data in, data out: the register of one participant, and what recovery decides.
+//! The state machines of a commit over several ranges, without I/O: a participant's register, and recovery's decision.
 //!
 //! Every participant range holds one register per attempt. All transitions are Raft entries, so a register is
 //! linearizable and forgets nothing. How an attempt commits is fixed in its prepare and never changes: FAST when the
@@ -18,8 +18,8 @@
 //! `=` keeps the register. The answer to every message is the register afterwards: a proposal was accepted exactly if
 //! the register holds it at the proposal's ballot.
 //!
-//! An arbiter, which decides with two or four participants, has no vote. It gets its register, PREPARED, from the CanCommit
-//! of the coordinator or terminator that needs it, and until then keeps NONE under every message.
+//! An arbiter, the extra acceptor beside two or four participants, has no vote. Its register becomes PREPARED by the
+//! CanCommit of the coordinator or terminator that needs it. Until then it stays NONE under every message.
 //!
 //! **FAST.** The register of a participant goes from NONE to PREPARED(C) or to ABORTED, whichever comes first in its log,
 //! and never back; it keeps every Inquire, PreCommit and PreAbort as it is. The outcome is the AND over the registers:
@@ -33,7 +33,7 @@
 //! decision had been made).
 //!
 //! **Detached.** A detached attempt has all votes but no proposal until the record under its name ([`crate::detached`])
-//! gives the outcome. Then every proposal carries that; PREPARED alone never means COMMIT here, nor ABORT.
+//! gives the outcome. Every proposal then carries that outcome; PREPARED alone means neither COMMIT nor ABORT here.
 //!
 //! Invariant: a ballot carries one value, ever; after PreAbort(b) a register refuses PreCommit(b).
 //! Invariant: an accepted ID is not yet the chosen one; readers pass an intent only below [`Core::only_commit_id`], or the lower bound.

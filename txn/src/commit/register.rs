@@ -7,13 +7,13 @@ use quorate_storage::mutation::planted;
 /// The changing part of a register; the default is NONE.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Core {
-    /// Where it stands.
+    /// The register's position in the protocol.
     pub state: RegisterState,
     /// Highest ballot promised: lower proposals are refused.
     pub promised: Ballot,
     /// Ballot of the accepted proposal, if the state is PRECOMMIT or PREABORT.
     pub accepted: Ballot,
-    /// Commit ID of the accepted proposal, or the final one; of a FAST vote, the one it is for.
+    /// The commit ID: of the accepted proposal, the final one, or the one that a FAST vote is for.
     pub commit_id: TxnId,
     /// Lower bound of the commit ID.
     pub min_commit_id: TxnId,
@@ -27,9 +27,9 @@ impl Core {
 
     /// The only ID at which the attempt can commit, if a participant's register proves one.
     ///
-    /// A terminator's proposal proves none: an earlier one with another ID may lie at an arbiter that it did not reach, and still
-    /// be chosen. The coordinator's does, since a terminator draws an ID only after fencing it at every participant. For a
-    /// detached attempt no terminator draws one.
+    /// A terminator's proposal proves none: an arbiter that it did not reach may hold an earlier proposal with another
+    /// ID, which can still be chosen. The coordinator's proposal does, since a terminator allocates an ID only after
+    /// fencing the coordinator at every participant. No terminator allocates one for a detached attempt.
     pub fn only_commit_id(&self, is_detached: bool) -> Option<TxnId> {
         let is_terminators = self.state == RegisterState::PreCommit && self.accepted != Ballot::default();
         let is_proven = !is_terminators || is_detached || planted("proposal-trusted");
@@ -37,29 +37,29 @@ impl Core {
     }
 }
 
-/// What is asked of a register (CanCommit and PrepareFast, which carry data, apart).
+/// A message to a register, other than CanCommit and PrepareFast, which carry data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Message {
     /// Fence lower ballots.
     Inquire {
-        /// The fence.
+        /// Proposals with a lower ballot are refused from now on.
         ballot: Ballot,
     },
     /// Accept a commit.
     PreCommit {
-        /// Whose proposal.
+        /// The proposer's ballot.
         ballot: Ballot,
-        /// At which ID.
+        /// The proposed commit ID.
         commit_id: TxnId,
     },
     /// Accept an abort.
     PreAbort {
-        /// Whose proposal.
+        /// The proposer's ballot.
         ballot: Ballot,
     },
     /// It is decided: commit.
     DoCommit {
-        /// At which ID.
+        /// The final commit ID.
         commit_id: TxnId,
     },
     /// It is decided: abort.
@@ -68,10 +68,10 @@ pub enum Message {
     Settle,
 }
 
-/// What a message does.
+/// The effect of a message on a register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Nothing; the answer is the register as it is.
+    /// No change; the answer is the register as it is.
     Keep,
     /// The register becomes this.
     Become(Core),
@@ -99,7 +99,7 @@ pub fn step(now: Core, message: Message) -> Step {
     }
 }
 
-/// The same for an arbiter, which has no vote to refuse: until a prepare makes its register, nothing is written there.
+/// Like `step`, for an arbiter. It has no vote to refuse, so nothing is written until a prepare creates its register.
 pub fn step_arbiter(now: Core, message: Message) -> Step {
     if now.state == RegisterState::None && !planted("arbiter-refuses") {
         return Step::Keep;
@@ -107,7 +107,7 @@ pub fn step_arbiter(now: Core, message: Message) -> Step {
     step(now, message)
 }
 
-/// Voted yes and not decided.
+/// Whether the participant has voted yes and has no outcome yet.
 fn is_open(state: RegisterState) -> bool {
     matches!(state, RegisterState::Prepared | RegisterState::PreCommit | RegisterState::PreAbort)
 }

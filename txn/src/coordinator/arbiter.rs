@@ -1,4 +1,4 @@
-//! Arbiters: one more acceptor where the participants are two or four.
+//! Arbiters: an extra acceptor for commits with two or four participants.
 //!
 //! ```text
 //!   arbiter's key    04 | slot (1)        slot: the attempt's counter, modulo 16
@@ -6,11 +6,11 @@
 //! An arbiter is the group of whatever range holds its key. Sixteen keys, so that they may be split over as many groups; in a
 //! new cluster they all lie in the range of the catalog.
 //!
-//! Without an arbiter the decision of two participants needs both. With one, any two of the three decide. It writes nothing
-//! and has read nothing, so it has no vote to refuse, and a commit does not ask for one: its register stands for what every
-//! acceptor is before it has accepted anything. That register is created only when a participant is slow or lost, by a
-//! prepare that is always accepted. So an arbiter costs a commit nothing, and its range must not forget that it could still
-//! be asked: see [`crate::participant`] on what is collected.
+//! Without an arbiter, a decision between two participants needs both. With one, any two of the three decide. An
+//! arbiter has no writes or reads, so it has no reason to vote no, and a commit does not ask for its vote. Its register
+//! is created only when a participant is slow or lost, by a prepare that is always accepted, and starts like that of
+//! any acceptor that has accepted nothing. So an arbiter costs a normal commit nothing, but its range must allow for
+//! being asked later: see [`crate::participant`] on garbage collection.
 
 use super::outcome::{Coordinator, Heard};
 use crate::api::{Prepare, RecordKey, Request, TxnMeta};
@@ -21,15 +21,15 @@ use crate::{Attempt, StartId, TxnId};
 use quorate_storage::keys::ARBITER_PREFIX;
 use std::sync::Arc;
 
-/// Keys of arbiters.
+/// The number of arbiter keys.
 const SLOTS: u64 = 16;
 
-/// Where the arbiter of an attempt has its record.
+/// The key of the arbiter's record for an attempt.
 pub fn arbiter_key(attempt: Attempt) -> Vec<u8> {
     vec![ARBITER_PREFIX, (attempt.counter % SLOTS) as u8]
 }
 
-/// What makes the register of an arbiter.
+/// Builds the prepare that creates an arbiter's register.
 pub(super) fn enlisting(
     part_key: Vec<u8>,
     attempt: Attempt,
@@ -55,8 +55,8 @@ pub(super) fn enlisting(
 }
 
 impl Coordinator {
-    /// The key of the arbiter that these participants want, if there is one that helps: a range that has just lost its leader
-    /// does not, nor does a participant's own.
+    /// The arbiter's key, if these participants need an arbiter and its range is useful. A range that has just lost its
+    /// leader is not, nor is a participant's own range.
     pub(crate) async fn arbiter(&self, attempt: Attempt, prepares: &[(Arc<Route>, Prepare)]) -> Option<Vec<u8>> {
         if !wants_arbiter(prepares.len()) {
             return None;
@@ -68,7 +68,7 @@ impl Coordinator {
         (!taken && !troubled).then_some(part_key)
     }
 
-    /// As [`Coordinator::ask_register`], of an arbiter, which `enlisting` gives its register first.
+    /// Like [`Coordinator::ask_register`] for an arbiter; first creates its register with `enlisting`.
     pub(super) async fn ask_arbiter(
         &self,
         enlisting: &Prepare,

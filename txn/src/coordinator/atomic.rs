@@ -12,8 +12,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 impl Coordinator {
-    /// Commits at `commit_id` in one step, where all reads of other ranges have been promised. `None` if that cannot be: the
-    /// attempt has left nothing behind then, nor after an abort.
+    /// Commits at `commit_id` in one step; all reads of other ranges are already promised at that ID. `None` if an
+    /// atomic commit is not possible. The attempt leaves nothing behind in that case, or after an abort.
     ///
     /// # Errors
     /// [`Error::Ambiguous`] when the store has stopped meanwhile.
@@ -35,7 +35,7 @@ impl Coordinator {
             };
             Some((participant, RangeRequest { range, generation, request }))
         };
-        // A commit that is to be watched between its votes and its outcome needs votes.
+        // An armed pause stops a commit between its votes and its outcome, and an atomic commit has no votes.
         let Some((_, anchor)) = prepares.first().filter(|_| !self.pause.is_armed()) else { return Ok(None) };
         let Some(requests) = prepares.iter().map(ask).collect() else { return Ok(None) };
         let at = recorder.now();

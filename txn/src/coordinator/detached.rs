@@ -9,15 +9,16 @@ use crate::Attempt;
 use crate::commit::Value;
 
 impl Coordinator {
-    /// Brings the attempt to what its record says, and tells all participants; whether all have acknowledged it. It may be
-    /// tried again, by several at once.
+    /// Drives the attempt to the outcome in its record, and sends that to all participants. Returns whether all
+    /// acknowledged it. May be repeated, also concurrently.
     pub(crate) async fn finish(&self, attempt: Attempt, members: Members<'_>, word: Value) -> bool {
         if members.participants.is_empty() {
             return true;
         }
         match self.drive(attempt, members, Some(word)).await {
-            // The record of a commit may be gone when a paused leader looks for it, or a participant that a recovery from a lost
-            // quorum has taken back in time. Its absence reads as a rollback, but the registers know better.
+            // A committed attempt's record may already be deleted when a paused leader looks for it, or a participant
+            // that was rolled back by recovery from a lost quorum. A missing record reads as a rollback, so the
+            // registers take precedence.
             Some((value, participants)) if value == word || word == Value::Abort => {
                 self.tell_all(attempt, participants, commit_id_of(value)).await
             }

@@ -3,20 +3,22 @@
 //! ```text
 //!   gateway      C := oracle, reads elsewhere are promised at C
 //!   1 PrepareFast(C) ──► NONE ──► PREPARED(C)    all of them: the outcome is COMMIT, client answered
-//!                                 refused        for ever: the outcome is ABORT
-//!   2 DoCommit(C) / DoAbort                      behind the client's back, until acknowledged
+//!                                  refused        permanently: the outcome is ABORT
+//!    2 DoCommit(C) / DoAbort                      in the background, until acknowledged
 //!
 //!   refused for its ID:
 //!   3 PrepareFast(n+1, C', supersedes n) ──► one entry: n ABORTED (if NONE too), n+1 PREPARED(C')
 //! ```
-//! A push costs a request, an ID and a round: the next attempt does not wait for the abort of the refused one. Meanwhile
-//! these votes keep later readers away, and where the attempt was refused, a claim does.
+//! A push costs a request, an ID and a round: the next attempt does not wait for the abort of the refused one.
+//! Meanwhile the old votes block later readers. In a range that refused the attempt, a claim (a latch kept for the next
+//! attempt) does.
 //!
 //! There is no separate decision: the outcome is what the registers say together. A coordinator that misses a vote
 //! therefore does not abort; it inquires like any other terminator, which makes the missing register ABORTED if it is still
 //! NONE.
 //!
-//! Invariant: DoAbort is sent, and an attempt superseded, only after a participant has refused for ever, or is ABORTED.
+//! Invariant: DoAbort is sent, and an attempt superseded, only after a participant has refused permanently, or is
+//! ABORTED.
 
 use super::outcome::{Abort, Coordinator};
 use super::patience::Patience;
@@ -32,14 +34,15 @@ use quorate_storage::mutation::planted;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Writes that are evaluated before the first range proposes them, so that all that are led here share an fsync. More would
-/// keep the other commits of this node waiting. (The phases of three-phase commit got slower by it, not faster.)
+/// Maximum number of writes that are evaluated before the first range proposes, so that all ranges led by this node
+/// share an fsync. More would delay this node's other commits. (Three-phase commit measured slower with this, not
+/// faster.)
 const MOST_TOGETHER: usize = 64;
 
 impl Coordinator {
-    /// Commits at `commit_id` over the ranges of `prepares`, where all reads of other ranges have been promised. Those of
-    /// `holdings`, by part key, are asked whether they still have these locks. If the ID was too low, what is left of the attempt
-    /// comes back with the decision.
+    /// Commits at `commit_id` over the ranges of `prepares`; all reads of other ranges are already promised at that ID.
+    /// The participants in `holdings` (by part key) also check that they still hold these locks. If the ID was too low,
+    /// the attempt's remaining votes are returned with the decision.
     ///
     /// # Errors
     /// [`Error::Ambiguous`] when a participant cannot be reached.
@@ -90,8 +93,8 @@ impl Coordinator {
     }
 }
 
-/// What is left of an attempt on path FAST that was refused for ever: votes. Dropped, their participants are told; unless
-/// the next attempt has superseded them.
+/// The remaining votes of a FAST attempt that was permanently refused. Dropping this sends DoAbort to the participants,
+/// unless the next attempt has superseded the votes.
 #[derive(Debug)]
 pub(crate) struct Refused {
     coordinator: Coordinator,
@@ -109,7 +112,7 @@ impl Refused {
         self.participants.iter().all(|own| part_keys.next().as_ref() == Some(own)) && part_keys.next().is_none()
     }
 
-    /// All participants have taken the next attempt in its place.
+    /// Notes that the next attempt has replaced this one at all participants.
     pub fn superseded(mut self) {
         self.participants.clear();
     }
@@ -117,7 +120,7 @@ impl Refused {
 
 impl Drop for Refused {
     fn drop(&mut self) {
-        // Outside of a runtime the node is ending; the ranges will recover it.
+        // Without a runtime the node is shutting down; the ranges will recover the attempt.
         if !self.participants.is_empty() && tokio::runtime::Handle::try_current().is_ok() {
             self.coordinator.spread(self.attempt, std::mem::take(&mut self.participants), None);
         }

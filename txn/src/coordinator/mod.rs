@@ -1,20 +1,22 @@
-//! Drives commits over several range groups, and ends what other coordinators left behind.
+//! Drives commits over several ranges, and recovers the attempts that other coordinators left undecided.
 //!
-//! One step where this node is the only voter (`atomic`), one round when nothing speaks against it (`fast`), else three-phase commit:
+//! A commit takes one step if this node is the only voter (`atomic`), one round if possible (`fast`), else three
+//! phases:
 //!
 //! ```text
 //!   coordinator        participants (each register is replicated state of its range)
 //!   1 CanCommit  ────► NONE ──► PREPARED   yes            any NO: ABORT, durable where it was cast
 //!   2 C := oracle      (all yes)                          reads are refreshed at C; failure: PreAbort
 //!     PreCommit  ────► PRECOMMIT(C)                       a quorum of acceptors: the outcome is COMMIT, client answered
-//!   3 DoCommit   ────► COMMITTED(C), intents are versions (behind the client's back, until acknowledged)
+//!    3 DoCommit   ────► COMMITTED(C), intents are versions (in the background, until acknowledged)
 //! ```
-//! The decision lies in a majority of the acceptors: an odd number of participants up to five, or two or four of them and
-//! an *arbiter*, a group that decides with them but holds nothing (`arbiter`). So the loss of any one group out of two does
-//! not block the other. Participants are a majority by themselves, so an arbiter hears of an attempt only when one of them
-//! is slow. When a coordinator falls silent, any node may *terminate* the attempt under a ballot of its own: Inquire fences
-//! lower ballots at every register, [`crate::commit::Survey`] reads the answers, PreCommit or PreAbort at a quorum fixes
-//! the outcome, DoCommit or DoAbort spreads it. The coordinator's own ballot is 0; it proposes one value.
+//! A majority of the acceptors makes the decision. The acceptors are an odd number of participants up to five, or two
+//! or four participants and an *arbiter*, a Raft group that holds no data of the attempt (`arbiter`). So the loss of
+//! one group out of two does not block the other. The participants are a majority by themselves, so an arbiter is
+//! contacted only when one of them is slow. When a coordinator falls silent, any node may *terminate* the attempt under
+//! a ballot of its own: Inquire fences lower ballots at every register, [`crate::commit::Survey`] reads the answers,
+//! PreCommit or PreAbort at a quorum fixes the outcome, DoCommit or DoAbort distributes it. The coordinator's own
+//! ballot is 0; it proposes one value.
 //!
 //! A transaction that read in ranges where it does not write, or that changes the catalog, is marked `foreign_reads`:
 //! recovery does not commit it on its own (it could not refresh those reads, or tell the oracle of the change).
@@ -24,9 +26,10 @@
 //!
 //! An attempt with reserved keys writes its rows between the first two phases, and is marked `foreign_reads` too.
 //!
-//! So is a *wide* one, of more than 16 participants, whose cost must grow no faster than their number. Its votes and its outcome
-//! travel in waves of one call per node, and proposals go to the acceptors alone. Only their records name all participants. Any other
-//! participant recovers by asking the acceptors, and may forget a commit as soon as these know it.
+//! A *wide* attempt, one with more than 16 participants, is also marked. Its cost must grow no faster than their
+//! number, so its votes and its outcome travel in waves of one call per node, and proposals go only to the acceptors.
+//! Only the acceptors' records name all participants. Any other participant recovers by asking the acceptors, and may
+//! forget a commit as soon as they know it.
 //!
 //! An attempt whose votes may take longer than usual (`patience`) is marked `foreign_reads` as well.
 //!

@@ -1,4 +1,4 @@
-//! What coordinator and terminator share: sending to registers, refreshing reads, spreading the outcome.
+//! Steps shared by coordinator and terminator: sending to registers, refreshing reads, distributing the outcome.
 
 use super::patience::{Misses, Patience};
 use super::pause::CommitPause;
@@ -18,7 +18,7 @@ use std::time::Duration;
 
 /// Longest pause between two tries to tell a participant the outcome.
 const SLOWEST_SPREAD: Duration = Duration::from_secs(2);
-/// Tries to tell a participant the outcome; after that its own recovery learns it.
+/// Maximum tries to send a participant the outcome; after that the participant learns it by its own recovery.
 const MOST_SPREADS: usize = 100;
 
 /// Why an attempt was aborted.
@@ -26,31 +26,31 @@ const MOST_SPREADS: usize = 100;
 pub enum Abort {
     /// Run the transaction again; all its values may differ.
     Conflict(RetryReason),
-    /// A range was split or moved meanwhile: cut the same writes again and commit them as a new attempt.
+    /// A range was split or moved meanwhile: regroup the same writes by range and commit them as a new attempt.
     Moved,
-    /// The commit ID was too low for what readers have been promised, or for the holder of a key: commit the same writes as
-    /// a new attempt, above this ID. Its votes are left to that attempt.
+    /// The commit ID was too low for a promise to a reader, or for the holder of a key: commit the same writes as a new
+    /// attempt, above this ID. The new attempt takes over the votes of this one.
     Pushed {
         /// The greatest ID met.
         above: TxnId,
     },
-    /// It replaces too much for one entry: commit the same writes in pieces, as a new attempt.
+    /// The commit replaces too much data for one entry: commit the same writes in chunks, as a new attempt.
     TooMuch,
-    /// The votes were not there in time: commit the same writes as a new attempt, which waits longer.
+    /// The votes did not arrive in time: commit the same writes as a new attempt, which waits longer.
     Slow,
-    /// It would need versions that are collected.
+    /// The attempt needs versions that are garbage collected.
     TooOld {
         /// Where the history that is kept begins.
         floor: TxnId,
     },
 }
 
-/// What a participant says of its register.
+/// A participant's answer about its register.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Heard {
-    /// How it stands.
+    /// The register's current state.
     Register(Register),
-    /// There is none and never will be. This is not NONE, which may become PREPARED.
+    /// There is no register and never will be. This differs from NONE, which may become PREPARED.
     Forgotten,
 }
 
@@ -69,12 +69,12 @@ impl Coordinator {
         Coordinator { router, oracle, pause: Arc::default(), misses: Arc::default() }
     }
 
-    /// How long the votes of an attempt that writes so many keys are waited for.
+    /// The time-out for the votes of an attempt that writes this many keys.
     pub fn patience(&self, keys: usize) -> Patience {
         self.misses.patience(keys)
     }
 
-    /// Holds commits of this gateway, to be watched.
+    /// The switch that pauses a commit of this gateway, for demos and tests.
     pub fn commit_pause(&self) -> &CommitPause {
         &self.pause
     }
@@ -132,8 +132,8 @@ impl Coordinator {
         Ok(true)
     }
 
-    /// Makes sure that the ranges of these spans have not lost the locks which they granted there, as of some moment after the
-    /// call.
+    /// Checks that the ranges of these spans still held the locks that they granted, at some moment after this call
+    /// began.
     ///
     /// # Errors
     /// [`RetryReason::LocksLost`]; [`Error::Unavailable`] when a range is away.
@@ -145,8 +145,8 @@ impl Coordinator {
                     let make = || Request::Holds { key: span.start.clone(), holding };
                     let route = self.router.locate(&span.start).await?;
                     match self.router.send(&route, make).await.answer {
-                        // Where the range was cut in two, the other half has some of them. The answer covers the keys of this
-                        // route only, whatever the range has absorbed since.
+                        // After a split, the other half holds some of the locks. The answer covers only the keys of
+                        // this route, even if the range has absorbed more since.
                         Answer::Reply(Reply::Ok) => span.start.clone_from(&route.descriptor.span.end),
                         Answer::Reply(Reply::LocksLost) => return Err(Error::Retry(RetryReason::LocksLost)),
                         Answer::Reply(other) => return Err(unexpected(&other)),
@@ -187,7 +187,7 @@ impl Coordinator {
         }
     }
 
-    /// Tells every participant the outcome, behind the caller's back, until each has acknowledged it.
+    /// Sends the outcome to every participant in the background, until each has acknowledged it.
     pub fn spread(&self, attempt: Attempt, participants: Vec<Vec<u8>>, commit_id: Option<TxnId>) {
         let coordinator = self.clone();
         let spreading = async move {
@@ -196,7 +196,7 @@ impl Coordinator {
         self.router.tasks().spawn(spreading);
     }
 
-    /// Tells every participant the outcome; whether all have acknowledged it.
+    /// Sends the outcome to every participant. Returns whether all acknowledged it.
     pub(super) async fn tell_all(
         &self,
         attempt: Attempt,
@@ -206,7 +206,7 @@ impl Coordinator {
         let in_waves = is_wide(participants.len()) && self.router.version().has(Feature::LargeWrites);
         let mut routes = Vec::with_capacity(participants.len());
         for part_key in &participants {
-            // Of a few participants none waits until another is looked up.
+            // With few participants, none should wait for the lookup of another's range.
             let locating = self.router.locate(part_key);
             let Some(Ok(route)) = (if in_waves { Some(locating.await) } else { locating.now_or_never() }) else {
                 break;
@@ -239,7 +239,7 @@ impl Coordinator {
         false
     }
 
-    /// Which of these records their ranges have nothing more to ask about; see [`Request::Ended`].
+    /// Returns which of these records are finished in their ranges; see [`Request::Ended`].
     pub(crate) async fn ask_ended(&self, records: Vec<RecordKey>) -> Vec<bool> {
         let mut ended = vec![false; records.len()];
         let mut parts = Vec::with_capacity(records.len());
@@ -303,7 +303,7 @@ pub(crate) fn unexpected(reply: &Reply) -> Error {
     }
 }
 
-/// A register of which no more is known.
+/// A register of which only the state and the commit ID are known.
 pub(super) fn register(state: RegisterState, commit_id: TxnId) -> Register {
     Register {
         state,

@@ -1,8 +1,9 @@
 //! How long a coordinator waits for votes: longer for large commits, and longer after a time-out.
 //!
-//! On a slow machine the same commit would miss a fixed time-out at every try. So a gateway remembers a miss, and commits of
-//! about that size get twice as long, until one of them has its votes in time for the shortest time-out. Such a *patient*
-//! attempt takes three phases and is announced like a wide one, so that its participants do not begin recovery meanwhile.
+//! On a slow machine the same commit would miss a fixed time-out at every try. So a gateway remembers a miss, and
+//! commits of about that size get twice as long, until one of them gets its votes within the shortest time-out. Such a
+//! *patient* attempt takes three phases, and its gateway announces that it is still running, as for a wide attempt, so
+//! that the participants do not begin recovery meanwhile.
 
 use crate::timing::{VOTE_TIMEOUT, WIDE_VOTE_TIMEOUT};
 use parking_lot::Mutex;
@@ -10,10 +11,10 @@ use std::time::Duration;
 
 /// The time-out doubles this often at most.
 const MOST_DOUBLINGS: u32 = 3;
-/// Keys for which the shortest time-out is enough; it doubles with them.
+/// The number of keys that the shortest time-out covers. The time-out doubles when the number of keys does.
 const KEYS_IN_TIME: usize = 4096;
 
-/// The time that the votes of one attempt get.
+/// The time-out for the votes of one attempt.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Patience {
     keys: usize,
@@ -21,7 +22,7 @@ pub struct Patience {
 }
 
 impl Patience {
-    /// That of an attempt which is not announced.
+    /// The time-out of an attempt that is not announced.
     pub(super) fn shortest(keys: usize) -> Patience {
         Patience { keys, doublings: 0 }
     }
@@ -41,7 +42,7 @@ impl Patience {
     }
 }
 
-/// The patience that a gateway's last miss calls for. Held for a copy.
+/// The time-out that the gateway's last miss calls for. The mutex is held only to copy it.
 #[derive(Debug, Default)]
 pub(super) struct Misses(Mutex<Option<Patience>>);
 
@@ -57,7 +58,7 @@ impl Misses {
         *self.0.lock() = Some(Patience { doublings: patience.doublings + 1, ..patience });
     }
 
-    /// An attempt had all its votes after this time.
+    /// Records that an attempt got all its votes after `took`.
     pub fn voted(&self, patience: Patience, took: Duration) {
         if patience.is_extended() && took < VOTE_TIMEOUT / 2 {
             self.0.lock().take_if(|missed| patience.keys >= missed.keys / 2);

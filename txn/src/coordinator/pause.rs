@@ -4,8 +4,8 @@
 //!   arm ─► the next commit over several ranges: votes ─► paused ─► release ─► PreCommit (three-phase), outcome (FAST)
 //!                                                           └► the node dies: the participants recover it
 //! ```
-//! A commit that is paused has decided nothing that was not decided before, so pausing it is as safe as a slow node. Its
-//! participants hear that the coordinator lives, and wait.
+//! Pausing decides nothing, so it is as safe as a slow node. The participants get keep-alive requests from the
+//! coordinator, and wait.
 
 use super::outcome::Coordinator;
 use crate::Attempt;
@@ -56,7 +56,7 @@ impl CommitPause {
         *self.stage.borrow() == Stage::Armed
     }
 
-    /// A commit of `attempt` has all votes.
+    /// Called when `attempt` has all its votes. Waits if the pause is armed.
     async fn pass(&self, attempt: Attempt) {
         if !self.is_armed() {
             return;
@@ -85,7 +85,7 @@ impl Coordinator {
         while self.runtime().timeout(PAUSED_HEARTBEAT, &mut passing).await.is_none() {
             let tell = |part_key: &Vec<u8>| {
                 let record = RecordKey { part_key: part_key.clone(), attempt };
-                // It changes no vote.
+                // A keep-alive: Settle changes no vote.
                 async move { self.router.send_to_key(&record.part_key, || Request::Settle { record: record.clone() }).await }
             };
             for lost in join_all(participants.iter().map(tell)).await.into_iter().filter_map(Result::err) {

@@ -8,7 +8,7 @@
 //!                             └─ closed: aborted
 //! ```
 //!
-//! Invariant: nothing is guessed: without an answer of those that decide, there is none here either.
+//! Invariant: the outcome is never guessed: if the deciding ranges do not answer, the call fails.
 
 use super::outcome::{Coordinator, Heard};
 use crate::api::{RecordKey, RegisterState, Reply, Request};
@@ -19,10 +19,10 @@ use crate::{CommitToken, TxnStatus};
 use quorate_storage::mutation::planted;
 
 impl Coordinator {
-    /// How the transaction of `token` ended. What is undecided is ended first, so the answer is final.
+    /// Returns how the transaction of `token` ended. An undecided attempt is terminated first, so the answer is final.
     ///
     /// # Errors
-    /// [`Error::Ambiguous`] when those that decide cannot be reached.
+    /// [`Error::Ambiguous`] when the deciding ranges cannot be reached.
     pub async fn status(&self, token: &CommitToken) -> Result<TxnStatus> {
         let anchor = RecordKey { part_key: token.anchor.clone(), attempt: token.first };
         let mut newest = token.first;
@@ -45,7 +45,7 @@ impl Coordinator {
     /// The final outcome of one attempt, of which `record` is a participant's record.
     ///
     /// # Errors
-    /// [`Error::Ambiguous`] when those that decide cannot be reached.
+    /// [`Error::Ambiguous`] when the deciding ranges cannot be reached.
     pub(super) async fn outcome(&self, record: RecordKey) -> Result<TxnStatus> {
         let register = match self.ask_register(&record, |record| Request::Settle { record }, None).await {
             Some(Heard::Register(register)) => register,

@@ -20,7 +20,7 @@ use quorate_storage::mutation::planted;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// How long it waits for the others once it could go on.
+/// How long a terminator waits for the remaining answers once it has enough to proceed.
 const STRAGGLING: Duration = Duration::from_millis(200);
 
 /// The registers of an attempt, each named by a key of its range.
@@ -43,8 +43,8 @@ impl Coordinator {
         Some(value)
     }
 
-    /// Drives the attempt to its outcome; also returns the participants, which are yet to be told. `word`: what the record
-    /// of a detached attempt says.
+    /// Drives the attempt to its outcome, and also returns the participants, which still have to be notified. `word` is
+    /// the outcome in a detached attempt's record.
     pub(super) async fn drive(
         &self,
         attempt: Attempt,
@@ -106,8 +106,8 @@ impl Coordinator {
         survey.outcome().or_else(|| survey.accepted(value).then_some(value))
     }
 
-    /// All participants are prepared: commit at a fresh ID if all reads hold there, and the catalog that the writes fit.
-    /// `None` if that cannot be found out now.
+    /// Chooses the outcome when all participants are prepared: commit at a fresh ID if all reads are valid there and
+    /// the writes still fit the catalog. `None` if that cannot be checked now.
     async fn fresh_value(&self, round: &Round) -> Option<Value> {
         let CommitIds { commit_id, catalog_id } = self.oracle.fresh_commit_id().await.ok()?;
         if round.registers.values().any(|register| catalog_id > register.catalog_id) {
@@ -126,8 +126,8 @@ impl Coordinator {
         Some(Value::Commit(commit_id))
     }
 
-    /// Asks these members and keeps what they answer. Once that is `enough`, the others have a moment left: a range that
-    /// cannot be reached must not keep those locked that can.
+    /// Asks these members and records their answers. Once there are `enough`, the others get only a short time more: an
+    /// unreachable range must not keep the reachable ones locked.
     async fn ask(
         &self,
         round: &mut Round,
@@ -176,7 +176,7 @@ impl Coordinator {
     }
 }
 
-/// What a terminator knows.
+/// A terminator's knowledge of the attempt.
 struct Round {
     attempt: Attempt,
     participants: Vec<Vec<u8>>,
@@ -199,11 +199,11 @@ impl Round {
         members
     }
 
-    /// A member that had forgotten the attempt before these registers were read, and one that holds it undecided: only
-    /// ABORTED is forgotten that early, or there never was a record, and will not be. (The other way round it would
-    /// prove nothing: while the second is asked, the attempt may be committed, and collected at the first.) An undecided
-    /// register is answered under a confirmed leadership only, so that it is not read from before. An arbiter that has forgotten
-    /// the attempt proves nothing either: it may never have heard of it.
+    /// Infers an abort if one member had forgotten the attempt before these registers were read, and another holds it
+    /// undecided. Only ABORTED is forgotten that early, or else the member never had a record and never will. (The
+    /// opposite order proves nothing: between the two answers the attempt may be committed, and collected at one
+    /// member.) An undecided register is returned only under a confirmed leadership, so it is not stale. An arbiter
+    /// that has forgotten the attempt proves nothing either: it may never have heard of it.
     fn conclude(&mut self) {
         let open = self.registers.values().any(|register| !register.state.is_decided());
         if open {
@@ -214,9 +214,10 @@ impl Round {
         }
     }
 
-    /// Takes the members that registers name; whether that added any.
+    /// Adds the members that the registers name. Returns whether any was new.
     fn learn_members(&mut self) -> bool {
-        // The lists come from a record then, and a participant of a wide attempt is not to ask all the others.
+        // A full list of acceptors comes from a record, and a participant of a wide attempt must not ask all the
+        // others.
         if self.acceptors.len() == MAX_ACCEPTORS {
             return false;
         }
@@ -244,7 +245,7 @@ impl Round {
     }
 }
 
-/// The age that recovery acts under: that of the attempt, unless the bug is planted that makes it as young as its S.
+/// The age under which recovery waits: the attempt's own. A planted bug makes it as young as its S instead.
 fn age(attempt: Attempt, register: &Register) -> StartId {
     if planted("recovery-rejuvenates") {
         return StartId { read_id: register.read_id, first: attempt };

@@ -30,46 +30,47 @@ const OWN: Ballot = Ballot { round: 0, terminator: (0, 0) };
 /// How long participants may take to accept before the arbiter is asked.
 const RESERVE: Duration = Duration::from_millis(25);
 
-/// What a coordinator needs to know of a transaction.
+/// The coordinator's input for one attempt.
 #[derive(Debug)]
 pub struct Plan {
     meta: TxnMeta,
     prepares: Vec<(Arc<Route>, Prepare)>,
     reads: Vec<ReadSpan>,
     shape: Shape,
-    /// What the transaction knew of the catalog: the newest change, and what of it must be unchanged.
+    /// The newest catalog change that the transaction knew, and its catalog reads, which must be unchanged.
     catalog: (TxnId, Vec<ReadSpan>),
     participants: Vec<Vec<u8>>,
     acceptors: Vec<Vec<u8>>,
-    /// What the arbiter is sent when it is needed.
+    /// The prepare for the arbiter, sent only if the arbiter is needed.
     reserve: Option<Prepare>,
     drawn: Option<CommitIds>,
     /// Locks that the transaction must still have.
     locks: Vec<(Span, Holding)>,
 }
 
-/// What sets an attempt apart from an ordinary one.
+/// The ways in which an attempt differs from an ordinary one.
 #[derive(Debug, Default)]
 pub struct Shape {
     pub changes_catalog: bool,
     /// See [`crate::commit::is_wide`].
     pub wide: bool,
     pub patience: Patience,
-    /// The part keys of the participants that have reserved keys, and where these lie.
+    /// The part keys of the participants that have reserved keys, each with the span of those keys.
     pub reserved: Vec<(Vec<u8>, Span)>,
 }
 
 impl Shape {
-    /// Whether its votes take so long that its gateway must tell the participants that it goes on.
+    /// Whether the votes take so long that the gateway must announce to the participants that the attempt is still
+    /// running.
     pub fn is_announced(&self) -> bool {
         self.wide || self.patience.is_extended()
     }
 }
 
-/// The rows of an attempt that has reserved keys.
+/// Writes the rows of an attempt that has reserved keys.
 #[async_trait]
 pub(crate) trait Filler: Sync {
-    /// Writes them under `id`; returns when all are applied.
+    /// Writes the rows under `id`; returns when all are applied.
     async fn fill(&self, reserved: &[(Vec<u8>, Span)], id: TxnId, recorder: &Recorder) -> Result<()>;
 }
 
@@ -78,7 +79,7 @@ pub(crate) trait Filler: Sync {
 pub enum Decision {
     /// Committed at this ID.
     Committed(TxnId),
-    /// Aborted, for good.
+    /// Permanently aborted.
     Aborted(Abort),
 }
 
@@ -119,20 +120,20 @@ impl Plan {
         Plan { meta, prepares, reads, shape, catalog, participants, acceptors, reserve, drawn, locks }
     }
 
-    /// The same for a transaction that was granted these locks.
+    /// Adds the locks that the transaction was granted and must still hold.
     #[must_use]
     pub fn holding(self, locks: Vec<(Span, Holding)>) -> Plan {
         Plan { locks, ..self }
     }
 
-    /// The same for an attempt for which a commit ID was drawn along with its S.
+    /// Adds a commit ID that was allocated together with the attempt's S.
     #[must_use]
     pub fn drawn(self, drawn: Option<CommitIds>) -> Plan {
-        // Rows in place must lie above the floor of any collection that began before the votes.
+        // Rows written in place need an ID above the floor of any garbage collection that began before the votes.
         Plan { drawn: drawn.filter(|_| self.shape.reserved.is_empty()), ..self }
     }
 
-    /// The same for an attempt that the record under `detached` decides.
+    /// Marks the attempt as detached: the record with the key `detached` decides it.
     #[must_use]
     pub fn detached(mut self, detached: &[u8]) -> Plan {
         for (_, prepare) in &mut self.prepares {
@@ -177,9 +178,9 @@ impl Coordinator {
         }
     }
 
-    /// The first phase of a detached attempt: all have voted yes, and all reads hold at the ID that is returned.
-    /// The commit at that ID cannot be refused any more: intents protect the writes, promises the reads, and every
-    /// later leader's floor is above it. Nothing is proposed.
+    /// Runs the first phase of a detached attempt. On success all participants have voted yes, and all reads are valid
+    /// at the returned ID. A commit at that ID can no longer be refused: intents protect the writes, promises the
+    /// reads, and every later leader's floor is above it. Nothing is proposed.
     pub(crate) async fn prepare(&self, plan: &Plan, filler: &dyn Filler, recorder: &Recorder) -> Result<TxnId, Abort> {
         match self.votes(&plan.prepares, (Phase::CanCommit, plan.shape.patience), Request::CanCommit, recorder).await {
             Ok(bound) => self.complete(plan, bound, filler, recorder).await,
@@ -187,7 +188,7 @@ impl Coordinator {
         }
     }
 
-    /// Between the phases: fixes the commit ID, and has the rows of reserved keys written.
+    /// Between the first two phases: chooses the commit ID and writes the rows of reserved keys.
     async fn complete(
         &self,
         plan: &Plan,
@@ -240,15 +241,14 @@ impl Coordinator {
         }
     }
 
-    /// Participants take a silent coordinator for dead, so this sends them a request without effect at intervals while
-    /// `work` runs.
+    /// Sends keep-alive requests to the participants while `work` runs, since they take a silent coordinator for dead.
     async fn with_signs_of_life<T>(&self, plan: &Plan, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         loop {
             if let Some(done) = self.runtime().timeout(COORDINATOR_HEARTBEAT, work.as_mut()).await {
                 return done;
             }
-            // Of a wide attempt, the announcements of its gateway tell each node once.
+            // A wide attempt relies on its gateway's announcements instead, which go to each node once.
             for (_, prepare) in plan.prepares.iter().filter(|_| !plan.shape.wide) {
                 let record = RecordKey { part_key: prepare.part_key.clone(), attempt: plan.meta.attempt };
                 let coordinator = self.clone();
@@ -259,8 +259,8 @@ impl Coordinator {
         }
     }
 
-    /// A commit ID above S, which was confirmed, and not below `bound`: so above everything that was acknowledged before the
-    /// transaction began, and that the participants had promised when they voted.
+    /// A commit ID above the confirmed S and not below `bound`. It is therefore above every commit acknowledged before
+    /// the transaction began, and above every promise that the participants had made when they voted.
     async fn commit_ids(&self, plan: &Plan, bound: TxnId) -> Result<CommitIds> {
         let above = plan.meta.read_id.max(TxnId(bound.0.saturating_sub(1)));
         match plan.drawn.filter(|drawn| drawn.commit_id > above) {
@@ -290,9 +290,9 @@ impl Coordinator {
         }
     }
 
-    /// Proposes to the participants, and returns and spreads the outcome as soon as it is known; `None` if a terminator
-    /// interferes. The arbiter is asked when these are slow or do not suffice. Proposals that are still under way then go
-    /// on by themselves.
+    /// Proposes to the participants, and returns and distributes the outcome as soon as it is known; `None` if a
+    /// terminator interferes. The arbiter is asked if the participants are slow or too few. Proposals still in flight
+    /// continue in the background.
     async fn propose(
         &self,
         plan: &Plan,
@@ -355,7 +355,7 @@ impl Coordinator {
         self.end(plan.attempt(), members, abort, recorder).await
     }
 
-    /// Becomes a terminator of the own attempt. If that aborts it, `abort` is why.
+    /// Recovers the coordinator's own attempt as a terminator. If the outcome is an abort, `abort` is its reason.
     pub(super) async fn end(
         &self,
         attempt: Attempt,
@@ -375,7 +375,7 @@ impl Coordinator {
     }
 }
 
-/// What an error between the phases makes of the attempt.
+/// Converts an error between the phases into a reason to abort.
 fn aborted(error: Error) -> Abort {
     match error {
         Error::Retry(reason) => Abort::Conflict(reason),

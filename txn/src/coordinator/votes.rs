@@ -1,4 +1,4 @@
-//! Asking every participant at once; the first refusal ends it.
+//! Collects the votes of all participants concurrently, and stops at the first refusal.
 
 use super::outcome::{Abort, Coordinator};
 use super::patience::Patience;
@@ -15,17 +15,18 @@ use quorate_storage::store::Siblings;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Why there are not all votes.
+/// The reason why voting failed.
 pub(super) enum Refusal {
     /// A participant voted no: the attempt can never commit.
     No(Abort),
-    /// A vote is not known, and may be yes: the attempt has to be ended. If that aborts it, this is why.
+    /// A vote is unknown and may be yes, so the attempt must be terminated. If the outcome is an abort, this is its
+    /// reason.
     Open(Abort),
 }
 
 impl Coordinator {
-    /// Sends each prepare, in the request that `make` makes of it, and waits until all have voted yes. Returns the greatest
-    /// of the lower bounds that they set for the commit ID.
+    /// Sends each prepare, wrapped into a request by `make`, and waits until all participants have voted yes. Returns
+    /// the greatest of their lower bounds for the commit ID.
     pub(super) async fn votes<'a>(
         &'a self,
         prepares: &'a [(Arc<Route>, Prepare)],
@@ -49,14 +50,14 @@ impl Coordinator {
             let votes = Box::pin(self.ask_by_node(prepares, phase, make, recorder));
             return self.greatest_bound(self.runtime().timeout(timeout, votes).await, prepares, patience, began);
         }
-        // Those that have a way to go leave first: what is evaluated here keeps none of them waiting.
+        // Send the remote prepares first, so that local evaluation does not delay them.
         let (here, away): (Vec<_>, Vec<_>) =
             prepares.iter().partition(|(route, _)| self.router.is_local(route.descriptor.id));
         let votes = try_join_all(away.into_iter().chain(here).map(vote));
         self.greatest_bound(self.runtime().timeout(timeout, votes).await, prepares, patience, began)
     }
 
-    /// The same for the CanCommit of a wide attempt.
+    /// Like `votes`, for the CanCommit of a wide attempt.
     pub(super) async fn votes_by_node(
         &self,
         prepares: &[(Arc<Route>, Prepare)],
@@ -99,7 +100,7 @@ impl Coordinator {
         try_join_all(votes).await
     }
 
-    /// `votes` are `None` if their time ran out.
+    /// The greatest lower bound among the votes. `votes` is `None` if they timed out.
     fn greatest_bound(
         &self,
         votes: Option<Result<Vec<TxnId>, Refusal>>,
@@ -123,7 +124,8 @@ impl Coordinator {
     }
 }
 
-/// All votes of an attempt are written on the same nodes, at the same time; `None` if they are not.
+/// Groups the votes of an attempt so that they are written together. `None` unless all its ranges are on the same
+/// nodes.
 fn siblings(attempt: Attempt, ranges: &[&RangeDescriptor]) -> Option<Siblings> {
     let [first, others @ ..] = ranges else { return None };
     let is_beside = |other: &&RangeDescriptor| {
@@ -135,7 +137,7 @@ fn siblings(attempt: Attempt, ranges: &[&RangeDescriptor]) -> Option<Siblings> {
     Some(Siblings { id: attempt.incarnation.wrapping_add(2 * attempt.counter), count })
 }
 
-/// What an answer to a prepare means.
+/// Interprets the answer to a prepare as a vote.
 fn vote_in(delivery: Delivery, prepare: &Prepare) -> Result<TxnId, Refusal> {
     let no = |reason| Err(Refusal::No(Abort::Conflict(reason)));
     let silent = || Err(Refusal::Open(Abort::Conflict(RetryReason::Aborted)));
@@ -151,10 +153,11 @@ fn vote_in(delivery: Delivery, prepare: &Prepare) -> Result<TxnId, Refusal> {
         Answer::Reply(Reply::WriteConflict { newest, .. }) => no(RetryReason::WriteConflict { newest }),
         Answer::Reply(Reply::NeedHigherId { above }) => Err(Refusal::No(Abort::Pushed { above })),
         Answer::Reply(Reply::TooOld { floor }) => Err(Refusal::No(Abort::TooOld { floor })),
-        // An earlier copy may have been taken, committed by recovery and forgotten.
+        // An earlier copy of the prepare may have been accepted, committed by recovery and forgotten.
         Answer::Reply(Reply::Forgotten) => silent(),
         Answer::Moved if planted("moved-unasked") && !delivery.in_doubt => Err(Refusal::No(Abort::Moved)),
-        // A copy of the prepare may have been taken before; or it is taken yet, where only the members have changed.
+        // A copy of the prepare may have been accepted before, or may still be if only the range's members have
+        // changed.
         Answer::Moved => Err(Refusal::Open(Abort::Moved)),
         Answer::Unavailable => Err(Refusal::Open(Abort::Conflict(RetryReason::TimedOut))),
         Answer::Reply(other) => {

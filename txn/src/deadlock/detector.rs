@@ -1,4 +1,4 @@
-//! The detector: soft state at the leader of r2.
+//! The deadlock detector. It runs on the leader of r2 and keeps its state only in memory.
 
 use super::graph::{Wait, victims};
 use crate::Attempt;
@@ -18,11 +18,11 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Report {
     /// The node.
     pub node: NodeId,
-    /// Its waits.
+    /// The node's lock waits.
     pub waits: Vec<Wait>,
 }
 
-/// A request that is to be refused, for the circle that it is in.
+/// A lock request to refuse as the victim of a deadlock.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Refusal {
     /// The range.
@@ -38,7 +38,7 @@ pub struct Refusal {
 pub struct Detector {
     store: StoreHandle,
     runtime: Runtime,
-    /// What each node told last, and when. Held for one report.
+    /// Each node's last report, and its time. Locked while one report is processed.
     told: Mutex<BTreeMap<NodeId, (Instant, Vec<Wait>)>>,
 }
 
@@ -59,12 +59,12 @@ impl Service for Detector {
 }
 
 impl Detector {
-    /// Nothing is known yet.
+    /// A detector without reports.
     pub(crate) fn new(store: StoreHandle, runtime: Runtime) -> Detector {
         Detector { store, runtime, told: Mutex::default() }
     }
 
-    /// Takes a report in. Returns what the node that sent it shall refuse.
+    /// Processes a report. Returns the requests that the reporting node must refuse.
     fn hear(&self, report: &Report) -> Vec<Refusal> {
         let now = self.runtime.now();
         let mut told = self.told.lock();

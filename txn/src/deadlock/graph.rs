@@ -19,7 +19,7 @@ pub struct Wait {
 }
 
 /// One victim per cycle, with the cycle: the victim first, each transaction followed by the one that it waits for. Without
-/// them there is no circle left.
+/// Removing the victims leaves no cycle.
 pub(super) fn victims(waits: &[Wait]) -> Vec<Vec<Owner>> {
     let mut graph = Graph::new(waits);
     let mut victims = Vec::new();
@@ -32,7 +32,7 @@ pub(super) fn victims(waits: &[Wait]) -> Vec<Vec<Owner>> {
     victims
 }
 
-/// Transactions that wait for others that wait.
+/// The wait-for graph, reduced to transactions that wait for other waiting ones.
 struct Graph {
     /// By waiter: itself, and the attempts that it waits for.
     waiters: BTreeMap<Attempt, (Owner, BTreeSet<Attempt>)>,
@@ -110,7 +110,7 @@ mod tests {
         pairs.iter().map(wait).collect()
     }
 
-    /// The circles that are opened, by ages.
+    /// The cycles that are broken, each as a list of ages.
     fn opened(pairs: &[(u64, u64)]) -> Vec<Vec<u64>> {
         let ages = |circle: Vec<Owner>| circle.iter().map(|owner| owner.start.read_id.0).collect();
         victims(&waits(pairs)).into_iter().map(ages).collect()

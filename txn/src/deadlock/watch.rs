@@ -8,7 +8,7 @@ use crate::transaction::Links;
 use quorate_net::Runtime;
 use std::sync::Arc;
 
-/// Tells of waits, for ever.
+/// Reports this node's lock waits to the detector, in an endless loop.
 pub(crate) async fn watch(
     participants: Arc<Participants>,
     links: &Links,

@@ -5,7 +5,7 @@
 //!   03 'a' 'z'         ID (8, BE)    the horizon: no range raises its history floor above it; absent, 0
 //! ```
 //! The transaction that raises the horizon reads all holds, and one that sets a hold reads the horizon. So one of the two sees the
-//! other, or fails to commit. A hold that is older than the limit is passed over, and is lost once the horizon is above it.
+//! other, or fails to commit. A hold that is older than the limit is ignored, and is lost once the horizon is above it.
 //!
 //! A prepared transaction counts as a hold without a row, at the ID at which it began: backups and feeds end just before it, and
 //! must be able to read there.
@@ -33,7 +33,7 @@ pub struct Hold {
     pub lost: bool,
 }
 
-/// The oldest ID that is sure to be readable.
+/// The oldest ID that is guaranteed to be readable.
 ///
 /// # Errors
 /// As [`Transaction::get`], as for all functions of this module.
@@ -92,7 +92,7 @@ pub async fn list(txn: &mut Transaction) -> Result<Vec<Hold>> {
     Ok(holds)
 }
 
-/// Makes all holds lost, wherever they stand: the history that they have seen is no longer the cluster's.
+/// Marks all holds as lost, whatever their IDs: the history that they refer to is no longer the cluster's.
 pub async fn give_up_all(txn: &mut Transaction) -> Result<()> {
     let holds = list(txn).await?;
     if !holds.is_empty() && horizon(txn).await? == TxnId(0) {

@@ -1,4 +1,5 @@
-//! The past as a sequence of changes, and the means to keep it. Backups, the feed of changes and undo are built on these two.
+//! Reads history as a sequence of changes, and retains it with holds. Backups, the change feed and undo are built on
+//! these.
 //!
 //! ```text
 //!        collected        horizon      hold "cursor:a"         retention            now
@@ -8,7 +9,7 @@
 //! | file | what it does |
 //! |---|---|
 //! | `scan.rs` | the versions of an interval in the order of their keys; the frontier |
-//! | `ordered.rs` | the same in the order of their commits, in bounded memory |
+//! | `ordered.rs` | the versions of an interval in commit order, in bounded memory |
 //! | `holds.rs` | named IDs from which history is kept, and the horizon |
 //! | `upkeep.rs` | raises the horizon; discards spans below it |
 //!

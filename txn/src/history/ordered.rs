@@ -1,8 +1,8 @@
 //! The changes of an interval in the order of their commits.
 //!
-//! Ranges give changes by key. A pass gathers them by ID, and when its memory is full it drops the newest transaction and ends
-//! below that one; the next pass goes on from there. A transaction that is too large for a pass is read alone, and since its
-//! changes come in the order of their keys anyway, they are handed on page by page.
+//! Ranges return changes in key order. A pass groups them by ID. When its memory is full it drops the newest
+//! transaction and ends below that one; the next pass continues from there. A transaction that is too large for a pass
+//! is read alone. Its changes already arrive in key order, so they are returned page by page.
 
 use super::{ChangeScan, Interval, KeyChange};
 use crate::error::Result;
@@ -31,7 +31,7 @@ impl OrderedChanges {
         OrderedChanges::within(interval, PASS_BYTES)
     }
 
-    /// The same with another bound on the bytes that are kept in memory.
+    /// Creates the reader with a custom limit on the bytes kept in memory.
     pub fn within(interval: Interval, most_bytes: usize) -> OrderedChanges {
         OrderedChanges { rest: interval, most_bytes, gathered: BTreeMap::new(), large: None }
     }

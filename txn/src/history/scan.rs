@@ -12,9 +12,9 @@ use quorate_storage::Span;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// Ranges that are asked at once.
+/// Maximum number of ranges that are asked concurrently.
 const WIDTH: usize = 16;
-/// Spans of one request.
+/// Maximum number of spans in one request.
 const MOST_SPANS: usize = 1024;
 
 /// One committed version of a key.
@@ -36,7 +36,7 @@ pub struct Interval {
     pub spans: Vec<Span>,
     /// Versions above this ID are read.
     pub after: TxnId,
-    /// The greatest ID that is read. It must have been handed out; writers that have drawn a lower one must draw again.
+    /// The greatest ID that is read. It must have been handed out; writers with a lower commit ID must get a new one.
     pub upto: TxnId,
     /// Whether each version comes with the value that it replaced.
     pub old_values: bool,
@@ -47,7 +47,7 @@ pub struct Interval {
 pub struct Frontier {
     /// No undecided transaction can commit at or below it.
     pub reached: TxnId,
-    /// The attempt that keeps it there, if that is prepared for as long as its client likes.
+    /// The attempt that holds the frontier back, if it is a detached one, which may stay prepared indefinitely.
     pub prepared: Option<Attempt>,
 }
 
@@ -65,7 +65,7 @@ pub struct ChangeScan {
 
 #[derive(Debug)]
 enum Part {
-    /// Spans, never none, and the greatest ID wanted of their first key.
+    /// A non-empty list of spans, and the greatest ID wanted for their first key.
     Unread(Vec<Span>, TxnId),
     Read(Vec<ChangedVersion>),
 }
@@ -131,7 +131,7 @@ impl ChangeScan {
         let router = client.router();
         let sent = requests.iter().map(|(route, read)| router.send(route, move || Request::Changes(read.clone())));
         let deliveries = join_all(sent).await;
-        // From the last, so that the places of the others stay.
+        // In reverse order, so that the indexes of the other parts stay valid.
         for (place, ((route, read), delivery)) in requests.into_iter().zip(deliveries).enumerate().rev() {
             match delivery.answer {
                 Answer::Reply(Reply::Changes { versions, resume }) => {
@@ -195,7 +195,7 @@ impl Client {
     }
 }
 
-/// The identity of a read at `upto`. A promise above what was handed out would be in the way of every commit.
+/// The transaction metadata for a read at `upto`. A promise above the IDs handed out would block every commit.
 async fn reader(client: &Client, upto: TxnId) -> Result<TxnMeta> {
     let newest = client.oracle().read_id().await?.read_id;
     if upto > newest {
@@ -211,7 +211,7 @@ fn sorted(mut spans: Vec<Span>) -> Vec<Span> {
     spans
 }
 
-/// Leaves in `spans`, which is not empty, what one request to their first range takes. Returns that range and the rest.
+/// Shortens the non-empty `spans` to one request for their first range. Returns that range and the remaining spans.
 async fn cut(client: &Client, spans: &mut Vec<Span>) -> Result<(Arc<Route>, Vec<Span>)> {
     let route = client.router().locate(&spans[0].start).await?;
     let end = &route.descriptor.span.end;
@@ -223,7 +223,7 @@ async fn cut(client: &Client, spans: &mut Vec<Span>) -> Result<(Arc<Route>, Vec<
     Ok((route, rest))
 }
 
-/// The part of `spans` that a page has left.
+/// The part of `spans` that remains after a page.
 fn rest_of(mut spans: Vec<Span>, ChangesResume { key, upto }: ChangesResume) -> Option<Part> {
     spans.retain(|span| span.end > key);
     spans.first_mut()?.start = key;

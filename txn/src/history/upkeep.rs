@@ -1,4 +1,4 @@
-//! Raises the horizon, and discards the spans that nothing above it reads.
+//! Raises the horizon, and discards spans that no read above the horizon needs.
 
 use super::holds::{self, Hold};
 use super::scan::failure;
@@ -10,7 +10,7 @@ use quorate_storage::Span;
 use std::time::Duration;
 
 impl Client {
-    /// The age of history beyond which a hold no longer keeps it.
+    /// Sets the age of history beyond which a hold no longer keeps it.
     pub fn limit_holds(&self, limit: Duration) {
         self.participants().limit_holds(limit);
     }
@@ -36,7 +36,7 @@ impl Client {
         Ok(holds)
     }
 
-    /// Raises the horizon past those holds, which are lost then.
+    /// Raises the horizon past the holds of [`Client::binding_holds`], which are then lost.
     ///
     /// # Errors
     /// As [`Client::advance_horizon`].
@@ -52,8 +52,8 @@ impl Client {
     /// The holds that are not lost, with those of prepared transactions.
     async fn live_holds(&self, txn: &mut Transaction) -> Result<Vec<Hold>> {
         let (mut held, floor) = (holds::list(txn).await?, holds::horizon(txn).await?);
-        // The records are read outside of `txn`, which every PREPARE would fail otherwise. A transaction that is prepared later
-        // is open now, and bounds the horizon as such.
+        // Read the records outside of `txn`, or every PREPARE would make it fail. A transaction that is prepared later
+        // is open now, and so already bounds the horizon.
         let prepared = self.all_detached(&Span::prefix(&holds::PREPARED)).await?;
         for (key, record) in prepared.iter().filter(|(_, record)| !record.participants.is_empty()) {
             let name = format!("prepared transaction:{}", String::from_utf8_lossy(&key[holds::PREPARED.len()..]));

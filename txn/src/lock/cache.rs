@@ -13,9 +13,9 @@ use quorate_storage::Span;
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Bound;
 
-/// Points of a generation before it is full.
+/// Maximum number of points in a generation.
 const MAX_POINTS: usize = 32 << 10;
-/// Steps of a generation before it is full, and the bytes of their keys.
+/// Maximum number of steps in a generation, and maximum bytes of their keys.
 const MAX_STEPS: usize = 8 << 10;
 const MAX_BYTES: usize = 4 << 20;
 
@@ -57,7 +57,7 @@ pub struct ReadCache {
 struct Generation {
     points: HashMap<u64, Promise, ahash::RandomState>,
     spans: Steps,
-    /// Of the keys in `spans`, roughly.
+    /// Approximate size of the keys in `spans`.
     bytes: usize,
     greatest: TxnId,
 }
@@ -96,7 +96,7 @@ impl ReadCache {
         self.raised(id);
     }
 
-    /// What has been promised about `key`. Promises below `from` may be left out: a fresh commit ID needs no search.
+    /// The promise that covers `key`. Promises below `from` may be left out, so a fresh commit ID needs no search.
     pub fn promised(&self, key: &[u8], from: TxnId) -> Promise {
         let reaching = [&self.young, &self.old].into_iter().filter(|generation| generation.greatest >= from);
         let promises = reaching.map(|generation| generation.promised(key, self.hasher.hash_one(key)));
@@ -150,7 +150,7 @@ impl Steps {
         if span.start >= span.end {
             return;
         }
-        // The spans of look-ups are a step already or meet none, which one search tells.
+        // Fast path: a lookup's span usually equals a step or overlaps none, and one search shows which.
         match self.0.range_mut::<[u8], _>((Bound::Unbounded, Bound::Excluded(span.end.as_slice()))).next_back() {
             Some((start, step)) if *start == span.start && step.end == span.end => {
                 step.promise = step.promise.merge(promise);
@@ -177,7 +177,7 @@ impl Steps {
         self.0.extend(raised.steps);
     }
 
-    /// Makes `key` a border between steps.
+    /// Makes `key` a boundary between steps.
     fn cut(&mut self, key: &[u8]) {
         let Some((_, step)) = self.0.range_mut::<[u8], _>((Bound::Unbounded, Bound::Excluded(key))).next_back() else {
             return;

@@ -7,9 +7,10 @@
 //!   by key     k -> holder     holders of few keys: one lookup, however many there are
 //!   large      holder -> keys  holders of many: a lookup each, and nothing is done key by key when one of them changes
 //! ```
-//! What is undecided blocks readers and writers. What is decided blocks writers alone, until its key is resolved; readers
-//! apply the decision themselves ([`crate::mvcc::Unresolved`]). A holder that is committed *early* blocks neither: one entry that
-//! resolves all its keys is ahead of any writer's. Such holders are many and short-lived, so only readers of their keys hear of them.
+//! Undecided intents block readers and writers. A decided intent blocks only writers, until its key is resolved;
+//! readers apply the decision themselves ([`crate::mvcc::Unresolved`]). A holder that is committed *early* blocks
+//! neither, because the entry that resolves all its keys is queued ahead of any writer's. Such holders are many and
+//! short-lived, so they are passed only to readers of their keys.
 
 use super::{KeyRange, Keys, Own};
 use crate::api::{RecordKey, RegisterState};
@@ -30,21 +31,21 @@ const FEW: usize = 4096;
 /// An attempt that holds intents.
 #[derive(Clone, Debug)]
 pub struct Holder {
-    /// Its record.
+    /// The key of the attempt's record.
     pub record: RecordKey,
-    /// Its age.
+    /// The transaction's age.
     pub start: StartId,
-    /// State of its register as applied, or the outcome that is on its way there.
+    /// The applied state of its register, or the outcome that is about to be written there.
     pub state: RegisterState,
     /// Lower bound of its commit ID.
     pub min_commit_id: TxnId,
     /// The only ID at which it can commit, if that is known. From then on it waits for no attempt without one.
     pub commit_id: Option<TxnId>,
-    /// Whether it may stay prepared for as long as its client likes.
+    /// Whether it is detached, and so may stay prepared indefinitely.
     pub detached: bool,
     /// The attempt is committed, though its register does not say so yet; see [`Intents::commit_early`].
     pub is_early: bool,
-    /// Its vote was one of these.
+    /// The group of votes that its vote was written with.
     pub siblings: Option<Siblings>,
     /// Its keys in this range.
     pub keys: Keys,
@@ -114,7 +115,7 @@ impl Intents {
         self.holder_of(key).is_some()
     }
 
-    /// Whether the holder of `key` is prepared for as long as its client likes.
+    /// Whether the holder of `key` is detached, and so may stay prepared indefinitely.
     pub fn is_put_aside(&self, key: &[u8]) -> bool {
         self.holder_of(key).is_some_and(|(_, holder)| holder.detached && holder.commit_id.is_none())
     }
@@ -141,7 +142,7 @@ impl Intents {
         !self.is_empty() && self.foreign(key, [attempt; 2]).is_some_and(|holder| holder.blocks(at))
     }
 
-    /// The keys of `span`, with their holders, for which a read at `at` must wait, but for those of `own` attempts.
+    /// The keys of `span` that block a read at `at`, with their holders. Ignores the `own` attempts.
     pub fn blocks_span(&self, span: &Span, at: TxnId, own: Own) -> impl Iterator<Item = (&[u8], &Holder)> {
         let blocks = move |holder: &Holder| !own.contains(&holder.record.attempt) && holder.blocks(at);
         let few = self.by_key.range::<[u8], _>(super::bounds(span));
@@ -213,7 +214,7 @@ impl Intents {
         prepared.is_some_and(|holder| !holder.keys.blocks().is_empty() && *holder.fill_id.get_or_insert(id) == id)
     }
 
-    /// The blocks of a decided holder that are released next, `most` at most: from the first one that a writer waits for.
+    /// The next blocks of a decided holder to release, at most `most`, starting with the first that a writer waits for.
     pub fn next_blocks(&self, record: &RecordKey, most: usize) -> Vec<Block> {
         let Some(blocks) = self.get(record).map(|holder| holder.keys.blocks()) else { return Vec::new() };
         let wanted = self.by_record.get(record).and_then(|id| self.wanted.get(id)?.first());
@@ -221,7 +222,7 @@ impl Intents {
         blocks.overlapping(&Span { start: from, ..Span::all() }).iter().take(most).cloned().collect()
     }
 
-    /// Some blocks of a decided holder are released; other keys are left.
+    /// Releases some blocks of a decided holder, which keeps its other keys.
     pub fn release(&mut self, record: &RecordKey, blocks: &[Block]) {
         if let Some(holder) = self.by_record.get(record).and_then(|id| self.holders.get_mut(id)) {
             blocks.iter().for_each(|block| holder.keys.release(block));
@@ -250,7 +251,7 @@ impl Intents {
         Some(holder)
     }
 
-    /// Some keys of a decided holder are resolved, and free; others are left.
+    /// Frees some resolved keys of a decided holder, which keeps the others.
     pub fn free(&mut self, record: &RecordKey, keys: &[Vec<u8>]) {
         let Some(id) = self.by_record.get(record) else { return };
         let Some(holder) = self.holders.get_mut(id) else { return };
@@ -274,7 +275,7 @@ impl Intents {
     }
 
     /// Up to `most` keys of a holder to resolve next: only the awaited ones if there are any, so that they finish quickly,
-    /// else the first. And whether they are all.
+    /// else the first ones. Also returns whether these are all its remaining keys.
     pub fn next(&self, record: &RecordKey, most: usize) -> (Vec<Vec<u8>>, bool) {
         let id = self.by_record.get(record);
         let Some((id, holder)) = id.and_then(|id| Some((id, self.holders.get(id)?))) else { return (Vec::new(), true) };
@@ -286,7 +287,7 @@ impl Intents {
         (next, all)
     }
 
-    /// The committed, unresolved intents that a reader of these keys takes for versions.
+    /// The committed, unresolved intents that a reader of these keys must treat as versions.
     pub fn unresolved<'a>(&self, read: impl Iterator<Item = KeyRange<'a>>) -> Option<Arc<Unresolved>> {
         if self.by_key.is_empty() || planted("early-commit-unseen") {
             return self.unresolved.clone();

@@ -1,7 +1,7 @@
-//! The keys that one attempt holds: runs in order, one for each chunk of intents, and blocks of reserved keys.
+//! The keys that one attempt holds: sorted runs, one for each chunk of intents, and blocks of reserved keys.
 //!
-//! A large transaction has millions. They stay in the lists that they came in, and leave from the front as their intents are
-//! resolved; nothing is done key by key as long as chunks ascend.
+//! A large transaction has millions. They stay in the lists in which they arrived, and are removed from the front as
+//! their intents are resolved. As long as the chunks ascend, no work is done per key.
 
 use quorate_storage::Span;
 use quorate_storage::sorted::{Block, Disjoint, KeyBounds};
@@ -13,7 +13,7 @@ type Run = VecDeque<Vec<u8>>;
 /// A set of keys.
 #[derive(Clone, Debug, Default)]
 pub struct Keys {
-    /// Ascending, apart from each other; none is empty.
+    /// Ascending and disjoint; none is empty.
     runs: SmallVec<[Run; 1]>,
     blocks: Disjoint<Block>,
 }
@@ -57,12 +57,12 @@ impl Keys {
         self.single().chain(self.blocks.iter().flat_map(Block::keys))
     }
 
-    /// Those that have an intent of their own, ascending.
+    /// The keys that have their own intent, ascending.
     pub fn single(&self) -> impl DoubleEndedIterator<Item = &[u8]> {
         self.runs.iter().flatten().map(Vec::as_slice)
     }
 
-    /// Those that are reserved.
+    /// The reserved keys.
     pub fn blocks(&self) -> &Disjoint<Block> {
         &self.blocks
     }
@@ -71,18 +71,18 @@ impl Keys {
         self.blocks.remove(block.first_key());
     }
 
-    /// Those that have an intent of their own, in few pieces.
+    /// The keys that have their own intent, as a few slices.
     pub fn slices(&self) -> impl Iterator<Item = &[Vec<u8>]> {
         self.runs.iter().flat_map(|run| <[_; 2]>::from(run.as_slices()))
     }
 
-    /// Whether `key` is one of them.
+    /// Whether the set contains `key`.
     pub fn contains(&self, key: &[u8]) -> bool {
         self.runs.get(self.run_up_to(key)).is_some_and(|run| place(run, key).is_ok())
             || self.blocks.around(key).is_some_and(|block| block.find(key).is_some())
     }
 
-    /// Those in `span`.
+    /// The keys in `span`.
     pub fn within(&self, span: &Span) -> impl Iterator<Item = &[u8]> {
         let blocks = self.blocks.overlapping(span).iter();
         let reserved = blocks.flat_map(move |block| block.within(span).map(|place| block.key(place)));
@@ -104,7 +104,7 @@ impl Keys {
             let at = self.run_up_to(first);
             let met = self.runs[at..].iter().take_while(|own| own.front().is_some_and(|own| own <= last)).count();
             if met > 0 {
-                // A chunk that came twice, or between others.
+                // The chunk is a duplicate, or its keys interleave with other runs.
                 let mut all: Vec<Vec<u8>> = self.runs.drain(at..at + met).flatten().chain(run).collect();
                 all.sort_unstable();
                 all.dedup();
@@ -114,7 +114,7 @@ impl Keys {
         }
     }
 
-    /// Removes keys, those that are here.
+    /// Removes keys, ignoring those that are not in the set.
     pub fn remove(&mut self, keys: &[Vec<u8>]) {
         for key in keys {
             let at = self.run_up_to(key);
@@ -130,13 +130,13 @@ impl Keys {
         }
     }
 
-    /// The place of the first run that does not end before `key`.
+    /// The index of the first run that does not end before `key`.
     fn run_up_to(&self, key: &[u8]) -> usize {
         self.runs.partition_point(|run| run.back().is_some_and(|last| last.as_slice() < key))
     }
 }
 
-/// The place of `key`, or where it would be.
+/// The index of `key`, or the index at which it would be inserted.
 fn place(run: &Run, key: &[u8]) -> Result<usize, usize> {
     run.binary_search_by(|own| own.as_slice().cmp(key))
 }

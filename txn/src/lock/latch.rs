@@ -3,9 +3,9 @@
 //! ```text
 //!   key    latch: being evaluated      proposed: 41, 42, 43       engine: 40
 //! ```
-//! Where others wait for a row, its latch gives way to the version that is proposed. For readers nothing changes by that;
-//! the next writer is evaluated on top of it, and its entry goes into the log behind, with a guard that holds only if this
-//! one was applied.
+//! If others wait for a row, its latch is replaced by the proposed version. Readers see no difference. The next writer
+//! is evaluated on top of that version, and its entry follows in the log with a guard that holds only if the earlier
+//! entry was applied.
 
 use super::Own;
 use crate::api::Write;
@@ -15,14 +15,14 @@ use quorate_storage::Span;
 use quorate_storage::sorted::Block;
 use std::collections::BTreeMap;
 
-/// A write under way.
+/// A write in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Latch {
     pub attempt: Attempt,
     /// Its versions will carry at least this ID: readers below pass.
     pub at: TxnId,
-    /// Nothing is under way: the attempt was refused for a promise, and the next one of its transaction, which is on its
-    /// way with a higher ID, takes the key over.
+    /// The latch is only a claim, with no write in flight: the attempt was refused because of a promise, and the
+    /// transaction's next attempt, with a higher ID, will take the key over.
     pub claim: bool,
 }
 
@@ -39,36 +39,36 @@ pub struct Proposed {
     pub attempt: Attempt,
     /// Its commit ID.
     pub id: TxnId,
-    /// What the engine will hold.
+    /// The Data value that the engine will hold.
     pub stored: Bytes,
 }
 
-/// A version in the place of a latch.
+/// A proposed version that has replaced its latch.
 #[derive(Debug)]
 struct UnderWay {
     version: Proposed,
     /// Number of the latch.
     number: u64,
-    /// What became of it is known. It stays for as long as an older one does: the newest of the list is never older than
-    /// what the engine holds.
+    /// The entry's result is known. It stays listed as long as an older one does, so that the newest in the list is
+    /// never older than the engine's version.
     over: bool,
 }
 
 /// Latched keys. A request takes all its latches at once or none, so that it never waits while holding some.
 #[derive(Debug, Default)]
 pub struct Latches {
-    /// With the number of each.
+    /// Each latch with its serial number.
     held: BTreeMap<Vec<u8>, (Latch, u64)>,
     /// Oldest first; no list is empty.
     proposed: BTreeMap<Vec<u8>, Vec<UnderWay>>,
     /// Keys that are being reserved, under the latch of their record.
     blocks: Vec<(Vec<u8>, Block, Latch)>,
-    /// How many were ever taken.
+    /// The number of latches ever taken.
     taken: u64,
 }
 
 impl Latches {
-    /// Whether a write of `key` is under way.
+    /// Whether a write of `key` is in flight.
     pub fn is_held(&self, key: &[u8]) -> bool {
         self.is_evaluated(key) || self.proposed.contains_key(key)
     }
@@ -121,7 +121,7 @@ impl Latches {
             || self.proposed.get(key).is_some_and(|versions| versions[0].version.id <= at)
     }
 
-    /// A key of `span` for which a read at `at` must wait, but for latches of `own` attempts.
+    /// A key of `span` that blocks a read at `at`. Ignores the latches of `own` attempts.
     pub fn blocks_span(&self, span: &Span, at: TxnId, own: Own) -> Option<&[u8]> {
         let mut blocks = self.blocks.iter().filter(|(.., latch)| latch.at <= at && !own.contains(&latch.attempt));
         if let Some(key) = blocks.find_map(|(_, keys, _)| Some(keys.key(keys.within(span).next()?))) {
@@ -143,7 +143,7 @@ impl Latches {
         assert!(free, "latches are taken under the mutex under which the key was seen free");
     }
 
-    /// Gives up the claim of `attempt` on `key`; whether it was still there.
+    /// Drops the claim of `attempt` on `key`. Returns whether it still existed.
     pub fn give_up(&mut self, key: &[u8], attempt: Attempt) -> bool {
         let there = self.held.get(key).is_some_and(|(latch, _)| latch.is_claim_of(Some(attempt)));
         if there {
@@ -163,14 +163,14 @@ impl Latches {
         self.held.values().map(|(_, number)| number).chain(proposed).all(|number| *number >= count)
     }
 
-    /// The latch of `key` gives way to the version that was proposed under it.
+    /// Replaces the latch of `key` by the version that was proposed under it.
     pub fn propose(&mut self, key: &[u8], version: Proposed) {
         if let Some((key, (_, number))) = self.held.remove_entry(key) {
             self.proposed.entry(key).or_default().push(UnderWay { version, number, over: false });
         }
     }
 
-    /// Unlatches `key`, or forgets the version that its latch gave way to: `proposed` tells whose.
+    /// Unlatches `key`, or forgets the version that replaced its latch; `proposed` is that version's attempt.
     pub fn release(&mut self, key: &[u8], proposed: Option<Attempt>) {
         let versions = self.proposed.get_mut(key);
         let own = versions.and_then(|versions| versions.iter_mut().find(|one| Some(one.version.attempt) == proposed));

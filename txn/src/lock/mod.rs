@@ -1,17 +1,17 @@
-//! What a leaseholder remembers in memory about the readers and writers of its range: events in, decisions out.
+//! A leaseholder's in-memory state about the readers and writers of its range: events in, decisions out.
 //!
 //! ```text
 //!  read cache   span or key -> greatest promised ID             a writer needs C above it
-//!  latches      key -> write under way, readable below          until the entry is applied
+//!   latches      key -> write in flight, readable below          until the entry is applied
 //!  intents      key -> prepared attempt, readable below         until the key is resolved; also in the engine
 //!  locks        key -> holders and queue (four modes)           until the transaction ends; only here, but handed on
 //!  recent       key -> newest commit ID                         answers "changed since?" without the engine
 //!  vacant       span -> nothing visible in it as of an ID       scans begin behind the tombstones
 //! ```
 //! Readers take no latch: a read at S enters the read cache, after which no write can commit at or below S, and needs to
-//! wait only for a write at or below S that is under way at that moment (a latch or an intent).
+//! wait only for a write at or below S that is in flight at that moment (a latch or an intent).
 //!
-//! A blocked request holds a [`Ticket`]; the table answers later that the ticket is woken. It then starts over, except
+//! A blocked request holds a [`Ticket`], which the table later reports as woken. The request then starts over, except
 //! for volatile locks, which are granted in order of age.
 //!
 //! Invariant: a read enters the cache and a write takes its latches under one mutex hold of the participant each, so
@@ -53,7 +53,8 @@ pub fn bounds(span: &Span) -> KeyRange<'_> {
     (Bound::Included(start), Bound::Excluded(end.max(start)))
 }
 
-/// The attempts whose latches and intents do not block a request: its own, and the one that it supersedes, or its own twice.
+/// The attempts whose latches and intents do not block a request: its own and the one that it supersedes. If it
+/// supersedes none, both are its own.
 pub type Own = [Attempt; 2];
 
 /// Names a request that waits.

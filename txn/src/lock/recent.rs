@@ -7,18 +7,18 @@ use quorate_storage::Span;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 
-/// Keys of a generation before it is full, and their bytes.
+/// Maximum number of keys in a generation, and their maximum bytes.
 const MAX_KEYS: usize = 16 << 10;
 const MAX_BYTES: usize = 4 << 20;
-/// Large writes that are remembered by their spans.
+/// Maximum number of large writes that are remembered by their spans.
 const MAX_SPANS: usize = 8;
 
-/// What the recent writes say about a span.
+/// The answer to whether a span has changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
     /// Nothing was written in the interval.
     No,
-    /// This key was.
+    /// This key was written in the interval.
     Yes(Vec<u8>),
     /// Ask the engine.
     Unknown,

@@ -1,14 +1,13 @@
 //! Spans in which scans met nothing but deleted keys.
 //!
-//! A deleted key leaves a tombstone until no transaction may read so far back, and a scan steps over each. Where rows are
-//! taken in their order (a queue), all of them lie before the first row that is left, and there are more with every row
-//! taken.
+//! A deleted key leaves a tombstone until no transaction may read so far back, and a scan steps over each. If rows are
+//! consumed in key order (a queue), all tombstones precede the first remaining row, and every consumed row adds one.
 //!
 //! ```text
 //!   scan as of 50     † † † † † a b c        nothing in [start, a) between the newest † and 50
 //!   scan as of 70     ──────────► a ...      begins at a, if nothing was written there in (50, 70]
 //! ```
-//! Nothing is removed from here when a key is written: the recent writes answer whether a span is as it was.
+//! A write removes nothing here: the recent writes show whether a span has changed since.
 
 use super::recent::{Change, Recent};
 use crate::TxnId;
@@ -17,7 +16,8 @@ use quorate_storage::mutation::planted;
 use std::collections::{BTreeMap, btree_map};
 use std::ops::Bound;
 
-/// Spans that are remembered, and bytes of their keys. When there are more, all are forgotten: the next scans find them again.
+/// Limits on the remembered spans and on the bytes of their keys. Beyond them all are dropped; later scans find them
+/// again.
 const MAX_SPANS: usize = 4 << 10;
 const MAX_BYTES: usize = 4 << 20;
 
@@ -26,11 +26,11 @@ const MAX_BYTES: usize = 4 << 20;
 pub struct Vacancy {
     /// The span.
     pub span: Span,
-    /// The greatest ID of its versions: it has been as it is from there on.
+    /// The greatest ID of the span's versions: it has been vacant since then.
     pub since: TxnId,
 }
 
-/// What scans found vacant, by first key.
+/// The spans that scans found vacant, by first key.
 #[derive(Debug, Default)]
 pub struct Vacant {
     found: BTreeMap<Vec<u8>, Found>,
@@ -46,7 +46,7 @@ struct Found {
 }
 
 impl Vacant {
-    /// Notes that `vacancy` was one as of `seen`.
+    /// Records that the span was vacant as of `seen`.
     pub fn note(&mut self, vacancy: Vacancy, seen: TxnId) {
         if self.found.len() >= MAX_SPANS || self.bytes >= MAX_BYTES {
             *self = Vacant::default();
@@ -59,7 +59,7 @@ impl Vacant {
         }
     }
 
-    /// A scan meets many tombstones in several pages; the next one passes them all at once.
+    /// Merges adjacent vacancies: one scan finds them page by page, and the next should skip them all at once.
     fn with_neighbours(&mut self, Vacancy { mut span, mut since }: Vacancy, seen: TxnId) -> Vacancy {
         if let btree_map::Entry::Occupied(behind) = self.found.entry(span.end.clone())
             && behind.get().seen == seen

@@ -1,13 +1,13 @@
-//! Volatile locks: what statements lock until their transaction ends. They save aborts, and keep others out of what a
-//! transaction has locked by name; the rows themselves are validated again at commit.
+//! Volatile locks: the in-memory locks that statements take and hold until their transaction ends. They avoid aborts,
+//! and enforce named locks; the rows themselves are validated again at commit.
 //!
 //! Each key has holders and a queue ordered by age. A lock is granted when it is compatible with all holders and no older
 //! request waits before it. A request waits for as long as it takes, unless it is refused to end a deadlock
 //! ([`crate::deadlock`]): the table supplies the edges of the wait-for graph.
 //!
-//! All that an attempt locks in one range goes by one name, its [`Grant`]. It is given with the first lock, travels with
-//! the locks to other leaderships and over splits, and is never given again: a request that names it learns whether
-//! anything was lost in between.
+//! All locks of an attempt in one range share one identifier, the [`Grant`]. It is issued with the first lock, moves
+//! with the locks to later leaders and across splits, and is never reused. So a request that names it learns whether
+//! any lock was lost in between.
 //!
 //! Invariant: no two holders of a key have modes that conflict.
 //! Invariant: an attempt is in the queue of at most one key per ticket, and in no queue of a key it holds in that mode.
@@ -23,23 +23,23 @@ use std::collections::{BTreeMap, BTreeSet, btree_map};
 /// Bytes of a packed lock besides its key.
 const PACKED_OVERHEAD: usize = 16;
 
-/// Names what an attempt has locked in a range, for ever.
+/// Identifies the locks of an attempt in a range; never reused.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Grant {
-    /// The range that gave the first lock.
+    /// The range that granted the first lock.
     pub range: RangeId,
-    /// The term of its leadership.
+    /// The Raft term in which it did.
     pub term: u64,
-    /// Counts up in that.
+    /// A serial number within that term.
     pub number: u64,
 }
 
-/// The locks of an attempt on their way to another leadership.
+/// The locks of an attempt, packed for transfer to another leader.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Travelling {
     pub owner: Owner,
     grant: Grant,
-    /// Key, mode and order of each.
+    /// Key, mode and request order of each lock.
     holds: Vec<(Vec<u8>, LockMode, u32)>,
 }
 
@@ -52,7 +52,7 @@ pub struct Owner {
     pub start: StartId,
 }
 
-/// What happened to a waiting request.
+/// The reason why a waiting request is woken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wake {
     /// It has the lock.
@@ -65,7 +65,7 @@ pub enum Wake {
 struct Hold {
     owner: Owner,
     mode: LockMode,
-    /// Of the request that got it.
+    /// The order of the request that took the lock.
     order: u32,
 }
 
@@ -77,12 +77,12 @@ struct Waiter {
     order: u32,
 }
 
-/// What the table knows of an attempt.
+/// The table's entry for one attempt.
 #[derive(Debug)]
 struct Known {
     owner: Owner,
     grant: Grant,
-    /// That it holds or waits for.
+    /// The keys that it holds or waits for.
     keys: Vec<Vec<u8>>,
 }
 
@@ -96,12 +96,12 @@ struct Entry {
 #[derive(Debug, Default)]
 pub struct LockTable {
     keys: BTreeMap<Vec<u8>, Entry>,
-    /// Stays after its last key until the attempt is released: then all of it was given up on purpose.
+    /// An entry outlives its last key until the attempt is released, to show that its locks were released and not lost.
     attempts: BTreeMap<Attempt, Known>,
     waiting: BTreeMap<Ticket, Vec<u8>>,
-    /// The name given last.
+    /// The most recent grant.
     last: Grant,
-    /// The number of the last name that was given before a split.
+    /// The number of the last grant issued before a split.
     cut_at: u64,
 }
 
@@ -115,7 +115,7 @@ impl LockTable {
     pub fn request(&mut self, key: &[u8], owner: Owner, mode: LockMode, order: u32, ticket: Ticket) -> bool {
         let entry = self.keys.entry(key.to_vec()).or_default();
         if entry.holds(owner.attempt, mode) {
-            // A lock of order 0 is never given back alone, so it must outlast the stronger one that covers it now.
+            // A lock of order 0 is never released on its own, so it must outlast the stronger one that covers it now.
             if order == 0 && !entry.holders.iter().any(|hold| hold.owner.attempt == owner.attempt && hold.order == 0) {
                 entry.holders.push(Hold { owner, mode, order });
             }
@@ -185,17 +185,17 @@ impl LockTable {
         self.free(attempt, keys)
     }
 
-    /// What the locks of the attempt are called, if it has had any.
+    /// The attempt's grant, if it has had any locks.
     pub fn grant_of(&self, attempt: Attempt) -> Option<Grant> {
         self.attempts.get(&attempt).map(|known| known.grant)
     }
 
-    /// Whether nothing of these locks was lost.
+    /// Whether none of these locks was lost.
     pub fn has(&self, holding: &Holding) -> bool {
         self.grant_of(holding.owner) == Some(holding.grant)
     }
 
-    /// Gives back what requests of an order in `(after, up_to]` got; a weaker lock that was there before stays.
+    /// Releases the locks taken by requests of an order in `(after, up_to]`; an earlier, weaker lock stays.
     pub fn release_since(&mut self, attempt: Attempt, after: u32, up_to: u32) -> Vec<Wake> {
         let mut wakes = Vec::new();
         let Some(known) = self.attempts.get_mut(&attempt) else { return wakes };
@@ -220,8 +220,8 @@ impl LockTable {
         wakes
     }
 
-    /// What is locked from the key `from` on, for another leadership. It takes along all attempts, so that each is known
-    /// wherever a range was cut in two.
+    /// Packs the locks on keys from `from` on for another leader. Includes all attempts, so that both halves of a split
+    /// know each of them.
     pub fn pack(&self, from: &[u8]) -> Vec<Travelling> {
         let pack = |known: &Known| {
             let mut holds = Vec::new();
@@ -240,7 +240,7 @@ impl LockTable {
         self.keys.keys().try_fold(bytes, |room, key| room.checked_sub(key.len() + PACKED_OVERHEAD)).is_none()
     }
 
-    /// Takes over what an earlier leadership had granted; nothing has been asked for here yet.
+    /// Installs the locks that an earlier leader had granted. No lock has been requested from this table yet.
     pub fn unpack(&mut self, packed: Vec<Travelling>) {
         for Travelling { owner, grant, holds } in packed {
             let mut keys: Vec<Vec<u8>> = Vec::with_capacity(holds.len());
@@ -254,7 +254,7 @@ impl LockTable {
         }
     }
 
-    /// The keys from `from` on belong to another range now. Waiting requests are sent again.
+    /// Drops the keys from `from` on, which now belong to another range. Waiting requests are sent again.
     pub fn cut(&mut self, from: &[u8]) {
         drop(self.keys.split_off(from));
         self.cut_at = self.last.number;
@@ -268,7 +268,7 @@ impl LockTable {
         }
     }
 
-    /// The attempt needs its locks on these keys no more; they ascend.
+    /// Releases the attempt's locks on these keys, which ascend.
     pub fn release_keys(&mut self, attempt: Attempt, keys: &[Vec<u8>]) -> Vec<Wake> {
         let Some(known) = self.attempts.get_mut(&attempt) else { return Vec::new() };
         let held = std::mem::take(&mut known.keys);
@@ -298,7 +298,7 @@ impl LockTable {
         wakes
     }
 
-    /// Whose request waits under `ticket`.
+    /// The attempt whose request waits under `ticket`.
     pub fn waits_as(&self, ticket: Ticket) -> Option<Attempt> {
         let entry = self.keys.get(self.waiting.get(&ticket)?)?;
         entry.queue.iter().find(|waiter| waiter.ticket == ticket).map(|waiter| waiter.owner.attempt)
@@ -358,7 +358,7 @@ impl LockTable {
         self.attempts.is_empty()
     }
 
-    /// Grants what can be granted at `key` and forgets it if no holder or waiter is left.
+    /// Grants `key` to the waiters that can have it, and forgets the key if no holder or waiter is left.
     fn settle(&mut self, key: &[u8], wakes: &mut Vec<Wake>) {
         if self.keys.get_mut(key).is_some_and(|entry| entry.settle(&mut self.waiting, wakes)) {
             self.keys.remove(key);
@@ -386,7 +386,7 @@ impl Entry {
         !self.holders.iter().any(|hold| hold.conflicts(attempt, mode))
     }
 
-    /// Grants what can be granted, which ends those waits; whether no holder or waiter is left.
+    /// Grants the key to the waiters that can have it. Returns whether no holder or waiter is left.
     fn settle(&mut self, waiting: &mut BTreeMap<Ticket, Vec<u8>>, wakes: &mut Vec<Wake>) -> bool {
         let first = wakes.len();
         self.grant(wakes);
@@ -404,7 +404,7 @@ impl Entry {
                 return;
             }
             self.queue.remove(0);
-            // A weaker lock stays beside a stronger one, which may be given back.
+            // A weaker lock stays beside a stronger one, since that may be released first.
             if !self.holds(first.owner.attempt, first.mode) {
                 self.holders.push(Hold { owner: first.owner, mode: first.mode, order: first.order });
             }

@@ -6,9 +6,10 @@
 //!   b               |  30      55 deleted |             b@55, which replaced b@30; b@30, which replaced nothing
 //!   c   9           |                     |             nothing
 //! ```
-//! The search has two steps. First the keys are named that may have changed: by the leader's recent writes, or by the part of Data
-//! that the engine cannot rule out, together with the intents that stand for versions. Then each key's versions are read, from
-//! one view of Lock, Data and History. So the first step may name too many keys, but must miss none.
+//! The search has two steps. The first lists the keys that may have changed: from the leader's recent writes, or from
+//! the part of Data that the engine cannot rule out, plus the intents that stand for versions. The second reads each
+//! key's versions from one view of Lock, Data and History. So the first step may list too many keys, but must miss
+//! none.
 
 use super::{Unresolved, Version, version};
 use crate::TxnId;
@@ -20,12 +21,12 @@ use quorate_storage::{Error, Keyspace, Span, keys};
 
 /// Bytes of versions after which a page ends.
 const PAGE_BYTES: usize = 1 << 20;
-/// Bytes that are looked at for names before a page ends, so that its thread is soon free.
+/// Bytes that the search for keys may scan per page, so that it does not occupy its thread for long.
 const SEARCH_BYTES: usize = 4 << 20;
 /// The cost of a key or a version besides its own bytes.
 const ENTRY_BYTES: usize = 64;
 
-/// One page of changes in the making.
+/// Builds one page of changes.
 pub struct ChangePage<'a> {
     view: &'a dyn EngineView,
     unresolved: Option<&'a Unresolved>,
@@ -55,7 +56,7 @@ impl<'a> ChangePage<'a> {
     }
 
     /// Adds the changes of `span`, but none above `first_upto` for its first key. `named` ascends and holds every changed key, if
-    /// that is known. Returns where to go on if the page is full.
+    /// if these are known. Returns where to resume if the page is full.
     pub fn add(
         &mut self,
         span: &Span,
@@ -157,7 +158,7 @@ impl<'a> ChangePage<'a> {
             return Ok(None);
         };
         let Some(intent) = self.view.get(Keyspace::Lock, key)? else { return Ok(None) };
-        // Deleting what never was makes no version.
+        // Deleting a key that never existed creates no version.
         let counts = |intent: &Version| stored.map_or(intent.value.is_some(), |stored| intent.id > stored.id);
         Ok(unresolved.version(&intent)?.filter(counts))
     }

@@ -3,11 +3,10 @@
 //! ```text
 //!                 floor 50
 //!   a   70 | 40 | 12        12 is garbage: a read at 50 or above sees 70 or 40
-//!   b   45 | 30 | 20        30 and 20 are
-//!   c   41 (deleted) | 9    all of it is, and the tombstone goes last: no read finds it without its history
+//!    b   45 | 30 | 20        30 and 20 are garbage
+//!    c   41 (deleted) | 9    all is garbage; the tombstone is removed last, so no read finds it without its history
 //! ```
-//! Only the history is searched, so that the search costs what there is to forget and what must be kept for the past,
-//! not what the table holds.
+//! Only History is searched, so the cost depends on the number of old versions, not on the size of the table.
 
 use super::version;
 use crate::TxnId;
@@ -28,16 +27,16 @@ pub struct Garbage {
 /// A walk through the history of a span.
 #[derive(Debug)]
 pub struct Sweep {
-    /// What is left, in engine keys of History.
+    /// The remaining span, in engine keys of History.
     rest: Span,
     floor: TxnId,
-    /// The user key at which the walk is.
+    /// The user key that the walk is at.
     at: Option<At>,
 }
 
 #[derive(Debug)]
 struct At {
-    /// Its part of the engine key.
+    /// The prefix of this key's engine keys.
     prefix: Vec<u8>,
     /// The ID of the next newer version than the one to be looked at; unknown as long as only Data has it.
     newer: Option<TxnId>,
@@ -46,7 +45,7 @@ struct At {
 }
 
 impl Sweep {
-    /// Looks for what reads at or above `floor` do not see in `span`.
+    /// Starts a search in `span` for versions that no read at or above `floor` sees.
     pub fn new(span: &Span, floor: TxnId) -> Sweep {
         Sweep { rest: span.in_keyspace(Keyspace::History), floor, at: None }
     }
@@ -54,7 +53,7 @@ impl Sweep {
     /// The next garbage, at most about `most` versions; `None` at the end.
     ///
     /// # Errors
-    /// The engine cannot be read, or holds what is no version.
+    /// The engine cannot be read, or holds a malformed version.
     pub fn next(&mut self, engine: &dyn Engine, most: usize) -> Result<Option<Garbage>, Error> {
         let mut garbage = Garbage::default();
         if self.rest.start >= self.rest.end {
@@ -82,7 +81,7 @@ impl Sweep {
         Ok(Some(garbage))
     }
 
-    /// Whether the version at `id` of the current key is; the walk goes on to the next older one.
+    /// Whether the current key's version at `id` is garbage. Advances the walk to the next older version.
     fn is_garbage(&mut self, engine: &dyn Engine, id: TxnId) -> Result<bool, Error> {
         let Some(at) = &mut self.at else { return Ok(false) };
         if at.newer.is_none() && id < self.floor {
@@ -101,7 +100,7 @@ impl Sweep {
         garbage.history.len() != 1 || self.at.as_ref().is_none_or(|at| at.tombstone.is_none())
     }
 
-    /// The walk stops inside the history of a deleted row: one version of it goes with the tombstone.
+    /// When the walk stops inside the history of a deleted row, keeps one version to be removed with the tombstone.
     fn keep_one(&mut self, garbage: &mut Garbage) {
         let Some(at) = self.at.as_mut().filter(|at| at.tombstone.is_some()) else { return };
         if let Some(last) = garbage.history.pop_if(|last| last.starts_with(&at.prefix)) {
@@ -110,7 +109,7 @@ impl Sweep {
         }
     }
 
-    /// The history of the current key has been walked through.
+    /// Finishes the current key, whose history has been walked.
     fn leave(&mut self, garbage: &mut Garbage) -> Result<(), Error> {
         if let Some(At { prefix, tombstone: Some(id), .. }) = self.at.take() {
             garbage.tombstones.push((user_key(&prefix)?, id));

@@ -11,27 +11,27 @@ use std::cell::Cell;
 use std::cmp::Ordering;
 use std::iter::Peekable;
 
-/// What a look at a key costs besides its own bytes, counted in bytes.
+/// The cost of visiting a key besides its own bytes, counted in bytes.
 const LOOK_BYTES: usize = 256;
-/// What a search in History costs, likewise.
+/// The cost of a search in History, counted in bytes.
 pub(super) const SEARCH_BYTES: usize = 1024;
-/// What a tombstone costs besides its key, likewise.
+/// The cost of a tombstone besides its key, counted in bytes.
 const TOMBSTONE_BYTES: usize = 64;
 /// Stands for an aborted insert in a walk, which must be able to stop there.
 const ABSENT: Version = Version { id: TxnId(0), value: None };
 
-/// The versions of an engine, those included that intents stand for.
+/// The versions in an engine, including those that committed intents stand for.
 #[derive(Clone, Copy, Debug)]
 pub struct Versions<'a> {
     engine: &'a dyn Engine,
     unresolved: Option<&'a Unresolved>,
 }
 
-/// What is newest of a key.
+/// The newest version of a key.
 #[derive(Clone, Debug)]
 struct Top {
     newest: Version,
-    /// What Data holds, if an intent stands for the newest.
+    /// The version in Data, if an intent stands for the newest one.
     below: Option<Version>,
 }
 
@@ -45,7 +45,7 @@ pub struct Limits {
     pub bytes: usize,
 }
 
-/// What a scan found.
+/// The result of a scan.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Scanned {
     /// Pairs in scan order.
@@ -54,36 +54,37 @@ pub struct Scanned {
     pub resume: Option<Span>,
     /// The greatest ID among the newest versions of the keys visited, also of deleted ones.
     pub greatest: TxnId,
-    /// The same of the keys in `pairs`.
+    /// The greatest ID among the newest versions of the keys in `pairs`.
     pub shown: TxnId,
-    /// What was visited first and holds nothing but tombstones.
+    /// The run of tombstones at which the scan began.
     pub tombstones: Tombstones,
 }
 
-/// Deleted keys at the border of a span where a scan began.
+/// Consecutive deleted keys at the edge of a span where a scan began.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Tombstones {
-    /// How many.
+    /// The number of deleted keys.
     pub keys: usize,
-    /// The greatest ID of them.
+    /// The greatest ID among the tombstones.
     pub greatest: TxnId,
-    /// The first other key, or the one before which the scan stopped; none up to the end of the span.
+    /// The first key after the run, or the one before which the scan stopped; `None` if the run reaches the end of the
+    /// span.
     pub next: Option<Bytes>,
 }
 
-/// What a look for changes found.
+/// The result of a search for changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Looked {
     /// Nothing has changed.
     Unchanged,
-    /// This key has, as the first.
+    /// The first key that has changed.
     Changed(Vec<u8>),
-    /// Nothing has below this key, which is the next to look at.
+    /// Nothing has changed below this key, at which the search resumes.
     UpTo(Vec<u8>),
 }
 
 impl<'a> Versions<'a> {
-    /// Those of `engine`; `unresolved` was told no earlier than the reader was admitted.
+    /// Reads from `engine`. `unresolved` must have been taken no earlier than the reader was admitted.
     pub fn new(engine: &'a dyn Engine, unresolved: Option<&'a Unresolved>) -> Versions<'a> {
         Versions { engine, unresolved }
     }
@@ -110,7 +111,7 @@ impl<'a> Versions<'a> {
         self.engine.span_cursor(Keyspace::Data, bounds)
     }
 
-    /// As an ascending [`Versions::scan_at`], of a span behind those that the cursor has served.
+    /// Like an ascending [`Versions::scan_at`], for a span after those that the cursor has already read.
     pub fn scan_next(
         &self,
         cursor: &mut dyn SpanCursor,
@@ -177,8 +178,8 @@ impl<'a> Versions<'a> {
         Ok(scanned)
     }
 
-    /// Looks in `span` for a version in `(from, to]`, tombstones counted, of a key that does not have values both at `from`
-    /// and at `to` that are the `same`. Takes the bytes looked at from `room`, and stops when that is empty.
+    /// Searches `span` for a key with a version or tombstone in `(from, to]`. Ignores a key whose values at `from` and
+    /// at `to` both exist and are the `same`. Subtracts the bytes visited from `room`, and stops when that is used up.
     pub fn changed_in(
         &self,
         span: &Span,
@@ -262,7 +263,7 @@ impl<'a> Versions<'a> {
         aborted: &'a Cell<usize>,
     ) -> impl Iterator<Item = Result<(Bytes, Top), Error>> + use<'a> {
         let unresolved = self.unresolved.and_then(|known| Some((known, known.span().intersect(span)?)));
-        // Begun first, so that it shows no newer state than the other.
+        // Opened first, so that the scan of intents shows no newer state than the scan of Data.
         let intents = unresolved.map(|(unresolved, span)| {
             let versions = self.pairs(Keyspace::Lock, &span, reverse).map(move |pair| {
                 let (key, stored) = pair?;
@@ -294,11 +295,11 @@ impl<'a> Versions<'a> {
 }
 
 impl Top {
-    /// What is newest if an intent stands for one version and Data holds another.
+    /// Picks the newest version, given the one that an intent stands for and the one in Data.
     fn of(intent: Option<Version>, stored: Option<Version>) -> Option<Top> {
         match (intent, stored) {
             (Some(newest), Some(below)) if newest.id > below.id => Some(Top { newest, below: Some(below) }),
-            // Deleting what never was makes no version.
+            // Deleting a key that never existed creates no version.
             (Some(newest), None) if newest.value.is_some() => Some(Top { newest, below: None }),
             (_, stored) => stored.map(|newest| Top { newest, below: None }),
         }
@@ -342,12 +343,12 @@ where
     }
 }
 
-/// What it costs to look for the version before this one, counted in bytes.
+/// The cost of looking up the version before this one, counted in bytes.
 fn passing_cost(version: &Version) -> usize {
     SEARCH_BYTES + version.value.as_ref().map_or(0, Bytes::len)
 }
 
-/// What Data holds of `key`.
+/// The version of `key` in Data.
 pub fn newest(engine: &dyn Engine, key: &[u8]) -> Result<Option<Version>, Error> {
     engine.get(Keyspace::Data, key)?.map(|stored| version::decode_newest(&stored)).transpose()
 }
@@ -372,12 +373,12 @@ pub(super) fn in_history(view: &dyn EngineView, key: &[u8], at: TxnId) -> Result
     Ok(Some(Version { id: version::history_id(&engine_key)?, value: version::decode_history(&stored)? }))
 }
 
-/// What a scan of `span` that stops before `key` has still to visit.
+/// The rest of `span` for a scan that stops before `key`.
 fn from(span: &Span, key: &[u8], reverse: bool) -> Span {
     if reverse { Span::new(span.start.as_slice(), Span::point(key).end) } else { Span::new(key, span.end.as_slice()) }
 }
 
-/// What a scan of `span` that has come to `key` has still to visit.
+/// The rest of `span` for a scan that has visited `key`.
 fn rest(span: &Span, key: &[u8], reverse: bool) -> Option<Span> {
     let rest = if reverse {
         Span::new(span.start.as_slice(), key)

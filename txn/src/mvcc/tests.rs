@@ -60,7 +60,7 @@ fn pages(engine: &MemoryEngine, at: TxnId, reverse: bool) -> Vec<(u8, u8)> {
     found
 }
 
-/// The first key of `span` that changed, looked for one key at a time.
+/// The first key of `span` that changed, searched one key at a time.
 fn first_change(engine: &MemoryEngine, mut span: Span, interval: (TxnId, TxnId)) -> Option<Vec<u8>> {
     loop {
         match versions(engine).changed_in(&span, interval, &|_, _| false, &mut 1).unwrap() {
@@ -111,7 +111,7 @@ proptest! {
         let versions = |key: u8| {
             let mut versions: Vec<(TxnId, Option<u8>)> = Vec::new();
             for (n, (_, value)) in writes.iter().enumerate().filter(|(_, (written, _))| *written == key) {
-                // Deleting what never was writes nothing.
+                // Deleting a key that never existed writes nothing.
                 if value.is_some() || !versions.is_empty() {
                     versions.push((id(n), *value));
                 }
@@ -122,7 +122,7 @@ proptest! {
             let versions = versions(key);
             let hidden = versions.iter().filter(|(id, _)| *id <= floor).count().saturating_sub(1);
             let left = &versions[hidden..];
-            // What is left of a row that was deleted below the floor is nothing, unless nothing was hidden.
+            // A row deleted below the floor disappears entirely, unless its tombstone had no history.
             let deleted = left.len() == 1 && left[0].1.is_none() && left[0].0 <= floor;
             if deleted && hidden > 0 { 0 } else { left.len() }
         };
@@ -151,7 +151,7 @@ proptest! {
         let engine = committed(&writes);
         let steps = || (0..=writes.len()).map(|n| TxnId(SPACING * n as u64 + 5));
         for (from, to) in steps().flat_map(|from| steps().filter(move |to| from <= *to).map(move |to| (from, to))) {
-            // Deleting what never was writes nothing.
+            // Deleting a key that never existed writes nothing.
             let real = |n: usize| writes[n].1.is_some() || writes[..n].iter().any(|(key, value)| *key == writes[n].0 && value.is_some());
             let written = |key: u8| (0..writes.len()).any(|n| writes[n].0 == key && from < id(n) && id(n) <= to && real(n));
             for key in 0..8 {
@@ -208,7 +208,7 @@ proptest! {
                 apply(engine, batch);
             }
         }
-        // Only what is resolved is written again. Another attempt has an undecided intent.
+        // Only resolved keys are written again. Another attempt has an undecided intent.
         let free = |key: &u8| !large.contains_key(key) || resolved.contains(key);
         for (n, (key, value)) in after.iter().enumerate().filter(|(_, (key, _))| free(key)) {
             for engine in [&by_intents, &by_versions] {

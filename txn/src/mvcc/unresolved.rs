@@ -2,19 +2,20 @@
 //!
 //! Versions that an aborted attempt has written in place are known by their ID, and skipped until they are undone.
 //!
-//! A transaction with many intents is committed by a small entry in each of its ranges. Its intents become versions behind that, piece by
-//! piece, and until its turn has come, readers take an intent for the version that it will be:
+//! A transaction with many intents is committed by a small entry in each of its ranges. Its intents become versions
+//! afterwards, piece by piece. Until then, readers treat an intent as the version that it will become:
 //!
 //! ```text
 //!   Data  a -> 40 | "a1"     Lock  a -> attempt 7 | "a2"     attempt 7 is committed at 55
 //!   read at 60:   a -> "a2"                                  read at 50:   a -> "a1"
 //! ```
-//! The entry that resolves an intent writes the version and removes the intent at once. So a reader that looks for the
-//! intent first, and for the version then, finds one of them at least; and if it finds both, Data is as new, and counts.
+//! The entry that resolves an intent writes the version and removes the intent atomically. So a reader that looks for
+//! the intent first and for the version second finds at least one of them. If it finds both, Data is at least as new,
+//! and wins.
 //!
-//! What is not in the list is no version, and need not be: a reader is admitted only when every intent that may commit at
-//! or below its ID is decided in this range, and gets the list of that moment or a later one. An attempt that is missing
-//! has aborted, is resolved, or commits above the reader's ID.
+//! An intent whose attempt is not in the list can be ignored. A reader is admitted only when every intent that may
+//! commit at or below its ID is decided in this range, and it gets the list of that moment or a later one. So an
+//! attempt that is missing has aborted, is resolved, or commits above the reader's ID.
 
 use super::Version;
 use crate::record::Intent;
@@ -28,7 +29,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unresolved {
     committed: BTreeMap<Attempt, TxnId>,
-    /// No intent of theirs lies outside.
+    /// Covers all intents of these attempts.
     span: Span,
     aborted: Vec<TxnId>,
 }
@@ -49,7 +50,7 @@ impl Unresolved {
         })
     }
 
-    /// `known`, and the IDs of versions that are aborted.
+    /// Adds the IDs of aborted versions to `known`.
     pub fn with_aborted(known: Option<Unresolved>, aborted: Vec<TxnId>) -> Option<Unresolved> {
         match known {
             Some(known) => Some(Unresolved { aborted, ..known }),
@@ -62,12 +63,12 @@ impl Unresolved {
         self.aborted.contains(&id) && !planted("aborted-rows-seen")
     }
 
-    /// Where there may be intents of theirs.
+    /// A span that covers all intents of these attempts.
     pub fn span(&self) -> &Span {
         &self.span
     }
 
-    /// The version that a stored intent stands for, if it is one of theirs.
+    /// The version that a stored intent stands for, if it belongs to one of the committed attempts.
     pub fn version(&self, stored: &Bytes) -> Result<Option<Version>, Error> {
         let Intent { attempt, value, reserved, .. } = Intent::decode(stored)?;
         Ok(self.committed.get(&attempt).filter(|_| reserved.is_none()).map(|id| Version { id: *id, value }))

@@ -58,7 +58,7 @@ pub fn decode_newest(stored: &Bytes) -> Result<Version, Error> {
     into_newest(stored.clone())
 }
 
-/// The same without a second reference to the bytes.
+/// Like `decode_newest`, but consumes the bytes instead of taking a second reference.
 #[inline]
 pub(super) fn into_newest(stored: Bytes) -> Result<Version, Error> {
     Ok(Version { id: newest_id(&stored)?, value: decode_kind(stored, ID_LEN)? })

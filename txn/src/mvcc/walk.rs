@@ -1,4 +1,4 @@
-//! Long ascending scans as of an ID, in steps that lend their pairs.
+//! Long ascending scans as of an ID, in steps that pass borrowed pairs to a visitor.
 
 use super::read::{Limits, SEARCH_BYTES, Versions, older};
 use super::unresolved::Unresolved;
@@ -9,9 +9,9 @@ use quorate_storage::{Engine, Error, Keyspace, Span};
 
 /// The work of one step, counted in bytes: some ten microseconds.
 const STEP_BYTES: usize = 32 << 10;
-/// The cost of a key besides its bytes and those of its value, likewise.
+/// The cost of a key besides its bytes and those of its value, counted in bytes.
 const KEY_BYTES: usize = 128;
-/// The same as [`STEP_BYTES`] where each step opens a scan.
+/// Replaces [`STEP_BYTES`] where each step has to open a scan.
 const PAGE_BYTES: usize = 256 << 10;
 
 /// The pairs of a span as of an ID.
@@ -38,7 +38,7 @@ impl<'a> Walk<'a> {
         (self.rest.start < self.rest.end).then_some(&self.rest.start[..])
     }
 
-    /// Shows the next pairs to `visit`; there may be none although the walk goes on.
+    /// Passes the next pairs to `visit`. A step may find none although the walk is not finished.
     pub fn step(&mut self, mut visit: impl FnMut(&[u8], &[u8])) -> Result<(), Error> {
         let Some(cursor) = &mut self.cursor else {
             let limits = Limits { pairs: usize::MAX, bytes: PAGE_BYTES };

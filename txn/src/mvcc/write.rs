@@ -1,4 +1,4 @@
-//! What a commit writes: new versions in place, with guards on the replaced ones that move them to History.
+//! The writes of a commit: new versions in place, with guards on the replaced ones that move them to History.
 
 use super::version;
 use crate::TxnId;
@@ -7,7 +7,7 @@ use quorate_storage::engine::{EngineView, SortedLookup};
 use quorate_storage::sorted::{Block, KeyBounds};
 use quorate_storage::{Error, Expect, Guard, Keyspace, Op};
 
-/// Keys that one entry undoes, and the bytes after which it is cut.
+/// Maximum number of keys that one entry undoes, and the bytes after which the entry ends.
 const UNDONE_KEYS: usize = 2048;
 const UNDONE_BYTES: usize = 512 << 10;
 
@@ -49,8 +49,8 @@ impl EntryBatch {
         self.ops.iter().filter_map(newest).collect()
     }
 
-    /// Puts back what the versions `id` have replaced, for `keys` from the place `from` on, until an entry is full. Returns the place
-    /// at which to go on.
+    /// Restores the versions that those at `id` replaced, for `keys` from index `from` on, until the entry is full.
+    /// Returns the index at which to resume.
     pub fn undo(&mut self, view: &dyn EngineView, keys: &Block, from: usize, id: TxnId) -> Result<usize, Error> {
         let mut stored = SortedLookup::new(view, Keyspace::Data, keys.span());
         let has_history = view.scan(Keyspace::History, &keys.span().in_keyspace(Keyspace::History)).next().is_some();

@@ -2,17 +2,17 @@
 //!
 //! ```text
 //!   callers   a  b c d e  ....  f g h i j k l
-//!   requests  [a]─────────►     [f g h i]──────►            one leaves when none is under way,
-//!                [b c d e]─────────►     [j k l ...]──►     or when as many wait as are under way, if those are few
+//!    requests  [a]─────────►     [f g h i]──────►            one is sent when none is in flight,
+//!                 [b c d e]─────────►     [j k l ...]──►     or when as many wait as are in flight, if those are few
 //! ```
 //! So under light load a caller does not wait for another's round, and under heavy load many share one. Commit IDs that
 //! need no confirmation have their own queue: they cost the oracle no round among its replicas. So do writers, which would
 //! otherwise wait behind the far more numerous readers.
 //!
-//! An answer for many makes as many tasks ready at once. They are woken by the handful, so that what becomes ready
-//! meanwhile (a message, a commit) has its turn among them, not behind the last.
+//! An answer for many callers would make as many tasks ready at once. They are woken in small groups, so that other
+//! work that becomes ready meanwhile (a message, a commit) runs between them, not after the last.
 //!
-//! Invariant: a caller's answer is produced after the caller asked: it never joins a request that is under way.
+//! Invariant: a caller's answer is produced after the caller asked: it never joins a request that is in flight.
 
 use super::machine::{Allocation, Ask};
 use super::marks::{MOST_MARKS, MarkService, MarksRequest, TimeMarks};
@@ -56,7 +56,7 @@ pub struct OracleClient {
 struct Shared {
     caller: Caller<OracleService>,
     marks: Caller<MarkService>,
-    /// Readers that wait for S. Held, as the others, for a few instructions.
+    /// Readers that wait for S. Like the other queues, locked for a few instructions.
     reads: Mutex<Queue>,
     /// Writers that wait for S, with or without a commit ID.
     writes: Mutex<Queue>,
@@ -74,11 +74,11 @@ impl Shared {
     }
 }
 
-/// Requests of a queue under way at once, at most.
+/// Maximum number of requests in flight per queue.
 const MOST_REQUESTS: usize = 4;
-/// With more callers under way it is processors that are scarce, and one request for all costs least.
+/// With more callers in flight than this, CPU is the bottleneck, and one request for all is cheapest.
 const FEW: usize = 8;
-/// Callers that are woken one after the other.
+/// The number of callers that are woken before other tasks get a turn.
 const HANDFUL: usize = 16;
 
 type Waiting = (Want, oneshot::Sender<Result<Allocation>>);
@@ -86,18 +86,18 @@ type Waiting = (Want, oneshot::Sender<Result<Allocation>>);
 #[derive(Debug, Default)]
 struct Queue {
     waiting: Vec<Waiting>,
-    /// A request is about to leave, with all callers that wait by then.
+    /// A request is about to be sent, for all callers that are waiting by then.
     leaving: bool,
-    /// Requests under way.
+    /// Requests in flight.
     requests: usize,
-    /// Callers that they will answer.
+    /// The number of callers that those requests serve.
     asking: usize,
 }
 
 impl Queue {
     const NEW: Queue = Queue { waiting: Vec::new(), leaving: false, requests: 0, asking: 0 };
 
-    /// Whether to send a request for the waiting callers; if so, notes that one is about to leave.
+    /// Whether to send a request for the waiting callers; if so, notes that one is about to be sent.
     fn leaves(&mut self) -> bool {
         let worth = self.asking <= FEW && self.waiting.len() >= self.asking.max(1);
         let leaves = worth && self.requests < MOST_REQUESTS && !self.leaving;
@@ -105,7 +105,7 @@ impl Queue {
         leaves
     }
 
-    /// Takes all waiting callers for the request that leaves now.
+    /// Takes all waiting callers for the request that is being sent.
     fn take(&mut self) -> Vec<Waiting> {
         self.leaving = false;
         self.requests += 1;
@@ -113,7 +113,7 @@ impl Queue {
         std::mem::take(&mut self.waiting)
     }
 
-    /// A request for so many callers was answered.
+    /// Notes that a request for `asked` callers was answered.
     fn returned(&mut self, asked: usize) {
         self.requests -= 1;
         self.asking -= asked;
@@ -158,7 +158,7 @@ impl Want {
     }
 }
 
-/// What is asked for all of `wants`, which wait in one line.
+/// Combines `wants`, which wait in one queue, into one request.
 fn ask_for(wants: impl Iterator<Item = Want>) -> Ask {
     wants.fold(Ask::default(), |ask, want| Ask {
         commits: ask.commits.saturating_add(u32::from(want.takes_commit_id())),
@@ -186,7 +186,7 @@ impl OracleClient {
         self.reading(Want::Read).await
     }
 
-    /// The same for a transaction that is about to write: it does not queue behind readers.
+    /// A fresh S for a transaction that is about to write: it does not queue behind readers.
     pub async fn read_id_to_write(&self) -> Result<Reading> {
         self.reading(Want::Write).await
     }
@@ -203,7 +203,7 @@ impl OracleClient {
     }
 
     /// The largest ID that had been handed out at a time in the past (microseconds since 1970); `None` if that is longer ago
-    /// than the oracle remembers. Now for a time to come.
+    /// than the oracle remembers. A time in the future counts as now.
     #[crate::boxed]
     pub async fn read_id_at(&self, time: u64) -> Result<Option<TxnId>> {
         let ask = Ask { as_of: Some(time), confirm: true, ..Ask::default() };
@@ -232,13 +232,14 @@ impl OracleClient {
         }
     }
 
-    /// A commit ID above `above`: the S of the transaction, which was confirmed, or what its commit ID was refused for.
+    /// A commit ID above `above`, which is the transaction's confirmed S or the promise that its last commit ID ran
+    /// into.
     pub async fn commit_id(&self, above: TxnId) -> Result<CommitIds> {
         let got = self.batched(Want::Commit).await?;
         if got.first_commit > above {
             return Ok(CommitIds { commit_id: got.first_commit, catalog_id: got.catalog_id });
         }
-        // A deposed oracle gave it; or this one, if `above` was.
+        // The ID came from a deposed oracle, or else `above` did.
         let fresh = self.fresh_commit_id().await?;
         if fresh.commit_id > above {
             return Ok(fresh);
@@ -269,7 +270,7 @@ impl OracleClient {
         self.ask(ask).await.map(drop)
     }
 
-    /// Asks, and confirms what the oracle leaves to this node to confirm.
+    /// Sends a request, and completes the leadership check if the oracle left that to this node.
     async fn ask(&self, ask: Ask) -> Result<Allocation> {
         let caller = &self.shared.caller;
         let asker = Some(caller.node()).filter(|_| ask.confirm);
@@ -305,7 +306,7 @@ impl OracleClient {
         answer
     }
 
-    /// Sends requests as long as one may leave.
+    /// Sends requests for as long as the queue allows one.
     async fn drain(&self, line: Line) {
         let queue = self.shared.queue(line);
         loop {
@@ -351,7 +352,7 @@ impl Ids for OracleClient {
     }
 }
 
-/// Gives every waiting caller its share, and lets others run after each handful; one that has gone leaves its ID unused.
+/// Gives every waiting caller its share, and yields after each group. The ID of a cancelled caller stays unused.
 async fn fan_out(batch: Vec<Waiting>, answer: Result<Allocation>) {
     let (last, mut used) = (batch.len(), 0);
     for (number, (want, sender)) in (1..).zip(batch) {

@@ -32,7 +32,8 @@ const HEDGE: Duration = Duration::from_millis(20);
 /// How long all of them may take.
 const CALL: Duration = Duration::from_secs(1);
 
-/// A replica of r2, and a term: what was said by the leader of that term holds if the replica is in it afterwards.
+/// A replica of r2 and a term. An answer from that term's leader is valid if the replica is still in the term
+/// afterwards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Witness {
     /// The replica.
@@ -56,12 +57,12 @@ impl Witness {
 pub(super) struct Confirming {
     pub node: NodeId,
     pub peers: Peers,
-    /// The voters that answered last time, which are asked first. Held for a copy.
+    /// The voters that answered last time, which are asked first. Locked only to copy the set.
     pub prompt: Mutex<BTreeSet<NodeId>>,
 }
 
 impl Confirming {
-    /// The replica of `asker`, if it and the leader of `view` are enough.
+    /// The replica of `asker`, if it forms a majority with the leader of `view`.
     pub fn witness(&self, view: &ReplicaView, asker: Option<NodeId>) -> Option<Witness> {
         let asker = asker.filter(|asker| *asker != self.node)?;
         let replica = view.descriptor.replica_on(asker)?.replica;
@@ -69,7 +70,8 @@ impl Confirming {
         enough.then_some(Witness { replica, term: view.term })
     }
 
-    /// Whether so many voters are in the term of `view` that no later leader was elected before this call.
+    /// Whether enough voters are still in the term of `view` to prove that no later leader was elected before this
+    /// call.
     pub async fn outlived(&self, view: &ReplicaView) -> bool {
         let mut confirmed = BTreeSet::from([self.node]);
         let prompt = self.prompt.lock().clone();

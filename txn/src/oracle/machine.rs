@@ -13,7 +13,7 @@ use quorate_storage::NodeId;
 /// IDs reserved by one log entry.
 pub const WINDOW: u64 = 4 << 20;
 
-/// What a gateway wants: nothing but S, or also commit IDs.
+/// A gateway's request: S alone, or commit IDs too.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Ask {
     /// How many commit IDs.
@@ -31,17 +31,17 @@ pub struct Ask {
     pub as_of: Option<u64>,
 }
 
-/// What the oracle gave.
+/// The oracle's answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Allocation {
-    /// The largest ID handed out before this request: an S. If one of the past was asked for, that one; 0 if the time lies
-    /// before all that is remembered.
+    /// An S: the largest ID handed out before this request, or at the past time that was asked for. 0 if that time is
+    /// older than the oracle remembers.
     pub read_id: TxnId,
     /// The first of the commit IDs asked for; they are consecutive.
     pub first_commit: TxnId,
     /// The newest ID of a change of the catalog.
     pub catalog_id: TxnId,
-    /// What the asker must find to be so before it uses any of this.
+    /// A check of leadership that the asker must complete before it uses this answer.
     pub witness: Option<Witness>,
 }
 
@@ -66,7 +66,7 @@ impl Machine {
         self.next.max(above.saturating_add(1)).saturating_add(WINDOW)
     }
 
-    /// The log holds this limit, in this term.
+    /// Notes that the log holds this limit, in this term.
     pub fn limit_applied(&mut self, limit: u64) {
         self.limit = self.limit.max(limit);
         self.serving = true;
@@ -88,12 +88,12 @@ impl Machine {
         TxnId(self.next - 1)
     }
 
-    /// Half of the window is used up.
+    /// Whether half of the window is used up.
     pub fn wants_renewal(&self) -> bool {
         self.limit - self.next < WINDOW / 2
     }
 
-    /// Hands out; `None` if the limit is in the way. A catalog change becomes visible in later answers at once.
+    /// Allocates IDs; `None` if that would pass the limit. A catalog change becomes visible in later answers at once.
     pub fn allocate(&mut self, ask: &Ask) -> Option<Allocation> {
         let count = if ask.catalog { 1 } else { u64::from(ask.commits) };
         if !self.serving || self.limit - self.next < count {

@@ -1,4 +1,4 @@
-//! The times of past commits, for readers of changes: the reverse of the question that `past.rs` answers.
+//! Maps the IDs of past commits to times, for readers of changes. `past.rs` maps the other way.
 
 use super::OracleService;
 use super::past::{self, Sample};
@@ -7,7 +7,7 @@ use crate::service::{Answer, Service, kind};
 use bincode::{Decode, Encode};
 use quorate_storage::{ORACLE_RANGE, RangeId};
 
-/// Marks in one answer.
+/// Maximum number of marks in one answer.
 pub(super) const MOST_MARKS: usize = 64 << 10;
 
 /// Times in microseconds since 1970, each with the largest ID handed out by then; both ascend.
@@ -18,7 +18,7 @@ impl TimeMarks {
     /// A time at which `id` had just been handed out; `None` if the marks do not reach so far.
     pub fn time_of(&self, id: TxnId) -> Option<u64> {
         let place = self.0.partition_point(|(_, newest)| *newest < id);
-        // Before the first mark, times are forgotten.
+        // The times of IDs before the first mark are no longer known.
         self.0.get(place).filter(|_| place > 0).map(|(time, _)| *time)
     }
 
@@ -33,7 +33,7 @@ impl TimeMarks {
 pub struct MarksRequest {
     pub after: TxnId,
     pub upto: TxnId,
-    /// Of the marks within so many microseconds, only the last is wanted.
+    /// Only the last mark in each interval of this many microseconds is wanted.
     pub spacing: u64,
 }
 

@@ -9,15 +9,15 @@
 //! leader's memory only; `limit` is in the log, and no ID at or above it was ever handed out. A new leader begins at
 //! the limit that it finds, after it has raised it in its own term.
 //!
-//! An answer must be produced after the request arrived, by a node that led at some moment in between: a group of one voter
-//! knows that it does; of a larger one a majority must still be in the leader's term, which is asked once for a whole batch
-//! ([`Witness`]; among three voters the asker's own replica is enough, and no message is sent). A commit ID that is above
-//! an S that was confirmed needs no confirmation: windows keep IDs unique, and the S was above everything that was
+//! An answer must be produced after the request arrived, by a node that led at some moment in between. A sole voter
+//! knows that it leads. In a larger group a majority must still be in the leader's term, which is checked once for a
+//! whole batch ([`Witness`]; among three voters the asker's own replica is enough, and no message is sent). A commit ID
+//! above a confirmed S needs no confirmation: windows keep IDs unique, and the S was above everything that was
 //! acknowledged before the transaction began.
 //!
 //! `catalog_id` is the newest ID allocated to a change of the catalog. It rises in the same instant in which the ID is
 //! allocated, and the ID is given out only once it is replicated; so no S at or above the ID of a change is ever given
-//! out without the `catalog_id` that tells of it.
+//! out without the `catalog_id` that reports it.
 //!
 //! For reads in the past, `past` translates a time into the ID that was the newest then; `marks` gives the times of IDs.
 //!

@@ -1,58 +1,59 @@
-//! Which ID was the newest at a time in the past.
+//! Finds the ID that was the newest at a time in the past.
 //!
 //! ```text
 //!   IDs handed out   ──┃┃─────┃─────────────┃──►
 //!   sample             [7 ]   [19]          [42]     when it began and ended, and the largest ID handed out before
 //! ```
-//! Between two samples nothing was handed out, so that the newest ID is exactly that of the next one. Within a sample the answer
-//! is rounded down. A sample covers [`FINE`], and much more only when so many were taken that older ones had to be joined.
+//! No ID was handed out between two samples, so there the newest ID is exactly that of the next sample. Within a sample
+//! the answer is rounded down. A sample covers [`FINE`], and much more only when there were so many that older ones had
+//! to be merged.
 //!
-//! The leader remembers the last minutes so. For its successors, and for as long as old versions are kept, it writes marks to
-//! the log, each a time with the largest ID handed out before it:
+//! The leader keeps the last minutes in memory this way. For its successors, and for as long as old versions are kept,
+//! it writes marks to the log, each a time with the largest ID handed out before it:
 //!
 //! ```text
 //!   opening   before an ID is handed out, if the last opening is [`COARSE`] old
 //!   closing   after the last ID of each [`spacing`]
 //! ```
-//! A time gets the ID of the last mark before it. If that is [`COARSE`] old, nothing was handed out up to the next mark, whose ID
-//! is exact then: so a closing that is lost costs precision for seconds only.
+//! A time maps to the ID of the last mark before it. If that mark is [`COARSE`] old, nothing was handed out up to the
+//! next mark, whose ID is then exact. So a lost closing costs only seconds of precision.
 //!
-//! A leader that is killed leaves its last IDs without a closing. So while it hands out IDs, which is a *burst*, the log has a
-//! time by which they will be closed, and each entry of closings moves that time on or takes it away. A successor that finds the
-//! time writes the missing closing there. No request waits for any of these entries: if the log of the oracle stalls and its
-//! leader then dies, the commits of the stall count as if they had come at its beginning.
+//! A leader that is killed leaves its last IDs without a closing. So during a *burst*, a period in which it hands out
+//! IDs, the log holds a deadline by which they will be closed. Each entry of closings advances or removes that
+//! deadline. A successor that finds one writes the missing closing at that time. No request waits for these entries: if
+//! the oracle's log stalls and its leader then dies, the commits during the stall are dated at its beginning.
 //!
-//! Only the time that a person means is translated here; whatever comes out is the ID of a state that was, and no order
-//! depends on a clock.
+//! Clocks serve only to translate a time that a user gives. The result is always the ID of a state that existed, and no
+//! ordering depends on a clock.
 
 use crate::TxnId;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// What one sample covers: less than a client needs to learn of a commit and to ask for the time.
+/// The time that one sample covers: less than a client needs to learn of a commit and to ask for the time.
 const FINE: Duration = Duration::from_micros(100);
-/// What a sample covers at least once it was joined with others.
+/// The minimum time that a sample covers once it was merged with others.
 const JOINED: Duration = Duration::from_millis(10);
-/// How many are remembered in memory.
+/// Maximum number of samples in memory.
 const MOST: usize = 32 << 10;
-/// Between two openings in the log.
+/// The interval between two openings in the log.
 const COARSE: Duration = Duration::from_secs(5);
-/// Between two closings at least, and how many a retention should have at most.
+/// The minimum interval between two closings, and their maximum number per retention period.
 const CLOSINGS: (Duration, u32) = (Duration::from_millis(100), 1 << 16);
 
 /// A time in microseconds since 1970, and the largest ID handed out before.
 pub(super) type Sample = (u64, TxnId);
 
-/// IDs that were handed out one after the other.
+/// A run of IDs that were handed out in quick succession.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Moment {
-    /// When the first was, and the largest ID before it.
+    /// The time of the first ID, and the largest ID before it.
     first: Sample,
-    /// When the last was.
+    /// The time of the last ID.
     end: u64,
 }
 
-/// What a leader remembers of its term.
+/// The samples that a leader keeps of its term.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Past {
     fine: VecDeque<Moment>,
@@ -60,15 +61,16 @@ pub(super) struct Past {
     written: Option<u64>,
     /// The end of the last moment that has its closing.
     closed: u64,
-    /// The time at which the burst ends unless it is prolonged; `None` outside of one.
+    /// The time at which the burst ends unless it is extended; `None` outside of a burst.
     pub burst: Option<u64>,
 }
 
 impl Past {
-    /// IDs are about to be handed out; `newest` is the largest so far. Whether that is to be written to the log as well.
+    /// Notes that IDs are about to be handed out; `newest` is the largest so far. Returns whether an opening is due in
+    /// the log.
     pub fn note(&mut self, now: u64, newest: TxnId) -> bool {
         match self.fine.back_mut() {
-            // Also what comes until a clock that was set back has caught up.
+            // Also absorbs all IDs after the clock was set back, until it has caught up.
             Some(last) if now < last.first.0.saturating_add(micros(FINE)) => last.end = last.end.max(now),
             _ => self.fine.push_back(Moment { first: (now, newest), end: now }),
         }
@@ -82,7 +84,7 @@ impl Past {
         due
     }
 
-    /// IDs are handed out at `now`. Begins a burst and returns its end, unless one covers that time.
+    /// Notes that IDs are handed out at `now`. Begins a burst and returns its end, unless one already covers that time.
     pub fn begin_burst(&mut self, now: u64, retention: Duration) -> Option<u64> {
         self.burst.is_none_or(|end| end < now).then(|| *self.burst.insert(burst_end(now, retention)))
     }
@@ -96,7 +98,7 @@ impl Past {
         self.burst
     }
 
-    /// Makes room: joins what lies close together, and forgets the oldest quarter if that is not enough.
+    /// Frees memory: merges samples that are close together, and drops the oldest quarter if that is not enough.
     fn join(&mut self) {
         let mut joined: VecDeque<Moment> = VecDeque::with_capacity(self.fine.len());
         for moment in &self.fine {

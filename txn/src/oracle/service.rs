@@ -35,10 +35,10 @@ const CATALOG_KEY: [u8; 2] = [ORACLE_PREFIX, b'c'];
 const SAMPLE_PREFIX: [u8; 2] = [ORACLE_PREFIX, b't'];
 const BURST_KEY: [u8; 2] = [ORACLE_PREFIX, b'b'];
 
-/// Old samples taken away at once.
+/// Maximum number of old samples deleted at once.
 const MOST_PRUNED: usize = 1000;
 
-/// No oracle comes near this ID; asking for more is nonsense.
+/// No oracle comes near this ID, so a request for a higher one is invalid.
 const MOST_ID: u64 = u64::MAX / 2;
 
 /// Hands out IDs while this node leads r2. Cheap to clone.
@@ -54,15 +54,15 @@ struct Shared {
     confirming: Confirming,
     /// The term served, its IDs, and when they were handed out.
     state: Mutex<Option<Serving>>,
-    /// Which node asks, counted by confirmed requests. Held for a count or a copy.
+    /// Counts confirmed requests by the node that asks. Locked for a count or a copy.
     usage: Mutex<Usage>,
-    /// How long samples are kept; none are taken without. Held for one lookup.
+    /// How long samples are kept; with `None`, none are taken. Locked for one lookup.
     retention: Mutex<Option<Duration>>,
     /// The ID from which samples are kept beyond the retention. Held for one lookup.
     held: Mutex<Option<TxnId>>,
     /// Held while the limit or the catalog ID is written.
     writing: tokio::sync::Mutex<()>,
-    /// A task renews the window.
+    /// Whether a task is renewing the window.
     renewing: AtomicBool,
 }
 
@@ -108,7 +108,7 @@ impl Service for OracleService {
 }
 
 impl OracleService {
-    /// The writes that make an oracle, of a cluster that is being recovered, go on `gap` above both its own limit and `seen`.
+    /// The writes that make the oracle of a cluster in recovery continue `gap` above both its own limit and `seen`.
     ///
     /// # Errors
     /// The engine cannot be read.
@@ -136,13 +136,13 @@ impl OracleService {
         OracleService { shared: Arc::new(shared) }
     }
 
-    /// Which node has asked while this one led.
+    /// The node that sent most requests while this one led.
     pub fn usage(&self) -> Usage {
         *self.shared.usage.lock()
     }
 
-    /// Answers without waiting if this node alone votes in r2, serves its term and has IDs left: the way of a single
-    /// node.
+    /// The fast path of a single node: answers without waiting if this node is the only voter of r2, serves its term
+    /// and has IDs left.
     pub fn serve_now(&self, ask: &Ask) -> Option<Allocation> {
         if ask.catalog || ask.above.is_some() || ask.as_of.is_some() {
             return None;
@@ -178,7 +178,7 @@ impl OracleService {
         allocation
     }
 
-    /// Has an opening and the beginning of a burst written at once. No request waits for them.
+    /// Starts writing an opening and the beginning of a burst. No request waits for them.
     fn mark_soon(&self, term: u64, opening: Option<Sample>, burst: Option<u64>, retention: Duration) {
         let (tasks, service) = (&self.shared.peers.tasks, self.clone());
         tasks.spawn(async move {
@@ -190,7 +190,7 @@ impl OracleService {
         }
     }
 
-    /// Has the closings written after each spacing, until the burst that is to end at `end` is over.
+    /// Writes the closings after each spacing, until the burst that is due to end at `end` is over.
     async fn follow_burst(self, term: u64, end: u64, retention: Duration) {
         let (peers, mut next) = (&self.shared.peers, Some(end));
         while let Some(end) = next.take() {
@@ -209,7 +209,7 @@ impl OracleService {
         }
     }
 
-    /// Writes when the latest IDs were handed out. A node that stops calls it, so that its successor knows.
+    /// Logs the times of the latest IDs. A node calls this when it stops, so that its successor knows them.
     #[crate::boxed]
     pub async fn write_closings(&self) {
         let retention = *self.shared.retention.lock();
@@ -227,7 +227,7 @@ impl OracleService {
         self.shared.peers.store.view(ORACLE_RANGE).is_some_and(|view| view.role == Role::Leader)
     }
 
-    /// As if this node had just been elected: what it serves is in memory only.
+    /// Drops the in-memory state of the term, as if this node had just been elected.
     #[cfg(test)]
     pub(crate) fn forget_term(&self) {
         *self.shared.state.lock() = None;
@@ -239,7 +239,7 @@ impl OracleService {
         self.shared.peers.store.view(ORACLE_RANGE).map_or(0, |view| view.applied)
     }
 
-    /// How long the times of IDs are remembered, from now on; `None` for not at all.
+    /// Sets how long the times of IDs are remembered; `None` for not at all.
     pub fn retain(&self, retention: Option<Duration>) {
         *self.shared.retention.lock() = retention;
     }
@@ -249,7 +249,7 @@ impl OracleService {
         *self.shared.held.lock() = held;
     }
 
-    /// Marks from this term's memory, and from the log for what lies before that.
+    /// The requested marks: from this term's memory, and from the log for earlier terms.
     pub(super) fn marks(&self, request: &MarksRequest) -> Answer<TimeMarks> {
         let Some(view) = self.shared.peers.store.view(ORACLE_RANGE) else { return Answer::NotLeader(None) };
         match view.role {
@@ -325,8 +325,8 @@ impl OracleService {
         Some(allocation)
     }
 
-    /// Serves the term of `view` from now on, if it does not yet. Without the turn two could begin one term, the later one
-    /// with IDs that the earlier one had given out.
+    /// Begins to serve the term of `view`, if it does not yet. The caller holds the `writing` lock: otherwise two tasks
+    /// could both begin the term, and the later would hand out the same IDs again.
     async fn take_over(&self, _turn: &MutexGuard<'_, ()>, view: &ReplicaView) -> Option<Machine> {
         if let Some(machine) = self.with_machine(view.term, |machine| machine.clone()) {
             return Some(machine);
@@ -420,14 +420,14 @@ impl OracleService {
         Some(past::between(self.sample_of(before)?, next, time))
     }
 
-    /// The deletions of the samples that are older than versions are kept.
+    /// The deletions of the samples that are older than the retention.
     fn pruned(&self, now: u64, retention: Duration) -> Option<Vec<Op>> {
         let kept = now.saturating_sub(u64::try_from(retention.as_micros()).unwrap_or(u64::MAX));
         let held = *self.shared.held.lock();
         // A failed read gives too early a time, which only keeps more.
         let kept = held.map_or(kept, |held| kept.min(self.last_time_of(held, &Cell::new(false))));
         let old = self.shared.engine.scan_reverse(Keyspace::Data, &Span::new(sample_key(0), sample_key(kept)));
-        // The newest of the old ones stays: it tells of the time right after.
+        // Keep the newest of the old samples: it answers for the time right after it.
         old.skip(1).take(MOST_PRUNED).map(|pair| pair.ok().map(|(key, _)| delete(&key))).collect()
     }
 

@@ -1,6 +1,6 @@
 //! The left side of a merge: it takes over the keys of a sealed range (`seal.rs`), as a new leader of them would.
 //!
-//! | what the sealed range knew | what takes its place |
+//! | state of the sealed range | its replacement |
 //! |---|---|
 //! | promises to readers | a floor at an ID drawn after the seal; every bound that was ever granted there has been handed out by then |
 //! | recent writes | a note that anything in its span may have changed up to that ID |
@@ -28,12 +28,13 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-/// How long a range that has agreed to absorb its neighbour is not sealed itself. It only keeps sealed ranges from queueing.
+/// How long a range that has agreed to absorb its neighbour declines to be sealed itself. This only keeps sealed ranges
+/// from queueing.
 const EXPECTING: Duration = Duration::from_secs(3);
 /// Pauses before the members are asked for a flush. The first lets the next absorption share it.
 const FLUSHING: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
 
-/// Other ranges and nodes, as a merge asks them; the router implements it.
+/// The calls that a merge makes to other ranges and nodes; the router implements them.
 #[async_trait]
 pub(crate) trait Neighbours: Send + Sync {
     /// The reply of the range that holds the keys just below `key`; `None` if it cannot be reached now.
@@ -44,7 +45,7 @@ pub(crate) trait Neighbours: Send + Sync {
 }
 
 impl Participant {
-    /// A [`crate::api::Request::MayAbsorb`].
+    /// Handles a [`crate::api::Request::MayAbsorb`].
     pub(super) async fn may_absorb(
         self: &Arc<Self>,
         view: &ReplicaView,
@@ -63,7 +64,7 @@ impl Participant {
         {
             return Ok(Reply::Declined);
         }
-        // The new generation would make a large commit begin anew.
+        // The new generation would force a large commit to start over.
         if self.has_large_transaction() {
             return Ok(Reply::Busy);
         }
@@ -80,7 +81,7 @@ impl Participant {
         Ok(Reply::Ok)
     }
 
-    /// A [`crate::api::Request::Absorb`].
+    /// Handles a [`crate::api::Request::Absorb`].
     pub(super) async fn absorb(self: &Arc<Self>, view: &ReplicaView, offer: MergeOffer) -> Result<Reply, Halt> {
         let MergeOffer { sealed, content } = offer;
         if sealed.was_absorbed(self.engine.view().as_ref(), self.range).map_err(|error| self.failed(error))? {
@@ -135,7 +136,7 @@ impl Participant {
 }
 
 impl State {
-    /// The keys of `span` belong to this range now; nothing was read or written there above `floor`.
+    /// Takes over the keys of `span`, which were neither read nor written above `floor`.
     fn take_over(&mut self, span: Span, floor: TxnId) {
         if !planted("merge-floor-low") {
             self.floor = self.floor.max(floor);
@@ -151,14 +152,14 @@ impl State {
 }
 
 impl Participants {
-    /// Lets ranges reach their neighbours and members. Without it, none is merged.
+    /// Gives the ranges a way to call their neighbours and members. Without it, none is merged.
     pub(crate) fn route_by(&self, neighbours: Weak<dyn Neighbours>) {
         if self.parts.seams.neighbours.set(neighbours).is_err() {
             tracing::warn!("participants have a router already");
         }
     }
 
-    /// Makes this node's replica of `range` durable, if it has reached `generation`; whether it has.
+    /// Makes this node's replica of `range` durable, if it has reached `generation`. Returns whether it has.
     pub(crate) async fn flush(&self, range: RangeId, generation: u64) -> bool {
         if self.parts.store.view(range).is_none_or(|view| view.descriptor.generation < generation) {
             return false;

@@ -1,4 +1,4 @@
-//! Admission: whether a request may go on now, decided under one hold of the mutex.
+//! Admission: whether a request may proceed now, decided under one hold of the mutex.
 
 use super::registers::superseded_latch;
 use super::state::{RAISING, State, WHOLE_RANGE};
@@ -12,30 +12,30 @@ use quorate_storage::sorted::{self, KeyBounds};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Why a request may not go on.
+/// The reason why a request may not proceed.
 #[derive(Debug)]
 pub(super) enum Block {
-    /// Until something happens to this key (a latch, or the whole range).
+    /// Wait until the latch on this key, or on the whole range, changes.
     Busy(Vec<u8>),
-    /// Until the intent on this key is decided, or resolved.
+    /// Wait until the intent on this key is decided or resolved.
     Intent(Vec<u8>),
-    /// Until these keys, which are to be written, are resolved: their intents are decided.
+    /// Wait until the decided intents on these keys, which the request writes, are resolved.
     Unresolved(Vec<Vec<u8>>),
-    /// A greater ID has been promised to readers, or lies below the floor.
+    /// The commit ID must exceed this promise to a reader, or this floor.
     NeedHigherId(TxnId),
-    /// What it needs to see below this ID is collected.
+    /// The request needs versions below this ID, which are garbage collected.
     TooOld(TxnId),
-    /// Its attempt is as old as those whose records are collected.
+    /// The attempt is so old that records of its age are garbage collected.
     Forgotten,
-    /// An attempt holds this key that must not be waited for; its commit ID will be at least this.
+    /// This key is held by an attempt that must not be waited for, whose commit ID will be at least this.
     Held(Vec<u8>, TxnId),
-    /// Another transaction has locked this key, which is to be written without a lock: it is not waited for, since what has
-    /// been prepared elsewhere could be in its way.
+    /// Another transaction has locked this key, which the request writes without a lock. The request does not wait,
+    /// since its intents in other ranges could be blocking that transaction.
     Locked(Vec<u8>),
 }
 
 impl Block {
-    /// Whether an entry that is still queued may be in the way: it resolves intents, under the latch of their record.
+    /// Whether the blocker may be a queued entry that resolves intents under the latch of their record.
     pub fn may_await_resolution(&self) -> bool {
         match self {
             Block::Busy(key) => key.first().is_none_or(|first| *first == 0),
@@ -44,12 +44,13 @@ impl Block {
     }
 }
 
-/// For whose intents a request may wait. Among attempts that hold intents somewhere, waiting goes one way only, so that
-/// they never wait for each other: FAST for smaller commit IDs, three-phase commit for older attempts and for all that
-/// have a commit ID. A FAST attempt never waits for one that has no commit ID yet, so no circle leads over both.
+/// The holders of intents that a request may wait for. Attempts that hold intents anywhere wait in one direction only,
+/// so that they never deadlock: FAST waits for smaller commit IDs, three-phase commit for older attempts and for all
+/// that have a commit ID. A FAST attempt never waits for one without a commit ID, so no cycle includes both kinds.
 ///
-/// The exception is a pushed FAST attempt, whose votes stay while its successor waits, perhaps for an attempt that waits for
-/// them. The time-out of the successor's votes breaks such a circle; while it refreshes reads, recovery of the old votes does.
+/// The exception is a pushed FAST attempt. Its votes stay while its successor waits, perhaps for an attempt that waits
+/// for those votes. The time-out of the successor's votes breaks such a cycle; while the successor refreshes reads,
+/// recovery of the old votes does.
 #[derive(Clone, Copy, Debug)]
 enum Patience<'a> {
     /// It has no intents itself, so it waits for any holder except a detached one, which could block an uncancellable
@@ -61,12 +62,12 @@ enum Patience<'a> {
     Below(TxnId),
 }
 
-/// What a write is evaluated over.
+/// The state on top of which a write is evaluated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Over {
     /// The engine alone, so that no guard can fail.
     Applied,
-    /// The engine, and intents that are committed early. Only what these refuse is refused for ever.
+    /// The engine, plus intents that are committed early. Only a refusal based on these is permanent.
     Committed,
     /// Proposed writes, then committed ones.
     Proposed,
@@ -78,15 +79,15 @@ pub(super) struct Reading<'a> {
     pub reads: &'a [Read],
     /// The ID to promise.
     pub at: TxnId,
-    /// Writes that may become visible at or below it must be over.
+    /// Writes that may become visible at or below this ID must have finished.
     pub settled: TxnId,
     /// Keys that are left out.
     pub skipped: &'a BTreeSet<Vec<u8>>,
 }
 
 impl State {
-    /// Enters reads into the read cache unless a write in their way is under way. Returns the intents that they take for
-    /// versions.
+    /// Enters reads into the read cache, unless a conflicting write is in flight. Returns the intents that the reads
+    /// must treat as versions.
     pub fn admit_read(&mut self, reading: &Reading<'_>) -> Result<Option<Arc<Unresolved>>, Block> {
         self.not_frozen()?;
         self.has_history(reading.at)?;
@@ -132,8 +133,9 @@ impl State {
         }
     }
 
-    /// Promises `spans` at `to` to the attempt of `meta` unless a foreign write at or below it is under way. Returns
-    /// what the recent writes say about each span since it was read: at `from`, unless it says otherwise.
+    /// Promises `spans` at `to` to the attempt of `meta`, unless another attempt's write at or below `to` is in flight.
+    /// Returns for each span whether the recent writes show a change since it was read: at `from`, unless it has its
+    /// own ID.
     pub fn admit_refresh(
         &mut self,
         meta: &TxnMeta,
@@ -172,13 +174,13 @@ impl State {
         Ok(changes)
     }
 
-    /// Latches a path-ONE commit: its record and keys, readable below its commit ID. Promises its reads there, and
-    /// returns what the recent writes say about them since its S.
+    /// Latches the record and keys of a path-ONE commit; readers below its commit ID may pass. Promises its reads at
+    /// that ID, and returns whether the recent writes show a change of them since its S.
     pub fn admit_commit(&mut self, prepare: &Prepare, record: &[u8], over: Over) -> Result<Vec<Change>, Block> {
         self.admit_at(prepare, record, Patience::Unprepared, over)
     }
 
-    /// The same for a vote on path FAST.
+    /// Like `admit_commit`, for a vote on path FAST.
     pub fn admit_fast(&mut self, prepare: &Prepare, record: &[u8]) -> Result<Vec<Change>, Block> {
         self.admit_at(prepare, record, Patience::Below(prepare.commit_id), Over::Committed)
     }
@@ -212,8 +214,8 @@ impl State {
         }
     }
 
-    /// Latches a path-ONE commit whose ID is too low, for one that is yet to be drawn: readers of what was handed out up
-    /// to now pass, and the ID will be above them; later ones wait. Returns the greatest ID that may pass.
+    /// Latches a path-ONE commit whose ID is too low, before a new ID is drawn. Readers at IDs handed out so far pass,
+    /// and the new ID will be above them; later readers wait. Returns the greatest ID that may pass.
     pub fn admit_claim(&mut self, prepare: &Prepare, record: &[u8]) -> Result<TxnId, Block> {
         self.keys_free(prepare, record, Patience::Unprepared, Over::Proposed)?;
         let above = self.max_seen.max(self.floor).max(self.raising.history);
@@ -221,8 +223,8 @@ impl State {
         Ok(above)
     }
 
-    /// The ID was drawn: promises the reads there, as [`State::admit_commit`] does. It holds latches, so it must not wait:
-    /// whatever it would wait for is in its way.
+    /// Once the new ID is drawn, promises the reads at it as [`State::admit_commit`] does. The commit holds latches, so
+    /// it must not wait: anything that would block it refuses it.
     pub fn admit_claimed(&mut self, prepare: &Prepare) -> Result<Vec<Change>, Block> {
         self.nothing_promised(prepare)?;
         let (meta, at) = (&prepare.meta, prepare.commit_id);
@@ -234,9 +236,9 @@ impl State {
         })
     }
 
-    /// A vote on path FAST was refused for its ID: claims its keys for the next attempt, if no other attempt uses them.
-    /// Readers of what was handed out up to now pass, and the ID of the next attempt will be above them; later ones wait.
-    /// Without it these would be promised what that attempt breaks, again. Returns the keys.
+    /// After a FAST vote was refused for its ID, claims its keys for the next attempt, unless another attempt uses
+    /// them. Readers at IDs handed out so far pass, and the next attempt's ID will be above them. Later readers wait,
+    /// or their promises would refuse the next attempt too. Returns the keys.
     pub fn claim(&mut self, prepare: &Prepare, record: &[u8]) -> Option<Vec<Vec<u8>>> {
         self.keys_free(prepare, record, Patience::Below(prepare.commit_id), Over::Committed).ok()?;
         let above = self.max_seen.max(self.floor).max(self.raising.history);
@@ -248,7 +250,7 @@ impl State {
         Some(keys)
     }
 
-    /// Gives up what is left of a claim.
+    /// Releases the keys of a claim that no attempt has taken over.
     pub fn give_up(&mut self, attempt: Attempt, keys: &[Vec<u8>]) {
         for key in keys {
             if self.latches.give_up(key, attempt) {
@@ -259,7 +261,8 @@ impl State {
     }
 
     /// Latches a prepare. Returns the lower bound of its commit ID: greater than every ID that a request here has
-    /// carried, since the ID is drawn after the vote. That of an arbiter, which writes nothing, may be drawn before.
+    /// carried, since the ID is drawn after the vote. An arbiter writes nothing and sets no bound, so the ID may be
+    /// drawn before its prepare.
     pub fn admit_prepare(&mut self, prepare: &Prepare, record: &[u8]) -> Result<TxnId, Block> {
         self.keys_free(prepare, record, Patience::Older(&prepare.meta), Over::Committed)?;
         self.saw(prepare.meta.read_id);
@@ -268,8 +271,8 @@ impl State {
         Ok(if prepare.writes.is_empty() { TxnId(0) } else { min_commit_id })
     }
 
-    /// Checks that no other attempt writes the keys of `prepare`, unless that is proposed already and this may be evaluated
-    /// over it.
+    /// Checks that no other attempt writes the keys of `prepare`, except by a proposed write that this one may be
+    /// evaluated on top of.
     fn keys_free(&self, prepare: &Prepare, record: &[u8], patience: Patience<'_>, over: Over) -> Result<(), Block> {
         self.not_frozen()?;
         for record in [Some(record.to_vec()), superseded_latch(prepare)].into_iter().flatten() {
@@ -295,7 +298,8 @@ impl State {
         if unresolved.is_empty() { Ok(()) } else { Err(Block::Unresolved(unresolved)) }
     }
 
-    /// No other transaction has a lock or an undecided intent on `key`. With a decided one, the key joins `unresolved`.
+    /// Checks that no other transaction has a lock or an undecided intent on `key`. If its intent is decided, adds the
+    /// key to `unresolved`.
     fn not_held(
         &self,
         key: &[u8],
@@ -307,7 +311,7 @@ impl State {
         match self.intents.foreign(key, prepare.own()).filter(|holder| over == Over::Applied || !holder.is_early) {
             Some(holder) if holder.state.is_decided() => unresolved.push(key.to_vec()),
             Some(holder) => return Err(intent_block(key, holder, patience)),
-            // A vote takes the place of the lock, so that another one may have been granted it meanwhile.
+            // A vote replaces its transaction's lock, so another transaction may have been granted the lock since.
             None if self.locks.keeps_out(key, prepare.meta.start) && !self.intents.own(key, prepare.own()) => {
                 return Err(Block::Locked(key.to_vec()));
             }
@@ -330,7 +334,7 @@ impl State {
     ) -> Result<TxnId, Block> {
         let (meta, span) = (&prepare.meta, keys.span());
         self.keys_free(prepare, record, Patience::Older(meta), Over::Applied)?;
-        // No base of its rows is older.
+        // None of its rows has a base older than the attempt's birth.
         self.has_history(meta.attempt.birth)?;
         if self.latches.blocks_span(&span, TxnId(u64::MAX), [meta.attempt; 2]).is_some()
             && let Some(key) = keys.keys().find(|key| self.latches.is_held(key))
@@ -369,17 +373,17 @@ impl State {
         self.admit_record(attempt, record)
     }
 
-    /// Latches a record alone.
+    /// Latches a record without any keys.
     pub fn admit_record(&mut self, attempt: Attempt, record: &[u8]) -> Result<(), Block> {
         if self.latches.is_held(record) {
             return Err(Block::Busy(record.to_vec()));
         }
-        // Records are not read through the tables: the ID is never looked at.
+        // Reads of records bypass the latch table, so the latch's ID is never used.
         self.latches.take(record.to_vec(), Latch { attempt, at: TxnId(0), claim: false });
         Ok(())
     }
 
-    /// Whether all versions that a read at `at` sees are there, and stay until it is over.
+    /// Checks that all versions that a read at `at` sees exist, and will stay until the read ends.
     pub fn has_history(&self, at: TxnId) -> Result<(), Block> {
         if planted("history-unfenced") {
             return Ok(());
@@ -390,7 +394,7 @@ impl State {
         if at < self.raising.history { Err(Block::Busy(RAISING.to_vec())) } else { Ok(()) }
     }
 
-    /// Whether a record of the attempt may be made, if there is none.
+    /// Checks that the attempt is recent enough for its record to be created, if it has none.
     pub fn is_remembered(&self, attempt: Attempt) -> Result<(), Block> {
         if planted("attempts-unfenced") {
             return Ok(());
@@ -406,7 +410,7 @@ impl State {
     }
 }
 
-/// What an intent means for a request.
+/// The way in which an intent blocks a request: by a wait or by a refusal.
 fn intent_block(key: &[u8], holder: &Holder, patience: Patience<'_>) -> Block {
     let may_wait = match patience {
         Patience::Unprepared => holder.commit_id.is_some() || !holder.detached,

@@ -4,11 +4,10 @@
 //!   the holder commits ─► propose ──► lock granted: with the newest value goes an ID above it
 //!                    └──► oracle ─► IDs, one for each waiter ── ──┘
 //! ```
-//! On a row that many change, the way to the oracle is then no part of the time from one commit to the next: one request
-//! serves many. An ID that comes too late, or turns out too low, is of no use and does no harm: its gateway asks for
-//! another one.
+//! On a contended row this takes the oracle's round trip off the path from one commit to the next, and one request
+//! serves many waiters. An ID that arrives too late or is too low does no harm: the gateway asks for another one.
 //!
-//! Invariant: an ID goes to one transaction, and lies above its S: whatever was acknowledged before that began is below.
+//! Invariant: an ID goes to one transaction and is above its S, so above every commit acknowledged before it began.
 
 use super::service::Participant;
 use crate::oracle::CommitIds;
@@ -16,7 +15,7 @@ use crate::{Attempt, TxnId};
 use futures::future::join_all;
 use std::sync::Arc;
 
-/// IDs that are drawn at once at most.
+/// Maximum number of IDs drawn at once.
 const MOST: usize = 16;
 
 /// IDs that are drawn but not yet taken.
@@ -24,18 +23,18 @@ const MOST: usize = 16;
 pub(super) struct Ahead {
     /// In ascending order.
     ids: Vec<CommitIds>,
-    /// More are on their way.
+    /// Whether a request for more IDs is in flight.
     drawing: bool,
 }
 
 impl Ahead {
-    /// The least above `at`. Those below are of no use to later waiters either.
+    /// Takes the least ID above `at`. Lower ones are dropped, since later waiters cannot use them either.
     pub fn take(&mut self, at: TxnId) -> Option<CommitIds> {
         let place = self.ids.iter().position(|drawn| drawn.commit_id > at).unwrap_or(self.ids.len());
         self.ids.drain(..(place + 1).min(self.ids.len())).nth(place)
     }
 
-    /// How many to draw for `waiting` requests now.
+    /// The number of IDs to draw now for `waiting` requests.
     fn begin(&mut self, waiting: usize) -> usize {
         let wanted = waiting.min(MOST);
         if self.drawing || self.ids.len() > wanted / 2 {
@@ -53,7 +52,7 @@ impl Ahead {
 }
 
 impl Participant {
-    /// Draws IDs above `above` if a request waits for what `attempt` has locked; returns whether one does.
+    /// Draws IDs above `above` if a request waits for a lock of `attempt`; returns whether one does.
     pub(super) fn draw_ahead(self: &Arc<Self>, attempt: Attempt, above: TxnId) -> bool {
         let (waiting, wanted) = {
             let mut state = self.state.lock();
@@ -71,7 +70,7 @@ impl Participant {
         waiting > 0
     }
 
-    /// An ID that was drawn, for a request that read the state at `at`.
+    /// Takes an ID that was drawn ahead, for a request that read the state at `at`.
     pub(super) fn drawn_ahead(&self, at: TxnId) -> Option<CommitIds> {
         self.state.lock().ahead.take(at)
     }

@@ -7,12 +7,12 @@
 //! voters an election could keep the entry of one range and drop that of another; the store refuses such a batch.
 //!
 //! Each range applies its entry alone, so no guard may fail. Therefore the writes are evaluated over the engine, never on top of
-//! an entry that is under way, and the marker is looked up under its latch. Only the anchor gets a marker: it answers for the
-//! commit token, and a call within the process is never replayed. Later attempts of a token take path FAST, since the token's
-//! record can be closed without that latch.
+//! an entry in flight, and the marker is looked up under its latch. Only the anchor gets a marker: it answers for the
+//! commit token, and a call within the process is never replayed. Later attempts of a token take path FAST, since the
+//! token's record can be closed without that latch.
 //!
 //! Invariant: the commit holds no latch while it waits for one.
-//! Invariant: after a refusal nothing is written or under way, so the same attempt may go on to vote.
+//! Invariant: after a refusal nothing is written or in flight, so the same attempt may go on to vote.
 
 use super::admit::{Block, Over};
 use super::propose::{Applied, Entry, Latched};
@@ -27,7 +27,8 @@ use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
 use std::sync::Arc;
 
-/// Waits for keys after which the commit is left to path FAST, whose votes keep their place in each range.
+/// Maximum number of waits for keys. Then the commit falls back to path FAST, whose votes hold their keys in each
+/// range.
 const MOST_WAITS: usize = 4;
 
 /// How an atomic commit ended.
@@ -35,9 +36,9 @@ const MOST_WAITS: usize = 4;
 pub(crate) enum Atomic {
     /// With the Raft index of each range's entry.
     Committed(Vec<u64>),
-    /// The range at this place refused; nothing was written.
+    /// The range at this index refused; nothing was written.
     Refused(usize, Reply),
-    /// The anchor's marker tells the outcome.
+    /// The outcome is unknown; the anchor's marker has it.
     InDoubt,
     /// The entries had different effects, which the rules above exclude.
     Torn,
@@ -161,7 +162,7 @@ impl Share {
         Ok(())
     }
 
-    /// Validates the share, and takes its writes into an entry.
+    /// Validates the share, and moves its writes into an entry.
     fn entry(&mut self, (latched, changes): Admitted, is_anchor: bool) -> Result<Entry, Halt> {
         let Share { participant, view, record, prepare, holding } = self;
         // A split may have been applied since the request was accepted; none begins while keys are latched.

@@ -1,4 +1,4 @@
-//! Entries that may wait a moment for others: they leave together, and share one fsync on every replica.
+//! Batches entries that can wait a moment, so that they are proposed together and share one fsync on every replica.
 //!
 //! ```text
 //!   DoCommit ─► join ─────────────────┐
@@ -11,9 +11,9 @@
 //! (`resolve.rs`).
 //! Without this the entry that turns the intents of one transaction into versions delays the votes of the next.
 //!
-//! The votes of a one-round commit over ranges that are led here are gathered for the same reason: they are written, sent
-//! and acknowledged as one. That takes one poll of the commit, and nothing is awaited meanwhile. Votes for ranges that are led
-//! elsewhere are their siblings, and meet them in the store.
+//! The votes of a one-round commit over ranges that this node leads are gathered for the same reason: they are written,
+//! sent and acknowledged as one. That takes one poll of the commit, and nothing is awaited meanwhile. Votes for ranges
+//! that other nodes lead are their siblings, and the store groups them with these.
 //!
 //! Invariant: queued entries are proposed in order, even if their callers are dropped.
 
@@ -30,24 +30,24 @@ const LINGER: Duration = Duration::from_millis(20);
 /// A queue of this length is proposed at once.
 const FULL: usize = 64;
 
-/// The entries of a node that wait.
+/// The queue of a node's delayed entries.
 #[derive(Debug)]
 pub(super) struct ProposalBatcher {
     store: StoreHandle,
-    /// Held for one change, and while what waits is handed to the store.
+    /// Locked for one change, and while the queue is handed to the store.
     waiting: Mutex<Waiting>,
 }
 
 #[derive(Debug, Default)]
 struct Waiting {
     entries: Vec<Proposal>,
-    /// Whether a request waits for one of them.
+    /// Whether a request waits for one of the entries.
     is_due: bool,
     /// How many commits are being gathered.
     gathering: usize,
 }
 
-/// Nothing leaves until it is dropped.
+/// Holds back all entries until it is dropped.
 struct Gathering<'a>(&'a ProposalBatcher);
 
 impl Drop for Gathering<'_> {
@@ -63,7 +63,7 @@ impl ProposalBatcher {
         ProposalBatcher { store, waiting: Mutex::default() }
     }
 
-    /// Proposes the queued entries; while a commit is gathering, once it is all there.
+    /// Proposes the queued entries. If a commit is gathering, that happens when it has finished.
     pub fn flush(&self) {
         let mut waiting = self.waiting.lock();
         waiting.is_due = !waiting.entries.is_empty();
@@ -76,8 +76,8 @@ impl ProposalBatcher {
         }
     }
 
-    /// Queues an entry: whatever is proposed to its range after this call comes behind it in the log. An `urgent` one leaves at
-    /// once, with those that wait.
+    /// Queues an entry; later proposals to its range follow it in the log. An `urgent` entry is proposed at once,
+    /// together with the queue.
     pub fn propose(&self, proposal: Proposal, urgent: bool) {
         let mut waiting = self.waiting.lock();
         waiting.entries.push(proposal);
@@ -91,7 +91,7 @@ impl ProposalBatcher {
         self.store.send(Event::ProposeAtomically(proposals));
     }
 
-    /// Runs `future`; what it proposes in one poll leaves together.
+    /// Runs `future`, and proposes the entries of each of its polls as one batch.
     pub async fn gather<T>(&self, future: impl Future<Output = T>) -> T {
         let mut future = std::pin::pin!(future);
         let polled = |context: &mut Context<'_>| {
@@ -102,7 +102,8 @@ impl ProposalBatcher {
         std::future::poll_fn(polled).await
     }
 
-    /// The outcome of an entry that is not urgent; it is proposed after a moment, if no other has taken it along.
+    /// Awaits the outcome of an entry that is not urgent. Flushes the queue after a moment, unless another entry has
+    /// done so.
     pub async fn linger(&self, mut answer: Receiver<Outcome>, runtime: &Runtime) -> Outcome {
         let outcome = match runtime.timeout(LINGER, &mut answer).await {
             Some(outcome) => outcome,

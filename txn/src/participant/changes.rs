@@ -1,4 +1,4 @@
-//! The leaseholder's side of [`crate::history`]: pages of changes, the frontier, and spans that are given up.
+//! The leaseholder's side of [`crate::history`]: pages of changes, the frontier, and discarding spans.
 //!
 //! A page of changes is admitted like a scan at the end of its interval, so no later commit lands inside the interval, under this
 //! leader or another. The history floor is compared with the beginning of the interval, before and after the read.
@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 impl Participant {
-    /// A [`crate::api::Request::Changes`].
+    /// Handles a [`crate::api::Request::Changes`].
     pub(super) async fn changes(self: &Arc<Self>, view: &ReplicaView, request: ReadChanges) -> Result<Reply, Halt> {
         let ReadChanges { meta, spans, after, mut first_upto, old_values } = request;
         let upto = meta.read_id;
@@ -50,10 +50,10 @@ impl Participant {
         Ok(Reply::Changes { versions: page.finish(), resume })
     }
 
-    /// A [`crate::api::Request::Frontier`].
+    /// Handles a [`crate::api::Request::Frontier`].
     pub(super) fn frontier(&self, spans: &[Span], upto: TxnId) -> Reply {
         let mut state = self.state.lock();
-        // An attempt that is prepared from now on commits above it.
+        // Any attempt that prepares from now on commits above `upto`.
         state.saw(upto);
         let in_the_way = |holder: &&Holder| {
             !holder.state.is_decided()
@@ -69,7 +69,8 @@ impl Participant {
         }
     }
 
-    /// A [`crate::api::Request::Discard`]. The floors rise first, so a read of the span's past fails instead of finding it empty.
+    /// Handles a [`crate::api::Request::Discard`]. The floors rise first, so a read of the span's past fails instead of
+    /// finding it empty.
     pub(super) async fn discard(self: &Arc<Self>, view: &ReplicaView, span: Span, floor: TxnId) -> Result<Reply, Halt> {
         let is_needed = |holder: &Holder| holder.start.read_id < floor || holder.keys.within(&span).next().is_some();
         let is_held = self.state.lock().intents.holders().any(is_needed);

@@ -6,16 +6,16 @@
 //!   3  raise the floor          new requests below it wait, admitted ones finish; one entry
 //!   4  delete                   History and tombstones; markers, records, commit tokens
 //! ```
-//! A floor is in the log before anything is deleted by it, so every later leader refuses what would miss the deleted.
-//! Reads take no latch: they look at the floor again after they have read.
+//! A floor is in the log before anything below it is deleted, so every later leader refuses requests that would need
+//! the deleted data. Reads take no latch: they check the floor again after reading.
 //!
-//! A record that says COMMITTED, of an attempt over several ranges, is collected only once all the other participants have
-//! no more than such a record themselves. So any range with intents of the attempt finds it. ABORTED needs no such care: a
-//! participant without a record of an old attempt will never have one, and the attempt cannot be committed. An arbiter that
-//! was not needed has no record, and could still be given one by a late request: it has ended when its floor has passed the
-//! attempt, because a terminator that finds an undecided register and others that have forgotten takes the attempt for
-//! aborted. The record of a commit token goes with its time: all attempts of a token are of one birth, so none of them
-//! prepares below the floor.
+//! A COMMITTED record of an attempt over several ranges is collected only once every other participant has no more than
+//! such a record left. So any range that still has intents of the attempt finds it. ABORTED needs no such care: a
+//! participant without a record of an old attempt will never get one, so the attempt cannot commit. An arbiter that was
+//! not needed has no record, but a late request could still create one. It therefore counts as finished only when its
+//! floor has passed the attempt, because a terminator that finds one undecided register and others that have forgotten
+//! concludes that the attempt aborted. The record of a commit token is collected by age: all attempts of a token have
+//! the same birth, so none of them prepares below the floor.
 //!
 //! Invariant: floors rise only after every write that was admitted below them has been applied.
 //! Invariant: for each version that a read at or above the history floor sees, the engine holds it.
@@ -39,10 +39,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Deletions in one entry.
+/// Maximum number of deletions in one entry.
 const ENTRY: usize = 1024;
 
-/// Lowers the raising floors again when a raise is over, or called off.
+/// Resets the pending floors when a raise ends or is cancelled.
 struct Raising(Arc<Participant>);
 
 impl Drop for Raising {
@@ -66,7 +66,7 @@ impl Participant {
         let mut sweep = Sweep::new(&view.descriptor.span, floor);
         let mut raised = false;
         loop {
-            // A node that closes does not wait for the end of a walk that finds nothing.
+            // Stops a closing node from waiting for the end of a walk that finds nothing.
             self.current(view.descriptor.generation)?;
             let found = sweep.next(self.engine.as_ref(), ENTRY).map_err(|error| self.failed(error))?;
             let Some(garbage) = found else { return Ok(()) };
@@ -147,7 +147,7 @@ impl Participant {
         Ok(())
     }
 
-    /// Those of these records that may go.
+    /// Filters the records to those that may be deleted.
     async fn forgettable(&self, mut found: Vec<Decided>) -> Vec<Decided> {
         {
             let state = self.state.lock();
@@ -177,7 +177,7 @@ impl Participant {
         found
     }
 
-    /// A [`crate::api::Request::Ended`].
+    /// Handles a [`crate::api::Request::Ended`].
     pub(super) async fn ended(self: &Arc<Self>, records: &[RecordKey]) -> Result<Reply, Halt> {
         // A deposed leader might not know yet of a vote that has been counted.
         self.confirmed_leader().await?;
@@ -237,7 +237,7 @@ impl Participant {
         }
     }
 
-    /// Until all of the first `admitted` latches are released.
+    /// Waits until the first `admitted` latches are all released.
     async fn released(&self, admitted: u64) -> Result<(), Halt> {
         loop {
             let waiting = {
@@ -267,7 +267,7 @@ impl Participant {
                 batch.guard(Keyspace::Data, key.clone(), Expect::StartsWith(id.0.to_be_bytes().to_vec()));
                 batch.delete(Keyspace::Data, key);
             } else {
-                // A write to it is in progress. A tombstone is found by what it hides, so that stays with it.
+                // The key is being written. Tombstones are found through their history, so that history must stay too.
                 let prefix = keys::escape_terminated(&key);
                 history.retain(|engine_key| !engine_key.starts_with(&prefix));
             }
@@ -285,7 +285,7 @@ impl Participant {
         if state.latches.is_held(key) || state.intents.foreign(key, [attempt; 2]).is_some() {
             return false;
         }
-        // What it will be for readers, it is for them already.
+        // Readers need not wait: they see the key as absent both before and after.
         state.latches.take(key.to_vec(), Latch { attempt, at: TxnId(u64::MAX), claim: false });
         latched.add(key.to_vec());
         true

@@ -5,22 +5,20 @@
 //!   C promised away already ─► latch for an ID to be drawn ─► C' := oracle ─► promise reads at C' ─► evaluate ─► propose
 //!                              readers up to the greatest ID seen pass, later ones wait: C' is above all that passed
 //! ```
-//! So a commit is pushed once at most, however many readers there are. It holds latches while it asks the oracle, so it
-//! waits for no other transaction then: what it would wait for is answered [`Reply::NeedHigherId`], and the gateway comes
-//! again.
+//! So a commit is pushed at most once, however many readers there are. It holds latches while it asks the oracle, so it
+//! waits for no other transaction then: instead it answers [`Reply::NeedHigherId`], and the gateway retries.
 //!
-//! **A row that many change** is not held until the entry is applied. Once that is on its way into the log, the next waiter
-//! for the lock is granted it, reads what was proposed, and commits on top of it, so that many commits of one row share an
-//! fsync:
+//! **A contended row** is not held until the entry is applied. Once the entry is proposed, the next waiter is granted
+//! the lock, reads the proposed version, and commits on top of it, so that many commits of one row share an fsync:
 //!
 //! ```text
 //!   A   evaluate ─► log ──────────────────────── fsync ─► applied ─► told
 //!   B        lock granted ─► evaluate ─► log ──────┴────► applied ─► told       guard: A's version is there
 //!   C                             lock granted ─► ...
 //! ```
-//! That is controlled lock violation (Graefe, Lillibridge, Kuno, Tucek, Veitch, SIGMOD 2013); the order of the log takes the
-//! place of tracked dependencies. If A fails, the guards of B and of all behind it fail too. What is refused because of A is
-//! not refused for ever, so it is not answered: B waits until A is applied, and is evaluated again.
+//! That is controlled lock violation (Graefe, Lillibridge, Kuno, Tucek, Veitch, SIGMOD 2013); the order of the log
+//! replaces tracked dependencies. If A fails, the guards of B and of all later commits fail too. A refusal caused by A
+//! is not permanent, so it is not returned: B waits until A is applied, and is evaluated again.
 
 use super::admit::Over;
 use super::propose::{Applied, Entry, Latched};
@@ -40,9 +38,10 @@ use quorate_storage::{Expect, Keyspace};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long latches are held for an ID that is yet to be drawn.
+/// How long latches are held while a commit ID is drawn.
 const DRAWING: Duration = Duration::from_millis(250);
-/// Bytes of versions that one entry may replace: they are not in it, but the applier moves them at once.
+/// Maximum bytes of versions that one entry may replace. They are not in the entry, but the applier moves them in one
+/// step.
 const MOST_MOVED: usize = 32 << 20;
 
 impl Participant {
@@ -69,7 +68,7 @@ impl Participant {
         holding: Option<&Holding>,
     ) -> Result<Reply, Halt> {
         let (latched, changes) = self.admit_one(view, record, &mut prepare).await?;
-        // The lock of a row that was read too early is lost with what was read: either check finds it.
+        // If a speculatively read version is lost, so is the row's lock: either check detects it.
         if !planted("speculation-unchecked") {
             self.still_has(holding)?;
         }
@@ -172,7 +171,7 @@ impl Participant {
         attempt: Attempt,
         commit_id: TxnId,
     ) -> Result<(), Halt> {
-        // A write that has left these tables meanwhile is in the engine, or will never be.
+        // A write that leaves these tables meanwhile is either in the engine or has failed.
         let (mut proposed, committed) = {
             let state = self.state.lock();
             (state.latches.proposed_under(&writes), state.committed_under(&writes))
@@ -204,8 +203,8 @@ impl Participant {
         Ok(())
     }
 
-    /// A refusal is answered with the outcome if there is one. ABORTED is what others read, so it is made so before it is
-    /// answered; the other refusals are permanent by themselves.
+    /// Answers a refused commit, with its outcome if it has one. An ABORTED answer is first made durable, since others
+    /// read the record; the other refusals are permanent anyway.
     async fn refuse_one(self: &Arc<Self>, view: &ReplicaView, record: &RecordKey, halt: Halt) -> Result<Reply, Halt> {
         if matches!(*halt, Reply::Aborted | Reply::LocksLost) {
             return self.refuse(view, record, halt).await;
@@ -216,7 +215,7 @@ impl Participant {
         }
     }
 
-    /// A marker appeared between evaluation and apply; any other guard is held by the latches.
+    /// Handles a failed guard: a marker appeared between evaluation and apply. The latches keep the other guards true.
     fn after_failed_guard(&self, record: &RecordKey) -> Result<Reply, Halt> {
         match self.header(record).map_err(|error| self.failed(error))? {
             Some(header) => Ok(outcome_of(&header)),
@@ -224,7 +223,7 @@ impl Participant {
         }
     }
 
-    /// Checks what a write assumes of the version it replaces; returns that version's ID.
+    /// Checks a write's base against the version that it replaces; returns that version's ID.
     pub(super) fn validate(&self, key: &[u8], base: Base, stored: Option<&Bytes>) -> Result<TxnId, Halt> {
         let newest = match stored {
             None => TxnId(0),
@@ -233,15 +232,15 @@ impl Participant {
         let unchecked = planted(if matches!(base, Base::Is(_)) { "speculation-unchecked" } else { "base-unchecked" });
         match base {
             _ if base.accepts(newest) || unchecked => Ok(newest),
-            // A late copy of its entry may still put it there.
+            // A late copy of the entry that was read speculatively may still write that version.
             Base::Is(read) if newest < read => Err(Box::new(Reply::Aborted)),
             _ => Err(Box::new(Reply::WriteConflict { key: key.to_vec(), newest })),
         }
     }
 }
 
-/// A refusal to admit a commit because of what is held. That may go, and a late copy of the commit could be taken then: so the
-/// attempt has to be ended.
+/// Turns a refusal caused by a held key into a durable abort. The holder may leave, and a late copy of the commit could
+/// then be accepted.
 fn ended_durably(halt: Halt) -> Halt {
     if matches!(*halt, Reply::WriteConflict { .. }) { Box::new(Reply::Aborted) } else { halt }
 }

@@ -1,5 +1,5 @@
-//! Whether a read may be promised: under the bound of the lease, or after a round that confirms the leadership. Rounds are
-//! held one at a time, shared by all reads that wait; each asks for the next bound too.
+//! Decides whether a read may be promised: under the bound of the lease, or after a round that confirms the leadership.
+//! One round runs at a time, shared by all waiting reads; each also asks for the next bound.
 
 use super::admit::Block;
 use super::service::{Halt, Participant};
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::sync::oneshot;
 
-/// The round under way, and the reads that wait for the next one.
+/// The round in progress, and the reads that wait for the next one.
 #[derive(Debug, Default)]
 pub(super) struct Rounds {
     running: bool,
@@ -60,8 +60,8 @@ impl Participant {
         if confirmed { Ok(()) } else { Err(self.not_leader(false)) }
     }
 
-    /// The refusal of an attempt that has no record here. An earlier copy of the request may have been taken, and its record
-    /// collected before this one could look: then it is no refusal.
+    /// The reply that refuses an attempt without a record here. An earlier copy of the request may have been accepted
+    /// and its record collected since; in that case the reply is not a refusal.
     pub(super) fn refusal(&self, attempt: Attempt, halt: Halt) -> Halt {
         match self.state.lock().is_remembered(attempt) {
             Err(Block::Forgotten) => Box::new(Reply::Forgotten),

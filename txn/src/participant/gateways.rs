@@ -1,4 +1,5 @@
-//! Tracks gateways: whether they are alive, which of their attempts hold locks or lay intents, how far back they read.
+//! Tracks gateways: whether they are alive, which of their attempts hold locks or write intents, how far back they
+//! read.
 
 use crate::timing::GATEWAY_SILENCE;
 use crate::{Attempt, TxnId};
@@ -9,25 +10,26 @@ use quorate_storage::NodeId;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-/// A gateway tells that it lives.
+/// A gateway's heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Alive {
     pub gateway: NodeId,
-    /// Its process.
+    /// Identifies the gateway's process.
     pub incarnation: u64,
-    /// Its attempts with smaller counters hold no volatile locks and lay no intents any more, but for these.
+    /// Attempts with smaller counters hold no volatile locks and write no more intents, except those in `active`.
     pub locking: u64,
-    /// Attempts below that may do so, ascending.
+    /// The attempts below `locking` that still may, ascending.
     pub active: Vec<u64>,
     /// The ID at which its oldest transaction began, if that has been open for a while.
     pub oldest: Option<TxnId>,
 }
 
-/// When gateways were last heard of: other nodes' ones at each request that locks, all when they announce themselves.
+/// The last contact with each gateway: a heartbeat, or for other nodes' gateways also any request that locks.
 #[derive(Debug)]
 pub struct Gateways {
     node: NodeId,
-    /// The process of this node's gateway, once it is there. Locks may have come here that a former one had taken.
+    /// The incarnation of this node's gateway, once it runs. Locks of an earlier incarnation may have been handed over
+    /// here.
     own: OnceLock<u64>,
     runtime: Runtime,
     /// By gateway and incarnation. Held for one lookup.
@@ -41,7 +43,7 @@ struct Heard {
     floor: u64,
     /// In ascending order.
     active: Vec<u64>,
-    /// What its oldest transaction reads, when it was announced last.
+    /// The ID at which its oldest transaction reads, as of its last heartbeat.
     oldest: Option<TxnId>,
 }
 
@@ -60,7 +62,7 @@ impl Gateways {
         Gateways { node, own: OnceLock::new(), runtime, heard: Mutex::default() }
     }
 
-    /// This node's gateway has begun to run.
+    /// Records the incarnation of this node's gateway when it starts.
     pub(super) fn begins(&self, incarnation: u64) {
         if self.own.set(incarnation).is_err() {
             tracing::warn!("a node has one gateway");
@@ -87,7 +89,7 @@ impl Gateways {
         let mut heard = self.heard.lock();
         let entry = (alive.gateway.0, alive.incarnation);
         let heard = heard.entry(entry).or_insert(Heard::new(now));
-        // One that was told before may come after.
+        // Heartbeats may arrive out of order.
         if alive.locking >= heard.floor {
             (heard.floor, heard.active) = (alive.locking, alive.active);
         }
@@ -95,7 +97,7 @@ impl Gateways {
         heard.last = now;
     }
 
-    /// What the oldest transaction of all gateways that live reads, as far as they have told.
+    /// The ID at which the oldest transaction of all live gateways reads, according to their heartbeats.
     pub(super) fn oldest(&self) -> Option<TxnId> {
         let heard = self.heard.lock();
         heard.values().filter(|heard| self.is_recent(heard.last)).filter_map(|heard| heard.oldest).min()
@@ -114,15 +116,15 @@ impl Gateways {
         lives && !heard.is_some_and(|heard| heard.is_over(attempt))
     }
 
-    /// Whether the attempt's gateway, this node's too, was heard of lately and has not told that the attempt is over. This
-    /// also holds for intents, which outlive the process of their gateway.
+    /// Whether the attempt's gateway, which may be this node's, was heard from recently and has not reported the
+    /// attempt as ended. This also applies to intents, which outlive their gateway's process.
     pub(super) fn is_at_work(&self, attempt: Attempt) -> bool {
         let heard = self.heard.lock();
         let heard = heard.get(&(attempt.gateway, attempt.incarnation));
         heard.is_some_and(|heard| self.is_recent(heard.last) && !heard.is_over(attempt))
     }
 
-    /// Whether the attempt's gateway has lately named it as one that goes on.
+    /// Whether a recent heartbeat of the attempt's gateway lists it as active.
     pub(super) fn names(&self, attempt: Attempt) -> bool {
         let heard = self.heard.lock();
         let heard = heard.get(&(attempt.gateway, attempt.incarnation));

@@ -1,4 +1,4 @@
-//! Volatile locks over the end of a leadership, and what is told to transactions that have lost theirs.
+//! Carries volatile locks across a change of leader, and fails the transactions that have lost theirs.
 //!
 //! ```text
 //!   planned hand-over   nothing is locked any more ─► LOCKS := table ─► another node leads ─► takes the table, deletes LOCKS
@@ -6,13 +6,14 @@
 //!   split               the entry writes LOCKS for the right half, whose first leader takes it; the left half keeps its own
 //!   crash               the next leader finds no LOCKS, and begins with an empty table
 //! ```
-//! LOCKS lies in the range's own state, so the next leader has it, and it is there only while no leader has served since it
-//! was written. What is lost is lost for good: a transaction names the [grant](crate::lock::Grant) of its locks in later
-//! requests for locks and in its commit, and a range that does not know it refuses both. Others may have the rows by then.
+//! LOCKS is part of the range's replicated state, so the next leader has it, and it exists only while no leader has
+//! served since it was written. A lost lock stays lost: a transaction names the [grant](crate::lock::Grant) of its
+//! locks in later lock requests and in its commit, and a range that does not know the grant refuses both. Others may
+//! hold the rows by then.
 //!
-//! A commit asks each range where it has locked: with the prepare if it writes there, apart ([`Request::Holds`]) if not,
-//! and then only after its commit ID was drawn. So a transaction that gets a lock after that answer, from whichever leader,
-//! reads at a greater S in its next statement, and sees the commit or makes it impossible.
+//! A commit checks its locks in each range where it has any: with the prepare if it writes there, otherwise by a
+//! separate [`Request::Holds`] after its commit ID was drawn. So a transaction that gets a lock after that check, from
+//! whichever leader, reads at a greater S in its next statement, and either sees the commit or makes it impossible.
 //!
 //! [`Request::Holds`]: crate::api::Request::Holds
 
@@ -33,19 +34,19 @@ use quorate_storage::{Error, Feature, Keyspace, RangeId, codec, keys};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Where the locks are, in this range's part of [`Keyspace::Local`], while no leader has them.
+/// The key, in this range's part of [`Keyspace::Local`], that stores the locks between two leaders.
 const LOCKS: &[u8] = b"floor/locks";
-/// The longest table that travels, in bytes: some ten thousand locks. Holders of more are told that they have lost them.
+/// Maximum bytes of a lock table that is handed over: some ten thousand locks. A larger table is lost, and its holders
+/// fail.
 const MOST_BYTES: usize = 1 << 20;
-/// How long writes that are under way may keep a hand-over waiting.
+/// How long writes in flight may delay a hand-over.
 const QUIET: Duration = Duration::from_millis(250);
 const LOOK: Duration = Duration::from_millis(20);
 
-/// What [`LOCKS`] holds.
+/// The value stored under [`LOCKS`].
 #[derive(Encode, Decode)]
 struct Packed {
-    /// The range that they are meant for: the right half of a split inherits what the left one has there, and the other way
-    /// round.
+    /// The range that the locks are meant for. Needed because both halves of a split inherit the stored value.
     range: RangeId,
     locks: Vec<Travelling>,
 }
@@ -61,7 +62,7 @@ pub(super) struct Locking {
 }
 
 impl Participant {
-    /// Locks and reads for a transaction that keeps track of its locks.
+    /// Locks and reads for a transaction that tracks its locks.
     pub(super) async fn lock(self: &Arc<Self>, view: &ReplicaView, locking: Locking) -> Result<Reply, Halt> {
         if let Some(grant) = locking.held {
             self.still_has(Some(&Holding { owner: locking.meta.attempt, grant }))?;
@@ -82,14 +83,14 @@ impl Participant {
         }
     }
 
-    /// A [`crate::api::Request::Holds`].
+    /// Handles a [`crate::api::Request::Holds`].
     pub(super) async fn holds(&self, holding: &Holding) -> Result<Reply, Halt> {
-        // A deposed leader does not know whether they were granted again since.
+        // A deposed leader would not know if the locks were granted to another transaction since.
         self.confirmed_leader().await?;
         self.still_has(Some(holding)).map(|()| Reply::Ok)
     }
 
-    /// Gives locks back, unless they are on their way to another leadership: then the request follows them.
+    /// Releases locks. If they are being handed over, the request is redirected to the next leader.
     pub(super) async fn unlock(
         &self,
         view: &ReplicaView,
@@ -113,7 +114,7 @@ impl Participant {
         Ok(Reply::Ok)
     }
 
-    /// Whether a split or a hand-over would soon lose the locks, since they are too many to travel.
+    /// Whether the locks are close to being too many for a split or a hand-over, which would lose them.
     pub fn has_many_locks(&self) -> bool {
         self.state.lock().locks.exceeds(MOST_BYTES / 2)
     }
@@ -135,7 +136,7 @@ impl Participant {
         Some(batch)
     }
 
-    /// What an earlier leader has left to this one; `None` if there is nothing to take or to clear away.
+    /// The locks that an earlier leader stored for this one; `None` if there is nothing to take over or delete.
     pub(super) fn packed_locks(&self) -> Result<Option<Vec<Travelling>>, Error> {
         let Some(stored) = self.engine.get(Keyspace::Local, &keys::local_key(self.range, LOCKS))? else {
             return Ok(None);
@@ -144,13 +145,13 @@ impl Participant {
         Ok(Some(if range == self.range { locks } else { Vec::new() }))
     }
 
-    /// Adds to `batch` that the locks have a leader again.
+    /// Adds to `batch` the removal of the stored locks, which have a leader again.
     pub(super) fn take_packed(&self, batch: &mut EntryBatch) {
         batch.delete(Keyspace::Local, keys::local_key(self.range, LOCKS));
     }
 
-    /// Leaves the locks to the next leader, and suspends requests until there is one. The caller hands the leadership over
-    /// right after this; `false`: not now.
+    /// Stores the locks for the next leader, and suspends requests until there is one. The caller transfers the
+    /// leadership right after this. Returns `false` if that is not possible now.
     pub(super) async fn hand_over(self: &Arc<Self>) -> Result<bool, Halt> {
         let Some(view) = self.store.view(self.range).filter(|_| self.is_ready()) else { return Ok(false) };
         let latched = {
@@ -174,7 +175,7 @@ impl Participant {
         Ok(true)
     }
 
-    /// Until no write is under way.
+    /// Waits until no write is in flight.
     async fn quiet(&self) -> Result<(), Halt> {
         loop {
             let waiting = {
@@ -188,7 +189,7 @@ impl Participant {
         }
     }
 
-    /// Keeps the range still until it is led elsewhere. If it never is, the locks are this leadership's own again.
+    /// Keeps the range frozen until another node leads it. If none does in time, this leader takes the locks back.
     async fn await_successor(self: Arc<Self>, latched: Latched, wrote: bool) {
         let deadline = self.runtime.now() + LEADER_TRANSFER;
         while !self.is_stopped() {

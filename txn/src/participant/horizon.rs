@@ -5,8 +5,8 @@
 //!                    ▲ retention                ▲ a minute
 //!                    history floor              attempt floor          neither above the oldest transaction known of
 //! ```
-//! Time is this node's own, and only age is taken from it: a wrong clock makes a node forget too early or too late, and the
-//! ranges refuse requests that come too late. Nothing else depends on it.
+//! The times come from this node's clock and are used only as ages. With a wrong clock a node collects too early or too
+//! late, and the ranges refuse requests that need collected data. Nothing else depends on it.
 //!
 //! The samples begin with the process. Until they span the retention, the node asks the oracle, whose samples are in its log
 //! ([`crate::Client::collect_earlier`]).
@@ -19,12 +19,12 @@ use std::time::Duration;
 
 /// The default of the setting `hold_limit`.
 pub const HOLD_LIMIT: Duration = Duration::from_hours(24);
-/// Decided records are kept for so long, or for the retention if that is shorter.
+/// How long decided records are kept, unless the retention is shorter.
 const RECORDS: Duration = Duration::from_secs(60);
 /// Bounds of the pause between two samples.
 const SAMPLING: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(10));
 
-/// What is to be done now.
+/// The tasks that are due now.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Due {
     pub sample: bool,
@@ -32,7 +32,7 @@ pub(super) struct Due {
     pub history: bool,
 }
 
-/// Ages of IDs, and when garbage is looked for.
+/// Tracks the ages of IDs, and schedules garbage collection.
 #[derive(Debug, Default)]
 pub(super) struct Horizon {
     retention: Option<Duration>,
@@ -46,7 +46,7 @@ pub(super) struct Horizon {
 }
 
 impl Horizon {
-    /// Another retention, from now on; `None` collects nothing.
+    /// Changes the retention; `None` collects nothing.
     pub fn retain(&mut self, retention: Option<Duration>, now: Instant) {
         self.retention = retention;
         self.next_sample = retention.map(|_| now);
@@ -64,7 +64,7 @@ impl Horizon {
         self.retention.filter(|retention| spanned.is_none_or(|spanned| spanned < *retention))
     }
 
-    /// What is due; it is not due again until its time has come again.
+    /// Returns the tasks that are due, and schedules their next turn.
     pub fn due(&mut self, now: Instant) -> Due {
         let Some(retention) = self.retention else { return Due::default() };
         let is_due = |next: &mut Option<Instant>, pause: Duration| {
@@ -81,7 +81,7 @@ impl Horizon {
         }
     }
 
-    /// The newest ID had been handed out by `now`.
+    /// Records that `newest` had been handed out by `now`.
     pub fn sample(&mut self, now: Instant, newest: TxnId) {
         self.samples.push_back((now, newest));
         let kept = self.retention.unwrap_or_default();

@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Pause before it is asked again what shall become of an attempt that its client holds. It decides nothing.
+/// The pause between two checks of a detached attempt's record. It decides nothing.
 const DETACHED_PAUSE: Duration = Duration::from_secs(5);
 
 impl Participant {
@@ -31,7 +31,7 @@ impl Participant {
         }
     }
 
-    /// One look at everything that may have been left behind.
+    /// Checks once for abandoned locks, attempts and intents.
     pub(super) fn tick(self: &Arc<Self>) {
         if !self.is_ready() {
             return;
@@ -51,7 +51,7 @@ impl Participant {
             }
             return;
         }
-        // An earlier leader began to resolve them, or a request that went away.
+        // An earlier leader or a cancelled request may have left decided intents unresolved.
         let decided = state.intents.holders().filter(|holder| holder.state.is_decided());
         let decided: Vec<RecordKey> = decided.map(|holder| holder.record.clone()).collect();
         let undecided = state.intents.holders().filter(|holder| !holder.state.is_decided());
@@ -96,7 +96,7 @@ impl Participant {
         let locks = intents.chain(volatile).chain(waiting).take(room);
         all.locks.extend(locks.map(|(key, mode, attempt, granted)| Locked { range, key, mode, attempt, granted }));
         if all.locks.len() >= MOST {
-            // A list that was cut short still explains every wait.
+            // List contended locks first, so that a truncated list still explains every wait.
             let contended: BTreeSet<&[u8]> = state.locks.list_contended().map(|(key, ..)| key).collect();
             all.locks.retain(|lock| lock.mode.is_none() || !contended.contains(lock.key.as_slice()));
             for (key, mode, attempt, granted) in state.locks.list_contended().take(MOST) {
@@ -154,14 +154,14 @@ impl Participant {
                 return Ended::Perhaps;
             }
         };
-        // Recovery could only abort such an attempt, which is often a long one, and its gateway says that it goes on.
+        // Recovery could only abort such an attempt, which is often a long one, and its gateway reports it as active.
         // Votes on path FAST, which has no acceptors, are never spared: see `admit::Patience`.
         let is_spared = plan.foreign_reads && (!plan.acceptors.is_empty() || planted("refused-spared"));
         if is_spared && plan.detached.is_none() && self.gateways.names(record.attempt) {
             return Ended::Perhaps;
         }
         if plan.participants.is_empty() {
-            // Its chunks were still being laid: no other range can have decided it.
+            // The attempt was still writing chunks, so no other range can have decided it.
             plan.participants = vec![record.part_key.clone()];
             plan.acceptors = plan.participants.clone();
         }

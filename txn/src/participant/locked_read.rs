@@ -1,14 +1,15 @@
 //! Reads that lock: `FOR UPDATE`, `FOR SHARE`, and rows about to be written.
 //!
 //! Keys are locked first, then their newest state is read, so that a request that waited sees what the previous holder
-//! wrote. What is read is the state at one ID: at S if nothing newer was met, else at the newest ID met.
+//! wrote. The result is the state at one ID: at S if no newer version was found, else at the newest ID found.
 //!
-//! Locks can be lost while a request waits for more of them: a gateway that was silent has its own given to others, and those that
-//! it waits for may come to it in that very moment. All locks of an attempt have one [grant](Grant) as long as none is lost, so the
-//! request compares it after each.
+//! Locks can be lost while a request waits for further ones: a silent gateway's locks are given to others, and the lock
+//! that it waits for may be granted to it at that very moment. All locks of an attempt share one [grant](Grant) as long
+//! as none is lost, so the request compares the grant after each lock.
 //!
-//! A transaction that locks one key and reveals nothing before it has committed need not wait until that is applied: it
-//! gets what is proposed (see [`super::commit_one`]), without a promise, and its commit assumes exactly that version.
+//! A transaction that locks one key and reveals nothing before it has committed need not wait until the key's newest
+//! version is applied. It reads the proposed version (see [`super::commit_one`]) without a promise, and its commit
+//! requires exactly that version.
 
 use super::admit::{Block, Reading};
 use super::holding::Locking;
@@ -26,14 +27,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often a read starts over after concurrent writes, before its gateway is asked to come again.
+/// How often a read restarts after concurrent writes, before its gateway is asked to retry.
 const MAX_ROUNDS: usize = 16;
 
-/// How long NOWAIT and SKIP LOCKED wait for a row that is being committed: its client may have been told so, while this range
-/// is yet to hear of it.
+/// How long NOWAIT and SKIP LOCKED wait for a row that is being committed. The writer's client may already have been
+/// told of the commit before this range hears of it.
 const MOMENT: Duration = Duration::from_millis(50);
 
-/// Intents in a span from which on SKIP LOCKED looks at those of one page only.
+/// With more intents than this in a span, SKIP LOCKED considers only those of one page.
 const MANY_INTENTS: usize = 64;
 
 /// A read that locks, and what it has locked so far.
@@ -42,7 +43,7 @@ struct Locker<'a> {
     reads: &'a [Read],
     mode: LockMode,
     wait: LockWait,
-    /// Of the request, among those of its transaction.
+    /// The request's sequence number in its transaction.
     order: u32,
     /// Rows of scans that are locked.
     locked: BTreeSet<Vec<u8>>,
@@ -50,16 +51,16 @@ struct Locker<'a> {
     skipped: BTreeSet<Vec<u8>>,
     /// Whether it had to wait for a lock.
     waited: bool,
-    /// What the locks of the attempt are called, if it has any.
+    /// The grant of the attempt's locks, if it has any.
     grant: Option<Grant>,
 }
 
-/// The newest state of what was read.
+/// The result of reading the newest state.
 struct Newest {
     results: Vec<ReadResult>,
-    /// Where it holds, and is promised.
+    /// The ID at which the result is valid and promised.
     at: TxnId,
-    /// Since when the keys in the results have been as they are.
+    /// The ID since which the keys in the results are unchanged.
     shown: TxnId,
 }
 
@@ -110,8 +111,8 @@ impl Participant {
         Err(Box::new(Reply::NotReady))
     }
 
-    /// Cuts a scan over many intents into its first page and the rest, since all intents of a span are skipped one by one. Any cut is
-    /// right, so the engine is asked without admission.
+    /// Splits a scan over many intents into its first page and the rest, since all intents of a span are skipped one by
+    /// one. Any split point is correct, so the engine is read without admission.
     fn first_page(&self, meta: TxnMeta, reads: &[Read]) -> Result<Option<(Read, Span)>, Halt> {
         let &[Read::Scan { ref span, limit, reverse }] = reads else { return Ok(None) };
         if self.state.lock().intents.blocks_span(span, NEWEST, [meta.attempt; 2]).nth(MANY_INTENTS).is_none() {
@@ -123,7 +124,8 @@ impl Participant {
         Ok(Some((Read::Scan { span: Span::new(start.clone(), end.clone()), limit, reverse }, rest)))
     }
 
-    /// Answers a read of a key that is locked for it, if the newest version there is not applied yet.
+    /// Answers a read of a key that the request has locked, if the key's newest version is proposed but not yet
+    /// applied.
     fn speculate(&self, locker: &Locker<'_>, key: &[u8]) -> Result<Option<Reply>, Halt> {
         let proposed = {
             let state = self.state.lock();
@@ -143,7 +145,7 @@ impl Participant {
         let waiting = {
             let mut state = self.state.lock();
             if state.frozen {
-                // The locks are on their way to another leadership.
+                // The locks are being handed over to another leader.
                 return Err(Box::new(Reply::NotReady));
             }
             if locker.wait != LockWait::Wait && state.locks.would_wait(key, owner, locker.mode) {
@@ -165,7 +167,7 @@ impl Participant {
         locker.got(grant)
     }
 
-    /// Reads the newest state once no write in it is under way, and promises it at the ID where it holds.
+    /// Reads the newest state once no write to it is in flight, and promises it at the ID where it is valid.
     async fn read_newest(self: &Arc<Self>, view: &ReplicaView, locker: &mut Locker<'_>) -> Result<Newest, Halt> {
         let mut at = locker.meta.read_id;
         for _ in 0..MAX_ROUNDS {
@@ -176,7 +178,7 @@ impl Participant {
             self.still_whole(locker.meta.read_id)?;
             self.current(view.descriptor.generation)?;
             if read.greatest <= at {
-                // What holds a key that was left out may yet commit at or below `at`, and put something there.
+                // The holder of a skipped key may still commit at or below `at`, and fill the vacancy.
                 read.vacant.retain(|vacancy| !locker.skipped.iter().any(|key| vacancy.span.contains(key)));
                 self.note_vacant(read.vacant, at);
                 if read.shown > locker.meta.read_id && !locker.skipped.is_empty() {
@@ -245,7 +247,7 @@ impl Participant {
 }
 
 impl Locker<'_> {
-    /// A key is locked, and this is what the locks of the attempt are called now.
+    /// Notes that a key was locked under `grant`, and fails if the attempt's grant has changed.
     fn got(&mut self, grant: Option<Grant>) -> Result<bool, Halt> {
         if (grant.is_none() || self.grant.is_some() && self.grant != grant) && !planted("grant-unchecked") {
             return Err(Box::new(Reply::Aborted));
@@ -254,7 +256,7 @@ impl Locker<'_> {
         Ok(true)
     }
 
-    /// The key is held by another transaction, and this request does not wait.
+    /// Handles a key that another transaction holds, for a request that does not wait.
     fn give_up(&mut self, key: &[u8]) -> Result<bool, Halt> {
         if self.wait == LockWait::NoWait {
             return Err(Box::new(Reply::LockNotAvailable { key: key.to_vec() }));

@@ -1,4 +1,4 @@
-//! The participant: what the leaseholder of a range does for transactions.
+//! The participant: the transactional side of a range's leaseholder.
 //!
 //! One [`Participant`] lives for one range and one Raft term of this node's leadership.
 //!
@@ -27,27 +27,28 @@
 //! commit `k` at C = 9. That would change what the first has read, so `admit` refuses the ID. At C = 11 the write is admitted,
 //! latched and proposed. Until it is applied, a read of `k` at 10 passes the latch and one at 11 waits.
 //!
-//! A promise at S is allowed at once when S is at most the bound of the [lease](quorate_storage::store::Lease): a quorum of
-//! voters has granted it to this term, and reports it with every later vote. Or when S is at most `confirmed`: the greatest
-//! ID known to be handed out when a round started that confirmed this leadership. Every leader elected after that takes as
-//! its floor the greatest of what its voters granted, what its log holds, and an oracle ID drawn after its own first entry,
-//! which is above `confirmed`; so it refuses whatever would break the promise. Otherwise the read joins the next round,
-//! which asks for a bound ahead of it as well. A range with one voter needs neither: no other replica can be elected.
+//! A promise at S is allowed at once in two cases. Either S is at most the bound of the
+//! [lease](quorate_storage::store::Lease), which a quorum of voters has granted to this term and reports with every
+//! later vote. Or S is at most `confirmed`: the greatest ID known to be handed out at the start of a round that
+//! confirmed this leadership. Every later leader takes as its floor the greatest of three IDs: the bounds that its
+//! voters granted, the floor in its log, and an oracle ID drawn after its own first entry, which is above `confirmed`.
+//! So it refuses any write that would break the promise. In all other cases the read joins the next round, which also
+//! asks for a higher bound. A range with one voter needs neither: no other replica can be elected.
 //!
-//! Whether a promise is allowed is asked before it enters the read cache. That order is safe: later leaders refuse by their
-//! floor, and this one checks writes against the cache under the same mutex that adds the promise. A bound that is taken
-//! away in between does not matter, since S had been handed out before.
+//! A promise is checked before it enters the read cache. That order is safe: later leaders refuse by their floor, and
+//! this one checks writes against the cache under the same mutex that adds the promise. It does not matter if the bound
+//! is revoked in between, since S had been handed out before.
 //!
 //! A split is evaluated alone: new requests wait from its evaluation until this replica has applied it, because from
 //! its commit on another node may lead the right half, with a floor that knows nothing of bounds granted to the left. A
 //! change of members takes the bound away in the store; reads go on by rounds.
 //!
-//! A request whose caller goes away while its entry is under way is finished by a task, so that latches are never
-//! released before the outcome is known.
+//! If a request is cancelled while its entry is in flight, a task finishes it, so that latches are never released
+//! before the outcome is known.
 //!
-//! A contended row is handed on as soon as its next version is on its way into the log: the next waiter is granted the
-//! newest value, with an ID that was drawn meanwhile (`ahead`), and commits on top of what is not applied yet
-//! (`commit_one`). Writers that lock nothing take turns at a key in the order of their IDs.
+//! A contended row is handed on as soon as its next version is proposed: the next waiter is granted the newest value,
+//! with an ID that was drawn meanwhile (`ahead`), and commits on top of the unapplied version (`commit_one`). Writers
+//! that lock nothing take turns at a key in the order of their IDs.
 //!
 //! Volatile locks outlive a planned end of the leadership, and a transaction that has lost some cannot commit (`holding`).
 //!

@@ -1,8 +1,8 @@
 //! Pinned boundaries: a range whose first key is pinned is not merged into its left neighbour.
 //!
-//! The floor [`PINS`] lists pinned keys. The right half of a split inherits floors, so each split writes the list for both halves,
-//! and each half looks for its own first key. A range without the list was made by a release that did not tell splits by hand from
-//! splits by size, and counts as pinned.
+//! The floor [`PINS`] lists pinned keys. The right half of a split inherits floors, so each split writes the list for
+//! both halves, and each half looks for its own first key. A range without the list comes from a release that did not
+//! distinguish manual splits from splits by size, and counts as pinned.
 
 use super::propose::{Applied, Entry};
 use super::service::{Halt, Participant};
@@ -52,7 +52,7 @@ impl Participant {
 
     /// Pins or unpins the first key of the range.
     pub(super) async fn set_pin(self: &Arc<Self>, view: &ReplicaView, is_pinned: bool) -> Result<Reply, Halt> {
-        // Written even if the list says so already: a deposed leader may not know of a seal or a later list.
+        // Write even if the list already agrees: a deposed leader may not know of a seal or a later list.
         let mut batch = EntryBatch::default();
         self.put_pins(is_pinned.then_some(view.descriptor.span.start.as_slice()), &mut batch);
         match self.propose(Entry::new(view.descriptor.generation, batch), |_| {}).await? {

@@ -1,21 +1,21 @@
-//! Votes: intents and a register in one entry, or a NO that stays.
+//! Votes. A yes writes intents and a register in one entry; a no is permanent.
 //!
 //! ```text
 //!   CanCommit     no commit ID yet     any refusal is made ABORTED durably before it is answered
 //!   PrepareFast   at a commit ID       its commit token closed, or held by an attempt that must not be waited for: as
 //!                                      above
-//!                                      promised above the ID, or a newer version is there: for ever, nothing is written
-//!   both          below the floor of what is collected: for ever, nothing is written
+//!                                       promised above the ID, or a newer version: permanent, nothing is written
+//!    both          below the floor of garbage collection: permanent, nothing is written
 //! ```
-//! A vote may supersede an earlier one of the same transaction, which was refused elsewhere: one entry makes that ABORTED
-//! and lays the intents anew, under the latches of both records. An attempt that is refused because of a promise claims its
-//! keys for a moment, so that the next attempt is not refused for a later one.
+//! A vote may supersede an earlier one of the same transaction that was refused elsewhere: one entry makes the earlier
+//! one ABORTED and rewrites the intents, under the latches of both records. An attempt that is refused because of a
+//! promise claims its keys for a moment, so that a later promise does not refuse the next attempt too.
 //!
-//! A vote replaces the row locks on its keys. A transaction that relies on these supersedes it by CanCommit, which is refused if
-//! recovery has aborted the vote: others may have had the rows since.
+//! A vote replaces the row locks on its keys. A transaction that relies on those locks supersedes the vote by
+//! CanCommit, which is refused if recovery has aborted the vote: others may have held the rows since.
 //!
-//! A promise refuses for ever only once this leadership was confirmed after it: every later leader's floor is then above
-//! it. Otherwise a copy of the same prepare might still be taken by another leader.
+//! A refusal because of a promise is permanent only once this leadership was confirmed after the promise: every later
+//! leader's floor is then above it. Otherwise another leader might still accept a copy of the same prepare.
 
 use super::admit::Block;
 use super::propose::{Applied, Entry, Latched};
@@ -33,13 +33,13 @@ use quorate_storage::{Expect, Keyspace, Span};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long keys are claimed for an attempt that is on its way: it needs an ID of the oracle, and a message.
+/// How long keys are claimed for the next attempt, which first needs an ID from the oracle and a message.
 const CLAIM: Duration = Duration::from_millis(50);
 
-/// Writes for which it pays to look whether there is anything between them.
+/// From this many writes on, one scan to check that their span is empty is cheaper than a lookup for each.
 const MANY: usize = 64;
 
-/// Keys that are claimed, until it is dropped or the next attempt has taken them.
+/// Claims keys until it is dropped or the next attempt takes them over.
 struct Claim {
     participant: Arc<Participant>,
     attempt: Attempt,
@@ -53,19 +53,19 @@ impl Drop for Claim {
 }
 
 impl Participant {
-    /// Votes: PREPARED with all intents laid, or ABORTED with the reason. A repeated request is answered with the
+    /// Votes: PREPARED with all intents written, or ABORTED with the reason. A repeated request is answered with the
     /// register.
     pub(super) async fn can_commit(self: &Arc<Self>, view: &ReplicaView, prepare: Prepare) -> Result<Reply, Halt> {
         self.lay(view, prepare, RegisterState::Prepared).await
     }
 
-    /// Lays a chunk of intents; the register is PENDING afterwards.
+    /// Writes a chunk of intents; the register is PENDING afterwards.
     pub(super) async fn spill(self: &Arc<Self>, view: &ReplicaView, prepare: Prepare) -> Result<Reply, Halt> {
         self.lay(view, prepare, RegisterState::Pending).await
     }
 
-    /// Votes on path FAST: PREPARED at the commit ID of the prepare, or a refusal for ever. A repeated request is answered
-    /// with the register. A transaction that has lost the locks which it names is refused.
+    /// Votes on path FAST: PREPARED at the prepare's commit ID, or a permanent refusal. A repeated request is answered
+    /// with the register. A transaction that has lost the locks that it names is refused.
     pub(super) async fn prepare_fast(
         self: &Arc<Self>,
         view: &ReplicaView,
@@ -108,7 +108,7 @@ impl Participant {
         let changes = match admitted.await? {
             Ok(changes) => changes,
             Err(above) => {
-                // The holder may go, and then a late copy of this prepare could be taken.
+                // The holder may leave, and a late copy of this prepare could then be accepted.
                 let reason = Box::new(Reply::NeedHigherId { above });
                 return self.refuse(view, record, reason).await.or_else(|halt| Ok(*halt));
             }
@@ -145,7 +145,7 @@ impl Participant {
         self.answer_vote(view, &record, laid).await
     }
 
-    /// The reply to a vote of three-phase commit, or to a piece before it: a refusal is made final first.
+    /// The reply to a vote of three-phase commit, or to a chunk before it. A refusal is made durable first.
     pub(super) async fn answer_vote(
         self: &Arc<Self>,
         view: &ReplicaView,
@@ -195,8 +195,9 @@ impl Participant {
         }
     }
 
-    /// Once the intents are in the engine, the index knows them, and a vote needs no volatile locks on their keys any more.
-    /// Those on other keys stay until the decision: their waiters may read what this transaction has yet to commit.
+    /// Proposes an attempt's intents. Once they are in the engine they are indexed, and a vote releases the volatile
+    /// locks on their keys. Locks on other keys stay until the decision: their waiters may read what this transaction
+    /// has yet to commit.
     pub(super) async fn propose_holder(
         self: &Arc<Self>,
         entry: Entry,
@@ -218,7 +219,7 @@ impl Participant {
         .await
     }
 
-    /// Header, plan and intents; guarded by the header before and by the versions that were validated.
+    /// Builds the entry with header, plan and intents, guarded by the previous header and by the validated versions.
     pub(super) fn intents(
         &self,
         record: &RecordKey,
@@ -237,7 +238,7 @@ impl Participant {
         if header.core.state == RegisterState::Prepared {
             batch.put(Keyspace::Record, record::plan_key(record), plan_of(prepare, header).encode());
         }
-        // Asked first: an intent that it does not name is in Data by then.
+        // Taken before the engine is read: a committed intent that is missing here is in Data by then.
         let committed = self.state.lock().committed_under(&prepare.writes);
         let (is_vacant, has_intents) = self.look_between(prepare)?;
         for write in &prepare.writes {
@@ -260,8 +261,8 @@ impl Participant {
         Ok(batch)
     }
 
-    /// Whether no row lies between the first and the last write, and whether the attempt has laid intents there before: two looks
-    /// instead of two for each write, where there are many.
+    /// Returns whether the span from the first to the last write holds no row, and whether the attempt already has
+    /// intents in it. With many writes, these two checks replace two for each write.
     fn look_between(&self, prepare: &Prepare) -> Result<(bool, bool), Halt> {
         let [first, .., last] = prepare.writes.as_slice() else { return Ok((false, true)) };
         let span = Span::new(first.key.clone(), Span::point(&last.key).end);
@@ -273,7 +274,7 @@ impl Participant {
         Ok((found.map_err(|error| self.failed(error))?.is_none(), has_intents))
     }
 
-    /// Ends an attempt that was refused for ever; its intents, if there are any, are replaced by the same entry.
+    /// Aborts a permanently refused attempt. The same entry replaces its intents, if it has any.
     fn supersede(&self, batch: &mut EntryBatch, record: &RecordKey, is_by_fast: bool) -> Result<(), Halt> {
         let before = self.header(record).map_err(|error| self.failed(error))?;
         let (key, message) = (record::header_key(record), Message::DoAbort);
@@ -294,7 +295,7 @@ impl Participant {
         }
     }
 
-    /// Keeps later readers away from the keys of a vote that is refused for a promise, until the next attempt comes.
+    /// Blocks later readers of the keys of a vote that a promise refused, until the next attempt arrives.
     fn claim(self: &Arc<Self>, record: &RecordKey, prepare: &Prepare) {
         let Some(keys) = self.state.lock().claim(prepare, &latch_key(record)) else { return };
         let claim = Claim { participant: self.clone(), attempt: record.attempt, keys };
@@ -305,7 +306,7 @@ impl Participant {
         });
     }
 
-    /// Makes a refusal durable: NONE and PENDING become ABORTED. If the register knows better, it is the answer.
+    /// Makes a refusal durable: NONE and PENDING become ABORTED. A register in any other state is the answer instead.
     pub(super) async fn refuse(
         self: &Arc<Self>,
         view: &ReplicaView,
@@ -319,7 +320,7 @@ impl Participant {
     }
 }
 
-/// What the coordinator needs to know of a register.
+/// The part of a register that the coordinator needs.
 pub(super) fn vote(header: &Header) -> Reply {
     Reply::Register(Header::register(Some(header), Plan::default()))
 }

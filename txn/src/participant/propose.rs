@@ -1,4 +1,4 @@
-//! Proposing an entry, and what must happen afterwards whatever becomes of the caller.
+//! Proposes entries, and cleans up after them even if the caller is cancelled.
 
 use super::service::{Halt, Participant};
 use super::state::{State, WHOLE_RANGE};
@@ -24,21 +24,21 @@ pub(super) struct Latched {
     keys: Vec<Vec<u8>>,
     /// Whether the whole range is latched.
     whole: bool,
-    /// Whose versions have taken the place of latches.
+    /// The attempt whose proposed versions have replaced the latches.
     proposed: Option<Attempt>,
-    /// The keys have a version at this ID now.
+    /// The ID of the versions that were written to the keys.
     wrote: Option<TxnId>,
 }
 
 impl Latched {
-    /// Of a record and keys.
+    /// Takes over the latches of a record and of keys.
     pub fn new(participant: &Arc<Participant>, record: Vec<u8>, keys: Vec<Vec<u8>>) -> Latched {
         let mut latched = Latched::nothing(participant);
         (latched.record, latched.keys) = (Some(record), keys);
         latched
     }
 
-    /// Of nothing yet.
+    /// An empty set of latches.
     pub fn nothing(participant: &Arc<Participant>) -> Latched {
         let participant = participant.clone();
         Latched { participant, record: None, keys: Vec::new(), whole: false, proposed: None, wrote: None }
@@ -49,7 +49,7 @@ impl Latched {
         self.keys.push(key);
     }
 
-    /// Of the whole range.
+    /// Takes over the latch of the whole range.
     pub fn whole(participant: &Arc<Participant>) -> Latched {
         let mut latched = Latched::nothing(participant);
         latched.whole = true;
@@ -76,15 +76,15 @@ pub(super) struct Entry {
     pub admin: Option<Admin>,
     /// Held until the outcome is known.
     pub latched: Option<Latched>,
-    /// The versions that the entry writes under the latched keys.
+    /// The ID of the versions that the entry writes to the latched keys.
     pub wrote: Option<TxnId>,
-    /// Versions of this attempt that others may write on top of as soon as the entry is on its way into the log.
+    /// Versions of this attempt that others may write on top of as soon as the entry is proposed.
     pub open: Option<(Attempt, Vec<(Vec<u8>, Bytes)>)>,
-    /// The holder whose intents it turns into versions at this ID, all of them: requests need not wait for that.
+    /// The holder whose intents all become versions at this ID. Requests need not wait for the entry to be applied.
     pub commits: Option<(RecordKey, TxnId)>,
     /// No request waits for it, so it may be delayed to share a batch.
     pub patient: bool,
-    /// What is proposed to other ranges at the same time.
+    /// Groups the entry with those proposed to other ranges at the same time.
     pub siblings: Option<Siblings>,
 }
 
@@ -96,7 +96,7 @@ impl Entry {
     }
 }
 
-/// What became of an entry that was raft-committed.
+/// The result of applying a raft-committed entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Applied {
     /// It had its effect, at this Raft index.
@@ -105,14 +105,14 @@ pub(super) enum Applied {
     Guard(usize),
 }
 
-/// The proposer's end of a proposal.
+/// The proposer's handle on a proposal.
 struct Pending {
     answer: oneshot::Receiver<Outcome>,
     /// The greatest ID that was known to be handed out before.
     seen: TxnId,
 }
 
-/// A proposal under way. Dropping it leaves the rest to a task.
+/// A proposal in flight. If it is dropped, a task finishes it.
 struct UnderWay {
     future: Option<Pin<Box<dyn Future<Output = Outcome> + Send>>>,
 }
@@ -149,7 +149,7 @@ impl Participant {
     ) -> Result<Applied, Halt> {
         let (proposal, pending) = self.pending(&mut entry);
         self.batcher.propose(proposal, !entry.patient);
-        // Only now may other entries be evaluated on top of this one: they come behind it in the log.
+        // Only now may other entries be evaluated on top of this one: they follow it in the log.
         if let (Some(latched), Some(id), Some((attempt, versions))) =
             (&mut entry.latched, entry.wrote, entry.open.take())
         {
@@ -228,7 +228,7 @@ impl Participant {
                     latched.wrote = wrote;
                 }
             }
-            // It may still be applied, in a later term: nothing may be answered any more.
+            // The entry may still be applied in a later term, so this leader must stop answering.
             Outcome::Ambiguous | Outcome::Stopped => self.step_down(),
             _ => {}
         }

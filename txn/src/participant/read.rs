@@ -17,30 +17,31 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Bytes after which the scans of a request stop, so that a reply stays a small message and its thread, which may be the network's, is soon free.
+/// Bytes after which the scans of a request stop. This keeps the reply small and frees the thread, which may be the
+/// network's.
 const SCAN_BYTES: usize = 1 << 20;
-/// Bytes that a refresh looks at before it answers how far it came: what took longer than its caller waits would begin anew
-/// for ever, and other requests of the caller's node wait meanwhile.
+/// Bytes that a refresh checks before it reports its progress. A refresh that outlasted its caller's time-out would
+/// restart for ever, and other requests from the caller's node wait meanwhile.
 const REFRESH_BYTES: usize = 4 << 20;
 /// Reads the newest state, whatever its ID.
 pub(super) const NEWEST: TxnId = TxnId(u64::MAX);
 
-/// Tombstones that a scan steps over before it is worth to remember where they end.
+/// The number of tombstones that a scan must skip before their span is worth remembering.
 const MANY_TOMBSTONES: usize = 4;
 
-/// Spans of a request from which one cursor for all is cheaper than a scan for each.
+/// From this many spans in a request on, one cursor for all is cheaper than a scan for each.
 const MANY_SPANS: usize = 8;
 
-/// What reads found.
+/// The results of a request's reads.
 #[derive(Debug, Default)]
 pub(super) struct Evaluated {
     /// In the order of the reads.
     pub results: Vec<ReadResult>,
     /// The greatest ID of the newest versions visited.
     pub greatest: TxnId,
-    /// The same of the keys in the results.
+    /// The greatest ID of the newest versions of the keys in the results.
     pub shown: TxnId,
-    /// Where scans began and nothing is visible, for [`Participant::note_vacant`].
+    /// The vacant spans at which scans began, for [`Participant::note_vacant`].
     pub vacant: Vec<Vacancy>,
 }
 
@@ -50,7 +51,8 @@ impl Evaluated {
         self.shown = self.shown.max(shown);
     }
 
-    /// Scans `span` behind the tombstones that are `known` from an earlier scan, and notes those that this one meets.
+    /// Scans `span`, skipping the tombstones that are `known` from an earlier scan, and notes those that this scan
+    /// finds.
     fn scan(
         &mut self,
         span: &Span,
@@ -67,7 +69,7 @@ impl Evaluated {
         let scanned = read(&rest)?;
         let since = known.as_ref().map_or(TxnId(0), |known| known.since);
         self.saw((scanned.greatest.max(since), scanned.shown));
-        // A scan that has read nothing behind it knows nothing new; its part of the vacancy would only hide the rest.
+        // A scan that ends inside the known vacancy learns nothing new; noting its part would only hide the rest.
         if rest.start < rest.end && (known.is_some() || scanned.tombstones.keys >= MANY_TOMBSTONES) {
             self.vacant.push(joined(known, rest.into_owned(), reverse, scanned.tombstones));
         }
@@ -113,13 +115,14 @@ impl Participant {
         Ok(Reply::Rows { results, newest: None, drawn: None, speculated: None })
     }
 
-    /// What was just read without a latch, as of `at`, was all there: collecting begins after this floor has risen.
+    /// Checks that a read at `at`, just done without a latch, missed nothing. Collection begins only after this floor
+    /// has risen.
     pub(super) fn still_whole(&self, at: TxnId) -> Result<(), Halt> {
         let floor = TxnId(self.collected.load(Ordering::Acquire));
         if at < floor && !planted("history-unfenced") { Err(Box::new(Reply::TooOld { floor })) } else { Ok(()) }
     }
 
-    /// Runs `admission`, for an attempt, under the mutex until it is not told to wait.
+    /// Runs `admission` for an attempt under the mutex, and again after each wait that it demands.
     pub(super) async fn admit<T>(
         &self,
         view: &ReplicaView,
@@ -139,7 +142,7 @@ impl Participant {
                     Err(Block::Unresolved(mut keys)) => {
                         state.intents.want(&keys);
                         self.wanted.notify_waiters();
-                        // They are resolved in their order.
+                        // The keys are resolved in order, so wait for the last.
                         Waiting::new(self, state.wait_on(keys.pop().unwrap_or_default(), Some(attempt)))
                     }
                     Err(Block::TooOld(floor)) => return Err(Box::new(Reply::TooOld { floor })),
@@ -216,7 +219,7 @@ impl Participant {
         let (true, Some((first, ..)), Some((last, ..))) = (are_disjoint, scans.first(), scans.last()) else {
             return Ok(None);
         };
-        // Before the cursor is opened, so that it shows no older state than these.
+        // Taken before the cursor is opened, so that the cursor's state is no older than these vacancies.
         let known: Vec<Option<Vacancy>> = {
             let state = self.state.lock();
             scans.iter().map(|(span, ..)| state.vacant.at_border(span, false, at, &state.recent)).collect()
@@ -239,7 +242,7 @@ impl Participant {
         Ok(Some(evaluated))
     }
 
-    /// Notes vacancies that were found by reads as of `at`, which have succeeded.
+    /// Records the vacancies that successful reads as of `at` found.
     pub(super) fn note_vacant(&self, vacant: Vec<Vacancy>, at: TxnId) {
         if !vacant.is_empty() {
             let mut state = self.state.lock();
@@ -247,7 +250,7 @@ impl Participant {
         }
     }
 
-    /// Whether what was read at `from` is still right at `to`, and stays so.
+    /// Checks that reads at `from` are still valid at `to`, and promises them there.
     pub(super) async fn refresh(self: &Arc<Self>, view: &ReplicaView, refresh: Refresh<'_>) -> Result<Reply, Halt> {
         let Refresh { meta, spans, from, to, prepared } = refresh;
         self.may_promise(view, to).await?;
@@ -263,8 +266,8 @@ impl Participant {
         Ok(if rest.is_empty() { Reply::Ok } else { Reply::Unfinished { spans: rest } })
     }
 
-    /// No span has a version in `(from, to]`, or since it was read if it says when; asks the engine where the recent writes
-    /// do not know.
+    /// Checks that no span has a version in `(from, to]`, or since its own read ID if it has one. Reads the engine
+    /// where the recent writes cannot answer.
     pub(super) fn unchanged(
         &self,
         spans: &[ReadSpan],
@@ -274,7 +277,7 @@ impl Participant {
         self.unchanged_within(spans, changes, interval, usize::MAX).map(drop)
     }
 
-    /// The same of as much as can be seen by looking at `room` bytes; returns the rest.
+    /// Like `unchanged`, but stops after `room` bytes and returns the unchecked spans.
     fn unchanged_within(
         &self,
         spans: &[ReadSpan],
@@ -282,7 +285,7 @@ impl Participant {
         (from, to): (TxnId, TxnId),
         mut room: usize,
     ) -> Result<Vec<ReadSpan>, Halt> {
-        // Asked for once the spans are admitted, and only if they must be looked at.
+        // Fetched after the spans are admitted, and only if the engine must be read.
         let unresolved =
             LazyCell::new(|| self.state.lock().intents.unresolved(spans.iter().map(|read| lock::bounds(&read.span))));
         let versions = || Versions::new(self.engine.as_ref(), unresolved.as_deref());
@@ -332,7 +335,7 @@ fn unread(span: &Span) -> ReadResult {
     ReadResult::Pairs { pairs: Vec::new(), resume: Some(span.clone()) }
 }
 
-/// The bytes that a scan leaves to later ones of its request: none if it has stopped short of its own limit.
+/// The bytes of the reply left for the request's later scans: none if this scan stopped short of its own limit.
 fn room_after(result: &ReadResult, limits: Limits) -> usize {
     let ReadResult::Pairs { pairs, resume } = result else { return limits.bytes };
     if resume.is_some() && pairs.len() < limits.pairs {
@@ -341,7 +344,8 @@ fn room_after(result: &ReadResult, limits: Limits) -> usize {
     limits.bytes.saturating_sub(pairs.iter().map(|(key, value)| key.len() + value.len()).sum())
 }
 
-/// The value, and the ID of the newest version: of any, and of one that has a value.
+/// Reads one key. A read of the newest state also returns two IDs: that of the newest version, and the same unless it
+/// is a tombstone.
 fn get(versions: Versions<'_>, key: &[u8], at: TxnId) -> Result<(ReadResult, (TxnId, TxnId)), Error> {
     if at != NEWEST {
         return Ok((ReadResult::Value(versions.read_at(key, at)?.map(Blob)), (TxnId(0), TxnId(0))));
@@ -353,7 +357,7 @@ fn get(versions: Versions<'_>, key: &[u8], at: TxnId) -> Result<(ReadResult, (Tx
     Ok((ReadResult::Value(value), (id, shown)))
 }
 
-/// What was known to be vacant at the border of a scan, with the tombstones that it met in the `rest`.
+/// Joins the known vacancy at the edge of a scan with the tombstones that the scan found in the `rest`.
 fn joined(known: Option<Vacancy>, rest: Span, reverse: bool, met: Tombstones) -> Vacancy {
     let met_in = match met.next {
         None => rest,

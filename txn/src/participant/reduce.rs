@@ -1,4 +1,5 @@
-//! One piece of a reduced scan ([`crate::reduce`]): admitted as a plain scan, then walked with turns for other tasks in between.
+//! One piece of a reduced scan ([`crate::reduce`]): admitted like a plain scan, then walked in slices that yield to
+//! other tasks.
 
 use super::admit::Reading;
 use super::service::{Halt, Participant};
@@ -10,14 +11,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a piece keeps its thread.
+/// How long a piece runs before it yields its thread.
 const SLICE: Duration = Duration::from_micros(500);
-/// Pairs of a piece: the most work that is left when a gateway on another node goes away.
+/// Maximum pairs in a piece. This bounds the work wasted when a gateway on another node cancels.
 const PIECE_PAIRS: u64 = 1 << 17;
-/// A piece on a slow node ends early, far from the deadline of its call.
+/// Time limit of a piece, so that on a slow node it ends well before its call times out.
 const PIECE_TIME: Duration = Duration::from_millis(100);
 
-/// Ends a task when its caller goes away.
+/// Aborts a task when its caller is dropped.
 struct AbortOnDrop(tokio::task::AbortHandle);
 
 impl Drop for AbortOnDrop {
@@ -27,7 +28,7 @@ impl Drop for AbortOnDrop {
 }
 
 impl Participant {
-    /// Handles a request on the threads of statements: those of the network are few, and other nodes wait for them.
+    /// Handles a request on the statement threads: the network threads are few, and other nodes wait for them.
     pub(crate) async fn handle_beside_network(self: Arc<Self>, request: RangeRequest) -> Reply {
         let runtime = self.runtime.clone();
         if runtime.is_simulated() {

@@ -18,15 +18,15 @@ use std::sync::Arc;
 /// How often a transition starts over because the register changed between evaluation and apply.
 pub(super) const MAX_RACES: usize = 8;
 
-/// What latches a record: no user key begins with 00.
+/// The key under which a record is latched. No user key begins with 00.
 pub(super) fn latch_key(record: &RecordKey) -> Vec<u8> {
     let mut key = vec![0];
     key.extend_from_slice(&record::header_key(record));
     key
 }
 
-/// What latches the record that the vote of `prepare` ends: concurrent reads and changes of it are ordered before or after
-/// the vote.
+/// The latch key of the record that the vote of `prepare` supersedes. Holding it orders concurrent reads and changes of
+/// that record before or after the vote.
 pub(super) fn superseded_latch(prepare: &Prepare) -> Option<Vec<u8>> {
     prepare.superseded().map(|record| latch_key(&record))
 }
@@ -41,7 +41,8 @@ pub(super) fn outcome_of(header: &Header) -> Reply {
 }
 
 impl Participant {
-    /// Passes a message to a register and answers the register afterwards; to [`Message::Settle`], the outcome.
+    /// Passes a message to a register, and answers with the resulting register, or for [`Message::Settle`] with the
+    /// outcome.
     pub(super) async fn transition(
         self: &Arc<Self>,
         view: &ReplicaView,
@@ -52,7 +53,7 @@ impl Participant {
         self.step_on(view, record, message).await
     }
 
-    /// Latches a record that `exists`, or that may be made.
+    /// Latches a record that `exists` or that may still be created.
     pub(super) async fn latch_record(
         self: &Arc<Self>,
         view: &ReplicaView,
@@ -71,7 +72,7 @@ impl Participant {
             match (exists().map_err(|error| self.failed(error))?, remembered) {
                 (false, Err(Block::Forgotten)) => return Err(Box::new(Reply::Forgotten)),
                 (false, Err(_)) => {
-                    // The floor may rise above it, or not: neither is certain before it has.
+                    // The floor is being raised past the attempt; wait to see whether that succeeds.
                     drop(latched);
                     self.admit(view, record.attempt, |state| match state.is_remembered(record.attempt) {
                         Err(Block::Forgotten) => Ok(()),
@@ -84,7 +85,7 @@ impl Participant {
         }
     }
 
-    /// Passes a message to a register that is latched, and may be made if there is none.
+    /// Passes a message to a latched register, which may be created if it does not exist.
     async fn step_on(
         self: &Arc<Self>,
         view: &ReplicaView,
@@ -100,7 +101,7 @@ impl Participant {
                 Step::Keep => {
                     let open = before.is_some_and(|header| !header.core.state.is_decided());
                     if open && matches!(message, Message::Inquire { .. }) {
-                        // A deposed leader may hold for undecided what has been decided and forgotten elsewhere.
+                        // A deposed leader may see as undecided an attempt that was decided and forgotten elsewhere.
                         self.confirmed_leader().await?;
                     }
                     match self.kept(record, before.as_ref(), message)? {
@@ -139,7 +140,7 @@ impl Participant {
         }
     }
 
-    /// An undecided register changes; its intents stay.
+    /// Writes the new header of an undecided register; its intents stay.
     async fn put_header(
         self: &Arc<Self>,
         generation: u64,
@@ -170,8 +171,8 @@ impl Participant {
         stored.map(|stored| Header::decode(&stored)).transpose()
     }
 
-    /// The whole register whose header was just read; `None` if that has changed: a replica that was deposed applies what its
-    /// successor decides, and the plan goes with a decision.
+    /// Reads the whole register for a header that was just read; `None` if the header has changed since. That can
+    /// happen because a deposed replica applies its successor's decision, which removes the plan.
     pub(super) fn register(&self, record: &RecordKey, header: Option<&Header>) -> Result<Option<Register>, Error> {
         let plan = self.plan(record)?;
         if self.header(record)?.as_ref() != header {

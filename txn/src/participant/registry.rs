@@ -26,12 +26,12 @@ pub struct Participants {
     map: RwLock<BTreeMap<RangeId, Arc<Participant>>>,
     /// Held for one change or lookup.
     horizon: Mutex<Horizon>,
-    /// A task is collecting.
+    /// Whether a task is collecting garbage.
     collecting: AtomicBool,
 }
 
 impl Participants {
-    /// No participants yet.
+    /// An empty registry.
     pub fn new(node: NodeId, engine: Arc<dyn Engine>, store: StoreHandle, runtime: Runtime) -> Participants {
         let gateways = Arc::new(Gateways::new(node, runtime.clone()));
         let seams = Arc::new(Seams::default());
@@ -41,7 +41,8 @@ impl Participants {
         Participants { parts, map: RwLock::default(), horizon, collecting: AtomicBool::new(false) }
     }
 
-    /// Gives the participants what they ask of the rest of the node; none gets ready before. Only the first call counts.
+    /// Gives the participants recovery and the oracle; none becomes ready before this. Only the first call has an
+    /// effect.
     pub fn connect(&self, resolver: Weak<dyn Resolver>, ids: Weak<dyn Ids>) {
         let first = self.parts.seams.resolver.set(resolver).is_ok() && self.parts.seams.ids.set(ids).is_ok();
         if !first {
@@ -49,12 +50,13 @@ impl Participants {
         }
     }
 
-    /// The gateway of this node runs, as this process.
+    /// Records the incarnation of this node's gateway.
     pub fn run_beside(&self, incarnation: u64) {
         self.parts.gateways.begins(incarnation);
     }
 
-    /// Lets a read be validated against only the columns that it used. Without it, a change of any is a change of all.
+    /// Lets a read be validated against only the columns that it used. Without this, a change of any column invalidates
+    /// it.
     pub fn compare_with(&self, compare: Arc<dyn Compare>) {
         if self.parts.seams.compare.set(compare).is_err() {
             tracing::warn!("participants know how to compare values already");
@@ -73,12 +75,13 @@ impl Participants {
         self.map.read().get(&range).cloned()
     }
 
-    /// Runs `future`; the entries that it has this node propose in one poll are written with one fsync.
+    /// Runs `future`, and writes the entries that it proposes on this node in one poll with one fsync.
     pub(crate) async fn together<T>(&self, future: impl Future<Output = T>) -> T {
         self.parts.batcher.gather(future).await
     }
 
-    /// A replica's role changed (or may have): begins and ends participants. Must be called inside a tokio runtime.
+    /// Starts or stops a range's participant after its replica's role may have changed. Must be called inside a tokio
+    /// runtime.
     pub fn on_role(&self, range: RangeId) {
         // Directory and oracle keep their state by raw commands.
         if range == DIRECTORY_RANGE || range == ORACLE_RANGE {
@@ -102,11 +105,11 @@ impl Participants {
         }
     }
 
-    /// Prepares the range for another leader, which gets its volatile locks; call it right before the leadership is handed
-    /// over. `false`: it cannot be now.
+    /// Prepares to pass the range's volatile locks to another leader; call it right before transferring the leadership.
+    /// Returns `false` if that is not possible now.
     #[crate::boxed]
     pub async fn hand_over(&self, range: RangeId) -> bool {
-        // Directory and oracle have none, and nothing is locked there.
+        // Directory and oracle have no participant, and nothing is locked there.
         let Some(participant) = self.get(range) else { return true };
         participant.hand_over().await.unwrap_or(false)
     }
@@ -117,7 +120,8 @@ impl Participants {
         self.horizon.lock().retain(retention, self.parts.runtime.now());
     }
 
-    /// Looks after silent attempts, lost gateways and garbage, for ever; the node runs it as a task.
+    /// Recovers silent attempts, releases the locks of dead gateways and collects garbage. The node runs this loop as a
+    /// task.
     pub async fn run(self: &Arc<Self>) {
         loop {
             self.parts.runtime.sleep(HOUSEKEEPING_TICK).await;
@@ -150,7 +154,7 @@ impl Participants {
         watched.into_iter().filter_map(find).collect()
     }
 
-    /// Takes a sample, and has every range collect what is below the horizon.
+    /// Takes a sample, and makes every range collect the garbage below the horizon.
     async fn collect(self: Arc<Self>, due: Due) {
         let _collecting = Collecting(&self.collecting);
         if due.sample
@@ -182,7 +186,7 @@ impl Participants {
         self.horizon.lock().floors(self.parts.runtime.now(), None).history
     }
 
-    /// The ID at which the oldest transaction of all gateways reads, as far as they have told.
+    /// The ID at which the oldest transaction of all gateways reads, according to their heartbeats.
     pub(crate) fn oldest_transaction(&self) -> Option<TxnId> {
         self.parts.gateways.oldest()
     }
@@ -195,12 +199,12 @@ impl Participants {
         Ok(self.parts.engine.scan(Keyspace::Data, span).next().transpose()?.map(|(key, _)| key.to_vec()))
     }
 
-    /// The retention, while this process has not run for so long.
+    /// The retention, if this process has not yet run that long.
     pub(crate) fn unsampled_retention(&self) -> Option<Duration> {
         self.horizon.lock().unsampled(self.parts.runtime.now())
     }
 
-    /// Has every range collect what is older than `floor`, which was the newest ID a retention ago.
+    /// Makes every range collect the garbage below `floor`, which was the newest ID one retention period ago.
     pub(crate) async fn collect_before(&self, floor: TxnId) {
         if self.collecting.swap(true, Ordering::AcqRel) {
             return;
@@ -233,7 +237,7 @@ impl Participants {
         samples
     }
 
-    /// Whether this node's engine holds a version of any key of `span`; a look at the engine, and at nothing else.
+    /// Whether this node's engine holds a version of any key of `span`. Only the local engine is consulted.
     ///
     /// # Errors
     /// The engine cannot be read.
@@ -242,7 +246,7 @@ impl Participants {
         Ok(first.transpose()?.is_some())
     }
 
-    /// For each range that this node leads: for how long, and which node's transactions have come to it since.
+    /// For each range that this node leads: how long it has led it, and which node has sent most of its requests.
     pub fn usage(&self) -> BTreeMap<RangeId, (Duration, Usage)> {
         self.map.read().iter().map(|(range, participant)| (*range, participant.usage())).collect()
     }
@@ -252,17 +256,17 @@ impl Participants {
         std::mem::take(&mut self.parts.seams.heat.lock())
     }
 
-    /// A gateway showed that it lives.
+    /// Records a gateway's heartbeat.
     pub fn heard(&self, alive: Alive) {
         self.parts.gateways.announced(alive);
     }
 
-    /// Whether the attempt's gateway has told lately that it goes on with it.
+    /// Whether the attempt's gateway has recently reported that it is still running the attempt.
     pub(crate) fn is_at_work(&self, attempt: Attempt) -> bool {
         self.parts.gateways.is_at_work(attempt)
     }
 
-    /// Until a request has begun to wait for a volatile lock since the last call.
+    /// Waits until a request has begun to wait for a volatile lock since the last call.
     pub(crate) async fn lock_wait_begins(&self) {
         self.parts.seams.waiting.notified().await;
     }
@@ -286,7 +290,7 @@ impl Participants {
         }
     }
 
-    /// What the ranges that this node leads have to show.
+    /// The report of the ranges that this node leads.
     pub fn inspect(&self) -> Inspection {
         let views = self.parts.store.all_views().into_iter().filter(|view| view.role == Role::Leader);
         let mut all = Inspection { leads: views.map(|view| view.descriptor.id).collect(), ..Inspection::default() };
@@ -296,9 +300,9 @@ impl Participants {
         all
     }
 
-    /// Ends all participants: the node closes.
+    /// Stops all participants when the node closes.
     pub fn close(&self) {
-        // Intents that stay would keep their readers waiting for recovery after the next start.
+        // Unresolved intents would make their readers wait for recovery after the next start.
         self.parts.batcher.flush();
         for participant in std::mem::take(&mut *self.map.write()).into_values() {
             participant.step_down();
@@ -306,7 +310,7 @@ impl Participants {
     }
 }
 
-/// A task is collecting, however it ends.
+/// Clears the flag `collecting` when the task ends, however it ends.
 struct Collecting<'a>(&'a AtomicBool);
 
 impl Drop for Collecting<'_> {

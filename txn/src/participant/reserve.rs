@@ -29,7 +29,7 @@ use quorate_storage::store::ReplicaView;
 use quorate_storage::{Error, Keyspace};
 use std::sync::Arc;
 
-/// Blocks that one entry releases.
+/// Maximum number of blocks that one entry releases.
 const RELEASED: usize = 64;
 
 impl Participant {
@@ -70,7 +70,7 @@ impl Participant {
         }
     }
 
-    /// Writes rows under reserved keys. It takes no latch, so several blocks of an attempt may be on their way at once.
+    /// Writes rows under reserved keys. It takes no latch, so several blocks of an attempt may be in flight at once.
     pub(super) async fn fill(
         self: &Arc<Self>,
         view: &ReplicaView,
@@ -82,7 +82,7 @@ impl Participant {
             Some(header) => return Ok(vote(&header)),
             None => return Ok(Reply::Forgotten),
         };
-        // Before the proposal: an abort that is applied right behind it must find the ID.
+        // Record the ID before proposing: an abort that is applied right after the entry must find it.
         if !self.state.lock().begin_fill(&record, TxnId(versions.id), self.runtime.now()) {
             return Ok(Reply::NotReady);
         }
@@ -109,7 +109,7 @@ impl Participant {
         stored.filter(|_| !planted("fill-id-unloaded")).map(|stored| mvcc::newest_id(&stored)).transpose()
     }
 
-    /// Releases some blocks of a decided attempt, after undoing their rows if it has aborted; whether it holds nothing then.
+    /// Releases some blocks of a decided attempt, after undoing their rows if it aborted. Returns whether none is left.
     pub(super) async fn release_next(
         self: &Arc<Self>,
         generation: u64,
@@ -144,7 +144,7 @@ impl Participant {
         Ok(last)
     }
 
-    /// Restores what the versions `id` of these keys have replaced. Nothing else writes the keys while they are reserved.
+    /// Restores the versions that those at `id` replaced. Nothing else writes these keys while they are reserved.
     async fn undo(self: &Arc<Self>, generation: u64, keys: &Block, id: TxnId) -> Result<(), Halt> {
         let mut done = 0;
         while done < keys.count() {

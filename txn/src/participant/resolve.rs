@@ -6,18 +6,18 @@
 //!                   └► a task, beside other work: versions, entry by entry; first those of keys that a writer waits for
 //!   reserved    the same, but the task only releases the keys, after an abort it undoes their rows first (`reserve.rs`)
 //! ```
-//! So no request waits for the end of it, however large the transaction was. Why that is right:
+//! So no request waits for the whole resolution, however large the transaction was. This is correct because:
 //!
-//! - A reader is let in when everything is decided here that could commit at or below its ID, and applies that to what it
-//!   finds: [`crate::mvcc::Unresolved`]. The entries say the same as it does, in whichever order they and the reader come.
-//! - What has changed since an ID is known key by key only for few keys. For many, the recent writes forget everything up
-//!   to the commit ID, in the moment in which readers begin to pass; validation then looks at the versions, and at the
-//!   intents that stand for some.
-//! - A writer waits until its key is resolved, so it finds the engine as if that had been so from the beginning.
-//! - Every entry is evaluated and applied under the latch of the record, which a later attempt of the same transaction takes
-//!   as well before it puts its own intents in the place of these.
-//! - The log says no more than it did when the leader resolved everything before it answered: a record that is decided, and
-//!   intents of it that are left. Any leader goes on from there.
+//! - A reader is admitted once every intent here that could commit at or below its ID is decided, and it applies those
+//!   decisions itself: [`crate::mvcc::Unresolved`]. It gets the same result whether it runs before or after the
+//!   entries.
+//! - The recent writes track changes per key only for few keys. For many, they forget everything up to the commit ID at
+//!   the moment when readers begin to pass. Validation then reads the versions, and the intents that stand for
+//!   versions.
+//! - A writer waits until its key is resolved, so it finds the engine as if everything had been resolved at once.
+//! - Every entry is evaluated and applied under the latch of the record. A later attempt of the same transaction takes
+//!   that latch too before it replaces these intents with its own.
+//! - The log always holds a state that any new leader can continue from: a decided record, and its remaining intents.
 //!
 //! **An early commit** needs no fsync of its own. DoCommit is sent only when the outcome is durable in the registers, so the
 //! leader acts on it at once: locks are released, readers take the intents for versions, and writers are evaluated on top of them.
@@ -45,16 +45,16 @@ use quorate_storage::mutation::planted;
 use quorate_storage::{Error, Keyspace};
 use std::sync::Arc;
 
-/// Bytes of versions, and keys, after which an entry is cut; the rest follows in further entries.
+/// Bytes of versions and keys after which an entry ends; the rest follows in further entries.
 const ENTRY_BYTES: usize = 512 << 10;
 const ENTRY_KEYS: usize = 2048;
 /// Keys per background entry. Bounded, because other entries and writers of the next keys wait until it is applied.
 const PIECE_KEYS: usize = 1024;
-/// Bytes of replaced versions after which it is cut too: they are not in the entry, but the applier moves them.
+/// Bytes of replaced versions after which an entry ends too: they are not in the entry, but the applier moves them.
 const MOVED_BYTES: usize = 8 << 20;
 
 impl Participant {
-    /// A register is decided, and its intents are resolved: in the same entry if they fit, else behind it.
+    /// Writes a register's decision, and resolves its intents: in the same entry if they fit, else in later ones.
     pub(super) async fn finish(
         self: &Arc<Self>,
         generation: u64,
@@ -70,7 +70,7 @@ impl Participant {
         let mut is_wide = false;
         match before {
             _ if !whole => batch = decision(record, before, header),
-            // The plan of a vote on path FAST is no more than the names.
+            // The plan of a FAST vote already holds nothing but the participants' names.
             Some(before) if before.core.is_fast() && decided == RegisterState::Committed => {}
             Some(_) => {
                 let plan = self.plan(record).map_err(|error| self.failed(error))?;
@@ -90,7 +90,7 @@ impl Participant {
             } else {
                 state.decided(&of, decided, wrote);
             }
-            // After an abort the gateway may go on as another attempt, and keep what it has locked.
+            // After an abort the gateway may continue with another attempt and keep its locks.
             if wrote.is_some() {
                 state.unlock(of.attempt);
             }
@@ -102,7 +102,7 @@ impl Participant {
         Ok(applied)
     }
 
-    /// Begins to resolve what is left of a decided attempt, unless that is under way.
+    /// Starts resolving the remaining intents of a decided attempt, unless that is already running.
     pub(super) fn resolve_soon(self: &Arc<Self>, record: &RecordKey) {
         let mut state = self.state.lock();
         let is_queued = state.intents.get(record).is_some_and(|holder| holder.is_early)
@@ -121,8 +121,8 @@ impl Participant {
         });
     }
 
-    /// Resolves what is left, entry by entry. Pause as long between entries to leave time for other work, unless a request
-    /// waits for this one.
+    /// Resolves the remaining intents, entry by entry. After each entry it pauses for as long as that took, to leave
+    /// time for other work, unless a request waits for this attempt.
     async fn resolve_rest(self: &Arc<Self>, record: &RecordKey) -> Result<(), Halt> {
         loop {
             let began = self.runtime.now();
@@ -137,7 +137,7 @@ impl Participant {
         }
     }
 
-    /// Resolves as much as fits into an entry; whether that was the rest.
+    /// Resolves as many intents as fit into an entry. Returns whether none is left.
     async fn resolve_next(self: &Arc<Self>, record: &RecordKey) -> Result<bool, Halt> {
         let Some(view) = self.store.view(self.range) else { return Ok(true) };
         let generation = view.descriptor.generation;
@@ -189,7 +189,7 @@ impl Participant {
         }
     }
 
-    /// Adds what becomes of the intents on `keys`, until an entry is full; returns how many of them are done.
+    /// Adds the resolution of the intents on `keys` until the entry is full; returns how many were added.
     fn resolve_some(
         &self,
         batch: &mut EntryBatch,
@@ -199,7 +199,8 @@ impl Participant {
     ) -> Result<usize, Halt> {
         let (mut bytes, mut moved, commits) = (0, 0, header.core.state == RegisterState::Committed);
         for (done, key) in keys.iter().enumerate() {
-            // Read before the intent: if another entry resolves that meanwhile, its version is not taken for the replaced one.
+            // Read before the intent: if another entry resolves the intent meanwhile, its version is not mistaken for
+            // the replaced one.
             let replaced = if commits { self.engine.get(Keyspace::Data, key) } else { Ok(None) };
             let replaced = replaced.map_err(|error| self.failed(error))?;
             let stored = self.engine.get(Keyspace::Lock, key).map_err(|error| self.failed(error))?;
@@ -225,17 +226,17 @@ impl Participant {
         Ok(keys.len())
     }
 
-    /// A deletion of what is not there leaves no version. Still, later writes at a smaller ID must be refused: a blind
-    /// write, such as that of an index build, would undo the deletion. Only this leader remembers it: the next one starts
-    /// with a floor above every ID given out before.
+    /// Deleting an absent key leaves no version. Still, later writes at a smaller ID must be refused: a blind write,
+    /// such as that of an index build, would undo the deletion. Only this leader remembers the deletion: the next one
+    /// starts with a floor above every ID given out before.
     pub(super) fn deletes_nothing(&self, key: &[u8], commit_id: TxnId, attempt: Attempt) {
         if !planted("deletion-unpromised") {
             self.state.lock().cache.promise_key(key, commit_id, attempt);
         }
     }
 
-    /// Once nothing is left to do in this range, the plan goes. Collection of the record of a commit over several ranges
-    /// asks the others first, arbiters included, so the record keeps their names.
+    /// Drops the plan once the range has nothing left to do. For a commit over several ranges it keeps the names of the
+    /// other members, arbiters included, because garbage collection asks them before it deletes the record.
     pub(super) fn leave_participants(
         &self,
         batch: &mut EntryBatch,
@@ -257,7 +258,7 @@ impl Participant {
         stored.map_err(|error| self.failed(error))
     }
 
-    /// Whether a request waits until the intents of a record are gone, or its locks.
+    /// Whether a request waits for the intents or the locks of a record's attempt.
     fn is_waited_for(&self, record: &RecordKey) -> bool {
         let state = self.state.lock();
         state.locks.waiting_for(record.attempt) > 0 || !state.waited_for(record).is_empty()
@@ -281,7 +282,7 @@ fn leave_names(
     }
 }
 
-/// The decision alone.
+/// An entry with only the decision.
 fn decision(record: &RecordKey, before: Option<&Header>, header: &Header) -> EntryBatch {
     let (mut batch, key) = (EntryBatch::default(), record::header_key(record));
     batch.guard(Keyspace::Record, key.clone(), Header::guard(before));

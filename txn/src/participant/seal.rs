@@ -4,9 +4,9 @@
 //!   right   small, not pinned ─► asks ─────────────► stands still: no locks, no intents ─► Seal ─► offers ─────────► destroyed
 //!   left                          raises its floors, and is not sealed for a while                  fresh ID, Absorb
 //! ```
-//! Nothing is lost if the left side does not keep its word: the range that holds the keys before a sealed one absorbs it sooner or
-//! later, and inherits floors that are high enough. Every leader of a sealed range offers it, and serves nothing else. Its keys are
-//! unavailable from the seal to the absorption.
+//! Nothing is lost if the left side fails to follow through: whichever range holds the keys before a sealed one absorbs
+//! it eventually, and inherits floors that are high enough. Every leader of a sealed range offers it, and serves
+//! nothing else. Its keys are unavailable from the seal to the absorption.
 //!
 //! Invariant: a sealed range has no intents, and no floor of collection above that of its left neighbour.
 
@@ -24,12 +24,12 @@ use quorate_storage::{Engine, Error, Feature, Keyspace, Op};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long the left neighbour may take to agree, and this range to stand still.
+/// How long the left neighbour may take to agree, and this range to become idle.
 const PATIENCE: Duration = Duration::from_secs(1);
 /// The pause before a sealed range is offered again.
 const AGAIN: Duration = Duration::from_millis(100);
 
-/// When a range may be merged into its left neighbour.
+/// The conditions under which a range may be merged into its left neighbour.
 #[derive(Clone, Copy, Debug)]
 pub struct MergeRule {
     /// The size at which ranges are split. A range that is not empty is merged only if the result has at most half of it.
@@ -47,12 +47,12 @@ pub enum Merged {
     Later,
     /// The range is small enough, but its first key is pinned.
     Pinned,
-    /// Not as long as both ranges stay as they are.
+    /// No merge is possible while both ranges stay as they are.
     No,
 }
 
 impl Participant {
-    /// Merges this range into its left neighbour. The work goes on if the caller goes away.
+    /// Merges this range into its left neighbour. The work continues if the caller is cancelled.
     pub async fn merge(self: &Arc<Self>, rule: MergeRule) -> Merged {
         if std::mem::replace(&mut self.state.lock().leaving, true) {
             return Merged::Later;
@@ -97,7 +97,7 @@ impl Participant {
         Ok(Merged::Yes)
     }
 
-    /// Whether no transaction holds anything here, and no merge with the right neighbour is under way.
+    /// Whether no transaction holds anything here, and no merge with the right neighbour is in progress.
     fn may_leave(&self) -> Result<bool, Halt> {
         let (is_unflushed, now) = (self.is_marked(UNFLUSHED)?, self.runtime.now());
         let state = self.state.lock();
@@ -167,7 +167,7 @@ impl Participant {
         self.neighbours()?.ask_below(key, request).await
     }
 
-    /// Runs a long read of the engine beside the tasks.
+    /// Runs a long read of the engine outside of the async tasks.
     pub(super) async fn read_apart<T: Send + 'static>(
         &self,
         read: impl FnOnce(&dyn Engine) -> Result<T, Error> + Send + 'static,

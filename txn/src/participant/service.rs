@@ -1,4 +1,4 @@
-//! The participant itself: what it is made of, and the way of a request to its evaluation.
+//! The participant's fields, and the dispatch of a request to its evaluation.
 
 use super::absorb::Neighbours;
 use super::batcher::ProposalBatcher;
@@ -27,7 +27,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 use tokio::sync::Notify;
 
-/// Recovery, as the participant asks for it; the coordinator implements it.
+/// The recovery operations that a participant needs; the coordinator implements them.
 #[async_trait]
 pub trait Resolver: Send + Sync {
     /// Drives an attempt to its outcome and tells all participants. Returns after one try, successful or not; it will
@@ -41,16 +41,16 @@ pub trait Resolver: Send + Sync {
     async fn raise_horizon(&self, wanted: TxnId) -> Option<TxnId>;
 }
 
-/// What came of a try to end an attempt.
+/// The result of one try to recover an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ended {
-    /// Its outcome is on the way, or could not be learned: ask again soon.
+    /// The outcome is being distributed, or could not be learned: try again soon.
     Perhaps,
     /// It stays prepared until its client has decided: there is no hurry.
     Detached,
 }
 
-/// The oracle, as a new leader asks it; the oracle's client implements it.
+/// The oracle operations that a participant needs; the oracle's client implements them.
 #[async_trait]
 pub trait Ids: Send + Sync {
     /// The largest ID handed out at some moment after the call; `None` if the oracle cannot be reached now.
@@ -62,7 +62,7 @@ pub trait Ids: Send + Sync {
     async fn advance_to(&self, above: TxnId) -> bool;
 }
 
-/// What participants need of the rest of the node. Weak, because the rest holds the participants.
+/// The participants' links to the rest of the node. Weak, because the rest holds the participants.
 #[derive(Default)]
 pub(super) struct Seams {
     pub resolver: OnceLock<Weak<dyn Resolver>>,
@@ -70,7 +70,7 @@ pub(super) struct Seams {
     pub neighbours: OnceLock<Weak<dyn Neighbours>>,
     pub compare: OnceLock<Arc<dyn Compare>>,
     pub reduce: OnceLock<Arc<dyn Reduce>>,
-    /// Told when a request begins to wait for a lock.
+    /// Notified when a request begins to wait for a lock.
     pub waiting: Notify,
     /// The greatest horizon that this node has learned of.
     pub horizon: AtomicU64,
@@ -89,7 +89,7 @@ impl std::fmt::Debug for Seams {
 /// A reply that ends the evaluation early.
 pub(super) type Halt = Box<Reply>;
 
-/// What it takes to make a [`Participant`].
+/// The shared components from which a [`Participant`] is built.
 #[derive(Clone, Debug)]
 pub(super) struct Parts {
     pub node: NodeId,
@@ -111,10 +111,10 @@ pub struct Participant {
     pub(super) store: StoreHandle,
     pub(super) runtime: Runtime,
     pub(super) gateways: Arc<Gateways>,
-    /// That of the node.
+    /// The node's batcher, shared by all its participants.
     pub(super) batcher: Arc<ProposalBatcher>,
     pub(super) seams: Arc<Seams>,
-    /// What a quorum has granted to this leadership.
+    /// The bound that a quorum has granted to this leadership.
     pub(super) lease: Arc<Lease>,
     /// Greatest ID known to be handed out when a round started that confirmed this leadership.
     pub(super) confirmed: AtomicU64,
@@ -124,9 +124,9 @@ pub struct Participant {
     stopped: AtomicBool,
     /// When this leadership began.
     since: Instant,
-    /// Which node's transactions come here. Held for a count or a copy.
+    /// Counts requests by the node that sends them. Locked for a count or a copy.
     usage: Mutex<Usage>,
-    /// Notified when a request waits to write what a decided attempt holds.
+    /// Notified when a request waits to write a key that a decided attempt holds.
     pub(super) wanted: Notify,
     /// See [`State`] for what it guards and how long it is held.
     pub(super) state: Mutex<State>,
@@ -160,7 +160,8 @@ impl Participant {
         }
     }
 
-    /// The reply to a failure of the engine. The leadership ends with it, so that a replica with whole data may lead.
+    /// The reply to a failure of the engine. It also stops this leader, so that a replica with intact data can take
+    /// over.
     pub(super) fn failed(&self, error: Error) -> Halt {
         // Not `step_down`: the caller may hold the mutex.
         self.stopped.store(true, Ordering::Release);
@@ -178,7 +179,7 @@ impl Participant {
         self.term
     }
 
-    /// How long this leadership has lasted, and which node's transactions have come here since.
+    /// How long this leadership has lasted, and which node has sent most of its requests.
     pub fn usage(&self) -> (Duration, Usage) {
         (self.runtime.now().duration_since(self.since), *self.usage.lock())
     }
@@ -196,7 +197,7 @@ impl Participant {
         self.ready.store(is_ready, Ordering::Release);
     }
 
-    /// The term is over: nothing is answered any more, and waiting requests fail.
+    /// Ends the term: no more requests are answered, and waiting ones fail.
     pub fn step_down(&self) {
         self.stopped.store(true, Ordering::Release);
         self.state.lock().stop();
@@ -249,7 +250,7 @@ impl Participant {
             Request::Unlock { attempt } => self.unlock(&view, attempt, None).await,
             Request::UnlockSince { attempt, after, up_to } => self.unlock(&view, attempt, Some((after, up_to))).await,
             Request::Holds { holding, .. } => self.holds(&holding).await,
-            // What is proposed is on the heap: reads, which are many, shall be small.
+            // Box the futures that propose, so that the future of a read, the common case, stays small.
             Request::CommitOne(prepare) => boxed(|| self.commit_one(&view, prepare, None)).await,
             Request::CommitOneHolding(prepare, holding) => {
                 boxed(|| self.commit_one(&view, prepare, Some(&holding))).await
@@ -341,9 +342,9 @@ fn register_message(request: Request) -> Option<(RecordKey, Message)> {
     })
 }
 
-/// Whether keys have a length that engines take, spans have their start first, and writes ascend without doubles.
+/// Whether keys have a length that engines accept, spans are not inverted, and writes ascend without duplicates.
 fn is_well_formed(request: &Request) -> bool {
-    // The end of a span may lie just behind a key.
+    // The end of a span may be a key plus one byte.
     let fits = |key: &[u8]| key.len() <= MAX_KEY_BYTES + 1;
     let span_ok = |span: &Span| span.start <= span.end && fits(&span.start) && fits(&span.end);
     let spans_ok = |reads: &[ReadSpan]| reads.iter().all(|read| span_ok(&read.span));
@@ -437,7 +438,7 @@ fn covers(view: &ReplicaView, request: &Request) -> bool {
 }
 
 impl TxnMeta {
-    /// The owner of volatile locks taken for it.
+    /// The owner of the volatile locks that this transaction takes.
     pub(super) fn owner(&self) -> crate::lock::Owner {
         crate::lock::Owner { attempt: self.attempt, start: self.start }
     }

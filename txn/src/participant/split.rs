@@ -1,7 +1,7 @@
-//! A split, evaluated alone in the range.
+//! A split, which is evaluated while no other write runs in the range.
 //!
 //! ```text
-//!   attempts on both sides end (requests are served) ─► the range stands still ─► writes under way end ─► split
+//!    attempts on both sides end (requests are served) ─► the range is frozen ─► writes in flight finish ─► split
 //!                            ▲                                                                │ they take long
 //!                            └────────────────────────────────────────────────────────────────┘
 //! ```
@@ -21,7 +21,7 @@ use quorate_storage::{Feature, RangeId};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long requests wait at most while writes that were under way end: much longer than these take, and short for a client.
+/// How long new requests are held while writes in flight finish: much longer than those take, yet short for a client.
 const STANDSTILL: Duration = Duration::from_millis(500);
 
 /// An attempt with this many keys in a range is a large one.
@@ -29,7 +29,7 @@ const LARGE: usize = 1000;
 
 impl Participant {
     /// Whether a large transaction has rows here that are locked, undecided or unresolved. A split would have to wait for it, or make
-    /// it begin anew.
+    /// make it start over.
     pub fn has_large_transaction(&self) -> bool {
         if self.has_many_locks() {
             return true;
@@ -41,8 +41,9 @@ impl Participant {
         })
     }
 
-    /// Splits the range at `key`, once no attempt is prepared on both sides, so that a record and its intents never part.
-    /// The split is refused for one that its client holds, and for one that does not end soon. `pins`: no merge shall undo it.
+    /// Splits the range at `key` once no attempt is prepared on both sides, so that a record is never separated from
+    /// its intents. The split is refused if such an attempt is detached or does not end soon. With `pins`, no merge may
+    /// undo it.
     pub(super) async fn split(
         self: &Arc<Self>,
         view: &ReplicaView,
@@ -55,7 +56,8 @@ impl Participant {
             return if pins { self.set_pin(view, true).await } else { Ok(Reply::Ok) };
         }
         if self.is_marked(UNFLUSHED)? && !planted("split-before-flush") {
-            // A user waits for the members. A split for size is left for later: a large commit must not depend on a node that is down.
+            // A manual split waits for the members to flush. A split by size is postponed: a large commit must not
+            // depend on a node that is down.
             return Err(Box::new(if pins { Reply::NotReady } else { Reply::Busy }));
         }
         if let Some(key) = self.state.lock().detached_astride(&key) {
@@ -80,7 +82,7 @@ impl Participant {
         }
     }
 
-    /// Latches the whole range when no write is under way, and no attempt is prepared on both sides of `key`.
+    /// Latches the whole range once no write is in flight, and no attempt is prepared on both sides of `key`.
     pub(super) async fn stand_still(self: &Arc<Self>, key: &[u8]) -> Result<Latched, Halt> {
         loop {
             self.outlast(key).await?;
@@ -97,8 +99,9 @@ impl Participant {
         }
     }
 
-    /// Waits until the attempts prepared on both sides of `key` have ended. It ignores later arrivals, which might never
-    /// cease. The range must not stand still for it, since one that lays chunk after chunk could not go on.
+    /// Waits until the attempts now prepared on both sides of `key` have ended. It ignores later ones, which might
+    /// never stop coming. The range must not be frozen meanwhile, or an attempt that writes chunk after chunk could not
+    /// finish.
     async fn outlast(&self, key: &[u8]) -> Result<(), Halt> {
         let astride: Vec<RecordKey> = self.state.lock().astride(key).map(|holder| holder.record.clone()).collect();
         for record in astride {
@@ -115,7 +118,7 @@ impl Participant {
         Ok(())
     }
 
-    /// Waits until no write is under way, and no attempt is prepared on both sides of `key`.
+    /// Waits until no write is in flight, and no attempt is prepared on both sides of `key`.
     async fn alone(&self, key: &[u8]) -> Result<(), Halt> {
         loop {
             let waiting = {
@@ -140,12 +143,12 @@ impl State {
         self.intents.holders().filter(move |holder| is_astride(holder, key))
     }
 
-    /// A key of an attempt that is prepared on both sides of `key` for as long as its client likes.
+    /// A key of a detached attempt that is prepared on both sides of `key`.
     fn detached_astride(&self, key: &[u8]) -> Option<Vec<u8>> {
         self.astride(key).find(|holder| holder.detached).map(|holder| holder.record.part_key.clone())
     }
 
-    /// The keys from `key` on belong to another range now, and so do the locks on them.
+    /// Drops the state of the keys from `key` on, including their locks: they belong to another range now.
     fn forget_from(&mut self, key: &[u8]) {
         let moved: Vec<RecordKey> = self
             .intents
@@ -164,7 +167,7 @@ impl State {
     }
 }
 
-/// Whether it holds keys on the side of `key` where its record is not.
+/// Whether the holder has keys on the opposite side of `key` from its record.
 fn is_astride(holder: &Holder, key: &[u8]) -> bool {
     let right = |own: &[u8]| own >= key;
     let record = right(&holder.record.part_key);

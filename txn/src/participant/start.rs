@@ -1,8 +1,9 @@
-//! The beginning of a leadership: floor, index of intents, locks that were left to it, ready.
+//! The start of a leadership: set the floor, index the intents, take over stored locks, become ready.
 //!
-//! The floor is above all that earlier leaders may have promised: a fresh ID, what the log says, and what the voters of
-//! this leader granted to others. The last may lie ahead of the IDs that are handed out. Then the oracle skips to it
-//! first: writers would be refused until the IDs get there, and nothing may count as handed out that is not.
+//! The floor is above all that earlier leaders may have promised. It is the greatest of a fresh ID, the floor in the
+//! log, and the bounds that this leader's voters granted to others. Those bounds may be ahead of the IDs handed out. In
+//! that case the oracle first skips to the floor: otherwise writers would be refused until the IDs reached it, and an
+//! ID would count as handed out that is not.
 
 use super::propose::{Applied, Entry};
 use super::service::{Halt, Participant};
@@ -25,11 +26,11 @@ use std::time::Duration;
 
 /// Pause before the oracle is asked again, or the floor is proposed again.
 const AGAIN: Duration = Duration::from_millis(20);
-/// Where the floor is, in this range's part of [`Keyspace::Local`]: eight bytes, big endian.
+/// The key of the floor in this range's part of [`Keyspace::Local`]. The value is eight bytes, big endian.
 pub const FLOOR: &[u8] = b"floor/id";
-/// Where the floor of the history is, in the same form.
+/// The key of the history floor, whose value has the same form.
 pub const HISTORY_FLOOR: &[u8] = b"floor/history";
-/// Where the floor of the attempts is, in the same form.
+/// The key of the attempt floor, whose value has the same form.
 pub const ATTEMPT_FLOOR: &[u8] = b"floor/attempts";
 
 impl Participant {
@@ -97,7 +98,7 @@ impl Participant {
         Ok(TxnId(bytes.map_or(0, |bytes| u64::from_be_bytes(*bytes))))
     }
 
-    /// `takes`: with the locks that were left to this leader.
+    /// Proposes the floor. With `takes`, the entry also removes the locks that were stored for this leader.
     async fn propose_floor(self: &Arc<Self>, generation: u64, floor: TxnId, takes: bool) -> Result<Applied, Halt> {
         let mut batch = EntryBatch::default();
         batch.put(Keyspace::Local, keys::local_key(self.range, FLOOR), floor.0.to_be_bytes().to_vec());
@@ -127,7 +128,7 @@ impl Participant {
         keys_of.into_iter().map(holder).collect()
     }
 
-    /// All arbiters that are undecided: they hold no intents by which they would be found.
+    /// All undecided arbiters. They hold no intents, so the scan of intents does not find them.
     fn stored_arbiters(&self, span: &Span) -> Result<Vec<Holder>, Error> {
         let Some(span) = span.intersect(&Span::new([ARBITER_PREFIX], [ARBITER_PREFIX + 1])) else {
             return Ok(Vec::new());
@@ -147,7 +148,7 @@ impl Participant {
 
     fn install(&self, floor: TxnId, floors: Floors, holders: Vec<Holder>, locks: Vec<Travelling>) {
         let now = self.runtime.now();
-        // Gateways that have not asked this node for a lock yet are given time to tell that they live.
+        // Give gateways that have not yet asked this node for a lock time to send a heartbeat.
         locks.iter().for_each(|locks| self.gateways.heard(locks.owner.attempt));
         let mut state = self.state.lock();
         state.floor = if planted("floor-ignored") { TxnId(0) } else { floor };

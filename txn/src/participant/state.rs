@@ -1,4 +1,4 @@
-//! What a participant holds behind its mutex: the tables of [`crate::lock`], and the waiting requests.
+//! The state behind a participant's mutex: the tables of [`crate::lock`], and the waiting requests.
 
 use super::ahead::Ahead;
 use crate::api::{RecordKey, RegisterState};
@@ -14,14 +14,14 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::sync::oneshot;
 
-/// What a waiting request is told.
+/// The signal that wakes a waiting request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Signal {
-    /// What was waited for is there, or worth another look.
+    /// The lock is granted, or the request should check again.
     Go,
-    /// Its attempt is over.
+    /// The request's attempt has ended.
     Unlocked,
-    /// It is refused, for these transactions waited for each other.
+    /// The request is the victim of a deadlock among these attempts.
     Deadlock(Vec<Attempt>),
 }
 
@@ -30,7 +30,7 @@ pub(super) const WHOLE_RANGE: &[u8] = b"";
 /// Requests that wait until floors are raised wait on this key, which no user key is.
 pub(super) const RAISING: &[u8] = b"\0";
 
-/// What a range has forgotten, or is about to. Only rising.
+/// The floors of garbage collection in a range. They only rise.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Floors {
     /// Versions that no read at or above it sees may be gone: nothing reads below it, and nothing commits at or below.
@@ -46,24 +46,25 @@ impl Floors {
     }
 }
 
-/// Everything volatile. Held for one admission or one release; nothing is awaited and no engine is read meanwhile.
+/// All in-memory state. Locked for one admission or one release; nothing is awaited and no engine is read meanwhile.
 #[derive(Debug)]
 pub(super) struct State {
     /// Writes at or below it are refused.
     pub floor: TxnId,
-    /// Greatest ID met in any request or version: handed out for sure.
+    /// The greatest ID seen in any request or version, which is therefore known to be handed out.
     pub max_seen: TxnId,
-    /// As replicated.
+    /// The floors in the replicated state.
     pub floors: Floors,
     /// The floors being raised to; requests between the old and the new ones wait.
     pub raising: Floors,
-    /// Records are collected elsewhere once the floor of attempts has passed them here: a range at rest would not raise it.
+    /// Another range waits for this range's attempt floor before it collects records. An idle range would not raise it
+    /// otherwise.
     pub floor_awaited: bool,
     /// Housekeeping visits this range.
     pub is_watched: bool,
     /// The applied index at which a keyspace was last found empty.
     pub empty_at: BTreeMap<Keyspace, u64>,
-    /// A split, a merge or a hand-over is under way.
+    /// A split, a merge or a hand-over is in progress.
     pub frozen: bool,
     /// The range is trying to merge into its left neighbour.
     pub leaving: bool,
@@ -87,7 +88,7 @@ pub(super) struct State {
     pub resolving: BTreeSet<RecordKey>,
     pub confirm: super::confirm::Rounds,
     waiters: BTreeMap<Vec<u8>, SmallVec<[(Ticket, Option<Attempt>); 1]>>,
-    /// Where to signal, and the key that is waited on, if it is not for a lock.
+    /// Each ticket's channel, and the key that it waits on unless it waits for a lock.
     tickets: BTreeMap<Ticket, (oneshot::Sender<Signal>, Option<Vec<u8>>)>,
     next_ticket: u64,
 }
@@ -133,7 +134,7 @@ impl State {
         Ticket(self.next_ticket)
     }
 
-    /// Where the outcome of `ticket` arrives.
+    /// Registers `ticket`, and returns the channel on which its signal arrives.
     pub fn expect(&mut self, ticket: Ticket) -> oneshot::Receiver<Signal> {
         self.expect_on(ticket, None)
     }
@@ -146,7 +147,7 @@ impl State {
         receiver
     }
 
-    /// Waits, for an attempt or for the range itself, until `key` is worth another look.
+    /// Registers a wait until the state of `key` changes, on behalf of an attempt or of the range itself.
     pub fn wait_on(&mut self, key: Vec<u8>, attempt: Option<Attempt>) -> (Ticket, oneshot::Receiver<Signal>) {
         let ticket = self.ticket();
         self.waiters.entry(key.clone()).or_default().push((ticket, attempt));
@@ -199,7 +200,7 @@ impl State {
         }
     }
 
-    /// Passes on what the lock table decided.
+    /// Signals the requests that the lock table has woken.
     pub fn deliver(&mut self, wakes: Vec<Wake>) {
         for wake in wakes {
             match wake {
@@ -209,7 +210,7 @@ impl State {
         }
     }
 
-    /// A waiting request went away.
+    /// Removes a waiting request that was cancelled.
     pub fn forget(&mut self, ticket: Ticket) {
         if let Some((_, Some(key))) = self.tickets.remove(&ticket)
             && let Entry::Occupied(mut waiting) = self.waiters.entry(key)
@@ -244,8 +245,7 @@ impl State {
         self.deliver(wakes);
     }
 
-    /// Versions are on their way into the log: others may write on top of them, and need not wait for the locks of their
-    /// writer.
+    /// Notes that versions are proposed: others may write on top of them, and need not wait for their writer's locks.
     pub fn proposed(&mut self, attempt: Attempt, id: TxnId, versions: Vec<(Vec<u8>, Bytes)>) {
         self.saw(id);
         for (key, stored) in versions {
@@ -254,7 +254,8 @@ impl State {
         self.unlock(attempt);
     }
 
-    /// Releases latches, and what `proposed` has put in their place; with `wrote`, their keys have a version at that ID now.
+    /// Releases latches, and the versions of `proposed` that replaced them. With `wrote`, notes that the keys have a
+    /// version at that ID.
     pub fn unlatch(&mut self, keys: Vec<Vec<u8>>, proposed: Option<Attempt>, wrote: Option<TxnId>) {
         for key in keys {
             self.latches.release(&key, proposed);
@@ -269,13 +270,14 @@ impl State {
         self.look_again();
     }
 
-    /// Intents of a holder are in the engine.
+    /// Notes that a holder's intents are in the engine.
     pub fn hold(&mut self, holder: Holder, now: Instant) {
         self.news.insert(holder.record.clone(), now);
         self.intents.hold(holder);
     }
 
-    /// A holder's intents are resolved. Its versions were noted by [`State::committed_early`] or [`State::decided`].
+    /// Notes that a holder's intents are resolved. Its versions were noted by [`State::committed_early`] or
+    /// [`State::decided`].
     pub fn resolved(&mut self, record: &RecordKey) {
         self.wake_for(record);
         self.news.remove(record);
@@ -283,7 +285,8 @@ impl State {
         self.look_again();
     }
 
-    /// A holder is committed, and the entry that resolves it is queued: requests go on as if that were applied.
+    /// Notes that a holder is committed and the entry that resolves it is queued. Requests proceed as if that were
+    /// applied.
     pub fn committed_early(&mut self, record: &RecordKey, commit_id: TxnId) {
         let holder = self.intents.commit_early(record, commit_id).filter(|_| !planted("early-commit-unnoted"));
         for key in holder.into_iter().flat_map(|holder| holder.keys.iter()) {
@@ -294,7 +297,8 @@ impl State {
         self.unlock(record.attempt);
     }
 
-    /// A holder is decided, and has more intents than one entry resolves: readers apply the decision themselves from now on.
+    /// Notes that a holder is decided but has more intents than one entry resolves. Readers now apply the decision
+    /// themselves.
     pub fn decided(&mut self, record: &RecordKey, state: RegisterState, wrote: Option<TxnId>) {
         self.intents.decide(record, state, wrote);
         if let Some(id) = wrote {
@@ -312,14 +316,14 @@ impl State {
         self.wake_for(record);
     }
 
-    /// A holder is about to write rows in place under `id`; `false` if it is not prepared for that.
+    /// Notes that a holder is about to write rows in place under `id`; `false` if it is not prepared for that.
     pub fn begin_fill(&mut self, record: &RecordKey, id: TxnId, now: Instant) -> bool {
         self.saw(id);
         self.news.entry(record.clone()).and_modify(|news| *news = now);
         self.intents.begin_fill(record, id)
     }
 
-    /// Some blocks of a holder that is decided are released.
+    /// Notes that some blocks of a decided holder are released.
     pub fn released(&mut self, record: &RecordKey, blocks: &[Block]) {
         self.intents.release(record, blocks);
         blocks.iter().for_each(|block| self.wake_block(block));
@@ -330,7 +334,7 @@ impl State {
         waited_for.iter().for_each(|key| self.wake(key));
     }
 
-    /// Some intents of a holder that is decided are resolved.
+    /// Notes that some intents of a decided holder are resolved.
     pub fn resolved_some(&mut self, record: &RecordKey, keys: &[Vec<u8>]) {
         self.intents.free(record, keys);
         for key in keys {
@@ -338,7 +342,7 @@ impl State {
         }
     }
 
-    /// The term is over: waiting requests see a closed channel.
+    /// Ends the term: waiting requests see a closed channel.
     pub fn stop(&mut self) {
         self.stopped = true;
         self.tickets.clear();
@@ -358,7 +362,7 @@ impl State {
             return;
         };
         if sender.send(signal).is_err() {
-            // It is about to leave its queue: see `wait::Waiting`.
+            // The request is cancelled and about to leave its queue: see `wait::Waiting`.
             tracing::trace!(?ticket, "a request went away while it was woken");
         }
     }

@@ -10,7 +10,8 @@
 //! The attempts of a token are of one gateway and count up. A late copy of an older one does not move the record back, or a
 //! status query would find the older ABORTED and close the token over the newer.
 //!
-//! Invariant: the record changes in the entry that prepares, guarded by what was read; so the log decides the order.
+//! Invariant: the record changes in the entry that prepares, guarded by its previous value; so the log decides the
+//! order.
 
 use super::propose::{Applied, Entry};
 use super::registers::MAX_RACES;
@@ -24,7 +25,8 @@ use quorate_storage::{Error, Keyspace};
 use std::sync::Arc;
 
 impl Participant {
-    /// Adds to an attempt's entry that it is the newest of its token; [`Reply::Aborted`] if it must not prepare any more.
+    /// Adds a write to the attempt's entry that names it as the newest of its token; [`Reply::Aborted`] if it may no
+    /// longer prepare.
     pub(super) fn name_newest(&self, batch: &mut EntryBatch, prepare: &Prepare) -> Result<(), Halt> {
         let Some(first) = prepare.token else { return Ok(()) };
         let token = RecordKey { part_key: prepare.part_key.clone(), attempt: first };
@@ -43,7 +45,7 @@ impl Participant {
         Ok(())
     }
 
-    /// A [`crate::api::Request::CloseToken`].
+    /// Handles a [`crate::api::Request::CloseToken`].
     pub(super) async fn close_token(
         self: &Arc<Self>,
         view: &ReplicaView,

@@ -18,7 +18,7 @@ impl<'a> Waiting<'a> {
         Waiting { participant, ticket, receiver }
     }
 
-    /// Until the ticket is woken: a lock is granted then, anything else is worth another look.
+    /// Waits until the ticket is woken. A lock is then granted; after any other wait the caller must check again.
     pub async fn woken(mut self) -> Result<(), Halt> {
         let signal = (&mut self.receiver).await;
         self.outcome(signal)

@@ -1,4 +1,4 @@
-//! What an attempt leaves in its ranges: intents, its participant record, its marker.
+//! The stored form of an attempt in its ranges: intents, its participant record, its marker.
 //!
 //! ```text
 //!  Record   escape(part_key) 00 01 | attempt (32)               header
@@ -13,10 +13,11 @@
 //! ```
 //! `seq` counts the header's changes, so that a guard compares eight bytes ([`quorate_storage::Expect::StartsWith`]). A
 //! decided header is the whole record: 17 bytes stay behind, the same for path ONE (where it is the marker) and for
-//! three-phase commit. The plan lies apart because a register changes three times and the plan never does; once a commit
-//! over several ranges is decided, its participants are left of it, and it goes together with the header. The keys written
-//! are not listed: a leader indexes all intents of its range before it serves. A token's record appears with the second
-//! attempt of a commit, or when a client asks for its status ([`crate::token`]); there may be no header next to it.
+//! three-phase commit. The plan has its own key because a register changes three times and the plan never does. Once a
+//! commit over several ranges is decided, the plan shrinks to the list of participants, and is later deleted with the
+//! header. The keys written are not listed: a leader indexes all intents of its range before it serves. A token's
+//! record appears with the second attempt of a commit, or when a client asks for its status ([`crate::token`]); there
+//! may be no header next to it.
 //!
 //! Invariant: the entry that writes an undecided header writes its intents, and the entry that removes the last intent
 //! comes with or after the decided header.
@@ -31,15 +32,15 @@ use bytes::Bytes;
 use quorate_storage::sorted::Block;
 use quorate_storage::{Engine, Error, Expect, Keyspace, Span, codec, keys};
 
-/// What follows the header's key in the key of a plan.
+/// The suffix that turns a header's key into the key of the plan.
 pub const PLAN: u8 = 1;
 const TOKEN: u8 = 2;
-/// The same in the key of the ID of rows that are written in place.
+/// The suffix for the key that stores the ID of the rows written in place.
 pub const FILL: u8 = 3;
 const RESERVATION: u8 = 2;
 const CLOSED: u8 = 0;
 const NEWEST: u8 = 1;
-/// Entries looked at by one call of [`decided`].
+/// Maximum number of entries that one call of [`old`] examines.
 const STEP: usize = 8 << 10;
 const ATTEMPT_LEN: usize = 32;
 
@@ -56,7 +57,7 @@ pub struct Header {
     pub read_id: TxnId,
 }
 
-/// What a decided header no longer needs.
+/// The fields of a header that are dropped once it is decided.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 struct Undecided {
     promised: Ballot,
@@ -71,13 +72,13 @@ struct Undecided {
 pub struct Plan {
     /// Part keys of all participants.
     pub participants: Vec<Vec<u8>>,
-    /// Part keys of the deciding ones.
+    /// Part keys of the acceptors.
     pub acceptors: Vec<Vec<u8>>,
     /// Reads of the attempt in this range.
     pub reads: Vec<ReadSpan>,
     /// Whether it read in ranges where it does not write.
     pub foreign_reads: bool,
-    /// What it knew of the catalog, if recovery may choose its commit ID.
+    /// The newest catalog change that the attempt knew, if recovery may choose its commit ID.
     pub catalog_id: Option<TxnId>,
     /// The key of the record that decides the attempt, if it is detached for a later statement.
     pub detached: Option<Vec<u8>>,
@@ -86,7 +87,7 @@ pub struct Plan {
 /// The record of a commit token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TokenState {
-    /// None of its attempts prepares any more.
+    /// None of the token's attempts may prepare any more.
     Closed,
     /// The newest attempt that has prepared under it.
     Newest(Attempt),
@@ -96,11 +97,11 @@ pub enum TokenState {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Intent {
     pub attempt: Attempt,
-    /// Where its record is.
+    /// The part key of the attempt's record.
     pub part_key: Bytes,
-    /// The value to be; `None` deletes.
+    /// The new value; `None` deletes.
     pub value: Option<Bytes>,
-    /// In the place of a value: the bytes of a [`Block`] of reserved keys, of which the intent's own is the first.
+    /// Instead of a value: an encoded [`Block`] of reserved keys, the first of which is the intent's own key.
     pub reserved: Option<Bytes>,
 }
 
@@ -136,7 +137,7 @@ pub fn attempt_of_key(engine_key: &[u8]) -> Option<Attempt> {
     rest.try_into().ok().map(attempt_of)
 }
 
-/// What may be forgotten.
+/// Records that are old enough to be collected.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Old {
     /// Records of attempts.
@@ -145,7 +146,7 @@ pub struct Old {
     pub tokens: Vec<Vec<u8>>,
 }
 
-/// A record that may be forgotten.
+/// A decided record that is old enough to be collected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decided {
     pub record: RecordKey,
@@ -155,11 +156,11 @@ pub struct Decided {
     pub participants: Vec<Vec<u8>>,
 }
 
-/// The decided records, and those of tokens, of attempts born below `floor` in `rest` (engine keys), at most about `most`
-/// of them. `rest` becomes what is still to be searched.
+/// Finds up to about `most` decided records and token records of attempts born below `floor` in `rest` (engine keys).
+/// Shrinks `rest` to the part that is not searched yet.
 ///
 /// # Errors
-/// The engine cannot be read, or holds what is no record.
+/// The engine cannot be read, or holds a malformed record.
 pub fn old(engine: &dyn Engine, rest: &mut Span, floor: TxnId, most: usize) -> Result<Old, Error> {
     let Old { decided: mut found, mut tokens } = Old::default();
     // The engine key of the header found last.
@@ -195,7 +196,7 @@ pub fn old(engine: &dyn Engine, rest: &mut Span, floor: TxnId, most: usize) -> R
 /// The undecided records whose part keys lie in `span`.
 ///
 /// # Errors
-/// The engine cannot be read, or holds what is no record.
+/// The engine cannot be read, or holds a malformed record.
 pub fn undecided(engine: &dyn Engine, span: &Span) -> Result<Vec<RecordKey>, Error> {
     let mut found = Vec::new();
     for pair in engine.scan(Keyspace::Record, &span.in_keyspace(Keyspace::Record)) {
@@ -220,7 +221,7 @@ impl Header {
         Header { seq: self.seq + 1, core, ..*self }
     }
 
-    /// Its bytes.
+    /// Serializes the header.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(160);
         bytes.extend_from_slice(&self.seq.to_be_bytes());
@@ -234,7 +235,7 @@ impl Header {
         bytes
     }
 
-    /// The header with these bytes.
+    /// Parses a header.
     pub fn decode(bytes: &[u8]) -> Result<Header, Error> {
         let (seq, rest) = bytes.split_first_chunk::<8>().ok_or_else(|| damaged("record"))?;
         let (state, rest) = rest.split_first().ok_or_else(|| damaged("record"))?;
@@ -250,7 +251,7 @@ impl Header {
         Ok(Header { seq, core, start: rest.start, read_id: rest.read_id })
     }
 
-    /// What a guard expects if this is the header now.
+    /// The guard that holds while `header` is the stored header.
     pub fn guard(header: Option<&Header>) -> Expect {
         header.map_or(Expect::Absent, |header| Expect::StartsWith(header.seq.to_be_bytes().to_vec()))
     }
@@ -278,19 +279,19 @@ impl Header {
 }
 
 impl Plan {
-    /// Its bytes.
+    /// Serializes the plan.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
-    /// The plan with these bytes.
+    /// Parses a plan.
     pub fn decode(bytes: &[u8]) -> Result<Plan, Error> {
         codec::decode(bytes)
     }
 }
 
 impl TokenState {
-    /// Its bytes.
+    /// Serializes the token's state.
     pub fn encode(self) -> Vec<u8> {
         match self {
             TokenState::Closed => vec![CLOSED],
@@ -298,7 +299,7 @@ impl TokenState {
         }
     }
 
-    /// The state with these bytes.
+    /// Parses a token's state.
     pub fn decode(bytes: &[u8]) -> Result<TokenState, Error> {
         match bytes {
             [CLOSED] => Ok(TokenState::Closed),
@@ -310,7 +311,7 @@ impl TokenState {
         }
     }
 
-    /// What a guard expects if this is the state now.
+    /// The guard that holds while `state` is the stored state.
     pub fn guard(state: Option<TokenState>) -> Expect {
         state.map_or(Expect::Absent, |state| Expect::StartsWith(state.encode()))
     }
@@ -337,7 +338,7 @@ impl Intent {
         bytes
     }
 
-    /// The intent with these bytes.
+    /// Parses an intent.
     pub fn decode(stored: &Bytes) -> Result<Intent, Error> {
         let bad = || damaged("intent");
         let (attempt, rest) = stored.split_first_chunk::<ATTEMPT_LEN>().ok_or_else(bad)?;

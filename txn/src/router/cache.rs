@@ -1,4 +1,4 @@
-//! Descriptors that a gateway knows, by end key (pure).
+//! A gateway's cache of range descriptors, by end key. It does no I/O.
 //!
 //! ```text
 //!   end key      b          f                 z
@@ -21,7 +21,7 @@ pub struct Route {
     pub descriptor: RangeDescriptor,
     /// Node id of the leader; 0 if unknown.
     leader: AtomicU64,
-    /// When its leader was last found to be another one, or gone. Held for moments only.
+    /// When the leader was last found to have changed or to be unreachable. Locked only briefly.
     trouble: Mutex<Option<Instant>>,
 }
 
@@ -52,7 +52,7 @@ impl Route {
         self.set_leader(leader);
     }
 
-    /// The leader cannot be reached.
+    /// Notes that the leader cannot be reached.
     pub fn unreachable(&self, now: Instant) {
         *self.trouble.lock() = Some(now);
         self.set_leader(None);
@@ -83,7 +83,7 @@ impl Cache {
         (route.descriptor.span.start.as_slice() < end).then_some(route)
     }
 
-    /// Takes a descriptor unless something newer is known about its keys. Returns whether it was taken.
+    /// Inserts a descriptor unless a newer one is cached for its keys. Returns whether it was inserted.
     pub fn insert(&mut self, descriptor: RangeDescriptor) -> bool {
         let overlapping = self.overlapping(&descriptor.span);
         let outdated = |known: &RangeDescriptor| {

@@ -4,10 +4,11 @@
 //!   Data  01 'd' | end key   descriptor of the range that ends there
 //!         01 'n'             the last range id given out (8 bytes, big endian)
 //! ```
-//! Descriptors are keyed by end, so that the range of a key is one seek: the first entry behind the key. They are hints; a
-//! node that meets a newer descriptor writes it here, compared by (generation, conf_ver), so an entry never goes back.
-//! After a split the parent's entry stays until the right half overwrites it; until then a lookup may lead to the parent,
-//! which knows better. The descriptor of a merged range removes the older entries that end inside it, and keeps them out.
+//! Descriptors are keyed by end key, so finding a key's range is one seek: the first entry after the key. They are
+//! hints. A node that sees a newer descriptor writes it here, compared by (generation, conf_ver), so an entry never
+//! regresses. After a split the parent's entry stays until the right half overwrites it; until then a lookup may lead
+//! to the parent, which corrects it. The descriptor of a merged range removes the older entries that end inside it, and
+//! keeps them out.
 //!
 //! Invariant: a range id is given out once.
 
@@ -22,21 +23,21 @@ use std::sync::Arc;
 
 const DESCRIPTORS: [u8; 2] = [DIRECTORY_PREFIX, b'd'];
 const LAST_ID: [u8; 2] = [DIRECTORY_PREFIX, b'n'];
-/// Descriptors in one answer to [`DirectoryRequest::List`].
+/// Maximum number of descriptors in one answer to [`DirectoryRequest::List`].
 const MOST_LISTED: usize = 1_000;
-/// Entries of absorbed ranges that one write removes: they fit into a proposal even with the longest keys.
+/// Maximum entries of absorbed ranges that one write removes: so many fit into a proposal even with the longest keys.
 const MOST_REMOVED: usize = 64;
 
-/// What is asked of the directory.
+/// A request to the directory.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum DirectoryRequest {
     /// The range that holds this key.
     Holding(Vec<u8>),
     /// The range that holds the largest keys below this one.
     Below(Vec<u8>),
-    /// Ranges in key order, from the one that ends behind this key on; a bounded number.
+    /// A bounded number of ranges in key order, starting with the first that ends after this key.
     List(Vec<u8>),
-    /// Notes these descriptors where they are newer than what is known.
+    /// Stores those of these descriptors that are newer than the stored ones.
     Update(Vec<RangeDescriptor>),
     /// A fresh range id.
     NewRange,
@@ -120,14 +121,14 @@ impl DirectoryService {
         })
     }
 
-    /// Descriptors whose end is at or behind `end`, in order.
+    /// The descriptors whose end key is at or after `end`, in order.
     fn from(&self, end: &[u8]) -> Result<impl Iterator<Item = Result<RangeDescriptor, Error>> + '_, Error> {
         let span = Span { start: entry_key(end), end: Span::prefix(&DESCRIPTORS).end };
         let pairs = self.engine.scan(Keyspace::Data, &span);
         Ok(pairs.map(|pair| pair.and_then(|(_, value)| codec::decode(&value))))
     }
 
-    /// Writes what is newer; whether everything is noted now.
+    /// Writes the descriptors that are newer than the stored ones. Returns whether all are recorded now.
     async fn update(&self, descriptors: &[RangeDescriptor]) -> Result<bool, Error> {
         let _turn = self.writing.lock().await;
         let (mut guards, mut ops, mut removed) = (Vec::new(), Vec::new(), 0);

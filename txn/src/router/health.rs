@@ -1,7 +1,7 @@
-//! Whether a range may soon be out of reach: what a gateway can see without sending a message.
+//! Estimates, without sending a message, whether a range may soon become unreachable.
 //!
-//! One-round commit waits for all of its participants if its coordinator dies; three-phase commit only for a majority. So
-//! the former is taken only when nothing speaks against any participant. Being wrong costs time, never correctness.
+//! If the coordinator dies, one-round commit waits for all participants, three-phase commit only for a majority. So one
+//! round is used only when no participant looks unhealthy. A wrong estimate costs time, never correctness.
 
 use super::cache::Route;
 use super::send::Router;
@@ -13,7 +13,7 @@ use std::time::Duration;
 /// A leader farther away than this lies in another failure domain.
 const FAR: Duration = Duration::from_millis(10);
 
-/// Why a range may soon be out of reach.
+/// The reason why a range may soon become unreachable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Suspicion {
     /// Its leader was lost or changed a moment ago.
@@ -25,7 +25,7 @@ pub enum Suspicion {
 }
 
 impl Router {
-    /// What speaks against relying on the range, if anything does.
+    /// The reason not to rely on the range, if there is one.
     pub fn suspicion(&self, route: &Route) -> Option<Suspicion> {
         if route.last_trouble().is_some_and(|at| self.runtime().now().saturating_duration_since(at) < UNSTABLE_FOR) {
             return Some(Suspicion::LeaderChanged);

@@ -1,7 +1,7 @@
 //! Requests to many ranges. They go in waves, so that the requests of other transactions wait behind one wave at most.
 //!
-//! The entries of a wave travel in one call for each node, where they are proposed together and share their fsyncs. That is one
-//! try: a request that finds no leaseholder by it is left to the caller, which sends it alone with all retries.
+//! The entries of a wave travel in one call per node, where they are proposed together and share their fsyncs. There is
+//! no retry: a request that finds no leaseholder is left to the caller, which sends it alone with the usual retries.
 
 use super::{Route, Router};
 use crate::api::{Blob, RangeRequest, Reply, Request};
@@ -13,20 +13,20 @@ use quorate_storage::{Feature, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Size after which the requests for a node go on in another call.
+/// Size after which a node's remaining requests go into another call.
 const CALL_BYTES: usize = 2 << 20;
 
-/// Ranges of a wave at least, and waves at most: each costs a round trip.
+/// Minimum number of ranges in a wave, and maximum number of waves: each costs a round trip.
 const WAVE: usize = 16;
 const MOST_WAVES: usize = 64;
 
-/// `items` in waves.
+/// Divides `items` into waves.
 pub(crate) fn waves<T>(items: Vec<T>) -> impl Iterator<Item = Vec<T>> {
     let (size, mut items) = (items.len().div_ceil(MOST_WAVES).max(WAVE), items.into_iter());
     std::iter::from_fn(move || (items.len() > 0).then(|| items.by_ref().take(size).collect()))
 }
 
-/// Encoded requests for one node, with their places among all.
+/// Encoded requests for one node, with their indexes in the whole list.
 #[derive(Default)]
 struct Call {
     places: Vec<usize>,
@@ -41,7 +41,7 @@ impl Router {
         for wave in waves(requests) {
             let began = self.runtime().now();
             replies.extend(self.send_wave(wave).await);
-            // A silent node would cost every further wave as much.
+            // An unresponsive node would delay every further wave just as long.
             if self.runtime().now() - began >= BATCH_CALL {
                 break;
             }

@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use quorate_net::{Message, PeerId, codec};
 use quorate_storage::{NodeId, RangeId};
 
-/// How often a request follows a range that has changed, before its sender is left to ask again.
+/// How often a request follows a changed range before the retry is left to its sender.
 const MOST_MOVES: usize = 8;
 
 #[async_trait]

@@ -5,13 +5,13 @@
 //!   route ─► participant of this node (a call)
 //!         └► leader by own replica, by hint, or one replica after the other (over the network)
 //! ```
-//! The truth about a range is its own replicated descriptor; everything here is a hint. A request names the range and
-//! the generation that its sender believes in, and the participant refuses it if it knows better. What a participant
-//! answers then replaces what is cached, if it is newer.
+//! The authority on a range is its own replicated descriptor; everything here is a hint. A request names the range and
+//! the generation that its sender knows, and the participant refuses it if that is out of date. The descriptors in the
+//! refusal then replace the cached ones, if they are newer.
 //!
-//! A request is sent again, unchanged, until a leader has answered it; every request is safe under that, and only a split
-//! must not follow its key to another generation of the range (`splits.rs`). A caller that must know whether an earlier try may
-//! still take effect is told ([`Delivery::in_doubt`]).
+//! A request is resent unchanged until a leader answers it. That is safe for every request; only a split must not
+//! follow its key to another generation of the range (`splits.rs`). [`Delivery::in_doubt`] tells the caller whether an
+//! earlier try may still take effect.
 //!
 //! Invariant: a cached descriptor is never replaced by an older one of the same keys.
 //! Invariant: a request goes to one range; the caller divides a larger one first.

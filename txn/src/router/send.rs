@@ -21,24 +21,24 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The same for reads that wait for volatile locks.
+/// Time limit of a read that may wait for a row lock.
 const LOCKING_CALL: Duration = Duration::from_secs(60);
 
-/// How long a node may take to hear that this gateway lives.
+/// Time limit for sending this gateway's heartbeat to a node.
 const ANNOUNCING: Duration = Duration::from_secs(1);
 
-/// Refusals of a descriptor, without a newer one, after which the keys are located anew: the replica that answers may
-/// have to catch up first.
+/// After this many rejections of a descriptor without a newer one, the keys are located again. A few are tolerated,
+/// since the answering replica may have to catch up first.
 const MOST_MISMATCHES: usize = 3;
 
 /// Refusals in a row after which the range is looked up again: all its replicas may have moved.
 const MOST_REFUSALS: usize = 8;
-/// Tries, about a second of them, in which a silent node is not called: the replica here may be out of date.
+/// The number of tries, about a second's worth, that skip an unresponsive node: the local replica may be out of date.
 const MOST_SILENT_TRIES: usize = 12;
-/// How long the directory may take to say so.
+/// Time limit for asking the directory whether a range has moved.
 const ASKING: Duration = Duration::from_secs(1);
 
-/// What became of a request.
+/// The result of sending a request.
 #[derive(Debug)]
 pub struct Delivery {
     /// The leaseholder's answer, or why there is none.
@@ -54,7 +54,7 @@ pub struct Delivery {
 pub enum Answer {
     /// The leaseholder answered. Never `NotLeader`, `NotReady` or `EpochMismatch`.
     Reply(Reply),
-    /// The range is another one now; what is known about it has been replaced. Locate the keys again.
+    /// The range has changed, and the cache is updated. Locate the keys again.
     Moved,
     /// No leaseholder answered for [`UNAVAILABLE_AFTER`].
     Unavailable,
@@ -97,17 +97,17 @@ impl Router {
         &self.peers.runtime
     }
 
-    /// What the nodes of the cluster understand.
+    /// The cluster version, which says what all nodes understand.
     pub fn version(&self) -> &ClusterVersion {
         self.peers.store.version()
     }
 
-    /// The way to other nodes, if there are any.
+    /// The transport to other nodes, if there are any.
     pub(crate) fn transport(&self) -> Option<&Arc<dyn Transport>> {
         self.peers.transport.as_ref()
     }
 
-    /// What goes on behind callers' backs.
+    /// The node's background tasks.
     pub(crate) fn tasks(&self) -> &Tasks {
         &self.peers.tasks
     }
@@ -155,7 +155,7 @@ impl Router {
             if let Some(view) = local(&self.peers.store) {
                 self.learn([RangeDescriptor::clone(&view.descriptor)]);
             }
-            // A replica that lags behind splits still claims keys that are known not to be its own.
+            // A replica that lags behind splits may claim keys that the cache knows are no longer its own.
             if cached(&self.cache.read()).is_none()
                 && let DirectoryReply::Found(found) = self.directory.ask(&question).await?
             {
@@ -171,7 +171,7 @@ impl Router {
         }
     }
 
-    /// The parts of `reads`, each with the range that it lies in; in order.
+    /// Splits `reads` at range boundaries, and returns each part with its range, in order.
     pub async fn cut(&self, reads: Vec<ReadSpan>) -> Result<Vec<(Arc<Route>, ReadSpan)>> {
         let mut parts = Vec::with_capacity(reads.len());
         for ReadSpan { span: mut rest, columns, since } in reads {
@@ -190,7 +190,7 @@ impl Router {
         Ok(parts)
     }
 
-    /// Takes descriptors into the cache where they are newer; whether any was.
+    /// Caches the descriptors that are newer than the cached ones. Returns whether any was.
     pub fn learn(&self, descriptors: impl IntoIterator<Item = RangeDescriptor>) -> bool {
         let mut cache = self.cache.write();
         descriptors.into_iter().filter(|descriptor| cache.insert(descriptor.clone())).count() > 0
@@ -228,7 +228,7 @@ impl Router {
         }
     }
 
-    /// Sends what `make` makes until a leaseholder has answered it.
+    /// Sends the request that `make` builds, repeatedly until a leaseholder answers.
     pub async fn send(&self, route: &Arc<Route>, make: impl Fn() -> Request) -> Delivery {
         let mut tries = Tries::default();
         loop {
@@ -250,7 +250,7 @@ impl Router {
                 }
             };
             if sent.is_some_and(|sent| was_with_a_leader(&reply) && self.runtime().now() - sent >= UNSTABLE_FOR) {
-                // The range was available while the request waited there: the time without a leader begins anew.
+                // The range was available while the request waited there, so the time without a leader restarts.
                 tries.waiting = None;
             }
             let answer = match self.judge(route, &mut tries, reply) {
@@ -267,7 +267,7 @@ impl Router {
         }
     }
 
-    /// The answer, if it is one; otherwise notes what a refusal teaches.
+    /// Returns the reply if it is final; otherwise updates the route from the refusal.
     fn judge(&self, route: &Arc<Route>, tries: &mut Tries, reply: Result<Reply, NetError>) -> Option<Answer> {
         tries.count += 1;
         match reply {
@@ -384,7 +384,7 @@ impl Router {
         }
     }
 
-    /// Tells this node and those connected that this gateway lives, and what it needs of them.
+    /// Sends this gateway's heartbeat to this node and to all connected ones.
     pub async fn announce(&self, alive: Alive) {
         let alive = if planted("late-locks") { Alive { locking: 0, ..alive } } else { alive };
         self.participants.heard(alive.clone());
@@ -398,7 +398,7 @@ impl Router {
         }
     }
 
-    /// What the other nodes that are connected answer to a call of `kind` without payload.
+    /// Sends a call of `kind` without payload to the other connected nodes, and returns their answers.
     pub async fn ask_others<T: Decode<()>>(&self, kind: u16) -> Vec<(NodeId, T)> {
         let Some(transport) = &self.peers.transport else { return Vec::new() };
         let connected = transport.reachable().into_iter().filter(|(_, connected)| *connected);
@@ -430,7 +430,7 @@ impl Router {
     }
 }
 
-/// The story of one request.
+/// The retry state of one request.
 #[derive(Debug, Default)]
 struct Tries {
     count: usize,
@@ -438,8 +438,8 @@ struct Tries {
     in_doubt: bool,
     /// A new leader was named: ask it at once.
     hurry: bool,
-    /// The last try ended at its deadline (the leaseholder is at work, waiting for a lock, say, not away), or there is a
-    /// new leaseholder.
+    /// The last try timed out, which means that the leaseholder is busy (waiting for a lock, say) rather than gone.
+    /// Also set when there is a new leaseholder.
     slow: bool,
     waiting: Option<(quorate_net::runtime::Instant, Backoff)>,
 }

@@ -1,4 +1,4 @@
-//! The receiving side: what other nodes' routers, oracles' and directory's clients ask of this node.
+//! The receiving side: serves the calls of other nodes' routers, oracle clients and directory clients.
 
 use super::directory::DirectoryService;
 use crate::api::{Blob, RangeRequest, Reply, Request};
@@ -68,7 +68,7 @@ impl Server {
         }
     }
 
-    /// What this node has to show.
+    /// This node's report to operators.
     pub fn inspect(&self) -> Inspection {
         Inspection { commits: self.commits.list(), sessions: self.open.list(), ..self.participants.inspect() }
     }

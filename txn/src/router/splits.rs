@@ -1,4 +1,4 @@
-//! Splits, as a gateway asks for them.
+//! The gateway's side of a split.
 //!
 //! Invariant: a range id is offered to one generation of one range, which splits at most once. An id that had been used and merged
 //! away has tombstones, so every store would delete the keys of a second range with that id.
@@ -11,8 +11,8 @@ use quorate_storage::RangeId;
 use quorate_storage::mutation::planted;
 
 impl Router {
-    /// Makes `key` the first key of a range; `pins`: no merge shall undo that. Returns the leader's reply, and the range that
-    /// begins at `key` if the reply is [`Reply::Ok`].
+    /// Makes `key` the first key of a range; with `pins`, no merge may undo that. Returns the leader's reply, and the
+    /// range that begins at `key` if the reply is [`Reply::Ok`].
     ///
     /// # Errors
     /// [`Error::Unavailable`] when no leaseholder answers, or none keeps the key for [`UNAVAILABLE_AFTER`].
@@ -20,7 +20,7 @@ impl Router {
     pub async fn split(&self, key: &[u8], pins: bool) -> Result<(Reply, RangeId)> {
         let (began, mut offered) = (self.runtime().now(), None);
         loop {
-            // An outdated route would use an id up.
+            // An outdated route would waste a range id.
             self.reach(key).await?;
             let route = self.locate(key).await?;
             let right = match offered.filter(|_| planted("range-id-reused")) {

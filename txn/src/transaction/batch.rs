@@ -1,4 +1,5 @@
-//! Many writes that a statement hands over at once: they are sorted together and never become single entries of a map.
+//! Many writes that a statement hands over at once. They are sorted together instead of being inserted into a map one
+//! by one.
 
 use super::handle::Transaction;
 use super::reads::MOST_SPANS;
@@ -16,7 +17,7 @@ const MANY: usize = 256;
 #[derive(Clone, Debug, Default)]
 pub struct WriteBatch {
     bytes: Vec<u8>,
-    /// Where each key is, and where the value behind it ends; `None` deletes.
+    /// The position of each key, and the end of the value that follows it; `None` deletes.
     writes: Vec<(Range<usize>, Option<usize>)>,
 }
 
@@ -30,7 +31,7 @@ impl WriteBatch {
         self.writes.push((start..start + key.len(), value.map(|_| self.bytes.len())));
     }
 
-    /// Makes room for so many more bytes of keys and values.
+    /// Reserves this many more bytes for keys and values.
     pub(super) fn reserve(&mut self, bytes: usize) {
         self.bytes.reserve(bytes);
     }
@@ -53,7 +54,7 @@ impl WriteBatch {
         self.bytes.len()
     }
 
-    /// Key and value of a write, by the order of their arrival.
+    /// Key and value of the write at an index, in arrival order.
     pub fn get(&self, place: usize) -> (&[u8], Option<&[u8]>) {
         let (key, end) = &self.writes[place];
         (&self.bytes[key.clone()], end.map(|end| &self.bytes[key.end..end]))
@@ -63,12 +64,12 @@ impl WriteBatch {
         self.writes.iter().map(|(key, _)| &self.bytes[key.clone()])
     }
 
-    /// The places of the writes in the order of their keys.
+    /// The indexes of the writes in key order.
     pub fn order(&self) -> Vec<usize> {
         if self.keys().is_sorted() {
             return (0..self.count()).collect();
         }
-        // Most comparisons are decided by the eight bytes behind the common prefix, without a look at the keys.
+        // The eight bytes after the common prefix decide most comparisons, without reading the keys.
         let (first, _) = self.get(0);
         let common = |most, key: &[u8]| common_prefix(key, &first[..most]);
         let prefix = self.keys().fold(first.len(), common);
@@ -92,7 +93,7 @@ impl Transaction {
     /// Buffers the writes of `batch`, as [`Transaction::put`] and [`Transaction::delete`] do, and empties it.
     ///
     /// # Errors
-    /// Those of [`Transaction::make_room`].
+    /// As [`Transaction::make_room`].
     pub async fn write_all(&mut self, batch: &mut WriteBatch) -> Result<()> {
         if batch.count() < MANY {
             for place in 0..batch.count() {
@@ -109,8 +110,9 @@ impl Transaction {
         self.make_room().await
     }
 
-    /// Buffers writes of keys that the caller knows to have been free at `free_at`, without reading them: the commit meets a conflict if
-    /// one has been written since. False, and nothing is buffered, if a key comes twice in the batch or in the transaction.
+    /// Buffers writes of keys that the caller knows were absent at `free_at`, without reading them. The commit fails
+    /// with a conflict if one was written since. Returns false and buffers nothing if a key occurs twice in the batch
+    /// or in the transaction.
     ///
     /// # Errors
     /// As [`Transaction::write_all`].

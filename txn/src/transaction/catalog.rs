@@ -6,11 +6,12 @@
 //!               a newer one                                    the spans must be unchanged at the commit ID: a refresh
 //!   new S       the same, up to that S; the next statement is planned with the catalog of then
 //! ```
-//! So a change ends the transactions that have used what it changed, and no others; a [`Reliance`] says how much of a definition
-//! was used. A transaction that changes the catalog always checks, as other changes may have come first. A vote of three-phase
-//! commit names the spans among what was read, so that recovery asks the same.
+//! So a change aborts the transactions that used the changed definition, and no others; a [`Reliance`] says how much of
+//! a definition was used. A transaction that changes the catalog always checks, as other changes may have come first. A
+//! vote of three-phase commit lists the spans among its reads, so that recovery makes the same check.
 //!
-//! At READ COMMITTED, a statement that is over no longer relies on what it has only read, and one that was undone on nothing.
+//! At READ COMMITTED, a finished statement no longer relies on definitions that it only read by, and an undone
+//! statement relies on none.
 
 use super::handle::Transaction;
 use super::options::Isolation;
@@ -23,19 +24,20 @@ use smallvec::SmallVec;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Lists of spans that are kept as they came; more are merged into a set.
+/// Maximum number of lists of spans that are kept separately; more are merged into a set.
 const MOST_LISTS: usize = 32;
 
 /// The use that a statement makes of a definition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reliance {
-    /// Rows are read by it.
+    /// The statement reads rows by this definition.
     Read,
-    /// Rows are locked by it, or must stay as they are.
+    /// The statement locks rows by this definition, or needs them to stay as they are.
     Lock,
-    /// Rows are written by it.
+    /// The statement writes rows by this definition.
     Write,
-    /// Other definitions are derived from it: in a transaction that changes the catalog, any change of it counts.
+    /// The statement derives other definitions from this one: in a transaction that changes the catalog, any change of
+    /// it counts.
     Whole,
 }
 
@@ -46,12 +48,12 @@ pub struct Relied {
     pub reliance: Reliance,
 }
 
-/// The catalog of a transaction.
+/// A transaction's view of the catalog, and its dependencies on it.
 #[derive(Debug)]
 pub(super) struct Catalog {
     /// The newest change as of `seen`.
     pub id: TxnId,
-    /// An S at which the transaction has looked, and up to which all that it relies on holds.
+    /// The S at which the catalog was last checked: all dependencies are valid up to it.
     pub seen: TxnId,
     lists: SmallVec<[Arc<[Relied]>; 2]>,
     /// The position of the first of `lists` among all that the transaction has had.
@@ -68,7 +70,7 @@ impl Catalog {
         Catalog { id, seen, lists: SmallVec::new(), first: 0, reading: 0, merged: None }
     }
 
-    /// Nothing of what was planned before counts any more.
+    /// Drops all dependencies of earlier plans.
     pub fn forget(&mut self) {
         self.undo(0);
     }
@@ -87,7 +89,7 @@ impl Catalog {
         }
     }
 
-    /// READ COMMITTED: a statement is over.
+    /// Drops the read-only dependencies when a statement ends at READ COMMITTED.
     fn forget_reads(&mut self) {
         self.reading = 0;
         if let Some(merged) = &mut self.merged {
@@ -145,12 +147,13 @@ impl Transaction {
         self.catalog.add(list);
     }
 
-    /// A transaction that reads the catalog as this one has to see it. What it reads is no read of this one.
+    /// A separate transaction that reads the catalog as this one must see it. Its reads do not enter this one's read
+    /// set.
     pub fn reading_catalog(&self) -> Transaction {
         self.client.begin_beside(Reading { read_id: self.catalog.seen, catalog_id: self.catalog.id })
     }
 
-    /// All that its commit relies on, as reads.
+    /// The commit's dependencies on the catalog, as reads.
     pub(super) fn relied(&self) -> Vec<ReadSpan> {
         self.relied_with(self.options.isolation != Isolation::ReadCommitted)
     }
@@ -182,7 +185,7 @@ impl Transaction {
         all
     }
 
-    /// Whether what it relies on holds at `to`, of which the oracle said that this is the newest change.
+    /// Whether the dependencies are unchanged at `to`, where the oracle reported `newest` as the last catalog change.
     async fn catalog_holds(&self, newest: TxnId, to: TxnId) -> Result<bool> {
         Ok(newest <= self.catalog.id || self.are_unchanged(self.relied(), to).await?)
     }
@@ -209,12 +212,12 @@ impl Transaction {
         Ok(!self.client.coordinator().refresh(self.meta(), reads.collect(), self.read_id, now, false).await?)
     }
 
-    /// S moves: what it relies on has to hold there. At READ COMMITTED that happens between two statements.
+    /// Checks the dependencies when S moves to `to`. At READ COMMITTED that happens between two statements.
     pub(super) async fn move_catalog(&mut self, to: Reading) -> Result<()> {
         if self.options.isolation == Isolation::ReadCommitted {
             self.catalog.forget_reads();
         } else if self.changes_catalog {
-            // It keeps its own version, which is compared when it commits.
+            // The transaction keeps its own version of the catalog, which is compared when it commits.
             return Ok(());
         }
         if !self.catalog_holds(to.catalog_id, to.read_id).await? {
@@ -225,7 +228,8 @@ impl Transaction {
         Ok(())
     }
 
-    /// Nothing was written, so no commit has compared the catalog with that of the ID at which rows were locked.
+    /// Checks the dependencies of a transaction that locked rows but wrote nothing, and so has no commit that would
+    /// check them.
     pub(super) async fn check_catalog(&self) -> Result<()> {
         if self.catalog_assumed {
             let newest = self.client.oracle().read_id().await?.catalog_id;
@@ -236,8 +240,8 @@ impl Transaction {
         Ok(())
     }
 
-    /// Whether what the statements took from the catalog holds at a commit ID. What a change of the catalog relies on is among
-    /// its reads.
+    /// Whether the statements' dependencies on the catalog are unchanged at a commit ID. A transaction that changes the
+    /// catalog has its dependencies among its reads.
     pub(super) async fn planned_for(&self, ids: CommitIds) -> Result<bool> {
         Ok(self.changes_catalog || self.catalog_holds(ids.catalog_id, ids.commit_id).await?)
     }

@@ -1,4 +1,4 @@
-//! The way into the map: what a node needs to run transactions, put together.
+//! The entry point of the map: assembles everything that a node needs to run transactions.
 
 use super::detached::Recovery;
 use super::handle::Transaction;
@@ -31,33 +31,33 @@ use std::time::Duration;
 /// Memory for the writes of open transactions, in bytes, unless the node says otherwise.
 pub const WRITE_MEMORY: u64 = 2 << 30;
 
-/// The size of ranges in bytes, until the node has said another.
+/// The size of ranges in bytes, until the node sets another.
 const RANGE_SIZE: u64 = 64 << 20;
 
 /// How much earlier than the retention says a node may collect because its clock is ahead.
 const MOST_SKEW: Duration = Duration::from_secs(5);
 
-/// What a [`Client`] is made of.
+/// The components from which a [`Client`] is built.
 pub struct Setup {
     /// This node.
     pub node: NodeId,
-    /// Its store.
+    /// This node's store.
     pub store: StoreHandle,
     /// The store's engine.
     pub engine: Arc<dyn Engine>,
-    /// The ranges that it leads.
+    /// The participants of the ranges that this node leads.
     pub participants: Arc<Participants>,
-    /// The way to other nodes; a node without a cluster has none.
+    /// The transport to other nodes; a node without a cluster has none.
     pub transport: Option<Arc<dyn Transport>>,
     /// Time and randomness.
     pub runtime: Runtime,
-    /// Where large transactions keep what memory should not hold; without it they are refused when memory is full.
+    /// The disk space to which large transactions spill. Without it they are refused when memory is full.
     pub scratch: Option<Scratch>,
     /// An optional observer of this gateway's transactions.
     pub observer: Option<Arc<dyn Observer>>,
 }
 
-/// The way into the map; one per node, cheap to clone.
+/// The entry point of the map; one per node, cheap to clone.
 #[derive(Clone, Debug, quorate_derive::SendSync)]
 pub struct Client {
     pub(super) shared: Arc<Shared>,
@@ -71,7 +71,7 @@ pub(super) struct Shared {
     detector: Caller<Detector>,
     server: Server,
     pub(super) participants: Arc<Participants>,
-    /// What participants ask of this node; they hold it weakly.
+    /// The recovery service of this node's participants, which hold it weakly.
     resolver: Arc<dyn Resolver>,
     ids: Arc<dyn Ids>,
     commits: Arc<Commits>,
@@ -86,17 +86,18 @@ pub(super) struct Shared {
     observer: Option<Arc<dyn Observer>>,
 }
 
-/// The attempts of this gateway that hold volatile locks, or may, and those that lay intents, which may take long.
+/// The attempts of this gateway that may hold volatile locks, and those that write intents in chunks, which may take
+/// long.
 ///
-/// A request for a lock that is delivered late or twice can lock for an attempt that is over, and that lock would never be
-/// released. So ranges are told now and then which attempts may hold something: another one of those that were there by
-/// then holds nothing any more, also while an older one goes on.
+/// A lock request that is delivered late or twice can take a lock for an attempt that has ended, and that lock would
+/// never be released. So the gateway periodically tells the ranges which attempts may hold something. Every other
+/// attempt begun by then holds nothing, even while an older one is still running.
 #[derive(Default)]
 struct Locking {
     active: BTreeSet<u64>,
-    /// The attempts last told of are below it; none of the others among them may begin to lock.
+    /// The last announcement covered the attempts below this counter; those that it did not list may not begin to lock.
     floor: u64,
-    /// Whether anything was locked since.
+    /// Whether anything was locked since the last announcement.
     news: bool,
 }
 
@@ -110,7 +111,7 @@ impl std::fmt::Debug for Shared {
 }
 
 impl Client {
-    /// Puts a gateway together. Its incarnation is drawn at random.
+    /// Builds a gateway with a random incarnation.
     pub fn new(setup: Setup) -> Client {
         let Setup { node, store, engine, participants, transport, runtime, scratch, observer } = setup;
         let incarnation = runtime.random_u64();
@@ -160,17 +161,19 @@ impl Client {
         Client { shared }
     }
 
-    /// Gives the node's participants what they need of it: recovery and fresh IDs. They serve nothing before.
+    /// Connects the node's participants to recovery and to the oracle. They serve nothing before this.
     pub fn connect_participants(&self) {
         let Shared { participants, resolver, ids, .. } = &*self.shared;
         participants.connect(Arc::downgrade(resolver), Arc::downgrade(ids));
     }
 
-    /// Tells all nodes now and then that this gateway lives while its transactions hold locks there, which of its attempts
-    /// are over, and what its oldest transaction may still read; for ever. The node runs it as a task.
+    /// Sends this gateway's heartbeats to all nodes: that it is alive while its transactions hold locks there, which of
+    /// its attempts have ended, and how far back its oldest transaction reads. Never returns. The node runs it as a
+    /// task.
     #[crate::boxed]
     pub async fn run(&self) {
-        // The oldest transaction at the announcement before: one that ends sooner than that need not be known of.
+        // The oldest transaction at the previous heartbeat. Transactions that end within one period need not be
+        // announced.
         let mut before = None;
         loop {
             self.router().runtime().sleep(GATEWAY_HEARTBEAT).await;
@@ -198,8 +201,8 @@ impl Client {
         watch(Arc::clone(participants), links, detector, self.router().runtime()).await;
     }
 
-    /// Attempts below the first hold no locks, now and for ever, but for the ones that follow; and whether anything was
-    /// locked since the last call.
+    /// The contents of a heartbeat: a counter below which attempts will never hold locks again, the exceptions, and
+    /// whether anything was locked since the last call.
     fn locking(&self) -> (u64, Vec<u64>, bool) {
         let mut locking = self.shared.locking.lock();
         locking.floor = self.shared.attempts.load(Ordering::Relaxed);
@@ -208,8 +211,8 @@ impl Client {
         (locking.floor, active, news)
     }
 
-    /// `attempt` is about to ask for its first lock; the answer is the attempt that shall ask, a new one if that was told
-    /// to be over.
+    /// Registers `attempt` before its first lock request. Returns the attempt to lock under: a new one if a heartbeat
+    /// has already declared `attempt` ended.
     pub(super) fn begin_locking(&self, attempt: Attempt) -> Attempt {
         let mut locking = self.shared.locking.lock();
         let attempt = if attempt.counter < locking.floor { self.next_attempt(attempt.birth) } else { attempt };
@@ -218,18 +221,18 @@ impl Client {
         attempt
     }
 
-    /// `attempt`, which has not asked for a lock, lays intents: ranges that hear nothing of it shall know that it goes on.
+    /// Registers `attempt`, which has not asked for a lock, as writing intents, so that heartbeats keep its ranges from
+    /// recovering it.
     pub(super) fn begin_laying(&self, attempt: Attempt) {
         self.shared.locking.lock().active.insert(attempt.counter);
     }
 
-    /// `attempt` holds no lock any more, except where its unlocking or a late request is still on its way.
+    /// Unregisters `attempt`. It holds no locks any more, except where its unlock or a late request is still in flight.
     pub(super) fn end_locking(&self, attempt: Attempt) {
         self.shared.locking.lock().active.remove(&attempt.counter);
     }
 
-    /// Ends everything that goes on behind callers' backs, before the node closes. What is asked for later is
-    /// [`crate::Error::Unavailable`].
+    /// Stops all background tasks before the node closes. Later requests fail with [`crate::Error::Unavailable`].
     pub async fn close(&self) {
         self.router().tasks().close().await;
     }
@@ -255,18 +258,18 @@ impl Client {
     /// Begins a transaction that sees the state as of `read_id` and writes nothing.
     ///
     /// # Errors
-    /// [`Error::NotYet`] if that ID has not been handed out; [`Error::Unavailable`] when the oracle cannot be reached. What
-    /// is too old shows at the first read: [`Error::TooOld`].
+    /// [`Error::NotYet`] if that ID has not been handed out; [`Error::Unavailable`] when the oracle cannot be reached.
+    /// An ID that is too old fails at the first read, with [`Error::TooOld`].
     #[crate::boxed]
     pub async fn begin_as_of(&self, read_id: TxnId) -> Result<Transaction> {
         let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };
         let watch = self.watch(options, true);
-        // A promise above what was handed out would be in the way of every commit until the oracle comes there.
+        // A promise above the IDs handed out would block every commit until the oracle reached it.
         let newest = self.oracle().read_id().await?;
         if read_id > newest.read_id {
             return Err(Error::NotYet { read_id, newest: newest.read_id });
         }
-        // Below the newest change of the catalog, the catalog is that of no known change, but of this very ID.
+        // The last catalog change before an older `read_id` is unknown, so `read_id` itself identifies that catalog.
         let catalog_id = if newest.catalog_id <= read_id { newest.catalog_id } else { read_id };
         Ok(self.begin_reading(options, Reading { read_id, catalog_id }, watch))
     }
@@ -283,23 +286,23 @@ impl Client {
         self.begin_reading(options, reading, self.watch(options, true))
     }
 
-    /// How the transaction of a token ended, for ever: what is undecided is ended by this call.
+    /// The final outcome of a token's transaction. An undecided transaction is terminated by this call.
     ///
     /// # Errors
-    /// [`Error::Ambiguous`] when those that decide cannot be reached; ask again later. [`Error::NotYet`] if it is no token of
-    /// this cluster.
+    /// [`Error::Ambiguous`] when the deciding ranges cannot be reached; ask again later. [`Error::NotYet`] if the token
+    /// is not from this cluster.
     #[crate::boxed]
     pub async fn status(&self, token: &CommitToken) -> Result<TxnStatus> {
         let newest = self.oracle().read_id().await.map_err(|_| Error::Ambiguous)?.read_id;
         if token.first.birth > newest {
-            // What would be written about it could not be collected before that ID is old.
+            // A record written for such a token could not be collected until that future ID had aged.
             return Err(Error::NotYet { read_id: token.first.birth, newest });
         }
         self.coordinator().status(token).await
     }
 
-    /// How long versions are kept after they were replaced or deleted, and the times of IDs remembered: by the ranges and
-    /// the oracle that this node leads. `None`: versions for ever, times not at all.
+    /// Sets how long the ranges and the oracle that this node leads keep replaced or deleted versions, and the times of
+    /// IDs. `None` keeps versions for ever and times not at all.
     pub fn retain(&self, retention: Option<Duration>) {
         self.shared.participants.retain(retention);
         self.oracle().service().retain(retention);
@@ -326,7 +329,8 @@ impl Client {
         self.oracle().read_id_at(self.router().runtime().wall().saturating_sub(age)).await
     }
 
-    /// Whether this node's clock is at most [`MOST_SKEW`] ahead of the oracle's; otherwise it would take new versions for old.
+    /// Whether this node's clock is at most [`MOST_SKEW`] ahead of the oracle's; otherwise it would mistake new
+    /// versions for old.
     pub(crate) async fn clock_agrees(&self) -> Result<bool> {
         if self.oracle().service().leads() {
             return Ok(true);
@@ -344,7 +348,7 @@ impl Client {
         Arc::clone(&self.shared.write_memory)
     }
 
-    /// The node's place for what need not survive it; `None` if it has no disk.
+    /// The node's space for temporary files; `None` if it has no disk.
     pub fn scratch(&self) -> Option<&Arc<Scratch>> {
         self.shared.scratch.as_ref()
     }
@@ -370,12 +374,12 @@ impl Client {
         self.shared.open.count()
     }
 
-    /// A transaction was committed.
+    /// Counts a commit.
     pub(super) fn committed(&self, path: CommitPath) {
         self.shared.commits.count(path);
     }
 
-    /// What each node that can be reached has to show, this one first.
+    /// The reports of all reachable nodes, this one first.
     #[crate::boxed]
     pub async fn inspect(&self) -> Vec<(NodeId, Inspection)> {
         let mut all = vec![(self.shared.node, self.shared.server.inspect())];
@@ -393,7 +397,7 @@ impl Client {
         all
     }
 
-    /// The commits of this gateway since it started, by the way taken and the reason for it.
+    /// The commits of this gateway since it started, by commit path and the reason for that path.
     pub fn commit_counts(&self) -> Vec<(String, Option<String>, u64)> {
         self.shared.commits.list()
     }
@@ -428,12 +432,12 @@ impl Client {
         self.shared.coordinator.oracle()
     }
 
-    /// What the nodes of the cluster understand.
+    /// The cluster version, which says what all nodes understand.
     pub fn version(&self) -> &ClusterVersion {
         self.router().version()
     }
 
-    /// Finds ranges; also the way to the directory.
+    /// The router, which finds ranges and gives access to the directory.
     pub fn router(&self) -> &Arc<Router> {
         self.shared.coordinator.router()
     }

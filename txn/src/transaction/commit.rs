@@ -1,4 +1,4 @@
-//! The end of a transaction that wrote: cut by ranges, then the cheapest way to commit (`path`).
+//! Commits a transaction that wrote: groups its writes by range, then takes the cheapest commit path (`path`).
 //!
 //! ```text
 //!   one range, one proposal    ONE          C := oracle ─► refresh reads elsewhere ─► CommitOne
@@ -8,10 +8,10 @@
 //!        pushed, moved ... ──►              NeedHigherId: a new attempt at a new C, which supersedes the votes
 //!                              THREE-PHASE  what is too large for a vote (`large`) ─► CanCommit ...
 //! ```
-//! When a range was split between cutting and committing, the attempt is made ABORTED and the same writes are cut again
-//! as a new attempt. The client asks for all of them by one token ([`crate::token`]).
+//! If a range is split between grouping and committing, the attempt is made ABORTED and the same writes are regrouped
+//! as a new attempt. One token ([`crate::token`]) covers all attempts.
 //!
-//! Invariant: what is sent for one attempt differs in nothing but C.
+//! Invariant: the requests of one attempt differ in nothing but C.
 
 use super::cut::Part;
 use super::handle::Transaction;
@@ -32,14 +32,14 @@ use quorate_storage::mutation::planted;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Attempts of one commit before the transaction is run again.
+/// Maximum attempts of one commit before the transaction must be run again.
 pub(super) const MOST_ATTEMPTS: usize = 8;
-/// IDs that a commit in one range is tried with.
+/// Maximum number of IDs that a commit in one range tries.
 pub(super) const MOST_IDS: usize = 8;
-/// IDs that an atomic commit is tried with. Then it votes, which keeps later readers away.
+/// Maximum number of IDs that an atomic commit tries. Then it falls back to votes, which block later readers.
 const ATOMIC_IDS: usize = 3;
 
-/// What a transaction has done in ranges where it does not write.
+/// A transaction's reads and locks in ranges where it does not write.
 struct Outside {
     reads: Vec<ReadSpan>,
     locks: Vec<(Span, Holding)>,
@@ -66,7 +66,7 @@ impl Transaction {
         let result = match (self.confirm_unwritten().await, &recorder) {
             (Err(error), _) => Err(error),
             (Ok(()), None) => self.end_reading().await.map(|()| (None, CommitPath::ReadOnly)),
-            // On the heap, so that a transaction that only reads is small.
+            // Boxed, so that the future of a read-only transaction stays small.
             (Ok(()), Some(recorder)) => boxed(|| self.commit_writes(recorder)).await,
         };
         self.finished = true;
@@ -137,7 +137,7 @@ impl Transaction {
                 Decision::Aborted(Abort::Slow) if self.needs_locks() => {
                     return Err(Error::Retry(RetryReason::TimedOut));
                 }
-                // The next attempt is announced under its own name only if it has no locks of this one.
+                // Heartbeats list the next attempt under its own name only if it inherits no locks from this one.
                 Decision::Aborted(Abort::Slow) => self.release().await,
                 Decision::Aborted(Abort::Pushed { above }) => past.pushed(way == Way::One, above),
             }
@@ -146,7 +146,8 @@ impl Transaction {
                 self.give_up_votes()?;
             }
             if let Way::ThreePhase(_) = way {
-                // Chunks of its intents may be left; they are not cleared away while it counts as one that goes on.
+                // Chunks of its intents may remain, and recovery leaves them alone while the attempt is announced as
+                // active.
                 self.release().await;
             }
             self.become_attempt(self.client.next_attempt(self.attempt.birth));
@@ -159,7 +160,8 @@ impl Transaction {
         self.keeps_out && self.options.isolation != Isolation::Serializable && self.holdings().next().is_some()
     }
 
-    /// Votes have replaced some locks, and no attempt will supersede them: fails if the transaction relies on its locks.
+    /// Fails if the transaction relies on its locks: votes have replaced some of them, and no attempt will supersede
+    /// those votes.
     pub(super) fn give_up_votes(&self) -> Result<()> {
         if self.needs_locks() { Err(Error::Retry(RetryReason::LocksLost)) } else { Ok(()) }
     }
@@ -179,9 +181,10 @@ impl Transaction {
         let loads: Vec<Load> = parts.iter().map(load).collect();
         let suspicion = |at: usize| self.client.router().suspicion(&parts[at].route);
         match choose(&loads, past, self.protocol, self.changes_catalog, suspicion) {
-            // Recovery of one round would begin before its votes are given up.
+            // On path FAST, participants would begin recovery before the extended time-out expires.
             Way::Fast if self.patience(parts).is_extended() => Way::ThreePhase(Reason::Size),
-            // The first votes have replaced its locks. CanCommit checks that they still stand, and is not pushed again.
+            // The first votes have replaced its locks. CanCommit checks that those votes still stand, and cannot be
+            // pushed again.
             Way::Fast if past.pushes > 0 && self.needs_locks() => Way::ThreePhase(Reason::Pushed),
             way => way,
         }
@@ -191,7 +194,7 @@ impl Transaction {
         self.client.coordinator().patience(parts.iter().map(|part| part.keys).sum())
     }
 
-    /// Path ONE.
+    /// Commits on path ONE.
     async fn commit_one(
         &mut self,
         mut parts: Vec<Part>,
@@ -223,8 +226,8 @@ impl Transaction {
         result
     }
 
-    /// Sends the commit with ever new IDs, above that of `prepare`, until it is taken or refused for good. `in_doubt`: a
-    /// copy may still be taken.
+    /// Sends the commit with ever higher IDs, above that of `prepare`, until it is accepted or permanently refused.
+    /// Sets `in_doubt` if a copy may still be accepted.
     async fn push_one(
         &mut self,
         route: &Arc<Route>,
@@ -288,7 +291,8 @@ impl Transaction {
                     *in_doubt = true;
                     return Err(unexpected(&other));
                 }
-                // As for votes: a copy may have been taken before, or is taken yet where only the members have changed.
+                // As for votes: a copy may have been accepted before, or may still be if only the range's members have
+                // changed.
                 Answer::Moved => {
                     *in_doubt |= !planted("moved-unasked");
                     return Ok(Decision::Aborted(Abort::Moved));
@@ -299,7 +303,7 @@ impl Transaction {
         Ok(Decision::Aborted(Abort::Pushed { above: prepare.commit_id }))
     }
 
-    /// Path FAST; with what is left of an attempt that was pushed.
+    /// Commits on path FAST. If the attempt is pushed, also returns its remaining votes.
     async fn commit_fast(
         &mut self,
         mut parts: Vec<Part>,
@@ -341,7 +345,7 @@ impl Transaction {
         Ok(ended)
     }
 
-    /// A commit ID above `above`: the one that was drawn early, if it is.
+    /// A commit ID above `above`: the one drawn early if that is high enough, else a new one.
     async fn commit_ids(&mut self, above: TxnId, recorder: &Recorder) -> Result<CommitIds> {
         let drawn = self.drawn.take().filter(|drawn| drawn.commit_id > above && !self.changes_catalog);
         let (oracle, at) = (self.client.oracle(), recorder.now());
@@ -354,20 +358,20 @@ impl Transaction {
         Ok(ids)
     }
 
-    /// Nothing was written: what was locked must have been so up to now.
+    /// Ends a transaction that wrote nothing, checking that it has held its locks up to now.
     async fn end_reading(&self) -> Result<()> {
         self.check_catalog().await?;
         let mut locks = self.named.holdings();
         locks.extend(self.holdings().map(|(span, holding)| (span.clone(), holding)));
-        // What was read too early and is lost takes its lock along: either check finds it.
+        // If a speculatively read version is lost, so is the row's lock: either check detects it.
         if locks.is_empty() || planted("speculation-unconfirmed") {
             return Ok(());
         }
         boxed(|| self.client.coordinator().ask_for_locks(&locks)).await
     }
 
-    /// Cuts the locks as [`Transaction::cut`] does reads: those in the range of a part are asked for with its prepare; the others
-    /// are returned.
+    /// Groups the locks by range, as [`Transaction::cut`] does reads. Locks in the range of a part are checked with its
+    /// prepare; the others are returned.
     fn cut_locks(&self, parts: &mut [Part]) -> Vec<(Span, Holding)> {
         let mut outside = self.named.holdings();
         for (span, holding) in self.holdings() {
@@ -400,7 +404,7 @@ impl Transaction {
         Ok(valid)
     }
 
-    /// Three-phase commit.
+    /// Commits by three-phase commit.
     async fn commit_many(&mut self, parts: Vec<Part>, outside: Vec<ReadSpan>, recorder: &Recorder) -> Result<Decision> {
         let ranges: Vec<_> = parts.iter().map(|part| part.route.descriptor.id).collect();
         let plan = match self.lay(parts, outside, None, recorder).await? {

@@ -1,4 +1,4 @@
-//! A transaction's writes and reads, cut by ranges.
+//! Groups a transaction's writes and reads by range.
 //!
 //! ```text
 //!   writes of one range    how they travel
@@ -21,26 +21,28 @@ use quorate_storage::range::MAX_COMMAND_BYTES;
 use quorate_storage::sorted::{Block, BlockBuilder};
 use std::sync::Arc;
 
-/// Most bytes of one key and its value: the rest of a proposal is for the names of the key in guards, and for the plan.
+/// Maximum bytes of one key and its value. The rest of a proposal is left for the key's copies in guards, and for the
+/// plan.
 const MOST_WRITE_BYTES: usize = MAX_COMMAND_BYTES - (1 << 20);
 /// Bytes counted for every write in addition to key and value.
 pub(super) const WRITE_OVERHEAD: usize = 32;
-/// Bytes of writes in all votes of a commit, which are sent at once. The parts behind that count as large.
+/// Maximum bytes of writes in all votes of a commit, which are sent at once. Parts beyond that count as large.
 const MOST_VOTED_BYTES: usize = 16 << 20;
 /// Size at which a block of reserved keys is full.
 const RESERVATION_BYTES: usize = 512 << 10;
-/// Ranges that one transaction may write in, and the bytes of their names in the record of an acceptor.
+/// Maximum number of ranges that one transaction may write in, and maximum bytes of their part keys in an acceptor's
+/// record.
 const MOST_PARTS: usize = 10_000;
 const MOST_PART_KEY_BYTES: usize = 4 << 20;
 
-/// What a transaction does in one range.
+/// A transaction's writes, reads and locks in one range.
 pub(super) struct Part {
     pub route: Arc<Route>,
     /// The least key written.
     pub part_key: Vec<u8>,
     /// Empty if the part is large.
     writes: Vec<Write>,
-    /// Of a large part: the keys whose rows are written in place.
+    /// For a large part: the keys whose rows are written in place.
     pub reserved: Vec<Block>,
     pub is_large: bool,
     pub keys: usize,
@@ -97,7 +99,7 @@ impl Part {
 }
 
 impl Transaction {
-    /// Writes and reads by range; reads in ranges without writes apart.
+    /// Groups writes and reads by range. Reads in ranges without writes are returned separately.
     pub(super) async fn cut(&mut self) -> Result<(Vec<Part>, Vec<ReadSpan>)> {
         self.bound_reads();
         self.reads.settle();
@@ -106,7 +108,7 @@ impl Transaction {
         }
         let mut parts = self.cut_writes().await?;
         let mut reads = if self.options.isolation == Isolation::Serializable {
-            // Without an answer of the disk a read stays in the set, which is safe.
+            // If the disk cannot be read, the read stays in the set, which is safe.
             self.reads.spans(|key| matches!(self.overlay.get(key), Ok(Some(_))))
         } else {
             self.promised_spans()
@@ -159,7 +161,7 @@ impl Transaction {
         check_width(&parts).map(|()| parts)
     }
 
-    /// A write as its range gets it. The read set must be settled.
+    /// Converts a buffered write for its range. The read set must be settled.
     pub(super) fn to_write(&self, write: WriteRef<'_>) -> Write {
         Write { key: write.key.to_vec(), base: self.base_of(write), value: write.value.map(<[u8]>::to_vec) }
     }
@@ -175,7 +177,7 @@ impl Transaction {
     }
 }
 
-/// The bytes of a key with its value, if a range can store them.
+/// The size of a key with its value, or an error if a range cannot store them.
 fn checked_size(WriteRef { key, value, .. }: WriteRef<'_>) -> Result<usize> {
     check_key(key)?;
     let (size, limit) = (key.len() + value.map_or(0, <[u8]>::len), MOST_WRITE_BYTES);

@@ -5,16 +5,16 @@
 //!   commit    record := Committing(C) ─► registers, DoCommit ─► all acknowledged: no record        told after the first
 //!   roll back no record ─► registers, DoAbort                                                      told after the first
 //! ```
-//! Its acceptors are participants only: the decision lies in the record, so that an arbiter would decide nothing.
+//! Only participants are acceptors: the record holds the decision, so an arbiter would decide nothing.
 //!
 //! Each change of the record is a transaction of its own, so that a commit, a roll-back and recovery exclude each other
-//! ([`crate::detached`]). Volatile locks go as at a commit; intents keep the rows that were written.
+//! ([`crate::detached`]). Volatile locks are released as at a commit; intents protect the rows that were written.
 //!
 //! The gateway that prepares, commits or rolls back may die at any step. The participants then ask for the verdict of the
 //! record, and a record that no participant asks about (none was prepared, or all have ended) is cleared away by
 //! [`Client::look_after_detached`].
 //!
-//! Invariant: [`Detach::Prepared`] is told only when the record says so.
+//! Invariant: [`Detach::Prepared`] is returned only when the record says so.
 //! Invariant: an error other than [`Error::Ambiguous`] means that the attempt is not and will never be prepared.
 
 use super::client::{Client, Shared};
@@ -41,14 +41,15 @@ use std::sync::Weak;
 use std::time::Duration;
 use tokio::sync::oneshot;
 
-/// Tries to change a record before its conflicts are told.
+/// Maximum tries to change a record before the conflict is reported.
 const MOST_CHANGES: usize = 100;
-/// How long a client waits for the participants once its verdict is written. It decides nothing but when the client is told.
+/// How long a client waits for the participants once the decision is written. It affects only when the client is
+/// answered.
 const TELLING: Duration = Duration::from_secs(2);
-/// How often records are looked through for what its gateway left behind.
+/// How often the records are searched for those that a dead gateway left behind.
 const SWEEP: Duration = Duration::from_secs(10);
 
-/// What became of a transaction that was to be detached.
+/// The result of detaching a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Detach {
     /// It is prepared, and can be committed at this ID.
@@ -60,15 +61,15 @@ pub enum Detach {
 /// The result of committing or rolling back a detached transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Finish {
-    /// It is done, for good; a participant that could not be reached learns it later.
+    /// The outcome is final; a participant that could not be reached learns it later.
     Done,
     /// No such attempt is prepared under the name.
     Unknown,
-    /// It is being committed and cannot be rolled back.
+    /// The attempt is being committed and cannot be rolled back.
     Committing,
 }
 
-/// What becomes of a record.
+/// A change to a record.
 enum Change {
     Keep,
     Put(Detached),
@@ -80,7 +81,8 @@ impl Transaction {
     /// node until [`Client::end_detached`]. Ends the transaction for its session either way.
     ///
     /// # Errors
-    /// As [`Transaction::commit`]; [`Error::Ambiguous`]: it may be prepared, its record tells.
+    /// As [`Transaction::commit`]. After [`Error::Ambiguous`] the transaction may be prepared; its record shows whether
+    /// it is.
     #[crate::boxed]
     pub async fn detach(&mut self, name: &[u8], about: Vec<u8>) -> Result<Detach> {
         self.check_open()?;
@@ -133,7 +135,7 @@ impl Transaction {
                 Ok(commit_id) => return Ok(Detach::Prepared(commit_id)),
                 Err(Abort::Conflict(reason)) => return Err(Error::Retry(reason)),
                 Err(Abort::TooOld { floor }) => return Err(Error::TooOld { read_id: self.read_id, floor }),
-                // The next commit ID is drawn after the next votes, so it is above whatever was met here.
+                // The next commit ID is drawn after the next votes, so it is above any promise that refused these.
                 Err(Abort::Moved | Abort::Pushed { .. } | Abort::TooMuch | Abort::Slow) => self.give_up_votes()?,
             }
             self.release().await;
@@ -142,7 +144,7 @@ impl Transaction {
         Err(Error::Retry(RetryReason::Aborted))
     }
 
-    /// Prepares the attempt of a record that says so, and makes the record say that it is.
+    /// Prepares the attempt of a `Preparing` record, and then marks the record as `Prepared`.
     async fn detach_attempt(
         &mut self,
         name: &[u8],
@@ -163,7 +165,7 @@ impl Transaction {
         match (promoted, voted) {
             (Ok(true), voted) => voted,
             (Ok(false), voted) => self.client.withdraw_detached(name, detached).await.and_then(|()| {
-                // All had voted, but recovery took the record away.
+                // All participants had voted, but recovery has deleted the record.
                 voted.map(|voted| voted.and(Err(Abort::Conflict(RetryReason::Aborted))))
             }),
             (Err(error), Ok(Ok(commit_id))) => {
@@ -230,7 +232,7 @@ impl Client {
         Ok(all)
     }
 
-    /// Says what shall become of the attempt that is prepared under `name`, and tells its participants.
+    /// Commits or rolls back the attempt that is prepared under `name`, and notifies its participants.
     ///
     /// # Errors
     /// [`Error::Ambiguous`] when it is not known whether the decision was written: repeat the call. [`Error::Unavailable`]
@@ -262,8 +264,8 @@ impl Client {
         }
     }
 
-    /// Ends what was left behind among the records in `span`, while this node leads their range; for ever. The node runs
-    /// it as a task. Only what has not moved from one look to the next is taken for left behind; the records then decide.
+    /// Cleans up abandoned records in `span` while this node leads their range. A record counts as abandoned only if it
+    /// is unchanged between two sweeps; its stage then decides the outcome. Never returns. The node runs it as a task.
     #[crate::boxed]
     pub async fn look_after_detached(&self, span: Span) {
         let mut before: BTreeMap<Vec<u8>, (Attempt, Stage)> = BTreeMap::new();
@@ -313,7 +315,7 @@ impl Client {
         .await
     }
 
-    /// All have voted: the record says so, unless it was taken away.
+    /// Marks the record as `Prepared` after all participants have voted, unless it was deleted.
     async fn promote_detached(&self, name: &[u8], attempt: Attempt, commit_id: TxnId) -> Result<bool> {
         self.change_detached(name, |found| match found {
             Some(detached) if detached.attempt == attempt && detached.stage == Stage::Preparing => {
@@ -324,7 +326,7 @@ impl Client {
         .await
     }
 
-    /// The record of an attempt that was not promoted goes, and then whatever it has laid.
+    /// Deletes the record of an attempt that was not promoted, and then the attempt's intents.
     async fn withdraw_detached(&self, name: &[u8], detached: &Detached) -> Result<()> {
         self.drop_open(name, detached.attempt).await.map_err(|error| {
             tracing::debug!(attempt = %detached.attempt, %error, "the record of a failed attempt is left to recovery");
@@ -342,8 +344,8 @@ impl Client {
         .await
     }
 
-    /// What the record says of the attempt; one that is neither prepared nor given up is given up, unless its gateway goes
-    /// on with it.
+    /// The record's verdict on the attempt. An attempt that is still `Preparing` is aborted, unless its gateway reports
+    /// it as active.
     async fn verdict_of(&self, name: &[u8], attempt: Attempt) -> Result<Verdict> {
         loop {
             match verdict(self.detached(name).await?.as_ref(), attempt) {
@@ -353,7 +355,7 @@ impl Client {
         }
     }
 
-    /// Brings the attempt to `value`; its record goes when no participant needs it any more.
+    /// Drives the attempt to `value`, and deletes the record of a commit once all participants know of it.
     async fn bring(&self, name: &[u8], attempt: Attempt, members: Members<'_>, value: Value) {
         let all_know = self.coordinator().finish(attempt, members, value).await;
         if !all_know || value == Value::Abort {
@@ -383,7 +385,7 @@ impl Client {
         seen
     }
 
-    /// The same, waiting a while for it: the outcome is certain already.
+    /// Runs `bring` in the background and waits only a while for it: the outcome is already certain.
     async fn bring_behind(&self, name: &[u8], detached: &Detached, value: Value) {
         let over = self.spawn_bringing(name, detached, value);
         if self.router().runtime().timeout(TELLING, over).await.is_none() {
@@ -406,7 +408,7 @@ impl Client {
     }
 }
 
-/// Recovery as the participants ask for it: of a silent coordinator's attempts, and of those that are detached.
+/// The recovery that participants request, both for attempts of silent coordinators and for detached ones.
 pub(super) struct Recovery {
     pub coordinator: Coordinator,
     /// Weak, because the client holds this.

@@ -1,11 +1,12 @@
-//! Absent keys that a transaction need not ask its ranges for: the neighbours of those that it has just inserted.
+//! Saves reads of absent keys: after a run of adjacent inserts, one look-ahead scan shows how far the keys stay absent.
 //!
 //! ```text
 //!   insert   k.00 k.01 .. k.0f     each is read first, and is absent; they differ in their last byte only
 //!   look     (k.0f, end of k.)     one scan finds the next stored key, say k.c8
 //!   insert   k.10 .. k.c7          absent without a request
 //! ```
-//! The look is a read at S that the transaction does not depend on. Each key is still noted as read, and validated at the commit.
+//! The look-ahead is a read at S that the transaction does not depend on. Each key is still noted as read, and
+//! validated at the commit.
 //!
 //! Invariant: a gap is empty at one S, and is forgotten with it.
 
@@ -19,12 +20,12 @@ use quorate_storage::mutation::planted;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Absent neighbours after which a look pays; a transaction with fewer writes is not watched for them.
+/// The number of absent neighbours after which a look-ahead pays off. A transaction with fewer writes is not tracked.
 const STREAK: u64 = 16;
-/// Streaks that are followed at once: a row may have several unique keys.
+/// Maximum number of streaks tracked at once: a row may have several unique keys.
 const MOST_STREAKS: usize = 8;
-/// How long a look may take. It waits for the intents of keys that the transaction may never want, and those of a prepared
-/// transaction can stay for days.
+/// Time limit of a look-ahead. It waits for the intents of keys that the transaction may never want, and those of a
+/// prepared transaction can stay for days.
 const PATIENCE: Duration = Duration::from_millis(100);
 
 /// The streaks of a transaction.
@@ -32,7 +33,7 @@ const PATIENCE: Duration = Duration::from_millis(100);
 pub(super) struct Gaps {
     read_id: TxnId,
     streaks: Vec<Streak>,
-    /// A look has failed, so no other is made.
+    /// A look-ahead has failed, so no more are made.
     is_off: bool,
 }
 
@@ -51,14 +52,14 @@ impl Gaps {
             && self.streaks.iter().flat_map(|streak| &streak.gap).any(|span| span.contains(key))
     }
 
-    /// Counts an absent key with this prefix; returns the place of its streak when a look is due.
+    /// Counts an absent key with this prefix; returns the index of its streak when a look-ahead is due.
     fn count(&mut self, prefix: &[u8], read_id: TxnId) -> Option<usize> {
         if std::mem::replace(&mut self.read_id, read_id) != read_id {
             self.streaks.clear();
         }
         let Some(at) = self.streaks.iter().position(|streak| *streak.prefix == *prefix) else {
             if self.streaks.len() == MOST_STREAKS {
-                // Scattered keys replace each other; a streak goes only if there is none of them.
+                // Evict a single scattered key if there is one, and a real streak only otherwise.
                 self.streaks.remove(self.streaks.iter().position(|streak| streak.absent == 1).unwrap_or(0));
             }
             self.streaks.push(Streak { prefix: Key::from_slice(prefix), absent: 1, gap: None });
@@ -70,7 +71,7 @@ impl Gaps {
 }
 
 impl Transaction {
-    /// The range of `route` has answered that `key` is absent.
+    /// Notes that the range of `route` reported `key` as absent, and looks ahead if that is due.
     pub(super) async fn found_absent(&mut self, key: &[u8], route: &Arc<Route>) {
         if self.overlay.mark() < STREAK || self.gaps.is_off {
             return;
@@ -84,8 +85,8 @@ impl Transaction {
         self.gaps.streaks[at].gap = gap;
     }
 
-    /// The part of `span` before its first stored key; `None` if the range does not tell at once. An error that matters comes
-    /// again with the next read.
+    /// The part of `span` before its first stored key; `None` if the range does not answer promptly. An error that
+    /// matters will recur at the next read.
     async fn gap_at_start(&self, span: Span, route: &Arc<Route>) -> Option<Span> {
         let make = || vec![Read::Scan { span: span.clone(), limit: 1, reverse: false }];
         let look = self.send_read(route, &make, None, false);

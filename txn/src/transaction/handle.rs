@@ -27,18 +27,18 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::oneshot;
 
-/// How long the end of a transaction waits until ranges of other nodes have let go of its locks.
+/// How long the end of a transaction waits for ranges on other nodes to release its locks.
 const UNLOCKING: Duration = Duration::from_millis(50);
 
-/// Rows that a single statement locks before it goes on without locks.
+/// The number of rows that a single statement locks before it continues without locks.
 const MANY_LOCKS: usize = 4096;
 
-/// What a transaction has locked in a range.
+/// A transaction's locks in one range.
 #[derive(Clone, Debug)]
 pub(super) struct Locked {
-    /// Where it has asked for locks.
+    /// Covers the keys for which it has requested locks.
     pub span: Span,
-    /// What the range calls them, once it has granted any.
+    /// The grant of these locks, once the range has granted any.
     pub grant: Option<Grant>,
 }
 
@@ -47,7 +47,7 @@ pub(super) struct Locked {
 pub(super) struct Promised {
     since: TxnId,
     reads: ReadSet,
-    /// The spans and the bytes of these reads and of all before them.
+    /// The number of spans and bytes of these reads and of all earlier ones together.
     total: (usize, usize),
 }
 
@@ -67,7 +67,7 @@ pub struct Transaction {
     pub(super) changes_catalog: bool,
     /// A commit ID that was drawn when the transaction began, or while it waited for a lock; until it is used.
     pub(super) drawn: Option<CommitIds>,
-    /// Whether S was moved without a look at the newest change of the catalog.
+    /// Whether S was moved without checking for a newer catalog change.
     pub(super) catalog_assumed: bool,
     pub(super) lock_timeout: Option<Duration>,
     pub(super) protocol: CommitProtocol,
@@ -76,7 +76,7 @@ pub struct Transaction {
     pub(super) sees: u64,
     /// Memory that the overlay takes.
     pub(super) memory: Used,
-    /// Rows that came from their ranges.
+    /// A cache of the rows read from their ranges.
     pub(super) known: Known,
     pub(super) gaps: Gaps,
     pub(super) requests: super::scan_many::RequestCounter,
@@ -84,9 +84,9 @@ pub struct Transaction {
     pub(super) speculated: Option<Speculated>,
     /// Everything read (SERIALIZABLE only).
     pub(super) reads: ReadSet,
-    /// What must stay valid below SERIALIZABLE, as read at S.
+    /// The reads at S that must stay valid below SERIALIZABLE.
     pub(super) promised: ReadSet,
-    /// The same of earlier statements (READ COMMITTED only).
+    /// The reads of earlier statements that must stay valid (READ COMMITTED only).
     pub(super) promised_before: Vec<Promised>,
     /// Whether anything was read at S, at any level.
     pub(super) has_read: bool,
@@ -97,18 +97,18 @@ pub struct Transaction {
     /// Whether the cluster had [`Feature::LargeWrites`] when it began: all steps of a commit must agree on that.
     pub(super) large_writes: bool,
     progress: OnceLock<Arc<Progress>>,
-    /// Requests for locks up to now.
+    /// The number of lock requests so far.
     pub(super) lock_requests: u32,
-    /// Those that were made before S was chosen (READ COMMITTED only).
+    /// The number of lock requests made before S was chosen (READ COMMITTED only).
     pub(super) locks_at_read_id: u32,
     /// Whether rows were locked to keep others out, not only to be written.
     pub(super) keeps_out: bool,
-    /// The attempt that asked for these locks, or lays intents in pieces; the node counts it among those that do. Locks
-    /// stay with it when a commit is pushed and needs another attempt, so that no other writer comes in between.
+    /// The attempt under which the locks were taken, or intents are written in chunks; the node's heartbeats list it.
+    /// It keeps the locks when a pushed commit needs another attempt, so that no other writer gets in between.
     pub(super) locker: Option<Attempt>,
     pub(super) named: Named,
     pub(super) finished: bool,
-    /// What an observer is told at the end.
+    /// The record that an observer receives at the end.
     pub(super) watch: Option<Box<Watch>>,
 }
 
@@ -160,28 +160,28 @@ impl Transaction {
         }
     }
 
-    /// S: what the transaction sees.
+    /// S: the ID at which the transaction reads.
     pub fn read_id(&self) -> TxnId {
         self.read_id
     }
 
-    /// Age; give it to [`TxnOptions::start`] when running the transaction again.
+    /// The transaction's age; pass it in [`TxnOptions::start`] when running the transaction again.
     pub fn start_id(&self) -> StartId {
         self.start
     }
 
-    /// Whether it was run before, as a transaction that could not be committed.
+    /// Whether this is a retry of a transaction that failed to commit.
     pub fn is_again(&self) -> bool {
         self.start.first != self.first
     }
 
-    /// Names this attempt to commit.
+    /// The current attempt to commit.
     pub fn attempt(&self) -> Attempt {
         self.attempt
     }
 
-    /// By what the outcome of its commit can be found out ([`Client::status`]), from anywhere; `None` if it writes nothing.
-    /// Ask for it when all writes are done, right before the commit.
+    /// The token by which any node can find out the commit's outcome ([`Client::status`]); `None` if the transaction
+    /// writes nothing. Ask for it when all writes are done, right before the commit.
     pub fn token(&self) -> Option<CommitToken> {
         if self.options.read_only || self.overlay.is_empty() {
             return None;
@@ -196,7 +196,7 @@ impl Transaction {
         self.options.isolation
     }
 
-    /// How far its commit has come.
+    /// The progress of its commit.
     pub fn progress(&self) -> Arc<Progress> {
         Arc::clone(self.progress.get_or_init(Arc::default))
     }
@@ -218,7 +218,7 @@ impl Transaction {
         self.client.open().works_on(self.first, job);
     }
 
-    /// Goes on as another attempt.
+    /// Continues as another attempt.
     pub(super) fn become_attempt(&mut self, attempt: Attempt) {
         if attempt != self.attempt {
             self.attempt = attempt;
@@ -226,24 +226,24 @@ impl Transaction {
         }
     }
 
-    /// How long a read may wait before [`Error::LockTimeout`]; by default for ever.
+    /// Sets how long a read may wait before [`Error::LockTimeout`]; by default there is no limit.
     pub fn set_lock_timeout(&mut self, limit: Option<Duration>) {
         self.lock_timeout = limit;
     }
 
-    /// How the transaction is to be committed.
+    /// Sets the commit protocol.
     pub fn set_commit_protocol(&mut self, protocol: CommitProtocol) {
         self.protocol = protocol;
     }
 
-    /// Buffers a write; `commit` refuses it in a read-only transaction. If it needs more memory than there is for writes
-    /// ([`Client::limit_writes`]), what follows is refused with [`Error::OutOfMemory`] until it is undone; a caller that
-    /// writes much without reading calls [`Transaction::make_room`].
+    /// Buffers a write; `commit` refuses it in a read-only transaction. If the write exceeds the memory limit
+    /// ([`Client::limit_writes`]), later operations fail with [`Error::OutOfMemory`] until it is undone. A caller that
+    /// writes much without reading must call [`Transaction::make_room`].
     pub fn put(&mut self, key: Vec<u8>, value: Vec<u8>) {
         self.write(&key, Some(&value));
     }
 
-    /// As [`Transaction::put`], whatever others have written there since S.
+    /// A blind [`Transaction::put`]: it does not conflict with other writes of the key since S.
     pub fn put_any(&mut self, key: Vec<u8>, value: Vec<u8>) {
         self.write_over(Base::Any, &key, Some(&value));
     }
@@ -253,7 +253,7 @@ impl Transaction {
         self.write(&key, None);
     }
 
-    /// As [`Transaction::delete`], whatever others have written there since S.
+    /// A blind [`Transaction::delete`]: it does not conflict with other writes of the key since S.
     pub fn delete_any(&mut self, key: Vec<u8>) {
         self.write_over(Base::Any, &key, None);
     }
@@ -268,7 +268,7 @@ impl Transaction {
         self.overlay.write(key, value, base);
     }
 
-    /// What a write assumes of the version that it replaces. At SERIALIZABLE the read set tells at commit.
+    /// The base of a new write. At SERIALIZABLE the read set determines it at commit.
     pub(super) fn base(&self) -> Base {
         match self.options.isolation {
             Isolation::Serializable => Base::Any,
@@ -276,8 +276,9 @@ impl Transaction {
         }
     }
 
-    /// What was read in `span` at S must still hold at the commit ID, below SERIALIZABLE too: foreign keys, rows locked
-    /// `FOR UPDATE` or `FOR SHARE`, whose locks may be lost. A key that the same statement writes needs no such promise.
+    /// Requires the reads of `span` at S to be still valid at the commit ID, even below SERIALIZABLE. Used for foreign
+    /// keys, and for rows locked `FOR UPDATE` or `FOR SHARE`, whose locks may be lost. A key that the same statement
+    /// writes does not need this.
     pub fn must_stay_valid(&mut self, span: Span, columns: &Columns) {
         if self.options.isolation != Isolation::Serializable {
             self.promised.add_span(span, columns);
@@ -285,20 +286,20 @@ impl Transaction {
         }
     }
 
-    /// Brings the read set within its limits. That is done before a read, not after it: by then the keys of the previous one are
-    /// written, if they ever will be.
+    /// Shrinks the read set to its limits. This runs before a read rather than after: by then the keys of the previous
+    /// read have been written, if they ever will be.
     pub(super) fn bound_reads(&mut self) {
-        // Without an answer of the disk a read stays in the set, which is safe.
+        // If the disk cannot be read, the read stays in the set, which is safe.
         self.reads.bound(|key| self.overlay.has(key), self.overlay.mark());
     }
 
-    /// As [`Transaction::must_stay_valid`], of a row that is locked so that others stay away from it (`FOR UPDATE` and its kin).
+    /// Like [`Transaction::must_stay_valid`], for a row that is locked explicitly (`FOR UPDATE` and the like).
     pub fn must_be_held(&mut self, key: &[u8], columns: &Columns) {
         self.keeps_out = true;
         self.must_stay_valid(Span::point(key), columns);
     }
 
-    /// What must stay valid below SERIALIZABLE, each with the S that it was read at.
+    /// The reads that must stay valid below SERIALIZABLE, each with the S that it was read at.
     pub(super) fn promised_spans(&self) -> Vec<ReadSpan> {
         let mut spans = self.promised.spans(|_| false);
         for Promised { since, reads, .. } in &self.promised_before {
@@ -308,8 +309,8 @@ impl Transaction {
         spans
     }
 
-    /// READ COMMITTED: goes on at a new S. The promises so far are checked against the S that they had. When there are too many,
-    /// all are brought to the new one, and kept as one set, which is bounded.
+    /// Moves to a new S at READ COMMITTED. Earlier reads that must stay valid are checked against their own S. When
+    /// there are too many, all are refreshed to the new S and merged into one bounded set.
     pub(super) async fn move_read_id(&mut self, to: TxnId) -> Result<()> {
         let before = std::mem::replace(&mut self.read_id, to);
         self.locks_at_read_id = self.lock_requests;
@@ -333,7 +334,7 @@ impl Transaction {
         Ok(())
     }
 
-    /// The transaction changes the catalog: its commit ID becomes the oracle's catalog ID.
+    /// Marks the transaction as changing the catalog: its commit ID becomes the oracle's catalog ID.
     pub fn changes_catalog(&mut self) {
         self.changes_catalog = true;
     }
@@ -349,7 +350,8 @@ impl Transaction {
         Mark { writes: self.overlay.mark(), promises, locks: self.lock_requests, relied: self.catalog.mark() }
     }
 
-    /// Gives back what was locked since `mark`: after [`Transaction::rollback_to`], if no statement goes on that needs it.
+    /// Releases the locks taken since `mark`. Call it after [`Transaction::rollback_to`], if no running statement needs
+    /// them.
     #[crate::boxed]
     pub async fn unlock_since(&mut self, mark: Mark) {
         let (after, up_to) = (mark.locks, self.lock_requests);
@@ -364,7 +366,7 @@ impl Transaction {
         }
     }
 
-    /// Whether ranges are asked for the names of locks, and for these at the end.
+    /// Whether the transaction tracks the grants of its locks, and checks them when it ends.
     pub(super) fn keeps_track(&self) -> bool {
         self.client.version().has(Feature::LockGrants)
     }
@@ -376,10 +378,10 @@ impl Transaction {
         self.locked.values().filter_map(move |locked| Some((&locked.span, holding(locked)?)))
     }
 
-    /// Notes what a range calls the locks that it has granted.
+    /// Records the grant that a range returned for the transaction's locks.
     ///
     /// # Errors
-    /// [`RetryReason::LocksLost`] if it had another name for them.
+    /// [`RetryReason::LocksLost`] if the range returned a different grant before.
     pub(super) fn granted(&mut self, range: RangeId, grant: Option<Grant>) -> Result<()> {
         if let Some(locked) = self.locked.get_mut(&range)
             && let Some(grant) = grant
@@ -390,7 +392,8 @@ impl Transaction {
         Ok(())
     }
 
-    /// Undoes the writes since `mark`, and nothing need stay valid for them; locks and read set stay.
+    /// Undoes the writes since `mark`, and drops the reads that had to stay valid for them. Locks and the read set
+    /// stay.
     pub fn rollback_to(&mut self, mark: Mark) {
         let before = self.overlay.writes();
         self.overlay.undo(mark.writes);
@@ -399,7 +402,7 @@ impl Transaction {
             self.catalog.undo(mark.relied);
         }
         self.memory.undo(before, self.overlay.writes(), self.overlay.spilled.resident());
-        // Otherwise the statement of the mark still runs.
+        // Otherwise the statement that took the mark is still running.
         if self.promised_before.len() >= mark.promises {
             self.promised_before.truncate(mark.promises);
             self.promised = ReadSet::default();
@@ -410,7 +413,7 @@ impl Transaction {
     /// levels nothing happens.
     ///
     /// # Errors
-    /// [`Error::Retry`] if what the writes so far rely on in the catalog has changed;
+    /// [`Error::Retry`] if a catalog definition that earlier writes rely on has changed;
     /// [`Error::Unavailable`] when the oracle cannot be reached.
     #[crate::boxed]
     pub async fn restart_statement(&mut self) -> Result<()> {
@@ -418,7 +421,7 @@ impl Transaction {
         if self.options.isolation == Isolation::ReadCommitted {
             let reading = self.client.oracle().read_id().await?;
             if self.overlay.is_empty() && self.promised.is_empty() && self.promised_before.is_empty() {
-                // Nothing of the statements before is checked any more.
+                // The earlier statements' dependencies need no more checks.
                 self.catalog.forget();
             }
             self.move_catalog(reading).await?;
@@ -444,13 +447,13 @@ impl Transaction {
         TxnMeta { attempt: self.attempt, start: self.start, read_id: self.read_id }
     }
 
-    /// A lock was granted on the state at `newest`, above S: moves S up, if the isolation level and the reads allow it.
-    /// `alone`: all that was read with the lock holds at `newest`. Returns whether it holds at the new S too; if not, the
-    /// caller reads again.
+    /// Moves S up after a lock was granted on the state at `newest`, above S, if the isolation level and the reads
+    /// allow it. `alone` means that everything read with the lock is valid at `newest`. Returns whether it is valid at
+    /// the new S too; if not, the caller reads again.
     ///
-    /// The first to read anything goes on at `newest`: an ID that was handed out, so nothing acknowledged before the
-    /// transaction began is above it. Others go on at a fresh S, so that the rows which they lock next are not newer
-    /// again.
+    /// A transaction's first read continues at `newest`: that ID was handed out, so nothing acknowledged before the
+    /// transaction began is above it. After other reads it continues at a fresh S, so that the rows that it locks next
+    /// are not newer again.
     pub(super) async fn overtaken(&mut self, newest: TxnId, alone: bool) -> Result<bool> {
         match self.options.isolation {
             Isolation::ReadCommitted => return Err(Error::RestartStatement),
@@ -471,10 +474,10 @@ impl Transaction {
         Ok(false)
     }
 
-    /// Moves S up to now, if all that was read holds there. READ COMMITTED does so by itself.
+    /// Moves S up to now, if all reads are still valid there. READ COMMITTED does so by itself.
     ///
     /// # Errors
-    /// [`Error::Retry`] if something does not, or at REPEATABLE READ if anything was read.
+    /// [`Error::Retry`] if a read is no longer valid, or at REPEATABLE READ if anything was read.
     #[crate::boxed]
     pub async fn advance(&mut self) -> Result<()> {
         match self.options.isolation {
@@ -500,21 +503,21 @@ impl Transaction {
         Ok(())
     }
 
-    /// The commit of this attempt dropped its locks in these ranges.
+    /// Notes that this attempt's commit has released its locks in these ranges.
     pub(super) fn unlocked_by_commit(&mut self, ranges: &[RangeId]) {
         if self.locker == Some(self.attempt) {
             self.locked.retain(|range, _| !ranges.contains(range));
         }
     }
 
-    /// Returns the attempt that had the locks.
+    /// Removes the transaction from the gateway's heartbeats. Returns the attempt that held the locks.
     fn no_longer_locking(&mut self) -> Attempt {
         let Some(locker) = self.locker.take() else { return self.attempt };
         self.client.end_locking(locker);
         locker
     }
 
-    /// Drops volatile locks everywhere: here at once, elsewhere behind the caller's back.
+    /// Releases all volatile locks: on this node at once, on others in the background.
     pub(super) async fn release(&mut self) {
         let attempt = self.no_longer_locking();
         for (range, locked) in std::mem::take(&mut self.locked) {
@@ -524,7 +527,7 @@ impl Transaction {
         }
     }
 
-    /// Does what concerns a range: at once if it is led here, else behind the caller's back. A transaction with explicit
+    /// Runs `work` for a range: at once if this node leads it, else in the background. A transaction with explicit
     /// locks waits briefly for their release, so that the rows are free when its client gets the answer. The future is
     /// boxed because it is large, and would otherwise be part of every caller's future.
     async fn now_or_later(&self, range: RangeId, work: BoxFuture<'static, ()>) {
@@ -543,7 +546,7 @@ impl Transaction {
     }
 }
 
-/// Tells the range that has `span`, and those that were split off it, to let go of locks.
+/// Sends an unlock request to the range that holds `span`, and to those that were split off it.
 pub(super) async fn unlock(router: &Router, mut span: Span, make: impl Fn() -> Request) {
     while span.start < span.end {
         let told = async {

@@ -33,7 +33,7 @@ pub(super) struct Journal {
     links: Vec<Link>,
     slots: Vec<Slot>,
     by_key: HashTable<u32>,
-    /// Held while it is brought up to date.
+    /// The slots in key order. Locked while it is updated.
     order: Mutex<Option<Arc<Vec<u32>>>>,
 }
 
@@ -48,7 +48,7 @@ struct Link {
 struct Slot {
     hash: u64,
     newest: u32,
-    /// That of the first write.
+    /// The base of the key's first write.
     base: Base,
 }
 
@@ -73,7 +73,7 @@ impl Journal {
         &self.writes
     }
 
-    /// The base of the write at a place among these.
+    /// The base of the write at an index.
     pub fn base(&self, place: usize) -> Base {
         self.slots[self.links[place].slot as usize].base
     }
@@ -83,7 +83,7 @@ impl Journal {
         self.newest(self.slot(key)?, count)
     }
 
-    /// The place of the first write of `key` that is not among the first `count`.
+    /// The index of the first write of `key` that is not among the first `count`.
     pub fn first_after(&self, key: &[u8], count: u64) -> Option<u64> {
         let newest = self.slots[self.slot(key)? as usize].newest;
         let places = std::iter::successors(Some(newest), |place| self.links[*place as usize].replaced);
@@ -165,7 +165,7 @@ impl Journal {
         Arc::clone(order)
     }
 
-    /// How many of the ordered `slots` have a key below `key`.
+    /// The number of the sorted `slots` whose key is below `key`.
     fn place_in(&self, slots: &[u32], key: &[u8]) -> usize {
         slots.partition_point(|slot| self.key(*slot) < key)
     }
@@ -197,7 +197,7 @@ impl<'a> Ordered<'a> {
         self.journal.newest(self.order.as_ref()?[place], self.count)
     }
 
-    /// Leaves only so many keys at one end, whether their writes are among those that it shows or not.
+    /// Limits the iteration to this many keys at one end, counting also keys whose writes it does not show.
     pub fn near(mut self, keys: usize, reverse: bool) -> Ordered<'a> {
         let (Range { start, end }, keys) = (self.places.clone(), keys.min(self.places.len()));
         self.places = if reverse { end - keys..end } else { start..start + keys };

@@ -1,9 +1,10 @@
-//! Rows that a transaction has read one by one: at the same S they are the same, and need not come from their range again.
+//! A cache of the rows that a transaction has read by key. At the same S they cannot change, so they need not be
+//! fetched again.
 //!
 //! Statements often ask twice: `SELECT ... FOR UPDATE` is followed by the `UPDATE`, and each of several
 //! rows looks for the parent that its foreign key names.
 //!
-//! Invariant: what is given out is the row at S. A row read at another S is forgotten, for others may have changed columns
+//! Invariant: a cached row is the row at S. A row read at another S is dropped, because others may have changed columns
 //! that the transaction had not used then.
 
 use super::reads::Key;
@@ -14,7 +15,7 @@ use bytes::Bytes;
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 
-/// Rows kept; one more, and they start anew. With the longest rows that is 4 MiB for an open transaction.
+/// Maximum number of cached rows; one more clears the cache. With the longest rows that is 4 MiB per open transaction.
 const MOST_ROWS: usize = 256;
 /// The longest row kept, in bytes.
 const LONGEST: usize = 16 << 10;
@@ -26,7 +27,7 @@ pub(super) struct Known {
     /// The row that was read last: a transaction of one row needs no map.
     last: Option<(Key, Row)>,
     rows: HashMap<Key, Row, BuildHasherDefault<AHasher>>,
-    /// Rows that are kept beyond [`MOST_ROWS`], until all start anew.
+    /// The number of rows allowed beyond [`MOST_ROWS`], until the cache is next cleared.
     extra: usize,
 }
 
@@ -37,7 +38,8 @@ struct Row {
 }
 
 impl Known {
-    /// The row of `key` at `read_id` (an inner `None`: there is none), if it is known and locked at least like this.
+    /// The row of `key` at `read_id` (an inner `None`: there is none), if it is cached and locked at least as strongly
+    /// as `lock`.
     pub fn get(&self, key: &[u8], read_id: TxnId, lock: Option<LockMode>) -> Option<Option<Bytes>> {
         if self.read_id != read_id {
             return None;
@@ -53,12 +55,12 @@ impl Known {
         self.extra = extra;
     }
 
-    /// Makes room for so many more rows, if they will be kept.
+    /// Reserves space for this many more rows, if they will be cached.
     pub fn reserve(&mut self, rows: usize) {
         self.rows.reserve(rows.min(MOST_ROWS).saturating_sub(1));
     }
 
-    /// Keeps what a range has answered.
+    /// Caches a row that a range returned.
     pub fn add(&mut self, key: &[u8], value: Option<&Bytes>, read_id: TxnId, lock: Option<LockMode>) {
         if self.rows.len() + 1 >= MOST_ROWS + self.extra {
             self.start_anew(0);

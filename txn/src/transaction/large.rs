@@ -3,7 +3,7 @@
 //! ```text
 //!   split ranges ─► Reserve keys ─► votes ─► commit ID, reads refreshed ─► Fill rows ─► PreCommit
 //! ```
-//! What the ranges do meanwhile is described in `participant/reserve.rs`.
+//! `participant/reserve.rs` describes the ranges' side.
 //!
 //! A change of the catalog makes every statement of the cluster wait from its commit ID to its decision, so no rows are written
 //! in between. Rows of the tables that it creates are *private*: no other transaction can name them before the commit, so they
@@ -31,17 +31,18 @@ use std::sync::atomic::Ordering;
 
 /// Size at which a chunk of intents or a block of rows is full.
 const CHUNK_BYTES: usize = 512 << 10;
-/// Rows of a block: entries of other ranges wait while it is applied.
+/// Maximum rows in a block: entries of other ranges wait while it is applied.
 const BLOCK_ROWS: usize = 8192;
-/// Blocks on their way at once: enough to be applied while an fsync of the log waits behind a flush.
+/// Maximum blocks in flight: enough to keep the applier busy while an fsync of the log waits behind a flush.
 const IN_FLIGHT: usize = 6;
-/// Parts that a range is split into at most, however small ranges shall be: a commit has a limited number of participants.
+/// Maximum parts that a range is split into, however small the range size: a commit has a limited number of
+/// participants.
 const MOST_PIECES: usize = 2048;
 /// Row locks travel in the entry of a split. With more than these, splitting is left until after the commit.
 const MOST_MOVED_LOCKS: usize = 16 << 10;
 
 impl Client {
-    /// The size in bytes beyond which a large commit splits a range before it writes there.
+    /// Sets the size in bytes beyond which a large commit splits a range before it writes there.
     pub fn split_above(&self, range_size: u64) {
         self.shared.range_size.store(range_size, Ordering::Relaxed);
     }
@@ -59,7 +60,7 @@ impl Transaction {
         }
     }
 
-    /// Whether [`Transaction::mark_private`] was told of `key`.
+    /// Whether `key` is in a span of [`Transaction::mark_private`].
     pub fn is_private(&self, key: &[u8]) -> bool {
         self.private_from(key).first().is_some_and(|span| span.contains(key))
     }
@@ -90,7 +91,7 @@ impl Transaction {
             && (!self.changes_catalog || self.is_private(key))
     }
 
-    /// Splits the ranges that the writes would make too large: they cannot be split while the commit is under way.
+    /// Splits the ranges that the writes would make too large: they cannot be split during the commit.
     pub(super) async fn split_ahead(&self) -> Result<()> {
         let (router, sizes, mut keys) = (self.client.router(), self.overlay.spilled.sizes(), Vec::new());
         let mut rest = if self.memory.locked_rows() > MOST_MOVED_LOCKS { &[] } else { sizes.as_slice() };
@@ -100,20 +101,20 @@ impl Transaction {
             keys.extend(split_keys(inside, self.client.range_size()));
             rest = behind;
         }
-        // From the right, so that each split goes to the leader that is there already.
+        // Split from the right, so that each split goes to the existing leader.
         let mut done = Vec::new();
         for key in keys.into_iter().rev() {
             match router.split(key, false).await?.0 {
                 Reply::Ok => done.push(key),
-                // Another transaction is in the way. The range is split by its size later.
+                // Another transaction blocks the split. The range will be split by size later.
                 _ => break,
             }
         }
         try_join_all(done.into_iter().map(|key| router.reach(key))).await.map(drop)
     }
 
-    /// The plan of an attempt, after all that does not fit into its votes was reserved or laid. One that the record `detached`
-    /// decides needs no arbiter.
+    /// Sends the reservations and chunks that do not fit into the votes, and returns the attempt's plan. An attempt
+    /// that the record `detached` decides needs no arbiter.
     pub(super) async fn lay(
         &mut self,
         parts: Vec<Part>,
@@ -156,7 +157,7 @@ impl Transaction {
         }))
     }
 
-    /// Sends what goes before the vote of a part; returns the vote.
+    /// Sends the reservations and chunks that precede a part's vote; returns the vote.
     async fn lay_part(&self, mut part: Part, recorder: &Recorder) -> Result<(Arc<Route>, Prepare), Refusal> {
         let reserved = std::mem::take(&mut part.reserved);
         let has_chunks = part.is_large && reserved.iter().map(Block::count).sum::<usize>() < part.keys;
@@ -172,7 +173,7 @@ impl Transaction {
         Ok((route, Prepare { reads, ..prepare }))
     }
 
-    /// Lays intents in chunks; returns the last chunk, which goes with the vote.
+    /// Writes intents in chunks; returns the last chunk, which is sent with the vote.
     async fn spill(&self, route: &Arc<Route>, prepare: &Prepare, recorder: &Recorder) -> Result<Vec<Write>, Refusal> {
         let mut written = self.overlay.iter(&route.descriptor.span, false);
         let intent = |write: WriteRef<'_>| (!self.goes_in_place(write.key)).then(|| self.to_write(write));
@@ -184,7 +185,7 @@ impl Transaction {
         while let Some(after) = following {
             let chunk = Prepare { writes: std::mem::replace(&mut writes, after), ..prepare.clone() };
             let spill = || Request::Spill(chunk.clone());
-            // Another one is made while this one is on its way into the log.
+            // Build the next chunk while this one is in flight.
             let (sent, made) =
                 join(self.send_ahead(route, &prepare.part_key, Phase::Spill, spill, recorder), async { next() }).await;
             following = sent.and(made)?;
@@ -273,10 +274,10 @@ impl Filler for Transaction {
     }
 }
 
-/// Why a part was not laid: the attempt is aborted, or the commit fails.
+/// The reason why a part could not be sent: either the attempt is aborted, or the commit fails.
 type Refusal = Result<Abort>;
 
-/// Why a range has refused a piece of an attempt. A piece alone commits nothing.
+/// The reason why a range refused a chunk of an attempt. A chunk alone commits nothing.
 fn conflict(reply: &Reply) -> Result<RetryReason> {
     match reply {
         Reply::WriteConflict { newest, .. } => Ok(RetryReason::WriteConflict { newest: *newest }),
@@ -308,7 +309,8 @@ fn split_keys<'a>(blocks: &[(&'a [u8], usize)], range_size: usize) -> Vec<&'a [u
     keys
 }
 
-/// Cuts writes into chunks of about [`CHUNK_BYTES`], in order; the intent of each names its record with so many bytes.
+/// Cuts writes into chunks of about [`CHUNK_BYTES`], in order. `record` is the bytes that each intent needs to name its
+/// record.
 fn chunks(writes: impl Iterator<Item = Result<Write>>, record: usize) -> impl Iterator<Item = Result<Vec<Write>>> {
     let size =
         move |write: &Write| write.key.len() + write.value.as_ref().map_or(0, Vec::len) + WRITE_OVERHEAD + record;

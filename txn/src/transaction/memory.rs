@@ -1,8 +1,8 @@
-//! Memory for what open transactions have written: one account per node.
+//! Accounts for the memory of open transactions' writes, with one account per node.
 //!
-//! A transaction keeps its writes at its gateway until it commits. What is too much for memory goes to disk
-//! ([`super::spilled`]), but the ranges keep the keys of its intents in memory until they are resolved. A large transaction
-//! is refused when no room is left; small transactions go on beside one that takes all there is.
+//! A transaction keeps its writes at its gateway until it commits. Writes that exceed memory spill to disk
+//! ([`super::spilled`]), but the ranges keep the keys of its intents in memory until they are resolved. A large
+//! transaction is refused when no room is left; small transactions keep running even beside one that uses up the limit.
 
 use super::handle::Transaction;
 use crate::error::{Error, Result};
@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The memory of one write at its gateway beside key and value, in bytes: the tables of the journal, which grow by doubling.
 const BUFFERED: u64 = 160;
-/// What the leader of a range keeps for one write beside its key, in bytes, and for one locked row.
+/// The bytes that a range's leader keeps beside the key, for one write and for one locked row.
 const INTENT: u64 = 32;
 const LOCK: u64 = 200;
 /// Single writes beyond this many bytes become sorted blocks.
@@ -21,7 +21,7 @@ const MOST_BUFFERED: u64 = 8 << 20;
 /// Blocks of one transaction beyond this many bytes go to disk.
 const MOST_SORTED: u64 = 128 << 20;
 
-/// What every transaction may write, whatever the others have.
+/// The bytes that every transaction may write, however much the others use.
 const SPARE: u64 = 1 << 20;
 
 /// The account of a node.
@@ -43,25 +43,25 @@ impl WriteMemory {
     }
 }
 
-/// What one transaction uses, in bytes; given back when it is dropped.
+/// The bytes that one transaction uses; returned to the account when this is dropped.
 #[derive(Debug)]
 pub(super) struct Used {
     memory: Arc<WriteMemory>,
-    /// For single writes, and for sorted blocks in memory.
+    /// Bytes of single writes, and of sorted blocks in memory.
     buffered: u64,
     sorted: u64,
-    /// For the keys of both at their ranges.
+    /// Bytes that the ranges need for the keys of single writes, and of sorted blocks.
     intents: [u64; 2],
     /// Checksums of the locked keys, so that a row counts once however often it is locked.
     locked: BTreeSet<u32>,
-    /// The same in the order of the requests that locked them first.
+    /// The same checksums, ordered by the request that first locked each key.
     lock_order: Vec<(u32, u32)>,
-    /// The limit that its last write broke.
+    /// The limit that the last write exceeded.
     broke: Option<u64>,
 }
 
 impl Used {
-    /// Nothing yet.
+    /// No usage yet, on the account `memory`.
     pub fn of(memory: Arc<WriteMemory>) -> Used {
         Used {
             memory,
@@ -95,7 +95,7 @@ impl Used {
         });
     }
 
-    /// What later requests have locked is given back.
+    /// Stops counting the keys that later requests have locked.
     pub fn unlock_after(&mut self, request: u32) {
         self.change(|used| {
             while let Some((_, sum)) = used.lock_order.pop_if(|(locked_by, _)| *locked_by > request) {
@@ -109,12 +109,12 @@ impl Used {
         self.locked.len()
     }
 
-    /// All writes are in sorted blocks now, of which so many bytes are in memory.
+    /// Notes that all writes are in sorted blocks now, with `resident` bytes of them in memory.
     pub fn sorted(&mut self, resident: u64) {
         self.change(|used| (used.buffered, used.sorted, used.intents) = (0, resident, [0, used.intents.iter().sum()]));
     }
 
-    /// Writes are undone: so many single and sorted ones there were, and so many are left.
+    /// Notes an undo, given the numbers of single and sorted writes `before` it and `left` after it.
     pub fn undo(&mut self, before: [u64; 2], left: [u64; 2], resident: u64) {
         let part = |bytes: u64, place: usize| {
             let all = u128::from(bytes) * u128::from(left[place]);
@@ -147,8 +147,8 @@ impl Used {
 }
 
 impl Transaction {
-    /// Brings what was written to disk if it is too much for memory. Reads and commits call it; a long run of writes must
-    /// call it now and then.
+    /// Spills the writes to disk if they take too much memory. Reads and commits call it; a long run of writes must
+    /// call it periodically.
     ///
     /// # Errors
     /// [`Error::OutOfMemory`], [`Error::DiskFull`]: the transaction is still open, and goes on once enough is undone.

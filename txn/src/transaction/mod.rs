@@ -6,11 +6,11 @@
 //!               is not asked for again at the same S, nor is the absent neighbour of inserted keys (`gaps`)
 //!   lock        granted on a version newer than S: earlier reads are refreshed and S moves up (SERIALIZABLE),
 //!               or the transaction gives up (snapshot), or the statement starts again (READ COMMITTED)
-//!   put         into the overlay (`journal`); many at once (`batch`) into sorted blocks (`spilled`), which go to disk if they are much
+//!    put         into the overlay (`journal`); many at once (`batch`) into sorted blocks (`spilled`), on disk if large
 //!   commit      nothing written: done.   one range: C := oracle, CommitOne.   several: PrepareFast at C, or three-phase
 //!               commit (by ranges: `cut`; which way and why: `path`; much in one range: `large`, `progress`)
 //! ```
-//! What is checked at commit:
+//! The checks at commit:
 //!
 //! ```text
 //!                    reads valid at C                       writes
@@ -28,14 +28,14 @@
 //!
 //! `detach` stops after the votes and leaves the rest to any session that knows the name (`detached`).
 //!
-//! What is written, and at SERIALIZABLE everything that was read, is validated again at commit whatever was locked. Still a lock
-//! excludes others until the transaction ends: one that has lost a lock with its leader cannot commit, and is told so when it
-//! locks again in that range or commits ([`RetryReason::LocksLost`](crate::RetryReason::LocksLost)).
+//! The writes, and at SERIALIZABLE all reads, are validated again at commit regardless of locks. Still, a lock excludes
+//! others until the transaction ends: a transaction that has lost a lock with its leader cannot commit, and fails when
+//! it locks again in that range or commits ([`RetryReason::LocksLost`](crate::RetryReason::LocksLost)).
 //!
 //! Invariant: [`Error::Retry`](crate::Error::Retry) is returned only when the attempt is not and will never be
 //! committed; a commit whose outcome cannot be learned is [`Error::Ambiguous`](crate::Error::Ambiguous).
-//! Invariant: an attempt commits once: a commit that must be sent anew with other contents is a new attempt, after the
-//! old one was made ABORTED.
+//! Invariant: an attempt commits once: a commit that must be resent with other contents is a new attempt, after the old
+//! one was made ABORTED.
 
 mod batch;
 mod catalog;

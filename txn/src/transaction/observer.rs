@@ -1,4 +1,4 @@
-//! Watching transactions: what each read, wrote and was told, as its gateway saw it.
+//! Observes transactions: the reads, writes and outcome of each, as its gateway saw them.
 //!
 //! A checker that sees every transaction can replay them in the order of their IDs and compare every read. The product
 //! installs no observer; then nothing is recorded.
@@ -11,20 +11,20 @@ use bytes::Bytes;
 use quorate_storage::Span;
 use std::sync::Arc;
 
-/// Is told of every transaction of a node.
+/// Receives a report of every transaction of a node.
 pub trait Observer: Send + Sync {
-    /// A transaction is about to ask for its S. The answer is its place in the observer's real-time order, and comes back
-    /// in [`Observed::began`].
+    /// Called before a transaction asks for its S. Returns its position in the observer's real-time order, which comes
+    /// back in [`Observed::began`].
     fn begins(&self) -> u64;
 
-    /// A transaction has ended.
+    /// Called when a transaction has ended.
     fn ended(&self, transaction: Observed);
 }
 
 /// A transaction that has ended.
 #[derive(Clone, Debug)]
 pub struct Observed {
-    /// What [`Observer::begins`] answered.
+    /// The value that [`Observer::begins`] returned.
     pub began: u64,
     /// Its isolation level.
     pub isolation: Isolation,
@@ -32,11 +32,11 @@ pub struct Observed {
     pub in_past: bool,
     /// Every attempt to commit, oldest first; at most one of them was committed.
     pub attempts: Vec<Attempt>,
-    /// What it read from ranges; own writes are not seen here.
+    /// Its reads from ranges; they do not show its own writes.
     pub reads: Vec<ObservedRead>,
-    /// What it wanted to write, by key; `None` deletes.
+    /// Its buffered writes, by key; `None` deletes.
     pub writes: Vec<(Vec<u8>, Option<Bytes>)>,
-    /// What its client was told.
+    /// The outcome reported to its client.
     pub end: End,
 }
 
@@ -45,13 +45,13 @@ pub struct Observed {
 pub struct ObservedRead {
     /// S at that moment.
     pub read_id: TxnId,
-    /// Where it was read.
+    /// The span that was read.
     pub span: Span,
-    /// All pairs there.
+    /// All pairs in the span.
     pub pairs: Vec<(Vec<u8>, Bytes)>,
     /// Instead of the pairs: the program that the leaseholder reduced them by, and its output.
     pub reduced: Option<(Bytes, Bytes)>,
-    /// What of their values was used.
+    /// The columns of the values that were used.
     pub columns: Columns,
 }
 
@@ -66,7 +66,7 @@ pub enum End {
     Unknown,
 }
 
-/// What has been seen of a transaction so far.
+/// The observations of a transaction so far.
 pub(super) struct Watch {
     observer: Arc<dyn Observer>,
     seen: Observed,
@@ -100,7 +100,7 @@ impl Watch {
         self.seen.reads.push(ObservedRead { read_id, span, pairs: Vec::new(), reduced: Some(reduced), columns });
     }
 
-    /// An attempt to commit begins; its outcome counts as unknown until one is reported.
+    /// Notes that an attempt to commit begins; its outcome counts as unknown until one is reported.
     pub(super) fn commits(&mut self, attempt: Attempt, writes: Vec<(Vec<u8>, Option<Bytes>)>) {
         self.seen.attempts.push(attempt);
         self.seen.writes = writes;

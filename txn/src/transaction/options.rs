@@ -1,4 +1,4 @@
-//! The words of the transactional map's front: how a transaction begins, what a scan asks, how a commit ended.
+//! The types of the map's public interface: options of a transaction, scans, and the result of a commit.
 
 use crate::api::{LockMode, LockWait};
 use crate::trace::{CommitPath, CommitTrace};
@@ -6,7 +6,7 @@ use crate::{StartId, TxnId};
 use bytes::Bytes;
 use quorate_storage::Span;
 
-/// What a transaction is protected from.
+/// The isolation level of a transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Isolation {
     /// Strict serializability: reads are valid at the commit ID, and real time is respected.
@@ -18,11 +18,11 @@ pub enum Isolation {
     ReadCommitted,
 }
 
-/// How transactions that write in several ranges are to be committed. One range decides alone: what writes in no other is
-/// committed in one round whatever is chosen, if it is not too large for that.
+/// The protocol for transactions that write in several ranges. A transaction that writes in only one commits in one
+/// round regardless, unless it is too large for that.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum CommitProtocol {
-    /// In one round if nothing speaks against it.
+    /// In one round, unless there is a reason for three phases.
     #[default]
     Auto,
     /// In one round whenever that is possible at all: not if the catalog changes, too much is written, or a transaction that
@@ -32,7 +32,7 @@ pub enum CommitProtocol {
     ThreePhase,
 }
 
-/// What a transaction does first: decides how its S is asked for.
+/// A transaction's first operation, which determines how its S is requested.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum First {
     /// It reads, or its first operation is unknown.
@@ -52,10 +52,10 @@ pub struct TxnOptions {
     pub isolation: Isolation,
     /// Refuses writes, and skips the book-keeping that only writers need.
     pub read_only: bool,
-    /// What it will do first, as far as that is known.
+    /// The transaction's first operation, if known.
     pub first: First,
-    /// Nothing that it reads, and no error that comes of it, is revealed before it has committed or
-    /// [confirmed](super::Transaction::confirm) what it read: so a locked row may be read before it is applied.
+    /// The caller reveals nothing that the transaction reads, nor any resulting error, before it has committed or
+    /// [confirmed](super::Transaction::confirm) its reads. So a locked row may be read before it is applied.
     pub speculative: bool,
     /// Age kept from an earlier attempt of the same transaction.
     pub start: Option<StartId>,
@@ -65,13 +65,13 @@ pub struct TxnOptions {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Scan {
     pub span: Span,
-    /// At most so many pairs.
+    /// Maximum number of pairs.
     pub limit: Option<u64>,
     /// Descending key order.
     pub reverse: bool,
     /// Volatile lock on the rows found.
     pub lock: Option<(LockMode, LockWait)>,
-    /// It looks for rows that are to be locked by another read: what it finds need not hold when the transaction commits.
+    /// The scan only finds candidates that another read will lock, so its results are not validated at commit.
     pub looks_only: bool,
 }
 
@@ -87,7 +87,7 @@ impl Scan {
 pub struct Page {
     /// Keys and values.
     pub pairs: Vec<(Bytes, Bytes)>,
-    /// What is left of the span if the page was cut short (by the limit, or by the size of a reply); `None` when the
+    /// The rest of the span if the page was cut short (by the limit, or by the size of a reply); `None` when the
     /// span is exhausted. A page with `resume` may hold fewer pairs than the limit, but holds at least one.
     pub resume: Option<Span>,
 }
@@ -96,11 +96,11 @@ pub struct Page {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Mark {
     pub(super) writes: u64,
-    /// How many statements had said what must stay valid.
+    /// The number of statements that had recorded reads that must stay valid.
     pub(super) promises: usize,
-    /// How many requests for locks there had been.
+    /// The number of lock requests made so far.
     pub(super) locks: u32,
-    /// How many lists of definitions it had relied on.
+    /// The number of lists of definitions relied on so far.
     pub(super) relied: usize,
 }
 
@@ -109,8 +109,8 @@ pub struct Mark {
 pub struct Committed {
     /// The ID of its writes; `None` if it wrote nothing.
     pub commit_id: Option<TxnId>,
-    /// The way taken.
+    /// The commit path taken.
     pub path: CommitPath,
-    /// What happened on it.
+    /// The steps of the commit.
     pub trace: CommitTrace,
 }

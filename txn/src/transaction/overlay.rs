@@ -6,7 +6,8 @@
 //!  seen      a=1   b=2  c=9                    in scan order, either direction
 //!  journal   b=2  d=5  c=9  d=deleted          all writes in their order: a mark is a position in it
 //! ```
-//! Of a large transaction, older writes lie in sorted blocks ([`super::spilled`]), and the journal begins where they end.
+//! A large transaction keeps its older writes in sorted blocks ([`super::spilled`]), and the journal begins where they
+//! end.
 //!
 //! Invariant: undoing to a mark restores exactly the writes that were there when the mark was taken, and a read before a
 //! mark sees exactly these.
@@ -20,11 +21,12 @@ use bytes::Bytes;
 use quorate_storage::Span;
 use std::cmp::Ordering;
 
-/// Own writes that one page of a scan shows at most, in bytes: what is stored may be little beside them.
+/// Maximum bytes of own writes in one page of a scan. They need their own limit, since few stored pairs may lie among
+/// them.
 const PAGE_BYTES: usize = 1 << 20;
-/// Own writes beyond its limit among which a scan counts deletions.
+/// How many own writes beyond its limit a scan examines when it counts deletions.
 const LOOK_AHEAD: usize = 32;
-/// A position behind all writes.
+/// A position after all writes.
 pub const NEWEST: u64 = u64::MAX;
 
 /// The write of one key.
@@ -32,11 +34,11 @@ pub const NEWEST: u64 = u64::MAX;
 pub struct Buffered {
     /// The new value, `None` to delete.
     pub value: Option<Bytes>,
-    /// What must still be newest at commit.
+    /// The condition that the key's newest version must still meet at commit.
     pub base: Base,
 }
 
-/// The same, borrowed and with its key.
+/// A borrowed write, with its key.
 #[derive(Clone, Copy, Debug)]
 pub struct WriteRef<'a> {
     pub key: &'a [u8],
@@ -62,7 +64,7 @@ impl Overlay {
         self.iter_before(span, reverse, NEWEST)
     }
 
-    /// As [`Overlay::iter`], of the writes before a position.
+    /// Like [`Overlay::iter`], for the writes before a position.
     pub fn iter_before(&self, span: &Span, reverse: bool, before: u64) -> Written<'_> {
         let older = (!self.spilled.is_empty()).then(|| Box::new(self.spilled.cursor(span, reverse, before)));
         let rest = self.journal.range(span, self.in_journal(before));
@@ -72,12 +74,12 @@ impl Overlay {
     /// The last write of `key`: a value, or that it is deleted.
     ///
     /// # Errors
-    /// Those of the disk, for a large transaction.
+    /// A large transaction's spilled writes cannot be read from disk.
     pub fn get(&self, key: &[u8]) -> Result<Option<Option<Bytes>>> {
         self.get_before(key, NEWEST)
     }
 
-    /// As [`Overlay::get`], of the writes before a position.
+    /// Like [`Overlay::get`], for the writes before a position.
     pub fn get_before(&self, key: &[u8], before: u64) -> Result<Option<Option<Bytes>>> {
         match self.journal.get(key, self.in_journal(before)) {
             Some(write) => Ok(Some(write.value.map(Bytes::copy_from_slice))),
@@ -98,7 +100,7 @@ impl Overlay {
         position.saturating_sub(self.spilled.end())
     }
 
-    /// Whether `key` is written; `false` also if the disk does not tell.
+    /// Whether `key` is written; also `false` if the disk cannot be read.
     pub fn has(&self, key: &[u8]) -> bool {
         self.journal.get(key, NEWEST).is_some()
             || !self.spilled.is_empty() && matches!(self.spilled.get(key, NEWEST), Ok(Some(_)))
@@ -128,7 +130,7 @@ impl Overlay {
         }
     }
 
-    /// Makes sorted blocks of all that is in the journal.
+    /// Moves all writes of the journal into sorted blocks.
     pub fn spill(&mut self) {
         let journal = std::mem::take(&mut self.journal);
         self.spilled.add(journal.writes(), |place| journal.base(place));
@@ -140,8 +142,8 @@ impl Overlay {
         self.spilled.add(batch, |_| base);
     }
 
-    /// The deletions in memory that a scan of `span` for `wanted` pairs meets first: it asks for so many stored pairs in addition.
-    /// Writes further on are not looked at, so that a short scan costs little however much is written.
+    /// Counts the deletions in memory that a scan of `span` for `wanted` pairs meets first; the scan requests that many
+    /// extra stored pairs. Later writes are ignored, so that a short scan stays cheap however much is written.
     pub fn deletes_ahead(&self, span: &Span, reverse: bool, wanted: usize, before: u64) -> usize {
         let near = self.journal.range(span, self.in_journal(before)).near(wanted.saturating_add(LOOK_AHEAD), reverse);
         near.filter(|write| write.value.is_none()).count()
@@ -198,15 +200,15 @@ impl Overlay {
 pub struct Written<'a> {
     newer: Option<WriteRef<'a>>,
     rest: Ordered<'a>,
-    /// Those in blocks, while there are any.
+    /// The writes in blocks, while any remain.
     older: Option<Box<SpilledCursor<'a>>>,
-    /// Which has the current key: `older` if less, `newer` if greater, or both.
+    /// The source of the current key: `older` if less, `newer` if greater, both if equal.
     order: Ordering,
     reverse: bool,
 }
 
 impl Written<'_> {
-    /// Goes to the first or the next write.
+    /// Advances to the first or the next write.
     ///
     /// # Errors
     /// As [`Overlay::get`].
@@ -252,17 +254,17 @@ mod tests {
     use std::collections::BTreeMap;
     use std::sync::{Arc, LazyLock};
 
-    /// What a transaction may do to its overlay.
+    /// An operation on the overlay.
     #[derive(Clone, Debug)]
     enum Step {
         Write(Vec<u8>, Option<u8>),
         Batch(Vec<(Vec<u8>, Option<u8>)>),
         Mark,
-        /// Puts the journal in order.
+        /// Sorts the journal.
         Scan,
-        /// To one of the marks that are left; it stays.
+        /// Undoes to one of the remaining marks, which stays.
         Undo(usize),
-        /// Makes a run; whether it reaches the disk, too.
+        /// Makes a run, and writes it to disk if the flag is set.
         Spill(bool),
     }
 
@@ -284,7 +286,7 @@ mod tests {
         ]
     }
 
-    /// Goes with the process: it lies in the system's place for temporary files.
+    /// Lives as long as the process, in the system's directory for temporary files.
     static SCRATCH: LazyLock<(tempfile::TempDir, Arc<Scratch>)> = LazyLock::new(|| {
         let place = tempfile::tempdir().unwrap();
         let scratch = Scratch::open(place.path().join("scratch")).unwrap();

@@ -1,4 +1,4 @@
-//! Which way a commit takes: the cheapest that is safe and likely to end soon.
+//! Chooses the commit path: the cheapest that is safe and likely to end soon.
 //!
 //! ```text
 //!   ONE    all writes lie in one range and fit into one proposal
@@ -6,8 +6,8 @@
 //!   3PC    otherwise
 //! ```
 //! One-round commit has one weakness: if its coordinator dies, every participant must be asked before the outcome is known.
-//! [`crate::Reason`] lists what makes that likely to matter, or impossible. Two things that might be expected there are
-//! not: reads in ranges that cannot be reached make either way fail, and ranges that move are followed by the refresh.
+//! [`crate::Reason`] lists the cases where that is likely to matter, or where one round is impossible. Two cases are
+//! left out on purpose: reads in unreachable ranges make either path fail, and the refresh follows ranges that move.
 
 use super::options::CommitProtocol;
 use crate::TxnId;
@@ -15,18 +15,18 @@ use crate::router::Suspicion;
 use crate::trace::Reason;
 use quorate_storage::RangeId;
 
-/// Ranges on path FAST at most.
+/// Maximum number of ranges on path FAST.
 const MOST_FAST: usize = 16;
-/// Keys of one participant on path FAST at most.
+/// Maximum keys per participant on path FAST.
 const MOST_FAST_KEYS: usize = 1024;
-/// Bytes of one participant's writes on path FAST at most.
+/// Maximum bytes of writes per participant on path FAST.
 const MOST_FAST_BYTES: usize = 256 << 10;
-/// Writes of one range beyond this many bytes go down in chunks before the votes.
+/// A range's writes beyond this many bytes are sent in chunks before the votes.
 pub(super) const PROPOSAL_BYTES: usize = 1 << 20;
-/// Refusals of a commit ID after which locks are taken before the ID is chosen.
+/// After this many refusals of its commit ID, a commit locks its keys before it chooses the ID.
 const MOST_PUSHES: usize = 2;
 
-/// What a commit does in one range, in numbers.
+/// The size of a commit's writes in one range.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Load {
     pub range: RangeId,
@@ -34,10 +34,10 @@ pub(super) struct Load {
     pub bytes: usize,
 }
 
-/// What happened to earlier attempts of the same commit.
+/// The history of a commit's earlier attempts.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Past {
-    /// Attempts that were refused for their commit ID.
+    /// The number of attempts that were refused for their commit ID.
     pub pushes: usize,
     /// Whether one met a range that had been split or moved.
     pub moved: bool,
@@ -48,14 +48,14 @@ pub(super) struct Past {
 }
 
 impl Past {
-    /// Another attempt was refused, and would be up to this ID; `for_good` if it had tried several IDs.
+    /// Notes an attempt that was refused for IDs up to `above`; `for_good` if it had already tried several IDs.
     pub fn pushed(&mut self, for_good: bool, above: TxnId) {
         self.above = self.above.max(above);
         self.pushes += if for_good { MOST_PUSHES } else { 1 };
     }
 }
 
-/// A way to commit.
+/// A commit path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Way {
     One,
@@ -63,7 +63,7 @@ pub(super) enum Way {
     ThreePhase(Reason),
 }
 
-/// The way for a commit of these loads, one per range. `suspicion` is asked only if it matters.
+/// Chooses the path for a commit with these loads, one per range. `suspicion` is called only if it matters.
 pub(super) fn choose(
     loads: &[Load],
     past: Past,

@@ -1,4 +1,4 @@
-//! How far a large commit has come, for display while it runs.
+//! The progress of a large commit, for display while it runs.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -10,7 +10,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// The writes that their ranges have taken, and all; `None` before a large commit begins.
+    /// The number of writes that the ranges have accepted, and the total; `None` before a large commit begins.
     pub fn committed(&self) -> Option<(u64, u64)> {
         let total = self.total.load(Ordering::Relaxed);
         (total > 0).then(|| (self.done.load(Ordering::Relaxed).min(total), total))

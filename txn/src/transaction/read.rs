@@ -1,4 +1,4 @@
-//! Reads of a transaction: from the overlay, from what is known, or from the leaseholders at S.
+//! Reads of a transaction: from the overlay, from its cache of rows, or from the leaseholders at S.
 
 use super::handle::{Locked, Transaction};
 use super::options::{Isolation, Page, Scan};
@@ -18,13 +18,13 @@ use quorate_storage::{RangeId, Span};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A volatile lock wanted on what is read.
+/// The volatile lock that a read requests, if any.
 pub(super) type Lock = Option<(LockMode, LockWait)>;
 
-/// What a range answered to reads.
+/// A range's answer to reads.
 pub(super) struct Rows {
     pub range: RangeId,
-    /// What it calls the transaction's locks there.
+    /// The grant of the transaction's locks in that range.
     pub grant: Option<Grant>,
     pub results: Vec<ReadResult>,
     pub newest: Option<TxnId>,
@@ -41,7 +41,7 @@ impl Transaction {
         self.get_columns(key, lock, &None).await
     }
 
-    /// As [`Transaction::get`]; the transaction will not be disturbed by changes of other columns than these.
+    /// Like [`Transaction::get`], but changes of other columns than these cause no conflict.
     ///
     /// # Errors
     /// As [`Transaction::get`].
@@ -94,7 +94,7 @@ impl Transaction {
         self.get_many_columns(&keys, lock, &None).await
     }
 
-    /// As [`Transaction::get_many`]; the transaction will not be disturbed by changes of other columns than these.
+    /// Like [`Transaction::get_many`], but changes of other columns than these cause no conflict.
     ///
     /// # Errors
     /// As [`Transaction::get`].
@@ -108,7 +108,8 @@ impl Transaction {
         self.read_many(keys, lock, columns, true).await
     }
 
-    /// As [`Transaction::get_many_columns`] without locks, as a [`Scan`] that looks only.
+    /// Like [`Transaction::get_many_columns`], but without locks and without validation at commit (see
+    /// [`Scan::looks_only`]).
     ///
     /// # Errors
     /// As [`Transaction::get`].
@@ -117,8 +118,9 @@ impl Transaction {
         self.read_many(keys, None, columns, false).await
     }
 
-    /// Whether one look at their range finds nothing under `keys`, which ascend, nor between them. If so, the caller writes all of
-    /// them or undoes its statement, and the commit relies on their absence; if not, they have to be read one by one.
+    /// Whether one scan of their range finds nothing at or between `keys`, which ascend. If so, the caller must write
+    /// all of them or undo its statement, and the commit relies on their absence. If not, they have to be read one by
+    /// one.
     ///
     /// # Errors
     /// As [`Transaction::get`].
@@ -146,7 +148,7 @@ impl Transaction {
             keys.iter().for_each(|key| self.note_point(key, None, None, &is_there));
             return Ok(true);
         }
-        // The read set would set so many keys aside anyway.
+        // The read set would replace so many keys by a span anyway.
         keys.iter().for_each(|key| self.observe_point(key, None, None, &is_there));
         if self.notes_reads() {
             self.reads.add_overwritten([span], mark + 1);
@@ -205,7 +207,7 @@ impl Transaction {
         Ok(values)
     }
 
-    /// Asks each range for its part of the keys at `wanted`; also returns those whose range has moved.
+    /// Asks each range for its share of the keys at the indexes `wanted`; also returns those whose range has moved.
     async fn get_from_ranges(
         &mut self,
         keys: &[Vec<u8>],
@@ -257,7 +259,7 @@ impl Transaction {
         self.scan_columns(scan, &None).await
     }
 
-    /// As [`Transaction::scan`]; the transaction will not be disturbed by changes of other columns than these.
+    /// Like [`Transaction::scan`], but changes of other columns than these cause no conflict.
     ///
     /// # Errors
     /// As [`Transaction::get`].
@@ -265,7 +267,7 @@ impl Transaction {
     pub async fn scan_columns(&mut self, scan: Scan, columns: &Columns) -> Result<Page> {
         self.check_open()?;
         for bound in [&scan.span.start, &scan.span.end] {
-            // It may lie just behind a key.
+            // A bound may be a key plus a zero byte.
             check_key(bound.strip_suffix(&[0]).unwrap_or(bound))?;
         }
         self.make_room().await?;
@@ -310,8 +312,9 @@ impl Transaction {
         Ok(Page { pairs, resume: (rest.start < rest.end).then_some(rest) })
     }
 
-    /// Scans the first range of `rest`: what part of it was covered, and the stored pairs there. `None`: the range has
-    /// moved, or S has; come again. `left` has the pairs wanted, and the own writes beyond them in which to count deletions.
+    /// Scans the first range of `rest`, and returns the part covered and its stored pairs. `None` if the range or S has
+    /// moved: retry. `left` holds the number of pairs wanted, and the number of own writes beyond them in which to
+    /// count deletions.
     async fn scan_range(
         &mut self,
         rest: &Span,
@@ -471,7 +474,7 @@ impl Transaction {
         }
     }
 
-    /// Of a scan that skips locked rows, the rows that it gives have to hold, not what it passes over.
+    /// Adds a scanned span to the read set. A scan that skips locked rows depends only on the rows that it returns.
     pub(super) fn note_span(&mut self, span: &Span, pairs: &[(Blob, Blob)], scan: &Scan, columns: &Columns) {
         if scan.looks_only {
             return;
@@ -491,7 +494,7 @@ impl Transaction {
         }
     }
 
-    /// A transaction that cannot write never has to prove its reads at another ID.
+    /// Whether reads are recorded. A transaction that cannot write never has to validate them at another ID.
     pub(super) fn notes_reads(&self) -> bool {
         self.options.isolation == Isolation::Serializable && !self.options.read_only
     }
@@ -508,7 +511,7 @@ pub(super) fn shows_all(lock: Lock) -> bool {
     !matches!(lock, Some((_, LockWait::SkipLocked)))
 }
 
-/// The part of `span` that a scan has covered when it goes on at `resume`.
+/// The part of `span` that a scan has covered if it resumes at `resume`.
 pub(super) fn before(span: &Span, resume: &Span, reverse: bool) -> Span {
     if reverse {
         Span::new(resume.end.clone(), span.end.clone())
@@ -517,12 +520,12 @@ pub(super) fn before(span: &Span, resume: &Span, reverse: bool) -> Span {
     }
 }
 
-/// What is left of `rest` when its first part is done.
+/// The remainder of `rest` after its first part is `done`.
 pub(super) fn behind(rest: Span, done: &Span, reverse: bool) -> Span {
     if reverse { Span::new(rest.start, done.start.clone()) } else { Span::new(done.end.clone(), rest.end) }
 }
 
-/// What is left of the scan behind the last pair of `pairs`.
+/// The remainder of the scan after the last of `pairs`.
 pub(super) fn after_last(scan: &Scan, pairs: &[(Bytes, Bytes)]) -> Span {
     match pairs.last() {
         Some((last, _)) if scan.reverse => Span::new(scan.span.start.clone(), last.to_vec()),

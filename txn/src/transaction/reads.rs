@@ -1,7 +1,7 @@
-//! What a transaction has read: spans that must be unchanged up to its commit ID, and which columns of them it used.
+//! A transaction's read set: spans that must be unchanged up to its commit ID, with the columns that it used.
 //!
-//! Point reads are collected apart, because most are: `k` stands for `[k, k 00)`. Spans of the same columns are merged when
-//! they are asked for. A set that has grown past [`MOST_SPANS`] or [`MOST_BYTES`] is made smaller in two steps:
+//! Point reads are kept separately, because most reads are points: `k` stands for `[k, k 00)`. Spans with the same
+//! columns are merged on demand. A set that has grown past [`MOST_SPANS`] or [`MOST_BYTES`] is shrunk in two steps:
 //!
 //! ```text
 //!   read        a1  a3  a7       m2  m4  m9       w5
@@ -20,17 +20,17 @@ use quorate_storage::mutation::planted;
 use smallvec::SmallVec;
 use std::cmp::Reverse;
 
-/// Spans kept before neighbours are joined.
+/// Maximum number of spans before neighbours are joined.
 pub const MOST_SPANS: usize = 16_384;
 /// Bytes of encoded spans before neighbours are joined: a vote has room for them beside the largest write.
 pub const MOST_BYTES: usize = (1 << 20) - (64 << 10);
-/// Spans of overwritten keys that are kept apart; the commit searches them for each write.
+/// Maximum number of spans of overwritten keys; the commit searches them for each write.
 const MOST_OVERWRITTEN: usize = 256;
-/// What is encoded of a span besides its keys and columns: their lengths, and where it was read.
+/// The encoded bytes of a span besides its keys and columns: their lengths, and the ID of the read.
 const SPAN_OVERHEAD: usize = 34;
-/// Different sets of columns that are kept apart.
+/// Maximum number of distinct sets of columns.
 const MOST_COLUMNS: usize = 64;
-/// The place of all columns; those in [`ReadSet::columns`] follow.
+/// The index that stands for all columns; the indexes of the sets in [`ReadSet::columns`] follow.
 const ALL: usize = 0;
 
 /// A key; most are short enough to need no allocation.
@@ -39,34 +39,34 @@ pub(super) type Key = SmallVec<[u8; 32]>;
 /// The spans read by a transaction.
 #[derive(Clone, Debug, Default)]
 pub struct ReadSet {
-    /// With the places of their columns.
+    /// Each key with the index of its set of columns.
     points: Vec<(Key, usize)>,
     spans: Vec<(Span, usize)>,
     columns: SmallVec<[Columns; 2]>,
     /// The encoded size of all spans; a span that was read twice counts twice.
     bytes: usize,
-    /// The points from this place on are those of the latest read.
+    /// The points from this index on belong to the latest read.
     latest: usize,
     /// Spans around keys that were read and are written, too.
     overwritten: Vec<ReadSpan>,
-    /// A mark of the overlay from which on an undo leaves all of these writes.
+    /// The earliest mark of the overlay at which an undo keeps all of these writes.
     overwritten_by: u64,
-    /// What of `spans` was read in part, and `overwritten`: joined, since [`ReadSet::settle`].
+    /// The spans read with only some columns, joined with `overwritten`. Set by [`ReadSet::settle`].
     guarded: Vec<Span>,
 }
 
 impl ReadSet {
-    /// Whether [`ReadSet::spans`] has nothing to give.
+    /// Whether [`ReadSet::spans`] would return nothing.
     pub fn is_empty(&self) -> bool {
         self.points.is_empty() && self.spans.is_empty()
     }
 
-    /// How much is noted: keys and spans.
+    /// The number of keys and spans.
     pub fn len(&self) -> usize {
         self.points.len() + self.spans.len()
     }
 
-    /// About how many bytes it takes in a vote.
+    /// The approximate bytes that the set takes in a vote.
     pub fn bytes(&self) -> usize {
         self.bytes
     }
@@ -97,7 +97,7 @@ impl ReadSet {
         }
     }
 
-    /// The writes from `mark` on are undone, so they no longer stand for reads.
+    /// Notes that the writes from `mark` on are undone, so that they no longer stand for reads.
     pub fn undo(&mut self, mark: u64) {
         if mark < self.overwritten_by && !planted("overwritten-undone") {
             self.overwritten_by = 0;
@@ -105,8 +105,8 @@ impl ReadSet {
         }
     }
 
-    /// Sets those points of the latest read aside that `batch` has written before `mark`. That spares [`ReadSet::bound`] a search for each
-    /// in all writes.
+    /// Sets aside the points of the latest read that `batch` has written before `mark`. That saves [`ReadSet::bound`] a
+    /// search of all writes for each.
     pub fn written(&mut self, batch: &WriteBatch, mark: u64) {
         if self.latest < self.points.len() {
             let keys: AHashSet<&[u8]> = batch.keys().collect();
@@ -160,7 +160,7 @@ impl ReadSet {
         place.checked_sub(1).map_or(&None, |at| &self.columns[at])
     }
 
-    /// Puts the points in order, for [`ReadSet::was_read`].
+    /// Sorts the points, for [`ReadSet::was_read`].
     pub fn settle(&mut self) {
         self.points.sort_unstable_by(|one, other| (&one.0[..], one.1).cmp(&(&other.0[..], other.1)));
         self.points.dedup();
@@ -168,10 +168,10 @@ impl ReadSet {
         self.guarded = join(partial.chain(self.overwritten().map(|read| read.span.clone())).collect());
     }
 
-    /// Whether `key` was noted as a point, as overwritten, or in a span of which only some columns were used: then nothing else
-    /// makes sure that a write of it replaces what was read. Call [`ReadSet::settle`] before.
+    /// Whether `key` was noted as a point, as overwritten, or in a span of which only some columns were used. In these
+    /// cases only the write's base ensures that it replaces the version that was read. Call [`ReadSet::settle`] first.
     pub fn was_read(&self, key: &[u8]) -> bool {
-        // A load has noted its first keys only.
+        // Fast path for a bulk load, which has noted only its first keys.
         let is_behind = self.points.last().is_none_or(|(last, _)| last.as_slice() < key);
         let point =
             if is_behind { usize::MAX } else { self.points.partition_point(|(point, _)| point.as_slice() < key) };
@@ -194,7 +194,7 @@ impl ReadSet {
         all
     }
 
-    /// What [`ReadSet::spans`] leaves to the checks of the writes.
+    /// The reads that [`ReadSet::spans`] omits, because the checks of the writes cover them.
     pub fn overwritten(&self) -> impl Iterator<Item = &ReadSpan> {
         self.overwritten.iter().filter(|_| !planted("overwritten-unguarded"))
     }
@@ -210,8 +210,8 @@ fn fits(reads: &[ReadSpan], most: usize, most_bytes: usize) -> bool {
     reads.len() <= most && reads.iter().map(bytes).sum::<usize>() <= most_bytes
 }
 
-/// Joins `reads`, ordered as [`ReadSet::spans`] gives them, until they fit. A gap is the narrower, the more leading bytes its borders
-/// share, so those between indexes go last.
+/// Joins `reads`, ordered as [`ReadSet::spans`] returns them, until they fit. The more leading bytes the ends of a gap
+/// share, the narrower it counts, so the gaps between indexes are closed last.
 fn coarsen(mut reads: Vec<ReadSpan>, most: usize, most_bytes: usize) -> Vec<ReadSpan> {
     while reads.len() > 1 && !fits(&reads, most, most_bytes) {
         let mut gaps: Vec<usize> = (1..reads.len()).filter(|at| reads[at - 1].columns == reads[*at].columns).collect();
@@ -343,7 +343,7 @@ mod tests {
         assert!(spans.len() > 1, "more was joined than has to be");
     }
 
-    /// Keys in no order, each with a gap behind it.
+    /// Unordered keys, each followed by a gap.
     fn scattered(table: u8) -> impl Iterator<Item = Vec<u8>> {
         (0..30_000u32)
             .map(move |number| [&[table][..], &(number.wrapping_mul(0x9e37_79b1) << 1).to_be_bytes()].concat())

@@ -24,32 +24,33 @@ use std::sync::Arc;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Ranges that work for one scan at a time.
+/// Maximum number of ranges that work for one scan at a time.
 const RANGES_AT_ONCE: usize = 4;
-/// Parts of ranges that run, or whose outputs wait to be taken.
+/// Maximum number of parts that run, or whose outputs wait to be taken.
 const MOST_PARTS_AT_ONCE: usize = 8;
-/// Outputs of one range that wait to be taken, in bytes; this bounds its channel.
+/// Maximum bytes of one range's outputs that wait to be taken; this bounds its channel.
 const AHEAD_BYTES: usize = 1 << 20;
-/// The second range may run ahead by as much more as was taken from the first, up to this: a long scan keeps two processors busy.
+/// The second range may run further ahead by the bytes taken from the first, up to this, so a long scan keeps two CPUs
+/// busy.
 const MOST_EARNED_BYTES: usize = 16 << 20;
 /// Stored bytes of the first part of a scan; each further part has twice as many, up to the second number.
 const PART_BYTES: (u64, u64) = (512 << 10, 4 << 20);
-/// What a piece counts for at least.
+/// The minimum bytes that a piece is charged.
 const PIECE_BYTES: usize = 1 << 10;
 
-/// A reduced scan under way. Dropping it ends its tasks.
+/// A reduced scan in progress. Dropping it ends its tasks.
 #[derive(Debug)]
 pub struct ReducedScan {
     meta: TxnMeta,
     program: Blob,
-    /// What no piece that was taken covers.
+    /// The part of the span that the pieces taken so far do not cover.
     rest: Span,
     running: VecDeque<RunningRange>,
-    /// The parts that are not yet running of the range that was cut last.
+    /// The parts of the most recently divided range that have not started yet.
     parts: VecDeque<Span>,
     waiting: VecDeque<Span>,
     part_bytes: u64,
-    /// Ranges whose pieces have all been taken, and all ranges.
+    /// The number of ranges whose pieces have all been taken, and the total.
     ranges: (u64, u64),
 }
 
@@ -68,9 +69,9 @@ struct RunningRange {
 pub enum Reduced {
     /// The next piece in key order.
     Piece {
-        /// What the program made of it.
+        /// The program's output.
         output: Bytes,
-        /// How many pairs it had.
+        /// The number of pairs in the piece.
         pairs: u64,
     },
     /// The reduced scan is over, and this part of its span is left to a plain scan.
@@ -89,7 +90,7 @@ struct Piece {
 }
 
 impl ReducedScan {
-    /// Ranges whose pieces have all been taken, and the ranges that the span had at first.
+    /// The number of ranges whose pieces have all been taken, and the number that the span had at first.
     pub fn ranges(&self) -> (u64, u64) {
         self.ranges
     }

@@ -8,7 +8,8 @@
 //! A span that crosses a border, or whose range has moved, is continued in another round. Only the part of a span that a reply
 //! covers enters the read set.
 //!
-//! Invariant: the page of the first span has a pair unless that span is exhausted, so a caller that asks again gets on.
+//! Invariant: the page of the first span has a pair unless that span is exhausted, so a caller that asks again makes
+//! progress.
 
 use super::handle::Transaction;
 use super::options::{Page, Scan};
@@ -25,17 +26,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// Spans of one request, which a leaseholder admits under one hold of its mutex.
+/// Maximum spans in one request, which a leaseholder admits under one hold of its mutex.
 const SPANS_PER_REQUEST: usize = 1_024;
-/// Ranges that are asked in one round; each may answer with a megabyte.
+/// Maximum ranges asked in one round; each may answer with a megabyte.
 const RANGES_PER_ROUND: usize = 32;
 
-/// The read requests of a transaction.
+/// Counts the read requests of a transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Requests {
-    /// To any range.
+    /// Requests to any range.
     pub all: u64,
-    /// To ranges that another node leads.
+    /// Requests to ranges that another node leads.
     pub remote: u64,
 }
 
@@ -43,20 +44,20 @@ pub struct Requests {
 pub(super) struct RequestCounter {
     all: AtomicU64,
     remote: AtomicU64,
-    /// Whether remote requests are told apart, which costs a look-up each.
+    /// Whether remote requests are counted separately, which costs a lookup each.
     is_watched: bool,
 }
 
 /// The part of a scan that lies in one range.
 struct Part {
-    /// The place of the scan.
+    /// The index of the scan.
     at: usize,
     span: Span,
     limit: u64,
 }
 
 impl Transaction {
-    /// The first page of each scan, with one request for each range. All scans take the lock of the first. A page behind
+    /// The first page of each scan, with one request for each range. All scans use the lock of the first. Any page but
     /// the first may be empty although its span is not exhausted.
     ///
     /// # Errors
@@ -88,7 +89,8 @@ impl Transaction {
         Ok(pages)
     }
 
-    /// Extends the pages at `open` by what the next range of each has; returns those that go on in another range.
+    /// Extends the pages at the indexes `open` from the next range of each; returns those that continue in another
+    /// range.
     async fn scan_round(
         &mut self,
         scans: &[Scan],
@@ -155,7 +157,7 @@ impl Transaction {
         Ok(by_range.into_values().collect())
     }
 
-    /// The answers of the ranges, and the places of the scans whose range has moved.
+    /// The answers of the ranges, and the indexes of the scans whose range has moved.
     async fn send_parts(
         &self,
         scans: &[Scan],
@@ -183,7 +185,8 @@ impl Transaction {
         Ok((answered, moved))
     }
 
-    /// Adds a range's answer to `part` of the scan at place `at` to its page; whether to go on in the next range.
+    /// Adds a range's answer for `part` to the page of the scan at index `at`. Returns whether to continue in the next
+    /// range.
     fn extend_page(
         &mut self,
         page: &mut Page,
@@ -213,16 +216,17 @@ impl Transaction {
         if !planted("batch-ends-at-border") || covered != part.span {
             page.resume = unless_empty(behind(rest, &covered, part.reverse));
         }
-        // A span that has filled its first range goes on at its caller's wish, or a page could be a whole table.
+        // If a span's first range fills the page, the caller decides whether to continue; otherwise a page could be a
+        // whole table.
         Ok(page.resume.is_some() && covered == part.span && page.pairs.len() < limit.min(SPANS_PER_REQUEST))
     }
 
-    /// Makes room to remember so many more rows of [`Transaction::read_ahead`], and forgets those before.
+    /// Clears the row cache, and makes room in it for this many extra rows of [`Transaction::read_ahead`].
     pub fn expect_reads(&mut self, rows: usize) {
         self.known.start_anew(rows);
     }
 
-    /// Reads and locks keys together that will be asked for one by one; they enter the read set only then.
+    /// Reads and locks in one batch the keys that will be asked for one by one; they enter the read set only then.
     ///
     /// # Errors
     /// As [`Transaction::get`].
@@ -231,13 +235,13 @@ impl Transaction {
         self.read_many(keys, lock, &None, false).await
     }
 
-    /// Whether a scan of their table in place of `keys` look-ups adds no conflicts: the transaction does not validate its
-    /// reads, or would not keep so many apart.
+    /// Whether a table scan instead of `keys` lookups adds no conflicts: the transaction does not validate its reads,
+    /// or its read set would merge that many keys anyway.
     pub fn may_widen_reads(&self, keys: usize) -> bool {
         !self.notes_reads() || keys > MOST_SPANS
     }
 
-    /// Its read requests so far; remote ones are told apart from the first call on.
+    /// The counts of read requests so far. Remote ones are counted from the first call on.
     pub fn requests(&mut self) -> Requests {
         self.requests.is_watched = true;
         Requests { all: self.requests.all.load(Relaxed), remote: self.requests.remote.load(Relaxed) }

@@ -23,7 +23,7 @@ impl Client {
 }
 
 impl Transaction {
-    /// Counts S as read, since another transaction shares it: a lock no longer moves it unnoticed.
+    /// Treats S as already read from, since another transaction shares it: a lock can no longer move it silently.
     pub fn keep_snapshot(&mut self) {
         self.has_read = true;
     }

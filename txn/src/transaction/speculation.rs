@@ -4,9 +4,9 @@
 //!   lock granted ─► the version that is proposed ─┬─► the row is written: the commit holds only on top of that version
 //!                                                 └─► anything else: confirm ─► read again, at the same S
 //! ```
-//! So a row that many change is locked for the time between two entries of the log, instead of between two fsyncs. What was
-//! read may never be applied, and then the commit fails. So it must not be revealed before the commit has succeeded, or
-//! [`Transaction::confirm`] has: the caller agrees to that in [`TxnOptions::speculative`](super::TxnOptions).
+//! So a contended row is locked only for the time between two log entries, instead of between two fsyncs. The version
+//! that was read may never be applied, and then the commit fails. So it must not be revealed before the commit or
+//! [`Transaction::confirm`] has succeeded; the caller agrees to that in [`TxnOptions::speculative`](super::TxnOptions).
 //!
 //! Invariant: at most one row is speculated on at a time.
 
@@ -31,7 +31,7 @@ pub(super) struct Speculated {
 }
 
 impl Transaction {
-    /// Whether a read with this lock may be answered early.
+    /// Whether a read with this lock may be answered speculatively.
     pub(super) fn may_speculate(&self, lock: super::read::Lock) -> bool {
         self.options.speculative
             && self.options.isolation == Isolation::Serializable
@@ -45,10 +45,10 @@ impl Transaction {
         self.speculated = Some(Speculated { key: key.to_vec(), id, value, columns: columns.clone() });
     }
 
-    /// Makes sure of what was read before it was applied, if there is such a thing; waits until it is.
+    /// Waits until the version that was read speculatively, if any, is applied.
     ///
     /// # Errors
-    /// [`Error::Retry`]: it never will be. [`Error::Unavailable`].
+    /// [`Error::Retry`] if it never will be; [`Error::Unavailable`].
     #[crate::boxed]
     pub async fn confirm(&mut self) -> Result<()> {
         while let Some(speculated) = &self.speculated {
@@ -63,7 +63,7 @@ impl Transaction {
         Ok(())
     }
 
-    /// Confirms what the commit itself does not.
+    /// Confirms a speculative read of a row that is not written, which the commit would not check.
     pub(super) async fn confirm_unwritten(&mut self) -> Result<()> {
         match &self.speculated {
             Some(speculated) if self.overlay.get(&speculated.key)?.is_none() && !planted("speculation-unconfirmed") => {
@@ -73,7 +73,7 @@ impl Transaction {
         }
     }
 
-    /// What was speculated on has turned out to be there.
+    /// Notes that the speculatively read version has been applied.
     pub(super) fn speculation_confirmed(&mut self) {
         if let Some(Speculated { key, value, columns, .. }) = self.speculated.take()
             && let Some(watch) = &mut self.watch

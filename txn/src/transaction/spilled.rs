@@ -24,25 +24,26 @@ use std::sync::{Arc, Weak};
 
 /// Size at which a block is full: a lookup on disk reads a whole one.
 const BLOCK_BYTES: usize = 32 << 10;
-/// Keys from which on a block ends before a wide gap, and the leading bytes by which the gap is wider than the block.
+/// A block with at least this many keys ends before a wide gap; and by how many leading bytes that gap must be wider
+/// than the block.
 const KEYS_BEFORE_GAP: usize = 64;
 const GAP_BYTES: usize = 3;
-/// Runs of one tier that are merged, and the factor between the sizes of two tiers.
+/// The number of runs of one tier that are merged, and the factor between the sizes of two tiers.
 const FAN_OUT: usize = 16;
-/// Blocks that are written ahead together.
+/// The number of blocks that are written ahead together.
 const WRITTEN_AHEAD: usize = 128;
 /// Runs of lower tiers are merged in memory, so their blocks would be written ahead in vain.
 const LASTING_TIER: u32 = 2;
-/// In the place of a value's length.
+/// Stored instead of a value's length, for a deletion.
 const DELETED: u32 = u32::MAX;
 
-/// A block, and what is known of it without a read. The value of a key is the list of its [`Version`]s.
+/// A block, with a summary that needs no read. The value of a key is the list of its [`Version`]s.
 #[derive(Debug)]
 struct Piece {
     first: Vec<u8>,
     last: Vec<u8>,
     bytes: usize,
-    /// No position in it is smaller.
+    /// A lower bound of the positions in the block.
     oldest: u64,
     place: BlockLocation,
 }
@@ -64,7 +65,7 @@ struct Run {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Spilled {
     runs: Vec<Run>,
-    /// Positions that are undone: ascending, apart from each other.
+    /// The undone positions, ascending and disjoint.
     undone: Vec<Range<u64>>,
     end: u64,
     resident: usize,
@@ -74,17 +75,17 @@ pub(super) struct Spilled {
 }
 
 impl Spilled {
-    /// Whether no write is here.
+    /// Whether it holds no writes.
     pub fn is_empty(&self) -> bool {
         self.runs.is_empty()
     }
 
-    /// The first position that is not here.
+    /// The position after its last write.
     pub fn end(&self) -> u64 {
         self.end
     }
 
-    /// How many writes are here, but for those that are undone.
+    /// The number of writes that are not undone.
     pub fn writes(&self) -> u64 {
         self.end - self.undone.iter().map(|undone| undone.end - undone.start).sum::<u64>()
     }
@@ -101,7 +102,7 @@ impl Spilled {
         sizes
     }
 
-    /// Adds writes at the positions from [`Spilled::end`] on; `base` tells that of each by its place.
+    /// Adds writes at the positions from [`Spilled::end`] on; `base` gives each write's base by its index in the batch.
     pub fn add(&mut self, batch: &WriteBatch, base: impl Fn(usize) -> Base) {
         let (mut builder, mut versions) = (BlockBuilder::default(), Vec::new());
         let order = batch.order();
@@ -134,7 +135,7 @@ impl Spilled {
         self.end += batch.count() as u64;
     }
 
-    /// Returns the run that it has joined.
+    /// Adds a block to a run, and returns that run.
     fn place(&mut self, piece: Arc<Piece>) -> &Run {
         self.resident += piece.resident();
         let at = self.runs.iter().position(|run| run.pieces.has_room_for(&piece)).unwrap_or_else(|| {
@@ -146,7 +147,7 @@ impl Spilled {
         &self.runs[at]
     }
 
-    /// Takes the runs out that `wanted` picks.
+    /// Removes and returns the runs that `wanted` picks.
     fn take(&mut self, wanted: impl Fn(&Run) -> bool) -> Vec<Run> {
         let taken: Vec<Run> = self.runs.extract_if(.., |run| wanted(run)).collect();
         self.resident -= pieces(&taken).map(|piece| piece.resident()).sum::<usize>();
@@ -159,8 +160,9 @@ impl Spilled {
         tiers.clone().find(|tier| tiers.clone().filter(|other| other == tier).count() >= FAN_OUT)
     }
 
-    /// Work for another thread, if a transaction that has outgrown memory has added enough: it copies the new blocks to disk, so that
-    /// [`Spilled::tidied`] finds them there. That repeats a write that fails here, and reports it.
+    /// Returns a job for another thread, once a transaction that has outgrown memory has added enough blocks. The job
+    /// copies them to disk, where [`Spilled::tidied`] finds them. If a write fails here, `tidied` repeats it and
+    /// reports the error.
     pub fn write_ahead(&mut self) -> Option<impl FnOnce() + use<>> {
         let file = self.file.as_ref().filter(|_| self.fresh.len() >= WRITTEN_AHEAD)?.clone();
         let fresh = std::mem::take(&mut self.fresh);
@@ -174,7 +176,7 @@ impl Spilled {
         })
     }
 
-    /// The same writes without a crowded tier; all on disk, if there is a `scratch`. Blocks the thread.
+    /// Returns the same writes with crowded tiers merged, and all on disk if there is a `scratch`. Blocks the thread.
     pub fn tidied(mut self, scratch: Option<&Scratch>) -> Result<Spilled, Error> {
         while let Some(tier) = self.crowded() {
             self.merge(tier)?;
@@ -260,7 +262,8 @@ impl Spilled {
         SpilledCursor { spilled: self, keys: merged(&self.runs, span, reverse, before), before }
     }
 
-    /// Of the versions in `lists` that lie before a position and are not undone: the value of the newest, with the base of the oldest.
+    /// Combines the versions in `lists` that precede a position and are not undone: the newest one's value with the
+    /// oldest one's base.
     #[inline]
     fn newest<'a>(&self, key: &'a [u8], lists: impl Iterator<Item = &'a [u8]>, before: u64) -> Option<WriteRef<'a>> {
         let (mut write, mut positions) =
@@ -288,7 +291,7 @@ impl Spilled {
     }
 }
 
-/// Stands at one key at a time that has a write which is not undone.
+/// A cursor over the keys that have a write that is not undone.
 pub(super) struct SpilledCursor<'a> {
     spilled: &'a Spilled,
     keys: Cursor<'a>,

@@ -7,9 +7,9 @@
 //!   inner      a=5  b=2  c=7
 //!   newest     a=5       c=7                                       any read outside of a `Reader`, such as that of a constraint
 //! ```
-//! At READ COMMITTED a snapshot also has its own S. A statement inside another may go on at a newer one, to see what the former
-//! holder of a lock has committed, while the scans around it stay at theirs. The rows that these have locked cannot differ
-//! between the two, and a transaction that has lost a lock does not commit.
+//! At READ COMMITTED a snapshot also has its own S. A nested statement may move to a newer one, to see what the former
+//! holder of a lock has committed, while the enclosing scans stay at theirs. The rows that those have locked cannot
+//! differ between the two, and a transaction that has lost a lock does not commit.
 //!
 //! Invariant: a rollback reuses positions, so a snapshot that was taken after its mark is not used again.
 
@@ -21,7 +21,7 @@ use crate::error::{Error, Result};
 use quorate_storage::mutation::planted;
 use std::ops::{Deref, DerefMut};
 
-/// A moment in the life of a transaction.
+/// The state of a transaction at one moment: a position among its writes, and its S.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Snapshot {
     writes: u64,
@@ -71,7 +71,7 @@ impl Drop for Reader<'_> {
 }
 
 impl Transaction {
-    /// The state now.
+    /// A snapshot of the current state.
     pub fn snapshot(&self) -> Snapshot {
         Snapshot { writes: self.overlay.mark(), read_id: self.read_id }
     }
@@ -81,7 +81,7 @@ impl Transaction {
         let mut newest = None;
         if let Some(Snapshot { writes, read_id }) = snapshot {
             self.sees = writes;
-            // At the other levels, S moves only where that changes nothing that was read.
+            // At the other levels, S moves only if that changes nothing that was read.
             if matches!(self.options.isolation, Isolation::ReadCommitted)
                 && read_id != self.read_id
                 && !planted("snapshot-follows-read-id")
@@ -95,7 +95,7 @@ impl Transaction {
     /// The position of the first write of `key` that `snapshot` does not see.
     ///
     /// # Errors
-    /// Those of the disk, for a large transaction.
+    /// A large transaction's spilled writes cannot be read from disk.
     pub fn written_since(&self, key: &[u8], snapshot: Snapshot) -> Result<Option<u64>> {
         self.overlay.first_write(key, snapshot.writes)
     }
@@ -127,7 +127,8 @@ impl Transaction {
         self.newer_catalog > self.catalog.id
     }
 
-    /// After a wait at a gate. A plan may hold after the schema change that it has waited for, while its names mean other tables.
+    /// Checks a statement after a wait at a gate. Its plan may still be valid after the schema change, although its
+    /// names now refer to other tables.
     ///
     /// # Errors
     /// [`Error::RestartStatement`] at READ COMMITTED if the catalog has changed since the statement was planned.
@@ -140,10 +141,10 @@ impl Transaction {
         Ok(())
     }
 
-    /// Checks that a change that S has moved over has left alone what they rely on.
+    /// Checks that the catalog changes that S has moved past did not touch the running statements' dependencies.
     ///
     /// # Errors
-    /// [`Error::RestartStatement`] if it has not.
+    /// [`Error::RestartStatement`] if they did.
     #[crate::boxed]
     pub async fn check_definitions(&self) -> Result<()> {
         if self.statement_holds(self.newer_catalog, self.read_id).await? {

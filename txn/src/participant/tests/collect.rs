@@ -49,7 +49,7 @@ async fn versions_below_the_floor_go_and_reads_there_are_refused() {
     let (from, to) = (early.read_id, world.read_id());
     let refresh = Request::Refresh { meta: early, spans, from, to, prepared: false };
     assert_eq!(world.ask(LEFT, refresh).await, Reply::TooOld { floor });
-    // What a write assumes of below the floor cannot be told any more: a deletion may have gone.
+    // A base below the floor can no longer be checked: a tombstone may have been collected.
     let mut stale = prepare(world.begin(3), 0x30, "x");
     stale.writes[0].base = Base::NotAfter(early.read_id);
     stale.commit_id = world.commit_id();
@@ -111,7 +111,7 @@ pub(super) async fn a_record_goes_and_is_never_made_again() {
         .map(|pair| pair.unwrap().0.to_vec())
         .collect();
     assert_eq!(left, [header_key(&record(&young))], "the young one stays");
-    // A late copy of anything finds that it is late.
+    // A late copy of any request is recognized as too old.
     for request in [
         Request::CommitOne(one.clone()),
         Request::CanCommit(one.clone()),

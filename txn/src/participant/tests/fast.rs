@@ -70,7 +70,7 @@ async fn a_promise_refuses_for_ever_and_writes_nothing() {
     assert!(matches!(vote(&world, &txn).await, Reply::NeedHigherId { .. }));
 }
 
-/// Only a confirmed leader may refuse for ever: another one may have taken a copy of the same prepare.
+/// Only a confirmed leader may refuse permanently: another one may have accepted a copy of the same prepare.
 #[tokio::test(start_paused = true)]
 async fn a_leader_that_was_deposed_refuses_nothing() {
     let world = World::new(3).await;
@@ -79,7 +79,7 @@ async fn a_leader_that_was_deposed_refuses_nothing() {
     let old = world.leader(LEFT).await;
     let generation = old.generation();
     world.cut.lock().insert(world.nodes.iter().find(|node| node.participants.get(LEFT).is_some()).unwrap().id);
-    // A commit that will never be promises its reads, which no quorum has heard of.
+    // A commit that will never succeed promises its reads, which no quorum has heard of.
     let mut lost = prepare(world.begin(2), 0x30, "x");
     lost.reads = vec![quorate_storage::Span::new([0x20], [0x21]).into()];
     lost.commit_id = TxnId(600);
@@ -111,7 +111,7 @@ async fn it_waits_for_smaller_commit_ids_only() {
     assert!(!waits.is_finished());
     assert_eq!(state(world.ask(LEFT, Request::DoAbort { record: record(&middle) }).await), RegisterState::Aborted);
     assert_eq!(state(waits.await.unwrap()), RegisterState::Prepared);
-    // The way is free now, but the refusal stays.
+    // The holder is gone now, but the refusal stays.
     world.ask(LEFT, Request::DoAbort { record: record(&high) }).await;
     assert_eq!(state(vote(&world, &low).await), RegisterState::Aborted);
 }
@@ -126,7 +126,7 @@ async fn it_never_waits_for_an_attempt_without_a_commit_id() {
     assert!(matches!(vote(&world, &txn).await, Reply::NeedHigherId { .. }));
     world.ask(LEFT, Request::DoAbort { record: record(&holder) }).await;
     assert_eq!(state(vote(&world, &txn).await), RegisterState::Aborted, "durably");
-    // The other way round there is no circle either.
+    // There is no cycle in the other direction either.
     let free = fast(&world, world.begin(4), 0x30);
     assert_eq!(state(vote(&world, &free).await), RegisterState::Prepared);
     let mut other = prepare(world.begin(3), 0x30, "later");
@@ -182,7 +182,7 @@ async fn the_next_attempt_takes_the_place_of_one_that_was_refused() {
     let between = world.start(LEFT, get(world.begin(2), 0x20)).await;
     assert!(!between.is_finished(), "it might see the refused attempt");
     let mut taken = next(&world, &refused);
-    // What it read may be what it writes.
+    // It may have read the keys that it writes.
     taken.reads = vec![quorate_storage::Span::new([0x20], [0x21]).into()];
     assert_eq!(state(vote(&world, &taken).await), RegisterState::Prepared);
     assert_eq!(between.await.unwrap(), rows(Some("old"), None), "below the ID of the next attempt");
@@ -236,7 +236,7 @@ async fn the_next_attempt_waits_for_who_reads_the_record_of_the_one_before() {
     drop(inquiring);
     assert_eq!(state(taken.await.unwrap()), RegisterState::Prepared);
     assert_eq!(leader.register(&record(&refused), known.as_ref()).unwrap(), None, "its plan is gone");
-    // And it is latched itself until then.
+    // The record stays latched until then.
     assert!(leader.latch_record(&view, &record(&refused), || Ok(true)).await.is_ok());
 }
 
@@ -257,7 +257,7 @@ async fn who_is_refused_for_a_promise_keeps_later_readers_away_until_it_comes_ag
     assert_eq!(state(world.ask(LEFT, do_commit).await), RegisterState::Committed);
     assert_eq!(later.await.unwrap(), rows(Some("new"), None));
 
-    // If it does not come again, the others go on.
+    // If no next attempt comes, the other requests proceed.
     let gone = fast(&world, world.begin(4), 0x20);
     world.ask(LEFT, get(world.begin(5), 0x20)).await;
     assert!(matches!(vote(&world, &gone).await, Reply::NeedHigherId { .. }));

@@ -1,4 +1,4 @@
-//! Volatile locks over the end of a leadership.
+//! Volatile locks across a change of leader.
 
 use super::world::*;
 use crate::api::{Holding, LockMode, LockWait, Read, Reply, Request, TxnMeta};
@@ -11,7 +11,7 @@ fn lock(meta: TxnMeta, key: u8, wait: LockWait, held: Option<Grant>) -> Request 
     Request::Lock { meta, reads, lock, speculative: false, order: 1, held }
 }
 
-/// Locks keys for a transaction; what they are called.
+/// Locks keys for a transaction, and returns their grant.
 async fn locked(world: &World, range: RangeId, meta: TxnMeta, keys: &[u8]) -> Holding {
     let mut grant = None;
     for key in keys {
@@ -49,7 +49,7 @@ async fn locks_go_with_a_planned_hand_over_and_are_missed_after_a_crash() {
     assert_eq!(holds(&world, LEFT, 0x20, holding).await, Reply::Ok);
     let not_available = Reply::LockNotAvailable { key: vec![0x21] };
     assert_eq!(world.ask(LEFT, lock(second, 0x21, LockWait::NoWait, None)).await, not_available);
-    // It has taken them out of the log: a leader after it does not find what it has served since.
+    // The new leader has deleted the stored locks, so a leader after it does not find an outdated table.
     world.cut.lock().insert(now.node);
     led_after(&world, now.term()).await;
     assert_eq!(holds(&world, LEFT, 0x20, holding).await, Reply::LocksLost);
@@ -76,7 +76,7 @@ async fn a_leader_that_is_not_relieved_goes_on_with_its_locks() {
     let later = locked(&world, LEFT, second, &[0x21]).await;
     assert_eq!(holds(&world, LEFT, 0x20, holding).await, Reply::Ok);
     assert_eq!(leader.term(), world.leader(LEFT).await.term());
-    // What it had left for a successor is gone: that would not know the later lock.
+    // The locks stored for a successor are deleted: they would lack the later lock.
     world.cut.lock().insert(leader.node);
     led_after(&world, leader.term()).await;
     assert_eq!(holds(&world, LEFT, 0x21, later).await, Reply::LocksLost);

@@ -1,4 +1,4 @@
-//! Large transactions: laid in chunks, decided at once, resolved piece by piece.
+//! Large transactions: written in chunks, decided at once, resolved piece by piece.
 
 use super::world::*;
 use crate::api::{Base, LockMode, LockWait, Prepare, Read, ReadResult, RegisterState, Reply, Request, TxnMeta, Write};

@@ -1,4 +1,4 @@
-//! Reads under a bound: without a message, right even at a leader that is deposed, and the floor of the next one.
+//! Reads under a lease: they need no message, stay correct at a deposed leader, and set the floor of the next one.
 
 use super::world::*;
 use crate::TxnId;
@@ -28,7 +28,7 @@ async fn a_read_under_the_bound_sends_nothing() {
         assert_eq!(read(&leader, TxnMeta { read_id: world.commit_id(), ..reader }).await, rows(Some("a"), None));
     }
     assert_eq!((world.sent.load(Ordering::SeqCst), world.runtime.now()), (began, now));
-    // A heartbeat moves the bound on, and the range is read on without a round.
+    // A heartbeat raises the bound, and reads continue without a round.
     for _ in 0..20 {
         world.pause(30).await;
         let now = world.runtime.now();
@@ -48,7 +48,7 @@ pub(super) async fn a_deposed_leader_reads_under_its_bound_and_the_next_one_writ
     let bound = old.lease.bound();
     assert_eq!(bound, reader.read_id.0 + 64);
     world.cut.lock().insert(old.node);
-    // Handed out after the leader was cut off, in no round of it.
+    // This ID is handed out after the leader was cut off, so none of its rounds covers it.
     let late = TxnMeta { read_id: world.commit_id(), ..reader };
     assert_eq!(read(&old, late).await, rows(None, None), "under the bound");
     let above = read(&old, TxnMeta { read_id: TxnId(bound + 1), ..reader });

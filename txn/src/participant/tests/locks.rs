@@ -181,7 +181,7 @@ async fn locks_of_a_lost_gateway_are_released() {
     assert!(waiting.is_finished());
 }
 
-/// The lock came to a request of the same gateway in the moment in which all locks of that gateway went.
+/// A request is granted a lock at the very moment when all locks of its gateway are dropped.
 #[tokio::test(start_paused = true)]
 pub(super) async fn a_lock_that_came_and_went_is_not_told() {
     let world = World::new(1).await;

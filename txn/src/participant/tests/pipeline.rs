@@ -1,4 +1,4 @@
-//! Writes on top of what is proposed and not applied yet.
+//! Writes on top of versions that are proposed and not applied yet.
 
 use super::world::*;
 use crate::TxnId;
@@ -12,7 +12,7 @@ fn lock(meta: TxnMeta, speculative: bool) -> Request {
     Request::Read { meta, reads: vec![Read::Get { key: vec![0x20] }], lock, speculative }
 }
 
-/// What a speculative read found: the value, and the version.
+/// The value and the version that a speculative read found.
 #[track_caller]
 fn speculated(reply: Reply) -> (Vec<u8>, TxnId) {
     let Reply::Rows { results, newest, speculated: Some(version), .. } = reply else { panic!("{reply:?}") };

@@ -24,7 +24,7 @@ async fn close(world: &World, key: u8, aborted: Attempt) -> Reply {
     world.ask(LEFT, Request::CloseToken { record: first(key), aborted }).await
 }
 
-/// Each request that prepares it.
+/// Every kind of request that prepares the attempt.
 fn requests(prepare: &Prepare) -> [Request; 4] {
     let fast = Prepare { acceptors: Vec::new(), ..prepare.clone() };
     let phases = Prepare { commit_id: TxnId(0), ..prepare.clone() };
@@ -50,7 +50,7 @@ async fn nothing_prepares_under_a_token_that_is_closed() {
         let header = world.leader(LEFT).await.header(&record(&late)).unwrap().unwrap();
         assert_eq!(header.core.state, RegisterState::Aborted, "others read it");
     }
-    // Without a token, the same is taken.
+    // Without a token, the same prepare is accepted.
     let other = Prepare { token: None, ..attempt(&world, 9, 0x20) };
     committed(world.ask(LEFT, Request::CommitOne(other)).await);
 }

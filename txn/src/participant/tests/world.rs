@@ -22,7 +22,7 @@ use std::time::Duration;
 pub const LEFT: RangeId = RangeId(4);
 pub const RIGHT: RangeId = RangeId(5);
 
-/// The oracle, and the recovery that was asked for.
+/// A fake oracle, and a log of the recoveries that were requested.
 #[derive(Default)]
 pub struct Seam {
     next: AtomicU64,
@@ -31,7 +31,7 @@ pub struct Seam {
     /// The newest change of the catalog.
     pub catalog_id: AtomicU64,
     pub terminated: Mutex<Vec<RecordKey>>,
-    /// Records elsewhere that are said to need no more questions.
+    /// Records in other ranges that are reported as finished.
     pub ended: Mutex<Vec<RecordKey>>,
 }
 
@@ -79,9 +79,9 @@ pub struct World {
     pub nodes: Vec<Node>,
     pub seam: Arc<Seam>,
     pub runtime: Runtime,
-    /// Nodes that hear and say nothing.
+    /// Nodes that are cut off from the network.
     pub cut: Arc<Mutex<BTreeSet<NodeId>>>,
-    /// How many Raft messages left.
+    /// The number of Raft messages sent.
     pub sent: Arc<AtomicU64>,
 }
 
@@ -91,7 +91,7 @@ impl World {
         World::form(count, true).await
     }
 
-    /// The same without leases: every new ID that is read costs a round.
+    /// Like `new`, but without leases: every new ID that is read costs a round.
     pub async fn by_rounds(count: u64) -> World {
         World::form(count, false).await
     }
@@ -120,7 +120,7 @@ impl World {
         world
     }
 
-    /// Until a node's participant of the range is ready.
+    /// Waits until some node's participant of the range is ready.
     pub async fn leader(&self, range: RangeId) -> Arc<Participant> {
         for _ in 0..1000 {
             let ready = |node: &Node| node.participants.get(range).filter(|participant| participant.is_ready());
@@ -190,7 +190,7 @@ impl World {
 }
 
 impl Participant {
-    /// Latches a key, as a write under way does.
+    /// Latches a key, as a write in flight does.
     pub(super) fn hold_latch(&self, key: &[u8]) {
         let latch = crate::lock::Latch { attempt: Attempt::default(), at: TxnId(u64::MAX), claim: false };
         self.state.lock().latches.take(key.to_vec(), latch);

@@ -1,13 +1,14 @@
-//! Gates as a schema change closes them: to transactions at READ COMMITTED, whose clients do not run them again.
+//! The gates of schema changes. They are closed only to transactions at READ COMMITTED, whose clients do not retry.
 //!
 //! ```text
 //!   change   share the name ─► mark the gate on all nodes ─► wait for the transactions inside ─► ... ─► commit ─► release the name
 //!   marked   wait for the name ─► note the catalog of now in the mark ─► pass, if the statement's plan holds in that catalog
 //! ```
-//! An opened mark stays, for the statements that were planned before the change and reach the gate after it.
+//! A mark stays after its gate opens, for the statements that were planned before the change and reach the gate after
+//! it.
 //!
-//! Invariant: these gates only spare transactions a 40001. What they rely on is checked all the same, so a mark may be missed or
-//! forgotten.
+//! Invariant: these gates only spare transactions a 40001. Their dependencies on the catalog are checked anyway, so a
+//! mark may be missed or forgotten.
 
 use super::Sharing;
 use super::gate::{Gate, Gates};
@@ -22,7 +23,8 @@ use quorate_storage::mutation::planted;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Marks that a node keeps; beyond that it forgets the older half. No statement comes to those of dropped tables.
+/// Maximum marks on a node; beyond that it drops the older half. The marks of dropped tables would otherwise stay for
+/// ever.
 const MOST_MARKS: usize = 16_384;
 
 /// The mark of a schema change.
@@ -85,7 +87,7 @@ impl Gates {
 }
 
 impl Transaction {
-    /// `None` if schema changes do not hold this transaction off.
+    /// The statement as the gates of schema changes see it; `None` if they do not block this transaction.
     pub(super) fn plan<'a>(&self, holds_in: TxnId, own: &'a [Gate]) -> Option<Plan<'a>> {
         match self.options.isolation {
             Isolation::ReadCommitted => Some(Plan { holds_in, own }),
@@ -93,13 +95,13 @@ impl Transaction {
         }
     }
 
-    /// Notes that the transaction locks the definition of an object. A change that has closed its gates waits for that lock next,
-    /// so it cannot be waited for.
+    /// Notes that the transaction locks the definition of an object. A change that has closed its gates waits for that
+    /// lock next, so the transaction must not wait for the change.
     pub fn goes_before_changes(&mut self, object: u32) {
         self.named.locked_objects.get_or_insert_default().entry(object).or_insert(self.lock_requests);
     }
 
-    /// The locks after this request are given back, so changes no longer wait for them.
+    /// Notes that the locks taken after `request` are released, so changes no longer wait for them.
     pub(in crate::transaction) fn follows_changes_since(&mut self, request: u32) {
         if let Some(objects) = &mut self.named.locked_objects {
             objects.retain(|_, locked| *locked <= request);
@@ -114,8 +116,8 @@ impl Transaction {
         self.keeper().is_ok_and(|keeper| keeper.claims(&name_of(gate)))
     }
 
-    /// Waits until the change that has marked a gate is over. Returns the newest change of the catalog, in which the running
-    /// statement holds, and the lock that keeps the next change waiting until the gate is passed.
+    /// Waits until the change that marked a gate has ended. Returns the newest catalog change, under which the running
+    /// statement is valid, and a lock that holds off the next change until the gate is passed.
     pub(super) async fn await_change(
         &self,
         gate: Gate,

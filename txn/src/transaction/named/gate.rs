@@ -5,8 +5,8 @@
 //!   close   lock the gate's name ─► mark the gate on all nodes ─► wait until the transactions inside have ended
 //!   marked  wait for the lock of the name ─► remove the mark ─► pass
 //! ```
-//! So opening takes no message: a mark that has outlived its lock costs one statement one request. A node that has just started has
-//! missed all marks, and takes every gate for marked until it has found that none is closed.
+//! So opening a gate takes no message: a mark that has outlived its lock costs one statement one request. A node that
+//! has just started has missed all marks, and treats every gate as marked until it has found that none is closed.
 //!
 //! A schema change closes a gate to READ COMMITTED alone: see `change`.
 //!
@@ -31,9 +31,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The name that every transaction shares which has closed a gate.
+/// The name that every transaction locks in shared mode when it closes a gate.
 const ANY: &[u8] = b"G";
-/// Pauses between two looks at the transactions inside a gate.
+/// The pauses between two polls of the transactions inside a gate.
 const PAUSES: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(25));
 
 /// One of the gates of an object. A transaction that passes it passes those of the lower levels too.
@@ -60,7 +60,7 @@ impl Gate {
     }
 }
 
-/// The marks of a node.
+/// The gates that are marked as closed on a node.
 #[derive(Debug)]
 pub(crate) struct Gates {
     pub(super) open: Arc<Open>,
@@ -70,12 +70,12 @@ pub(crate) struct Gates {
 
 #[derive(Debug, Default)]
 pub(super) struct Marks {
-    /// Each with the number of its latest marking.
+    /// The marked gates, each with the serial number of its latest marking.
     marked: BTreeMap<Gate, u64>,
     markings: u64,
     /// The node has seen a moment without closed gates, so it has missed no mark.
     complete: bool,
-    /// Until then, the gates that it has marked by itself.
+    /// The gates that the node has marked as a precaution, until `complete`.
     suspected: BTreeSet<Gate>,
     pub changes: Changes,
 }
@@ -84,11 +84,11 @@ pub(super) struct Marks {
 enum Stop {
     /// A lock has marked the gate, with this number.
     Lock(Gate, u64),
-    /// A schema change has.
+    /// A schema change has marked the gate.
     Change(Gate, Change),
 }
 
-/// The end of a wait for the transactions inside a gate.
+/// The result of a wait for the transactions inside a gate.
 pub(super) struct Drained {
     pub all_answered: bool,
     pub has_waited: bool,
@@ -112,7 +112,7 @@ impl Gates {
         self.open.passed(|passed, _| gate.is_among(passed))
     }
 
-    /// Lets a transaction pass all of `gates` or none. It has locked the names of `own`.
+    /// Lets a transaction pass all of `gates` or none. `own` are the gates whose names it has locked itself.
     fn enter(
         &self,
         marks: &Marks,
@@ -156,11 +156,12 @@ impl Transaction {
             && self.gates().enter(&marks, self.first, gates, &[], self.plan(self.catalog.id, &[])).is_none()
     }
 
-    /// Passes the gates once they are open. Returns whether one was marked: then S may be older than what happened behind it.
+    /// Passes the gates once they are open. Returns whether one was marked, in which case S may predate changes made
+    /// while it was closed.
     ///
     /// # Errors
     /// [`Error::LockNotAvailable`] if `wait` says not to wait; [`Error::RestartStatement`] if a schema change has outdated the
-    /// statement, which must have said what it relies on; otherwise as [`Transaction::claim`].
+    /// statement, which must have declared its dependencies; otherwise as [`Transaction::claim`].
     #[crate::boxed]
     pub async fn pass(&self, gates: &[Gate], wait: LockWait) -> Result<bool> {
         self.complete_marks(gates).await?;
@@ -244,7 +245,7 @@ impl Transaction {
         Ok(self.in_time(self.drain(gate, Post::Close, wait)).await?.all_answered)
     }
 
-    /// Posts a mark until no other transaction is inside.
+    /// Broadcasts a mark repeatedly until no other transaction is inside the gate.
     pub(super) async fn drain(&self, gate: Gate, post: fn(Gate) -> Post, wait: LockWait) -> Result<Drained> {
         let waiting = self.link_with(self.keeper()?.clone(), Owner { attempt: self.attempt, start: self.start });
         let (mut pauses, mut has_waited) = (PAUSES, false);

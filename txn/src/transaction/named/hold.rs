@@ -1,4 +1,4 @@
-//! The volatile lock of one key, under an attempt that exists for nothing else.
+//! The volatile lock of one key, under an attempt dedicated to it.
 
 use super::Sharing;
 use crate::api::{Holding, LockMode, LockWait, Read, Reply, Request, TxnMeta};
@@ -30,9 +30,9 @@ pub(super) struct Hold {
 
 #[derive(Debug, Default)]
 struct State {
-    /// The first grant. A later one has another name if the lock was lost in between, and does not make up for that.
+    /// The first grant. If the lock is lost and taken again, the new grant differs and does not replace this one.
     grant: Option<Grant>,
-    /// Counts exclusive requests. Shared ones have order 0, and stay when those are given back.
+    /// Counts exclusive requests. Shared ones have order 0, and stay when the exclusive ones are released.
     order: u32,
     released: bool,
 }
@@ -43,12 +43,12 @@ impl Hold {
         Arc::new(Hold { client: client.clone(), key, attempt, state: Mutex::default() })
     }
 
-    /// An age that goes before all transactions in a queue: for a holder, which the others wait for anyway.
+    /// An age older than every transaction in a queue. It is for a holder, which the others wait for anyway.
     pub fn foremost(&self) -> StartId {
         StartId { read_id: TxnId(0), first: self.attempt }
     }
 
-    /// Asks for the lock; `false` if another holder is in the way and `wait` says not to wait.
+    /// Requests the lock; `false` if another holder blocks it and `wait` says not to wait.
     pub async fn lock(&self, sharing: Sharing, wait: LockWait, start: StartId, read_id: TxnId) -> Result<bool> {
         let (mode, order) = match sharing {
             Sharing::Shared => (LockMode::Share, 0),
@@ -82,7 +82,7 @@ impl Hold {
         }
     }
 
-    /// Asks for a lock that was lost, ahead of a stronger request of this attempt that may wait in the queue.
+    /// Retakes a lost lock, ahead of a stronger request of this attempt that may be waiting in the queue.
     pub async fn lock_again(&self, sharing: Sharing, read_id: TxnId) -> Result<()> {
         let asked = self.lock(sharing, LockWait::NoWait, StartId::default(), read_id).await;
         // A release may have overtaken the request.
@@ -102,7 +102,7 @@ impl Hold {
         self.client.router().send_to_key(&self.key, request).await.map(drop)
     }
 
-    /// The lock as a commit asks for it, once it has been granted.
+    /// The lock in the form that a commit checks, once it has been granted.
     pub fn holding(&self) -> Option<(Span, Holding)> {
         let grant = self.state.lock().grant?;
         Some((Span::point(&self.key), Holding { owner: self.attempt, grant }))

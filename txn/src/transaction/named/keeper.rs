@@ -1,6 +1,6 @@
 //! The claims of one session, and the locks that back them.
 //!
-//! A statement may be run again, so its claims can be taken back, and what it gives up stays locked until it is over
+//! A statement may be run again, so its claims can be undone, and the names that it releases stay locked until it ends
 //! ([`Keeper::settle`]).
 //!
 //! Invariant: the lock of a name is at least as strong as its claims.
@@ -24,9 +24,9 @@ use tokio::sync::Notify;
 /// Whether other sessions may hold a name at the same time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub enum Sharing {
-    /// Beside other shared claims.
+    /// Compatible with other shared claims.
     Shared,
-    /// Beside no claim of another session.
+    /// Compatible with no claim of another session.
     Exclusive,
 }
 
@@ -35,20 +35,20 @@ pub enum Sharing {
 pub enum Scope {
     /// Until the transaction ends. A crash of the lock's leader takes it away, and the transaction cannot commit.
     Transaction,
-    /// Until it is given up as often as it was made. It outlives crashes of other nodes.
+    /// Until it is released as often as it was made. It outlives crashes of other nodes.
     Session,
 }
 
 /// A request for a named lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Claim {
-    /// No name may be the beginning of another.
+    /// No name may be a prefix of another.
     pub name: Vec<u8>,
     pub sharing: Sharing,
     pub scope: Scope,
 }
 
-/// The named locks of a session. Clones share them; the last one to go releases them.
+/// The named locks of a session. Clones share them; dropping the last clone releases them.
 #[derive(Clone, Debug, quorate_derive::SendSync)]
 pub struct Keeper(pub(super) Arc<Shared>);
 
@@ -70,7 +70,7 @@ pub(super) struct State {
     pub names: BTreeMap<Vec<u8>, Kept>,
     /// Counts the claims of transactions.
     serial: u64,
-    /// Whether the task runs that mends the locks of the session.
+    /// Whether the task that retakes the session's lost locks is running.
     pub tended: bool,
 }
 
@@ -89,7 +89,7 @@ pub(super) struct Kept {
 #[derive(Clone, Copy, Debug, Default)]
 struct Count {
     held: u64,
-    /// Of these, the ones that the running statement has made, and has given up.
+    /// The part of the count that the running statement has claimed, and has released.
     made: u64,
     given_up: u64,
 }
@@ -144,7 +144,7 @@ impl Keeper {
         self.0.state.lock().names.get(name).is_some_and(|kept| kept.claimed().is_some())
     }
 
-    /// Gives up one claim of the session; `false` if there is none.
+    /// Releases one claim of session scope; `false` if there is none.
     pub fn give_up(&self, name: &[u8], sharing: Sharing) -> bool {
         let mut state = self.0.state.lock();
         let count = state.names.get_mut(name).map(|kept| &mut kept.session[sharing as usize]);
@@ -154,12 +154,12 @@ impl Keeper {
         true
     }
 
-    /// Gives up all claims of the session.
+    /// Releases all claims of session scope.
     pub fn give_up_all(&self) {
         self.change(|kept| kept.session.iter_mut().for_each(|count| count.given_up = count.held));
     }
 
-    /// The running statement begins anew: the session has the claims that it had before it.
+    /// Restores the claims from before the running statement, which is about to restart.
     pub fn undo_statement(&self) {
         self.change(|kept| {
             kept.session = kept.session.map(|count| Count { held: count.held - count.made, ..Count::default() });
@@ -171,7 +171,7 @@ impl Keeper {
         self.0.state.lock().serial
     }
 
-    /// Gives up the claims that the transaction has made since a mark; since 0, all.
+    /// Releases the claims that the transaction has made since a mark; all of them if the mark is 0.
     pub fn give_up_since(&self, mark: u64) {
         self.change(|kept| kept.transaction = kept.transaction.map(|first| first.filter(|first| *first <= mark)));
     }
@@ -208,7 +208,7 @@ impl Keeper {
         self.0.unsettled.store(failed, Ordering::Relaxed);
     }
 
-    /// Brings the lock of a name down to its claims: the row first, which waiting sessions look for.
+    /// Downgrades the lock of a name to what its claims need. The row comes first, since waiting sessions check it.
     async fn weaken(&self, name: &[u8]) -> Result<()> {
         lasting::weaken(self, name).await?;
         let Some((hold, asked, claimed)) = self.with(name, |kept| (kept.hold.clone(), kept.asked, kept.claimed()))
@@ -229,7 +229,8 @@ impl Keeper {
         Ok(())
     }
 
-    /// Whether a lock of the session has gone to others while its node was silent. Such a session commits nothing any more.
+    /// Whether another session took over a lock of this one while its node was silent. Such a session can no longer
+    /// commit.
     pub fn is_lost(&self) -> bool {
         self.0.lost.load(Ordering::Acquire)
     }
@@ -259,7 +260,7 @@ impl Keeper {
         self.0.state.lock().names.values().map(|kept| kept.hold.attempt).collect()
     }
 
-    /// A claim that a row backs depends on the sign of life alone.
+    /// Adds the locks that a commit must check. For a claim that a row backs, that is only the liveness lock.
     pub(super) fn add_holdings(&self, all: &mut Vec<(Span, Holding)>) {
         for kept in self.0.state.lock().names.values() {
             let lasting = kept.lasting.as_ref().filter(|_| kept.of_session().is_some());
@@ -290,8 +291,8 @@ impl Keeper {
         self.0.unsettled.store(true, Ordering::Relaxed);
     }
 
-    /// The hold of a name that is about to be asked for, and whether the session has a claim on it already. If the request is
-    /// cancelled, the next [`Keeper::settle`] clears away what is left of it.
+    /// Returns the hold for a name that is about to be requested, and whether the session already has a claim on it. If
+    /// the request is cancelled, the next [`Keeper::settle`] cleans up after it.
     fn prepare(&self, claim: &Claim, birth: TxnId) -> (Arc<Hold>, bool) {
         self.0.unsettled.store(true, Ordering::Relaxed);
         let mut state = self.0.state.lock();
@@ -352,7 +353,7 @@ impl Drop for LockTimer<'_> {
 }
 
 impl Transaction {
-    /// Makes it a transaction of the session that has this keeper: it commits only while the keeper's locks hold.
+    /// Attaches the transaction to a session's keeper: it commits only while the keeper's locks are held.
     pub fn belongs_to(&mut self, keeper: &Keeper) {
         self.named.keeper = Some(keeper.clone());
     }
@@ -381,7 +382,7 @@ impl Transaction {
         Some(LockTimer { keeper, began: self.client.router().runtime().now() })
     }
 
-    /// The result of a wait, unless it takes longer than the transaction waits for a lock.
+    /// The result of a wait, or an error if it exceeds the transaction's lock time-out.
     pub(super) async fn in_time<T>(&self, waiting: impl Future<Output = Result<T>>) -> Result<T> {
         let _timer = self.lock_timer();
         match self.lock_timeout {

@@ -1,4 +1,5 @@
-//! The rows by which the locks of sessions outlive the leader that granted them.
+//! The rows that let the locks of sessions outlive the leader that granted them. Each holder also keeps a *sign*, a
+//! volatile liveness lock.
 //!
 //! ```text
 //!   holder      locks its sign of life, writes its row. If a leader has lost the sign: locks it again, and looks for the row
@@ -21,13 +22,13 @@ use quorate_storage::{Span, codec};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-/// The pause of a contender between two looks at a holder.
+/// A contender's pause between two checks of a holder.
 pub(super) const LOOK: Duration = Duration::from_millis(100);
 
 /// The row of a session's lock.
 #[derive(Clone, Debug)]
 pub(super) struct Lasting {
-    /// Names the row: the attempt of the first sign.
+    /// Identifies the row: the attempt of the holder's first sign.
     holder: Attempt,
     pub sign: Arc<Hold>,
     /// The strongest mode that the row may have.
@@ -53,7 +54,7 @@ async fn begin(client: &Client) -> Result<Transaction> {
     client.begin(TxnOptions { isolation: Isolation::Snapshot, ..TxnOptions::default() }).await
 }
 
-/// Completes a claim whose volatile lock has been granted, unless the row of another session is in its way.
+/// Completes a claim whose volatile lock has been granted, unless another session's row conflicts with it.
 pub(super) async fn enter(keeper: &Keeper, claim: &Claim, hold: &Hold) -> Result<Option<Rival>> {
     let client = &keeper.0.client;
     let own = keeper.with(&claim.name, |kept| kept.lasting.clone()).flatten();
@@ -96,14 +97,14 @@ async fn find_rival(txn: &mut Transaction, claim: &Claim, own: Option<Attempt>) 
     Ok(None)
 }
 
-/// Commits only under the sign, so a row that was taken over does not come back.
+/// Writes the row. It commits only while the sign is held, so a row that was taken over does not come back.
 async fn write(mut txn: Transaction, name: &[u8], lasting: &Lasting) -> Result<()> {
     txn.named.holdings.extend(lasting.sign.holding());
     txn.put(row_key(name, lasting.holder), codec::encode(&(lasting.holder, lasting.sharing)));
     txn.commit().await.map(drop)
 }
 
-/// A row that cannot be deleted is left without a sign, to the next contender.
+/// Deletes the row. If that fails, the row stays without a sign, and the next contender deletes it.
 async fn erase(client: &Client, name: &[u8], lasting: Lasting) {
     let erased = async {
         let mut txn = begin(client).await?;
@@ -116,7 +117,7 @@ async fn erase(client: &Client, name: &[u8], lasting: Lasting) {
     lasting.sign.release().await;
 }
 
-/// Brings the row of a name down to the claims of the session.
+/// Downgrades or deletes the row of a name to match the session's claims.
 pub(super) async fn weaken(keeper: &Keeper, name: &[u8]) -> Result<()> {
     let client = &keeper.0.client;
     let Some((Some(lasting), claimed)) = keeper.with(name, |kept| (kept.lasting.clone(), kept.of_session())) else {
@@ -149,8 +150,8 @@ pub(super) fn leave_behind(client: &Client, name: Vec<u8>, kept: Kept) {
 }
 
 impl Rival {
-    /// Waits until the holder shows its sign of life, or its row is gone. Deletes the row of one that stays silent, at once if
-    /// it was an earlier process of this node.
+    /// Waits until the holder has locked its sign, or its row is gone. Deletes the row of a holder that stays silent,
+    /// and at once if that was an earlier process of this node.
     pub async fn is_alive(&self, client: &Client) -> Result<bool> {
         let runtime = client.router().runtime();
         let was_here =
@@ -169,7 +170,7 @@ impl Rival {
         }
     }
 
-    /// Whether the row is gone. Contenders share the lock of the sign, so that none takes another for the holder.
+    /// Whether the row is gone. Contenders lock the sign in shared mode, so that none mistakes another for the holder.
     async fn look(&self, txn: &mut Transaction, deletes: bool) -> Result<bool> {
         txn.get(&sign_key(self.holder), Some((LockMode::Share, LockWait::NoWait))).await?;
         if txn.get(&self.row, None).await?.is_none() {
@@ -184,7 +185,7 @@ impl Rival {
     }
 }
 
-/// Locks again what leaders have lost, for as long as the session has rows.
+/// Retakes the locks that leaders have lost, for as long as the session has rows.
 async fn tend(client: Client, shared: Weak<Shared>) {
     loop {
         client.router().runtime().sleep(HOLDER_CHECK).await;
@@ -216,7 +217,7 @@ async fn mend(keeper: &Keeper, name: &[u8]) -> Result<()> {
     // The row excludes others meanwhile; the volatile lock lets them queue, and shows deadlocks.
     if !keeper.is_lost() && hold.is_lost().await {
         let read_id = keeper.0.client.oracle().read_id().await?.read_id;
-        // A stronger request keeps its attempt, which would wait for a new one.
+        // A pending upgrade keeps its attempt, since it would wait for the lock of a new one.
         if asked > sharing && !planted("upgrade-unmended") {
             return hold.lock_again(sharing, read_id).await;
         }

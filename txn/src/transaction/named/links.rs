@@ -1,7 +1,8 @@
 //! The waits that only a gateway knows of, as edges for the deadlock detector.
 //!
-//! A session waits as one attempt, and holds locks as several: each of the others waits for that one. A transaction that closes a
-//! gate waits for those inside, at no range; the detector's refusal of it comes back here.
+//! A session waits as one attempt but holds locks as several, so each of the others counts as waiting for that one. A
+//! transaction that closes a gate waits for those inside, which no range knows; if the detector picks it as a victim,
+//! the refusal comes back here.
 
 use super::Keeper;
 use crate::deadlock::{Refusal, Wait};
@@ -14,7 +15,7 @@ use quorate_storage::RangeId;
 use std::collections::BTreeMap;
 use tokio::sync::Notify;
 
-/// The range of these waits: no range has this id.
+/// The range id under which these waits are reported; no range has it.
 const NO_RANGE: RangeId = RangeId(0);
 
 /// The sessions of a node that hold named locks and wait.
@@ -35,7 +36,7 @@ struct Link {
     refused: Option<Vec<Attempt>>,
 }
 
-/// A wait under way; dropping it ends it.
+/// A wait in progress; dropping this ends it.
 pub(in crate::transaction) struct Linked<'a> {
     links: &'a Links,
     ticket: u64,
@@ -53,7 +54,7 @@ impl Links {
             let wait = |waiter, holder| Wait { range: NO_RANGE, ticket: Ticket(*ticket), waiter, holder };
             waits.extend(link.inside.iter().map(|holder| wait(link.waiter, *holder)));
             let others = link.keeper.attempts().into_iter().chain([link.transaction]);
-            // They have no request to refuse, so they count as the oldest, which is never the victim.
+            // The holding attempts have no request to refuse, so they count as the oldest, which is never the victim.
             let oldest = |attempt| Owner { attempt, start: StartId::default() };
             let others = others.filter(|other| *other != link.waiter.attempt);
             waits.extend(others.map(|other| wait(oldest(other), link.waiter.attempt)));

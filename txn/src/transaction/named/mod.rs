@@ -5,11 +5,11 @@
 //!   06 'r' name holder   a row for each session that holds the name, so that it outlives a leader     lasting.rs
 //!   06 's' holder        volatile: the sign of life of that holder
 //! ```
-//! A session's [`Keeper`] counts its claims. Each name is locked by an attempt of its own, which can be given up alone; `links`
-//! tells the deadlock detector that these attempts belong together. A `gate` is a name that ordinary statements pass without a
-//! request, until a transaction closes it.
+//! A session's [`Keeper`] counts its claims. Each name is locked by its own attempt, so that it can be released alone;
+//! `links` tells the deadlock detector that these attempts belong together. A `gate` is a name that ordinary statements
+//! pass without a request, until a transaction closes it.
 //!
-//! Every commit of the session asks for the keeper's locks after it has drawn its ID, as it does for its locks on rows.
+//! Every commit of the session checks the keeper's locks after it has drawn its ID, as it does its row locks.
 //!
 //! Invariant: once a name has been granted to another session, its former holder commits nothing that the new one cannot see.
 
@@ -35,7 +35,7 @@ pub(crate) use links::Links;
 #[derive(Debug, Default)]
 pub(super) struct Named {
     keeper: Option<Keeper>,
-    /// Locks that no claim has yet: those under which the row of a claim is written.
+    /// Locks that belong to no claim yet: those under which the row of a claim is written.
     holdings: Vec<(Span, Holding)>,
     /// See `Transaction::goes_before_changes`. Each has the number of the last request for a lock until then.
     locked_objects: Option<BTreeMap<u32, u32>>,

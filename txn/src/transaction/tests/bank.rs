@@ -17,7 +17,7 @@ fn amount(bytes: &[u8]) -> i64 {
     i64::from_be_bytes(bytes.try_into().unwrap())
 }
 
-/// One attempt to move `sum`; also its age, for the next one.
+/// Tries once to move `sum`. Also returns the transaction's age, for a retry.
 async fn transfer(client: &Client, move_it: Move, start: Option<StartId>) -> (Result<(), Error>, Option<StartId>) {
     let mut txn = match client.begin(TxnOptions { start, ..TxnOptions::default() }).await {
         Ok(txn) => txn,
@@ -59,7 +59,7 @@ async fn total(client: &Client) -> Result<i64, Error> {
     }
 }
 
-/// Makes `rounds` transfers; how many have a known, good end.
+/// Makes `rounds` transfers; returns how many are known to have committed.
 async fn teller(client: Client, mut numbers: impl FnMut() -> u64, rounds: usize, lock: bool) -> usize {
     let mut committed = 0;
     for _ in 0..rounds {
@@ -72,7 +72,8 @@ async fn teller(client: Client, mut numbers: impl FnMut() -> u64, rounds: usize,
             start = age;
             match moved {
                 Ok(()) => break committed += 1,
-                // Messages take no time here. Without a pause, the time would not come at which a silent attempt is ended.
+                // Messages take no time here. Without a pause, the clock would never reach the recovery of a silent
+                // attempt.
                 Err(Error::Retry(_) | Error::Unavailable(_)) => {
                     client.router().runtime().sleep(Duration::from_micros(100)).await;
                 }
@@ -109,7 +110,7 @@ impl Bank {
         Bank { world, tellers }
     }
 
-    /// Looks at the sum again and again until all tellers are done; how many transfers were acknowledged.
+    /// Checks the sum repeatedly until all tellers are done; returns how many transfers were acknowledged.
     async fn close(mut self) -> usize {
         let (mut committed, mut looks) = (0, 0);
         while !self.tellers.is_empty() {

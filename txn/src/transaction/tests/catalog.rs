@@ -45,8 +45,8 @@ async fn a_catalog_change_ends_those_who_rely_on_what_it_changes_and_nobody_else
     fresh.commit().await.unwrap();
 }
 
-/// A transaction that moves to another S checks the catalog again, and so is told at once if what was written fits the old
-/// one only.
+/// A transaction that moves to another S checks the catalog again, and so fails at once if its writes fit only the old
+/// one.
 #[tokio::test(start_paused = true)]
 async fn a_new_snapshot_shows_the_catalog_of_then() {
     let world = World::new(8, 1).await;
@@ -72,7 +72,7 @@ async fn a_new_snapshot_shows_the_catalog_of_then() {
     assert_eq!(txn.restart_statement().await, Err(Error::Retry(RetryReason::CatalogChanged)));
 }
 
-/// Two change the catalog after having looked at the same thing: the later one has to look again.
+/// Two transactions read the same definition and change the catalog: the later one has to retry.
 #[tokio::test(start_paused = true)]
 async fn changes_of_the_catalog_that_rely_on_each_other_exclude_each_other() {
     let world = World::new(8, 1).await;

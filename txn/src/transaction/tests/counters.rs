@@ -19,7 +19,7 @@ fn number(bytes: Option<bytes::Bytes>) -> u64 {
     bytes.map_or(0, |bytes| u64::from_be_bytes(bytes.as_ref().try_into().unwrap()))
 }
 
-/// Raises all counters by one; they lie in different ranges when `ranges` says so. Gives what was there before.
+/// Increments all counters; they lie in different ranges when `ranges` says so. Returns the previous values.
 async fn raise(client: &Client, keys: &[Vec<u8>], lock: bool, known: &Mutex<Known>) -> Result<(), Error> {
     let least = known.lock().done;
     // What is read is not revealed before the commit has succeeded.

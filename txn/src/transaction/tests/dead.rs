@@ -7,14 +7,14 @@ use crate::{Ballot, CommitProtocol};
 use bytes::Bytes;
 use std::time::Duration;
 
-/// What the coordinator had reached.
+/// The phase that the coordinator had reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Reached {
     /// Path FAST: all participants voted.
     Voted,
     /// Three-phase commit: all participants voted.
     CanCommit,
-    /// And all accepted the commit.
+    /// Three-phase commit: all participants accepted the commit.
     PreCommit,
 }
 
@@ -39,7 +39,7 @@ async fn leave(world: &World, reached: Reached, name: &str) {
     }
 }
 
-/// Waits until `name` can be read in these ranges, past everything undecided; then what it is, and how long that took.
+/// Waits until `name` can be read in these ranges; returns its values and how long that took.
 async fn read(world: &World, ranges: &[usize], name: &str) -> (Vec<Option<Bytes>>, Duration) {
     world.write(&[(&key(0, "later"), "")]).await;
     let began = world.runtime.now();

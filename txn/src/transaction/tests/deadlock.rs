@@ -5,7 +5,7 @@ use crate::{Error, LockMode, LockWait, RetryReason, Transaction, TxnOptions};
 use std::time::Duration;
 
 const WAIT: Option<(LockMode, LockWait)> = Some((LockMode::Update, LockWait::Wait));
-/// A deadlock is over by then.
+/// A deadlock is broken within this time.
 const SOON: Duration = Duration::from_millis(200);
 
 /// The transactions of the cycle that the error names: each waited for the next.
@@ -36,7 +36,7 @@ async fn a_circle_over_three_nodes_costs_the_youngest_its_work_and_nobody_else()
     let (a, b, c) = (key(0, "a"), key(1, "a"), key(2, "a"));
     let begun = world.runtime.now();
     let victim = async {
-        // It closes the circle last, once the others have been told of.
+        // This wait closes the cycle, after the others have been reported.
         world.runtime.sleep(Duration::from_secs(1)).await;
         let closed = world.runtime.now();
         let refused = third.get(&a, WAIT).await.unwrap_err();

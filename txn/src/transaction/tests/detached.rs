@@ -11,7 +11,7 @@ use std::time::Duration;
 
 /// Records lie in a system range.
 const NAME: &[u8] = b"\x03bx";
-/// More than a record that was left behind is left alone, and more than silence lasts before recovery.
+/// Longer than the sweep takes to find an abandoned record, and longer than the silence before recovery.
 const LONG: Duration = Duration::from_secs(45);
 
 fn value(text: &str) -> Option<Bytes> {
@@ -45,7 +45,7 @@ async fn record(world: &World) -> Option<Detached> {
     world.clients[0].detached(NAME).await.unwrap()
 }
 
-/// What can be read of `k` in the first `ranges` ranges, past what is undecided; `None` if that takes long.
+/// The values of `k` in the first `ranges` ranges; `None` if undecided intents block the read for long.
 async fn values(world: &World, ranges: usize) -> Option<Vec<Option<Bytes>>> {
     world.write(&[(&key(0, "later"), "")]).await;
     let read = async {
@@ -204,7 +204,7 @@ async fn who_rolls_back_may_die_at_any_step() {
     assert!(who_ends_it_may_die(75, false).await >= 1);
 }
 
-/// What it read holds at its ID; others write that later, and it is committed all the same.
+/// Its reads are valid at its ID; others overwrite them later, and it still commits.
 #[tokio::test(start_paused = true)]
 async fn what_it_read_may_be_overwritten_behind_it() {
     let world = world(76, 3).await;

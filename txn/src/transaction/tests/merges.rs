@@ -1,4 +1,4 @@
-//! Ranges that merge under the feet of transactions.
+//! Ranges that merge while transactions use them.
 
 use super::ranges::split;
 use super::world::{World, key, vote};

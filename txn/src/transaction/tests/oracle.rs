@@ -1,4 +1,4 @@
-//! The oracle over three nodes: whose answer holds.
+//! The oracle over three nodes: only a confirmed leader's answer counts.
 
 use super::world::*;
 use crate::oracle::{Ask, Witness};

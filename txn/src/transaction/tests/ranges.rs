@@ -1,4 +1,4 @@
-//! Ranges that split under the feet of transactions.
+//! Ranges that split while transactions use them.
 
 use super::world::{World, key};
 use crate::api::Reply;
@@ -26,7 +26,7 @@ async fn transactions_follow_their_keys_over_a_split() {
     assert_eq!(txn.get(&m, lock).await.unwrap(), Some(Bytes::from_static(b"1")));
     txn.put(a.clone(), b"2".to_vec());
     txn.put(m.clone(), b"2".to_vec());
-    // The route is stale no more; but cut for one range by a gateway that did not know, it becomes two.
+    // The transaction began in one range; after the split its commit spans two.
     assert_eq!(txn.commit().await.unwrap().path, CommitPath::Fast { participants: 2 });
     beaten.put(a.clone(), b"3".to_vec());
     assert_eq!(beaten.commit().await, Err(Error::Retry(RetryReason::ReadConflict)));
@@ -53,7 +53,7 @@ async fn a_commit_that_was_cut_before_the_split_is_cut_again() {
     assert_eq!(world.write(&[(&a, "2"), (&key(0, "b"), "2")]).await.path, CommitPath::One);
 }
 
-/// That a range is another one now does not mean that no copy of the prepare was taken before.
+/// A range that has changed may still have accepted a copy of the prepare before.
 #[tokio::test(start_paused = true)]
 pub(super) async fn an_attempt_that_met_a_split_is_ended_before_its_writes_are_tried_again() {
     let world = World::new(46, 3).await;

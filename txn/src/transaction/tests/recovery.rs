@@ -94,7 +94,7 @@ async fn votes_wait_for_a_coordinator_that_looks_at_what_was_read() {
     assert_eq!(path, CommitPath::ThreePhase { participants: 2, reason: Reason::Requested });
 }
 
-/// Recovery chooses the commit ID of what was prepared when its coordinator died.
+/// Recovery chooses the commit ID of an attempt that was prepared when its coordinator died.
 #[tokio::test(start_paused = true)]
 async fn recovery_commits_after_a_change_of_the_catalog_what_does_not_rely_on_it() {
     let relied = vec![0x03, 1];
@@ -114,7 +114,7 @@ async fn recovery_commits_after_a_change_of_the_catalog_what_does_not_rely_on_it
             drop(planned);
             let mut ddl = world.begin().await;
             ddl.changes_catalog();
-            // What is written as it was before is no change.
+            // Writing the same value again is not a change.
             ddl.put(changes.clone(), format!("index {polls}").into_bytes());
             let changed = ddl.commit().await.unwrap().commit_id.unwrap();
             match client.status(&token).await.unwrap() {

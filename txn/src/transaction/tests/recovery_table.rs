@@ -1,4 +1,4 @@
-//! What recovery decides, case by case: how far the coordinator had come, and which registers can be reached.
+//! The decisions of recovery, case by case: how far the coordinator had come, and which registers can be reached.
 //!
 //! ```text
 //!   P  PREPARED     C  PRECOMMIT     A  PREABORT     D  COMMITTED     N  ABORTED     -  has not heard of the attempt
@@ -12,7 +12,7 @@ use crate::{Attempt, Ballot};
 use std::fmt::Write as _;
 use std::time::Duration;
 
-/// The ballot of a recoverer that came before and died.
+/// The ballot of an earlier terminator that died.
 const EARLIER: Ballot = Ballot { round: 1, terminator: (7, 7) };
 
 struct Left {
@@ -54,7 +54,7 @@ async fn leave(world: &World, letters: &str, fast: bool) -> Left {
     left
 }
 
-/// What becomes of the attempt while only the first `reachable` participants can be reached.
+/// The attempt's outcome while only the first `reachable` participants can be reached.
 async fn decided(seed: u64, letters: &str, fast: bool, reachable: usize) -> String {
     let world = World::with_all_ranges_apart(seed).await;
     let left = leave(&world, letters, fast).await;

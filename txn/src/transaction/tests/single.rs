@@ -113,7 +113,7 @@ async fn serializable_refuses_what_was_overwritten() {
     world.write(&[(&c, "1")]).await;
     reader.put(a.clone(), b"3".to_vec());
     assert_eq!(reader.commit().await, Err(Error::Retry(RetryReason::ReadConflict)));
-    // What was read before being written.
+    // A key that is read and then written.
     let mut late = world.begin().await;
     assert!(late.get(&c, None).await.unwrap().is_some());
     let newest = world.write(&[(&c, "2")]).await.commit_id.unwrap();
@@ -457,7 +457,7 @@ async fn old_versions_are_collected_but_not_under_an_open_transaction() {
     let client = &world.clients[0];
     let a = key(0, "a");
     world.write(&[(&a, "1")]).await;
-    // Long enough for its gateway to tell of an open transaction: the least that a node accepts.
+    // The shortest retention that a node accepts: long enough for a gateway to announce an open transaction.
     client.retain(Some(std::time::Duration::from_secs(20)));
     let running = client.clone();
     let announcing = tokio::spawn(async move { running.run().await });

@@ -1,4 +1,4 @@
-//! Clients that ask by a commit token how a commit ended: after it, before it, and while it is under way.
+//! Clients that ask by a commit token how a commit ended: after it, before it, and while it runs.
 
 use super::ranges::split;
 use super::world::{World, key, poll_some};
@@ -64,7 +64,8 @@ async fn a_second_attempt_is_found_by_the_token_of_the_first() {
     assert_eq!(world.clients[2].status(&token).await, Ok(TxnStatus::Committed(commit_id)));
 }
 
-/// Asks in the middle of a commit, after any number of its steps, while it goes on. How often it was committed, and not.
+/// Asks for the status after each possible number of a running commit's steps. Returns how often it committed and
+/// aborted.
 async fn asked_at_every_step(world: &World, mut begin: impl AsyncFnMut(usize) -> Transaction) -> (usize, usize) {
     let (mut committed, mut aborted) = (0, 0);
     for polls in 1.. {

@@ -138,7 +138,7 @@ impl World {
     }
 
     /// With all ranges apart: a transaction that writes `name` and more in all user ranges, so much that it is laid in chunks.
-    /// The first range is free at once; the others cannot be reached for a while, the last for 17 seconds.
+    /// chunks. The first range is free at once; the others cannot be reached for a while, the last for 17 seconds.
     pub async fn writing_slowly(&self, name: &str) -> Transaction {
         let announcing = self.clients[0].clone();
         self.runtime.spawn(async move { announcing.run().await });
@@ -192,7 +192,7 @@ impl World {
         self.receivers[at].store.send(Event::TransferLeader { range, to });
     }
 
-    /// Seals a range behind the back of its participant, and lets the next node lead it.
+    /// Seals a range without its participant's knowledge, and lets the next node lead it.
     pub async fn seal(&self, range: RangeId) {
         let at = self.receivers.iter().position(|node| node.participants.get(range).is_some()).unwrap();
         let store = &self.receivers[at].store;
