@@ -11,12 +11,12 @@ use quorate_types::stack::Room;
 use quorate_types::{Type, Value, meter};
 use std::sync::Arc;
 
-/// Binds and plans a statement that the catalog has a part in; `EXPLAIN` plans what it explains.
+/// Binds and plans a statement that depends on the catalog. For `EXPLAIN`, plans the explained statement.
 pub fn plan(statement: &Statement, context: BindContext<'_>, options: Options) -> Result<Plan> {
     plan_with(statement, context, options, &[], &Knowledge::default())
 }
 
-/// The plan that shows another one.
+/// Wraps a plan in one that explains it.
 pub fn explained(plan: Plan, options: ExplainOptions) -> Plan {
     let ty = if options.json { Type::Json } else { Type::Text };
     Plan {
@@ -34,7 +34,7 @@ pub fn explained(plan: Plan, options: ExplainOptions) -> Plan {
     }
 }
 
-/// As [`plan`], with statistics. If `values` are given for the parameters, the plan is right for these alone.
+/// Like [`plan`], with statistics. If `values` are given for the parameters, the plan is right for these alone.
 pub fn plan_with(
     statement: &Statement,
     context: BindContext<'_>,

@@ -1,6 +1,8 @@
-//! Rights: what a statement needs is noted where its names are found; and the statements that change roles and rights.
+//! Privileges: records the rights that a statement needs as its names are resolved, and binds the statements that
+//! change roles and rights.
 //!
-//! Roles are left to the executor, which knows the current role: a plan may be shared by sessions of several roles.
+//! The check itself is left to the executor, which knows the current role: a plan may be shared by sessions of several
+//! roles.
 
 use super::scope::{ident, name_parts, name_span};
 use super::{Binder, Bound};
@@ -20,21 +22,22 @@ use sqlparser::ast;
 /// The objects that rights are granted on.
 type Objects = Vec<(ObjectClass, u32)>;
 
-/// The way in which an expression of the catalog asks for EXECUTE on its functions, which may have been inlined.
+/// How a catalog expression checks EXECUTE on its functions, which may have been inlined.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Execute {
-    /// It asks whenever it is evaluated, for the role that is current then. So it can be bound anywhere.
+    /// It checks at each evaluation, for the role that is current then. So it can be bound anywhere.
     #[default]
     Guarded,
-    /// It is part of a statement, which asks beforehand. The optimizer sees it bare.
+    /// Its statement checks beforehand. The optimizer sees the expression without a guard.
     Needed,
-    /// It is not evaluated, or only over rows that exist.
+    /// No check: it is not evaluated, or only over existing rows.
     Skipped,
 }
 
-/// What a statement needs.
+/// Recording the rights that a statement needs.
 impl Binder<'_> {
-    /// Notes a need. An expression of the catalog needs USAGE on schemas when it is written, and from then on only EXECUTE.
+    /// Records a needed right. A catalog expression needs USAGE on schemas when it is defined, and afterwards only
+    /// EXECUTE.
     pub(super) fn need(&self, need: Need) {
         match need.executed() {
             _ if !self.of_catalog => self.needs.borrow_mut().add(need),
@@ -48,7 +51,7 @@ impl Binder<'_> {
         }
     }
 
-    /// Binds one expression of the catalog, behind a test of EXECUTE unless the statement makes that.
+    /// Binds one catalog expression, wrapped in a check of EXECUTE unless the statement makes that check.
     pub(super) fn guarding_calls(&mut self, bind: impl FnOnce(&mut Self) -> Result<Expr>) -> Result<Expr> {
         let outer = self.security.guarded_calls.take();
         let bound = bind(self);
@@ -77,7 +80,7 @@ impl Binder<'_> {
         body.iter().filter_map(Need::used_schema).any(|id| !rights(id).has(Rights::USAGE))
     }
 
-    /// Ends the needs of a statement. The expressions that are bound from here on only serve the optimizer.
+    /// Stops recording needed rights. The expressions that are bound from here on only serve the optimizer.
     pub(super) fn end_needs(&mut self, bound: &Bound) {
         self.security.execute = Execute::Skipped;
         match bound {
@@ -89,14 +92,14 @@ impl Binder<'_> {
         }
     }
 
-    /// The statement reads or changes rows of a relation.
+    /// Records that the statement reads or changes rows of a relation.
     pub(super) fn need_rows(&self, relation: u32, rights: Rights) {
         if !self.of_catalog && (rights == Rights::SELECT || !self.need_through(relation, rights, None)) {
             self.needs.borrow_mut().rows(relation, rights);
         }
     }
 
-    /// The statement reads or changes columns of a table.
+    /// Records that the statement reads or changes columns of a table.
     pub(super) fn need_columns(&self, table: &Table, right: Rights, places: &[usize]) {
         for column in places.iter().filter_map(|place| table.columns.get(*place)) {
             self.need_column(table.id.0, right, column.id);
@@ -109,7 +112,7 @@ impl Binder<'_> {
         }
     }
 
-    /// The statement reads a column that FROM made.
+    /// Records that the statement reads a column produced by FROM.
     pub(super) fn reads(&self, column: ColId) {
         self.note_read(column);
         if let Some(notes) = self.notes.borrow_mut().as_mut() {
@@ -129,7 +132,7 @@ impl Binder<'_> {
         }
     }
 
-    /// The statement has the name of a relation in a string.
+    /// Records that the statement names a relation in a string.
     pub(super) fn need_named(&self, name: &str) {
         if let Some([schema, _]) = parse_qualified(name).as_deref()
             && let Some(schema) = self.context.catalog.schema_named(self.context.path.database, schema)
@@ -138,18 +141,19 @@ impl Binder<'_> {
         }
     }
 
-    /// The statement changes a relation, or drops it.
+    /// Records that the statement alters or drops a relation.
     pub(super) fn need_relation(&self, relation: &Relation, drops: bool) {
         self.need(Need::Relation { id: relation.oid(), or_of_schema: drops });
     }
 
-    /// The statement makes something in the database.
+    /// Records that the statement creates something in the database.
     pub(super) fn need_to_create(&self) {
         let (class, id) = (ObjectClass::Database, self.context.path.database.0);
         self.need(Need::Object { class, id, rights: Rights::CREATE, any: false });
     }
 
-    /// Records the use of a function whose default privileges were changed. All that the call may mean count.
+    /// Records the use of a function whose default privileges were changed. Every overload that the call may mean
+    /// counts.
     pub(super) fn need_function(&self, name: &str, types: &[Option<Type>]) {
         if self.context.catalog.changed_system_objects(ObjectClass::Function).next().is_none() {
             return;

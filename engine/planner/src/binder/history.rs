@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// The constraints that hold while earlier rows are written back into a table.
 #[derive(Clone, Debug)]
 pub struct UndoRules {
-    /// Foreign keys are checked, and make no rows follow; no trigger fires.
+    /// Foreign keys are checked but do not cascade, and no trigger fires.
     pub rules: WriteRules,
     /// Expressions over a row that fail unless the domains of its columns allow it.
     pub domains: Vec<Expr>,

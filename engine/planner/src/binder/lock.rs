@@ -59,7 +59,7 @@ impl Binder<'_> {
     }
 }
 
-/// The rights of which a mode needs one. Readers may take only the mode that their queries take.
+/// The rights that permit a lock mode; any one is enough. Readers may take only the mode that their queries take.
 fn any_of(mode: TableLock) -> Rights {
     let changes = Rights::UPDATE.and(Rights::DELETE).and(Rights::TRUNCATE);
     match mode {

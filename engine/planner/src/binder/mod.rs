@@ -1,26 +1,27 @@
-//! Binding: names to columns, texts to types, and the errors of PostgreSQL where that fails.
+//! Binding: resolves names to columns and objects, infers types, and reports PostgreSQL's errors where that fails.
 //!
 //! ```text
-//!  ast::Statement ─► Binder ─► Bound: logical trees (optimizer::logical) and what to do with their rows
-//!     scope      which names mean which columns, from the innermost query outwards
-//!     expr       expressions: operator, operator_schema, call (functions, aggregates), subquery, literal, coerce (casts)
-//!     refuse     the clauses of a query: those that we carry out, an error for the others
-//!     from, from_function, select, group, query   FROM, the select list, GROUP BY, ORDER BY, set operations
-//!     window, window_frame, within_group   OVER and WITHIN GROUP
-//!     with, recursion   WITH queries;  set_calls  set-returning functions in the select list
-//!     insert, update, merge, conflict, changes   rows to change;  ddl  changes of the catalog (see there)
-//!     view     views, bound as their queries;  stored, notes, resolve  the SQL that the catalog keeps
-//!     routine  functions, procedures and triggers: their definitions, their calls, and the variables of a body
-//!     partition  partitioned tables: their keys, the routing of rows, their DDL
-//!     security   policies of row security, put on the tables of the bound statement
-//!     collation   sort keys wherever strings are ordered;  extension  the names that extensions bring
-//!     access   what a role must be allowed: noted with each name that is found
+//!  ast::Statement ─► Binder ─► Bound: logical trees (plan::logical) and what to do with their rows
+//!     scope.rs     which names mean which columns, from the innermost query outwards
+//!     expr/        expressions: operators, calls, casts, subqueries, windows, collations
+//!     query/       SELECT, FROM, GROUP BY, WITH, set operations
+//!     dml/         INSERT, UPDATE, DELETE, MERGE, COPY
+//!     ddl/         changes of the catalog
+//!     view/        views, bound as their queries
+//!     stored/      the SQL that the catalog stores, with its name references
+//!     deparse/     that SQL as PostgreSQL would print it
+//!     routine/     functions, procedures and triggers: their definitions, their calls, and the variables of a body
+//!     partition/   partitioned tables: their keys, the routing of rows, their DDL
+//!     security/    policies of row security, applied to the tables of the bound statement
+//!     access.rs    the rights that a statement needs, recorded as each name is resolved
+//!     lock.rs      LOCK TABLE
+//!     history.rs   UNDO TRANSACTION and UNDROP TABLE
 //! ```
-//! Untyped literals and parameters have the type `unknown` until their place asks for one; a parameter keeps the first
-//! type that it is asked for.
+//! Untyped literals and parameters have the type `unknown` until their context asks for one. A parameter keeps the
+//! first type that it is asked for.
 //!
 //! Invariant: binding reads nothing but the catalog view; it neither runs functions of users nor looks at data.
-//! Invariant: what the tree holds and is not looked at here does not exist: every clause is bound or refused.
+//! Invariant: every clause of the syntax tree is either bound or refused; none is silently ignored.
 
 mod access;
 mod ddl;
@@ -69,7 +70,7 @@ pub use view::{condition_text, updatable_columns, view_text};
 /// The protocol counts the columns of a result in 16 bits.
 const MAX_RESULT_COLUMNS: usize = u16::MAX as usize;
 
-/// What a statement is bound in.
+/// The context in which a statement is bound.
 #[derive(Clone, Copy, Debug)]
 pub struct BindContext<'a> {
     /// The catalog.
@@ -80,7 +81,8 @@ pub struct BindContext<'a> {
     pub sql: &'a str,
     /// Types of parameters given by the client; `None`: to be inferred.
     pub parameters: &'a [Option<Type>],
-    /// The parameters stand for literals of a text (a fingerprint): numbers may take the type of their place.
+    /// Whether the parameters replace literals of the text (a fingerprint). Numbers may then take the type of their
+    /// context.
     pub literals: bool,
     /// The current role, if known, so that errors reveal no more than it may see. Nothing else depends on it.
     pub actor: Option<&'a Actor>,
@@ -134,14 +136,14 @@ struct Binder<'a> {
     /// Query levels, the innermost last.
     levels: Vec<Level>,
     parameters: Vec<Option<Type>>,
-    /// Places that may decide the type of each parameter: all but those that take any type.
+    /// For each parameter, the number of uses that may decide its type: all except those that take any type.
     deciding: Vec<u32>,
     /// Parameters whose type must not change any more.
     pinned: std::collections::BTreeSet<usize>,
-    /// WITH queries in sight, the nearest last.
+    /// WITH queries in scope, the nearest last.
     ctes: Vec<query::with::CteName>,
     cte_queries: Vec<Query>,
-    /// The place in `ctes` of a query that was named before it was bound, as WITH RECURSIVE allows.
+    /// The index in `ctes` of a query that was named before it was bound, as WITH RECURSIVE allows.
     named_early: Option<usize>,
     changes: dml::changes::Changes,
     /// Columns that JOIN ... USING computes, with their values.
@@ -158,7 +160,7 @@ struct Binder<'a> {
     /// Columns of ON DELETE SET NULL, by foreign key.
     delete_sets: Vec<DeleteSets>,
     needs: RefCell<Needs>,
-    /// What is being bound is kept by the catalog.
+    /// Whether the SQL being bound is stored in the catalog.
     of_catalog: bool,
     /// The domains whose constraints are being bound.
     domains: Vec<u32>,
@@ -171,10 +173,10 @@ struct Binder<'a> {
     views: view::Views,
     /// Set while a statement of a routine is bound.
     variables: Option<&'a Variables<'a>>,
-    /// The bodies and defaults of routines that are being bound in place of their calls.
+    /// The nesting depth of routine bodies and defaults that are being inlined.
     expanded_routines: usize,
     security: security::Security,
-    /// The text is bound without places, but means what a stored text would (`stored.rs`).
+    /// Whether the text has no name references, but is interpreted like a stored text (`stored/`).
     reads_as_stored: bool,
     /// For each level of a query that is being shown: the aliases of its relations, and the names that they are shown by.
     shown_aliases: Vec<Vec<(String, String)>>,
@@ -255,7 +257,7 @@ impl<'a> Binder<'a> {
         Col { id, ty }
     }
 
-    /// Blames the place of a node of the tree, unless a better one is known.
+    /// Gives an error the source position of a syntax node, unless it already has a better one.
     fn at(&self, error: Error, span: Span) -> Error {
         match self.places.span(span) {
             Some((start, end)) => error.or_span(start, end),
@@ -358,14 +360,14 @@ impl<'a> Binder<'a> {
         Ok(Bound::Body(plan::PlanBody::ShowNodes))
     }
 
-    /// The statement shows the rows of a table of the schema `quorate`.
+    /// Records that the statement shows the rows of a table of the schema `quorate`.
     fn need_system_table(&self, name: &str) {
         if let Some(table) = system::by_name(system::QUORATE_ID, name) {
             self.need_rows(table.oid, Rights::SELECT);
         }
     }
 
-    /// The table of this name, which is no view.
+    /// The table of this name, which must not be a view.
     fn table_named(&mut self, name: &ast::ObjectName) -> Result<Arc<crate::catalog::Table>> {
         let table = self.table_or_view(name)?;
         if table.view.is_some() {

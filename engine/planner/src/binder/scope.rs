@@ -41,13 +41,13 @@ pub(super) struct ScopeTable {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Scope {
     pub(super) tables: Vec<ScopeTable>,
-    /// What bare names find and `*` shows, in order; columns merged by USING occur once.
+    /// The columns that bare names find and `*` shows, in order. Columns merged by USING occur once.
     pub(super) columns: Vec<ScopeColumn>,
     pub(super) values: Vec<FunctionValue>,
     pub(super) optional: Vec<Optional>,
 }
 
-/// The value of a function in FROM that gives one a row.
+/// The value of a function in FROM that returns scalars.
 #[derive(Clone, Debug)]
 pub(super) struct FunctionValue {
     pub(super) alias: String,
@@ -117,9 +117,9 @@ pub(super) struct Level {
     pub(super) scope: Scope,
     /// The clause being bound, for messages.
     pub(super) clause: &'static str,
-    /// Aggregates found in the clauses that may hold them; `None` where they may not stand.
+    /// Aggregates found in the clauses that may contain them; `None` where they are not allowed.
     pub(super) aggregates: Option<Vec<(Col, AggregateCall)>>,
-    /// Set-returning functions found in the select list; `None` where they may not stand.
+    /// Set-returning functions found in the select list; `None` where they are not allowed.
     pub(super) sets: Option<Vec<(Col, TableFunction, Vec<Expr>)>>,
     pub(super) windows: Windows,
     /// Arguments before WITHIN GROUP, which must have one value for each group.

@@ -49,17 +49,17 @@ impl Rights {
     pub const CREATE: Rights = Rights(1 << 9);
     pub const TEMPORARY: Rights = Rights(1 << 10);
     pub const CONNECT: Rights = Rights(1 << 11);
-    /// SET, of a setting.
+    /// SET, on a setting.
     pub const SET: Rights = Rights(1 << 12);
-    /// ALTER SYSTEM, of a setting.
+    /// ALTER SYSTEM, on a setting.
     pub const ALTER_SYSTEM: Rights = Rights(1 << 13);
 
-    /// Both sets.
+    /// The union of both sets.
     pub const fn and(self, other: Rights) -> Rights {
         Rights(self.0 | other.0)
     }
 
-    /// What is in both.
+    /// The intersection of both sets.
     pub const fn common(self, other: Rights) -> Rights {
         Rights(self.0 & other.0)
     }
@@ -74,7 +74,7 @@ impl Rights {
         self.0 & other.0 == other.0
     }
 
-    /// Whether there is none.
+    /// Whether the set is empty.
     pub const fn is_none(self) -> bool {
         self.0 == 0
     }
@@ -93,7 +93,7 @@ impl Rights {
     }
 }
 
-/// What rights can be granted on.
+/// The kinds of objects that rights can be granted on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ObjectClass {
     /// A table, or a system table.
@@ -119,7 +119,7 @@ pub enum ObjectClass {
 }
 
 impl ObjectClass {
-    /// What messages call it.
+    /// The name of the class in messages.
     pub fn name(self) -> &'static str {
         match self {
             ObjectClass::Table => "table",
@@ -135,7 +135,7 @@ impl ObjectClass {
         }
     }
 
-    /// All rights that there are on it.
+    /// All rights that exist for this class.
     pub const fn all(self) -> Rights {
         let of_columns = Rights::INSERT.and(Rights::SELECT).and(Rights::UPDATE).and(Rights::REFERENCES);
         match self {
@@ -162,14 +162,14 @@ impl ObjectClass {
     }
 }
 
-/// What one role has granted another.
+/// The rights that one role has granted another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AclItem {
     /// A role, or [`PUBLIC`].
     pub grantee: RoleId,
     pub grantor: RoleId,
     pub rights: Rights,
-    /// What of it may be passed on.
+    /// The rights that the grantee may pass on.
     pub grantable: Rights,
 }
 
@@ -212,7 +212,7 @@ impl Acl {
         items.fold(Rights::NONE, |rights, item| rights.and(item.rights))
     }
 
-    /// What roles that `counts` holds for may pass on; the owner may pass on everything.
+    /// The rights that the roles selected by `counts` may pass on. The owner may pass on everything.
     pub fn grantable_by(&self, owner: RoleId, counts: impl Fn(RoleId) -> bool) -> Rights {
         if counts(owner) {
             return Rights(u16::MAX);
@@ -221,7 +221,7 @@ impl Acl {
         items.fold(Rights::NONE, |rights, item| rights.and(item.grantable))
     }
 
-    /// GRANT or REVOKE to or from a role. `holds(a, b)`: a has the rights of b.
+    /// Applies a GRANT or REVOKE. `holds(a, b)` says whether `a` has the rights of `b`.
     ///
     /// # Errors
     /// 2BP01 when others have passed on what is revoked, 0LP01 when a grant option would go in a circle.
@@ -258,7 +258,7 @@ impl Acl {
         Ok(())
     }
 
-    /// Takes rights and grant options away, and what they were passed on as.
+    /// Revokes rights and grant options, and the grants that were made with them.
     fn take(
         &mut self,
         item: AclItem,
@@ -316,7 +316,7 @@ impl Acl {
         Err(Error::new(SqlState::INVALID_GRANT_OPERATION, message))
     }
 
-    /// Puts the new owner of the object where the old one was.
+    /// Replaces the old owner by the new one.
     pub fn change_owner(&mut self, old: RoleId, new: RoleId) {
         let renamed = |role: RoleId| if role == old { new } else { role };
         let renamed =
@@ -325,7 +325,7 @@ impl Acl {
         self.merge(&items);
     }
 
-    /// Adds what another list grants.
+    /// Adds the grants of another list.
     pub fn merge(&mut self, other: &Acl) {
         for item in &other.0 {
             match self.0.iter_mut().find(|known| known.grantee == item.grantee && known.grantor == item.grantor) {
@@ -343,7 +343,7 @@ impl Acl {
         self.0.len() == other.0.len() && self.0.iter().all(|item| other.0.contains(item))
     }
 
-    /// Takes roles out, with what they have granted.
+    /// Removes roles, and the grants that they have made.
     pub fn forget(&mut self, roles: &[RoleId]) {
         self.0.retain(|item| !roles.contains(&item.grantee) && !roles.contains(&item.grantor));
     }

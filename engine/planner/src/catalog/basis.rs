@@ -1,12 +1,12 @@
-//! The look-ups in the catalog from which a plan was made. The plan serves every version that answers them alike, so a change
-//! of the catalog outdates only the plans that it touches.
+//! The catalog look-ups that a plan was made from. The plan is valid for every version that gives the same results, so
+//! a catalog change invalidates only the plans that it affects.
 
 use super::{CatalogView, NameKind};
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// One question to the catalog.
+/// One look-up in the catalog.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Lookup {
     /// The descriptor that holds an id.
@@ -14,7 +14,7 @@ pub(super) enum Lookup {
     Name(NameKind, u32, String),
     /// The routines of one name in a schema.
     Overloads(u32, String),
-    /// The owners and rights from one place to another.
+    /// The owners and rights in a range of record ids.
     Records(u32, u32),
     /// A listing, which any change may affect.
     Everything,
@@ -60,7 +60,7 @@ impl Basis {
         holds
     }
 
-    /// The same of any catalog, also one with uncommitted changes, which its version does not tell.
+    /// Whether any catalog gives the same answers, even one with uncommitted changes that its version does not reflect.
     pub fn is_answered_by(&self, other: &CatalogView) -> bool {
         self.lookups.iter().all(|lookup| self.is_answered_alike(lookup, other))
     }

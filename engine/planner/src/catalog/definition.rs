@@ -5,10 +5,12 @@
 //!   kept        nextval('tenant_a.numbers'::regclass)           the same for every session, at all times
 //!   shown       nextval('numbers'::regclass)                    as the session that asks would write it
 //! ```
-//! The binder puts the type behind each constant whose meaning depends on the session, and [`super::Stored::settled`] fixes them.
+//! The binder appends the type to each constant whose meaning depends on the session, and [`super::Stored::settled`]
+//! fixes their values.
 //!
-//! Bare text has no places. It is searched for the relations that it names, and [`retold_where_known`] tells it of a rename.
-//! A text of 0.1.0 may hold names without schema, as in `nextval('numbers')`: [`with_schemas`] decides which relation is meant.
+//! Bare text has no name references. It is searched for the relations that it names, and [`retold_where_known`] updates
+//! it after a rename. A text of 0.1.0 may hold names without schema, as in `nextval('numbers')`: [`with_schemas`]
+//! decides which relation is meant.
 
 use super::names::CatalogNames;
 use super::stored::quoted;
@@ -22,7 +24,7 @@ use std::sync::Arc;
 /// A string constant with its type, `'text'::type`, in the text of an expression.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Constant {
-    /// Where it stands, type included.
+    /// The bytes of the constant, including its type.
     pub(super) bytes: Range<usize>,
     pub(super) text: String,
     pub(super) ty: Type,
@@ -78,7 +80,7 @@ pub fn with_schemas<'t>(text: &'t str, catalog: &CatalogView, home: SchemaId) ->
     }
 }
 
-/// String constants in the text of an expression: where each stands, quotes included, and its value.
+/// The string constants in the text of an expression: the bytes of each, including quotes, and its value.
 fn strings(text: &str) -> Vec<(Range<usize>, String)> {
     let strings = Outline::of(text).pieces.into_iter().filter(|piece| piece.kind == PieceKind::String);
     let value = |bytes: &Range<usize>| Some(text.get(bytes.start + 1..bytes.end - 1)?.replace("''", "'"));
@@ -109,7 +111,7 @@ pub(super) fn constants(text: &str) -> Vec<Constant> {
     strings(text).into_iter().filter_map(typed).collect()
 }
 
-/// What a text looks like that belongs to no session: names with their schema, UTC, ISO dates.
+/// The context for texts that belong to no session: names with their schema, UTC, ISO dates.
 pub fn for_all(view: &Arc<CatalogView>, database: DatabaseId) -> TypeContext {
     let path = SearchPath::new(database, Vec::new());
     let names = CatalogNames { view: view.clone(), path, actor: None, escapes_bytea: false };

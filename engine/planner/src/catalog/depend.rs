@@ -77,12 +77,12 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
     };
     let mut edges = table.view.as_ref().map(|view| of_text(Object::whole(table.id.0), &view.query)).unwrap_or_default();
     for (_, column) in table.visible_columns() {
-        // A view goes as a whole.
+        // A view is dropped as a whole.
         let holder = if table.view.is_some() { Object::whole(table.id.0) } else { own(column.id) };
         edges.extend(holder.uses_type(&column.ty));
         let Some(text) = column.shown_default() else { continue };
         let default = Object::default_of(table.id.0, column.id);
-        // A generated column cannot be without its expression.
+        // A generated column cannot exist without its expression.
         let user = if column.generated { own(column.id) } else { default };
         edges.extend(of_text(user, text));
         edges.extend(text.columns().into_iter().map(|id| user.uses(own(id), Tie::Normal)));
@@ -119,7 +119,7 @@ pub(super) fn of_sequence(sequence: &Sequence, catalog: &CatalogView) -> Vec<Dep
 }
 
 impl CatalogView {
-    /// The edges from the objects that go with this one, or cannot be without it. `is_dropped` tells the indexes that go too.
+    /// The edges from the objects that depend on this one. `is_dropped` is true for the indexes that are dropped too.
     pub fn dependents(&self, object: Object, is_dropped: impl Fn(Object) -> bool) -> Vec<Dependency> {
         let mut edges: Vec<Dependency> = self.users_of(object).collect();
         if object.part != Part::Whole {

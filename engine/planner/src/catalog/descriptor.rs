@@ -1,4 +1,4 @@
-//! Descriptors: what the catalog knows of each object, as plain data that is stored in rows and shared by plans.
+//! Descriptors: the definition of each object, as plain data that is stored in rows and shared by plans.
 //!
 //! Ids are OIDs: one counter for databases, schemas, tables, indexes, sequences, constraints and roles, from
 //! [`FIRST_USER_OID`] on, so that `pg_class.oid` and the keys of tables use the same numbers. A column's id is its
@@ -100,7 +100,7 @@ impl Locale {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schema {
     pub id: SchemaId,
-    /// Its database.
+    /// The database that contains the schema.
     pub database: DatabaseId,
     pub name: String,
     /// Set for a temporary schema: the node of the session that it belongs to.
@@ -113,10 +113,10 @@ tagged! { struct Schema { 1 id, 2 database, 3 name, 4 node } }
 #[derive(Clone, Debug, Default, PartialEq, Eq, quorate_derive::SendSync)]
 pub struct Table {
     pub id: TableId,
-    /// Its schema.
+    /// The schema that contains the table.
     pub schema: SchemaId,
     pub name: String,
-    /// Its columns in order, hidden ones last.
+    /// The columns in order, hidden ones last.
     pub columns: Vec<Column>,
     /// The id of the next column.
     pub next_column: u32,
@@ -173,7 +173,7 @@ tagged! { enum Persistence { 0 Plain, 1 Unlogged, 2 DeleteRows, 3 Drop } }
 pub struct Column {
     pub id: ColumnId,
     pub name: String,
-    /// Its type.
+    /// The column's type.
     pub ty: Type,
     /// May be NULL.
     pub nullable: bool,
@@ -185,7 +185,7 @@ pub struct Column {
     pub hidden: bool,
     /// GENERATED ALWAYS AS (...) STORED: each write of a row computes `default` over it.
     pub generated: bool,
-    /// Its value in rows that were written before it was added.
+    /// The column's value in rows that were written before it was added.
     pub missing: super::MissingValue,
 }
 
@@ -214,7 +214,7 @@ impl Column {
         self.default = default;
     }
 
-    /// The default that PostgreSQL's catalog shows: that of an identity column goes without saying, and so may NULL.
+    /// The default that PostgreSQL's catalog shows. That of an identity column is implicit, and so may be a NULL.
     pub fn shown_default(&self) -> Option<&Stored> {
         self.default
             .as_ref()
@@ -225,9 +225,9 @@ impl Column {
 /// GENERATED ... AS IDENTITY.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Identity {
-    /// Values of the user's are refused.
+    /// Explicit values are refused.
     Always,
-    /// Values of the user's go before.
+    /// Explicit values take precedence.
     ByDefault,
 }
 
@@ -238,13 +238,13 @@ tagged! { enum Identity { 0 Always, 1 ByDefault } }
 pub struct Index {
     pub id: IndexId,
     pub name: String,
-    /// Its key columns.
+    /// The key columns.
     pub columns: Vec<IndexColumn>,
     /// No two rows have equal keys; keys with a NULL are not equal to any, unless `nulls_equal`.
     pub unique: bool,
     /// Made by PRIMARY KEY or UNIQUE; dropped as a constraint.
     pub constraint: bool,
-    /// Complete. An index that is being built is written to and not read.
+    /// Whether the index is complete. One that is being built is written but not read.
     pub ready: bool,
     /// NULLS NOT DISTINCT: in a unique index, a NULL is equal to a NULL.
     pub nulls_equal: bool,
@@ -262,7 +262,8 @@ pub struct Index {
     pub key_version: u32,
     /// In a partition, the index of the partitioned table that this one is a part of.
     pub parent: Option<IndexId>,
-    /// Its keys hold the dimensions and bounds of arrays. Those that were built before cluster version 5 hold the elements alone.
+    /// Whether its keys hold the dimensions and bounds of arrays. Indexes built before cluster version 5 hold only the
+    /// elements.
     pub has_shapes: bool,
 }
 
@@ -307,7 +308,7 @@ pub struct Check {
     pub name: String,
     /// The condition.
     pub expression: Stored,
-    /// Rows that existed were checked.
+    /// Whether the existing rows were checked.
     pub validated: bool,
 }
 
@@ -328,7 +329,7 @@ pub struct ForeignKey {
     pub on_delete: ForeignKeyRule,
     /// ON UPDATE.
     pub on_update: ForeignKeyRule,
-    /// Rows that existed were checked.
+    /// Whether the existing rows were checked.
     pub validated: bool,
     /// The columns that ON DELETE SET NULL and SET DEFAULT change; none given: all of `columns`.
     pub delete_sets: Vec<ColumnId>,
@@ -353,7 +354,7 @@ impl ForeignKey {
     }
 }
 
-/// What happens to children when the parent's row goes or changes its key.
+/// The action on child rows when their parent is deleted or changes its key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ForeignKeyRule {
     /// Refused at the end of the statement.
@@ -361,11 +362,11 @@ pub enum ForeignKeyRule {
     NoAction,
     /// Refused at once.
     Restrict,
-    /// Children follow.
+    /// The children are deleted or updated too.
     Cascade,
-    /// Their columns become NULL.
+    /// The children's columns become NULL.
     SetNull,
-    /// Their columns become their defaults.
+    /// The children's columns get their defaults.
     SetDefault,
 }
 
@@ -378,7 +379,7 @@ pub struct Reference {
     pub child: TableId,
     /// The id of its foreign key.
     pub foreign_key: u32,
-    /// DISABLE TRIGGER ALL on the parent: its rows go and change without regard to the children.
+    /// DISABLE TRIGGER ALL on the parent: its rows are deleted and changed without regard to the children.
     pub suspended: bool,
 }
 
@@ -388,10 +389,10 @@ tagged! { struct Reference { 1 child, 2 foreign_key, 3 suspended } }
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sequence {
     pub id: SequenceId,
-    /// Its schema.
+    /// The schema that contains the sequence.
     pub schema: SchemaId,
     pub name: String,
-    /// Its behaviour.
+    /// The type, bounds and step.
     pub options: SequenceOptions,
     /// The column that owns it: dropped with it.
     pub owned_by: Option<(TableId, ColumnId)>,
@@ -430,7 +431,7 @@ pub struct SequenceOptions {
 tagged! { struct SequenceOptions { 1 ty, 2 start, 3 increment, 4 min, 5 max, 6 cache, 7 cycle } }
 
 impl SequenceOptions {
-    /// What `CREATE SEQUENCE s AS ty` makes.
+    /// The options of `CREATE SEQUENCE s AS ty`.
     pub fn ascending(ty: Type) -> SequenceOptions {
         let max = match ty {
             Type::Int2 => i64::from(i16::MAX),
@@ -447,7 +448,7 @@ pub const ROWID: &str = "rowid";
 const ROWID_COLUMN: u32 = 1_601;
 
 impl Table {
-    /// Adds a column under the next id, after those that are shown; its place.
+    /// Adds a column under the next id, after the visible ones. Returns its position.
     pub fn add_column(&mut self, column: Column) -> usize {
         // The hidden row id has taken one number.
         self.next_column +=
@@ -459,17 +460,17 @@ impl Table {
         place
     }
 
-    /// Adds the hidden row id of a table without primary key. Its id is beyond those of all other columns, which are
-    /// numbered without gaps so; the rows are written anew whenever it comes or goes.
+    /// Adds the hidden row id of a table without a primary key. Its id is beyond those of all other columns, so these
+    /// are numbered without gaps. The rows are rewritten whenever it is added or removed.
     pub fn add_rowid(&mut self) -> ColumnId {
         let id = ColumnId(ROWID_COLUMN.max(self.next_column));
         self.columns.push(Column { id, nullable: false, hidden: true, ..Column::new(ROWID, Type::Int8) });
         id
     }
 
-    /// The place in `columns` of the column with this id.
+    /// The position in `columns` of the column with this id.
     pub fn place(&self, id: ColumnId) -> Option<usize> {
-        // Ids are places + 1 until a column is dropped.
+        // Ids are positions + 1 until a column is dropped.
         let guess = (id.0 as usize).wrapping_sub(1);
         match self.columns.get(guess) {
             Some(column) if column.id == id => Some(guess),
@@ -477,7 +478,7 @@ impl Table {
         }
     }
 
-    /// The ids of all columns by which rows are told apart, ascending.
+    /// The ids of all columns that identify rows, ascending.
     pub fn key_columns(&self) -> Vec<u32> {
         let unique = self.all_indexes().filter(|index| index.identifies_rows());
         let mut columns: Vec<u32> = unique.flat_map(|index| &index.columns).map(|key| key.column.0).collect();
@@ -486,7 +487,7 @@ impl Table {
         columns
     }
 
-    /// Whether one of the columns at these places tells rows apart, so that a change of it needs the strongest lock.
+    /// Whether a column at one of these positions identifies rows, so that changing it needs the strongest lock.
     pub fn has_key_among(&self, places: &[usize]) -> bool {
         let keys = self.key_columns();
         places.iter().any(|place| keys.contains(&self.columns[*place].id.0))
@@ -497,13 +498,13 @@ impl Table {
         self.place(id).map(|place| &self.columns[place])
     }
 
-    /// The place in `columns` of the column of this name.
+    /// The position in `columns` of the column of this name.
     pub fn place_of_name(&self, name: &str) -> Option<usize> {
         quorate_types::meter::step(self.columns.len() / 4);
         self.columns.iter().position(|column| column.name == name && !column.hidden)
     }
 
-    /// Places and columns that `*` shows.
+    /// The columns that `*` shows, with their positions.
     pub fn visible_columns(&self) -> impl Iterator<Item = (usize, &Column)> {
         self.columns.iter().enumerate().filter(|(_, column)| !column.hidden)
     }
@@ -528,7 +529,7 @@ impl Table {
         self.primary.columns.iter().all(|key| self.column(key.column).is_some_and(|column| !column.hidden))
     }
 
-    /// Places in `columns` of those keys of an index that are columns.
+    /// The positions in `columns` of those keys of an index that are columns.
     pub fn key_places(&self, index: &Index) -> Vec<usize> {
         index.columns.iter().filter_map(|key| self.place(key.column)).collect()
     }

@@ -54,7 +54,7 @@ impl Described for Extension {
 }
 
 impl Extension {
-    /// The edges from the objects that cannot be without it.
+    /// The edges from the objects that depend on the extension.
     pub(super) fn users(&self, catalog: &CatalogView) -> Vec<Dependency> {
         let mut users = Vec::new();
         catalog.tables_of(self.database).for_each(|table| self.users_in_table(table, &mut users));
@@ -62,7 +62,7 @@ impl Extension {
         users.into_iter().map(|user| user.uses(Object::whole(self.id), Tie::Normal)).collect()
     }
 
-    /// Whether a table or view cannot be without it.
+    /// Whether a table or view depends on the extension.
     pub fn is_used_by(&self, table: &Table) -> bool {
         let mut users = Vec::new();
         self.users_in_table(table, &mut users);

@@ -19,12 +19,12 @@ pub enum Deferral {
 tagged! { enum Deferral { 0 Never, 1 Immediate, 2 Deferred } }
 
 impl Deferral {
-    /// Whether SET CONSTRAINTS has a say.
+    /// Whether SET CONSTRAINTS can change the timing.
     pub fn is_deferrable(self) -> bool {
         self != Deferral::Never
     }
 
-    /// The words behind the definition of a constraint, with a blank before them.
+    /// The clause after the definition of a constraint, with a leading blank.
     pub fn clause(self) -> &'static str {
         match self {
             Deferral::Never => "",
@@ -102,7 +102,7 @@ impl IndexColumn {
 }
 
 impl Index {
-    /// Its keys, each with its expression unless it is a column.
+    /// The keys, each with its expression unless it is a column.
     pub fn keys(&self) -> impl Iterator<Item = (&IndexColumn, Option<&KeyExpression>)> {
         let mut expressions = self.expressions.iter();
         self.columns
@@ -110,12 +110,12 @@ impl Index {
             .map(move |key| (key, if key.column == IndexColumn::EXPRESSION { expressions.next() } else { None }))
     }
 
-    /// Its expressions and its predicate.
+    /// The expressions and the predicate.
     pub fn texts(&self) -> impl Iterator<Item = &Stored> {
         self.expressions.iter().map(|key| &key.sql).chain(&self.predicate)
     }
 
-    /// The same, to be changed.
+    /// Mutable access to the expressions and the predicate.
     pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut Stored> {
         self.expressions.iter_mut().map(|key| &mut key.sql).chain(&mut self.predicate)
     }
@@ -149,7 +149,7 @@ impl Index {
         columns
     }
 
-    /// Whether its keys differ at all times. Those of a deferrable constraint do only once it is checked.
+    /// Whether its keys are distinct at all times. Those of a deferrable constraint are only once it is checked.
     pub fn is_always_unique(&self) -> bool {
         self.unique && !self.deferral.is_deferrable()
     }
@@ -195,7 +195,7 @@ impl Table {
         self.primary_key().is_some_and(|key| key.id == index.id)
     }
 
-    /// Places of the INCLUDE columns that the entries of an index hold: those whose values come out as they went in.
+    /// The positions of the INCLUDE columns that the entries of an index hold: those whose values decode exactly.
     pub fn included_places(&self, index: &Index) -> Vec<usize> {
         let places = index.include.iter().filter_map(|column| self.place(*column));
         places.filter(|place| quorate_types::row::is_exact_in_key(&self.columns[*place].ty)).collect()

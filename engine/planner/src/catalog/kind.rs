@@ -1,4 +1,4 @@
-//! The kinds of descriptors, and the questions that each answers so that storing, naming and dropping are written once.
+//! The kinds of descriptors, and the trait that each implements so that storing, naming and dropping are written once.
 
 use super::acl::ObjectClass;
 use super::catalog_view::CatalogView;
@@ -123,7 +123,7 @@ pub trait Kind: Described + Sized {
 
 /// An object with a descriptor of its own.
 pub trait Described: 'static {
-    /// Its OID.
+    /// The object's OID.
     fn id(&self) -> u32;
 
     /// Its kind in messages, such as `table`.
@@ -158,7 +158,7 @@ pub trait Described: 'static {
         Vec::new()
     }
 
-    /// Takes out one of its indexes, constraints, columns or defaults.
+    /// Removes one of its indexes, constraints, columns or defaults.
     fn remove(&mut self, _part: Object) {}
 
     /// The SQL that it keeps, which is parsed whenever a statement uses it.
@@ -166,7 +166,7 @@ pub trait Described: 'static {
         Vec::new()
     }
 
-    /// The objects that it and its parts cannot be without. Its schema or database goes without saying.
+    /// The objects that it and its parts depend on. Its schema or database is implicit.
     fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
         Vec::new()
     }

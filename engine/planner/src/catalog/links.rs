@@ -1,4 +1,4 @@
-//! The lists of a table that other tables make: its partitions, and the foreign keys that point to it.
+//! The lists of a table that are derived from other tables: its partitions, and the foreign keys that point to it.
 //!
 //! ```text
 //!              in memory                             stored
@@ -6,9 +6,9 @@
 //!   2025       partition of events, bound            the same
 //!   users      referenced by [2025.key, 2026.key]    revision 2
 //! ```
-//! If a stored descriptor held these lists, each new partition would write and decode all earlier ones again. So the other end
-//! alone is stored, and a catalog that reads its rows puts the lists together. The revision stands in for them: a transaction that
-//! relies on the table still sees its descriptor change.
+//! If a stored descriptor held these lists, each new partition would rewrite and decode all earlier ones. So only the
+//! other end is stored, and the catalog assembles the lists when it reads its rows. The revision stands in for them: a
+//! transaction that relies on the table still sees its descriptor change.
 //!
 //! Invariant: in a `CatalogView` the lists are complete. A descriptor that is decoded by itself may lack them.
 
@@ -26,9 +26,10 @@ pub struct Links {
     pub has_bounds_below: bool,
     /// The bound of a partition of such a table.
     pub bound: Option<Arc<PartitionBound>>,
-    /// Counts those revisions in which only the partitions changed. Writers of the other partitions do not mind them.
+    /// Counts the revisions in which only the partitions changed. These do not affect writers of the other partitions.
     pub partition_changes: u64,
-    /// Counts the changes of the keys that belong to this partition: it was attached or detached, or is a default that gave some up.
+    /// Counts the changes of the keys that belong to this partition: it was attached or detached, or is a default that
+    /// lost keys.
     pub bound_changes: u64,
 }
 tagged! { struct Links { 1 revision, 2 has_bounds_below, 3 bound, 4 partition_changes, 5 bound_changes } }

@@ -38,7 +38,7 @@ impl Field for MissingValue {
 }
 
 impl Column {
-    /// Its value in a stored row that lacks it; XX001 if the descriptor is damaged.
+    /// The column's value in a stored row that lacks it; XX001 if the descriptor is damaged.
     pub fn missing_value(&self) -> Result<Value> {
         let mut row = [Value::Null];
         if !self.missing.is_null() {

@@ -8,6 +8,17 @@
 //! System tables (`pg_catalog`, `information_schema`, `quorate`) are [`VirtualTable`]s: names and columns are known
 //! here, their rows are made by the executor from a `CatalogView` and the cluster's state.
 //!
+//! ```text
+//!   descriptors    descriptor.rs, kind.rs, index.rs, partition.rs, links.rs, missing.rs, view_definition.rs,
+//!                  user_type.rs, routine.rs, trigger.rs, search_trigger.rs, extension.rs, operator_class.rs
+//!   one version    catalog_view/, basis.rs (the look-ups of a plan), system/ (system tables)
+//!   names          path.rs (search path), names.rs (`reg*` types), written_type.rs (built-in types)
+//!   stored SQL     stored.rs (name references), spelling.rs (current names), definition.rs (constants)
+//!   dependencies   object.rs, depend.rs
+//!   access         role.rs, acl.rs, rights.rs, policy.rs
+//!   bytes          codec/, renumber.rs (new ids for RESTORE)
+//! ```
+//!
 //! Invariant: a `CatalogView` never changes; a plan made with one holds `Arc`s of its descriptors.
 
 pub mod acl;

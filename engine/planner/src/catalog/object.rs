@@ -1,4 +1,4 @@
-//! Objects of the catalog and their parts as nodes of one graph, whose edges say what an object cannot be without.
+//! Objects of the catalog and their parts as nodes of one graph, whose edges are dependencies.
 
 use super::descriptor::ColumnId;
 
@@ -40,7 +40,7 @@ impl Object {
     }
 }
 
-/// The fate of an object when the one that it uses is dropped: `pg_depend.deptype`.
+/// The effect on an object when the one that it uses is dropped: `pg_depend.deptype`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tie {
     /// Dropped with CASCADE; otherwise the DROP is refused.

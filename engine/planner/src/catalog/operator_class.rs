@@ -1,6 +1,6 @@
 //! The operator classes of inverted indexes. A class says how the values of a key are taken apart into terms.
 //!
-//! The place of a class in the lists decides its OID, which descriptors store, so new classes are appended.
+//! The position of a class in the lists decides its OID, which descriptors store, so new classes are appended.
 
 use super::{IndexColumn, IndexMethod};
 use quorate_function::inverted::Class;
@@ -57,7 +57,7 @@ static ALL: LazyLock<Vec<OperatorClass>> = LazyLock::new(|| {
 });
 
 impl OperatorClass {
-    /// All of them, whether or not their extensions are installed.
+    /// All classes, whether or not their extensions are installed.
     pub fn all() -> &'static [OperatorClass] {
         &ALL
     }

@@ -1,4 +1,5 @@
-//! Partitioned tables. One stores no rows: each lies in the partition that its key leads to, which is a table of its own.
+//! Partitioned tables. They store no rows: each row is in the partition that its key routes to, which is a table of its
+//! own.
 //!
 //! ```text
 //!   events   RANGE (day)  ─┬─ events_2025   FROM ('2025-01-01') TO ('2026-01-01')
@@ -27,8 +28,8 @@ tagged! { enum PartitionStrategy { 0 Range, 1 List, 2 Hash } }
 pub struct Partitioning {
     pub strategy: PartitionStrategy,
     pub keys: Vec<PartitionKey>,
-    /// Rows are routed as their keys compare. Before cluster version 5, bounds lacked the shapes of arrays, and the hash of a
-    /// `citext` was that of its spelling.
+    /// Whether rows are routed exactly as their keys compare. Before cluster version 5, bounds lacked the shapes of
+    /// arrays, and the hash of a `citext` depended on its case.
     pub is_exact: bool,
     /// Versions of a table share its partitions.
     partitions: Vec<Arc<Partition>>,
@@ -36,7 +37,7 @@ pub struct Partitioning {
 }
 tagged! { struct Partitioning { 1 strategy, 2 keys, 3 partitions, 4 is_exact } without listed }
 
-/// The values of all lists in order, each with the place of its partition. They are sorted on first use.
+/// The values of all lists in order, each with the index of its partition. They are sorted on first use.
 #[derive(Clone, Debug, Default)]
 struct Listed(OnceLock<Vec<(Vec<u8>, usize)>>);
 
@@ -69,10 +70,10 @@ tagged! { struct Partition { 1 table, 2 bound } }
 /// The keys that belong to a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PartitionBound {
-    /// Those that no other partition has.
+    /// The keys that no other partition has.
     Default,
     List(Vec<Datum>),
-    /// From the first key, up to but without the second.
+    /// From the first key, up to but excluding the second.
     Range(Vec<Datum>, Vec<Datum>),
     Hash {
         modulus: u64,
@@ -84,7 +85,7 @@ tagged! { enum PartitionBound { 0 Default, 1 List(values), 2 Range(from, to), 3 
 /// A value in a bound, or MINVALUE or MAXVALUE.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Datum {
-    /// Its bytes in a key, by which it is compared.
+    /// The value encoded as a key, by which it is compared.
     key: Vec<u8>,
     /// The value as a stored row of one column; empty for MINVALUE and MAXVALUE.
     row: Vec<u8>,
@@ -110,7 +111,7 @@ impl Datum {
         self.key == [u8::MAX]
     }
 
-    /// Its value; `None` for MINVALUE and MAXVALUE.
+    /// The value; `None` for MINVALUE and MAXVALUE.
     pub fn value(&self, ty: &Type) -> Result<Option<Value>> {
         if self.row.is_empty() {
             return Ok(None);
@@ -181,7 +182,7 @@ impl Partitioning {
         self.listed = Listed::default();
     }
 
-    /// Its partitions, in the order of their bounds.
+    /// The partitions, in the order of their bounds.
     pub fn partitions(&self) -> &[Arc<Partition>] {
         &self.partitions
     }
@@ -209,7 +210,7 @@ impl Partitioning {
         self.partitions.last().filter(|last| last.bound == PartitionBound::Default).map(|last| last.table)
     }
 
-    /// The place of the partition that has the rows with this key.
+    /// The index of the partition that has the rows with this key.
     pub fn route(&self, key: &[Value]) -> Option<usize> {
         let bounded = &self.partitions[..self.partitions.len() - usize::from(self.default_partition().is_some())];
         let mut wanted = Vec::new();
@@ -268,7 +269,8 @@ impl Partitioning {
     }
 }
 
-/// The place of the partition with this hash. Partitions are sorted by modulus and remainder, so each modulus takes one search.
+/// The index of the partition with this hash. Partitions are sorted by modulus and remainder, so each modulus takes one
+/// search.
 fn place_of_hash(partitions: &[Arc<Partition>], hash: u64) -> Option<usize> {
     let numbers = |partition: &Arc<Partition>| match partition.bound {
         PartitionBound::Hash { modulus, remainder } => (modulus, remainder),
@@ -291,7 +293,7 @@ impl Table {
         place.map_or(id, |place| self.columns[place].id)
     }
 
-    /// For each column, its place in another table of the same tree. Only a row id may have none.
+    /// For each column, its position in another table of the same tree. Only a row id may have none.
     pub fn places_in(&self, other: &Table) -> Vec<Option<usize>> {
         let rowid = other.columns.iter().position(|column| column.hidden);
         self.columns.iter().map(|it| if it.hidden { rowid } else { other.place_of_name(&it.name) }).collect()

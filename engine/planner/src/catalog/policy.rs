@@ -1,4 +1,4 @@
-//! Row security: the policies of a table, and the roles that they bind.
+//! Row security: the policies of a table, and the roles that they apply to.
 //!
 //! A condition is kept as the query `SELECT 1 FROM table WHERE condition`, so that its subqueries keep their meaning as those
 //! of a view do.
@@ -13,9 +13,9 @@ use crate::parser::PolicyCommand;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RowSecurity {
     pub enabled: bool,
-    /// FORCE: the policies bind the table's owner too.
+    /// FORCE: the policies apply to the table's owner too.
     pub forced: bool,
-    /// In the order of their names.
+    /// The policies, sorted by name.
     pub policies: Vec<Policy>,
 }
 tagged! { struct RowSecurity { 1 enabled, 2 forced, 3 policies } }
@@ -38,7 +38,7 @@ tagged! { struct Policy { 1 id, 2 name, 3 command, 4 restrictive, 5 roles, 6 usi
 tagged! { enum PolicyCommand { 0 All, 1 Select, 2 Insert, 3 Update, 4 Delete } }
 
 impl Policy {
-    /// Its conditions.
+    /// The USING and WITH CHECK conditions.
     pub fn texts(&self) -> impl Iterator<Item = &Stored> {
         self.using.iter().chain(&self.check)
     }
@@ -71,7 +71,7 @@ impl CatalogView {
             && (table.security.forced || !actor.owns(self, ObjectClass::Table, table.id.0))
     }
 
-    /// The policies that bind a role; `None` if it passes row security. Without a policy it gets no rows.
+    /// The policies that apply to a role; `None` if it bypasses row security. Without a policy it gets no rows.
     pub fn policies_for<'t>(&self, actor: &Actor, table: &'t Table) -> Option<Vec<&'t Policy>> {
         let binds = |policy: &&Policy| policy.roles.iter().any(|role| *role == PUBLIC || actor.holds(*role));
         self.hides_rows(actor, table).then(|| table.security.policies.iter().filter(binds).collect())

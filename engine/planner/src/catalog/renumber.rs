@@ -24,7 +24,7 @@ pub fn renumbered_oid(oid: u32, new_id: &mut dyn FnMut(u32) -> u32) -> u32 {
 impl Descriptor {
     /// A copy in which each id, its own among them, is replaced.
     pub fn renumbered(&self, new_id: &mut dyn FnMut(u32) -> u32) -> Result<Descriptor> {
-        // Decoded anew, it shares nothing with the original.
+        // A freshly decoded copy shares nothing with the original.
         let mut copy = Descriptor::from_bytes(&self.to_bytes()?)?;
         copy.renumber(&mut |oid| renumbered_oid(oid, new_id));
         Ok(copy)

@@ -1,4 +1,4 @@
-//! What a role may do, at one version of the catalog.
+//! The rights of a role, at one version of the catalog.
 //!
 //! ```text
 //!   role ──member of──► roles whose rights it has ──► access lists ──► Rights
@@ -25,12 +25,12 @@ use std::sync::Arc;
 const READ_ALL_DATA: RoleId = RoleId(6_181);
 /// Writes every table.
 const WRITE_ALL_DATA: RoleId = RoleId(6_182);
-/// Sees what others do.
+/// Sees the activity of other roles.
 const READ_ALL_STATS: RoleId = RoleId(3_375);
 /// `pg_database_owner`: stands for the owner of the current database.
 pub const DATABASE_OWNER: RoleId = RoleId(system::DATABASE_OWNER);
 
-/// Where the record of an object is kept: ids of system objects are only unique within their class.
+/// The id under which an object's record is stored. Ids of system objects are unique only within their class.
 pub fn record_id(class: ObjectClass, id: u32) -> u32 {
     let has_own = match class {
         ObjectClass::Database => id == POSTGRES_DATABASE.0,
@@ -40,12 +40,12 @@ pub fn record_id(class: ObjectClass, id: u32) -> u32 {
     if has_own || id >= FIRST_USER_OID { id } else { 0xf000_0000 | (class as u32) << 20 | id }
 }
 
-/// A role with all that counts when it wants something.
+/// A role with everything needed to check its rights.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Actor {
     /// The role.
     pub role: RoleId,
-    /// Its name.
+    /// The role's name.
     pub name: Arc<str>,
     /// May do everything.
     pub superuser: bool,
@@ -94,7 +94,8 @@ impl Actor {
         } else if class == ObjectClass::Schema && (reads || writes || view.is_temporary(SchemaId(id))) {
             rights = rights.and(Rights::USAGE);
         }
-        // TEMPORARY on the database stands for CREATE. The writer of the catalog keeps a session to its own temporary schema.
+        // TEMPORARY on the database stands for CREATE. The catalog writer restricts a session to its own temporary
+        // schema.
         let temporary = view.schema(SchemaId(id)).filter(|it| class == ObjectClass::Schema && it.node.is_some());
         if temporary.is_some_and(|it| self.rights_on(view, ObjectClass::Database, it.database.0).has(Rights::TEMPORARY))
         {
@@ -119,7 +120,7 @@ impl Actor {
         rights.fold(Rights::NONE, Rights::and)
     }
 
-    /// What it may pass on of an object.
+    /// The rights on an object that it may grant to others.
     pub fn grantable_on(&self, view: &CatalogView, class: ObjectClass, id: u32) -> Rights {
         if self.superuser {
             return Rights(u16::MAX);
@@ -185,7 +186,7 @@ impl CatalogView {
         of_database && self.schema(SchemaId(schema)).is_some_and(|schema| schema.name == "public")
     }
 
-    /// The rights on an object as they were written down, or as a system object began with them.
+    /// The stored rights on an object, or the initial ones of a system object.
     pub fn written_acl(&self, class: ObjectClass, id: u32) -> Option<Cow<'_, Acl>> {
         if let Some(acl) = self.ownership(class, id).and_then(|known| known.acl.as_ref()) {
             return Some(Cow::Borrowed(acl));

@@ -2,14 +2,15 @@
 //!
 //! ```text
 //!   descriptor of a role        id, name, login, superuser, verifier       earlier releases read it, too
-//!   record beside it            RoleRecord: all else that makes a role
-//!   record beside an object     Ownership: its owner, and what others may do with it (and with its columns)
+//!   record beside it            RoleRecord: the role's other attributes
+//!   record beside an object     Ownership: its owner, and the rights on it and its columns
 //! ```
-//! Records lie under keys of their own (see `store`), which earlier releases pass over: they go on to read the catalog, and
-//! enforce nothing, as ever. An object without a record belongs to `postgres` and has the rights that PostgreSQL gives it.
+//! Records are stored under separate keys (see `store`), which earlier releases skip: they can still read the catalog,
+//! and enforce no rights, as before. An object without a record belongs to `postgres` and has PostgreSQL's default
+//! rights.
 //!
 //! Invariant: a role without a record comes from a release in which every role could do everything; it is a member of
-//! `postgres`, which owns what there was.
+//! `postgres`, which owns all objects of that time.
 
 use super::acl::Acl;
 use super::codec::tagged;
@@ -20,9 +21,9 @@ use bincode::{Decode, Encode};
 /// A role that may own things or log in.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Role {
-    /// Its id.
+    /// The role's id.
     pub id: RoleId,
-    /// Its name.
+    /// The role's name.
     pub name: String,
     /// May log in.
     pub login: bool,
@@ -30,13 +31,13 @@ pub struct Role {
     pub superuser: bool,
     /// The verifier of its password in PostgreSQL's form (`SCRAM-SHA-256$4096:...`).
     pub verifier: Option<String>,
-    /// What else it is.
+    /// The role's other attributes.
     pub record: RoleRecord,
 }
 
 tagged! { struct Role { 1 id, 2 name, 3 login, 4 superuser, 5 verifier } without record }
 
-/// What a role is besides its descriptor.
+/// The attributes of a role that are stored outside its descriptor.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct RoleRecord {
     /// Has the rights of the roles that it is a member of without SET ROLE.
@@ -45,19 +46,19 @@ pub struct RoleRecord {
     pub create_role: bool,
     /// May make databases.
     pub create_db: bool,
-    /// May replicate, by PostgreSQL's name.
+    /// The REPLICATION attribute.
     pub replication: bool,
-    /// Passes row-level security, by PostgreSQL's name.
+    /// The BYPASSRLS attribute: row security does not apply.
     pub bypass_rls: bool,
-    /// Sessions that it may have at a time; -1: as many as it likes.
+    /// Maximum concurrent sessions; -1 for no limit.
     pub connection_limit: i32,
-    /// Its password is good until then, in microseconds since 2000 (the extremes are infinite).
+    /// When its password expires, in microseconds since 2000. The extremes mean infinity.
     pub valid_until: Option<i64>,
     /// The roles that it is a member of.
     pub member_of: Vec<Membership>,
-    /// What its sessions begin with, in all databases (`None`) or in one.
+    /// The initial settings of its sessions, in all databases (`None`) or in one.
     pub settings: Vec<(Option<DatabaseId>, Settings)>,
-    /// What others may do with the objects that it will make.
+    /// The default privileges on the objects that it will create.
     pub defaults: Vec<DefaultAcl>,
 }
 
@@ -65,7 +66,7 @@ pub struct RoleRecord {
 pub type Settings = Vec<(String, String)>;
 
 impl Default for RoleRecord {
-    /// What CREATE ROLE makes.
+    /// The defaults of CREATE ROLE.
     fn default() -> RoleRecord {
         RoleRecord {
             inherit: true,
@@ -83,13 +84,13 @@ impl Default for RoleRecord {
 }
 
 impl RoleRecord {
-    /// That of a superuser of a new cluster.
+    /// The record of a superuser of a new cluster.
     pub fn of_superuser() -> RoleRecord {
         let most = RoleRecord::default();
         RoleRecord { create_role: true, create_db: true, replication: true, bypass_rls: true, ..most }
     }
 
-    /// That of a role which an earlier release has made.
+    /// The record of a role that an earlier release created.
     pub fn unwritten(superuser: bool) -> RoleRecord {
         if superuser {
             return RoleRecord::of_superuser();
@@ -99,10 +100,10 @@ impl RoleRecord {
     }
 }
 
-/// Being a member of a role.
+/// A membership in a role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Membership {
-    /// Of which.
+    /// The role that it is a member of.
     pub role: RoleId,
     /// WITH ADMIN OPTION: may make others members.
     pub admin: bool,
@@ -113,11 +114,11 @@ pub struct Membership {
 /// Rights on objects that are still to be made in a database: ALTER DEFAULT PRIVILEGES.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct DefaultAcl {
-    /// Its id.
+    /// The id of this entry.
     pub id: u32,
-    /// In which database.
+    /// The database that it applies to.
     pub database: DatabaseId,
-    /// In which schema; `None`: in all, instead of PostgreSQL's own defaults.
+    /// The schema that it applies to. `None` means all, and replaces PostgreSQL's own defaults.
     pub schema: Option<SchemaId>,
     /// PostgreSQL's letter for the kind of object: `r`, `S`, `f`, `T` or `n`.
     pub kind: char,
@@ -126,7 +127,7 @@ pub struct DefaultAcl {
 }
 
 impl DefaultAcl {
-    /// Whether it says what is granted on objects of this kind there.
+    /// Whether this is the entry for objects of this kind in this database and schema.
     pub fn is_for(&self, database: DatabaseId, schema: Option<SchemaId>, kind: char) -> bool {
         self.database == database && self.schema == schema && self.kind == kind
     }
@@ -135,9 +136,9 @@ impl DefaultAcl {
 /// The owner and the access lists of an object.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Ownership {
-    /// Its owner.
+    /// The object's owner.
     pub owner: RoleId,
-    /// The rights on it; `None`: those that its kind has by itself.
+    /// The rights on the object; `None` means the defaults of its kind.
     pub acl: Option<Acl>,
     /// The rights on single columns.
     pub columns: Vec<(ColumnId, Acl)>,
@@ -146,14 +147,14 @@ pub struct Ownership {
 }
 
 impl Default for Ownership {
-    /// Of an object without a record.
+    /// The ownership of an object without a record.
     fn default() -> Ownership {
         Ownership::of(POSTGRES_ROLE)
     }
 }
 
 impl Ownership {
-    /// Of a new object.
+    /// The ownership of a new object.
     pub fn of(owner: RoleId) -> Ownership {
         Ownership { owner, acl: None, columns: Vec::new(), settings: Vec::new() }
     }

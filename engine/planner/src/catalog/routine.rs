@@ -1,9 +1,9 @@
-//! Functions and procedures that users make.
+//! User-defined functions and procedures.
 //!
 //! A routine keeps the OIDs of its types and the text of its body. Both are looked up when it is called, so it follows changes
 //! of the types, and a body in a string sees the tables of that moment. The statements of a standard body are stored SQL.
 //!
-//! Its entry among the names of its schema is `name`, a NUL and the OIDs of its inputs, so overloads lie side by side.
+//! Its entry among the names of its schema is `name`, a NUL and the OIDs of its inputs, so overloads are adjacent.
 
 use super::acl::ObjectClass;
 use super::codec::tagged;
@@ -30,7 +30,7 @@ pub struct Polymorphic {
     pub name: &'static str,
     /// Arguments are cast to a common type, and need not have the same.
     pub is_compatible: bool,
-    /// It is an array, it is none, or it may be either.
+    /// Whether it must be an array or must not be one; `None` if it may be either.
     pub is_array: Option<bool>,
 }
 
@@ -70,7 +70,7 @@ pub struct Routine {
     pub body: String,
     /// The body is `RETURN ...` or `BEGIN ATOMIC ... END`, not a string.
     pub is_standard: bool,
-    /// The statements of such a body with the meanings of their names; empty if these could not be kept.
+    /// The statements of a standard body with their name references; empty if these could not be stored.
     pub statements: Vec<Stored>,
     pub volatility: Volatility,
     /// A NULL argument gives NULL without a call.
@@ -165,7 +165,7 @@ impl Routine {
         self.parameters.iter().filter(|parameter| parameter.mode.is_output())
     }
 
-    /// The OIDs of the types of its inputs, which tell it from others of its name.
+    /// The OIDs of its input types, which distinguish it from its overloads.
     pub fn input_types(&self) -> Vec<u32> {
         self.inputs().map(|parameter| parameter.ty).collect()
     }
@@ -175,7 +175,7 @@ impl Routine {
         self.is_procedure || self.id == 0
     }
 
-    /// Whether it has a standard body whose names were not kept.
+    /// Whether it has a standard body without name references.
     pub fn is_unresolved(&self) -> bool {
         self.is_standard && self.statements.is_empty()
     }
@@ -292,7 +292,7 @@ impl CatalogView {
         format!("{}.{name}", quote_ident(self.schema_name(routine.schema).unwrap_or_default()))
     }
 
-    /// The same with the types of its inputs, as `regprocedure` shows it.
+    /// The name of a routine with its input types, as `regprocedure` shows it.
     pub fn routine_signature(&self, path: &SearchPath, routine: &Routine) -> String {
         let types: Vec<String> = routine.inputs().map(|input| self.declared_name(path, input.ty)).collect();
         format!("{}({})", self.spelled_routine(Some(path), routine), types.join(","))

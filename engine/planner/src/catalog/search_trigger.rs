@@ -40,7 +40,7 @@ impl Trigger {
             if !self.for_each_row || self.timing != Timing::Before || self.events != Events::UPDATE {
                 return Err(invalid("must be fired BEFORE UPDATE, for each row"));
             }
-            // The text tells apart what `=` does not, such as 1.0 and 1.00.
+            // Comparing the text distinguishes values that `=` does not, such as 1.0 and 1.00.
             let body = "BEGIN IF NEW::text = OLD::text THEN RETURN NULL; END IF; RETURN NEW; END";
             return Ok(Routine {
                 settings: vec![("extra_float_digits".to_owned(), "1".to_owned())],

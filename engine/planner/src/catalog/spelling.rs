@@ -1,10 +1,10 @@
-//! Stored SQL with today's names, such that it means the same when it is read without its places.
+//! Spells stored SQL with the current names, so that it means the same when it is read without its name references.
 //!
 //! ```text
 //!   kept          norm(name) <> 'm' AND lower(name) = (home).zip
 //!   for a dump    public.norm((name)::text) <> 'medium' AND lower(name) = (home).code
 //! ```
-//! Arguments get casts only if the routine has rivals of the same name.
+//! Arguments get casts only if the routine is overloaded.
 
 use super::names::spelled_name;
 use super::routine::{Mode, Routine};
@@ -24,7 +24,7 @@ pub type Edits = Vec<(Range<usize>, String)>;
 const MAX_LISTED: usize = 16 << 20;
 
 impl Stored {
-    /// The text with today's names and their schemas. `table` is the one that keeps it.
+    /// The text with the current names and their schemas. `table` is the table that stores it.
     pub fn sql(&self, catalog: &CatalogView, table: Option<&Table>) -> Cow<'_, str> {
         if self.places().is_empty() {
             return self.with_schemas(catalog, table);
@@ -35,7 +35,7 @@ impl Stored {
         Cow::Owned(self.edited(edits).written().to_owned())
     }
 
-    /// The text for the binder, which takes all names from their places but those of the table that keeps it.
+    /// The text for the binder, which resolves all names by their references, except those of the table that stores it.
     pub fn current(&self, catalog: &CatalogView, table: Option<&Table>) -> Cow<'_, Stored> {
         if let Cow::Owned(text) = self.with_schemas(catalog, table) {
             return Cow::Owned(Stored::bare(text));
@@ -77,7 +77,7 @@ impl Stored {
 }
 
 impl Name {
-    /// Today's text for a name that means the same wherever it stands.
+    /// The current text for a name that means the same in any context.
     fn spelled(&self, catalog: &CatalogView, path: Option<&SearchPath>) -> Option<String> {
         match self {
             Name::Constant(oid) => spelled_name(catalog, path, ObjectKind::Relation, *oid).map(|name| quoted(&name)),
@@ -99,7 +99,7 @@ impl Name {
         }
     }
 
-    /// Today's value of the string at this place, for the binder.
+    /// The current value of the string at this reference, for the binder.
     pub fn string(&self, catalog: &CatalogView) -> Option<String> {
         match self {
             Name::Constant(oid) => spelled_name(catalog, None, ObjectKind::Relation, *oid),
@@ -163,7 +163,7 @@ impl CatalogView {
         self.spelled_routine(path.filter(|_| !is_built_in(&routine.name)), routine)
     }
 
-    /// A text in which no routine on the path can take the place of a built-in function.
+    /// Qualifies built-in calls in a text, so that no routine on the path can capture them.
     pub fn with_built_in_calls<'t>(&self, path: &SearchPath, text: &'t str) -> Cow<'t, str> {
         let outline = Outline::of(text);
         let is_taken = |at: &usize| {
@@ -242,7 +242,7 @@ impl CatalogView {
         attributes.iter().zip(1..).map(|((name, _), number)| (ColumnId(number), name.as_str())).collect()
     }
 
-    /// Today's name of an attribute or column.
+    /// The current name of an attribute or column.
     pub fn attribute_name(&self, holder: u32, id: ColumnId) -> Option<&str> {
         match self.table(TableId(holder)) {
             Some(table) => table.column(id).map(|column| column.name.as_str()),

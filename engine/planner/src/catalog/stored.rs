@@ -1,23 +1,25 @@
-//! SQL that the catalog keeps: its text, and the object that each name in it meant when it was written.
+//! SQL that the catalog stores: its text, and a name reference ([`NameRef`]) for the object that each name meant when
+//! it was written.
 //!
 //! ```text
 //!   sql      price > 0 AND id < nextval('numbers'::regclass)
-//!   places   ^^^^^ column 2 ^^ column 1 ^^^^^^^^^ relation 16390
+//!   refs     ^^^^^ column 2 ^^ column 1 ^^^^^^^^^ relation 16390
 //! ```
-//! The binder takes each name that has a place from there, and a call without a place is built in. So a rename rewrites nothing,
-//! and neither a search path nor a newer object has a say. `spelling` gives the text today's names, for people and dumps.
+//! The binder resolves each name by its reference, and a call without one is built in. So a rename rewrites nothing,
+//! and neither a search path nor a newer object can change the meaning. `spelling` gives the text the current names,
+//! for people and dumps.
 //!
-//! A query also keeps each relation of its FROM clauses as it was ([`Source`]). It is bound against those columns under those
-//! names, so `*`, NATURAL and bare names go on to mean what they meant, whatever is added to a table or renamed in it.
+//! A query also stores each relation of its FROM clauses as it was ([`Source`]). It is bound against those columns
+//! under those names, so `*`, NATURAL and bare names keep their meaning, whatever is added to a table or renamed in it.
 //!
 //! ```text
 //!   written under        first byte   has
-//!   cluster version 5    fe           all places
-//!   cluster version 4    ff           places up to `Name::Routine`; it gets the others before a rename (`binder::resolve_again`)
-//!   earlier versions     text         no places: it is searched for names, and rewritten by a rename (`definition`)
+//!   cluster version 5    fe           all references
+//!   cluster version 4    ff           those up to `Name::Routine`; the rest before a rename (`binder::resolve_again`)
+//!   earlier versions     text         none: it is searched for names, and rewritten by a rename (`definition`)
 //! ```
 //!
-//! Invariant: places are in order and do not overlap.
+//! Invariant: name references are in order and do not overlap.
 
 use super::codec::{Field, Unreadable, tagged};
 use super::user_type::definer;
@@ -34,7 +36,7 @@ use std::ops::Range;
 #[derive(Clone, Debug, Default)]
 pub struct Stored {
     sql: String,
-    /// `None`: bare text.
+    /// The name references; `None` for bare text.
     places: Option<Vec<NameRef>>,
     /// The attributes that it means by their positions, as `ROW(1, 2)::pair` does. `None` in the forms before version 5.
     positional: Option<Vec<(u32, ColumnId)>>,
@@ -49,7 +51,7 @@ impl PartialEq for Stored {
 
 impl Eq for Stored {}
 
-/// The first bytes of stored texts with places. Bare text is stored as a string, and no UTF-8 begins so.
+/// The first byte of a stored text with name references. Bare text is stored as a string, and no UTF-8 begins with it.
 const PLACED: u8 = 0xff;
 const RESOLVED: u8 = 0xfe;
 
@@ -88,12 +90,12 @@ impl Field for Stored {
     }
 }
 
-/// A name in the text.
+/// A name reference: a name in the text, and the object that it means.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NameRef {
-    /// Its bytes.
+    /// The bytes of the name in the text.
     pub bytes: Range<usize>,
-    /// Its meaning.
+    /// The meaning of the name.
     pub name: Name,
 }
 
@@ -129,7 +131,7 @@ pub enum Name {
     Cast(u32),
     /// A parameter of the routine whose body this is, by its slot.
     Variable(usize),
-    /// The relation that a statement changes. The place includes the alias that it got if it had none.
+    /// The relation that a statement changes. The reference includes the alias that was added if it had none.
     Target(u32, Option<String>),
     /// The closing parenthesis of a ROW that is cast to a composite type: the type or relation, and the number of its fields.
     RowEnd(u32, usize),
@@ -190,7 +192,7 @@ pub struct Source {
 
 tagged! { struct Source { 1 relation, 2 alias, 3 schema, 4 columns, 5 read, 6 by_key } }
 
-/// Another object that a text cannot do without.
+/// Another object that a text depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Used {
     /// A relation as a whole.
@@ -204,7 +206,8 @@ pub enum Used {
 }
 
 impl Used {
-    /// The object that a constant of a `reg*` type or array needs. Schemas and roles may go: the constant is then a number.
+    /// The object that a constant of a `reg*` type or array depends on. Schemas and roles may be dropped: the constant
+    /// is then a number.
     fn named_by(ty: u32, oid: u32) -> Option<Used> {
         let ty = Type::from_oid(ty, -1).filter(|_| id_within(oid) >= FIRST_USER_OID)?;
         match ty.element().unwrap_or(&ty) {
@@ -239,12 +242,12 @@ impl Stored {
         self.positional.as_deref().unwrap_or_default()
     }
 
-    /// Whether it has all places that version 5 knows.
+    /// Whether it has all name references that version 5 records.
     pub fn is_resolved(&self) -> bool {
         self.positional.is_some()
     }
 
-    /// Takes out all that nodes of cluster version 4 cannot read.
+    /// Removes everything that nodes of cluster version 4 cannot read.
     pub fn limit_to_version_4(&mut self) {
         self.positional = None;
         self.places.iter_mut().for_each(|places| places.retain(|place| place.name.is_of_version_4()));
@@ -255,18 +258,18 @@ impl Stored {
         Stored { sql: sql.into(), places: None, positional: None }
     }
 
-    /// Whether the meanings of its names are not kept.
+    /// Whether the text has no name references.
     pub fn is_bare(&self) -> bool {
         self.places.is_none()
     }
 
-    /// The text with the names of the day on which it was written.
+    /// The text with the names that objects had when it was written.
     pub fn written(&self) -> &str {
         &self.sql
     }
 
-    /// Whether PostgreSQL takes it for no default of a value of `ty`: it is NULL, and needs no conversion to become one. So NULL
-    /// counts for a type with a length or precision, and overrides the default of a domain.
+    /// Whether PostgreSQL treats the text as no default for a value of `ty`: it is NULL, and needs no conversion. So
+    /// NULL does count as a default for a type with a length or precision, and overrides the default of a domain.
     pub(super) fn is_no_default_of(&self, ty: &Type) -> bool {
         let has_null = self.sql.as_bytes().windows(4).any(|word| word.eq_ignore_ascii_case(b"null"));
         if !has_null || ty.typmod() >= 0 || ty.is_domain() {
@@ -297,12 +300,12 @@ impl Stored {
         }
     }
 
-    /// The names in [`Stored::written`].
+    /// The name references into [`Stored::written`].
     pub fn places(&self) -> &[NameRef] {
         self.places.as_deref().unwrap_or_default()
     }
 
-    /// The text with parts replaced. An edit is a whole place or lies outside of all; edits are in order.
+    /// The text with parts replaced. Each edit covers a whole name reference or touches none. Edits are in order.
     pub fn edited(&self, edits: impl IntoIterator<Item = (Range<usize>, String)>) -> Stored {
         let (mut sql, mut copied) = (String::with_capacity(self.sql.len()), 0);
         let mut places = self.places.clone();
@@ -329,7 +332,8 @@ impl Stored {
         Stored { sql, places, positional: self.positional.clone() }
     }
 
-    /// The text with its constants fixed: read as the session does, and written for all. Those that name anything keep a place.
+    /// The text with its constants fixed: parsed as the session does, and printed independently of it. Constants that
+    /// name an object keep a reference.
     ///
     /// # Errors
     /// A constant means nothing in the session, such as the name of a relation that does not exist.

@@ -61,7 +61,7 @@ impl Trigger {
         }
     }
 
-    /// The edges to its function, and to what it names.
+    /// The edges to its function, and to the objects that it names.
     pub(super) fn uses(&self, table: &Table) -> Vec<Dependency> {
         let user = Object::whole(self.id);
         let columns = self.columns.iter().copied().chain(self.condition.iter().flat_map(Stored::columns));

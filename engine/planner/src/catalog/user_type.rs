@@ -30,8 +30,8 @@ pub struct UserType {
     pub default: Option<Stored>,
     /// The CHECK constraints of a domain, by name.
     pub checks: Vec<DomainCheck>,
-    /// Rises whenever a composite type loses an attribute: under one number, a place means one attribute, whatever its name. It is
-    /// 0 for a type that was last changed before cluster version 5.
+    /// Rises whenever a composite type loses an attribute. Under one number, a position means one attribute, whatever
+    /// its name. It is 0 for a type that was last changed before cluster version 5.
     pub layout: u64,
 }
 
@@ -45,7 +45,7 @@ pub struct DomainCheck {
     pub name: String,
     /// A condition over a row of [`UserType::value_table`].
     pub condition: Stored,
-    /// Values that existed were checked.
+    /// Whether the existing values were checked.
     pub validated: bool,
 }
 
@@ -290,7 +290,8 @@ impl CatalogView {
         Type::by_name(&name).is_none() && self.resolve_type(path, None, &name).is_some_and(|found| found.same_base(ty))
     }
 
-    /// The text that a value of an enum or composite type, or of an array of one, has today. `stored` is a row with the value in column 0.
+    /// The current text of a value of an enum or composite type, or of an array of one. `stored` is a row with the
+    /// value in column 0.
     pub fn spelled_labels(&self, ty: u32, stored: &[u8]) -> Option<String> {
         let (ty, mut row, mut text) = (self.type_by_oid(ty, -1)?, [Value::Null], String::new());
         decode_row(stored, &[(0, 0, ty.clone())], &mut row).ok()?;

@@ -1,7 +1,7 @@
 //! The part of a table's descriptor that makes it a view or a materialized view.
 //!
 //! As in `pg_class`, both are relations like any table: they have columns, an owner, rights and comments. A view stores no rows;
-//! the binder puts its query in its place. A materialized view stores the rows that its query gave at the last REFRESH.
+//! the binder replaces it by its query. A materialized view stores the rows that its query gave at the last REFRESH.
 
 use super::codec::tagged;
 use super::{Stored, Table};
@@ -13,7 +13,7 @@ pub struct View {
     /// The names that the query gives its columns. The view may have others.
     pub names: Vec<String>,
     pub materialized: bool,
-    /// A materialized view cannot be read from WITH NO DATA until its next REFRESH.
+    /// Set by WITH NO DATA: the materialized view cannot be read until its next REFRESH.
     pub unpopulated: bool,
     /// Names and values, in the order of `pg_class.reloptions`.
     pub options: Vec<(String, String)>,
@@ -25,9 +25,9 @@ tagged! { struct View { 1 query, 2 names, 3 materialized, 4 unpopulated, 5 optio
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CheckOption {
     None,
-    /// The view's own.
+    /// The view's own conditions.
     Local,
-    /// Its own, and those of all views below it.
+    /// The view's own conditions, and those of all views below it.
     Cascaded,
 }
 

@@ -1,7 +1,7 @@
 //! Groups and aggregates.
 //!
-//! A condition on keys that are plain columns holds for whole groups and goes below. MIN or MAX of a column alone reads
-//! one row, if an index gives the rows in its order.
+//! A condition on keys that are plain columns holds for whole groups, and is pushed below the aggregation. A lone MIN
+//! or MAX of a column reads one row, if an index gives the rows in its order.
 
 use super::build::{Built, Planner, Want, has_subquery};
 use super::scan::access::{self, Order};
@@ -28,8 +28,8 @@ impl Planner {
         {
             return self.build(apart, conjuncts, &Want::columns(want.columns.clone()));
         }
-        // A condition on keys that are plain columns holds for whole groups: it goes below. Not so with several grouping
-        // sets, where a key may be NULL for all rows.
+        // A condition on keys that are plain columns holds for whole groups, so it is pushed down. Not so with several
+        // grouping sets, where a key may be NULL for all rows.
         let plain: BTreeSet<ColId> = groups
             .iter()
             .filter(|(col, expr)| matches!(expr, Expr::Column { slot, .. } if *slot == col.id))
@@ -77,8 +77,8 @@ impl Planner {
         self.aggregate_node(built, groups, sets, aggregates).and_then(|built| self.filter(built, here))
     }
 
-    /// A projection below the groups computes what is volatile: once for each row that is aggregated, and there it may wait
-    /// for values of sequences.
+    /// Moves volatile expressions into a projection below the groups. They run once for each aggregated row there, and
+    /// may wait for values of sequences.
     fn volatile_first(
         &mut self,
         input: Rel,

@@ -1,8 +1,9 @@
 //! From relations to operators.
 //!
-//! `build` takes a relation, the conditions that hold above it, and what is wanted of it; it returns an operator with
-//! the layout of its rows. Conditions travel down as lists of conjuncts over column ids and become spans, filters or
-//! join keys where all their columns are present; then ids become slots of the layout, or slots of rows outside.
+//! `build` takes a relation, the conditions that hold above it, and the requirements of its consumer. It returns an
+//! operator with the layout of its rows. Conditions are pushed down as lists of conjuncts over column ids, and become
+//! spans, filters or join keys where all their columns are present. Then ids become slots of the layout, or slots of
+//! outer rows.
 //!
 //! Invariant: the rows of a `Built` satisfy all conjuncts that were passed in.
 //! Invariant: a layout holds every wanted column that the relation makes.
@@ -21,9 +22,9 @@ use quorate_types::stack::Room;
 use quorate_types::{Type, Value, meter};
 use std::collections::BTreeSet;
 
-/// The most nodes of an expression that is put into another: each step would copy a larger one.
+/// Maximum nodes of an expression that is merged into another: each step would copy a larger one.
 const MOST_MERGED: usize = 64;
-/// Rows of joins keep columns that nothing reads any more, up to so many.
+/// Rows of joins keep up to this many columns that nothing reads any more.
 const MOST_UNREAD: usize = 64;
 
 /// An operator and the columns of its rows.
@@ -33,7 +34,7 @@ pub(super) struct Built {
     pub(super) order: Order,
 }
 
-/// What is wanted of a relation by those above.
+/// The requirements that the operators above place on a relation.
 #[derive(Clone, Default)]
 pub(super) struct Want {
     pub(super) columns: BTreeSet<ColId>,
@@ -43,7 +44,7 @@ pub(super) struct Want {
     pub(super) limit: Option<Expr>,
     /// About so many rows will be read, if they come in that order. Unlike `limit`, it promises nothing.
     pub(super) expected: Option<f64>,
-    /// Of those, the rows that OFFSET drops.
+    /// How many of those rows OFFSET drops.
     pub(super) skipped: f64,
 }
 
@@ -72,16 +73,16 @@ pub(super) struct Planner {
     pub(super) indexes: super::scan::computed::Indexes,
     pub(super) splits: crate::plan::partition::Splits,
     pub(super) cte_queries: Vec<Option<Query>>,
-    /// Those that stay where they are and have been rewritten.
+    /// The WITH queries that are not inlined, and have been rewritten.
     pub(super) cte_rewritten: BTreeSet<usize>,
-    /// How often each is named.
+    /// How often each WITH query is referenced.
     pub(super) cte_uses: Vec<usize>,
     pub(super) cte_nodes: Vec<Option<Node>>,
     /// The relation that is being rewritten may run more than once.
     pub(super) is_repeated: bool,
     pub(super) estimator: Estimator,
     pub(super) fired: RuleSet,
-    /// While a filter is planned of whose rows only the first are read: the rows that it will see.
+    /// While planning a filter of which only the first rows are read: the number of rows that it will see.
     pub(super) rows_filtered: Option<f64>,
     /// The passes of dependent joins that are being planned, one inside the other.
     pub(super) open_passes: usize,
@@ -131,7 +132,7 @@ impl Planner {
         Ok((planned, std::mem::replace(&mut self.fired, before)))
     }
 
-    /// The rows that those above will read, if these are only the first.
+    /// The number of rows that the operators above will read, if they read only the first ones.
     pub(super) fn rows_read(&self, want: &Want) -> Option<f64> {
         want.expected.or_else(|| want.limit.as_ref().map(|limit| self.estimator.limit_rows(limit)))
     }
@@ -182,7 +183,7 @@ impl Planner {
         Built { node: Node { kind: NodeKind::Project { input: Box::new(node), exprs }, types, rows }, layout, order }
     }
 
-    /// Slots in the place of column ids: of the row at hand, or of a row outside.
+    /// Replaces column ids by slots, of the current row or of an outer row.
     pub(super) fn slots(&self, mut expr: Expr, layout: &[ColId]) -> Result<Expr> {
         let mut missing = None;
         expr.transform(&mut |part| {
@@ -309,7 +310,7 @@ impl Planner {
         }
     }
 
-    /// As [`Planner::filter`], for rows of which those above may read only the first.
+    /// Like [`Planner::filter`], for rows of which those above may read only the first.
     pub(super) fn filter_for(&mut self, built: Built, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
         let first = self.rows_read(want).filter(|_| access::satisfied(&built.order, &want.order));
         let before = std::mem::replace(&mut self.rows_filtered, first.map(|first| first / cost::FILTERED));
@@ -320,7 +321,7 @@ impl Planner {
 
     /// Keeps rows that satisfy all conjuncts; subqueries in them become Apply operators first.
     pub(super) fn filter(&mut self, mut built: Built, conjuncts: Vec<Expr>) -> Result<Built> {
-        // What needs no subquery goes first.
+        // Conditions without subqueries go first.
         let (later, mut first): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().partition(has_subquery);
         cost::cheapest_first(&mut first);
         // Each of the others sees only the rows that have passed those before it.
@@ -434,12 +435,12 @@ impl Planner {
     }
 }
 
-/// An operator without rows, to stand where another was taken from.
+/// An operator without rows, as a placeholder for one that was moved out.
 pub(super) fn nothing() -> Node {
     Node { kind: NodeKind::Values { rows: Vec::new() }, types: Vec::new(), rows: 0.0 }
 }
 
-/// Whether a projection can be computed from what is below another: nothing costly or volatile would be done twice.
+/// Whether a projection can be merged with the one below it without computing anything costly or volatile twice.
 fn may_merge(exprs: &[Expr], inner: &[Expr]) -> bool {
     let mut uses = vec![0_usize; inner.len()];
     for expr in exprs {
@@ -458,7 +459,7 @@ fn may_merge(exprs: &[Expr], inner: &[Expr]) -> bool {
         .all(|(expr, uses)| is_free(expr) || (uses <= 1 && expr.has_at_most(MOST_MERGED) && !expr.is_volatile()))
 }
 
-/// Puts the expressions of a projection in the place of its slots.
+/// Replaces slots by the expressions of the projection below.
 pub(super) fn put_in(expr: &mut Expr, inner: &[Expr]) {
     expr.transform(&mut |part| {
         if let Expr::Column { slot, .. } = part

@@ -1,6 +1,7 @@
 //! Costs, in nanoseconds to the first and to the last row, and the guesses that stand in for missing statistics.
 //!
-//! The prices are constants. They ignore where leases lie, since leases move within seconds, and look-ups are sent in batches.
+//! The prices are constants. They ignore which nodes hold the leases, since leases move within seconds, and look-ups
+//! are sent in batches.
 
 use crate::catalog::Index;
 use crate::plan::{CatalogFn, CompareOp, Expr, Function, Node, NodeKind};
@@ -20,7 +21,7 @@ pub const VIRTUAL_ROWS: f64 = 200.0;
 pub const VIRTUAL_ROWS_OF_KEY: f64 = 10.0;
 /// Rows of a set-returning function.
 pub const FUNCTION_ROWS: f64 = 100.0;
-/// The share of rows that a condition leaves which no index serves.
+/// The share of rows that pass a condition which no index serves.
 pub const FILTERED: f64 = 0.3;
 /// The share of rows within a bound on one side.
 const ONE_BOUND: f64 = 0.3;
@@ -39,7 +40,7 @@ pub const BUILD: f64 = 40.0;
 pub const PROBE: f64 = 15.0;
 /// Trying a pair of rows in a nested loop.
 pub const PAIR: f64 = 60.0;
-/// Beginning a subquery anew for a row.
+/// Restarting a subquery for a row.
 pub const RERUN: f64 = 1_500.0;
 /// Passing a row through the partitions of a window.
 const WINDOW_ROW: f64 = 200.0;
@@ -47,13 +48,13 @@ const WINDOW_ROW: f64 = 200.0;
 const VIRTUAL_ROW: f64 = 2_000.0;
 /// Rows up to which look-ups have their lowest price; at ten times as many they have their highest.
 const SMALL_TABLE: f64 = 10_000.0;
-/// Keys that the read set of a transaction keeps apart.
+/// Keys that the read set of a transaction tracks individually.
 const KEYS_KEPT_APART: f64 = 16_384.0;
 
-/// The share of its price that a row costs which the keys of a hash join's other side drop in the scan.
+/// The relative cost of a row that the key filter of a hash join drops in the scan.
 const DROPPED: f64 = 0.7;
 
-/// The share of its price that a scan costs, of whose rows a hash join with integer keys needs only `share`.
+/// The relative cost of a scan when a hash join with integer keys needs only `share` of its rows.
 pub fn filtered_by_keys(share: f64) -> f64 {
     DROPPED + (1.0 - DROPPED) * share.min(1.0)
 }
@@ -75,14 +76,15 @@ impl Prices {
     /// Without statistics a key counts as cheap, so that any condition that an index serves wins over a scan.
     pub const GUESSED: Prices = Prices { row: 100.0, entry: 100.0, key: 180.0, seek: 150.0 };
 
-    /// For `rows` rows of `width` bytes. A large table lies in several levels of the store, each of which a seek must search.
+    /// The prices for `rows` rows of `width` bytes. A large table spans several levels of the store, each of which a
+    /// seek must search.
     pub fn measured(rows: f64, width: f64) -> Prices {
         let large = ((rows / SMALL_TABLE).max(1.0).log10()).min(1.0);
         Prices { row: 55.0 + width / 8.0, entry: 55.0, key: 900.0 + 400.0 * large, seek: 1_500.0 + 3_000.0 * large }
     }
 
-    /// The surcharge on reading `rows` in a transaction that may write: any change of them can abort it. So keys give way to
-    /// a scan of a whole index only when they are more than the read set keeps apart.
+    /// The surcharge on reading `rows` in a transaction that may write, since any change of them can abort it. So a
+    /// scan of a whole index beats key look-ups only when there are more keys than the read set tracks individually.
     pub fn read_set(self, rows: f64, is_whole: bool) -> f64 {
         self.key * (rows.min(KEYS_KEPT_APART) + if is_whole { 2.0 * KEYS_KEPT_APART } else { 0.0 })
     }
@@ -101,17 +103,17 @@ impl Cost {
         self.first + fraction * (self.all - self.first)
     }
 
-    /// With work that is done before the first row.
+    /// Adds work that is done before the first row.
     pub fn before(self, work: f64) -> Cost {
         Cost { first: self.first + work, all: self.all + work }
     }
 
-    /// With work that is spread over the rows.
+    /// Adds work that is spread over the rows.
     pub fn along(self, work: f64) -> Cost {
         Cost { first: self.first, all: self.all + work }
     }
 
-    /// With work after which the first row comes only when the input has ended.
+    /// Adds work that returns no row until the input has ended.
     pub fn blocking(self, work: f64) -> Cost {
         Cost { first: self.all + work, all: self.all + work }
     }
@@ -193,7 +195,7 @@ pub fn index_rows(rows: f64, index: &Index, equal: usize, bounds: usize) -> f64 
     (rows * ONE_VALUE.powi(equal as i32) * share).max(1.0)
 }
 
-/// Rows that one lookup finds in an index that has been chosen already: each key column is taken to tell apart as much
+/// Rows that one lookup finds in an index that has been chosen already. Each key column is assumed to be as selective
 /// as the others, so that most of a long key finds few rows.
 pub fn lookup_rows(rows: f64, index: &Index, equal: usize) -> f64 {
     let columns = index.columns.len() + usize::from(!index.unique);
@@ -201,8 +203,8 @@ pub fn lookup_rows(rows: f64, index: &Index, equal: usize) -> f64 {
     index_rows(rows, index, equal, 0).min(rows.powf(left))
 }
 
-/// Rows of a list of values, if one has `one` of them. Where several rows may have a value, lists are taken to be short
-/// against all values that there are, however long they look beside a guess.
+/// Rows that match a list of values, if one value matches `one` rows. Where several rows may have a value, the list is
+/// assumed to be short compared with all existing values, however long it looks beside a guess.
 pub fn list_rows(one: f64, values: f64) -> f64 {
     if one <= 1.0 || values < 1.0 { one * values } else { one * (2.0 - 1.0 / values) }
 }
@@ -221,7 +223,7 @@ fn call(function: Function) -> usize {
     }
 }
 
-/// Half operators and function calls that evaluating an expression takes, as PostgreSQL counts them.
+/// The cost of evaluating an expression as PostgreSQL counts it, in halves of an operator or function call.
 fn operations(expr: &Expr) -> usize {
     let mut count = 0;
     expr.walk(&mut |part| {

@@ -9,7 +9,7 @@ use crate::plan::{CompareOp, Expr};
 use quorate_function::syntax;
 use quorate_types::Type;
 
-/// Rewrites the comparisons in a condition; whether there was one.
+/// Rewrites the comparisons in a condition. Returns whether there was one.
 pub(super) fn compare_as_dates(condition: &mut Expr) -> bool {
     let mut found = false;
     condition.transform(&mut |part| {

@@ -2,7 +2,7 @@
 //!
 //! Each column id that comes from a table has an origin, by which conditions anywhere in the statement find its statistics.
 //! Conditions on one column are estimated together, different columns count as independent, and the sample rows correct
-//! that for a table's own conditions. Without statistics, the shape of keys stands for them.
+//! that for a table's own conditions. Without statistics, estimates are guessed from the table's keys.
 
 use super::Options;
 use super::cost::{self, Prices};
@@ -66,7 +66,7 @@ pub(super) struct Estimator {
     tables: RefCell<BTreeMap<TableId, (Arc<Table>, u64, Profile)>>,
     origins: RefCell<BTreeMap<ColId, Origin>>,
     varying: RefCell<Vec<Varying>>,
-    /// Something else than a unique key is read.
+    /// Whether anything other than a unique key is read.
     pub scans: Cell<bool>,
     /// Estimates decide between indexes, or about a join.
     pub chooses: Cell<bool>,
@@ -145,7 +145,7 @@ impl Estimator {
         self.origins.borrow_mut().insert(id, Origin { rows, distinct: rows, statistics: None });
     }
 
-    /// Whether some table of the statement has statistics, true or drawn.
+    /// Whether some table of the statement has statistics, real or randomly drawn.
     pub(super) fn has_statistics(&self) -> bool {
         self.is_informed || self.seed != 0
     }
@@ -192,7 +192,7 @@ impl Estimator {
         keys.into_iter().map(values).product::<f64>().min(rows).max(1.0)
     }
 
-    /// The value of LIMIT or OFFSET, if it can be told.
+    /// The value of LIMIT or OFFSET, if it is known.
     pub(super) fn count(&self, count: &Expr) -> Option<f64> {
         if self.is_informed && !count.is_immutable() && Test::value(count).is_some() {
             self.note_varying(Varying::Count(count.clone()));

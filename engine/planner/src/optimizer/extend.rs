@@ -10,7 +10,7 @@ use quorate_types::meter;
 use std::collections::BTreeSet;
 
 impl Planner {
-    /// Computed columns. Conditions over them are put over their definitions, if these are cheap to repeat.
+    /// Plans computed columns. Conditions on them are rewritten over their definitions, if these are cheap to repeat.
     pub(super) fn extend(
         &mut self,
         input: Rel,
@@ -116,7 +116,7 @@ impl Planner {
     }
 }
 
-/// As [`Expr::has_effects`], with its subqueries.
+/// Like [`Expr::has_effects`], with its subqueries.
 fn has_effects(expr: &Expr) -> bool {
     let mut found = expr.has_effects();
     subqueries_of(expr, &mut |subquery| found = found || subquery.query.rel.has_effects());

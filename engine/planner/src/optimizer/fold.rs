@@ -4,7 +4,7 @@
 //!   NULL BETWEEN 5 AND a * 3      NULL >= 5 AND NULL <= a * 3      NULL: a * 3 is never computed, and cannot overflow
 //!   a * 3 > 0 AND FALSE           FALSE
 //! ```
-//! PostgreSQL does the same, so that errors come or stay away as there.
+//! PostgreSQL does the same, so the same queries raise errors in both.
 
 use crate::plan::{Expr, Operator};
 use quorate_function::syntax;

@@ -1,4 +1,4 @@
-//! LIMIT, OFFSET and FETCH: how many rows those below need to give.
+//! LIMIT, OFFSET and FETCH: how many rows the operators below need to return.
 //!
 //! OFFSET over a secondary index skips its entries, and fetches only the rows that come out.
 //!
@@ -31,7 +31,7 @@ impl Planner {
         let (offset, limit) = (offset.map(|count| self.count_once(count)), limit.map(|count| self.count_once(count)));
         let most = match is_fence {
             true => want.limit.clone().filter(|_| conjuncts.is_empty() && want.order.is_empty()),
-            // Rows that equal the last one are not known before.
+            // The number of rows that tie with the last one is not known in advance.
             false => most(&limit, &offset).filter(|_| ties.is_empty()),
         };
         // Which rows are the first is up to the input, whatever order is wanted of them above.
@@ -89,7 +89,8 @@ fn is_repeatable(count: &Expr) -> bool {
     !count.is_volatile() && !count.calls_routine()
 }
 
-/// Puts LIMIT and OFFSET between the index that `node` reads and the fetch of its rows, if there is nothing but projections.
+/// Puts LIMIT and OFFSET between the index that `node` reads and the fetch of its rows, if only projections are in
+/// between.
 fn fetch_late(node: &mut Node, limit: &Option<Expr>, offset: &Option<Expr>, rows: f64) -> Option<()> {
     let scan = match &mut node.kind {
         NodeKind::Project { input, exprs } if !exprs.iter().any(Expr::is_volatile) => {
@@ -131,13 +132,13 @@ fn fetch_late(node: &mut Node, limit: &Option<Expr>, offset: &Option<Expr>, rows
     Some(())
 }
 
-/// Only the rows that are wanted, if these are the first: what comes next must not be done for others.
+/// Cuts the rows to the wanted limit if they are already the first ones, so that later operators do no work for others.
 pub(super) fn first_rows(mut built: Built, want: &Want, rows: Option<f64>) -> Built {
     let is_first = want.order.is_empty() || access::satisfied(&built.order, &want.order);
     let rows = rows.filter(|_| is_first).map_or(built.node.rows, |rows| rows.min(built.node.rows));
     let is_cut = matches!(&built.node.kind, NodeKind::Sort { limit: Some(_), .. } | NodeKind::Limit { .. })
         || matches!(&built.node.kind, NodeKind::Scan(scan) if scan.is_point);
-    // Which rows a scan that locks gives is known only above it.
+    // Which rows a locking scan returns is known only above it.
     let (Some(limit), true) = (&want.limit, is_first && !is_cut && locking_scan(&mut built.node, Vec::new()).is_none())
     else {
         built.node.rows = rows;

@@ -2,27 +2,23 @@
 //!
 //! ```text
 //!  Query ─► rewrite   WITH queries used once go inline; EXISTS and IN become semi joins; outer joins become inner
-//!             fold         what NULL, TRUE and FALSE settle
+//!             fold         constant folding of NULL, TRUE and FALSE
 //!             derive       conditions that follow from OR             dates      dates against timestamps
 //!        ─► build     conditions go down to where their columns are; each relation becomes operators
-//!             scan         tables                                     access     which index, which spans, in which order
-//!             keyset       ranges of one index for OR and rows        union      an index for each alternative of an OR
-//!             computed     partial indexes, and those on expressions  skip       jumps from group to group
-//!             join/        which order; lookup, hash or loop          limit      how many rows are needed at all
-//!             lift         subqueries: init plans and Apply           probe      what an Apply reads again and again
-//!             decorrelate  subqueries in one pass                     recursion  WITH RECURSIVE
-//!             memoize      how often a subquery runs                  dependent  any subquery for all outer values
-//!             aggregate    groups (extremes: MIN and MAX)             set        DISTINCT, UNION and their like
-//!             partition    partitioned tables                         prune      which partitions can hold a row
-//!             search       inverted indexes                           extend     computed columns
+//!             scan/        tables: which index, spans and partitions  join/      which order; lookup, hash or loop
+//!             subquery/    init plans, Apply, decorrelation           recursion  WITH RECURSIVE
+//!             aggregate    groups (extremes: MIN and MAX)             set        DISTINCT and set operations
+//!             limit        how many rows are needed at all            extend     computed columns
+//!             window       window functions                           parts      WITH queries that change rows
 //!        ─► constants expressions that read no row are computed once
 //!        ─► Node      columns become slots, unused ones are gone
 //! ```
-//! `estimate` tells rows from statistics, and `cost` time from rows. A table without statistics counts as `cost::TABLE_ROWS`
-//! rows, of which each key column that is fixed leaves a tenth: point access and long prefixes of keys win then.
+//! `estimate` derives row counts from statistics, and `cost` time from row counts. A table without statistics counts as
+//! `cost::TABLE_ROWS` rows, of which each fixed key column leaves a tenth, so point access and long key prefixes win.
 //!
-//! Each step that is not needed for a right answer is a [`Rule`](crate::plan::choices::Rule): it asks `Planner::allows`, and
-//! tells `Planner::fire`. [`Options`] turn one or all of them off, which tells a wrong or slow plan from a wrong query.
+//! Each step that is not needed for a correct answer is a [`Rule`](crate::plan::choices::Rule): it asks
+//! `Planner::allows`, and reports to `Planner::fire`. [`Options`] turn one or all of them off, which distinguishes a
+//! wrong or slow plan from a wrong query.
 //!
 //! Invariant: a plan gives the same rows as the tree it came from; only the order of rows that is not asked for and
 //! the time when an error is met may differ.
@@ -57,7 +53,7 @@ use build::Planner;
 use quorate_types::error::Result;
 use quorate_types::stack::Room;
 
-/// What plans may make use of. `Default` is everything.
+/// The optimizations that plans may use. `Default` allows all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Options {
     /// `optimizer`: off, tables are read whole, joins keep the order of the text, and conditions and subqueries are
@@ -182,14 +178,14 @@ impl Planner {
         Ok(())
     }
 
-    /// Plans a whole query: its columns in order, none more.
+    /// Plans a whole query, with exactly its result columns in order.
     fn plan(&mut self, query: Query) -> Result<Node> {
         let mut node = self.plan_check(query)?;
         self.compute_once(&mut node);
         Ok(node)
     }
 
-    /// The same without init plans for its constants: COPY runs none before it checks its rows.
+    /// Plans a query without init plans for its constants, since COPY runs none before it checks its rows.
     fn plan_check(&mut self, query: Query) -> Result<Node> {
         let query = self.rewrite(query);
         self.query(query, None).map(|built| built.node)

@@ -42,7 +42,7 @@ impl Planner {
         Ok(parts)
     }
 
-    /// The WITH queries that a part reads, itself or through others, but for those that were `seen` before.
+    /// The WITH queries that a part reads, directly or indirectly, except those already `seen`.
     fn ctes_read(&self, part: &Bound, changes: &BTreeMap<usize, Bound>, seen: &mut BTreeSet<usize>) -> BTreeSet<usize> {
         let (mut read, mut named) = (BTreeSet::new(), Vec::new());
         add_named_by(part, &mut named);

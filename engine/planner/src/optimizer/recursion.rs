@@ -1,4 +1,4 @@
-//! WITH RECURSIVE. The recursive term is planned like a subquery whose row outside holds the rows of the last round.
+//! WITH RECURSIVE. The recursive term is planned like a subquery whose outer row holds the rows of the last round.
 
 use super::build::{Built, Planner, leaf};
 use crate::plan::NodeKind;

@@ -196,7 +196,7 @@ impl Planner {
         expr
     }
 
-    /// A WITH query used once stands where it is used.
+    /// Inlines a WITH query that is used once.
     fn inlined(&mut self, index: usize, name: String, columns: Vec<Col>) -> Rel {
         let once = self.cte_uses.get(index) == Some(&1);
         let may_move =
@@ -206,7 +206,7 @@ impl Planner {
             _ => None,
         };
         let Some(query) = taken else {
-            // Its rows are kept: it is rewritten where it stands, at the first use.
+            // The query is materialized, so it is rewritten in place, at its first use.
             if self.cte_rewritten.insert(index)
                 && let Some(mut query) = self.cte_queries.get_mut(index).and_then(Option::take)
             {

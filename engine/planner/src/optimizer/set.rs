@@ -72,7 +72,7 @@ impl Planner {
         }
     }
 
-    /// `limit`: at most so many rows of each side are read.
+    /// With `limit`, at most that many rows of each side are read.
     pub(super) fn set_op(
         &mut self,
         operation: SetOperation,

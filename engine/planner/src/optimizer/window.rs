@@ -1,4 +1,5 @@
-//! Window functions. A condition on the partition's columns holds for whole partitions and goes below; all others stay above.
+//! Window functions. A condition on the partition's columns holds for whole partitions and is pushed down; all others
+//! stay above.
 //!
 //! `row_number() <= n` stays above as well, but the rows below need only be the first n of each partition.
 
@@ -51,7 +52,7 @@ impl Planner {
         self.filter(Built { node, layout, order }, here)
     }
 
-    /// The rows of `input`, of which those behind the first `most` of a partition may be missing.
+    /// The rows of `input`. Those after the first `most` of a partition may be missing.
     fn first_of_partitions(
         &mut self,
         input: Rel,
@@ -89,7 +90,7 @@ fn most_rows(conjunct: &Expr, numbers: &[Col]) -> Option<Expr> {
     Some(Expr::Call { function: &syntax::GREATEST, args, ty: Type::Int8 })
 }
 
-/// Whether equal values are the same value. A condition can tell `1.0` from `1.00`, which share a partition.
+/// Whether equal values are identical. A condition can distinguish `1.0` from `1.00`, which share a partition.
 fn has_one_form(ty: &Type) -> bool {
     ty.is_integer()
         || matches!(

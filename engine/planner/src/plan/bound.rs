@@ -14,7 +14,7 @@ pub enum Bound {
     Update(Box<Update>, Query),
     Delete(Box<Delete>, Query),
     Merge(Box<Merge>, Query),
-    /// The main statement, and the WITH queries that change rows with their places among all.
+    /// The main statement, and the data-modifying WITH queries with their indexes among all WITH queries.
     With(Box<Bound>, Vec<(usize, Bound)>),
     /// DDL; with the rows of CREATE TABLE AS.
     Ddl(Box<Ddl>, Option<Query>),
@@ -26,10 +26,10 @@ pub enum Bound {
     Body(PlanBody),
 }
 
-/// A bound statement with what belongs to the statement as a whole.
+/// A bound statement with its statement-wide properties.
 #[derive(Clone, Debug)]
 pub struct BoundStatement {
-    /// What to do.
+    /// The body of the statement.
     pub bound: Bound,
     /// Materialised WITH queries.
     pub ctes: Vec<Query>,
@@ -43,7 +43,7 @@ pub struct BoundStatement {
     pub notices: Vec<(SqlState, String)>,
     /// The next free column id.
     pub next_col: ColId,
-    /// What a role must be allowed to run it.
+    /// The rights that a role needs to run it.
     pub needs: Needs,
     /// The stack that the queries of its views take, beside that of its own trees.
     pub room: quorate_types::stack::Room,
@@ -54,7 +54,7 @@ pub struct BoundStatement {
 }
 
 impl Bound {
-    /// Visits the queries of the statement, but for its WITH queries.
+    /// Visits the queries of the statement, except its WITH queries.
     pub fn queries(&self, visit: &mut dyn FnMut(&Query)) {
         match self {
             Bound::Query(query)

@@ -1,8 +1,9 @@
-//! The grounds of a plan: the rules that shaped it, the statistics that it was made with, and the parameters that could change it.
+//! The basis of a plan's choices: the rules that shaped it, the statistics that it was made with, and the parameters
+//! that could change it.
 //!
-//! Literals are lifted, so one plan serves many executions. It names the conditions whose estimates depend on parameters: skewed
-//! columns, ranges, patterns, lengths of arrays, LIMIT and OFFSET. An execution maps each to its rows in powers of eight, and
-//! the statement keeps a plan for each such class. Access by a unique key names none.
+//! Literals become parameters, so one plan serves many executions. The plan lists the conditions whose estimates depend
+//! on parameters: skewed columns, ranges, patterns, lengths of arrays, LIMIT and OFFSET. An execution maps each to its
+//! rows in powers of eight, and the statement keeps a plan for each such class. Access by a unique key lists none.
 
 use super::Expr;
 use crate::catalog::Table;
@@ -117,7 +118,7 @@ pub(crate) enum Varying {
     Count(Expr),
 }
 
-/// The grounds of one plan.
+/// The basis of one plan's choices.
 #[derive(Debug, Default)]
 pub struct Choices {
     /// The rules that fired.
@@ -130,7 +131,7 @@ pub struct Choices {
 }
 
 impl Choices {
-    /// Estimates that a class tells apart: four bits for each.
+    /// Maximum estimates that a class distinguishes: four bits for each.
     pub(crate) const MOST_VARYING: usize = 16;
 
     /// Whether the statistics are still those that the plan was made with.

@@ -1,6 +1,6 @@
 //! Changes of the catalog, names resolved; the executor allocates ids, writes descriptors and builds indexes.
 //!
-//! `IF [NOT] EXISTS` is decided by the binder: what is not to be done is left out and told in `Plan::notices`.
+//! `IF [NOT] EXISTS` is decided by the binder: a skipped change is left out, and reported in `Plan::notices`.
 
 use super::dml::TableCheck;
 use super::expr::Expr;
@@ -26,7 +26,7 @@ pub enum Ddl {
     Routine(Box<super::RoutineChange>),
     /// CREATE DATABASE.
     CreateDatabase {
-        /// Its name.
+        /// The name of the database.
         name: String,
         /// Its owner, if that is another role than the one that makes it.
         owner: Option<RoleSpec>,
@@ -50,16 +50,16 @@ pub enum Ddl {
     },
     /// CREATE SCHEMA in the current database.
     CreateSchema {
-        /// In which database.
+        /// The database that gets the schema.
         database: DatabaseId,
-        /// Its name; `None`: that of its owner.
+        /// The name of the schema; `None` means that of its owner.
         name: Option<String>,
         owner: Option<RoleSpec>,
     },
     /// DROP of objects of any kind.
     Drop {
         objects: Vec<Object>,
-        /// CASCADE: the objects that need them go too.
+        /// CASCADE: dependent objects are dropped too.
         cascade: bool,
     },
     /// CREATE TABLE.
@@ -84,9 +84,9 @@ pub enum Ddl {
     },
     /// CREATE INDEX.
     CreateIndex {
-        /// On which table.
+        /// The table that gets the index.
         table: Arc<Table>,
-        /// With an id, one that the table has and whose build was interrupted.
+        /// The index. If it has an id, it is an existing one whose build was interrupted.
         index: NewIndex,
         concurrently: bool,
     },
@@ -103,7 +103,7 @@ pub enum Ddl {
         id: u32,
         name: String,
     },
-    /// SET SCHEMA of any object with a descriptor; indexes and the sequences of columns go along.
+    /// SET SCHEMA of any object with a descriptor. Indexes and the sequences of columns move with it.
     SetSchema {
         id: u32,
         schema: SchemaId,
@@ -130,11 +130,11 @@ pub enum Ddl {
     },
     /// CREATE SEQUENCE.
     CreateSequence {
-        /// In which schema.
+        /// The schema that gets the sequence.
         schema: SchemaId,
-        /// Its name.
+        /// The name of the sequence.
         name: String,
-        /// Its behaviour.
+        /// The type, bounds and step.
         options: SequenceOptions,
         /// OWNED BY.
         owned_by: Option<(TableId, ColumnId)>,
@@ -157,16 +157,16 @@ pub enum Ddl {
     },
     /// Roles and rights.
     Access {
-        /// What is asked for; the executor looks roles up.
+        /// The statement. The executor looks its roles up.
         statement: Access,
         /// The objects that it names, in order.
         objects: Vec<(ObjectClass, u32)>,
     },
     /// OWNER TO.
     SetOwner {
-        /// What it is.
+        /// The kind of the object.
         class: ObjectClass,
-        /// Its id.
+        /// The id of the object.
         id: u32,
         /// The new owner.
         owner: RoleSpec,
@@ -187,9 +187,9 @@ pub enum Ddl {
 /// CREATE TABLE.
 #[derive(Clone, Debug, Default)]
 pub struct CreateTable {
-    /// In which schema.
+    /// The schema that gets the table.
     pub schema: SchemaId,
-    /// Its name.
+    /// The name of the table.
     pub name: String,
     /// Its columns with ids 1.. in order; a hidden row id is added by the executor if `primary_key` is absent. Columns
     /// of serial types have `default: None` and a matching entry in `serials`.
@@ -203,7 +203,7 @@ pub struct CreateTable {
     pub checks: Vec<NewCheck>,
     /// FOREIGN KEYs; those that point to the table itself have `parent: None`.
     pub foreign_keys: Vec<NewForeignKey>,
-    /// Sequences to be made for serial and identity columns: place in `columns`, name, options. The executor sets the
+    /// Sequences to create for serial and identity columns: position in `columns`, name, options. The executor sets the
     /// column's default to `nextval('<schema>.<name>'::regclass)` in the form of [`sequence_default`].
     pub serials: Vec<(usize, String, SequenceOptions)>,
     /// CREATE TABLE AS: the rows to fill it with.
@@ -228,7 +228,7 @@ pub struct Copied {
 pub enum CommentOn {
     Column(ColumnId),
     Check(String),
-    /// By its name; and 0, or `OF_CONSTRAINT` for its constraint.
+    /// An index by name, with 0 for the index itself or `OF_CONSTRAINT` for its constraint.
     Index(String, u32),
 }
 
@@ -243,7 +243,7 @@ impl CreateTable {
 #[derive(Clone, Debug)]
 pub struct SequenceChange {
     pub sequence: SequenceId,
-    /// Its behaviour from then on.
+    /// The new options.
     pub options: SequenceOptions,
     /// RESTART: the next value.
     pub restart: Option<i64>,
@@ -284,7 +284,7 @@ pub enum KeyChange {
 }
 
 impl KeyChange {
-    /// Whether entries are written anew: primary and deferrable keys are laid out differently from a unique index.
+    /// Whether the entries are rewritten: primary and deferrable keys are laid out differently from a unique index.
     pub fn builds(&self) -> bool {
         matches!(self, KeyChange::Adopt(_, key) if key.primary_key || key.deferral.is_deferrable())
     }
@@ -293,7 +293,7 @@ impl KeyChange {
 /// A CHECK constraint to be made.
 #[derive(Clone, Debug)]
 pub struct NewCheck {
-    /// Its name.
+    /// The name of the constraint.
     pub name: String,
     /// The condition.
     pub expression: Stored,
@@ -304,7 +304,7 @@ pub struct NewCheck {
 /// A foreign key to be made.
 #[derive(Clone, Debug)]
 pub struct NewForeignKey {
-    /// Its name.
+    /// The name of the constraint.
     pub name: String,
     /// Referencing columns.
     pub columns: Vec<ColumnId>,
@@ -343,7 +343,7 @@ impl NewForeignKey {
     }
 }
 
-/// What ALTER COLUMN ... TYPE does to rows, and what must hold of them then.
+/// The conversion of rows by ALTER COLUMN ... TYPE, and the constraints that they must then satisfy.
 #[derive(Clone, Debug)]
 pub struct Conversion {
     /// Columns and their new values, all of them over the row as it was.
@@ -359,7 +359,7 @@ pub struct Conversion {
 }
 
 impl Table {
-    /// Puts in the [`Conversion::texts`].
+    /// Applies the [`Conversion::texts`].
     pub fn replace_texts(&mut self, all: &[(u32, Vec<Stored>)]) {
         for (id, texts) in all {
             let checks = self.checks.iter_mut().filter(|check| check.id == *id).map(|check| &mut check.expression);
@@ -394,13 +394,13 @@ pub enum AlterAction {
         checks: Vec<String>,
         cascade: bool,
     },
-    /// ADD PRIMARY KEY: builds the table anew under a new primary index.
+    /// ADD PRIMARY KEY: rewrites the table under a new primary index.
     AddPrimaryKey(NewIndex),
     /// ALTER CONSTRAINT and its like.
     Keys(KeyChange),
     /// ADD UNIQUE.
     AddUnique(NewIndex),
-    /// REINDEX: builds an index anew, in the place of the one with its id.
+    /// REINDEX: rebuilds the index with this id.
     Reindex(NewIndex),
     /// ADD CHECK; rows that exist are checked unless `not_valid`.
     AddCheck {
@@ -418,13 +418,13 @@ pub enum AlterAction {
     DropConstraint { name: String, cascade: bool },
     /// SET DEFAULT, DROP DEFAULT, DROP EXPRESSION.
     SetDefault {
-        /// Which column.
+        /// The column that is changed.
         column: ColumnId,
         default: Option<Stored>,
     },
     /// SET NOT NULL (rows that exist are checked), DROP NOT NULL.
     SetNullable {
-        /// Which column.
+        /// The column that is changed.
         column: ColumnId,
         /// May be NULL.
         nullable: bool,
@@ -438,7 +438,7 @@ pub enum AlterAction {
     },
     /// ADD GENERATED ... AS IDENTITY.
     AddIdentity {
-        /// Which column.
+        /// The column that is changed.
         column: ColumnId,
         /// ALWAYS or BY DEFAULT.
         identity: Identity,
@@ -447,18 +447,18 @@ pub enum AlterAction {
     },
     /// SET GENERATED, and options of the column's sequence.
     SetIdentity {
-        /// Which column.
+        /// The column that is changed.
         column: ColumnId,
         /// ALWAYS or BY DEFAULT.
         identity: Identity,
-        /// What changes of its sequence.
+        /// The changes to the column's sequence.
         sequence: Option<SequenceChange>,
     },
     /// DROP IDENTITY, with its sequence.
     DropIdentity {
-        /// Which column.
+        /// The column that is changed.
         column: ColumnId,
-        /// Its sequence.
+        /// The column's sequence.
         sequence: Option<SequenceId>,
     },
     /// Another query or other options for a view.

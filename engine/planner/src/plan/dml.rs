@@ -21,7 +21,7 @@ use std::sync::Arc;
 
 #[derive(Clone, Debug)]
 pub struct Insert {
-    /// Where rows go.
+    /// The table that gets the rows.
     pub table: Arc<Table>,
     /// The rows: one value per column of the table.
     pub source: Node,
@@ -45,7 +45,7 @@ pub struct OnConflict {
 /// DO UPDATE; expressions see the existing row (slots 0..n) and `excluded` (slots n..2n).
 #[derive(Clone, Debug)]
 pub struct ConflictUpdate {
-    /// Places in `table.columns` and their new values.
+    /// Positions in `table.columns` and their new values.
     pub set: Vec<(usize, Expr)>,
     /// WHERE: rows for which it is not true are left alone.
     pub filter: Option<Expr>,
@@ -58,11 +58,11 @@ pub struct ConflictUpdate {
 
 #[derive(Clone, Debug)]
 pub struct Update {
-    /// What is changed.
+    /// The table that is updated.
     pub table: Arc<Table>,
     /// Old rows, locked, followed by values of FROM. A row may come more than once; the first counts.
     pub source: Node,
-    /// Places in `table.columns` and their new values over the source row.
+    /// Positions in `table.columns` and their new values over the source row.
     pub set: Vec<(usize, Expr)>,
     /// The constraints that the changed columns are part of.
     pub rules: Arc<WriteRules>,
@@ -72,7 +72,7 @@ pub struct Update {
 
 #[derive(Clone, Debug)]
 pub struct Delete {
-    /// What is changed.
+    /// The table that rows are deleted from.
     pub table: Arc<Table>,
     /// Old rows, locked, followed by values of USING. A row may come more than once; the first counts.
     pub source: Node,
@@ -85,7 +85,7 @@ pub struct Delete {
 /// A CHECK constraint, bound.
 #[derive(Clone, Debug)]
 pub struct TableCheck {
-    /// Its name.
+    /// The name of the constraint.
     pub name: String,
     /// Over a row of the table; fails if false (not if NULL).
     pub condition: Expr,
@@ -95,7 +95,7 @@ pub struct TableCheck {
 #[derive(Clone, Debug)]
 pub struct Merge {
     pub table: Arc<Table>,
-    /// The old row, locked, or NULLs; then the place of the action in `actions`, or NULL for none; then new values.
+    /// The old row, locked, or NULLs; then the index of the action in `actions`, or NULL for none; then new values.
     pub source: Node,
     pub actions: Vec<MergeAction>,
     pub rules: Arc<WriteRules>,
@@ -106,7 +106,7 @@ pub struct Merge {
 pub enum MergeAction {
     /// The new row begins at this slot of the source.
     Insert(usize),
-    /// Places in `table.columns`, and the slots of their new values.
+    /// Positions in `table.columns`, and the slots of their new values.
     Update(Vec<(usize, usize)>),
     Delete,
     Nothing,

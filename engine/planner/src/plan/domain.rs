@@ -23,7 +23,7 @@ impl ValueRule {
         if let ValueRule::Check { condition, .. } = self { Some(condition) } else { None }
     }
 
-    /// As [`Expr::calls_routine`].
+    /// Like [`Expr::calls_routine`].
     pub(super) fn calls_routine(&self) -> bool {
         match self {
             ValueRule::NotNull(_) => false,
@@ -40,7 +40,7 @@ pub struct TypeChange {
     pub after: UserType,
     /// The stored values that must satisfy a new constraint of a domain.
     pub validate: Vec<Validation>,
-    /// The attributes with other names are the old ones, not new ones in their places.
+    /// Whether attributes with other names are renamed ones, rather than new ones at the same positions.
     pub is_rename: bool,
 }
 
@@ -48,7 +48,7 @@ pub struct TypeChange {
 #[derive(Clone, Debug)]
 pub struct Validation {
     pub table: TableId,
-    /// The place of the column in the table.
+    /// The position of the column in the table.
     pub place: usize,
     pub rules: Vec<ValueRule>,
 }

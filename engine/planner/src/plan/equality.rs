@@ -83,7 +83,7 @@ pub fn is_identical(one: &Value, other: &Value, ty: &Type) -> bool {
     }
 }
 
-/// Equal but for the ids of the columns that each makes.
+/// Whether two subqueries are equal except for the ids of the columns that each makes.
 fn is_same_subquery(one: &Subquery, other: &Subquery) -> bool {
     if one.kind != other.kind || one.ty != other.ty {
         return false;

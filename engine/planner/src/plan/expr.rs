@@ -18,45 +18,45 @@ pub enum Expr {
     Literal {
         /// The value.
         value: Value,
-        /// Its type.
+        /// The type of the value.
         ty: Type,
     },
     /// A value of the input row.
     Column {
         slot: usize,
-        /// Its type.
+        /// The type of the value.
         ty: Type,
     },
     /// A value of a row outside of the subquery or lateral side that this expression is in.
     Outer {
         /// 1 is the nearest row outside.
         depth: usize,
-        /// Where in that row.
+        /// The slot in that row.
         slot: usize,
-        /// Its type.
+        /// The type of the value.
         ty: Type,
     },
     /// A parameter.
     Parameter {
-        /// From 0.
+        /// The index of the parameter, from 0.
         index: usize,
-        /// Its type.
+        /// The type of the parameter.
         ty: Type,
     },
     /// The value of an init plan.
     Init {
-        /// From 0.
+        /// The index of the init plan, from 0.
         index: usize,
-        /// Its type.
+        /// The type of the value.
         ty: Type,
     },
     /// A change of type.
     Cast {
-        /// What is cast.
+        /// The value that is cast.
         input: Box<Expr>,
-        /// To what.
+        /// The target type.
         to: Type,
-        /// By which rules; assignment and explicit casts treat excess length differently.
+        /// The rules of the cast. Assignment and explicit casts treat excess length differently.
         kind: CastKind,
     },
     /// A value as one of a type that is or contains a domain, once it has satisfied the rules.
@@ -72,14 +72,14 @@ pub enum Expr {
     Or(Vec<Expr>),
     /// `IS NULL`, `IS NOT NULL`.
     IsNull {
-        /// What is tested.
+        /// The value that is tested.
         input: Box<Expr>,
         /// `IS NOT NULL`.
         negated: bool,
     },
     /// `IS TRUE`, `IS FALSE`, `IS UNKNOWN` and their negations.
     IsTruth {
-        /// What is tested.
+        /// The value that is tested.
         input: Box<Expr>,
         /// The truth value asked for; `None` is UNKNOWN.
         value: Option<bool>,
@@ -115,7 +115,7 @@ pub enum Expr {
     },
     /// Unary minus.
     Negate {
-        /// Of what.
+        /// The value that is negated.
         input: Box<Expr>,
         /// Type of the result.
         ty: Type,
@@ -145,7 +145,7 @@ pub enum Expr {
     },
     /// `IN (a, b, ...)`; all of one type.
     InList {
-        /// What is looked for.
+        /// The value that is looked for.
         input: Box<Expr>,
         /// The candidates.
         list: Vec<Expr>,
@@ -154,7 +154,7 @@ pub enum Expr {
     },
     /// `x op ANY (array)`, `x op ALL (array)`.
     Quantified {
-        /// Which comparison.
+        /// The comparison operator.
         op: CompareOp,
         /// Left side, of the element type.
         left: Box<Expr>,
@@ -176,12 +176,12 @@ pub enum Expr {
     Share {
         /// The value.
         value: Box<Expr>,
-        /// What is made of it.
+        /// The expression that reads the value.
         body: Box<Expr>,
     },
     /// The value of the nearest [`Expr::Share`] around.
     Shared {
-        /// Its type.
+        /// The type of the value.
         ty: Type,
     },
     Coalesce {
@@ -224,7 +224,7 @@ pub enum Expr {
     Row {
         /// The fields.
         fields: Vec<Expr>,
-        /// Always `Type::Record`.
+        /// The type of the row: a record or a composite type.
         ty: Type,
     },
     /// A subquery; the optimizer replaces it by a column of an `Apply` or join, or by `Init`.
@@ -234,7 +234,7 @@ pub enum Expr {
 /// One key of a sort.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SortKey {
-    /// What is sorted by.
+    /// The value to sort by.
     pub expr: Expr,
     /// Largest first.
     pub descending: bool,
@@ -291,10 +291,10 @@ impl Expr {
         }
     }
 
-    /// What `body` makes of a value that it may read several times.
+    /// Builds `body` over a value that it may read several times.
     pub fn share<E>(value: Expr, body: impl FnOnce(&Expr) -> Result<Expr, E>) -> Result<Expr, E> {
         match value {
-            // These are as easily read again, and an index can serve a comparison with a column.
+            // These are cheap to read again, and an index can serve a comparison with a column.
             Expr::Column { .. } | Expr::Outer { .. } | Expr::Literal { .. } | Expr::Parameter { .. } => body(&value),
             Expr::Cast { ref input, .. } if matches!(**input, Expr::Column { .. }) => body(&value),
             value => {
@@ -365,7 +365,7 @@ impl Expr {
         change(self);
     }
 
-    /// Whether the value may be another one each time, or its making changes something. Subqueries are not entered.
+    /// Whether the value may differ each time, or evaluating it has side effects. Subqueries are not entered.
     pub fn is_volatile(&self) -> bool {
         self.any(&mut |part| match part {
             Expr::Call { function, .. } => function.is_volatile(),

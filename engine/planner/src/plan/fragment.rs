@@ -4,7 +4,7 @@
 //! made of: the gateway evaluates it. So `n % $1 > 2` is `Greater Remainder Column(0) Constant(0) Constant(1)`.
 //!
 //! The same code is the source of the executor's kernels, also at the gateway. Operations from [`Op::Call`] on, and some uses
-//! of earlier ones, are known since `Feature::ColumnScans`: only [`Compiler::extended`] makes them.
+//! of earlier ones, require `Feature::ColumnScans`: only [`Compiler::extended`] makes them.
 //!
 //! Nodes of different releases exchange these types: variants are only appended, and their meaning never changes. A node
 //! declines what it cannot decode.
@@ -54,7 +54,7 @@ const FUNCTIONS: [&str; 22] = [
     "date_trunc(text, timestamp)",
 ];
 
-/// The function in this place of the list that nodes share.
+/// The function at this index of the list that nodes share.
 pub fn function_at(place: u16) -> Option<Function> {
     static FOUND: LazyLock<[Option<Function>; FUNCTIONS.len()]> = LazyLock::new(|| {
         FUNCTIONS.map(|text| {
@@ -75,7 +75,7 @@ pub type Code = Vec<Op>;
 pub enum Op {
     /// The value in this slot of the scan's row.
     Column(u16),
-    /// The constant in this place.
+    /// The constant with this index.
     Constant(u16),
     Not,
     /// AND of so many operands.
@@ -124,15 +124,15 @@ pub enum Op {
     JsonText,
 }
 
-/// What is kept of the values of a group besides their number.
+/// The state that is kept for the values of a group, besides their count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Fold {
     Count,
     /// Their exact sum.
     Sum,
-    /// The first of the least.
+    /// The minimum; of equal values, the first.
     Min,
-    /// The first of the greatest.
+    /// The maximum; of equal values, the first.
     Max,
 }
 
@@ -155,17 +155,17 @@ impl Fold {
 /// An aggregate, over expressions of type `E`.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct PartialCall<E> {
-    /// What it keeps.
+    /// The state that the aggregate keeps.
     pub fold: Fold,
     /// `None` for `count(*)`.
     pub argument: Option<E>,
     pub filter: Option<E>,
 }
 
-/// What leaseholders do with the rows of a scan.
+/// The work that leaseholders do on the rows of a scan.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Fragment {
-    /// Which rows count.
+    /// The condition that rows must satisfy.
     pub filter: Option<Code>,
     /// Group keys and aggregates; without, the rows themselves are returned.
     pub grouping: Option<(Vec<Code>, Vec<PartialCall<Code>>)>,
@@ -234,7 +234,7 @@ impl Scan {
 
 /// The code of a type.
 pub fn type_code(ty: &Type) -> TypeCode {
-    // Leaseholders know no catalog, so a named type goes as the one that stores it.
+    // Leaseholders know no catalog, so a named type is sent as the type that stores it.
     let stored = quorate_types::stable::Type::from(ty);
     (stored.oid(), stored.typmod())
 }

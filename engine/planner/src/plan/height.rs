@@ -13,9 +13,9 @@ use super::{Expr, ValueRule};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::stack::{Room, descend};
 
-/// Operators above each other. A query or join of the text takes a few.
+/// Maximum height of a plan in operators. A query or join of the text takes a few.
 const MAX_OPERATORS: usize = 60_000;
-/// Levels of an expression.
+/// Maximum depth of an expression.
 const MAX_LEVELS: usize = 30_000;
 /// The operators that a subquery adds to the query around it: a guard, the Apply and a filter.
 const PER_SUBQUERY: usize = 3;
@@ -24,7 +24,7 @@ struct Heights<'q> {
     ctes: &'q [Query],
     /// The height of each WITH query that has been met.
     known: Vec<Option<usize>>,
-    /// Of the deepest expression.
+    /// The depth of the deepest expression.
     levels: usize,
 }
 
@@ -65,7 +65,7 @@ impl Heights<'_> {
             (below, lowest) = (below.max(height), lowest.min(height));
         });
         let added = match rel {
-            // The lower side may come to stand above the other. No more than 64 relations change places.
+            // The lower side may end up above the other. At most 64 relations are reordered.
             Rel::Join { .. } => lowest.min(8),
             // Each row is planned by itself.
             Rel::Values { rows, .. } => return below + 1 + PER_SUBQUERY * subqueries.min(most_subqueries(rows)),

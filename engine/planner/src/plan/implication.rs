@@ -1,6 +1,6 @@
 //! Proofs that one condition implies another: a partial index serves a query only if it holds all rows that the query wants.
 //!
-//! Both sides are first brought into one form, so that `status = 'open'` meets `((status)::text = 'open'::text)` of a dump.
+//! Both sides are first normalized, so that `status = 'open'` matches `((status)::text = 'open'::text)` of a dump.
 //! These forms are compared, never evaluated.
 //!
 //! Invariant: a proof may be missed, never invented.

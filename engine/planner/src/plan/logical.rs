@@ -22,9 +22,9 @@ pub type ColId = usize;
 /// A column made by a relation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Col {
-    /// Its id.
+    /// The column's id.
     pub id: ColId,
-    /// Its type.
+    /// The column's type.
     pub ty: Type,
 }
 
@@ -56,9 +56,9 @@ pub enum Rel {
     },
     /// A materialised WITH query.
     Cte {
-        /// Its place in the statement's list.
+        /// The query's index in the statement's list.
         index: usize,
-        /// Its name.
+        /// The query's name.
         name: String,
         /// Ids of this reference's columns.
         columns: Vec<Col>,
@@ -70,33 +70,33 @@ pub enum Rel {
         args: Vec<Expr>,
         /// WITH ORDINALITY: the last column.
         ordinality: bool,
-        /// What it yields.
+        /// The output columns.
         columns: Vec<Col>,
     },
     /// Rows of expressions.
     Values {
         /// The rows.
         rows: Vec<Vec<Expr>>,
-        /// What it yields.
+        /// The output columns.
         columns: Vec<Col>,
     },
     /// Rows for which a condition holds.
     Filter {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Rel>,
         /// The condition.
         predicate: Expr,
     },
     /// Adds computed columns; the columns of the input stay visible.
     Extend {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Rel>,
         /// New columns.
         columns: Vec<(Col, Expr)>,
     },
     /// Adds columns by set-returning functions, which multiply the rows.
     ExtendSet {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Rel>,
         /// Functions with their arguments and the column each makes.
         functions: Vec<(Col, TableFunction, Vec<Expr>)>,
@@ -107,7 +107,7 @@ pub enum Rel {
         left: Box<Rel>,
         /// Right side.
         right: Box<Rel>,
-        /// What to do with and without partners.
+        /// The kind of join.
         kind: JoinKind,
         /// The condition.
         on: Expr,
@@ -115,12 +115,13 @@ pub enum Rel {
         lateral: bool,
     },
     Aggregate {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Rel>,
         /// Group keys.
         groups: Vec<(Col, Expr)>,
         aggregates: Vec<(Col, AggregateCall)>,
-        /// GROUPING SETS: places of the keys that each set holds; the others are NULL there. None: one set of all.
+        /// GROUPING SETS: the key positions of each set; the other keys are NULL there. Empty means one set of all
+        /// keys.
         sets: Vec<Vec<usize>>,
     },
     /// Adds one column for each call of a window.
@@ -132,14 +133,14 @@ pub enum Rel {
     },
     /// Sorted rows.
     Sort {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Rel>,
-        /// By what.
+        /// The sort keys.
         keys: Vec<SortKey>,
     },
     /// At most `limit` rows after skipping `offset`.
     Limit {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Rel>,
         limit: Option<Expr>,
         offset: Option<Expr>,
@@ -148,7 +149,7 @@ pub enum Rel {
     },
     /// Rows distinct in `columns` (those of the result), or the first of each value of `on`.
     Distinct {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Rel>,
         /// The columns compared and kept.
         columns: Vec<Col>,
@@ -163,7 +164,7 @@ pub enum Rel {
         left: Box<Query>,
         /// Right side with its columns in order.
         right: Box<Query>,
-        /// What it yields.
+        /// The output columns.
         columns: Vec<Col>,
     },
     /// WITH RECURSIVE: the rows of `start`, then those of `step` for as long as it yields any.
@@ -195,13 +196,13 @@ pub enum Rel {
 /// A relation with its result columns in order. A column may occur more than once.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Query {
-    /// Where rows come from.
+    /// The input rows.
     pub rel: Rel,
-    /// What is shown of them.
+    /// The result columns.
     pub columns: Vec<Col>,
 }
 
-/// What an expression makes of the rows of a subquery.
+/// How an expression uses the rows of a subquery.
 #[derive(Clone, Debug, PartialEq)]
 pub enum SubqueryKind {
     /// The one value.
@@ -224,7 +225,7 @@ pub enum SubqueryKind {
 /// A subquery in an expression.
 #[derive(Clone, Debug)]
 pub struct Subquery {
-    /// What is made of its rows.
+    /// How the rows become a value.
     pub kind: SubqueryKind,
     /// The rows.
     pub query: Query,
@@ -358,7 +359,7 @@ impl Rel {
         self.any_expr(Expr::is_volatile)
     }
 
-    /// As [`Expr::has_effects`], of any expression here, below, or in a subquery.
+    /// Like [`Expr::has_effects`], of any expression here, below, or in a subquery.
     pub fn has_effects(&self) -> bool {
         self.any_expr(Expr::has_effects)
     }

@@ -1,4 +1,4 @@
-//! Plans: what the optimizer decides and the executor does, as plain data.
+//! Plans: the optimizer's output and the executor's input, as plain data.
 //!
 //! ```text
 //!  Plan ── body ──┬─ Query(Node)           a tree of operators; rows flow from the leaves to the root
@@ -11,6 +11,16 @@
 //! A row is a slice of values; an [`Expr`] names a value of its input row by slot. The row of a join is the left row
 //! followed by the right row. Correlated subqueries and lateral sides see the rows outside by `Expr::Outer`: depth 1
 //! is the row of the nearest enclosing `Apply` or lateral join.
+//!
+//! ```text
+//!   before the optimizer   bound.rs, logical.rs, walk.rs, height.rs (the stack that a plan needs)
+//!   operators              node.rs, visit.rs, window.rs, set_function.rs, search.rs, fragment.rs (for leaseholders)
+//!   expressions            expr.rs, operator.rs, function.rs, collation.rs, copy.rs (the memory of copies)
+//!   their properties       equality.rs, implication.rs, safety.rs, volatility.rs
+//!   changes                dml.rs, rules.rs, partition.rs, ddl.rs, domain.rs, routine.rs
+//!   access                 needs.rs (privileges), security.rs (policies)
+//!   about a plan           choices.rs (rules and statistics), explain/
+//! ```
 //!
 //! Invariant: expressions in a plan contain no subqueries and no names; every cast is explicit.
 //! Invariant: a plan depends on the catalog version it was made for, the types of its parameters, and nothing else,
@@ -73,7 +83,7 @@ use std::sync::Arc;
 /// A statement, bound and planned.
 #[derive(Clone, Debug, quorate_derive::SendSync)]
 pub struct Plan {
-    /// What to do.
+    /// The body of the statement.
     pub body: PlanBody,
     /// Subqueries without outer references: run once, in order, before the body; read by `Expr::Init`.
     pub init: Vec<InitPlan>,
@@ -89,7 +99,7 @@ pub struct Plan {
     pub notices: Vec<(SqlState, String)>,
     /// The stack that its trees may take.
     pub room: Room,
-    /// What a role must be allowed to run it.
+    /// The rights that a role needs to run it.
     pub needs: Needs,
     /// An index might serve it if the values of its parameters were known: each execution is worth a plan of its own.
     pub wants_values: bool,
@@ -98,7 +108,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Its name in errors, if it changes rows or definitions.
+    /// The statement's name for errors, if it changes rows or definitions.
     pub fn writes(&self) -> Option<&'static str> {
         match &self.body {
             PlanBody::Insert(_) => Some("INSERT"),
@@ -127,13 +137,13 @@ impl Drop for Plan {
 pub struct OutputColumn {
     /// The name shown.
     pub name: String,
-    /// Its type.
+    /// The column's type.
     pub ty: Type,
     /// The table column it shows unchanged, if it does.
     pub origin: Option<(TableId, ColumnId)>,
 }
 
-/// What a plan does.
+/// The body of a plan, by kind of statement.
 #[derive(Clone, Debug)]
 pub enum PlanBody {
     /// Rows of a query.
@@ -152,7 +162,7 @@ pub enum PlanBody {
     CopyTo(Box<CopyTo>),
     /// EXPLAIN of another plan; its rows are the lines of the text.
     Explain {
-        /// What was asked for.
+        /// The options of EXPLAIN.
         options: ExplainOptions,
         /// The statement explained.
         plan: Arc<Plan>,

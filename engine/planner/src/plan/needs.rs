@@ -1,5 +1,5 @@
-//! The privileges that a plan requires. The binder notes it with each name that it finds; the session looks whether it is
-//! so, before each run.
+//! The privileges that a plan requires. The binder records them as it resolves names, and the session checks them
+//! before each run.
 //!
 //! ```text
 //!   SELECT a FROM t WHERE b > 1     SELECT on t, or on its columns a and b
@@ -20,32 +20,32 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::borrow::Cow;
 use std::sync::{Mutex, PoisonError};
 
-/// One of the things that a role must be allowed.
+/// One privilege that a role must have.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Need {
     /// To read or change rows of a relation.
     Rows {
-        /// Its id.
+        /// The id of the relation.
         relation: u32,
-        /// On all of it, or else on columns.
+        /// The rights needed on the whole relation, or else on its columns.
         rights: Rights,
-        /// Which rights on which columns.
+        /// The rights needed on single columns.
         columns: Vec<(Rights, ColumnId)>,
     },
     /// Rights on an object.
     Object {
-        /// What it is.
+        /// The kind of the object.
         class: ObjectClass,
-        /// Its id.
+        /// The id of the object.
         id: u32,
-        /// All of these; of a table that is to be locked, any.
+        /// The rights needed. All are required, unless `any` is set, as for a table that is to be locked.
         rights: Rights,
-        /// Any of them is enough.
+        /// Whether one of the rights is enough.
         any: bool,
     },
     /// To be the owner of a relation.
     Relation {
-        /// Its id.
+        /// The id of the relation.
         id: u32,
         /// The owner of the schema may do it, too.
         or_of_schema: bool,
@@ -66,7 +66,7 @@ pub enum Need {
     Call { is_volatile: bool },
 }
 
-/// All that a plan needs.
+/// All privileges that a plan needs.
 #[derive(Debug, Default)]
 pub struct Needs {
     /// In the order in which the statement names things.
@@ -94,14 +94,14 @@ impl Clone for Needs {
 const OF_COLUMNS: Rights = ObjectClass::Column.all();
 
 impl Needs {
-    /// Adds one, unless it is there.
+    /// Adds a need, unless it is already listed.
     pub fn add(&mut self, need: Need) {
         if !self.list.contains(&need) {
             self.list.push(need);
         }
     }
 
-    /// All of them, in the order in which the statement names things.
+    /// All needs, in the order in which the statement names things.
     pub fn iter(&self) -> impl Iterator<Item = &Need> {
         self.list.iter().chain(self.in_views.iter().map(|(_, need)| need))
     }
@@ -123,7 +123,7 @@ impl Needs {
                 _ => {}
             }
         }
-        // These differ from each other, and a chain of views has many.
+        // These are already distinct, and a chain of views has many.
         let mut deeper = inner.in_views;
         deeper.retain(|need| !self.in_views.contains(need));
         self.in_views.append(&mut deeper);
@@ -202,7 +202,7 @@ impl Needs {
         }
     }
 
-    /// Fails with the first that the role is not allowed.
+    /// Fails with the first need that the role does not meet.
     ///
     /// # Errors
     /// 42501 as PostgreSQL words it.
@@ -218,7 +218,7 @@ impl Needs {
         Ok(())
     }
 
-    /// What counts when a statement is analysed already: names in schemas that a role may not use mean nothing to it.
+    /// The check that applies as early as analysis: a role cannot resolve names in schemas that it may not use.
     ///
     /// # Errors
     /// As for [`Needs::check`].
@@ -247,7 +247,7 @@ impl Needs {
         }
     }
 
-    /// Whether the plan has the policies that bind this role. If not, the statement must be planned again for it.
+    /// Whether the plan has the policies that apply to this role. If not, the statement must be planned again for it.
     pub fn suits(&self, view: &CatalogView, actor: &Actor) -> bool {
         self.secured.iter().all(|secured| secured.suits(view, actor))
     }
@@ -370,7 +370,7 @@ fn may_by_column(
     })
 }
 
-/// What a relation is when it comes to rights.
+/// The class of a relation for the purpose of rights.
 pub fn class_of(view: &CatalogView, relation: u32) -> ObjectClass {
     match view.relation(relation) {
         Some(Relation::Sequence(_)) => ObjectClass::Sequence,

@@ -17,7 +17,7 @@ use std::sync::Arc;
 /// An operator with the types of its rows and the planner's guess of their number.
 #[derive(Clone, Debug)]
 pub struct Node {
-    /// What it does.
+    /// The operation, with its inputs.
     pub kind: NodeKind,
     /// Types of the values of a row.
     pub types: Vec<Type>,
@@ -25,7 +25,7 @@ pub struct Node {
     pub rows: f64,
 }
 
-/// Names a materialised WITH query: its place in `Plan::ctes`.
+/// Identifies a materialised WITH query by its index in `Plan::ctes`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct CteId(pub usize);
 
@@ -37,9 +37,9 @@ pub enum NodeKind {
     /// Rows of a system table.
     VirtualScan {
         table: Arc<VirtualTable>,
-        /// Places of the output values in the table's columns.
+        /// Positions of the output values in the table's columns.
         columns: Vec<usize>,
-        /// Columns that must have one of some values, by place: other rows may be left out.
+        /// Columns, by position, that must have one of some values. Other rows may be left out.
         keys: Vec<(usize, Vec<Expr>)>,
     },
     /// Rows of a materialised WITH query.
@@ -63,14 +63,14 @@ pub enum NodeKind {
     },
     /// Rows for which the predicate is true.
     Filter {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Node>,
         /// The condition.
         predicate: Expr,
     },
     /// New values from each row.
     Project {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Node>,
         /// One per output value.
         exprs: Vec<Expr>,
@@ -78,7 +78,7 @@ pub enum NodeKind {
     /// Rows of `input`, each repeated for every row that set-returning functions in the select list yield, side by
     /// side (the shorter padded with NULL); their values follow those of the input.
     ProjectSet {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Node>,
         /// The functions with their arguments over the input row.
         functions: Vec<(TableFunction, Vec<Expr>)>,
@@ -89,7 +89,7 @@ pub enum NodeKind {
         left: Box<Node>,
         /// The build side.
         right: Box<Node>,
-        /// What to do with and without partners.
+        /// The kind of join.
         kind: JoinKind,
         /// Over the left row.
         left_keys: Vec<Expr>,
@@ -100,14 +100,14 @@ pub enum NodeKind {
         /// The join may run many times with the same right side, which is then hashed once.
         reuse: bool,
     },
-    /// Join by trying pairs. If `lateral`, the right side is run anew for each left row, which it sees as
-    /// `Expr::Outer` of depth 1; otherwise the right side is run once and kept.
+    /// Join by trying pairs. If `lateral`, the right side is run again for each left row, which it sees as
+    /// `Expr::Outer` of depth 1. Otherwise the right side is run once and kept.
     NestedLoop {
         /// Outer loop.
         left: Box<Node>,
         /// Inner loop.
         right: Box<Node>,
-        /// What to do with and without partners.
+        /// The kind of join.
         kind: JoinKind,
         /// Condition over both rows.
         filter: Option<Expr>,
@@ -129,22 +129,23 @@ pub enum NodeKind {
     /// Rows whose keys equal values from outside, in a subquery that runs for each row of the query around it. The input
     /// depends on nothing outside, so that it is read once and then asked by key. NULL equals nothing.
     Probe {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Node>,
         /// Over the input row.
         keys: Vec<Expr>,
         /// Over rows outside; types equal those of the keys.
         values: Vec<Expr>,
     },
-    /// Groups: the output row holds the group keys, then the aggregates. Without keys there is one group, also of no
-    /// rows.
+    /// Groups: the output row holds the group keys, then the aggregates. Without keys there is one group, even if there
+    /// are no rows.
     Aggregate {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Node>,
         /// Group keys.
         groups: Vec<Expr>,
         aggregates: Vec<AggregateCall>,
-        /// GROUPING SETS: places of the keys by which each set groups; the others are NULL there. None: one set of all.
+        /// GROUPING SETS: the key positions of each set; the other keys are NULL there. Empty means one set of all
+        /// keys.
         sets: Vec<Vec<usize>>,
     },
     /// Appends the value of each call of the window to each row.
@@ -155,16 +156,16 @@ pub enum NodeKind {
     },
     /// Sorted rows; with `limit`, only the first so many (top N).
     Sort {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Node>,
-        /// By what.
+        /// The sort keys.
         keys: Vec<SortKey>,
         /// How many rows the nodes above want at most (limit plus offset), if that is known here.
         limit: Option<Expr>,
     },
     /// Skips `offset` rows, then passes on at most `limit`. NULL means none.
     Limit {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Node>,
         /// LIMIT, a bigint.
         limit: Option<Expr>,
@@ -175,7 +176,7 @@ pub enum NodeKind {
     },
     /// Rows without repetition; with `on`, the first row of each value of these (the input is sorted by them).
     Distinct {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Node>,
         /// DISTINCT ON.
         on: Option<Vec<Expr>>,
@@ -212,11 +213,11 @@ pub enum NodeKind {
     },
     /// Runs a subquery for each row (once for all rows unless `correlated`) and appends its value to the row.
     Apply {
-        /// Where rows come from.
+        /// The input rows.
         input: Box<Node>,
         /// The subquery; sees the input row as `Expr::Outer` of depth 1 if correlated.
         subquery: Box<Node>,
-        /// What value is made of its rows.
+        /// How the subquery's rows become a value.
         kind: ApplyKind,
         /// Whether it depends on the input row or rows further outside.
         correlated: bool,
@@ -254,7 +255,7 @@ impl Memoize {
 /// The value that `Apply` makes of the rows of a subquery.
 #[derive(Clone, Debug)]
 pub enum ApplyKind {
-    /// The one value of the one row; NULL of none; 21000 of several rows.
+    /// The single value of the single row. NULL for no rows, and 21000 for several.
     Scalar,
     /// Whether there is a row.
     Exists,
@@ -299,12 +300,12 @@ pub enum SetOperation {
 /// FOR UPDATE or FOR SHARE, or the locks of UPDATE and DELETE.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Lock {
-    /// How strong.
+    /// The strength of the lock.
     pub mode: LockMode,
-    /// What to do when the row is locked.
+    /// The behaviour when the row is already locked.
     pub wait: LockWait,
-    /// Whether the transaction fails if the lock was lost and the row has changed. What is locked to be written needs no
-    /// such care: that is checked anyway.
+    /// Whether the transaction fails if the lock was lost and the row has changed. A row that is locked to be written
+    /// does not need this, since its write is validated anyway.
     pub must_hold: bool,
 }
 
@@ -322,7 +323,7 @@ pub struct Scan {
     /// whole index. Spans may overlap or be out of order when their values are parameters: the executor sorts and
     /// merges them.
     pub spans: Vec<IndexSpan>,
-    /// Output values: places in `table.columns`.
+    /// Output values: positions in `table.columns`.
     pub columns: Vec<usize>,
     /// Condition over the output row, that the spans do not imply.
     pub filter: Option<Expr>,
@@ -330,7 +331,7 @@ pub struct Scan {
     pub reverse: bool,
     /// Rows must come in the order of the index.
     pub ordered: bool,
-    /// The first rows in this order are wanted, which the index does not have: so that only those are locked.
+    /// An order that the index does not provide. The scan sorts by it, so that only the first rows are locked.
     pub sort: Vec<SortKey>,
     /// At most so many rows (after the filter) are wanted.
     pub limit: Option<Expr>,
@@ -344,7 +345,7 @@ pub struct Scan {
     pub is_point: bool,
     /// The alias, for EXPLAIN.
     pub alias: Option<String>,
-    /// Rows may be left out behind the first of each group. The operators above do not rely on that.
+    /// Rows after the first of each group may be left out. The operators above do not rely on that.
     pub skip: Option<Skip>,
     /// Only the rows that inverted indexes find are read, through the primary index.
     pub search: Option<super::search::Search>,
@@ -379,9 +380,11 @@ impl Scan {
 pub struct IndexSpan {
     /// Values of the first key columns.
     pub equal: Vec<Expr>,
-    /// The place in `equal` of an array: the column equals one of its elements, each of which makes a span of its own.
+    /// The position in `equal` of an array: the column equals one of its elements, each of which makes a span of its
+    /// own.
     pub any: Option<usize>,
-    /// The places in `equal` that stand for `IS NULL`; any other NULL makes the span empty. Only in scans of secondary indexes.
+    /// The positions in `equal` that stand for `IS NULL`. Any other NULL makes the span empty. Only in scans of
+    /// secondary indexes.
     pub nulls: Vec<usize>,
     /// Lower bound of the next key column (the smaller value, whether or not the column is descending).
     pub lower: Bound,

@@ -1,4 +1,4 @@
-//! Partitioned tables in a plan: their keys, the way of a row to its partition, and changes of their definitions.
+//! Partitioned tables in a plan: their keys, the routing of rows to partitions, and changes of their definitions.
 
 use super::ddl::{AlterAction, CreateTable};
 use super::{Expr, WriteRules};
@@ -18,7 +18,7 @@ pub struct Split {
 /// For each partitioned table that a statement reads: its key over its own rows, and its partitions in order.
 pub type Splits = BTreeMap<TableId, Arc<(Split, Vec<Arc<Table>>)>>;
 
-/// The way from a partitioned table that a statement changes to the tables that store its rows.
+/// The routing from a partitioned table that a statement changes to the tables that store its rows.
 #[derive(Debug)]
 pub struct Routing {
     pub root: Route,
@@ -28,9 +28,9 @@ pub struct Routing {
 /// One step of a [`Routing`].
 #[derive(Debug)]
 pub enum Route {
-    /// The place in [`Routing::leaves`].
+    /// The index in [`Routing::leaves`].
     Leaf(usize),
-    /// One way on for each partition.
+    /// A partitioned table, with one route for each partition.
     Split(Split, Vec<Route>),
 }
 
@@ -41,7 +41,7 @@ pub struct Leaf {
     /// The ids of the foreign keys that point to it, or to a table between it and the statement's. To those, a row that moves is
     /// deleted; to the others it is updated.
     pub referring: Vec<u32>,
-    /// For each of its columns, the place in the statement's table. Only a row id may have none.
+    /// For each of its columns, the position in the statement's table. Only a row id may have none.
     pub places: Vec<Option<usize>>,
     /// For each index of the statement's table, its part here.
     pub indexes: Vec<(IndexId, IndexId)>,

@@ -19,7 +19,7 @@ pub struct RoutineCall {
     pub result: Type,
     /// The names of the transition tables that it sees.
     pub tables: Vec<String>,
-    /// It is declared immutable, and its body names a table all the same.
+    /// Whether it is declared immutable although its body names a table.
     pub names_table: bool,
 }
 

@@ -11,7 +11,7 @@ use std::sync::Arc;
 #[derive(Clone, Debug)]
 pub struct WriteRules {
     pub table: Arc<Table>,
-    /// Places of the generated columns, and their values over the new row.
+    /// Positions of the generated columns, and their values over the new row.
     pub generated: Vec<(usize, Expr)>,
     /// Generated columns may get new values. Otherwise only UNDO computes them again, without EXECUTE.
     pub generates: bool,
@@ -21,22 +21,22 @@ pub struct WriteRules {
     pub policies: Vec<super::security::PolicyCheck>,
     /// Set for a partitioned table, whose rows are written by the rules of its partitions.
     pub routing: Option<Arc<super::partition::Routing>>,
-    /// The tables above a partition, its parent first: each must lead a new row here.
+    /// The tables above a partition, its parent first. Each must route a new row here.
     pub above: Vec<super::partition::Split>,
     /// CHECK constraints, over the new row.
     pub checks: Vec<TableCheck>,
     pub triggers: Option<Arc<super::Triggers>>,
-    /// Those of its indexes that have expressions or a predicate, all of them and in order.
+    /// All indexes of the table that have expressions or a predicate, in order.
     pub indexes: Vec<BoundIndex>,
-    /// These may get new keys. Otherwise they are computed again without EXECUTE.
+    /// Whether those indexes may get new keys. Otherwise their keys are recomputed without EXECUTE.
     pub has_new_keys: bool,
     /// The statement assigns keys that children may refer to. It reads rows with the weaker lock, and takes the stronger one where
     /// a key does change.
     pub locks_changed_keys: bool,
     /// Foreign keys of the table whose columns may get new values.
     pub foreign_keys: Vec<ForeignKeyLink>,
-    /// Foreign keys that point to keys which may be lost; if they make rows follow, then also those that point to these rows,
-    /// and so on. Only the table that a statement names has the list, with the keys that point to its partitions.
+    /// Foreign keys that point to keys which may be lost. If they cascade, also those that point to the cascaded rows,
+    /// and so on. Only the table that a statement names has the list, including the keys that point to its partitions.
     pub referenced_by: Arc<[ForeignKeyAction]>,
 }
 
@@ -110,15 +110,18 @@ pub struct BoundIndex {
 #[derive(Clone, Debug)]
 pub struct ForeignKeyAction {
     pub link: ForeignKeyLink,
-    /// The id of the key in the topmost table that has it. Rows follow through that table; the keys of its partitions only find them.
+    /// The id of the key in the topmost table that has it. Cascades write through that table; the keys of its
+    /// partitions only find the rows.
     pub whole: u32,
-    /// A trigger may fire for the rows that follow, or for those that follow these.
+    /// Whether a trigger may fire for the cascaded rows, at any depth.
     pub fires_triggers: bool,
     /// The values of SET DEFAULT, in the order of the key's columns; empty unless the key has such a rule.
     pub defaults: Vec<Expr>,
-    /// Places of the key's columns that have domains, and expressions over the new row that fail unless these allow its value.
+    /// Positions of the key's columns that have domains, with expressions over the new row that fail unless these allow
+    /// the value.
     pub domains: Vec<(usize, Expr)>,
-    /// The rules of the child, if its rows may follow. Their `referenced_by` is empty: the statement's has all.
+    /// The rules of the child, if the action may change its rows. Their `referenced_by` is empty: the statement's has
+    /// all.
     pub rules: Option<WriteRules>,
 }
 
@@ -135,11 +138,12 @@ pub struct ForeignKeyLink {
     pub key: ForeignKey,
     pub child: Arc<Table>,
     pub parent: Arc<Table>,
-    /// Places of the referencing columns, in the order of `key.columns`.
+    /// Positions of the referencing columns, in the order of `key.columns`.
     pub child_columns: Vec<usize>,
-    /// Places of the referenced columns, in the same order.
+    /// Positions of the referenced columns, in the same order.
     pub parent_columns: Vec<usize>,
-    /// The place in `child.indexes` of one that begins with the referencing columns; `None`: the primary index is searched.
+    /// The position in `child.indexes` of one that begins with the referencing columns. With `None`, the primary index
+    /// is searched.
     pub child_index: Option<usize>,
     /// The unique index over the referenced columns.
     pub parent_index: Index,

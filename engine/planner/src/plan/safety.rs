@@ -105,7 +105,7 @@ impl Expr {
         !self.any(&mut |part| class(part) == Class::Other || matches!(part, Expr::Init { .. }))
     }
 
-    /// The same once the statement runs, when init plans have their values.
+    /// Like [`Self::is_harmless`], but while the statement runs, when init plans have their values.
     pub(crate) fn is_harmless_at_run_time(&self) -> bool {
         !self.any(&mut |part| class(part) == Class::Other)
     }

@@ -20,7 +20,7 @@ pub enum Search {
 #[derive(Clone, Debug)]
 pub struct KeySearch {
     pub index: IndexId,
-    /// The place of the key in the index.
+    /// The position of the key in the index.
     pub key: usize,
     pub class: Class,
     pub test: Test,

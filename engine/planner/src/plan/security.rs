@@ -41,12 +41,12 @@ pub struct Secured {
     pub table: TableId,
     /// The view whose owner reads the table; `None`: the current role does.
     pub reader: Option<TableId>,
-    /// The ids of the policies that bind the reader; `None` if it passes row security.
+    /// The ids of the policies that apply to the reader; `None` if it bypasses row security.
     pub policies: Option<Vec<u32>>,
 }
 
 impl Secured {
-    /// Whether the same policies bind the reader when `actor` runs the plan.
+    /// Whether the same policies apply to the reader when `actor` runs the plan.
     pub(super) fn suits(&self, catalog: &CatalogView, actor: &Actor) -> bool {
         let Some(table) = catalog.table(self.table) else { return false };
         let owner = self.reader.map(|view| catalog.owner_of_relation(view));

@@ -5,7 +5,7 @@ use quorate_function::syntax;
 
 /// How the arguments of a function in FROM, or of a set-returning function, become rows.
 ///
-/// With `fields`, each value is a row whose so many fields become columns. Otherwise it is the only column.
+/// With `fields`, each value is a row with that many fields, which become columns. Otherwise it is the only column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum TableFunction {
     /// The arguments are those of `generate_series`.

@@ -42,7 +42,7 @@ pub fn rels_mut(rel: &mut Rel, visit: &mut dyn FnMut(&mut Rel) -> Result<()>) ->
     visit(rel)
 }
 
-/// The same for the subqueries of an expression.
+/// Like [`rels_mut`], for the subqueries of an expression.
 pub fn subquery_rels_mut(expr: &mut Expr, visit: &mut dyn FnMut(&mut Rel) -> Result<()>) -> Result<()> {
     let mut done = Ok(());
     expr.transform(&mut |part| {

@@ -79,7 +79,7 @@ pub struct Frame {
     pub units: FrameUnits,
     pub start: FrameBound,
     pub end: FrameBound,
-    /// Of RANGE with an offset: the one key of the order, in a type that the offsets can be added to.
+    /// For RANGE with an offset: the only key of the order, in a type that the offsets can be added to.
     pub key: Option<Expr>,
 }
 

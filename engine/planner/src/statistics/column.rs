@@ -19,7 +19,7 @@ pub struct ColumnStatistics {
     pub common: Vec<(Value, f64)>,
     /// The bounds of the histogram's buckets, ascending; fewer than two if there is none.
     pub bounds: Vec<Value>,
-    /// Between the order of the values and that of the primary key, from -1 to 1.
+    /// The correlation between the order of the values and that of the primary key, from -1 to 1.
     pub correlation: Option<f64>,
     /// Whether the sample rows hold its values; long ones are left out.
     pub is_sampled: bool,
@@ -70,7 +70,7 @@ impl ColumnStatistics {
 
     /// The share of rows below a value, or up to it. `None` is above all values.
     ///
-    /// The newest keys lie beyond the histogram, so it is taken to go on with one more bucket like its last.
+    /// The newest keys are beyond the histogram, so it is assumed to continue with one more bucket like its last.
     pub(super) fn below(&self, value: Option<&Value>, inclusive: bool) -> f64 {
         let is_below = |known: &Value| value.is_none_or(|value| if inclusive { known <= value } else { known < value });
         let common: f64 = self.common.iter().filter(|(known, _)| is_below(known)).map(|(_, share)| share).sum();
@@ -90,7 +90,7 @@ impl ColumnStatistics {
     }
 }
 
-/// The place of a value on a line where `low` is 0 and `high` is 1.
+/// The position of a value on a line where `low` is 0 and `high` is 1.
 fn place(low: &Value, high: &Value, value: &Value) -> Option<f64> {
     let [low, high, value] = match (low.as_str(), high.as_str(), value.as_str()) {
         (Some(low), Some(high), Some(value)) => {

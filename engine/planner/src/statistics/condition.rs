@@ -15,7 +15,7 @@ const TWO_BOUNDS: f64 = 0.01;
 /// The share that a pattern leaves of the rows with its prefix.
 const PATTERN: f64 = 0.05;
 
-/// A comparison of the column with values. A value is `None` if only the execution can tell it.
+/// A comparison of the column with values. A value is `None` if it is known only at execution.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Test {
     /// Equal to one of so many values, of which these are the first.
@@ -113,7 +113,7 @@ impl ColumnTests {
     }
 }
 
-/// The value of an expression that reads no row, if it can be told before the execution.
+/// The value of an expression that reads no row, if it is known before the execution.
 pub(crate) fn constant(expr: &Expr, evaluator: Option<&dyn Evaluate>) -> Option<Value> {
     match expr {
         Expr::Literal { value, .. } => Some(value.clone()),

@@ -4,8 +4,9 @@
 //!   Drop   Type   Column      Attribute   Key                   Other                      Last
 //!   DROP   TYPE   ADD COLUMN  NOT NULL    PRIMARY KEY, UNIQUE   DEFAULT, CHECK, REFERENCES  VALIDATE
 //! ```
-//! So an action may count on all of an earlier pass, wherever that stands in the statement; and all expressions of ALTER
-//! COLUMN ... TYPE see the row as it was. Each action is bound against the table as those before it leave it ([`foresee`]).
+//! So an action can rely on all actions of an earlier pass, wherever they appear in the statement, and all expressions
+//! of ALTER COLUMN ... TYPE see the original row. Each action is bound against the table as the earlier ones leave it
+//! ([`foresee`]).
 
 use super::alter_type::NewType;
 use super::foresee::foresee;
@@ -189,7 +190,7 @@ impl Binder<'_> {
             Op::EnableAlwaysTrigger { name } => return self.switch_triggers(table, name, Firing::Always),
             Op::EnableReplicaTrigger { name } => return self.switch_triggers(table, name, Firing::Replica),
             Op::OwnerTo { new_owner } => AlterAction::SetOwner(owner_spec(new_owner)),
-            // What a logical subscriber would be told: there are none.
+            // This only matters to logical replication, which does not exist here.
             Op::ReplicaIdentity { identity: _ } => return Ok(None),
             Op::EnableRowLevelSecurity => AlterAction::EnableRowSecurity(true),
             Op::DisableRowLevelSecurity => AlterAction::EnableRowSecurity(false),
@@ -448,7 +449,7 @@ pub(in crate::binder) fn tag_of(kind: &str) -> &'static str {
     tags.into_iter().find(|tag| tag.strip_prefix("ALTER ") == Some(kind)).unwrap_or("ALTER TABLE")
 }
 
-/// Whether an action drops a column whose name stands in a USING of the statement.
+/// Whether an action drops a column that a USING of the statement names.
 fn is_read_by_using(action: &TableAction, actions: &[TableAction]) -> bool {
     let TableAction::Sql(operation) = action else { return false };
     let Op::DropColumn { has_column_keyword: _, column_names, if_exists: _, drop_behavior: _ } = &**operation else {

@@ -1,4 +1,5 @@
-//! ALTER COLUMN ... TYPE: all of a statement together, since their expressions see the row as it was.
+//! ALTER COLUMN ... TYPE. All such actions of a statement are bound together, since their expressions see the original
+//! row.
 
 use crate::binder::Binder;
 use crate::binder::deparse::ShownExpression;
@@ -18,7 +19,7 @@ use sqlparser::ast::{self, Spanned};
 pub(super) type NewType<'s> = (&'s ast::Ident, &'s ast::DataType, Option<&'s ast::Expr>);
 
 impl Binder<'_> {
-    /// ALTER COLUMN ... TYPE, all of a statement; then the changes of defaults, sequences and keys that follow from it.
+    /// Binds all ALTER COLUMN ... TYPE of a statement, and then the resulting changes of defaults, sequences and keys.
     pub(super) fn set_types(&mut self, table: &Table, changes: &[NewType<'_>]) -> Result<Vec<AlterAction>> {
         let mut following = Vec::new();
         let (mut after, mut types, mut values, mut places) = (table.clone(), Vec::new(), Vec::new(), Vec::new());
@@ -66,7 +67,7 @@ impl Binder<'_> {
         after.replace_texts(&texts);
         let convert = self.constraints_after(&after, &places, name)?;
         let convert = (!values.is_empty()).then_some(Conversion { values, texts, ..convert });
-        // A key of the table to itself is checked when both of its ends have their new values.
+        // A self-referencing foreign key is checked once both of its ends have their new values.
         for key in table.foreign_keys.iter().filter(|key| key.parent == table.id && key.validated && convert.is_some())
         {
             if key.columns.iter().chain(&key.parent_columns).any(|id| types.iter().any(|(changed, _)| changed == id)) {
@@ -101,8 +102,8 @@ impl Binder<'_> {
         Ok(all)
     }
 
-    /// The default of a column with the type that it has had so far, if it is a string that `ty` would read in its own way.
-    /// The checks of a domain do not stay with it.
+    /// The default of a column with an explicit cast to its old type, if it is a string that `ty` would parse
+    /// differently. The checks of a domain are not kept.
     fn typed_default(&mut self, column: &Column, ty: &Type) -> Result<Option<Stored>> {
         let Some(default) = column.shown_default().filter(|_| !column.generated && !column.ty.same_base(ty)) else {
             return Ok(None);
@@ -122,7 +123,8 @@ impl Binder<'_> {
         Ok(Some(AlterAction::SetIdentity { column: column.id, identity, sequence }))
     }
 
-    /// What must hold of the rows of a table with new types in `places`; fails if the constraints make no sense with them.
+    /// The constraints to check on a table with new types at the positions `places`. Fails if they do not fit those
+    /// types.
     fn constraints_after(&mut self, after: &Table, places: &[usize], name: &ast::Ident) -> Result<Conversion> {
         let checks = self.checks(after).map_err(|error| match self.places.span(name.span) {
             Some((start, end)) => error.with_span(start, end),

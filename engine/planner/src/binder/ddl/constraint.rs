@@ -16,7 +16,7 @@ use sqlparser::ast::{self, Spanned};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Reads an expression that the catalog keeps as text.
+/// Parses an expression that the catalog stores as text.
 pub(in crate::binder) fn parse_expr(text: &str) -> Result<ast::Expr> {
     parser::parse_expr(text).map_err(|error| {
         let message = format!("the catalog holds an expression that cannot be read: {text}");
@@ -37,7 +37,7 @@ impl Binder<'_> {
         Ok(checks)
     }
 
-    /// The columns that a condition kept as text names, and the bytes of the text where it does, in order.
+    /// The columns that a stored condition names, with their byte ranges in the text, in order.
     pub(in crate::binder) fn named_in(&mut self, table: &Table, text: &str) -> Result<Vec<(ColumnId, (usize, usize))>> {
         let first = self.seen.len();
         let tree = parse_expr(text)?;
@@ -82,14 +82,14 @@ impl Binder<'_> {
         Ok(checks)
     }
 
-    /// A condition over a row of a table, with places as slots.
+    /// Binds a condition over a row of a table, with column positions as slots.
     pub(in crate::binder) fn row_condition(&mut self, table: &Table, tree: &ast::Expr) -> Result<Expr> {
         let mut bound = self.row_expr(table, tree, "check constraints")?;
         bound = self.condition(bound, "CHECK", tree.span())?;
         Ok(bound)
     }
 
-    /// An expression over a row of a table, with places as slots.
+    /// Binds an expression over a row of a table, with column positions as slots.
     pub(in crate::binder) fn row_expr(
         &mut self,
         table: &Table,
@@ -137,7 +137,7 @@ impl Binder<'_> {
         Ok(NewCheck { name, expression, condition })
     }
 
-    /// A foreign key to be made; `table` is the child, which may still be in the making.
+    /// Binds a new foreign key. `table` is the child, which may not exist yet.
     pub(super) fn new_foreign_key(
         &self,
         table: &Table,

@@ -1,7 +1,7 @@
 //! CREATE TABLE: columns, keys, checks, foreign keys, serial columns; CREATE TABLE AS.
 //!
-//! Constraints refer to the table's own columns before the table exists, so a descriptor in the making is bound
-//! against; its ids are given by the executor.
+//! Constraints refer to the table's own columns before the table exists, so they are bound against a draft descriptor.
+//! The executor assigns its ids.
 
 use super::generated;
 use super::key::{Key, KeyKind};
@@ -21,7 +21,7 @@ use sqlparser::tokenizer::Span;
 /// A sequence to be made for a column: name and options.
 pub(super) type Serial = (String, SequenceOptions);
 
-/// What the options of a column have said so far.
+/// The options that a column has declared so far.
 #[derive(Default)]
 struct Declared {
     nullable: Option<bool>,
@@ -86,7 +86,7 @@ impl Binder<'_> {
         refuse_width(table.columns.len()).map(|()| copies)
     }
 
-    /// Refuses what is not carried out; the rest is read by the callers.
+    /// Refuses the clauses that are not implemented. The callers read the rest.
     fn refuse_create(&self, create: &ast::CreateTable) -> Result<()> {
         let ast::CreateTable {
             or_replace,
@@ -266,7 +266,7 @@ impl Binder<'_> {
         let serial = data_type::serial(data_type);
         let ty = match &serial {
             Some(ty) => ty.clone(),
-            // Types carry no place of their own: the column's name stands for it.
+            // Types have no source position of their own, so errors point at the column's name.
             None => self.data_type(data_type).map_err(|error| self.at(error, span))?,
         };
         self.refuse_unstorable(&name, &ty, span)?;
@@ -409,7 +409,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    /// PRIMARY KEY and UNIQUE, of columns and of the table. What is said twice is made once.
+    /// PRIMARY KEY and UNIQUE, of columns and of the table. A key that is declared twice is created once.
     fn keys_of_table(
         &mut self,
         table: &mut Table,
@@ -561,7 +561,7 @@ impl Binder<'_> {
     }
 }
 
-/// The most columns of a table: the protocol announces those of a result in 16 bits, which some drivers read with a sign.
+/// Maximum columns of a table. The protocol counts those of a result in 16 bits, which some drivers read as signed.
 const MAX_COLUMNS: usize = 32_767;
 
 /// Fails if a table would have more columns than `SELECT *` can return.
@@ -579,7 +579,7 @@ fn is_row(ty: &Type) -> bool {
     }
 }
 
-/// A descriptor in the making: ids are the executor's to give.
+/// A draft descriptor. The executor assigns its ids.
 fn empty_table(schema: crate::catalog::SchemaId, name: String) -> Table {
     Table {
         id: TableId(0),

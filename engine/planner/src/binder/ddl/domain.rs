@@ -15,7 +15,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::named::Form;
 use sqlparser::ast;
 
-/// Domains whose constraints are bound inside each other.
+/// Maximum nesting of domains whose constraints are being bound.
 const MAX_CHECKED: usize = 100;
 
 impl Binder<'_> {
@@ -28,7 +28,8 @@ impl Binder<'_> {
         Ok(Expr::Checked { input: Box::new(input), rules: rules.into(), ty: ty.clone() })
     }
 
-    /// A call with the check of its result, if it builds rows of JSON: functions do not know the constraints of domains.
+    /// Wraps a call in a check of its result if it builds rows from JSON, since functions do not know the constraints
+    /// of domains.
     pub(in crate::binder) fn checked_call(&mut self, call: Expr) -> Result<Expr> {
         match &call {
             Expr::Call { function, args: _, ty } if ty.has_domain() && function.name().starts_with("json") => {
@@ -39,7 +40,7 @@ impl Binder<'_> {
         }
     }
 
-    /// As [`Binder::checked`], without the constraints that are NOT VALID.
+    /// Like [`Binder::checked`], without the constraints that are NOT VALID.
     pub(in crate::binder) fn checked_as_stored(&mut self, input: Expr, ty: &Type) -> Result<Expr> {
         let rules = rules_within(ty, &mut |oid| self.validated_rules(oid))?;
         Ok(Expr::Checked { input: Box::new(input), rules: rules.into(), ty: ty.clone() })
@@ -239,7 +240,7 @@ fn check_name(domain: &UserType, given: Option<&ast::Ident>) -> Result<String> {
     Err(Error::new(SqlState::DUPLICATE_OBJECT, message))
 }
 
-/// The place of a constraint among those of its domain.
+/// The index of a constraint among those of its domain.
 pub(in crate::binder) fn place_of(domain: &UserType, name: &ast::Ident) -> Result<usize> {
     let name = ident(name);
     domain.checks.iter().position(|check| check.name == name).ok_or_else(|| {

@@ -73,7 +73,7 @@ impl Binder<'_> {
         Err(self.at(Error::new(SqlState::WRONG_OBJECT_TYPE, message).with_hint(hint), name_span(name)))
     }
 
-    /// Finds each name; what is missing is an error, or a notice with IF EXISTS.
+    /// Resolves each name. A missing object is an error, or a notice with IF EXISTS.
     pub(in crate::binder) fn each<T>(
         &mut self,
         names: &[ast::ObjectName],

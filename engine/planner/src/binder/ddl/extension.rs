@@ -1,7 +1,7 @@
 //! Statements about extensions, and the names that extensions bring.
 //!
-//! A bare name is found if the database has the extension, whether or not its schema is on the search path. So stored SQL needs no
-//! places for these names.
+//! A bare name is found if the database has the extension, whether or not its schema is on the search path. So stored
+//! SQL needs no name references for these names.
 
 use crate::binder::Binder;
 use crate::binder::expr::functions;
@@ -202,7 +202,7 @@ fn is_cipher(name: &str) -> bool {
         || matches!(name.trim_end_matches("_iv"), "crypt" | "gen_salt" | "encrypt" | "decrypt" | "armor" | "dearmor")
 }
 
-/// The place of the flags of a function of regular expressions that `citext` changes.
+/// The position of the flags argument of a regular expression function that `citext` overloads.
 fn flags_of(name: &str) -> Option<usize> {
     match name {
         "regexp_match" | "regexp_matches" | "regexp_split_to_array" | "regexp_split_to_table" => Some(2),
@@ -211,7 +211,7 @@ fn flags_of(name: &str) -> Option<usize> {
     }
 }
 
-/// Whether a function treats a `citext` otherwise than a text.
+/// Whether a function treats a `citext` differently from a text.
 pub(in crate::binder) fn has_citext_form(name: &str) -> bool {
     flags_of(name).is_some() || extension::declaring(name).is_some_and(|(it, _)| it.name == "citext")
 }

@@ -34,7 +34,7 @@ pub(in crate::binder) fn not_insertable(column: &Column) -> Error {
 }
 
 impl Binder<'_> {
-    /// The expression of the generated column at `place`, as the catalog keeps it.
+    /// The expression of the generated column at position `place`, in stored form.
     pub(super) fn store_generation(&mut self, table: &Table, place: usize, tree: &ast::Expr) -> Result<Stored> {
         let column = &table.columns[place];
         let bound = self.row_expr(table, tree, "column generation expressions")?;
@@ -66,7 +66,7 @@ impl Binder<'_> {
         self.with_stored(Some(table), stored, |binder, tree| binder.column_value(Some(table), column, tree))
     }
 
-    /// The places and values of all generated columns of a table.
+    /// The positions and expressions of all generated columns of a table.
     pub(in crate::binder) fn generated_values(&mut self, table: &Table) -> Result<Vec<(usize, Expr)>> {
         let generated = table.visible_columns().filter(|(_, column)| column.generated);
         generated.map(|(place, column)| Ok((place, self.generated_value(table, column)?))).collect()
@@ -93,7 +93,8 @@ impl Binder<'_> {
     }
 }
 
-/// Adds to the SET of an UPDATE the generated columns that change with it, so that their keys and constraints are looked after.
+/// Adds to the SET of an UPDATE the generated columns that change with it, so that their keys and constraints are
+/// maintained.
 pub(in crate::binder) fn add_changed(table: &Table, set: &mut Vec<(usize, Expr)>) {
     for (place, column) in table.visible_columns().filter(|(_, column)| column.generated) {
         let inputs = column.default.as_ref().map(Stored::columns).unwrap_or_default();

@@ -74,8 +74,8 @@ impl Binder<'_> {
         Ok(())
     }
 
-    /// Fits the classes and collations of an index to the values of its keys, and notes the version that its entries will have.
-    /// The indexes of constraints only tell values apart, which their bytes do.
+    /// Fits the classes and collations of an index to the types of its keys, and records the version that its entries
+    /// will have. The indexes of constraints only test equality, for which the bytes are enough.
     pub(super) fn fit_keys(&mut self, table: &Table, index: &mut Index, span: Span) -> Result<()> {
         let bound = self.bound_index(table, index)?;
         let mut expressions = bound.keys.iter().cloned();

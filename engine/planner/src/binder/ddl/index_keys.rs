@@ -1,4 +1,5 @@
-//! The keys and predicates of indexes: as they are declared, and bound again for those who read or write entries.
+//! The keys and predicates of indexes: bound when they are declared, and again for statements that read or write
+//! entries.
 
 use super::key::KeyKind;
 use crate::binder::query::column_name::name_of;
@@ -31,7 +32,7 @@ pub fn bind_indexes(catalog: &CatalogView, table: &Table) -> Result<Vec<BoundInd
 }
 
 impl Binder<'_> {
-    /// As [`bind_indexes`].
+    /// The method behind [`bind_indexes`].
     pub(in crate::binder) fn bound_indexes(&mut self, table: &Table) -> Result<Vec<BoundIndex>> {
         table.indexes.iter().filter(|index| index.is_computed()).map(|index| self.bound_index(table, index)).collect()
     }
@@ -46,7 +47,7 @@ impl Binder<'_> {
         Ok(BoundIndex { id: index.id, predicate, keys })
     }
 
-    /// The same of all tables that the statement reads. A query does without an index that cannot be bound.
+    /// The bound indexes of all tables that the statement reads. An index that cannot be bound is left out.
     pub(in crate::binder) fn indexes_in_sight(&mut self) -> Vec<BoundIndex> {
         let tables: BTreeSet<TableId> = self.facts.values().filter_map(|facts| Some(facts.origin?.0)).collect();
         let (catalog, mut bound) = (self.context.catalog, Vec::new());
@@ -133,7 +134,7 @@ impl Binder<'_> {
         })
     }
 
-    /// The words behind a key: its operator class, its direction and the place of its NULLs.
+    /// The options after a key: its operator class, its direction and the order of NULLs.
     fn key_order(
         &self,
         column: ColumnId,
@@ -187,7 +188,7 @@ impl Binder<'_> {
         self.fail(SqlState::INVALID_OBJECT_DEFINITION, message, span)
     }
 
-    /// Entries are kept in step with the columns that the text names, so it may read no others.
+    /// Entries are updated when the columns that the text names change, so it may read no others.
     fn names_its_columns(&self, table: &Table, sql: &Stored, bound: &Expr, span: Span) -> Result<()> {
         let named = sql.columns();
         let is_unnamed =

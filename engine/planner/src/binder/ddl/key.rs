@@ -13,7 +13,7 @@ use std::cell::Cell;
 /// Longest name, in bytes.
 const MOST_NAME: usize = 63;
 
-/// What a list of key columns belongs to.
+/// The kind of index or constraint that a list of key columns belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::binder) enum KeyKind {
     Primary,
@@ -25,7 +25,7 @@ pub(in crate::binder) enum KeyKind {
 pub(in crate::binder) struct Key {
     pub(in crate::binder) kind: KeyKind,
     pub(in crate::binder) name: Option<String>,
-    /// Without a name.
+    /// The index, still unnamed.
     pub(in crate::binder) index: NewIndex,
     pub(in crate::binder) span: Span,
 }
@@ -161,7 +161,7 @@ impl Binder<'_> {
         Ok(index)
     }
 
-    /// `table_column_label`, with a number if that name is taken: for relations.
+    /// Chooses a relation name `table_column_label`, with a number if that name is taken.
     pub(super) fn choose_name(
         &self,
         schema: SchemaId,
@@ -177,7 +177,7 @@ impl Binder<'_> {
         numbered(first, second, label, &is_taken)
     }
 
-    /// The same for a constraint: no other of the schema has the name.
+    /// Chooses a constraint name in the same form that no other constraint of the schema has.
     pub(super) fn choose_constraint_name(
         &self,
         table: &Table,
@@ -188,12 +188,12 @@ impl Binder<'_> {
         numbered(&table.name, second, label, &|name| self.is_constraint_name(table, name, taken))
     }
 
-    /// The same for a foreign key. PostgreSQL spends a name on each partition of an earlier key's parent, so it could not load a dump
-    /// that uses one of those.
+    /// Chooses a name for a foreign key. PostgreSQL uses up a name for each partition of an earlier key's parent, so it
+    /// could not load a dump that has one of those names.
     pub(super) fn choose_foreign_key_name(&self, table: &Table, columns: &[ColumnId], taken: &[String]) -> String {
         let (catalog, names) = (self.context.catalog, column_names(table, columns.iter().copied()));
         let earlier = table.foreign_keys.iter().filter(|key| key.columns == columns);
-        // A partition spends none for the keys that it inherits.
+        // A partition uses up no names for the keys that it inherits.
         let earlier = earlier.filter(|key| catalog.inherited_constraint(table, &key.name).is_none());
         let parents = earlier.filter_map(|key| catalog.table(key.parent));
         let spent = Cell::new(parents.map(|parent| catalog.partition_tree(parent).len() - 1).sum::<usize>());
@@ -287,7 +287,7 @@ fn numbered(first: &str, second: Option<&str>, label: &str, is_taken: &dyn Fn(&s
     names.find(|name| !is_taken(name)).unwrap_or_default()
 }
 
-/// `first_second_label`; what is too long for a name is taken from the longer of the first two.
+/// `first_second_label`. If that is too long for a name, the longer of the first two parts is shortened.
 fn object_name(first: &str, second: Option<&str>, label: &str) -> String {
     let most = MOST_NAME - label.len() - 1 - second.map_or(0, |_| 1);
     let (mut a, mut b) = (first.len(), second.map_or(0, str::len));

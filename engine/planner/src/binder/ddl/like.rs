@@ -1,4 +1,5 @@
-//! `CREATE TABLE (LIKE source INCLUDING ...)`: copies of the columns of a relation, and of what belongs to them.
+//! `CREATE TABLE (LIKE source INCLUDING ...)`: copies the columns of a relation, with their defaults, constraints and
+//! indexes.
 
 use super::key::{has_constraint, index_column_names};
 use crate::binder::Binder;
@@ -37,7 +38,7 @@ impl Copy<'_> {
 }
 
 impl Binder<'_> {
-    /// Adds the columns of the source to a table in the making.
+    /// Adds the columns of the source to the new table.
     pub(super) fn copy_columns_of<'l>(
         &mut self,
         like: &'l Like,

@@ -1,15 +1,18 @@
-//! DDL: what each statement of the catalog is about, and schemas and databases.
+//! Binds DDL. This file dispatches the statements, and binds those about schemas and databases.
 //!
 //! ```text
-//!   create, alter    tables          index, sequence         what their names say
-//!   key, constraint  their keys, checks and foreign keys        drop    DROP and TRUNCATE
-//!   stored           texts of defaults and checks               comment COMMENT ON
+//!   tables        create.rs, like.rs, temporary.rs, alter.rs, alter_type.rs, foresee.rs (the effect of an action)
+//!   columns       generated.rs, identity.rs
+//!   constraints   key.rs (PRIMARY KEY, UNIQUE), key_change.rs, constraint.rs (CHECK, foreign keys)
+//!   indexes       index.rs, index_keys.rs, index_class.rs (operator classes, collations, REINDEX)
+//!   other kinds   sequence.rs, user_type.rs, domain.rs, extension.rs
+//!   any object    drop.rs (DROP and TRUNCATE), comment.rs
 //! ```
 //! **Accepted without effect**, because there is nothing here that they could change: storage hints (UNLOGGED, fillfactor and
 //! the like, SET STORAGE, STATISTICS and COMPRESSION, CLUSTER ON, TABLESPACE pg_default, REPLICA IDENTITY), CONCURRENTLY,
 //! NO INHERIT, and the template of an empty database.
 //!
-//! Invariant: patterns over sqlparser's tree name every field, so that a new one does not compile until it is decided about.
+//! Invariant: patterns over sqlparser's tree name every field, so that a new one does not compile until it is handled.
 
 mod alter;
 mod alter_type;
@@ -123,7 +126,7 @@ impl Binder<'_> {
         Ok(Bound::Ddl(Box::new(ddl), None))
     }
 
-    /// Tells the client that something is left out.
+    /// Skips the statement with a notice to the client.
     pub(super) fn skip(&mut self, state: SqlState, message: String) -> Ddl {
         self.notices.push((state, format!("{message}, skipping")));
         Ddl::Nothing
@@ -157,7 +160,7 @@ impl Binder<'_> {
     fn alter_relation(&mut self, kind: &str, name: &ast::ObjectName, if_exists: bool, change: &Change) -> Result<Ddl> {
         self.tag = alter::tag_of(kind);
         let Some(relation) = self.relation_to_alter(name, if_exists)? else { return Ok(Ddl::Nothing) };
-        // ALTER TABLE takes them all.
+        // ALTER TABLE accepts every kind of relation.
         let fits = match &relation {
             Relation::Virtual(_) => false,
             relation => kind == "TABLE" || kind.eq_ignore_ascii_case(relation.kind()),

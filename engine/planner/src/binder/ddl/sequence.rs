@@ -11,7 +11,7 @@ use quorate_types::{CastKind, Type};
 use sqlparser::ast::{self, Spanned};
 use std::sync::Arc;
 
-/// What stands after OWNED BY, if that was given; `None` is NONE.
+/// The OWNED BY clause, if there is one. The inner `None` is NONE.
 type Owner = Option<Option<ast::ObjectName>>;
 
 impl Binder<'_> {
@@ -58,7 +58,7 @@ impl Binder<'_> {
         Ok(Ddl::AlterSequence(self.sequence_change(&sequence, clauses)?))
     }
 
-    /// What the clauses make of a sequence that exists.
+    /// The change that the clauses make to an existing sequence.
     pub(super) fn sequence_change(&mut self, sequence: &Sequence, clauses: &SequenceClauses) -> Result<SequenceChange> {
         let SequenceClauses { options, restart, name: _ } = clauses;
         let (options, owner) = self.sequence_options(options, &sequence.options, false)?;
@@ -120,7 +120,7 @@ impl Binder<'_> {
         Ok((table.id, table.columns[place].id))
     }
 
-    /// The options of a new sequence, or those of one that exists as they are from now on; and what OWNED BY says.
+    /// The options of a new or altered sequence, and its OWNED BY clause.
     pub(in crate::binder) fn sequence_options(
         &mut self,
         list: &[ast::SequenceOptions],
@@ -129,7 +129,7 @@ impl Binder<'_> {
     ) -> Result<(SequenceOptions, Owner)> {
         use ast::SequenceOptions as O;
         let mut options = base.clone();
-        // `Some(None)`: the usual bound.
+        // `Some(None)` means the default bound.
         let (mut min, mut max, mut start, mut owner) = (None, None, None, None);
         for option in list {
             match option {

@@ -13,9 +13,9 @@ use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
-/// Most bytes of a label, as of a name.
+/// Maximum bytes of a label, as for a name.
 const LABEL_BYTES: usize = 63;
-/// Most attributes of a composite type, as columns of a table in PostgreSQL.
+/// Maximum attributes of a composite type: PostgreSQL's limit for the columns of a table.
 const MAX_ATTRIBUTES: usize = 1_600;
 
 impl Binder<'_> {
@@ -247,7 +247,8 @@ impl Binder<'_> {
         Ok(Ddl::Type(Box::new(TypeChange { after: known, validate: Vec::new(), is_rename })))
     }
 
-    /// Stored composite values are positional, so attributes keep their places and types while a column holds any.
+    /// Stored composite values are positional, so attributes keep their positions and types while a column uses the
+    /// type.
     fn refuse_stored(&self, known: &UserType) -> Result<()> {
         let Some((table, place)) = self.columns_holding(known.id).into_iter().next() else { return Ok(()) };
         let column = format!("{}.{}", table.name, table.columns[place].name);
@@ -258,7 +259,7 @@ impl Binder<'_> {
         ))
     }
 
-    /// The columns whose values are or contain those of a type: their tables, and their places there.
+    /// The columns whose values are or contain those of a type, as tables and column positions.
     pub(super) fn columns_holding(&self, oid: u32) -> Vec<(Arc<Table>, usize)> {
         let mut found = Vec::new();
         for table in self.context.catalog.tables_of(self.context.path.database) {

@@ -7,7 +7,7 @@ use quorate_types::{Type, Value, is_binary_coercible};
 use sqlparser::ast;
 
 impl Binder<'_> {
-    /// A tree where the type `to` is asked for: literals are read as that type, other values cast.
+    /// Converts a tree to the type `to`: literals are read as that type, and other values get a cast.
     pub(super) fn as_type(&self, (tree, from): Typed, to: &Type) -> Tree {
         let to = to.without_modifiers();
         match tree {
@@ -92,7 +92,8 @@ impl Binder<'_> {
         Ok(Tree::Array(trees))
     }
 
-    /// Whether a value of a domain becomes one of its base type. That changes no value, but the operators that PostgreSQL finds.
+    /// Whether a value of a domain is cast to its base type. That changes no value, but it changes the operators that
+    /// PostgreSQL finds.
     fn leaves_domain(&mut self, input: &ast::Expr, from: &Type, to: &Type) -> Result<bool> {
         let is_same = *to != Type::Unknown && from.same_base(to) && !to.is_domain();
         Ok(is_same && self.expr(input)?.declared_ty().is_domain())

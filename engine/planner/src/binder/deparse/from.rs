@@ -1,4 +1,4 @@
-//! The FROM clause of a query that is shown.
+//! Deparses the FROM clause of a query.
 
 use super::layout::{Layout, Part};
 use super::query::{Output, column_list};

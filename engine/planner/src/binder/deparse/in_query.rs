@@ -105,12 +105,12 @@ impl Binder<'_> {
         self.shown_subquery(Layout(parts), query, "))")
     }
 
-    /// An expression whose literal, if it is one, takes its type from its place again.
+    /// Deparses an expression. If it is a literal, it stays untyped, so that its context types it again.
     pub(super) fn shown_loose(&mut self, expr: &ast::Expr) -> Result<Tree> {
         Ok(loose(self.shown(expr)?.0))
     }
 
-    /// A call that is no plain one of a scalar function.
+    /// A call other than a plain call of a scalar function.
     fn shown_with_clauses(&mut self, function: &ast::Function) -> Result<Option<Tree>> {
         let ast::Function {
             name,
@@ -179,7 +179,7 @@ impl Binder<'_> {
         Ok(Some(out.into_tree(false)))
     }
 
-    /// The arguments of a call; `takes_text`: its strings are of the type `text`.
+    /// The arguments of a call. With `takes_text`, its strings have the type `text`.
     pub(super) fn shown_arguments(&mut self, args: &[FunctionArg], takes_text: bool, out: &mut Layout) -> Result<()> {
         let mut are_strings = takes_text;
         for (place, arg) in args.iter().enumerate() {
@@ -258,7 +258,7 @@ impl Binder<'_> {
     }
 }
 
-/// The tree with a string that has no type yet in quotes.
+/// Quotes a string that has no type yet.
 fn loose(tree: Tree) -> Tree {
     match tree {
         Tree::Constant { text, label: None, ty: Type::Unknown } => Tree::Word(quoted(&text)),

@@ -2,7 +2,7 @@
 
 use super::tree::Tree;
 
-/// The step by which a query is moved in.
+/// The indentation step of a query.
 const STEP: i32 = 8;
 
 /// A part of a query, or of an expression that has clauses.
@@ -17,7 +17,7 @@ pub enum Part {
     Expr(Tree),
     /// A key of ORDER BY or GROUP BY, in parentheses where it could be taken for something else.
     Key(Tree),
-    /// A new line, so many spaces in from the present indent.
+    /// A new line, indented by this many spaces from the current indent.
     Line(i32),
     /// Changes the indent.
     Indent(i32),
@@ -30,7 +30,7 @@ pub enum Part {
     },
 }
 
-/// Parts in the making.
+/// A builder of parts.
 #[derive(Debug, Default)]
 pub struct Layout(pub Vec<Part>);
 
@@ -76,10 +76,10 @@ impl Layout {
     }
 }
 
-/// The place of an item that has a line of its own, from the present indent.
+/// The offset of an item on its own line from the current indent.
 pub const ITEM: i32 = 4 - STEP;
 
-/// The spaces before a line. Deep nesting goes on in smaller steps, and then begins at the left again.
+/// The indentation of a line. Deep nesting continues in smaller steps, and then wraps to the left margin.
 pub fn spaces(indent: i32, plus: i32) -> usize {
     const LIMIT: i32 = 40;
     let (indent, plus) = if plus < 0 { (indent - STEP, plus + STEP) } else { (indent, plus) };

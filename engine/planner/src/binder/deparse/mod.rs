@@ -1,4 +1,5 @@
-//! Expressions that the catalog keeps as text, in the form that `pg_get_expr` gives them: tools print and parse it.
+//! Deparsing: prints stored expressions and queries in the form of `pg_get_expr` and `pg_get_viewdef`, which tools
+//! parse.
 //!
 //! ```text
 //!  kept                     shown                                     shown with `pretty`
@@ -6,9 +7,16 @@
 //!  code IN ('a', 'b')       ((code)::text = ANY ((ARRAY['a'::...      code::text = ANY (ARRAY['a'::...
 //!  'x'                      'x'::text                                 'x'::text
 //! ```
-//! PostgreSQL keeps the tree that binding makes, with the types of all literals and the casts that operators and
-//! functions ask for. Here the text is bound again to learn them: `tree` adds what goes without saying, `print` writes.
-//! `quantified` has IN, ANY and ALL, `parts` subscripts and fields. `query`, `from` and `in_query` do the same for the query of a view.
+//! PostgreSQL stores the bound tree, with the types of all literals and the casts that operators and functions need.
+//! Here the text is bound again to recover them.
+//!
+//! ```text
+//!   tree.rs      adds the implicit types and casts      cast.rs        casts and constants
+//!   parts.rs     subscripts and fields                  quantified.rs  IN, ANY and ALL
+//!   print.rs     writes a tree as text                  layout.rs      the line breaks of a query
+//!   view.rs      a view's query under current names     query.rs       SELECT and set operations
+//!   from.rs      the FROM clause                        in_query.rs    subqueries, aggregates and windows
+//! ```
 
 mod cast;
 mod from;
@@ -40,18 +48,18 @@ fn without_form() -> Error {
 /// An expression to be shown.
 #[derive(Clone, Copy, Debug)]
 pub struct ShownExpression<'a> {
-    /// As the catalog keeps it.
+    /// The text as the catalog stores it.
     pub text: &'a str,
     /// The table whose columns it may name.
     pub table: Option<&'a Table>,
     /// The type of the column that takes the value.
     pub target: Option<&'a Type>,
-    /// Without the parentheses that no reader needs.
+    /// Whether to omit redundant parentheses.
     pub pretty: bool,
 }
 
 impl ShownExpression<'_> {
-    /// The text for tools; the text as it is kept if it holds something that has no other form here.
+    /// The text for tools. Falls back to the stored text if it contains something that cannot be deparsed.
     pub fn write(&self, catalog: &CatalogView, path: &SearchPath, types: &TypeContext) -> String {
         let own = ShownExpression { text: &catalog.with_built_in_calls(path, self.text), ..*self };
         let mut binder = own.binder(catalog, path);
@@ -60,13 +68,13 @@ impl ShownExpression<'_> {
             .map_or_else(|_| own.text.to_owned(), |tree| print::write(&tree, self.pretty))
     }
 
-    /// Whether a kept text means the same when it is shown twice, as `pg_get_expr` does with the columns of the catalog. Showing drops
-    /// the mark by which patterns see the padding of a `char(n)`.
+    /// Whether a stored text keeps its meaning when it is deparsed twice, as `pg_get_expr` does with the columns of the
+    /// catalog. Deparsing drops the marker that lets patterns see the padding of a `char(n)`.
     pub fn can_be_shown_twice(text: &str) -> bool {
         !text.contains("::bpchar::bpchar")
     }
 
-    /// As [`ShownExpression::write`], for the WHEN of a trigger, which names the rows `old` and `new` of the table.
+    /// Like [`ShownExpression::write`], for the WHEN of a trigger, which names the rows `old` and `new` of the table.
     pub fn write_for_trigger(&self, catalog: &CatalogView, path: &SearchPath, types: &TypeContext) -> String {
         let mut binder = self.binder(catalog, path);
         binder.types = types.clone();
@@ -106,7 +114,7 @@ impl ShownExpression<'_> {
         };
         binder.levels.push(Level::with_scope("expressions of the catalog", scope));
         let shown = binder.shown(&parsed)?;
-        // A cast to the column's type goes without saying, but a literal has its type from there.
+        // A cast to the column's type is implicit, but a literal takes its type from the column.
         match self.target.filter(|_| shown.1 == Type::Unknown) {
             Some(target) => Ok(binder.as_type(shown, target.base())),
             None => Ok(binder.as_type(shown, &Type::Unknown)),

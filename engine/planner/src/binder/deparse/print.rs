@@ -3,7 +3,7 @@
 use super::layout::{ITEM, Part, spaces};
 use super::tree::Tree;
 
-/// Spaces by which the branches of CASE are moved in.
+/// The indentation of the branches of CASE.
 const INDENT: i32 = 4;
 
 /// The tree as text.
@@ -189,7 +189,7 @@ impl Printer {
         match key {
             Tree::Word(_) | Tree::Constant { .. } => true,
             _ if self.pretty => false,
-            // COALESCE and its like are no functions.
+            // COALESCE and similar forms are not functions.
             Tree::Call { name, .. } => name.starts_with(|c: char| c.is_ascii_uppercase()),
             Tree::Clauses { is_subquery, .. } => *is_subquery,
             Tree::Cast { relabels, .. } => *relabels,

@@ -1,4 +1,4 @@
-//! Queries in the form that `pg_get_viewdef` gives them, so that a dump is the same after a way through PostgreSQL.
+//! Queries in the form of `pg_get_viewdef`, so that a dump is unchanged by a round trip through PostgreSQL.
 //!
 //! Each SELECT binds its FROM again, so that `tree` learns the types of its expressions. A clause that has no form here is an
 //! error, and the caller shows the text as it was written.
@@ -15,7 +15,7 @@ use quorate_types::Type;
 use quorate_types::error::Result;
 use sqlparser::ast::{self, SelectItem, SetExpr};
 
-/// The columns of a query as its place sees them.
+/// The columns of a query as its context sees them.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Output<'o> {
     /// The names that all its SELECTs show.
@@ -27,7 +27,7 @@ pub(super) struct Output<'o> {
 }
 
 impl Output<'_> {
-    /// Of a subquery in FROM or WITH.
+    /// The output of a subquery in FROM or WITH.
     pub(super) const VISIBLE: Output<'static> = Output { names: None, types: None, is_visible: true };
 }
 
@@ -195,7 +195,7 @@ impl Binder<'_> {
         })
     }
 
-    /// The value of a column of a query; a literal has the type that its place gives it.
+    /// The value of a column of a query. A literal takes its type from the context.
     fn shown_output(&mut self, expr: &ast::Expr, output: Output<'_>, place: usize) -> Result<Tree> {
         let shown = self.shown(expr)?;
         let ty = output.types.and_then(|types| types.get(place)).filter(|_| shown.1 == Type::Unknown);
@@ -284,12 +284,13 @@ impl Binder<'_> {
         }
     }
 
-    /// A key as the expression that it stands for. In GROUP BY, the name of a column of FROM goes before that of an item.
+    /// The expression that a key stands for. In GROUP BY, a column of FROM takes precedence over an item of the same
+    /// name.
     fn shown_key(&mut self, key: &ast::Expr, items: &[Item], groups: bool) -> Result<Tree> {
         let is_input =
             |name: &ast::Ident| self.levels.last().is_some_and(|level| level.scope.names_column(&ident(name)));
         let place = match key {
-            // Parentheses make grouping sets there, and no row.
+            // In GROUP BY, parentheses make a grouping set rather than a row.
             ast::Expr::Tuple(_) if groups => return Err(without_form()),
             ast::Expr::Identifier(name) if groups && is_input(name) => None,
             _ => self.place_of_key(key, items.iter().map(|item| &item.name))?,

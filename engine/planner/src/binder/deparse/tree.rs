@@ -1,4 +1,4 @@
-//! From the tree of the parser to one that says the types of literals and the casts that operators and functions ask for.
+//! Converts the parser's tree to one with explicit types of literals, and the casts that operators and functions need.
 
 use super::cast::constant;
 use super::quantified::Quantified;
@@ -24,7 +24,7 @@ pub enum Tree {
         parts: Vec<super::layout::Part>,
         is_subquery: bool,
     },
-    /// A literal with the name of its type where the reader could not tell it.
+    /// A literal, with the name of its type where a reader could not infer it.
     Constant {
         text: String,
         label: Option<String>,
@@ -39,7 +39,7 @@ pub enum Tree {
         name: &'static str,
         parts: Vec<(String, Tree)>,
     },
-    /// `relabels`: no function is called for it.
+    /// A cast. With `relabels`, it calls no function.
     Cast {
         input: Box<Tree>,
         ty: String,
@@ -87,7 +87,7 @@ pub enum Tree {
     },
 }
 
-/// A tree with its type; `Unknown` of a literal that has none yet.
+/// A tree with its type, which is `Unknown` for an untyped literal.
 pub type Typed = (Tree, Type);
 
 impl Binder<'_> {
@@ -359,7 +359,7 @@ impl Binder<'_> {
         Ok((Tree::Call { name: schema.unwrap_or_default() + &quote_ident(&name), args }, ty))
     }
 
-    /// Whether a function on the path might take a call of a built-in one for a domain, if the text were read again.
+    /// Whether a function on the search path might capture a built-in call on a domain, if the text were parsed again.
     fn has_domain_rival(&mut self, name: &str, list: &ast::FunctionArgumentList) -> bool {
         !self.context.catalog.routines_named(self.context.path, None, name).is_empty()
             && list.args.iter().any(|arg| match arg {

@@ -1,5 +1,5 @@
-//! The query of a view as `pg_get_viewdef` shows it. The text that was written gets today's names; then `shown` lays it out
-//! as PostgreSQL does, if it has a form for all its clauses.
+//! The query of a view as `pg_get_viewdef` shows it. The original text is updated to the current names. Then `query.rs`
+//! lays it out as PostgreSQL does, if it can deparse all its clauses.
 //!
 //! ```text
 //!   kept                                 after t became u, and a became b
@@ -8,7 +8,8 @@
 //! ```
 //! Where a name could come to mean something else, as in USING, the relation gets a list that gives its columns their old names.
 //!
-//! Invariant: CREATE VIEW without a list of columns makes the same view of the text, and that view shows the same text.
+//! Invariant: CREATE VIEW on the text, without a list of columns, makes the same view, and that view shows the same
+//! text.
 
 use crate::binder::query::column_name::name_of;
 use crate::binder::scope::ident;
@@ -57,7 +58,7 @@ impl Binder<'_> {
     }
 }
 
-/// The text that was written, with today's names.
+/// The original text, with the current names.
 pub(in crate::binder) fn with_names(catalog: &CatalogView, path: &SearchPath, table: &Table) -> Option<String> {
     let view = table.view.as_deref()?;
     let mut text = Text::new(catalog, path, view);
@@ -72,7 +73,7 @@ pub(in crate::binder) fn with_names(catalog: &CatalogView, path: &SearchPath, ta
     Some(format!("SELECT {}\n   FROM ({}) {alias}({})", items.join(",\n    "), query, names.join(", ")))
 }
 
-/// A statement of a standard body with today's names. That of RETURN can have no label.
+/// A statement of a standard body with the current names. The expression of RETURN cannot have a label.
 pub(in crate::binder) fn statement_text(
     catalog: &CatalogView,
     path: &SearchPath,
@@ -139,7 +140,7 @@ impl<'t> Text<'t> {
         }
     }
 
-    /// Gives relations and their columns their names of today, and notes the names that differ from those in the text.
+    /// Gives relations and their columns their current names, and records the names that differ from those in the text.
     fn names(&mut self) {
         let (view, mut columns) = (self.view, Vec::new());
         let last_part = |text: &str| parse_qualified(text).and_then(|mut parts| parts.pop());

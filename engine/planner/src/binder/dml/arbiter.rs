@@ -108,7 +108,7 @@ impl Binder<'_> {
             let message = format!("{words} is not allowed in ON CONFLICT clause");
             return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, key.span);
         }
-        // Operator classes and collations tell no indexes apart here: all order alike.
+        // Operator classes and collations do not distinguish unique indexes here: all order alike.
         let bound = self.key_tree(&parsed).and_then(|tree| self.row_expr(table, tree, "index expressions"));
         let bound = bound.and_then(|bound| self.decided(bound)).map_err(|error| match self.places.span(key.span) {
             Some((start, end)) => error.with_span(start, end),

@@ -1,4 +1,4 @@
-//! WITH queries that change rows, and RETURNING with subqueries, which is a query over such a one:
+//! Data-modifying WITH queries, and RETURNING with subqueries, which is rewritten as a query over one:
 //!
 //! ```text
 //!   DELETE FROM t RETURNING (SELECT f(t.a))      WITH d AS (DELETE FROM t RETURNING a) SELECT (SELECT f(d.a)) FROM d
@@ -15,15 +15,15 @@ use std::collections::BTreeMap;
 /// The changes of rows that a statement makes beside its main part.
 #[derive(Default)]
 pub(in crate::binder) struct Changes {
-    /// The next WITH clause is that of the whole statement, where alone they may stand.
+    /// Whether the next WITH clause is the top-level one, the only one that may modify data.
     pub(in crate::binder) allowed: bool,
-    /// Each with its place among the WITH queries.
+    /// The bound changes, each with its index among the WITH queries.
     bound: Vec<(usize, Bound)>,
     /// A RETURNING with subqueries: the columns that the change returns instead, and the expressions over them.
     returning: Option<(Vec<Col>, Vec<Expr>)>,
 }
 
-/// The statement of `WITH ... INSERT` and its kin.
+/// The data-modifying statement under a WITH, as in `WITH ... INSERT`.
 pub(in crate::binder) fn data_changing(query: &ast::Query) -> Option<&ast::Statement> {
     match &*query.body {
         SetExpr::Insert(statement)
@@ -78,7 +78,7 @@ impl Binder<'_> {
             let exprs = columns.iter().map(Col::expr).collect();
             (columns, exprs)
         });
-        // The change only takes a place here: the executor fills in its rows.
+        // The change only reserves an index here. The executor fills in its rows.
         let index = self.cte_queries.len();
         self.cte_queries
             .push(Query { rel: Rel::Values { rows: Vec::new(), columns: Vec::new() }, columns: Vec::new() });

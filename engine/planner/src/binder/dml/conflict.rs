@@ -1,4 +1,4 @@
-//! ON CONFLICT and RETURNING: expressions over the row that exists and the row that was meant to be.
+//! ON CONFLICT and RETURNING: expressions over the existing row and the proposed one.
 
 use super::row_assignment::RowValue;
 use crate::binder::query::select::extended;
@@ -113,7 +113,7 @@ impl Binder<'_> {
         Some(CteId(self.cte_queries.len() - 1))
     }
 
-    /// SET: places and values, cast to the columns' types.
+    /// Binds SET: column positions and values, cast to the columns' types.
     pub(in crate::binder) fn assignments(
         &mut self,
         table: &Table,
@@ -189,7 +189,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    /// `SET column[...] = value`: the column's new value is made of the old one, or of what was assigned to it before.
+    /// `SET column[...] = value`: builds the column's new value from the old one, or from an earlier assignment to it.
     fn assignment_of_part(
         &mut self,
         table: &Table,
@@ -220,7 +220,7 @@ impl Binder<'_> {
         column.map(|column| column.col.expr()).ok_or_else(|| Error::internal("a column that is set is not in sight"))
     }
 
-    /// RETURNING over the new row of one table: slots are places of its columns.
+    /// RETURNING over the new row of one table. Slots are the positions of its columns.
     pub(in crate::binder) fn returning(
         &mut self,
         table: &Table,
@@ -259,7 +259,7 @@ impl Binder<'_> {
         Ok(self.returned_by_change(exprs))
     }
 
-    /// Puts slots in the place of column ids. Subqueries have no place in these expressions.
+    /// Replaces column ids by slots. These expressions must not contain subqueries.
     pub(in crate::binder) fn to_slots(&self, expr: &mut Expr, slots: &BTreeMap<ColId, usize>) -> Result<()> {
         self.inline_computed(expr);
         let mut refused = false;

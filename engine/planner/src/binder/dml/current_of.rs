@@ -13,7 +13,7 @@ use sqlparser::ast;
 /// the number of its key columns, and whether the query locks their rows.
 pub fn add_keys(query: &mut Query) -> (Vec<(TableId, usize)>, bool) {
     let (mut tables, mut locks) = (Vec::new(), false);
-    // Of a join, only the tables that it locks: as in PostgreSQL.
+    // For a join, only the locked tables count, as in PostgreSQL.
     let mut open = vec![(&query.rel, false)];
     while let Some((rel, is_joined)) = open.pop() {
         match rel {

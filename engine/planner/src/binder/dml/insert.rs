@@ -22,22 +22,22 @@ pub(super) fn no_source() -> Node {
 
 /// Where the values of one column come from.
 enum Cell {
-    /// The value at this place of the source.
+    /// The value at this position in the source row.
     Given(usize),
-    /// The values at these places of the source are parts of it.
+    /// The values at these positions in the source row are parts of the column.
     Parts(Vec<usize>),
     /// The column's default.
     Default,
 }
 
-/// An INSERT's table, and what its rows are given for.
+/// The table of an INSERT, and its target columns.
 struct Target<'i> {
     table: Arc<Table>,
-    /// Places of the columns that values are given for.
+    /// Positions of the target columns.
     places: Vec<usize>,
-    /// For each of them, the fields and subscripts behind it.
+    /// For each target column, the fields and subscripts after its name.
     steps: Vec<Vec<ast::AccessExpr>>,
-    /// The columns as written; none: all of them, in order.
+    /// The column list as written. Empty means all columns, in order.
     named: &'i [ast::ObjectName],
     overriding: Option<&'i ast::InsertOverriding>,
 }
@@ -90,7 +90,7 @@ impl Binder<'_> {
         }
     }
 
-    /// What happens to the rows of `query`.
+    /// Binds the insert of the rows of `query`, with its ON CONFLICT and RETURNING.
     fn insert_of(&mut self, table: Arc<Table>, alias: &str, insert: &ast::Insert, query: Query) -> Result<Bound> {
         self.refuse(
             insert.on.is_some() && table.view.is_some(),
@@ -112,7 +112,7 @@ impl Binder<'_> {
         Ok(Bound::Insert(Box::new(insert), query))
     }
 
-    /// The table's name and alias; refuses the clauses that PostgreSQL's INSERT has not.
+    /// The table's name and alias. Refuses clauses that PostgreSQL's INSERT does not have.
     fn insert_table<'i>(&self, insert: &'i ast::Insert) -> Result<(&'i ast::ObjectName, Option<&'i ast::Ident>)> {
         let ast::Insert {
             insert_token,
@@ -169,7 +169,7 @@ impl Binder<'_> {
         Ok((name, alias))
     }
 
-    /// Places of the columns that values are given for, and the steps to the parts of them that are meant.
+    /// The positions of the target columns, and the fields and subscripts that follow each.
     fn insert_places(
         &mut self,
         table: &Table,
@@ -178,7 +178,7 @@ impl Binder<'_> {
     ) -> Result<(Vec<usize>, Vec<Vec<ast::AccessExpr>>)> {
         let mut places: Vec<usize> = Vec::with_capacity(named.len());
         let mut steps: Vec<Vec<ast::AccessExpr>> = Vec::with_capacity(named.len());
-        // The places in the relation that is named. A view may show one column of the table at several.
+        // The positions in the named relation. A view may show one column of the table at several.
         let (mut shown, mut assigned_twice) = (Vec::with_capacity(named.len()), None);
         let relation = self.named(table);
         for name in named {
@@ -212,7 +212,7 @@ impl Binder<'_> {
         Ok((places, steps))
     }
 
-    /// The place of a column that is to be written; the name of the table may stand before it.
+    /// The position of a target column, which may be qualified by the table's name.
     pub(super) fn written_column(&self, table: &Table, alias: &str, name: &ast::ObjectName) -> Result<usize> {
         let parts = name_parts(name)?;
         let at = qualifiers(self.named(table), alias, &parts);
@@ -221,7 +221,7 @@ impl Binder<'_> {
         self.target_column(table, column, name_span(name))
     }
 
-    /// The place of a column that is to be written.
+    /// The position of a target column.
     pub(in crate::binder) fn target_column(&self, table: &Table, name: &str, span: Span) -> Result<usize> {
         if let Some(written) = self.through(table) {
             return self.place_below(&written, self.target_column(self.named(table), name, span)?, span);
@@ -325,7 +325,7 @@ impl Binder<'_> {
         Ok(if counts { expr } else { default.clone() })
     }
 
-    /// The value of a column whose parts are given at these places; the rest of it is NULL.
+    /// The value of a column whose parts are given at these positions. Its other parts are NULL.
     fn of_parts(
         &mut self,
         target: &Target<'_>,
@@ -342,7 +342,7 @@ impl Binder<'_> {
         self.checked(whole, &column.ty)
     }
 
-    /// Whether a value of the user's goes before that of an identity column; fails if there may be none.
+    /// Whether a given value overrides the generated one of an identity column. Fails if no value may be given.
     fn value_counts(&self, column: &Column, overriding: Option<&ast::InsertOverriding>, span: Span) -> Result<bool> {
         if column.generated {
             return Err(crate::binder::ddl::generated::not_insertable(column));
@@ -417,7 +417,8 @@ impl Binder<'_> {
         Expr::Cast { input: Box::new(given), to: ty.clone(), kind: CastKind::Assignment }
     }
 
-    /// The default of every column; NULL where there is none. `is_used` tells the places whose defaults are evaluated.
+    /// The default of every column, or NULL where there is none. `is_used` is true for the positions whose defaults are
+    /// evaluated.
     pub(in crate::binder) fn defaults(&mut self, table: &Table, is_used: impl Fn(usize) -> bool) -> Result<Vec<Expr>> {
         let columns = table.columns.iter().enumerate();
         columns
@@ -446,7 +447,7 @@ fn cells(target: &Target<'_>, targets: &[usize]) -> Vec<Cell> {
         .collect()
 }
 
-/// The rows of VALUES without anything around them; all others are a query like any.
+/// The rows of a plain VALUES without other clauses. Anything else is bound as an ordinary query.
 fn plain_values(query: &ast::Query) -> Option<&[ast::Parens<Vec<ast::Expr>>]> {
     let ast::Query {
         with: None,
@@ -471,7 +472,7 @@ fn plain_values(query: &ast::Query) -> Option<&[ast::Parens<Vec<ast::Expr>>]> {
     }
 }
 
-/// The word DEFAULT in the place of a value.
+/// Whether a value is the keyword DEFAULT.
 pub(in crate::binder) fn is_default(expr: &ast::Expr) -> bool {
     matches!(expr, ast::Expr::Identifier(name) if name.quote_style.is_none() && name.value.eq_ignore_ascii_case("default"))
 }

@@ -27,14 +27,14 @@ struct Clauses {
     alias: String,
     /// Whether a row of the source has a partner in the table.
     is_matched: Expr,
-    /// The place of the action that a row takes.
+    /// The index of the action that a row takes.
     chosen: Col,
     conditions: Vec<Expr>,
     actions: Vec<MergeAction>,
     /// Subqueries that set several columns.
     rows: Vec<(Col, Expr)>,
     values: Vec<(Col, Expr)>,
-    /// For unmatched and for matched rows: a clause without a condition has taken all that were left.
+    /// For unmatched and for matched rows: whether an unconditional clause has already taken all of them.
     exhausted: [bool; 2],
 }
 
@@ -154,7 +154,7 @@ impl Binder<'_> {
 
     fn merge_action(&mut self, action: &ast::MergeAction, clauses: &mut Clauses) -> Result<MergeAction> {
         let table = clauses.table.clone();
-        // Behind the old row and the place of the action.
+        // The values come after the old row and the index of the action.
         let first = table.columns.len() + 1 + clauses.values.len();
         let is_chosen = Expr::compare(CompareOp::Eq, clauses.chosen.expr(), number(clauses.actions.len()));
         let if_chosen = |value: Expr| Expr::Case {
@@ -170,7 +170,7 @@ impl Binder<'_> {
                 kind: ast::MergeInsertKind::Values(values),
                 insert_predicate: overriding @ (None | Some(ast::Expr::Identifier(_))),
             }) => {
-                // See `parser::merge`.
+                // See `parser::statement::merge`.
                 let overriding = overriding.as_ref().map(|whose| match whose.to_string().as_str() {
                     "USER" => ast::InsertOverriding::User,
                     _ => ast::InsertOverriding::System,

@@ -1,4 +1,11 @@
-//! INSERT, UPDATE, DELETE, MERGE and COPY.
+//! Binds the statements that change rows: INSERT, UPDATE, DELETE, MERGE and COPY.
+//!
+//! ```text
+//!   statements    insert.rs, update.rs (and DELETE), merge.rs, copy.rs, changes.rs (data-modifying WITH)
+//!   clauses       conflict.rs (ON CONFLICT, SET, RETURNING), arbiter.rs (the conflict target), current_of.rs
+//!   assignments   part.rs (elements and fields of a column), row_assignment.rs (several columns at once)
+//!   constraints   rules.rs (those that a statement can break), row_rules.rs (those of stored rows)
+//! ```
 
 mod arbiter;
 pub(super) mod changes;

@@ -14,18 +14,18 @@ use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, AccessExpr};
 use sqlparser::tokenizer::Span;
 
-/// Most nodes of the expression that a part is put into, and most steps to a part.
+/// Maximum nodes of the expression that a part is assigned into, and maximum steps to a part.
 const MAX_SIZE: usize = 20_000;
 const MAX_STEPS: usize = 32;
 
-/// How many parts of a target's name go before its column: the name of the table may stand there.
+/// The number of qualifiers before the column in a target's name, which may begin with the table's name.
 pub(super) fn qualifiers(table: &Table, alias: &str, parts: &[String]) -> usize {
     let has_fields =
         table.place_of_name(alias).is_some_and(|place| matches!(table.columns[place].ty.base(), Type::Row(_)));
     usize::from(matches!(parts, [first, second, ..] if first == alias && !has_fields && !second.starts_with(TARGET)))
 }
 
-/// The fields and subscripts behind the column in a target's name.
+/// The fields and subscripts after the column in a target's name.
 pub(super) fn steps_of(table: &Table, alias: &str, name: &ast::ObjectName) -> Result<Vec<AccessExpr>> {
     let (parts, mut steps) = (name_parts(name)?, Vec::new());
     for part in name.0.iter().filter_map(ast::ObjectNamePart::as_ident).skip(1 + qualifiers(table, alias, &parts)) {
@@ -39,7 +39,7 @@ pub(super) fn steps_of(table: &Table, alias: &str, name: &ast::ObjectName) -> Re
 }
 
 impl Binder<'_> {
-    /// The value `old` with `value` in the place that `steps` lead to. Domains are left to the caller to check.
+    /// The value `old`, with the part that `steps` lead to replaced by `value`. The caller checks domains.
     pub(in crate::binder) fn with_part(
         &mut self,
         old: Expr,

@@ -71,7 +71,7 @@ impl Binder<'_> {
     }
 }
 
-/// The fields of `(a, b)` or `ROW(a, b)`, unless a star stands among them.
+/// The fields of `(a, b)` or `ROW(a, b)`, unless one of them is a star.
 pub(in crate::binder) fn row_fields(row: &ast::Expr) -> Option<Vec<&ast::Expr>> {
     match row {
         ast::Expr::Tuple(fields) => Some(fields.iter().collect()),

@@ -1,12 +1,12 @@
-//! The conditions that the stored rows of a table must meet, bound for CHECK TABLE and for rows that return from the past.
+//! The conditions that the stored rows of a table must meet, bound for CHECK TABLE and for restored rows.
 
 use crate::binder::partition::outside;
 use crate::catalog::{CatalogView, Table};
 use crate::plan::{Expr, TableCheck, ValueRule};
 use quorate_types::error::Result;
 
-/// The validated CHECK constraints of a table, and the places and values of its generated columns. The value of a column of a
-/// domain is its own, cast to the domain.
+/// The validated CHECK constraints of a table, and the positions and expressions of its generated columns. For a column
+/// of a domain, the expression is the column itself, cast to the domain.
 pub fn bind_row_rules(catalog: &CatalogView, table: &Table) -> Result<(Vec<TableCheck>, Vec<(usize, Expr)>)> {
     outside(catalog, table, |binder| {
         let mut checks = binder.checks(table)?;
@@ -19,7 +19,7 @@ pub fn bind_row_rules(catalog: &CatalogView, table: &Table) -> Result<(Vec<Table
     })
 }
 
-/// The validated constraints of one domain, for the values of the column at `place`.
+/// The validated constraints of one domain, for the values of the column at position `place`.
 pub fn bind_domain_rules(catalog: &CatalogView, table: &Table, place: usize, domain: u32) -> Result<Vec<ValueRule>> {
     outside(catalog, table, |binder| binder.stored_rules(&table.columns[place].ty, domain))
 }

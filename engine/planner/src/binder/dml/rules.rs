@@ -14,7 +14,7 @@ use std::sync::Arc;
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::binder) struct Writes<'w> {
     pub inserts: bool,
-    /// Places of the columns that it sets.
+    /// Positions of the columns that the statement sets.
     pub updates: &'w [usize],
     pub deletes: bool,
 }
@@ -72,8 +72,8 @@ impl Binder<'_> {
         self.context.catalog.ancestors(table).chain([table]).any(|table| !table.referenced_by.is_empty())
     }
 
-    /// Whether an update of the columns at these places reads its rows with the strongest lock. That saves a request where no
-    /// children can be in its way; see [`WriteRules::locks_changed_keys`].
+    /// Whether an update of the columns at these positions reads its rows with the strongest lock. That saves a request
+    /// where no children can block it; see [`WriteRules::locks_changed_keys`].
     pub(super) fn locks_keys_at_once(&self, table: &Arc<Table>, places: &[usize]) -> bool {
         table.has_key_among(places) && !self.is_referenced(table)
     }
@@ -107,7 +107,7 @@ impl Binder<'_> {
         Ok(links)
     }
 
-    /// The same with those that point to the tables above a partition, and without those that are suspended.
+    /// The enforced foreign keys that point to a table or to the tables above it. Suspended keys are left out.
     pub(in crate::binder) fn enforced_to(
         &self,
         table: &Arc<Table>,
@@ -133,11 +133,11 @@ impl Binder<'_> {
         Ok(links)
     }
 
-    /// The actions for the keys that a statement's rows may lose, and for those of the rows that follow them.
+    /// The referential actions for the keys that a statement's rows may lose, and for those of the rows that cascade.
     fn actions(&mut self, rules: &WriteRules, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyAction>> {
         let mut links = self.enforced_for(rules, changed)?;
         if changed.is_some() && links.iter().any(|link| moves_rows(&link.key)) {
-            // Rows that follow may belong to the same table, and change in other columns than the statement's.
+            // Cascaded rows may belong to the same table, and change in other columns than the statement's.
             links = self.enforced_for(rules, None)?;
         }
         let (mut actions, mut links, mut known) = (Vec::new(), VecDeque::from(links), BTreeSet::new());
@@ -167,7 +167,7 @@ impl Binder<'_> {
         Ok(bound)
     }
 
-    /// The action of a key that makes rows follow.
+    /// The referential action of a foreign key that changes child rows.
     fn action_of(&mut self, link: ForeignKeyLink) -> Result<ForeignKeyAction> {
         let (child, key) = (&link.child, &link.key);
         let deletes = key.on_delete == ForeignKeyRule::Cascade;
@@ -226,7 +226,7 @@ fn is_touched(places: &[usize], changed: Option<&[usize]>) -> bool {
     changed.is_none_or(|changed| places.iter().any(|place| changed.contains(place)))
 }
 
-/// Whether rows follow their parents by this key, rather than being in their way.
+/// Whether this key changes child rows when their parent changes, rather than refusing the change.
 fn moves_rows(key: &ForeignKey) -> bool {
     moves(key.on_delete) || moves(key.on_update)
 }

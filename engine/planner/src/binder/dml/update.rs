@@ -1,4 +1,4 @@
-//! UPDATE and DELETE: a query for the old rows, locked, and what becomes of them.
+//! UPDATE and DELETE: a locking query for the old rows, and the changes to apply to them.
 
 use super::conflict::slots;
 use super::rules::Writes;
@@ -19,7 +19,7 @@ use std::sync::Arc;
 /// The rows to change: the table's own columns, and the relation that finds them.
 struct Target {
     table: Arc<Table>,
-    /// What the table is called in the statement.
+    /// The table's name or alias in the statement.
     alias: String,
     cols: Vec<Col>,
     rel: Rel,
@@ -138,7 +138,8 @@ impl Binder<'_> {
         self.returning_items(list)
     }
 
-    /// Binds the table, FROM or USING, and WHERE. The level stays, for SET and RETURNING; the caller takes it off.
+    /// Binds the table, FROM or USING, and WHERE. Leaves the query level open for SET and RETURNING; the caller pops
+    /// it.
     fn target(
         &mut self,
         item: &ast::TableWithJoins,
@@ -226,7 +227,8 @@ impl Binder<'_> {
         Ok(Target { table, alias: shown, cols: row.cols, rel })
     }
 
-    /// The query that yields the old row, then what else SET and RETURNING read; these over its slots.
+    /// The query that yields the old row, followed by the other values that SET and RETURNING read. Rewrites both over
+    /// its slots.
     fn change_query(
         &mut self,
         cols: Vec<Col>,
@@ -238,7 +240,7 @@ impl Binder<'_> {
         let mut columns = cols;
         let rel = crate::binder::query::select::extended(rel, self.shared_rows(&mut set));
         let mut computed = Vec::new();
-        // The query computes what has subqueries in it.
+        // Expressions with subqueries are computed by the query.
         let lifted = set.iter_mut().map(|(_, expr)| expr);
         for expr in lifted {
             if expr.any(&mut |part| matches!(part, Expr::Subquery(_))) {

@@ -1,4 +1,4 @@
-//! Arguments that are not plain values in their places: those given by name, and `VARIADIC array`.
+//! Arguments other than plain positional ones: named arguments, and `VARIADIC array`.
 
 use super::functions::{self, Choice};
 use crate::binder::{Binder, scope};

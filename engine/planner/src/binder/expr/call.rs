@@ -19,7 +19,7 @@ use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 use std::borrow::Cow;
 
-/// The parts of a call that we take.
+/// The supported parts of a call.
 pub(in crate::binder) struct Call<'a> {
     pub(in crate::binder) name: String,
     /// Without parentheses, as `current_date`.
@@ -167,7 +167,7 @@ impl Binder<'_> {
         self.coerce(arg.clone(), &ty, CastKind::Explicit, span).map(Some)
     }
 
-    /// The type of a user that is called like a function.
+    /// The user-defined type that is called like a function.
     fn called_type(&self, name: &str, span: Span) -> Option<Type> {
         let (schema, bare) = name.split_once('.').map_or((None, name), |(schema, bare)| (Some(schema), bare));
         let found = match self.is_stored() {
@@ -215,8 +215,8 @@ impl Binder<'_> {
         Ok(Some(Expr::Call { function, args: Vec::new(), ty }))
     }
 
-    /// An aggregate becomes a column of the query that it belongs to: the innermost one whose columns its arguments read,
-    /// or the one that it stands in if they read none.
+    /// Binds an aggregate as a column of the query that it belongs to: the innermost one whose columns its arguments
+    /// read, or the one that contains it if they read none.
     fn aggregate(&mut self, function: AggregateFunction, call: &Call<'_>) -> Result<Expr> {
         let mut bound = self.aggregate_call(function, call)?;
         let of_strings = self.collate_aggregate(&mut bound, call.span)?;
@@ -258,7 +258,7 @@ impl Binder<'_> {
         Ok(col.expr())
     }
 
-    /// The place in `levels` of the query that an aggregate belongs to.
+    /// The index in `levels` of the query that an aggregate belongs to.
     fn home_of(&self, call: &AggregateCall, span: Span) -> Result<usize> {
         let mut read = Vec::new();
         let parts = call.args.iter().chain(&call.filter).chain(call.order_by.iter().map(|key| &key.expr));
@@ -313,7 +313,7 @@ impl Binder<'_> {
         use AggregateFunction as A;
         let collects = matches!(function, A::ArrayAgg | A::StringAgg | A::JsonAgg | A::JsonbAgg);
         if collects && call.distinct && order_by.is_empty() && cast.first().is_some_and(|arg| arg.ty().is_orderable()) {
-            // PostgreSQL finds equal values by sorting, and many rely on it.
+            // PostgreSQL finds distinct values by sorting, and many applications rely on the order.
             order_by.extend(cast.first().map(|arg| SortKey {
                 expr: arg.clone(),
                 descending: false,

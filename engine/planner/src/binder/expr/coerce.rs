@@ -30,7 +30,7 @@ impl Binder<'_> {
         self.checked(value, to)
     }
 
-    /// The same without the constraints of domains.
+    /// Like [`Self::coerce`], without checking the constraints of domains.
     pub(super) fn coerce_unchecked(&mut self, expr: Expr, to: &Type, kind: CastKind, span: Span) -> Result<Expr> {
         let expr = match expr {
             Expr::Parameter { index, ty } => {
@@ -85,7 +85,7 @@ impl Binder<'_> {
         }
     }
 
-    /// A parameter without type takes the one asked for (without modifiers); one that stands for a number widens.
+    /// An untyped parameter takes the wanted type, without modifiers. One that stands for a numeric literal is widened.
     fn coerce_parameter(&mut self, index: usize, ty: Type, to: &Type) -> Expr {
         let current = self.parameters[index].clone();
         let ty = current.clone().unwrap_or(ty);
@@ -104,7 +104,7 @@ impl Binder<'_> {
         Expr::Parameter { index, ty: wanted }
     }
 
-    /// Keeps the types of the parameters in an expression that is about to be used twice.
+    /// Fixes the types of the parameters in an expression that is about to be used twice.
     pub(in crate::binder) fn pin(&mut self, expr: &Expr) {
         let mut indexes = Vec::new();
         expr.walk(&mut |part| {
@@ -120,7 +120,7 @@ impl Binder<'_> {
         self.assign_named(expr, to, None, source.span())
     }
 
-    /// As [`Binder::assign`], naming the column in the message.
+    /// Like [`Binder::assign`], naming the column in the message.
     pub(in crate::binder) fn assign_named(
         &mut self,
         expr: Expr,
@@ -158,7 +158,7 @@ impl Binder<'_> {
         context: &str,
         span: Span,
     ) -> Result<(Vec<Expr>, Type)> {
-        // Values of one domain stay so, but for those of CASE, which may add a NULL.
+        // Values of one domain keep that domain, except in CASE, which may add a NULL.
         if let Some(domain) = exprs.first().map(|first| first.declared_ty().clone()).filter(|ty| ty.base() != ty)
             && context != "CASE"
             && exprs.iter().all(|expr| *expr.declared_ty() == domain && !matches!(expr, Expr::Parameter { .. }))

@@ -78,7 +78,8 @@ impl Binder<'_> {
         found.and_then(usable).map_err(|error| self.at(error, name_span(name)))
     }
 
-    /// The same for a value of a type. Earlier releases let every type have a bytewise one, which means nothing: `None`.
+    /// The collation after COLLATE for a value of a type. Earlier releases allowed a bytewise one on any type, where it
+    /// means nothing and gives `None`.
     pub(in crate::binder) fn collation_for(&self, ty: &Type, name: &ast::ObjectName) -> Result<Option<Collation>> {
         let collation = self.collation(name)?;
         if !ty.is_collatable() && collation.is_linguistic() {
@@ -156,7 +157,8 @@ impl Binder<'_> {
         if !values.iter().all(|value| matches!(value.ty(), Type::Row(_))) {
             return Ok(self.language_of(values, span)?.map_or(Order::Bytes, Order::Language));
         }
-        // Only its type tells of a row that is not put together on the spot, so the rest need not be copied for each field.
+        // A row that is not a constructor is judged by its type alone, so the expression need not be copied for each
+        // field.
         let typed = |row: &&Expr| {
             if let Expr::Row { .. } = row { fields_of(row) } else { fields_of(&Expr::null(row.ty().clone())) }
         };
@@ -202,7 +204,7 @@ impl Binder<'_> {
 enum Order {
     Bytes,
     Language(Collation),
-    /// Rows, of whose fields some have a language.
+    /// The order of rows in which some fields have a language collation.
     Fields(Vec<Order>),
 }
 

@@ -36,7 +36,7 @@ impl Binder<'_> {
         Ok(Expr::Row { fields: cast, ty: Type::Row(to.clone()) })
     }
 
-    /// Takes back the type text that ROW gave a literal or parameter for want of a better one.
+    /// Undoes the default type `text` that ROW gave an untyped literal or parameter.
     fn undecided(&mut self, field: Expr) -> Expr {
         match field {
             Expr::Literal { value, ty: Type::Text } => Expr::literal(value, Type::Unknown),

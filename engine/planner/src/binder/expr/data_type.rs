@@ -19,7 +19,7 @@ pub(in crate::binder) fn serial(data_type: &DataType) -> Option<Type> {
 }
 
 impl Binder<'_> {
-    /// The type that is written; 42704 if it is none of ours.
+    /// Resolves a type as written; 42704 if it does not exist.
     pub(in crate::binder) fn data_type(&self, data_type: &DataType) -> Result<Type> {
         let (ty, modifiers) = match data_type {
             DataType::Array(element) => return self.array_type(element),

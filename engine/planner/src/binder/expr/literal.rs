@@ -92,7 +92,7 @@ impl Binder<'_> {
         if !matches!(text, Expr::Literal { ty: Type::Unknown, .. } | Expr::Parameter { .. }) {
             return Err(self.at(refused(), span));
         }
-        // `INTERVAL '...' SECOND(3)` has its digits in the place of the leading precision.
+        // The parser puts the digits of `INTERVAL '...' SECOND(3)` into the leading precision.
         let digits = fractional_seconds_precision.or(*leading_precision);
         let digits = digits.map(|digits| digits.min(6) as u8);
         let name = |field: &ast::DateTimeField| field.to_string().to_lowercase();

@@ -1,4 +1,12 @@
-//! Expressions: one arm per form of the tree; the work is in the neighbouring files.
+//! Binds expressions. This file has one arm for each form of the syntax tree, and the others do the work.
+//!
+//! ```text
+//!   values      literal.rs, data_type.rs, coerce.rs (casts), collation.rs, system_column.rs
+//!   operators   operator.rs, operator_schema.rs, row_ops.rs (rows, IN, ANY, ALL), subquery.rs
+//!   calls       call.rs, arguments.rs, functions/ (overloads), special.rs (EXTRACT, SUBSTRING, ...)
+//!   windows     window.rs, window_frame.rs, within_group.rs
+//!   parts       subscript.rs, whole_row.rs, composite.rs
+//! ```
 
 pub(super) mod arguments;
 pub(super) mod call;
@@ -307,7 +315,7 @@ impl Binder<'_> {
     fn is_null(&mut self, input: &ast::Expr, negated: bool) -> Result<Expr> {
         let input = self.expr(input)?;
         let input = match input {
-            // Of a parameter any type will do; another place decides.
+            // Any type will do for a parameter here, so another use decides it.
             Expr::Parameter { index, ty: Type::Unknown } => {
                 self.deciding[index] -= 1;
                 input
@@ -458,7 +466,7 @@ impl Binder<'_> {
         }
         let has_otherwise = otherwise.is_some();
         if let Some(otherwise) = otherwise {
-            // First: of types that go into each other, the result has that of ELSE.
+            // ELSE goes first: among types that convert to each other, the result has that of ELSE.
             results.insert(0, self.expr(otherwise)?);
         }
         let (mut results, ty) = self.unify(results, "CASE", span)?;
@@ -468,7 +476,7 @@ impl Binder<'_> {
 
     /// `ARRAY[...]`; an `element` type comes from a cast around it.
     pub(super) fn array_of(&mut self, array: &ast::Array, element: Option<&Type>) -> Result<Expr> {
-        // Without the word ARRAY it is an inner one.
+        // Without the keyword ARRAY, it is a nested array.
         let ast::Array { elem: given, named: _ } = array;
         let span = Span::union_iter(given.iter().map(|elem| elem.span()));
         let mut elements = Vec::with_capacity(given.len());

@@ -1,4 +1,4 @@
-//! Operators: which types they take, what they give, and which casts lead there.
+//! Operators: their operand and result types, and the casts that they need.
 //!
 //! ```text
 //!  numbers     int2 < int4 < int8 < numeric < float8; float4 only with itself
@@ -360,7 +360,7 @@ fn containment(op: Operator, left: &Type, right: &Type) -> Option<Signature> {
     }
 }
 
-/// Whether an operand is a long chain of operators. Its place would take a walk through all of it, at each link.
+/// Whether an operand is a long chain of operators. Finding its source position would walk all of it, at each link.
 pub(super) fn is_long_chain(operand: &sqlparser::ast::Expr) -> bool {
     let lefts = std::iter::successors(Some(operand), |expr| match expr {
         sqlparser::ast::Expr::BinaryOp { left, op: _, right: _ } => Some(left),

@@ -29,8 +29,9 @@ impl Binder<'_> {
         Ok(Some(schema))
     }
 
-    /// The left operand as the operator in the schema that `op` names takes it; 42883 if that schema has none for these types.
-    /// `right` is the type of the other operand or of its elements, and the tree of that operand unless it is a field of a row.
+    /// Converts the left operand for the operator in the schema that `op` names; 42883 if that schema has none for
+    /// these types. `right` is the type of the other operand or of its elements, and that operand's tree unless it is a
+    /// field of a row.
     pub(super) fn operand_in_schema(
         &mut self,
         op: &B,
@@ -75,7 +76,7 @@ impl Binder<'_> {
         self.coerce(operand, citext, CastKind::Implicit, span)
     }
 
-    /// The same as [`Binder::operand_in_schema`] for a field of a row, if an operator was written.
+    /// Like [`Binder::operand_in_schema`], for a field of a row, if an operator was written.
     pub(super) fn field_in_schema(&mut self, op: Option<&B>, left: Expr, right: &Type, span: Span) -> Result<Expr> {
         match op {
             Some(op) => self.operand_in_schema(op, left, (right, None), span),

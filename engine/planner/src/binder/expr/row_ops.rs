@@ -370,7 +370,7 @@ impl Binder<'_> {
         all: bool,
         query: &ast::Query,
     ) -> Result<Expr> {
-        // Of two errors, that of the subquery is told.
+        // If both sides have errors, that of the subquery is reported.
         let (query, _) = self.subquery(query)?;
         let span = left.span();
         let (left, of_fields) = match (written, query.columns.as_slice()) {
@@ -385,7 +385,7 @@ impl Binder<'_> {
         Ok(Expr::Subquery(Box::new(Subquery { kind, query, ty: Type::Bool })))
     }
 
-    /// Values and the subquery whose columns they are compared with, in the types that this is done in.
+    /// Casts values and the columns of the subquery that they are compared with to common types.
     fn beside_query(&mut self, left: Vec<Expr>, op: RowOp<'_>, query: Query, span: Span) -> Result<(Vec<Expr>, Query)> {
         if query.columns.len() != left.len() {
             let what = if query.columns.len() > left.len() { "many" } else { "few" };
@@ -411,13 +411,13 @@ fn has_one_comparison(left: &Type, candidates: &[Expr]) -> bool {
     types.all(|ty| ty == first || is_exact(&ty) && is_exact(&first))
 }
 
-/// Whether strings of this type are equal that differ as `text`.
+/// Whether strings of this type can be equal although they differ as `text`.
 pub(in crate::binder) fn compares_unlike_text(ty: &Type) -> bool {
     ty.is_citext() || matches!(ty.base(), Type::Char(_))
 }
 
-/// Whether an operand ends in `::bpchar::bpchar`, by which a stored text says that patterns see its padding. One cast would not
-/// do: texts of earlier releases have that, and mean the value without the padding.
+/// Whether an operand ends in `::bpchar::bpchar`, the marker in a stored text for patterns that see the padding. A
+/// single cast cannot be the marker: texts of earlier releases use it for the value without the padding.
 pub(in crate::binder) fn keeps_padding(operand: &ast::Expr) -> bool {
     fn uncast(expr: &ast::Expr) -> Option<&ast::Expr> {
         let ast::Expr::Cast { kind: _, expr: input, data_type, format: _ } = expr else { return None };

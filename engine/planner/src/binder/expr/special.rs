@@ -12,7 +12,7 @@ impl Binder<'_> {
         use ast::Expr as E;
         let span = expr.span();
         match expr {
-            // A comma in the place of FROM means the same.
+            // A comma instead of FROM means the same.
             E::Extract { field, syntax: _, expr: input } => {
                 let field = match field {
                     ast::DateTimeField::Custom(name) => name.value.to_lowercase(),
@@ -29,7 +29,7 @@ impl Binder<'_> {
                 self.call_of("floor", &[input], span)
             }
             E::Position { expr: part, r#in: whole } => self.call_of("position", &[whole, part], span),
-            // SUBSTR, and commas in the place of FROM and FOR, mean the same.
+            // SUBSTR, and commas instead of FROM and FOR, mean the same.
             E::Substring { expr: input, substring_from, substring_for, special: _, shorthand: _ } => {
                 self.substring(input, substring_from.as_deref(), substring_for.as_deref(), span)
             }

@@ -29,7 +29,7 @@ impl Binder<'_> {
 
     pub(in crate::binder) fn exists(&mut self, query: &ast::Query, negated: bool) -> Result<Expr> {
         let (query, _) = self.subquery(query)?;
-        // Whether there is a row does not depend on what is shown of it, nor on the order.
+        // Whether a row exists depends neither on the select list nor on the order.
         let query = Query { rel: without_output(query.rel), columns: Vec::new() };
         let exists = Expr::Subquery(Box::new(Subquery { kind: SubqueryKind::Exists, query, ty: Type::Bool }));
         Ok(if negated { Expr::Not(Box::new(exists)) } else { exists })
@@ -79,7 +79,7 @@ impl Binder<'_> {
     }
 }
 
-/// The relation without what only its output needs.
+/// The relation without the steps that only its output needs.
 fn without_output(rel: Rel) -> Rel {
     match rel {
         Rel::Extend { input, .. } | Rel::Sort { input, .. } => without_output(*input),

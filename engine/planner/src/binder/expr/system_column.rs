@@ -1,6 +1,6 @@
 //! The columns that PostgreSQL adds to every table. Programs ask the catalogs for `tableoid` (pg_dump) and `xmin` (tools
-//! that look for changes). In a table without a primary key, `ctid` is the hidden number of a row. Otherwise rows have no place
-//! or transaction that could be shown.
+//! that look for changes). In a table without a primary key, `ctid` is the hidden row id. Otherwise rows have no
+//! physical position or transaction that could be shown.
 
 use crate::binder::Binder;
 use crate::binder::scope::ScopeTable;
@@ -27,7 +27,7 @@ impl Binder<'_> {
             return Some(oid.map(|oid| self.where_found(table, oid)));
         }
         if name == "xmin" && system::by_oid(relation).is_some() {
-            // Each change of the catalog makes all of it anew.
+            // Every catalog change counts as a new version of all catalog rows.
             let version = self.context.catalog.version() as u32;
             return Some(Ok(self.where_found(table, Expr::literal(Value::Oid(version), Type::Xid))));
         }

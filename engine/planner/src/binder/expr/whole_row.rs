@@ -4,9 +4,9 @@
 //!  SELECT t FROM t              ROW(t.a, t.b), named and typed
 //!  SELECT (t).a, (t).* FROM t   its fields again
 //! ```
-//! A function with one value a row has no row: its alias means the value.
-//! A table that an outer join may leave out gives NULL there, not a row of NULLs. In a stored query the row has the columns that its
-//! relation has today, whereas `ROW(t.*)` and `(row).*` list those of the day on which it was written.
+//! A function that returns scalars has no row: its alias means the value. A table that an outer join may leave out
+//! gives NULL there, not a row of NULLs. In a stored query, the whole row has the current columns of its relation,
+//! whereas `ROW(t.*)` and `(row).*` list those that it had when the query was written.
 
 use crate::binder::Binder;
 use crate::binder::scope::{ScopeColumn, ScopeTable, ident};
@@ -21,7 +21,8 @@ use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
-/// The name of a hidden column that has the row type of a relation. Today's columns of the relation follow it, hidden too.
+/// The name of a hidden column that has the row type of a relation. The relation's current columns follow it, also
+/// hidden.
 const WHOLE: &str = "\0row";
 
 impl Binder<'_> {
@@ -70,7 +71,7 @@ impl Binder<'_> {
         Some(column.col.expr())
     }
 
-    /// The only column of the nearest relation of this alias, if that is a function with one value a row.
+    /// The only column of the nearest relation of this alias, if that is a function that returns scalars.
     pub(super) fn function_value(&self, alias: &str) -> Option<ScopeColumn> {
         let mut scopes = self.levels.iter().rev().map(|level| &level.scope).filter(|_| self.is_new_text());
         let (scope, table) = scopes.find_map(|it| Some((it, it.tables.iter().find(|table| table.alias == alias)?)))?;
@@ -115,7 +116,7 @@ impl Binder<'_> {
         Expr::Row { fields, ty: own.unwrap_or_else(|| Type::Row(Arc::new(row))) }
     }
 
-    /// The columns behind `alias.*` as expressions with their names.
+    /// Expands `alias.*` into expressions with their names.
     pub(in crate::binder) fn row_fields_of(&mut self, row: Expr, span: Span) -> Result<Vec<(String, Expr)>> {
         let names: Vec<(String, Type)> = match row.ty() {
             Type::Row(row) => row.fields.clone(),
@@ -218,7 +219,7 @@ impl Binder<'_> {
     }
 }
 
-/// The field itself where the row is put together here, otherwise a look into the value.
+/// A field of a row: the field's own expression if the row is a constructor, otherwise an access to the value.
 pub(super) fn field_at(row: &Expr, at: usize, ty: Type) -> Expr {
     if let Expr::Row { fields, .. } = row
         && let Some(field) = fields.get(at)

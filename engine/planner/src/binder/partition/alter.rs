@@ -108,7 +108,7 @@ impl Binder<'_> {
     }
 }
 
-/// The columns of a partition key stay as they are. `below` is the table itself, or one of its partitions.
+/// Refuses changes to the columns of a partition key. `below` is the table itself, or one of its partitions.
 fn refuse_in_key(table: &Table, below: &Table, action: &AlterAction) -> Result<()> {
     let Some(partitioning) = &below.partitioning else { return Ok(()) };
     let (verb, columns) = match action {

@@ -12,7 +12,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, ObjectName, Spanned};
 use std::sync::Arc;
 
-/// Columns of a partition key, as in PostgreSQL.
+/// Maximum columns of a partition key, as in PostgreSQL.
 const MAX_KEYS: usize = 32;
 
 fn invalid<T>(message: impl Into<String>) -> Result<T> {

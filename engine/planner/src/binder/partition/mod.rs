@@ -5,7 +5,8 @@
 //!   create      PARTITION BY, PARTITION OF, ATTACH and DETACH
 //!   alter       ALTER TABLE of a table with partitions, or of a partition
 //! ```
-//! A query names a partitioned table like any other, and needs rights on it alone. The optimizer puts its partitions in its place.
+//! A query names a partitioned table like any other, and needs rights only on that table. The optimizer replaces it by
+//! its partitions.
 
 mod alter;
 mod create;
@@ -168,7 +169,7 @@ impl Binder<'_> {
         })
     }
 
-    /// The way to the partitions of the table that a statement changes, if it has any.
+    /// The routing to the partitions of the table that a statement changes, if it has any.
     pub(super) fn routing(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<Option<Arc<Routing>>> {
         if table.partitioning.is_none() {
             return Ok(None);

@@ -64,7 +64,7 @@ fn own_name(expr: &ast::Expr) -> Option<String> {
     }
 }
 
-/// The last field of `(row).field`; subscripts behind it have no names.
+/// The last field of `(row).field`. Subscripts after it have no names.
 fn field_of(chain: &[ast::AccessExpr]) -> Option<String> {
     chain.iter().rev().find_map(|access| match access {
         ast::AccessExpr::Dot(ast::Expr::Identifier(name)) => Some(ident(name)),
@@ -72,7 +72,7 @@ fn field_of(chain: &[ast::AccessExpr]) -> Option<String> {
     })
 }
 
-/// A subquery is called like its column.
+/// A subquery is named after its column.
 fn name_of_query(query: &ast::Query) -> Option<String> {
     let mut body = &*query.body;
     let select = loop {
@@ -100,7 +100,7 @@ fn type_name(data_type: &ast::DataType) -> Option<String> {
         ast::DataType::Interval { fields: _, precision: _ } => return Some("interval".to_string()),
         _ => {}
     }
-    // Modifiers may stand in the middle: `timestamp(3) with time zone`.
+    // Modifiers may be in the middle: `timestamp(3) with time zone`.
     let shown = data_type.to_string().to_lowercase().replace(|c: char| "(,)".contains(c), " ");
     let words = shown.split_whitespace().filter(|word| word.parse::<i64>().is_err());
     Type::by_name(&words.collect::<Vec<_>>().join(" ")).map(|ty| ty.internal_name())

@@ -63,7 +63,7 @@ impl Binder<'_> {
         (rel, left.1.join(right.1))
     }
 
-    /// As [`Binder::unique_aliases`], with the place of an item, which takes a walk through it.
+    /// Like [`Binder::unique_aliases`], but gives the error the item's source position, which is costly to find.
     fn distinct_aliases(&self, left: &Scope, right: &Scope, item: &TableFactor) -> Result<()> {
         self.unique_aliases(left, right, Span::empty()).map_err(|error| self.at(error, item.span()))
     }
@@ -84,7 +84,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    /// A table with its joins; `outside` are the names to its left, which lateral items may see, wherever they stand in it.
+    /// A table with its joins. `outside` are the names to its left, which any lateral item in it may see.
     fn joined(&mut self, item: &ast::TableWithJoins, mut outside: Option<&mut Scope>) -> Result<Source> {
         let ast::TableWithJoins { relation, joins } = item;
         let mut left = self.factor(relation, outside.as_deref_mut())?;
@@ -94,7 +94,7 @@ impl Binder<'_> {
         Ok(left)
     }
 
-    /// Runs `bind` with the names of `outside` in sight.
+    /// Runs `bind` with the names of `outside` in scope.
     fn visible<T>(&mut self, outside: Option<&mut Scope>, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         let Some(scope) = outside else { return bind(self) };
         self.lending("FROM", scope, bind)
@@ -296,7 +296,7 @@ impl Binder<'_> {
                 alias,
                 args,
                 with_ordinality,
-                // What `refuse_factor` looks at.
+                // `refuse_factor` checks these fields.
                 with_hints: _,
                 version: _,
                 partitions: _,
@@ -349,7 +349,7 @@ impl Binder<'_> {
         }
     }
 
-    /// Binds arguments of a function in FROM, where aggregates of the query itself may not stand.
+    /// Binds arguments of a function in FROM, where aggregates of the query itself are not allowed.
     pub(in crate::binder) fn in_function<T>(&mut self, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         self.levels.push(Level::new("functions in FROM"));
         let bound = bind(self);
@@ -495,7 +495,7 @@ impl Binder<'_> {
     }
 }
 
-/// The function behind the view `pg_settings`; here the view comes first.
+/// The function behind the view `pg_settings` in PostgreSQL. Here it is implemented by the view.
 const ALL_SETTINGS: &str = "pg_show_all_settings";
 
 /// The view, and the name that its rows have when they come from the function.

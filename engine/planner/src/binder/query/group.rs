@@ -1,4 +1,4 @@
-//! GROUP BY: what the other clauses may refer to after grouping.
+//! GROUP BY: checks and rewrites the references of the other clauses after grouping.
 //!
 //! After grouping a row holds the keys and the aggregates. In the select list, HAVING and ORDER BY, an expression equal
 //! to a key becomes the key's column; a column of FROM that is left over is an error (42803), unless its table's whole
@@ -38,7 +38,7 @@ impl Binder<'_> {
         }
         self.place_grouping_args(&mut aggregates, &groups)?;
         let inside: BTreeSet<usize> = self.scope_columns();
-        // A key that some set lacks tells nothing.
+        // A key that is missing from some set determines no other columns.
         let in_all = groups.iter().enumerate().filter(|(place, _)| sets.iter().all(|set| set.contains(place)));
         let determined = self.determined(&in_all.map(|(_, key)| key.clone()).collect::<Vec<_>>());
         for ((col, _), item) in groups.iter().zip(items) {
@@ -82,7 +82,7 @@ impl Binder<'_> {
         Ok(Rel::Aggregate { input: Box::new(rel), groups, aggregates, sets })
     }
 
-    /// The arguments of `grouping` are keys: it gets their places.
+    /// Replaces the arguments of `grouping`, which are keys, by their positions.
     fn place_grouping_args(&self, aggregates: &mut [(Col, AggregateCall)], groups: &[(Col, Expr)]) -> Result<()> {
         let calls = aggregates.iter_mut().map(|(_, call)| call);
         for call in calls.filter(|call| call.function == AggregateFunction::Grouping) {
@@ -97,7 +97,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    /// `is_own`: it was met outside of subqueries.
+    /// The error for an ungrouped column. `is_own` is true if it was found outside of subqueries.
     fn ungrouped(&self, id: usize, is_own: bool) -> Error {
         let name = match self.facts.get(&id) {
             Some(facts) if facts.table.is_empty() => facts.name.clone(),
@@ -150,8 +150,8 @@ impl Binder<'_> {
     }
 }
 
-/// Puts the columns of keys in the place of expressions equal to keys; not inside subqueries, whose references to a
-/// key that is a plain column stay right.
+/// Replaces expressions that equal a key by the key's column. Subqueries are left alone: their references to a key that
+/// is a plain column stay valid.
 fn replace(expr: &mut Expr, groups: &[(Col, Expr)], merged: &BTreeMap<usize, Expr>) {
     if let Some((col, _)) = groups.iter().find(|(_, key)| key == expr) {
         *expr = col.expr();
@@ -164,7 +164,7 @@ fn replace(expr: &mut Expr, groups: &[(Col, Expr)], merged: &BTreeMap<usize, Exp
         *expr = value.clone();
         return replace(expr, groups, merged);
     }
-    // What is compared with a subquery stands outside of it.
+    // The left side of a comparison with a subquery is outside of the subquery.
     if let Expr::Subquery(subquery) = expr
         && let SubqueryKind::Quantified { left, .. } = &mut subquery.kind
     {

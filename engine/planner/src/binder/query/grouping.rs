@@ -13,22 +13,23 @@ use crate::plan::{AggregateCall, Expr};
 use quorate_types::error::{Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 
-/// Most elements of CUBE, and most grouping sets: PostgreSQL's limits.
+/// PostgreSQL's limits on the elements of CUBE and on grouping sets.
 const MAX_CUBE: usize = 12;
 const MAX_SETS: usize = 4_096;
 
-/// What GROUP BY groups by.
+/// The bound GROUP BY clause.
 #[derive(Default)]
 pub(in crate::binder) struct Grouping {
     /// All keys.
     pub(in crate::binder) keys: Vec<Expr>,
-    /// Places of the keys of each grouping set; none means one set of all keys.
+    /// The key positions of each grouping set. Empty means one set of all keys.
     pub(in crate::binder) sets: Vec<Vec<usize>>,
     /// For each key, the output column that it is. Two columns of the same expression are two keys: a set may lack one of them.
     pub(in crate::binder) items: Vec<Option<usize>>,
 }
 
-/// What keys are bound in: the select list, and the aggregates of the other clauses, which keys may not hold.
+/// The context in which keys are bound: the select list, and the aggregates of the other clauses, which keys may not
+/// contain.
 pub(in crate::binder) struct Shown<'a> {
     pub(in crate::binder) items: &'a [Item],
     pub(in crate::binder) aggregates: &'a [(Col, AggregateCall)],
@@ -99,7 +100,7 @@ impl Binder<'_> {
         parts.iter().map(|part| self.places(part, shown, grouping)).collect()
     }
 
-    /// Binds keys; their places among all.
+    /// Binds keys, and returns their positions among all keys.
     fn places(&mut self, exprs: &[ast::Expr], shown: &Shown<'_>, grouping: &mut Grouping) -> Result<Vec<usize>> {
         let mut places = Vec::with_capacity(exprs.len());
         for expr in exprs {
@@ -168,7 +169,7 @@ fn joined(set: &[usize], more: &[usize]) -> Vec<usize> {
     all
 }
 
-/// All choices among the parts, the fullest first.
+/// All subsets of the parts, the largest first.
 fn cube(parts: &[Vec<usize>]) -> Vec<Vec<usize>> {
     let choose = |mask: usize| {
         let chosen = parts.iter().enumerate().filter(|(at, _)| mask >> (parts.len() - 1 - at) & 1 == 1);

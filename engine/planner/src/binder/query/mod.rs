@@ -1,4 +1,12 @@
-//! Queries: set operations, VALUES, TABLE, ORDER BY, LIMIT and locking around SELECT.
+//! Binds queries. This file has set operations, VALUES, TABLE, and the ORDER BY, LIMIT and locking around SELECT.
+//!
+//! ```text
+//!   SELECT     select.rs, column_name.rs (names of output columns), set_calls.rs (set-returning functions)
+//!   FROM       from.rs, from_function.rs, rows_from.rs, outer_join.rs (whether a row was found)
+//!   GROUP BY   grouping.rs (keys and sets), group.rs (references after grouping)
+//!   WITH       with.rs, recursion.rs
+//!   syntax     refuse.rs (extracts the supported clauses, and refuses the others)
+//! ```
 
 pub(super) mod column_name;
 pub(super) mod from;
@@ -52,7 +60,7 @@ impl Binder<'_> {
                 (self.sort_output(bound, &names, &clauses.order_by)?, names)
             }
         };
-        // The place takes a walk through the whole query, and only these clauses have errors that need it.
+        // Finding the source position walks the whole query, and only these clauses have errors that need it.
         let span = if clauses.with_ties || !clauses.locks.is_empty() { whole.span() } else { Span::empty() };
         Ok((self.limit_and_lock(bound, clauses, span)?, names))
     }
@@ -100,7 +108,7 @@ impl Binder<'_> {
         }
     }
 
-    /// `TABLE t`: all that `SELECT * FROM t` shows.
+    /// `TABLE t`, which means `SELECT * FROM t`.
     fn table_query(&mut self, table: &ast::Table) -> Result<(Query, Vec<String>)> {
         let ast::Table { table_name, schema_name } = table;
         let parts: Vec<ast::Ident> = schema_name.iter().chain(table_name).cloned().collect();
@@ -218,13 +226,14 @@ impl Binder<'_> {
         Ok(sort)
     }
 
-    /// The place that an integer constant in ORDER BY, GROUP BY or DISTINCT ON means.
+    /// The output column that an integer constant in ORDER BY, GROUP BY or DISTINCT ON means.
     pub(super) fn ordinal(&self, expr: &ast::Expr, columns: usize, clause: &str) -> Result<Option<usize>> {
         let ast::Expr::Value(value) = expr else { return Ok(None) };
         let ast::Value::Number(digits, _) = &value.value else {
             if matches!(value.value, ast::Value::Placeholder(_)) {
                 if self.context.literals && clause == "DISTINCT ON" {
-                    // It stands for a number that may be a place: the text is planned as it was written.
+                    // The parameter replaces a number that may be an ordinal. Fail, so that the text is planned as it
+                    // was written.
                     return self.fail(SqlState::SYNTAX_ERROR, "constant in DISTINCT ON".to_owned(), value.span);
                 }
                 return Ok(None);

@@ -16,7 +16,8 @@ use std::collections::BTreeSet;
 const IN_SUBQUERY: &str = "must not appear within a subquery";
 
 impl Binder<'_> {
-    /// Binds a query of WITH RECURSIVE, whose name stands at `place` of those in sight. It need not name itself.
+    /// Binds a query of WITH RECURSIVE, whose name has the index `place` among those in scope. It need not refer to
+    /// itself.
     pub(super) fn recursive_query(
         &mut self,
         place: usize,
@@ -106,7 +107,7 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// `None` if the reference is not here or below; otherwise whether it may stand there, or why not.
+    /// `None` if the reference is not in this subtree. Otherwise whether it is allowed there, or why not.
     fn reference(&mut self, rel: &Rel) -> Option<Result<(), &'static str>> {
         match rel {
             Rel::WorkTable { work, .. } => return (work == self.work).then_some(Ok(())),
@@ -129,7 +130,7 @@ impl Search<'_> {
     }
 }
 
-/// The reason why the reference may not stand in `input`, which is side 0 or 1 of `rel`.
+/// The reason why the reference is not allowed in `input`, which is side 0 or 1 of `rel`.
 fn forbidden(rel: &Rel, input: &Rel, side: usize) -> Option<&'static str> {
     match (rel, side) {
         (Rel::Join { kind: JoinKind::Full, .. }, _)

@@ -1,8 +1,8 @@
-//! The clauses of queries: those that we carry out, taken out of the tree; 0A000 for the others, which sqlparser reads for
-//! other databases or ahead of us.
+//! Extracts the supported clauses of a query from the syntax tree. The others, which sqlparser reads for other
+//! databases or which are not implemented, fail with 0A000.
 //!
-//! Each node is taken apart here with all of its fields, so that a clause that sqlparser learns does not compile until it
-//! is carried out or refused. The rest of the binder sees what is left.
+//! Each node is destructured here with all its fields, so that a clause that sqlparser adds does not compile until it
+//! is implemented or refused. The rest of the binder sees only the supported clauses.
 
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_parts};
@@ -12,7 +12,7 @@ use sqlparser::tokenizer::Span;
 
 const NOT_POSTGRES: &str = "This clause is not part of PostgreSQL's SELECT.";
 
-/// SELECT without ORDER BY and what follows it.
+/// SELECT without ORDER BY and the later clauses.
 pub(in crate::binder) struct SelectClauses<'a> {
     pub(in crate::binder) distinct: Option<&'a ast::Distinct>,
     pub(in crate::binder) projection: &'a [ast::SelectItem],
@@ -69,7 +69,7 @@ impl Binder<'_> {
         Err(self.at(Error::unsupported(format!("{what} is not supported"), hint), span))
     }
 
-    /// Refuses the first clause that is there, of those that other databases have in `statement`.
+    /// Refuses the first clause present among those that only other databases have in `statement`.
     pub(in crate::binder) fn refuse_foreign(
         &self,
         statement: &str,
@@ -144,8 +144,8 @@ impl Binder<'_> {
         })
     }
 
-    /// The clauses of a query. Parentheses around a whole query add to what it has: `(SELECT ... LIMIT 3) ORDER BY a` sorts
-    /// first.
+    /// The clauses of a query. Clauses outside the parentheses of a whole query are merged with those inside: `(SELECT
+    /// ... LIMIT 3) ORDER BY a` sorts first.
     pub(in crate::binder) fn query_clauses<'a>(&self, query: &'a ast::Query) -> Result<QueryClauses<'a>> {
         let mut all = self.own_clauses(query)?;
         while let ast::SetExpr::Query(inner) = all.body {
@@ -189,7 +189,7 @@ impl Binder<'_> {
         } = query;
         let foreign =
             for_clause.is_some() || settings.is_some() || format_clause.is_some() || !pipe_operators.is_empty();
-        // The place takes a walk through the whole query.
+        // Finding the source position walks the whole query.
         self.refuse(
             foreign,
             "this clause of a query",
@@ -234,7 +234,7 @@ impl Binder<'_> {
         }
     }
 
-    /// Keys of ORDER BY with PostgreSQL's places for NULLs.
+    /// Keys of ORDER BY with PostgreSQL's default order of NULLs.
     pub(in crate::binder) fn sort_by<'a>(&self, keys: &'a [ast::OrderByExpr]) -> Result<Vec<SortBy<'a>>> {
         let mut sort = Vec::with_capacity(keys.len());
         for ast::OrderByExpr { expr, options: ast::OrderByOptions { sort: direction, nulls_first }, with_fill } in keys
@@ -282,12 +282,12 @@ impl Binder<'_> {
         Ok(Alias { name: ident(name), columns: renamed, types, span: name.span })
     }
 
-    /// Refuses types in the alias of what has types already.
+    /// Refuses types in the alias of an item whose columns already have types.
     pub(super) fn refuse_types(&self, alias: &Alias) -> Result<()> {
         self.refuse(!alias.types.is_empty(), "a list of column types", "Cast the columns.", alias.span)
     }
 
-    /// Refuses what may stand after the name of a table for other databases.
+    /// Refuses the clauses that other databases allow after the name of a table.
     pub(in crate::binder) fn refuse_factor(&self, factor: &ast::TableFactor) -> Result<()> {
         let ast::TableFactor::Table {
             name: _,

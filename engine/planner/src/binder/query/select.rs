@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  FROM ─► WHERE ─► GROUP BY + aggregates ─► HAVING ─► windows ─► set-returning functions ─► select list
-//!       ─► DISTINCT ─► ORDER BY                                        (LIMIT and locks: query.rs)
+//!       ─► DISTINCT ─► ORDER BY                                        (LIMIT and locks: mod.rs)
 //! ```
 
 use super::column_name::name_of;
@@ -22,7 +22,7 @@ use sqlparser::tokenizer::Span;
 pub(in crate::binder) struct Item {
     pub(in crate::binder) expr: Expr,
     pub(in crate::binder) name: String,
-    /// It is a cast of a domain to the base type, for which the expression needs no step.
+    /// Whether it casts a domain to its base type, which leaves no node in the expression.
     leaves_domain: bool,
 }
 
@@ -39,7 +39,7 @@ struct Calls {
     sets: Vec<SetCall>,
 }
 
-/// What ORDER BY or DISTINCT ON sorts by.
+/// A key of ORDER BY or DISTINCT ON.
 enum Key {
     /// An output column.
     Item(usize),
@@ -180,7 +180,8 @@ impl Binder<'_> {
         self.clause_condition(bound, "HAVING", having).map(Some)
     }
 
-    /// A bound expression as the condition of a clause. Its place takes a walk through it, so only an error asks for that.
+    /// Checks a bound expression as the condition of a clause. Its source position is costly, so it is found only for
+    /// an error.
     pub(super) fn clause_condition(&mut self, bound: Expr, clause: &'static str, written: &ast::Expr) -> Result<Expr> {
         let span = if *bound.declared_ty() == Type::Bool { Span::empty() } else { written.span() };
         self.condition(bound, clause, span)
@@ -195,14 +196,14 @@ impl Binder<'_> {
         Ok(())
     }
 
-    /// Of a mistake in WHERE and one in the select list, PostgreSQL tells the latter, which it reads first.
+    /// If both WHERE and the select list have errors, PostgreSQL reports that of the select list, which it binds first.
     fn error_of_items(&mut self, clauses: &SelectClauses<'_>) -> Option<Error> {
         let mut calls = Calls::default();
         self.gathering("WINDOW", &mut calls, |binder| binder.window_clause(clauses.windows)).ok()?;
         self.gathering("SELECT", &mut calls, |binder| binder.items(clauses.projection)).err()
     }
 
-    /// What comes after FROM, WHERE and the groups: the output columns, DISTINCT and ORDER BY.
+    /// The steps after FROM, WHERE and grouping: the output columns, DISTINCT and ORDER BY.
     fn finish_select(
         &mut self,
         mut rel: Rel,
@@ -239,7 +240,8 @@ impl Binder<'_> {
         }
         let is_key =
             |id: usize| keys.iter().chain(&on).any(|key| matches!(key, Key::Item(at) if columns[*at].id == id));
-        // What changes something or is costly is done for the rows that come out: after ORDER BY, and under LIMIT.
+        // Volatile expressions, and subqueries under LIMIT, are computed after ORDER BY, only for the rows that come
+        // out.
         let waits =
             |expr: &Expr| expr.is_volatile() || is_limited && expr.any(&mut |part| matches!(part, Expr::Subquery(_)));
         let may_wait = !order_by.is_empty() && !is_distinct;
@@ -454,7 +456,7 @@ impl Binder<'_> {
     }
 }
 
-/// Whether a literal of the text stands in an expression, as itself or as a parameter.
+/// Whether an expression contains a literal of the text, as itself or as a parameter.
 pub(super) fn holds_constant(expr: &Expr) -> bool {
     expr.any(&mut |part| matches!(part, Expr::Literal { .. } | Expr::Parameter { .. } | Expr::Subquery(_)))
 }

@@ -1,4 +1,4 @@
-//! Set-returning functions outside of FROM: where they may stand, and in which order they multiply the rows.
+//! Set-returning functions outside of FROM: where they are allowed, and in which order they multiply the rows.
 
 use crate::binder::Binder;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};

@@ -1,6 +1,7 @@
 //! WITH: named queries, and references to them.
 //!
-//! After RECURSIVE a query may name those that follow it. Binding then stops, and begins again when that one is bound.
+//! After RECURSIVE, a query may name those that follow it. Its binding then stops, and restarts once that query is
+//! bound.
 
 use super::from::Source;
 use super::refuse::Alias;
@@ -13,7 +14,7 @@ use quorate_types::{Type, meter};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 
-/// A WITH query in sight.
+/// A WITH query in scope.
 #[derive(Clone, Debug)]
 pub(in crate::binder) struct CteName {
     pub(in crate::binder) name: String,
@@ -21,18 +22,18 @@ pub(in crate::binder) struct CteName {
     pub(in crate::binder) columns: Vec<(String, Type)>,
 }
 
-/// The meaning of the name of a WITH query at the place that is being bound.
+/// The meaning of a WITH query's name at the point that is being bound.
 #[derive(Clone, Debug)]
 pub(super) enum Meaning {
-    /// The query at this place among those of the statement.
+    /// The query with this index among those of the statement.
     Query(usize),
     /// A change of rows without RETURNING.
     NoRows,
-    /// A query of WITH RECURSIVE whose turn has not come.
+    /// A query of WITH RECURSIVE that is not bound yet.
     Later,
     /// A query that waits for one that it names.
     Waiting,
-    /// The query that is being bound, at a place where it may not name itself; the reason completes the message.
+    /// The query that is being bound, at a point where it may not refer to itself. The reason completes the message.
     Forbidden(&'static str),
     /// The rows of the last round of a recursion, and the number of references to them so far.
     WorkTable(Col, usize),
@@ -46,7 +47,7 @@ pub(in crate::binder) struct Definition<'a> {
 }
 
 impl Binder<'_> {
-    /// Binds the queries of a WITH clause and brings their names in sight.
+    /// Binds the queries of a WITH clause, and brings their names into scope.
     pub(in crate::binder) fn with(&mut self, with: &ast::With) -> Result<()> {
         let ast::With { with_token: _, recursive, cte_tables } = with;
         let definitions = self.cte_definitions(cte_tables)?;

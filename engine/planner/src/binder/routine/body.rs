@@ -1,7 +1,8 @@
 //! Bodies in the standard's form, `RETURN ...` and `BEGIN ATOMIC ... END`: their statements are stored SQL.
 //!
-//! Before cluster version 5 only the text of a body was kept, and not the search path of its author. Such a body is bound on
-//! `Routine::home_path`, and on the caller's path only if that fails: that of a definer on `Routine::trusted_path`.
+//! Before cluster version 5, only the text of a body was stored, without the search path of its author. Such a body is
+//! bound on `Routine::home_path`. If that fails, it is bound on the caller's path, or for SECURITY DEFINER on
+//! `Routine::trusted_path`.
 
 use super::super::stored::Names;
 use super::super::{BindContext, view};
@@ -16,13 +17,13 @@ use quorate_types::error::Result;
 use sqlparser::ast;
 use std::sync::Arc;
 
-/// The statements of a standard body with the meanings that their names have in `context`. None are kept of a body that
-/// PostgreSQL refuses: one with polymorphic parameters, or with other statements than queries, changes of rows and calls.
+/// The statements of a standard body, with their names resolved in `context`. Returns none for a body that PostgreSQL
+/// refuses: one with polymorphic parameters, or with statements other than queries, DML and calls.
 pub fn resolve_body(routine: &Routine, context: BindContext<'_>) -> Result<Vec<Stored>> {
     resolve(routine, context, false)
 }
 
-/// `is_in_use`: the body has been called without kept statements, and must go on giving the same results.
+/// With `is_in_use`, the body has been called without stored statements, and must keep giving the same results.
 fn resolve(routine: &Routine, context: BindContext<'_>, is_in_use: bool) -> Result<Vec<Stored>> {
     if !routine.is_standard || routine.is_polymorphic() {
         return Ok(Vec::new());
@@ -59,7 +60,7 @@ fn resolve_statements(routine: &Routine, context: BindContext<'_>, is_in_use: bo
     Ok(kept)
 }
 
-/// The statements of a standard body whose names were not kept, as its owner means them on the path that it is first bound on.
+/// The statements of a standard body without name references, resolved for its owner on its home path.
 pub(in crate::binder) fn statements_at_home(catalog: &CatalogView, routine: &Routine) -> Option<Vec<Stored>> {
     let path = routine.home_path(catalog)?;
     let owner = Actor::new(catalog, path.database, catalog.owner(ObjectClass::Function, routine.id)?);
@@ -67,7 +68,7 @@ pub(in crate::binder) fn statements_at_home(catalog: &CatalogView, routine: &Rou
     resolve(routine, context, true).ok()
 }
 
-/// A standard body with today's names, as a session with this search path would write it.
+/// A standard body with the current names, as a session with this search path would write it.
 pub fn body_text(catalog: &CatalogView, path: &SearchPath, routine: &Routine) -> String {
     let at_home = statements_at_home(catalog, routine);
     let statements = at_home.as_ref().unwrap_or(&routine.statements);

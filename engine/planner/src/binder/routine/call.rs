@@ -21,7 +21,7 @@ use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
-/// Defaults of parameters and inlined bodies inside each other.
+/// Maximum nesting of parameter defaults and inlined bodies.
 pub(super) const MAX_EXPANDED: usize = 16;
 
 impl Binder<'_> {
@@ -72,7 +72,7 @@ impl Binder<'_> {
         Ok(rows.args.into_iter().next().map(|value| self.evaluated_once(value)))
     }
 
-    /// The same in FROM. Also tells the name of the only column, if a parameter gives it one.
+    /// The call of a user's function in FROM. Also returns the name of the only column, if a parameter gives it one.
     pub(in crate::binder) fn routine_in_from(
         &mut self,
         name: &ast::ObjectName,
@@ -159,7 +159,8 @@ impl Binder<'_> {
         });
         let aggregate = functions::aggregate(built_in).and_then(|function| function.typing(&types)).map(|_| true);
         let fits = choose(self.context.catalog, candidates, arguments);
-        // A built-in function fits only the base of a domain exactly. Texts of earlier releases have chosen it all the same.
+        // A built-in function matches only the base type of a domain exactly. Texts of earlier releases chose it
+        // anyway.
         let rival = rival.filter(|_| !(self.is_new_text() && fits.iter().any(|fit| fit.is_for_domains(arguments))));
         match rival.or(aggregate) {
             Some(is_exact) if is_exact || !fits.iter().any(Fit::is_exact) => Ok(None),
@@ -167,7 +168,8 @@ impl Binder<'_> {
         }
     }
 
-    /// The routine of a stored call. Only if a column has got a type that it cannot take, the others of its name and schema count.
+    /// The routine of a stored call. Other overloads in its schema are considered only if a column has got a type that
+    /// it cannot take.
     fn stored_fits(&self, bound_to: &[Arc<Routine>], arguments: &Arguments) -> Vec<Fit> {
         let (catalog, fits) = (self.context.catalog, choose(self.context.catalog, bound_to, arguments));
         let Some(routine) = bound_to.first().filter(|_| fits.is_empty()) else { return fits };
@@ -298,7 +300,7 @@ impl Binder<'_> {
         Ok(inputs)
     }
 
-    /// Binds a part of a routine's definition in place of its call. Such parts may call each other without end.
+    /// Binds a part of a routine's definition in place of its call, with a depth limit, since such parts may recurse.
     fn expanding(&mut self, bind: impl FnOnce(&mut Self) -> Result<Expr>) -> Result<Expr> {
         if self.expanded_routines >= MAX_EXPANDED {
             return Err(Error::new(

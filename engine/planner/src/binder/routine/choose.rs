@@ -16,7 +16,7 @@ pub(super) struct Arguments {
     pub names: Vec<String>,
     /// The last one is `VARIADIC array`.
     pub is_spread: bool,
-    /// The places of those that are cast from a domain to its base.
+    /// The positions of the arguments that are cast from a domain to its base.
     pub cast_to_base: Vec<usize>,
 }
 
@@ -31,7 +31,7 @@ impl Arguments {
 /// A routine that can take the arguments.
 pub(super) struct Fit {
     pub routine: Arc<Routine>,
-    /// For each argument, the place of its parameter.
+    /// For each argument, the position of its parameter.
     pub places: Vec<usize>,
     /// The variadic parameter gets its elements one by one.
     pub gathers: bool,
@@ -47,7 +47,7 @@ impl Fit {
         self.score[0] == self.places.len()
     }
 
-    /// Whether some arguments are of domains, and each parameter has the very type of its argument.
+    /// Whether some arguments are of domains, and each parameter has exactly the type of its argument.
     pub fn is_for_domains(&self, arguments: &Arguments) -> bool {
         arguments.declared().any(Type::is_domain)
             && arguments.declared().zip(&self.places).all(|(ty, place)| self.routine.parameters[*place].ty == ty.oid())
@@ -91,13 +91,13 @@ pub(super) fn choose(catalog: &CatalogView, candidates: &[Arc<Routine>], argumen
     let mut fits: Vec<Fit> = candidates.iter().filter_map(|routine| fit(catalog, routine, arguments)).collect();
     let best = fits.iter().map(|fit| fit.score).max();
     fits.retain(|fit| Some(fit.score) == best);
-    // Of equals, those in the first schema of the path count.
+    // Among equally good routines, those in the first schema of the path win.
     let first = fits.first().map(|fit| fit.routine.schema);
     fits.retain(|fit| Some(fit.routine.schema) == first);
     fits
 }
 
-/// For each argument the place of its parameter, and whether the variadic one gathers.
+/// For each argument the position of its parameter, and whether the variadic parameter collects arguments.
 fn places(routine: &Routine, arguments: &Arguments) -> Option<(Vec<usize>, bool)> {
     let all = &routine.parameters;
     // CALL gives an argument for an OUT parameter too.

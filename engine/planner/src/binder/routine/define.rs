@@ -16,7 +16,7 @@ use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
-/// Most inputs of a routine, as in PostgreSQL.
+/// Maximum inputs of a routine, as in PostgreSQL.
 const MAX_INPUTS: usize = 100;
 
 fn invalid<T>(message: impl Into<String>) -> Result<T> {
@@ -33,7 +33,7 @@ pub(super) fn language_named(name: &str) -> Result<Language> {
     }
 }
 
-/// The command tag, of three that are for a function, a procedure and either.
+/// Picks the command tag for a function, a procedure or a routine.
 fn tag_of(kind: &str, tags: [&'static str; 3]) -> &'static str {
     tags[["function", "procedure"].iter().position(|known| *known == kind).unwrap_or(2)]
 }
@@ -269,7 +269,7 @@ impl Binder<'_> {
         }
     }
 
-    /// The same, for its owner.
+    /// Like [`Self::named_routine`], but the role must own the routine.
     pub(in crate::binder) fn owned_routine(&self, name: &RoutineName) -> Result<Arc<Routine>> {
         self.named_routine(name).inspect(|routine| self.need(Need::Owner(ObjectClass::Function, routine.id)))
     }

@@ -11,7 +11,7 @@ use quorate_types::stack::Room;
 use quorate_types::{Type, interrupt, stack};
 use sqlparser::tokenizer::Span;
 
-/// The most nodes of an expression that replaces a call.
+/// Maximum nodes of an expression that replaces a call.
 const MAX_NODES: usize = 200;
 
 impl Binder<'_> {

@@ -23,13 +23,13 @@ use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Calls of one statement that are tried, and bodies inside each other. Further calls stay.
+/// Limits on the calls that are tried in one statement, and on nested bodies. Further calls are not inlined.
 const MOST_CALLS: usize = 200;
 const MOST_LEVELS: usize = 8;
-/// The most nodes of an argument, which is copied to each of its uses.
+/// Maximum nodes of an argument, which is copied to each of its uses.
 const MOST_NODES: usize = 64;
 
-/// The state of the replacing in one statement.
+/// The state of inlining in one statement.
 #[derive(Default)]
 struct Inlining {
     /// The functions whose bodies are being bound.
@@ -66,7 +66,7 @@ impl Binder<'_> {
     }
 
     fn inline_below(&mut self, rel: &mut Rel, inlining: &mut Inlining) -> Result<()> {
-        // A function may always read the items to its left. If it does not, its query can take any place in the join.
+        // A function may always read the items to its left. If it does not, its query can be joined in any order.
         rels_mut(rel, &mut |rel| {
             if let Rel::Join { right, lateral: lateral @ true, .. } = rel
                 && let Some((_, args)) = plain_call(right)
@@ -97,7 +97,8 @@ impl Binder<'_> {
         Ok(())
     }
 
-    /// The body over the arguments, under the ids of the call's columns. Only if there is one does the statement change.
+    /// The body applied to the arguments, under the ids of the call's columns. The statement changes only if this
+    /// succeeds.
     fn body_in_place(
         &mut self,
         call: &RoutineCall,
@@ -192,7 +193,7 @@ impl Binder<'_> {
         Some(rel)
     }
 
-    /// Puts the arguments in the place of the parameters; `None` if one cannot stand where its parameter does.
+    /// Substitutes the arguments for the parameters; `None` if an argument is not allowed where its parameter is.
     fn with_arguments(&mut self, mut rel: Rel, first_cte: usize, args: &[Expr]) -> Option<Rel> {
         // The rows of a WITH query are kept for the whole statement.
         if self.cte_queries.len() > first_cte && args.iter().any(reads_row) {

@@ -1,7 +1,7 @@
 //! Routines and triggers.
 //!
 //! ```text
-//!   define     CREATE, ALTER and DROP of routines        trigger     the same of triggers, and those of a statement
+//!   define     CREATE, ALTER and DROP of routines        trigger     the DDL of triggers, and those that fire
 //!   choose     the overload that a call means            call        calls in expressions and FROM; CALL and DO
 //!   variables  the SQL inside a body                     inline      a simple function as the expression that it returns
 //!   body       the statements of a standard body

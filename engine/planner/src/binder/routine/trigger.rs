@@ -224,7 +224,7 @@ impl Binder<'_> {
         self.store(tree, &|binder, tree| binder.trigger_condition(table, tree))
     }
 
-    /// The table of this name, for its owner, and the place of a trigger among its own.
+    /// The table of this name, which the role must own, and the index of a trigger among its triggers.
     pub(in crate::binder) fn owned_trigger(
         &mut self,
         name: &ast::Ident,
@@ -235,7 +235,7 @@ impl Binder<'_> {
         self.trigger_place(&table, name).map(|at| (table, at))
     }
 
-    /// The place of a trigger among those of its table.
+    /// The index of a trigger among those of its table.
     pub(in crate::binder) fn trigger_place(&self, table: &Table, name: &ast::Ident) -> Result<usize> {
         table.triggers.iter().position(|trigger| trigger.name == ident(name)).ok_or_else(|| {
             let message = format!("trigger \"{}\" for table \"{}\" does not exist", ident(name), table.name);

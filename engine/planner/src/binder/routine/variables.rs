@@ -32,7 +32,7 @@ pub struct Variables<'a> {
     /// The routine, and the number of the statement in its body; `None` for dynamic SQL.
     body: Option<(&'a Routine, SqlId)>,
     used: RefCell<BTreeSet<usize>>,
-    /// Of a CALL: for each output, the place of its argument.
+    /// For a CALL: the position of the argument of each output.
     pub(super) outputs: RefCell<Vec<Option<usize>>>,
 }
 
@@ -51,7 +51,7 @@ impl<'a> Variables<'a> {
         self.body?.0.home_path(catalog)
     }
 
-    /// For each output of a CALL, the place of its argument.
+    /// For each output of a CALL, the position of its argument.
     pub fn outputs(&self) -> Vec<Option<usize>> {
         self.outputs.take()
     }
@@ -171,7 +171,7 @@ fn no_field(record: &str, field: &str) -> Error {
 }
 
 impl<'a> Binder<'a> {
-    /// Prepares for a statement of a body: with its variables, and with its places if it is stored.
+    /// Prepares for a statement of a body: sets its variables, and its name references if it is stored.
     pub(super) fn enter_body(&mut self, variables: &'a Variables<'a>) {
         self.variables = Some(variables);
         // An index may hold the results that an earlier release got from the body.
@@ -238,7 +238,7 @@ impl<'a> Binder<'a> {
         Ok(value)
     }
 
-    /// The fields of `variable.*`, if the name is that of a variable and of no table in sight.
+    /// The fields of `variable.*`, if the name is that of a variable and of no table in scope.
     pub(in crate::binder) fn variable_fields(
         &mut self,
         name: &ast::ObjectName,

@@ -1,10 +1,11 @@
 //! The barrier between the policies of a table and the conditions of a statement.
 //!
-//! A condition is leakproof if it can neither fail nor have an effect, whatever the row holds: plain comparisons. Only those may
-//! meet a row before the policies have. Each table begins behind a fence, through which the optimizer moves nothing.
+//! A condition is leakproof if it can neither fail nor have an effect, whatever the row holds: plain comparisons. Only
+//! those may see a row before the policies have checked it. Each table starts behind a fence, through which the
+//! optimizer moves nothing.
 //!
 //! ```text
-//!   WHERE id = $1              the fence goes: the optimizer has all its indexes and joins
+//!   WHERE id = $1              the fence is removed: the optimizer can use all indexes and joins
 //!   WHERE id = $1 AND f(a)     the fence stays, and gets a copy of `id = $1`
 //! ```
 //! A policy with a subquery, a routine or an effect is not evaluated in the scan, so its fence always stays.
@@ -48,7 +49,7 @@ struct Exposure {
     /// The columns of all tables.
     stored: BTreeSet<ColId>,
     read: BTreeSet<ColId>,
-    /// Those that a condition reads which is not leakproof.
+    /// The columns read by a condition that is not leakproof.
     leaked: BTreeSet<ColId>,
 }
 

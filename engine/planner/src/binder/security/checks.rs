@@ -1,7 +1,7 @@
 //! The policies of a table that a statement changes.
 //!
-//! Existing rows that fail USING are passed over by UPDATE and DELETE, and are an error in ON CONFLICT and MERGE. A statement
-//! that reads the table's columns is bound by the policies for SELECT as well.
+//! Existing rows that fail USING are skipped by UPDATE and DELETE, and are an error in ON CONFLICT and MERGE. A
+//! statement that reads the table's columns is subject to the policies for SELECT as well.
 
 use super::super::Binder;
 use crate::binder::dml::conflict::slots;
@@ -67,7 +67,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    /// COPY FROM is for roles that pass row security, as in PostgreSQL.
+    /// COPY FROM is only for roles that bypass row security, as in PostgreSQL.
     pub(in crate::binder) fn secure_copy(&self, table: &Table) -> Result<()> {
         if table.security.enabled && self.policies_of(table, None).is_some() {
             let message = "COPY FROM not supported with row-level security";

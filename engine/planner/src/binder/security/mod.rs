@@ -1,9 +1,9 @@
 //! Row security: policies become conditions on the rows that a statement reads, and checks of those that it writes.
 //!
 //! ```text
-//!   this file   finds the tables of a bound statement, and filters each by the policies that bind its reader
+//!   this file   finds the tables of a bound statement, and filters each by the policies that apply to its reader
 //!   barrier     keeps the statement's own conditions from seeing hidden rows
-//!   checks      WITH CHECK, and USING where a statement fails instead of passing a row over
+//!   checks      WITH CHECK, and USING where a statement fails instead of skipping a row
 //!   ddl         CREATE, ALTER and DROP POLICY
 //! ```
 //! Policies are applied to the finished tree, so no way to name a table can miss them. The reader of a table below a view is
@@ -40,9 +40,9 @@ pub(super) struct Security {
     open: Vec<(TableId, Option<TableId>)>,
     /// The materialized view that the statement refreshes. Its owner stands for the current role.
     refreshed: Option<TableId>,
-    /// The way in which the expressions of the catalog that are being bound ask for EXECUTE.
+    /// How the catalog expressions that are being bound check EXECUTE.
     pub(super) execute: super::access::Execute,
-    /// The functions of the one that is being bound, if it is to ask for itself.
+    /// The functions called by the catalog expression being bound, if it checks EXECUTE itself.
     pub(super) guarded_calls: RefCell<BTreeSet<u32>>,
 }
 
@@ -101,7 +101,7 @@ impl Binder<'_> {
         self.security.target_columns.borrow_mut().entry(column).and_modify(|is_read| *is_read = true);
     }
 
-    /// Whether the statement has read a column of the table that it changes. The next change begins anew.
+    /// Whether the statement has read a column of the table that it changes. Resets the record for the next change.
     fn take_reads_target(&self) -> bool {
         self.security.target_columns.take().into_values().any(|is_read| is_read)
     }
@@ -157,7 +157,7 @@ impl Binder<'_> {
         self.view_reading(column).unwrap_or_else(of_policy).or(self.security.refreshed)
     }
 
-    /// The policies that bind the reader of a table, if any do. The plan is valid for these alone.
+    /// The policies that apply to the reader of a table, if any do. The plan is valid only for these.
     fn policies_of(&self, table: &Table, reader: Option<TableId>) -> Option<Vec<Policy>> {
         let catalog = self.context.catalog;
         let actor = match reader {

@@ -1,10 +1,13 @@
-//! SQL that the catalog keeps ([`Stored`]): how an expression is stored, and how any text is bound again.
+//! SQL that the catalog stores ([`Stored`]): how an expression is stored, and how any text is bound again.
+//!
+//! `notes.rs` collects the name references of a new text. `resolve.rs` records them for existing definitions.
 //!
 //! A text is bound in isolation ([`Binder::apart`]): it sees no name of the statement that uses it.
 //!
-//! A few forms mean in a stored text what they meant in earlier releases, since indexes, checks and older nodes rely on that. A new
-//! text ([`Binder::is_new_text`]) is therefore kept in another form. Earlier releases read these forms alike, except for the last one.
-//! A body in a string is always a new text, since nothing tells its age.
+//! In a stored text, a few forms keep the meaning that they had in earlier releases, since indexes, checks and older
+//! nodes rely on it. A new text ([`Binder::is_new_text`]) is therefore stored in another form, which earlier releases
+//! read the same way, except for the last one. A body in a string always counts as a new text, since its age is
+//! unknown.
 //!
 //! ```text
 //!  written                          kept                                   what the written form means in a stored text
@@ -33,13 +36,13 @@ use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 use std::rc::Rc;
 
-/// The source of the meanings of names.
+/// How names are resolved.
 #[derive(Clone, Debug, Default)]
 pub(super) enum Names {
-    /// The search path: the text is a statement's.
+    /// By the search path, for the text of a statement.
     #[default]
     Path,
-    /// The places of a stored text. A function or type without a place is built in.
+    /// By the name references of a stored text. A function or type without one is built in.
     Stored(Rc<[NameRef]>),
 }
 
@@ -48,7 +51,7 @@ impl Names {
         Names::Stored(stored.places().into())
     }
 
-    /// The place that begins where `span` does.
+    /// The name reference that begins where `span` does.
     pub(super) fn place_at(&self, span: Span) -> Option<&NameRef> {
         let Names::Stored(places) = self else { return None };
         let start = bytes_of(span)?.start;
@@ -70,7 +73,7 @@ impl<'a> Binder<'a> {
         !self.is_stored() && !self.reads_as_stored
     }
 
-    /// The place of a stored text that begins where `span` does.
+    /// The name reference of the current stored text that begins where `span` does.
     pub(super) fn place_at(&self, span: Span) -> Option<&NameRef> {
         self.names.place_at(span)
     }
@@ -80,18 +83,19 @@ impl<'a> Binder<'a> {
         self.place_at(span).map(|place| &place.name)
     }
 
-    /// Today's name of the attribute or column that a stored text means at `span`.
+    /// The current name of the attribute or column that a stored text means at `span`.
     pub(super) fn placed_attribute(&self, span: Span) -> Option<&'a str> {
         let Name::Attribute(holder, id) = self.placed(span)? else { return None };
         self.context.catalog.attribute_name(*holder, *id)
     }
 
-    /// Today's name of the attribute or column that any text names here.
+    /// The current name of the attribute or column that an identifier means, in a stored or a new text.
     pub(super) fn attribute_named(&self, name: &ast::Ident) -> String {
         self.placed_attribute(name.span).map_or_else(|| super::scope::ident(name), str::to_owned)
     }
 
-    /// The type that a stored text means by a name. Version 4 gave some names no place: those mean the oldest type so called.
+    /// The type that a name in a stored text means. Version 4 recorded no reference for some names: those mean the
+    /// oldest type of that name.
     pub(super) fn stored_type(&self, name: &str, span: Span) -> Option<Type> {
         let catalog = self.context.catalog;
         if let Some(Name::Type(oid) | Name::Cast(oid)) = self.placed(span)
@@ -105,12 +109,13 @@ impl<'a> Binder<'a> {
         })
     }
 
-    /// The search path for a stored name that has no place, or whose object is gone, as after UNDROP TABLE. It is no reader's.
+    /// The search path for a stored name that has no reference, or whose object is gone, as after UNDROP TABLE. It does
+    /// not depend on the session.
     pub(super) fn neutral_path(&self) -> SearchPath {
         SearchPath::new(self.context.path.database, vec!["public".to_owned()])
     }
 
-    /// Runs `bind` with these names, with no column and no WITH query of the statement in sight, and notes nothing of it.
+    /// Runs `bind` with these names, with no column or WITH query of the statement in scope, and without taking notes.
     pub(super) fn apart<T>(&mut self, names: Names, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         let (levels, ctes) = (std::mem::take(&mut self.levels), std::mem::take(&mut self.ctes));
         let (notes, seen) = (self.notes.take(), self.seen.len());
@@ -119,7 +124,7 @@ impl<'a> Binder<'a> {
         (self.levels, self.ctes, self.variables, self.names) = (levels, ctes, variables, names);
         self.notes.replace(notes);
         self.seen.truncate(seen);
-        // An error's position lies in the stored text, and would point at the wrong place in the statement.
+        // An error's position is in the stored text, and would point at the wrong part of the statement.
         bound.map_err(Error::without_span)
     }
 
@@ -146,7 +151,8 @@ impl<'a> Binder<'a> {
         Ok(self.kept_expression(text, &notes))
     }
 
-    /// An expression over a row of `table`, or over no columns: for the catalog, and bound with places as slots.
+    /// Binds an expression over a row of `table`, or over no columns. Returns its stored form, and its bound form with
+    /// column positions as slots.
     pub(super) fn store_expr(
         &mut self,
         table: Option<&Table>,
@@ -157,7 +163,7 @@ impl<'a> Binder<'a> {
         Ok((self.store(tree, &|binder, tree| binder.over(table, tree, clause))?, bound))
     }
 
-    /// As [`Binder::store_expr`], for a condition; `clause` names it in errors, such as `CHECK`.
+    /// Like [`Binder::store_expr`], for a condition; `clause` names it in errors, such as `CHECK`.
     pub(super) fn store_condition(
         &mut self,
         table: &Table,
@@ -180,7 +186,7 @@ impl<'a> Binder<'a> {
         self.assign_named(value, &column.ty, Some(&column.name), Span::empty())
     }
 
-    /// Runs `bind` on the tree of an expression of the catalog. `table` is the one that keeps it.
+    /// Runs `bind` on the tree of a catalog expression. `table` is the table that stores it.
     pub(super) fn with_stored(
         &mut self,
         table: Option<&Table>,
@@ -192,12 +198,12 @@ impl<'a> Binder<'a> {
         self.apart(Names::of(&text), |binder| binder.guarding_calls(|binder| bind(binder, &tree)))
     }
 
-    /// Binds an expression of the catalog, with the places of the columns of `table` as slots.
+    /// Binds a catalog expression, with the positions of the columns of `table` as slots.
     pub(super) fn stored_expr(&mut self, table: Option<&Table>, stored: &Stored) -> Result<Expr> {
         self.with_stored(table, stored, |binder, tree| binder.over(table, tree, "expressions of the catalog"))
     }
 
-    /// As [`Binder::stored_expr`], for a condition.
+    /// Like [`Binder::stored_expr`], for a condition.
     pub(super) fn stored_condition(&mut self, table: &Table, stored: &Stored) -> Result<Expr> {
         let bound = self.stored_expr(Some(table), stored)?;
         self.condition(bound, "CHECK", Span::empty())

@@ -1,7 +1,8 @@
-//! The meanings that names and strings get while a text is bound, and the [`Stored`] that is made of them.
+//! Notes: records what names and strings resolve to while a text is bound, and builds the [`Stored`] from that.
 //!
-//! A string gets its type far from where it stands, and a bound expression has no place. So while notes are taken, each string
-//! carries the number of its note behind a NUL, which no text can hold. Its coercion takes the number off again.
+//! A string gets its type far from where it is written, and a bound expression has no source position. So while notes
+//! are taken, each string carries the number of its note after a NUL, which no text can contain. Its coercion removes
+//! the number.
 
 use super::Names;
 use crate::binder::Binder;
@@ -24,7 +25,7 @@ use std::ops::Range;
 pub(in crate::binder) struct Notes {
     /// Columns, and where they were named.
     pub(in crate::binder) columns: Vec<(ColId, Span)>,
-    /// Those of them that are named as columns of a relation in FROM, not of a subquery.
+    /// The subset of `columns` that are named as columns of a relation in FROM, not of a subquery.
     pub(in crate::binder) fields: Vec<(ColId, Span)>,
     /// The columns that subqueries in FROM have passed on.
     pub(in crate::binder) derived: BTreeSet<ColId>,
@@ -42,7 +43,7 @@ pub(in crate::binder) struct Notes {
     pub(in crate::binder) listed: Vec<(Span, String)>,
     /// The columns of functions in FROM that are called like attributes of their rows.
     pub(in crate::binder) attributes: BTreeMap<ColId, (u32, ColumnId)>,
-    /// Those functions, each with a span, whether that is of an alias or of its name, and the names of the columns.
+    /// For each such function: a span, whether that is of its alias or of its name, and the names of its columns.
     pub(in crate::binder) column_lists: Vec<(Span, bool, Vec<String>)>,
     /// The names of routines in FROM that have no alias.
     pub(in crate::binder) unaliased: Vec<Span>,
@@ -66,7 +67,7 @@ pub(in crate::binder) struct Notes {
     strings: Vec<StringNote>,
     /// The strings that are items of a select list, by their columns.
     items: BTreeMap<ColId, usize>,
-    /// The rows that are put together, and the composite types of those that were cast, with their numbers of fields.
+    /// The row constructors, and the composite types of those that were cast, with their numbers of fields.
     made_rows: Vec<RowNote>,
     cast_rows: Vec<(RowPlace, u32, usize)>,
 }
@@ -120,7 +121,7 @@ struct StringNote {
     read_as: Option<(Type, bool)>,
 }
 
-/// The edits that make `= ANY` of `OPERATOR(pg_catalog.=) ANY`. Nodes of cluster version 4 read only that.
+/// The edits that turn `OPERATOR(pg_catalog.=) ANY` into `= ANY`, the only form that nodes of cluster version 4 read.
 pub(in crate::binder) fn plain_operators(outline: &Outline<'_>) -> Edits {
     let edit = |at: usize| {
         let close = outline.closing(at + 1);
@@ -136,7 +137,7 @@ pub(in crate::binder) fn plain_operators(outline: &Outline<'_>) -> Edits {
         .collect()
 }
 
-/// The edits that make `(t.*)` of `t.*`, for the same nodes. With `only_cast`, of `t.*::text` alone.
+/// The edits that turn `t.*` into `(t.*)`, for nodes of cluster version 4. With `only_cast`, only in `t.*::text`.
 pub(in crate::binder) fn enclosed_stars(outline: &Outline<'_>, rows: &[Span], only_cast: bool) -> Edits {
     let edits = |name: Range<usize>| {
         let dot = outline.at_byte(name.end);
@@ -213,7 +214,7 @@ impl Binder<'_> {
         Some((holder, self.context.catalog.attributes_of(holder).into_iter().map(|(id, _)| id).collect()))
     }
 
-    /// Notes that the attribute at `place` of a row is named at `span`.
+    /// Notes that the attribute at position `place` of a row is named at `span`.
     pub(in crate::binder) fn note_attribute(&self, row: &Type, place: usize, span: Span) {
         if let Some((holder, ids)) = self.attributes_to_note(row)
             && let Some(id) = ids.get(place)
@@ -331,7 +332,7 @@ impl Binder<'_> {
         })
     }
 
-    /// An expression over the row of a table, or over the rows of a trigger, with its places.
+    /// The stored form of an expression over the row of a table or the rows of a trigger, with its name references.
     pub(super) fn kept_expression(&self, text: &str, notes: &Notes) -> Stored {
         let outline = Outline::of(text);
         // The names of a trigger's rows stay.
@@ -349,8 +350,8 @@ impl Binder<'_> {
 }
 
 impl Notes {
-    /// The edits that add names, which get their places when the text is bound again; in order and each once. As `ROW(t.a, t.b)`,
-    /// `ROW(t.*)` keeps its fields when the table gets another column.
+    /// The edits that add names, in order and each once. The names get their references when the text is bound again.
+    /// `ROW(t.*)` becomes `ROW(t.a, t.b)`, so that it keeps its fields when the table gets another column.
     pub(in crate::binder) fn spelling(&self, outline: &Outline<'_>) -> Edits {
         let edit = |(name, columns): &(Span, String)| {
             let name = bytes_of(*name)?;
@@ -387,7 +388,8 @@ impl Notes {
         casts.map(|(end, cast)| (end..end, cast.to_owned())).collect()
     }
 
-    /// The text with `places` and with those that all kinds of texts have, after `edits` and those that these places need.
+    /// Builds the stored text from the references in `places` and those common to all texts, after applying `edits` and
+    /// the edits that these references need.
     pub(in crate::binder) fn kept(&self, outline: &Outline<'_>, mut places: Vec<NameRef>, mut edits: Edits) -> Stored {
         places.extend(
             self.named.iter().filter_map(|(span, name)| Some(NameRef { bytes: bytes_of(*span)?, name: name.clone() })),

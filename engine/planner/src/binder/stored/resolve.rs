@@ -1,7 +1,8 @@
-//! Stored SQL that gets its places anew: texts of cluster version 4 before a rename that they would miss, and the expressions of
-//! a table whose columns have other types.
+//! Recomputes the name references of stored SQL: for texts of cluster version 4, before a rename that they would miss,
+//! and for the expressions of a table whose column types have changed.
 //!
-//! The old places decide what each name means, so no search path has a say. A text that cannot be bound stays as it is.
+//! The old references decide what each name means, so no search path is involved. A text that cannot be bound stays as
+//! it is.
 
 use super::{BindTree, Names};
 use crate::binder::{BindContext, Binder, routine, view};
@@ -10,7 +11,7 @@ use crate::catalog::{CatalogView, Column, DatabaseId, Descriptor, SearchPath, St
 use quorate_types::meter;
 use std::sync::Arc;
 
-/// Gives new places to the texts of a descriptor that `wants` them. Their constants are not settled.
+/// Gives new name references to the texts of a descriptor that `wants` selects. Their constants are not settled.
 pub fn resolve_again(
     catalog: &CatalogView,
     database: DatabaseId,

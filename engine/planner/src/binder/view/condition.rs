@@ -17,7 +17,7 @@ use sqlparser::ast::{self, SetExpr};
 use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
-/// A kept condition with today's names, as a session with this search path would write it.
+/// A stored condition with the current names, as a session with this search path would write it.
 pub fn condition_text(catalog: &CatalogView, path: &SearchPath, table: &Table, kept: &Stored) -> Option<String> {
     // The table cannot get an alias, as a relation in a view does when it is renamed.
     let own = |place: &NameRef| {

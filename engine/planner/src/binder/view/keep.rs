@@ -1,8 +1,8 @@
-//! The query of a new view, or a statement of a routine, as the catalog keeps it.
+//! Converts the query of a new view, or a statement of a routine, to its stored form.
 //!
 //! ```text
 //!   written   SELECT * FROM t WHERE b > 'today'
-//!   kept      SELECT t.a, t.b FROM t WHERE t.b > 'today'::date       with places for t, t.a and t.b
+//!   kept      SELECT t.a, t.b FROM t WHERE t.b > 'today'::date       with name references for t, t.a and t.b
 //! ```
 //! With `*` spelled out and columns named with their relation, the text stays right when a table gets another column.
 
@@ -31,7 +31,7 @@ impl<'a> Binder<'a> {
         self.keep_statement(sql, Names::Path, &Binder::query_of_text)
     }
 
-    /// A stored query with the places that it would get today.
+    /// A stored query with its name references recomputed.
     pub(in crate::binder) fn keep_query_again(&mut self, kept: &Stored) -> Result<Stored> {
         self.keep_statement(kept.written(), Names::of(kept), &Binder::query_of_text)
     }
@@ -69,7 +69,7 @@ impl<'a> Binder<'a> {
         Ok(notes.kept(&outline, places, edits))
     }
 
-    /// The places of the columns of functions in FROM, and of those of the relations that are changed.
+    /// The name references for the columns of functions in FROM, and for those of the relations that are changed.
     fn attribute_places(&self, outline: &Outline<'_>, notes: &Notes) -> Vec<NameRef> {
         let of_sources: BTreeSet<ColId> =
             notes.sources.iter().flat_map(|(.., cols)| cols).map(|(col, _)| *col).collect();
@@ -111,7 +111,7 @@ impl<'a> Binder<'a> {
         self.note(|notes| notes.attributes.extend(named));
     }
 
-    /// Today's name of the column of a changed table that is named at `span`.
+    /// The current name of the column of a changed table that is named at `span`.
     pub(in crate::binder) fn written_name<'n>(&self, table: &Table, name: &'n str, span: Span) -> &'n str
     where
         'a: 'n,
@@ -174,7 +174,7 @@ impl<'a> Binder<'a> {
         self.note(|notes| notes.spelled.extend(self.spelled_all(columns).map(|names| (span, names.join(",\n    ")))));
     }
 
-    /// The same for a star among the fields of a row. Only the name before it has a span.
+    /// Notes the columns that a star among the fields of a row stands for. Only the name before the star has a span.
     pub(in crate::binder) fn see_listed(&self, columns: &[ScopeColumn], name: Span) {
         self.note(|notes| notes.listed.extend(self.spelled_all(columns).map(|names| (name, names.join(", ")))));
     }
@@ -218,7 +218,8 @@ fn in_order(text: &str, spelled: Vec<(Span, String)>) -> Vec<(Range<usize>, Stri
     edits
 }
 
-/// The edits that keep the name of each item that is called after the alias of a function, which is spelled out as its column.
+/// The edits that preserve the names of items named after a function's alias, since the alias is spelled out as its
+/// column.
 fn value_labels(outline: &Outline<'_>, notes: &Notes) -> Edits {
     let edit = |(span, alias): &(Span, String)| {
         let at = outline.at_byte(bytes_of(*span)?.start);
@@ -246,7 +247,8 @@ fn column_lists(outline: &Outline<'_>, notes: &Notes) -> Edits {
     notes.column_lists.iter().filter(|(.., names)| is_needed && !names.is_empty()).filter_map(edit).collect()
 }
 
-/// The places of the relations that a statement changes. One without an alias gets its name as one, which a rename leaves alone.
+/// The name references for the relations that a statement changes. One without an alias gets its name as an alias,
+/// which a rename leaves alone.
 fn targets(outline: &Outline<'_>, notes: &Notes) -> (Vec<NameRef>, Edits) {
     let (mut places, mut edits) = (Vec::new(), Edits::new());
     for (id, bytes) in notes.targets.iter().filter_map(|(id, span)| Some((*id, bytes_of(*span)?))) {
@@ -263,13 +265,13 @@ fn targets(outline: &Outline<'_>, notes: &Notes) -> (Vec<NameRef>, Edits) {
     (places, edits)
 }
 
-/// The places of the relations in FROM and of their columns.
+/// The name references for the relations in FROM and their columns.
 fn source_places(outline: &Outline<'_>, notes: &Notes) -> Vec<NameRef> {
-    // A part of a query may have been bound twice: its relations are told apart by where they stand.
+    // A part of a query may have been bound twice, so its relations are identified by their position in the text.
     let mut sources: BTreeMap<usize, (Range<usize>, Source)> = BTreeMap::new();
     let mut origins: BTreeMap<ColId, (usize, ColumnId)> = BTreeMap::new();
     for (span, source, cols) in &notes.sources {
-        // A function that stands for a system view is no name of it.
+        // A function that stands for a system view is not a name of that view.
         let Some(bytes) = bytes_of(*span).filter(|bytes| !outline.is(outline.at_byte(bytes.end), "(")) else {
             continue;
         };
@@ -287,7 +289,7 @@ fn source_places(outline: &Outline<'_>, notes: &Notes) -> Vec<NameRef> {
         (is_qualified && is_own).then_some(NameRef { bytes, name: Name::Field(starts.binary_search(start).ok()?, *id) })
     });
     let mut places: Vec<NameRef> = fields.collect();
-    // The table of a policy can get no alias, so its whole row is shown under today's name.
+    // The table of a policy cannot get an alias, so its whole row is shown under the current name.
     let is_first = |bytes: &Range<usize>| {
         let named = outline.last_in(bytes).and_then(|last| outline.name(outline.at_byte(last.start)));
         let mut called = sources.values().enumerate().filter(|(_, (_, source))| Some(&source.alias) == named.as_ref());

@@ -2,11 +2,11 @@
 //!
 //! ```text
 //!   this file   the query in place of the view, with the rights of its owner
-//!   create      CREATE, ALTER and REFRESH          keep    the query as the catalog keeps it
-//!   written     changes of rows through a view     text    the query as `pg_get_viewdef` shows it
-//!   condition   the conditions of policies, which are kept as queries
+//!   create      CREATE, ALTER and REFRESH          keep        the query in its stored form
+//!   written     changes of rows through a view     condition   the conditions of policies, stored as queries
 //! ```
-//! The optimizer sees no views. A `security_barrier` is a fence, below which no condition of the reader goes.
+//! The optimizer sees no views. A `security_barrier` is a fence, below which no condition of the reader is pushed.
+//! `pg_get_viewdef` is in `deparse/view.rs`.
 //!
 //! Invariant: the relations in the query of a view are found by their ids, with the columns and names that they had at CREATE.
 
@@ -39,8 +39,8 @@ pub use super::deparse::view::view_text;
 pub use condition::condition_text;
 pub use written::updatable_columns;
 
-/// References to views in one statement, those inside other views included. Each is bound anew, so a chain of views that name
-/// the one before twice doubles the work with each link.
+/// Maximum references to views in one statement, including those inside other views. Each is bound separately, so a
+/// chain of views that each name the previous one twice doubles the work with each link.
 const MAX_EXPANDED: usize = 10_000;
 
 /// The views of the statement that is being bound.
@@ -50,9 +50,10 @@ pub(super) struct Views {
     open: Vec<TableId>,
     /// The views that were bound, each after those inside it.
     expanded: Vec<Expanded>,
-    /// The query is only looked at: the views in it stand for their columns, and materialized ones need no rows.
+    /// Whether the query is only defined, not run. Its views then stand for their columns, and materialized ones need
+    /// no rows.
     pub(super) only_defines: bool,
-    /// The stack that the queries of the open views take together, the most that they took, and how much there is for them.
+    /// The stack that the queries of the open views take together, its peak, and the amount available.
     room: Room,
     pub(super) most_room: Room,
     given_room: Room,
@@ -74,14 +75,14 @@ struct Expanded {
     made: Range<ColId>,
     /// Its own columns.
     columns: Vec<Col>,
-    /// The conditions between it and its table.
+    /// The number of conditions between it and its table.
     filters: usize,
     /// Why rows cannot be changed through it.
     obstacle: Option<&'static str>,
 }
 
-/// Runs `bind` with the stack that the views of a statement take. Their depth is known only once they are found, so the
-/// binding begins anew when it runs out.
+/// Runs `bind` with enough stack for the views of a statement. Their depth is known only once they are found, so
+/// binding restarts when the stack runs out.
 pub(super) fn with_room<'a, T>(
     context: BindContext<'a>,
     own: Room,
@@ -99,7 +100,7 @@ pub(super) fn with_room<'a, T>(
     }
 }
 
-/// Runs `bind` on the tree of a query that the catalog keeps, and tells it the stack that the tree takes.
+/// Runs `bind` on the tree of a stored query, and passes it the stack that the tree takes.
 pub(super) fn with_query<T>(text: &str, bind: impl FnOnce(&ast::Query, Room) -> Result<T>) -> Result<T> {
     let statements = parser::parse(text)?;
     if let [statement] = statements.as_slice()
@@ -155,7 +156,7 @@ impl Binder<'_> {
         Ok(query)
     }
 
-    /// Binds the query of a view, and tells why rows cannot be changed through it.
+    /// Binds the query of a view. Also returns the reason why rows cannot be changed through it, if there is one.
     fn own_query(&mut self, text: &Stored, tree: &ast::Query, room: Room) -> Result<(Query, Option<&'static str>)> {
         let outer = self.views.room;
         self.take_room(room)?;
@@ -229,7 +230,7 @@ impl Binder<'_> {
         Err(error.with_hint("Use the REFRESH MATERIALIZED VIEW command."))
     }
 
-    /// FOR UPDATE needs UPDATE on a table and on each view around it, of the role that reads the one or the other.
+    /// FOR UPDATE needs UPDATE on a table and on each view around it, each for the role that reads that relation.
     pub(super) fn need_to_lock(&self, table: &Table, columns: &[Col]) {
         let around = |it: &&Expanded| columns.first().is_some_and(|col| it.made.contains(&col.id));
         let mut locked = table.id;
@@ -246,7 +247,7 @@ fn checked_as(view: &Table) -> Option<TableId> {
     (!view.view.as_ref().is_some_and(|it| it.is_on(View::SECURITY_INVOKER))).then_some(view.id)
 }
 
-/// Calls the tables that FOR UPDATE can reach by the name of their view.
+/// Renames the tables that FOR UPDATE can reach to the name of their view.
 fn rename_tables(rel: &mut Rel, name: &str) {
     match rel {
         Rel::Table { alias, .. } => name.clone_into(alias),

@@ -39,7 +39,7 @@ pub(in crate::binder) struct Written {
     made: Range<ColId>,
     /// The columns of the table.
     cols: Vec<Col>,
-    /// The way from the table up to the view.
+    /// The steps from the table up to the view.
     steps: Vec<Step>,
     /// The values of the columns that the steps make, over those of the table.
     computed: BTreeMap<ColId, Expr>,
@@ -72,7 +72,7 @@ fn spine(rel: &Rel) -> impl Iterator<Item = &Rel> {
     std::iter::successors(Some(rel), |rel| below(rel))
 }
 
-/// The conditions between a relation and its table.
+/// The number of conditions between a relation and its table.
 pub(super) fn filters(rel: &Rel) -> usize {
     spine(rel).filter(|rel| matches!(rel, Rel::Filter { .. })).count()
 }
@@ -92,7 +92,7 @@ fn inline(expr: &mut Expr, computed: &BTreeMap<ColId, Expr>) {
 }
 
 impl Written {
-    /// The place in the table of the column that a column of a view shows.
+    /// The position in the table of the column that a column of a view shows.
     fn place_of(&self, col: &Col) -> Option<usize> {
         let id = match self.computed.get(&col.id) {
             Some(Expr::Column { slot, .. }) => *slot,
@@ -101,19 +101,19 @@ impl Written {
         self.cols.iter().position(|own| own.id == id)
     }
 
-    /// For each column of the view, its place in the table.
+    /// For each column of the view, its position in the table.
     pub(in crate::binder) fn places(&self) -> impl Iterator<Item = Option<usize>> {
         self.levels[0].columns.iter().map(|col| self.place_of(col))
     }
 
-    /// The column of a view that shows the one at `place` of the table.
+    /// The column of a view that shows the table's column at position `place`.
     fn column_at(&self, level: &Expanded, place: usize) -> Option<ColumnId> {
         let mut columns = level.view.visible_columns().zip(&level.columns);
         columns.find(|(_, col)| self.place_of(col) == Some(place)).map(|((_, column), _)| column.id)
     }
 
-    /// The copy of the table, in which the default of a view's column goes before those below it. As in PostgreSQL, that is the
-    /// default of its domain if the column has none.
+    /// The copy of the table, in which the default of a view's column overrides those below it. As in PostgreSQL, a
+    /// column without a default has that of its domain.
     fn with_defaults(&self, catalog: &CatalogView) -> Table {
         let mut table = Table::clone(&self.table);
         for level in self.levels.iter().rev() {
@@ -123,7 +123,7 @@ impl Written {
             for ((_, own), col) in shown {
                 let Some(column) = self.place_of(col).map(|place| &mut table.columns[place]) else { continue };
                 let of_domain = catalog.user_type(column.ty.oid()).and_then(|domain| domain.shown_default());
-                // NULL is no default, but what an UPDATE of PostgreSQL takes without one.
+                // NULL is not a default, but it is what PostgreSQL's UPDATE uses without one.
                 let has_own = own.shown_default().is_some() || (self.right == Rights::UPDATE && own.default.is_some());
                 if !column.generated && (has_own || of_domain.is_some()) {
                     column.default = own.shown_default().cloned();
@@ -149,7 +149,7 @@ impl Written {
         Ok(())
     }
 
-    /// The query that gives the row outside of it if that meets a condition of one of the views.
+    /// The query that returns the outer row if that satisfies a condition of one of the views.
     fn new_row_where(&self, predicate: Expr) -> Query {
         let value = |(slot, col): (usize, &Col)| Expr::Outer { depth: 1, slot, ty: col.ty.clone() };
         let row =
@@ -211,7 +211,7 @@ pub fn updatable_columns(catalog: &CatalogView, path: &SearchPath, view: &Arc<Ta
 }
 
 impl Binder<'_> {
-    /// Why rows cannot be changed through a view with this query. The views below it tell for themselves.
+    /// Why rows cannot be changed through a view with this query. The views below it are checked separately.
     pub(super) fn obstacle(&self, tree: &ast::Query, rel: &Rel) -> Result<Option<&'static str>> {
         let clauses = self.query_clauses(tree)?;
         let select = match clauses.body {
@@ -323,7 +323,7 @@ impl Binder<'_> {
                 _ => {}
             }
         }
-        // The table and the views on the way need no SELECT unless the statement reads the view. All else does.
+        // The table and the views between need no SELECT unless the statement reads the view. Everything else does.
         let mut reads_more = false;
         spine(&query.rel).for_each(|rel| rel.own_exprs(&mut |expr| reads_more |= has_subquery(expr)));
         self.needs.borrow_mut().add_all(&reading, reads_more);
@@ -391,14 +391,14 @@ impl Binder<'_> {
         rel
     }
 
-    /// Puts their values in the place of the view's computed columns, for an expression over a row of the table alone.
+    /// Replaces the view's computed columns by their values, for an expression over a row of the table alone.
     pub(in crate::binder) fn inline_computed(&self, expr: &mut Expr) {
         if !self.views.computed.is_empty() {
             inline(expr, &self.views.computed);
         }
     }
 
-    /// The place in the table of the column at `place` of the view.
+    /// The position in the table of the view's column at position `place`.
     pub(in crate::binder) fn place_below(&self, written: &Written, place: usize, span: Span) -> Result<usize> {
         written.places().nth(place).flatten().ok_or_else(|| {
             let view = &written.levels[0].view;
@@ -406,7 +406,7 @@ impl Binder<'_> {
         })
     }
 
-    /// The places in the table of the view's first columns, as far as they can be written.
+    /// The positions in the table of the view's leading writable columns.
     pub(in crate::binder) fn first_places(&self, written: &Written) -> Vec<usize> {
         let mut places = Vec::new();
         for place in written.places().map_while(|place| place) {

@@ -36,7 +36,7 @@ impl CatalogView {
         let mut merged = self.clone();
         let changes = before.descriptors.diff(&after.descriptors).map(sides);
         let changes: Vec<_> = changes.filter(|(key, old, _)| self.descriptors.get(*key) == *old).collect();
-        // All names go before any comes, since objects may have exchanged them.
+        // All old names are removed before any is added, since objects may have exchanged them.
         changes.iter().for_each(|((_, id), ..)| merged.remove(*id));
         changes.iter().filter_map(|(.., new)| *new).for_each(|new| merged.put(new.to_descriptor()));
         changes.iter().for_each(|((_, id), ..)| merged.link(*id));

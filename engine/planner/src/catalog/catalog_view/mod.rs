@@ -1,6 +1,6 @@
 //! `CatalogView`: one version of the whole catalog in memory, and how names are found in it.
 //!
-//! Tables, views, indexes and sequences of a schema share one set of names.
+//! Tables, views, indexes and sequences of a schema share one set of names. `changes.rs` compares two versions.
 
 mod changes;
 
@@ -34,7 +34,7 @@ pub enum Relation {
 }
 
 impl Relation {
-    /// Its id in `pg_class`.
+    /// The relation's id in `pg_class`.
     pub fn oid(&self) -> u32 {
         match self {
             Relation::Table(table) => table.id.0,
@@ -44,7 +44,7 @@ impl Relation {
         }
     }
 
-    /// Its name without schema.
+    /// The relation's name, without its schema.
     pub fn name(&self) -> &str {
         match self {
             Relation::Table(table) => &table.name,
@@ -54,7 +54,7 @@ impl Relation {
         }
     }
 
-    /// Its schema.
+    /// The relation's schema.
     pub fn schema(&self) -> SchemaId {
         match self {
             Relation::Table(table) | Relation::Index(table, _) => table.schema,
@@ -63,7 +63,7 @@ impl Relation {
         }
     }
 
-    /// What messages call it: `table`, `index` or `sequence`.
+    /// The kind of relation in messages: `table`, `index` or `sequence`.
     pub fn kind(&self) -> &'static str {
         match self {
             Relation::Table(table) => table.kind(),
@@ -78,7 +78,7 @@ impl Relation {
 #[derive(Clone, Debug, Default, quorate_derive::SendSync)]
 pub struct CatalogView {
     version: u64,
-    /// By the tag of their kind and their id.
+    /// The descriptors, by the tag of their kind and their id.
     descriptors: OrdMap<(u8, u32), Shared>,
     /// The ids that names stand for, by kind and parent.
     names: OrdMap<(NameKind, u32), OrdMap<String, u32>>,
@@ -87,25 +87,25 @@ pub struct CatalogView {
     /// The names of constraints that are no indexes, with their schema and id.
     constraint_names: OrdSet<(SchemaId, String, u32)>,
     graph: Graph,
-    /// The sequences that belong to columns, behind the ids of their tables.
+    /// The sequences that belong to columns, as pairs of table id and sequence id.
     owned_sequences: OrdSet<(u32, u32)>,
-    /// Takes the look-ups while a plan is made (see `basis`).
+    /// Records the look-ups while a plan is made (see `basis`).
     trace: Option<Arc<Trace>>,
     room: Room,
-    /// By the object's id and, of columns, their number.
+    /// The comments, by object id and column number.
     comments: OrdMap<(u32, u32), Arc<str>>,
-    /// Of the objects that have a record.
+    /// The owners and rights of the objects that have a record.
     ownerships: OrdMap<u32, Arc<Ownership>>,
 }
 
 /// Stored rows of the catalog.
 #[derive(Debug, Default)]
 pub struct Entries {
-    /// By id.
+    /// The descriptors by id.
     pub descriptors: BTreeMap<u32, Descriptor>,
-    /// With their places.
+    /// The records, with their record ids.
     pub records: Vec<(u32, Record)>,
-    /// Object, column or 0, text.
+    /// The comments: object, column or 0, and text.
     pub comments: Vec<(u32, u32, String)>,
 }
 
@@ -206,7 +206,7 @@ impl CatalogView {
         self.comments.iter().map(|((id, column), comment)| (*id, *column, &**comment))
     }
 
-    /// Adds what is kept beside the descriptor of an object.
+    /// Adds the record that is stored beside the descriptor of an object.
     pub fn set_record(&mut self, id: u32, record: Record) {
         match record {
             Record::Object(ownership) => {
@@ -226,7 +226,7 @@ impl CatalogView {
         self.ownerships.get(&id)
     }
 
-    /// The records of objects whose places are in a range.
+    /// The records of the objects whose record ids are in a range.
     pub(super) fn ownerships(&self, places: RangeInclusive<u32>) -> impl Iterator<Item = (u32, &Arc<Ownership>)> {
         self.note(|| Lookup::Records(*places.start(), *places.end()));
         self.ownerships.range(places).map(|(id, ownership)| (*id, ownership))

@@ -30,10 +30,10 @@ pub trait Field: Sized {
     /// another width. Parts that are shared with another value are left as they are.
     fn renumber(&mut self, _new_oid: &mut dyn FnMut(u32) -> u32) {}
 
-    /// Shows each `Type` and each `Stored` in it, so that no kind of descriptor can forget one.
+    /// Visits each `Type` and each `Stored` in the value, so that no kind of descriptor can forget one.
     fn visit<'f>(&'f self, _see: &mut dyn FnMut(&'f dyn Any)) {}
 
-    /// As [`Field::visit`], to change them. Parts that are shared with another value are copied.
+    /// Like [`Field::visit`], to change them. Parts that are shared with another value are copied.
     fn visit_mut(&mut self, _change: &mut dyn FnMut(&mut dyn Any)) {}
 }
 

@@ -23,7 +23,7 @@ use std::sync::Arc;
 const POSITIONAL: u8 = 1;
 const TAGGED: u8 = 2;
 
-/// The limit of a descriptor or record.
+/// Maximum bytes of a descriptor or record.
 const MAX_BYTES: usize = 16 << 20;
 
 const BINCODE: Configuration<LittleEndian, Varint, Limit<MAX_BYTES>> = config::standard().with_limit::<MAX_BYTES>();
@@ -98,8 +98,9 @@ impl Descriptor {
         stored(TAGGED, &fields::bytes_of(self))
     }
 
-    /// Takes out all that nodes of cluster version 4 cannot read. Its SQL then misses the renames that it missed there.
-    /// Returns false if that is not possible, because rows have keys or partitions that these nodes would not find.
+    /// Removes everything that nodes of cluster version 4 cannot read. Its SQL then misses the same renames as in that
+    /// version. Returns false if that is not possible, because rows have keys or partitions that these nodes would not
+    /// find.
     #[must_use]
     pub fn limit_to_version_4(&mut self) -> bool {
         change_parts(self, &mut super::Stored::limit_to_version_4);
@@ -154,9 +155,9 @@ impl Descriptor {
 /// Owners and rights, which are stored beside the descriptor of an object. 0.1.0 does not read them.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Record {
-    /// Of a role.
+    /// The record of a role.
     Role(RoleRecord),
-    /// Of everything else.
+    /// The record of any other object.
     Object(Ownership),
 }
 

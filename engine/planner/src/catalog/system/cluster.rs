@@ -1,4 +1,4 @@
-//! The tables of the schema `quorate`: what this database knows of itself, in the form of the other system tables.
+//! The tables of the schema `quorate`, which describe the cluster, in the same form as the other system tables.
 
 pub(super) const TABLES: &[&str] = &[
     "slow_statements 12900 v node_id:int8 time:timestamptz pid:int4 user_name:text database:text duration_ms:float8 \

@@ -20,15 +20,15 @@ pub use facts::{
 
 /// Name of the schema of PostgreSQL's own tables.
 pub const PG_CATALOG: &str = "pg_catalog";
-/// Its id.
+/// The id of `pg_catalog`.
 pub const PG_CATALOG_ID: SchemaId = SchemaId(11);
 /// Name of the standard's schema.
 pub const INFORMATION_SCHEMA: &str = "information_schema";
-/// Its id.
+/// The id of `information_schema`.
 pub const INFORMATION_SCHEMA_ID: SchemaId = SchemaId(12_499);
 /// Name of the schema of our own tables.
 pub const QUORATE: &str = "quorate";
-/// Its id.
+/// The id of the schema `quorate`.
 pub const QUORATE_ID: SchemaId = SchemaId(12_799);
 
 /// OID of `pg_namespace`, by which others refer to schemas.
@@ -36,10 +36,10 @@ pub const NAMESPACE_CLASS: u32 = 2_615;
 /// OID of `plpgsql`, the one extension that tools expect in every database. The schema `quorate` is listed as its member, so that
 /// pg_dump leaves it out.
 pub const EXTENSION: u32 = 12_798;
-/// The role that stands for the owner of whichever database: the owner of the schema `public`.
+/// The role that stands for the owner of the current database. It owns the schema `public`.
 pub const DATABASE_OWNER: u32 = 6_171;
 
-/// PostgreSQL's roles for rights of their own, by id; `pg_monitor` is a member of those whose names say what it may read.
+/// PostgreSQL's predefined roles, by id. `pg_monitor` is a member of those whose names say what it may read.
 const ROLES: [(u32, &str); 12] = [
     (3_373, "pg_monitor"),
     (3_374, "pg_read_all_settings"),
@@ -71,11 +71,11 @@ const SCHEMAS: [(SchemaId, &str); 3] =
 /// A system table.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VirtualTable {
-    /// Its id in `pg_class`.
+    /// The table's id in `pg_class`.
     pub oid: u32,
-    /// Its schema.
+    /// The table's schema.
     pub schema: SchemaId,
-    /// Its name.
+    /// The table's name.
     pub name: &'static str,
     /// Whether PostgreSQL has a view of this name rather than a table.
     pub is_view: bool,
@@ -90,7 +90,7 @@ impl VirtualTable {
     }
 }
 
-/// What `SELECT * FROM a_sequence` shows.
+/// The columns of `SELECT * FROM a_sequence`.
 pub const SEQUENCE_COLUMNS: [(&str, Type); 3] =
     [("last_value", Type::Int8), ("log_cnt", Type::Int8), ("is_called", Type::Bool)];
 
@@ -100,7 +100,7 @@ pub fn sequence_table(sequence: &Sequence) -> VirtualTable {
     VirtualTable { oid: sequence.id.0, schema: sequence.schema, name: "sequence", is_view: false, columns }
 }
 
-/// Ids of row types are made of the relation's; they lie beyond all ids that objects are given.
+/// The id of a row type is derived from its relation's, and is above all ids that objects are given.
 const ROW_TYPE: u32 = 0x4000_0000;
 const ROW_ARRAY_TYPE: u32 = 0x6000_0000;
 

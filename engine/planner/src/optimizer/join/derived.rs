@@ -21,7 +21,7 @@ const MOST_MEMBERS: usize = 16;
 /// Longer ORs are not taken apart.
 const MOST_ALTERNATIVES: usize = 64;
 
-/// A column and the place of its leaf.
+/// A column and the index of its leaf.
 type Member = (usize, Col);
 
 impl Planner {
@@ -60,7 +60,7 @@ fn equal_columns(graph: &Graph, at: usize) -> Option<[Member; 2]> {
     columns.iter().all(is_scalar).then_some(columns)
 }
 
-/// The same between inner leaves.
+/// The two columns of an equality between inner leaves.
 fn inner_equality(graph: &Graph, at: usize) -> Option<[Member; 2]> {
     let is_inner = |(leaf, _): &Member| graph.leaves[*leaf].kind == JoinKind::Inner;
     equal_columns(graph, at).filter(|columns| graph.edges[at].owner.is_none() && columns.iter().all(is_inner))

@@ -58,9 +58,10 @@ pub(super) struct Leaf {
     /// The cheapest way to its first rows in the wanted order, if that is another one.
     pub ordered: Option<Access>,
     pub rows: f64,
-    /// Unless it is inner: the rows that come out of its join for each row that goes in.
+    /// For a non-inner leaf: the rows that come out of its join for each row that goes in.
     pub factor: f64,
-    /// Of a semi join on equalities: its keys and the number of their values, with which it can be joined like an inner leaf.
+    /// For a semi join on equalities: its keys and the number of their values, with which it can be joined like an
+    /// inner leaf.
     pub keys: Option<(Vec<Col>, f64)>,
 }
 
@@ -69,7 +70,7 @@ pub(super) struct Edge {
     pub leaves: Set,
     /// The leaves of the two sides of an equality.
     pub sides: Option<(Set, Set)>,
-    /// Equalities of one class say the same of two sets: a join applies one of them.
+    /// Equalities of one class are redundant between two sets, so a join applies only one of them.
     pub class: Option<u32>,
     /// The leaf to whose LEFT, semi or anti join it belongs.
     pub owner: Option<usize>,
@@ -85,13 +86,13 @@ pub(super) struct Graph {
     pub needed: BTreeSet<ColId>,
 }
 
-/// The places of the leaves in a set.
+/// The indexes of the leaves in a set.
 pub(super) fn members(set: Set) -> impl Iterator<Item = usize> {
     let rest = std::iter::successors(Some(set), |rest| Some(rest & rest.wrapping_sub(1)));
     rest.take_while(|rest| *rest != 0).map(|rest| rest.trailing_zeros() as usize)
 }
 
-/// The place of the only leaf in a set.
+/// The index of the only leaf in a set.
 pub(super) fn single(set: Set) -> Option<usize> {
     set.is_power_of_two().then(|| set.trailing_zeros() as usize)
 }
@@ -107,7 +108,7 @@ pub(super) fn is_flat(rel: &Rel) -> bool {
     }
 }
 
-/// The relations of the joins that stand together. Their filters and inner conditions are added to `conjuncts`.
+/// The relations of adjacent joins. Their filters and inner conditions are added to `conjuncts`.
 pub(super) fn flatten(rel: Rel, conjuncts: &mut Vec<Expr>) -> Vec<Part> {
     let (mut parts, mut joins) = (Vec::new(), Set::BITS - 1);
     add_parts(rel, &mut parts, conjuncts, &mut joins);
@@ -162,7 +163,7 @@ impl Graph {
         Edge { condition, leaves, sides, class: None, owner, share: 1.0 }
     }
 
-    /// The edges that the join of two sets applies, with their places.
+    /// The edges that the join of two sets applies, with their indexes.
     pub(super) fn between(&self, left: Set, right: Set) -> impl Iterator<Item = (usize, &Edge)> {
         let mut classes: u64 = 0;
         self.edges.iter().enumerate().filter(move |(_, edge)| {

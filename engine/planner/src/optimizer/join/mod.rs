@@ -11,7 +11,7 @@
 //!   operators.rs    that tree as lookups, hash joins and loops
 //! ```
 //! The right side of a LEFT, semi or anti join is one relation of the graph. It may be joined as soon as the relations that
-//! its condition reads are there. FULL and lateral joins keep their place.
+//! its condition reads are there. FULL and lateral joins are not reordered.
 
 mod derived;
 mod graph;
@@ -69,7 +69,7 @@ impl Planner {
         }
     }
 
-    /// All joins that stand together, in the cheapest order.
+    /// Plans a group of adjacent joins in the cheapest order.
     fn together(&mut self, mut rel: Rel, mut conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
         if self.allows(Rule::PullUp) {
             let layers = pull_up::computed_columns(&mut rel, &mut conjuncts);
@@ -93,7 +93,7 @@ impl Planner {
         self.filter(built, above)
     }
 
-    /// A join that keeps its place: FULL, one with subqueries in its condition, or any without the optimizer.
+    /// A join that is not reordered: FULL, one with subqueries in its condition, or any without the optimizer.
     fn outer(
         &mut self,
         left: Rel,
@@ -105,10 +105,11 @@ impl Planner {
     ) -> Result<Built> {
         let right_set = right.visible();
         let moves = self.options.optimizer && kind != JoinKind::Full;
-        // Above: what reads the left side only may go there, unless left rows are made up (FULL).
+        // Conditions from above that read only the left side are pushed there, unless the join adds NULL left rows
+        // (FULL).
         let (down, above): (Vec<Expr>, Vec<Expr>) =
             conjuncts.into_iter().partition(|conjunct| kind != JoinKind::Full && belongs_to_left(conjunct, &right_set));
-        // In the condition: what reads the right side only restricts it, unless right rows must show (FULL).
+        // Parts of ON that read only the right side filter it, unless unmatched right rows must be kept (FULL).
         let (mut right_own, on): (Vec<Expr>, Vec<Expr>) = conjuncts_of(on).into_iter().partition(|conjunct| {
             let used = columns_of(conjunct);
             moves && !used.is_disjoint(&right_set) && !used.difference(&right_set).any(|id| left.shows(*id))
@@ -210,7 +211,7 @@ fn belongs_to_left(conjunct: &Expr, right: &BTreeSet<ColId>) -> bool {
     read.is_disjoint(right) && !(read.is_empty() && conjunct.has_effects())
 }
 
-/// Whether a condition above a LEFT join fails for the rows without partner.
+/// Whether a condition above a LEFT join rejects the unmatched rows.
 fn drops_lonely_rows(conjuncts: &[Expr], right: &Rel) -> bool {
     !conjuncts.is_empty() && {
         let nullable = right.visible();

@@ -119,7 +119,7 @@ impl Planner {
         Ok(built)
     }
 
-    /// The distinct keys of the right side of a semi join: each has the partners that an inner join finds.
+    /// The distinct keys of the right side of a semi join, so that an inner join finds each match once.
     fn distinct_keys(&mut self, built: Built, keys: &[Col], rows: f64) -> Result<Built> {
         self.fire(Rule::UniqueKeys);
         let Built { node, layout, .. } = self.project_to(built, keys)?;

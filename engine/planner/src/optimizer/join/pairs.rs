@@ -30,7 +30,7 @@ pub(super) fn neighbours(adjacent: &[Set], set: Set) -> Set {
     members(set).fold(0, |near, leaf| near | adjacent[leaf])
 }
 
-/// The leaves up to and with this one.
+/// The leaves up to and including this one.
 fn up_to(leaf: usize) -> Set {
     Set::MAX >> (Set::BITS as usize - 1 - leaf)
 }

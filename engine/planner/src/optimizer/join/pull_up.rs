@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 type Layer = Vec<(Col, Expr)>;
 
-/// Takes the computed columns out of the joins of `rel`, the lowest first. Conditions read the originals of copies then.
+/// Pulls the computed columns out of the joins of `rel`, the lowest first. Conditions on copies then read the
+/// originals.
 pub(super) fn computed_columns(rel: &mut Rel, conjuncts: &mut [Expr]) -> Vec<Layer> {
     let mut read = BTreeSet::new();
     conjuncts.iter().for_each(|conjunct| collect_columns(conjunct, &mut read));

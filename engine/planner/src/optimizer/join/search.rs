@@ -14,7 +14,8 @@ use quorate_types::error::{Error, Result};
 use quorate_types::meter;
 use std::collections::HashMap;
 
-/// The left side of a hash join filters the scan of the right one if it has so few rows, and a quarter of the right ones at most.
+/// The left side of a hash join filters the scan of the right one if it has at most this many rows, and at most a
+/// quarter of the right ones.
 const MOST_READ_AHEAD: f64 = 131_072.0;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -55,7 +56,7 @@ struct Search<'a> {
     fraction: f64,
     /// These maps are never iterated.
     entries: HashMap<Set, Entry>,
-    /// The best use of an index of a leaf, by a hash of the edges at hand, with its cost for one left row.
+    /// The best use of an index of a leaf, by a hash of the available edges, with its cost for one left row.
     indexed: HashMap<(usize, u64), Option<(Method, f64)>>,
 }
 
@@ -202,7 +203,8 @@ impl Search<'_> {
         self.entries.insert(left | right, entry);
     }
 
-    /// The rows come in another order than those of the text's left side, so statistics must speak for it.
+    /// Whether the right side of an outer join may lead. That changes the order of the rows, so it needs the support of
+    /// statistics.
     fn may_lead_outer(&self, leaf: &Leaf) -> bool {
         let locks = |leaf: &Leaf| leaf.table.as_ref().is_some_and(|source| source.lock.is_some());
         leaf.table.as_ref().is_some_and(|source| source.profile.statistics.is_some())
@@ -259,7 +261,8 @@ impl Search<'_> {
                 .entry((at, edges))
                 .or_insert_with(|| meter::scratch(|| planner.indexed_method(graph, left, at)))
         });
-        // Guesses cannot tell how many rows of a span the keys of a shorter side find, but it is not more than all of them.
+        // Without statistics, the rows of a span that the keys of a shorter side find are unknown, but they are at most
+        // all of them.
         let is_narrowed = |each: f64| {
             let is_span = |scan: &Scan| scan.table_rows.is_none() && scan.spans.iter().all(|it| !it.equal.is_empty());
             each < read && rows <= right_rows && scan_of(graph, right).is_some_and(is_span)
@@ -286,7 +289,7 @@ impl Search<'_> {
     }
 }
 
-/// Of equal costs the first stays, which has the order of the text.
+/// For equal costs the first stays, which has the order of the text.
 fn keep_cheaper(best: &mut Option<Step>, new: Option<Step>, fraction: f64) {
     let cost = |step: Step| step.cost.of_fraction(fraction);
     if new.is_some_and(|new| best.is_none_or(|best| cost(new) < cost(best) * (1.0 - 1e-9))) {

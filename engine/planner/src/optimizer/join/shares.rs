@@ -1,7 +1,7 @@
-//! The share of pairs that each edge of a join graph leaves.
+//! The selectivity of each edge of a join graph: the share of pairs that pass it.
 //!
-//! An equality leaves one in so many pairs as the side with more values has values. Equalities between the same two leaves are
-//! estimated together, since the columns of a composite key depend on each other.
+//! An equality passes one pair in N, where N is the larger number of distinct values of its two sides. Equalities
+//! between the same two leaves are estimated together, since the columns of a composite key depend on each other.
 
 use super::derived::{bare_column, constant_of, restriction};
 use super::graph::{Graph, Leaf, Set, members, single};
@@ -10,7 +10,7 @@ use crate::plan::logical::{Col, ColId};
 use crate::plan::{Expr, JoinKind};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The share of rows that a semi or anti join keeps if statistics do not tell.
+/// The share of rows that a semi or anti join keeps if statistics do not say.
 const KEPT: f64 = 0.5;
 /// The least share that an anti join is taken to keep.
 const LEAST_LONELY: f64 = 0.05;
@@ -37,7 +37,7 @@ pub(super) fn estimate(graph: &mut Graph, estimator: &Estimator) {
             estimate_dependent(graph, at, estimator);
         }
     }
-    // A join applies the first edge of a class: that of a composite key, or else the one that claims the least.
+    // A join applies the first edge of a class: that of a composite key, or else the least selective one.
     let mut edges: Vec<_> = std::mem::take(&mut graph.edges).into_iter().zip(widths).collect();
     edges.sort_by(|(one, width), (other, other_width)| match (one.class, other.class) {
         (Some(_), Some(_)) => other_width.cmp(width).then(other.share.total_cmp(&one.share)),

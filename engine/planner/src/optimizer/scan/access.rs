@@ -19,7 +19,7 @@ use quorate_types::{Type, Value};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-/// Most spans that IN lists may make.
+/// Maximum spans that IN lists may make.
 pub(in crate::optimizer) const MAX_SPANS: usize = 1_000;
 
 /// Spans with fewer rows are not worth a look at the sample.
@@ -34,17 +34,17 @@ pub(in crate::optimizer) struct Path {
     pub(in crate::optimizer) index: IndexId,
     /// Expressions over columns that are known outside.
     pub(in crate::optimizer) spans: Vec<IndexSpan>,
-    /// Places of the conditions that the spans imply.
+    /// Indexes of the conditions that the spans imply.
     pub(in crate::optimizer) used: Vec<usize>,
     /// At most one row.
     pub(in crate::optimizer) is_point: bool,
     pub(in crate::optimizer) reverse: bool,
     pub(in crate::optimizer) order: Order,
-    /// Rows out of the spans.
+    /// The estimated rows in the spans.
     pub(in crate::optimizer) rows: f64,
-    /// Of those, the rows that satisfy all conditions.
+    /// The estimated rows in the spans that satisfy all conditions.
     pub(in crate::optimizer) passing: f64,
-    /// The cost of reading all of them.
+    /// The cost of reading all rows in the spans.
     pub(in crate::optimizer) whole: f64,
     /// The cost of the rows that are wanted, in the order that is wanted.
     pub(in crate::optimizer) cost: f64,
@@ -61,32 +61,32 @@ impl Path {
     }
 }
 
-/// What is wanted of a table.
+/// The requirements on the access to a table.
 #[derive(Clone, Copy)]
 pub(in crate::optimizer) struct Wish<'a> {
     pub(in crate::optimizer) table: &'a Table,
-    /// Ids by place.
+    /// The column ids by position.
     pub(in crate::optimizer) columns: &'a [Col],
     pub(in crate::optimizer) computed: &'a Computed,
     /// The conditions.
     pub(in crate::optimizer) conjuncts: &'a [Expr],
     /// Columns that are known before the scan starts; columns of no relation here count as known as well.
     pub(in crate::optimizer) local: &'a BTreeSet<ColId>,
-    /// Columns that are read by others than the conditions.
+    /// Columns that are read by anything other than the conditions.
     pub(in crate::optimizer) needed: &'a BTreeSet<ColId>,
     pub(in crate::optimizer) order: &'a Order,
     /// The number of rows wanted under a LIMIT.
     pub(in crate::optimizer) first: Option<f64>,
     /// Only equalities count (lookup joins).
     pub(in crate::optimizer) equal_only: bool,
-    /// Of the first rows, those that OFFSET drops.
+    /// How many of the first rows OFFSET drops.
     pub(in crate::optimizer) skipped: f64,
     pub(in crate::optimizer) profile: &'a Profile,
     pub(in crate::optimizer) estimator: &'a Estimator,
     pub(in crate::optimizer) rules_off: RuleSet,
     /// The transaction may write, so each row that it reads is a possible conflict.
     pub(in crate::optimizer) keeps_keys: bool,
-    /// The rows that satisfy all conditions, if the sample has told.
+    /// The rows that satisfy all conditions, if known from the sample.
     pub(in crate::optimizer) passing: Option<f64>,
 }
 
@@ -96,13 +96,13 @@ enum Serves {
     In(Vec<Expr>),
     /// Equal to an element of an array that is not known yet.
     Any(Expr),
-    /// Begins with this text, and has to be looked at further.
+    /// Begins with this text. The condition must still be checked.
     Prefix(String),
     /// Is the NULL of this type.
     Null(Type),
 }
 
-/// The cheapest way.
+/// The cheapest access path.
 pub(in crate::optimizer) fn choose(wish: &Wish<'_>) -> Path {
     let best = cheapest(wish);
     let is_small = wish.profile.rows < WORTH_SAMPLING && wish.estimator.chooses.get() && best.is_whole();
@@ -115,7 +115,7 @@ pub(in crate::optimizer) fn choose(wish: &Wish<'_>) -> Path {
     }
 }
 
-/// The way through the primary index.
+/// The access path through the primary index.
 pub(super) fn primary_path(wish: &Wish<'_>) -> Path {
     let served: Vec<Option<(usize, Serves)>> = wish.conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
     let primary = Usable { places: wish.table.key_places(&wish.table.primary), implied: Vec::new(), share: 1.0 };
@@ -157,7 +157,7 @@ pub(in crate::optimizer) fn cheapest(wish: &Wish<'_>) -> Path {
     best
 }
 
-/// Whether and how a condition serves a column: its place and the comparison with the column on the left.
+/// Whether and how a condition serves a column: the column's position, and the comparison with the column on the left.
 fn serves(wish: &Wish<'_>, conjunct: &Expr) -> Option<(usize, Serves)> {
     match conjunct {
         Expr::Compare { op, left, right } if *op != CompareOp::Ne => {
@@ -185,7 +185,7 @@ fn serves(wish: &Wish<'_>, conjunct: &Expr) -> Option<(usize, Serves)> {
             let prefix = pattern.as_str()?.split(['%', '_', '\\']).next().filter(|prefix| !prefix.is_empty())?;
             Some((place, Serves::Prefix(prefix.to_owned())))
         }
-        // Often most rows are NULL, so statistics must tell. A row of NULLs is NULL, too, but has another key.
+        // Often most rows are NULL, so this needs statistics. A row of NULLs is NULL too, but has another key.
         Expr::IsNull { input, negated: false }
             if wish.profile.statistics.is_some() && !matches!(input.ty().base(), Type::Record | Type::Row(_)) =>
         {
@@ -217,7 +217,7 @@ fn serves_or(wish: &Wish<'_>, parts: &[Expr]) -> Option<(usize, Serves)> {
     Some((column?, Serves::In(values)))
 }
 
-/// The elements of an array, if they are written down.
+/// The elements of an array, if they are written out.
 fn elements(array: &Expr) -> Serves {
     let list: Vec<Expr> = match array {
         Expr::Array { elements, .. } if elements.iter().all(|part| !matches!(part.ty(), Type::Array(_))) => {
@@ -232,12 +232,12 @@ fn elements(array: &Expr) -> Serves {
     if list.is_empty() { Serves::Any(array.clone()) } else { Serves::In(list) }
 }
 
-/// The place of a column of the table, or of an expression that an index has.
+/// The position of a column of the table, or of an expression that an index has.
 pub(super) fn key_column(wish: &Wish<'_>, expr: &Expr) -> Option<usize> {
     plain_column(wish.columns, expr).or_else(|| wish.computed.place_of(expr))
 }
 
-/// The place of a column, also below a cast that keeps order and key bytes.
+/// The position of a column, also below a cast that keeps order and key bytes.
 pub(super) fn plain_column(columns: &[Col], expr: &Expr) -> Option<usize> {
     match expr {
         Expr::Column { slot, .. } => columns.iter().position(|col| col.id == *slot),
@@ -361,12 +361,12 @@ fn dependence(wish: &Wish<'_>, index: &Index, places: &[usize]) -> f64 {
 struct Parts {
     spans: Vec<IndexSpan>,
     used: Vec<usize>,
-    /// Key columns that every span gives a value.
+    /// The number of key columns that every span fixes.
     equal: usize,
-    /// Of those, the first ones that have the same value in all spans.
+    /// The number of leading key columns that have the same value in all spans.
     fixed: usize,
     rows: f64,
-    /// The spans, once each array is replaced by its elements.
+    /// The number of spans, once each array is replaced by its elements.
     seeks: f64,
 }
 
@@ -422,7 +422,7 @@ fn finish(wish: &Wish<'_>, index: &Index, usable: &Usable, parts: Parts) -> Path
         path.whole += prices.read_set(rows, path.is_whole());
     }
     path.cost = match (satisfied(&path.order, wish.order), wish.first) {
-        // The scan ends with the last row that is wanted. Those that pass a filter may all lie at the far end.
+        // The scan ends with the last wanted row. The rows that pass a filter may all be at the far end.
         (true, Some(first)) => {
             let risk = if is_measured && filters > 0.0 { 2.0 } else { 1.0 };
             let unfetched = if fetch && filters == 0.0 { wish.skipped.min(rows) * prices.key } else { 0.0 };
@@ -502,7 +502,7 @@ fn find_any(served: &[Option<(usize, Serves)>], place: usize) -> Option<(usize, 
     })
 }
 
-/// Bounds of the column at `place`: the first lower and the first upper one.
+/// Bounds of the column at position `place`: the first lower and the first upper one.
 fn bound_spans(
     served: &[Option<(usize, Serves)>],
     place: usize,

@@ -1,10 +1,10 @@
-//! Partial indexes, and keys that are no plain columns, as a query meets them.
+//! How a query uses partial indexes, and indexes whose keys are not plain columns.
 //!
 //! ```text
-//!   a condition on an expression   the expression has a place behind the table's columns, and is served like one
+//!   a condition on an expression   the expression has a position after the table's columns, and is served like one
 //!   an order by an expression,     the sort key has a column id of its own that no row holds; a scan provides that order
 //!   or with NULLs at the other end
-//!   a key in a collation           is ordered by its sort key, which has a place like an expression
+//!   a key in a collation           is ordered by its sort key, which has a position like an expression
 //!   a predicate                    must follow from the conditions (`plan::implication`)
 //! ```
 //! A cached plan cannot know that `status = $1` asks for the rows of `WHERE status = 'open'`. It says so instead
@@ -45,13 +45,13 @@ struct OrderKey {
     id: ColId,
 }
 
-/// The same for one table of a query. Expressions are over the ids of its columns, and in comparable form.
+/// The computed indexes of one table of a query. Expressions are over the ids of its columns, and in comparable form.
 #[derive(Clone)]
 pub(in crate::optimizer) struct Computed {
     width: usize,
     /// The distinct key expressions of all indexes.
     keys: Vec<Expr>,
-    /// For a key in a collation, the place of its value and that of its sort key.
+    /// For a key in a collation, the position of its value and that of its sort key.
     collated: Vec<(usize, Collation, usize)>,
     indexes: Vec<ComputedIndex>,
     values: Arc<[Value]>,
@@ -61,7 +61,7 @@ pub(in crate::optimizer) struct Computed {
 #[derive(Clone)]
 struct ComputedIndex {
     id: IndexId,
-    /// The places of its expressions.
+    /// The positions of its expressions.
     places: Vec<usize>,
     /// The conjuncts of its predicate.
     predicate: Vec<Expr>,
@@ -69,9 +69,9 @@ struct ComputedIndex {
 
 /// An index as far as it may serve a scan.
 pub(super) struct Usable {
-    /// The places of its keys.
+    /// The positions of its keys.
     pub places: Vec<usize>,
-    /// Places of the conditions that hold for all its entries.
+    /// Indexes of the conditions that hold for all its entries.
     pub implied: Vec<usize>,
     /// The share of the table's rows that it has.
     pub share: f64,
@@ -182,20 +182,20 @@ impl Computed {
         }
     }
 
-    /// The place of the values in whose order an index has the key at `place`.
+    /// The position of the values by which an index orders the key at position `place`.
     pub(super) fn ordered_place(&self, key: &IndexColumn, place: usize) -> usize {
         let is_own = |known: &&(usize, Collation, usize)| known.0 == place && Some(known.1) == key.language();
         self.collated.iter().find(is_own).map_or(place, |known| known.2)
     }
 
-    /// Whether different values of the key at `place` may share their bytes in an index: those of arrays, in an old one. It then
-    /// finds more rows than an equality asks for, and has no order.
+    /// Whether different values of the key at position `place` may share their bytes in an index, as arrays do in an
+    /// old one. The index then finds more rows than an equality asks for, and provides no order.
     pub(super) fn is_blurred(&self, columns: &[Col], index: &Index, place: usize) -> bool {
         let ty = columns.get(place).map(|col| &col.ty).or_else(|| self.keys.get(place - self.width).map(Expr::ty));
         !index.has_shapes && ty.is_some_and(quorate_types::row::has_shapes)
     }
 
-    /// The place of an expression that is the key of an index.
+    /// The position of an expression that is the key of an index.
     pub(super) fn place_of(&self, expr: &Expr) -> Option<usize> {
         if self.keys.is_empty() {
             return None;
@@ -240,7 +240,7 @@ impl Computed {
         let Some(col) = columns.get(place) else {
             return find_order(&self.orders, self.keys.get(place - self.width)?, nulls_flipped);
         };
-        // Without NULLs, their place makes no difference.
+        // Without NULLs, their order makes no difference.
         let is_either = !table.columns[place].nullable;
         let flipped = find_order(&self.orders, &col.expr(), true).filter(|_| nulls_flipped || is_either);
         flipped.or((!nulls_flipped || is_either).then_some(col.id))

@@ -1,4 +1,4 @@
-//! Conditions that hold in one of several ranges of an index, as those do by which a page goes on behind the last.
+//! Conditions that hold in one of several ranges of an index, such as those of keyset pagination.
 //!
 //! ```text
 //!   (a, b) < (x, y)                 a < x   |   a = x, b < y
@@ -14,14 +14,15 @@ const MOST_ALTERNATIVES: usize = 32;
 
 /// The ways in which a condition can be true.
 pub(super) struct Alternatives {
-    /// The terms of each.
+    /// The terms of each alternative.
     pub terms: Vec<Vec<Expr>>,
-    /// The places of the conjuncts that follow from each: the condition itself, and the bound that the binder gives a row.
+    /// The indexes of the conjuncts that follow from each alternative: the condition itself, and the bound that the
+    /// binder adds for a row.
     pub implied: Vec<usize>,
 }
 
 impl Alternatives {
-    /// The alternatives of the conjunct at a place, if it has any.
+    /// The alternatives of the conjunct at index `at`, if it has any.
     pub(in crate::optimizer) fn of(conjuncts: &[Expr], at: usize) -> Option<Alternatives> {
         match &conjuncts[at] {
             Expr::Or(parts) if parts.len() <= MOST_ALTERNATIVES => {

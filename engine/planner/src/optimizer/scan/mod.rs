@@ -1,4 +1,12 @@
-//! Scans of tables: the chosen path with its spans and filter as a node.
+//! Plans the scans of tables. This file turns the chosen access path, with its spans and filter, into a node.
+//!
+//! ```text
+//!   access.rs      which index, spans and direction     computed.rs       partial indexes and expression keys
+//!   keyset.rs      several ranges of one index          union.rs          one index for each alternative of an OR
+//!   skip.rs        jumps from group to group            search.rs         inverted indexes
+//!   partition.rs   partitioned tables                   prune.rs          which partitions can hold a row
+//!   virtual_scan.rs   system tables
+//! ```
 
 pub(super) mod access;
 pub(super) mod computed;
@@ -22,7 +30,7 @@ use quorate_types::error::Result;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// A table with what the query says of it.
+/// A table as the query refers to it.
 #[derive(Clone)]
 pub(super) struct TableSource {
     pub(super) table: Arc<Table>,
@@ -60,7 +68,7 @@ impl Planner {
         let (later, own): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().filter(holds).partition(is_later);
         let needed = Want::columns(want.columns.clone()).and_exprs(&later).columns;
         let local = source.ids();
-        // What reads no row is looked at once, before the first: `WHERE 1 = 0` reads nothing.
+        // Conditions that read no row are evaluated once, before the first row: `WHERE 1 = 0` reads nothing.
         let (mut own, once): (Vec<Expr>, Vec<Expr>) =
             own.into_iter().partition(|conjunct| !columns_of(conjunct).is_disjoint(&local) || conjunct.is_volatile());
         let first = self.rows_read(want).map(|first| first / cost::FILTERED.powi(later.len() as i32));
@@ -78,7 +86,7 @@ impl Planner {
             let built = self.filter_for(built, later, want)?;
             return self.filter(built, once);
         }
-        // For one row, the scan does it by the way.
+        // For a single row, the scan's own filter is cheaper than a separate gate.
         let once = if path.is_point {
             own.extend(once);
             Vec::new()
@@ -94,7 +102,7 @@ impl Planner {
         self.filter(built, once)
     }
 
-    /// The wish for all rows of a table that satisfy the conjuncts.
+    /// The requirements for reading all rows of a table that satisfy the conjuncts.
     pub(super) fn wish<'a>(
         &'a self,
         source: &'a TableSource,
@@ -200,7 +208,7 @@ impl Planner {
 pub(super) fn is_known_not_null(conjunct: &Expr, table: &Table, columns: &[Col]) -> bool {
     let Expr::IsNull { input, negated: true } = conjunct else { return false };
     let Expr::Column { slot, ty } = &**input else { return false };
-    // Of a row, the test asks for each field.
+    // For a row, the test applies to each field.
     !ty.is_row() && columns.iter().position(|col| col.id == *slot).is_some_and(|place| !table.columns[place].nullable)
 }
 

@@ -1,4 +1,4 @@
-//! The gates of partitions: conditions on the key, with a partition's bounds in the place of the key.
+//! The gates of partitions: conditions on the key, with a partition's bounds substituted for the key.
 //!
 //! ```text
 //!   key < $1, FROM (10) TO (20)      10 < $1
@@ -70,7 +70,7 @@ impl Reader {
         is_fixed.then(|| Test::Compare { key, op, value: value.clone(), is_array })
     }
 
-    /// The place in the key of an expression, which may stand in a cast that keeps values apart and in order.
+    /// The position in the key of an expression, which may be inside a cast that keeps values distinct and in order.
     fn key(&self, expr: &Expr) -> Option<usize> {
         let bare = match expr {
             Expr::Cast { input, to, .. } if keeps_order(input.ty(), to) => &**input,
@@ -169,7 +169,7 @@ impl<'s> Pruner<'s> {
         })
     }
 
-    /// A value of a bound in the place of the key's first column. MINVALUE and MAXVALUE exclude nothing.
+    /// Compares a bound's value, substituted for the key's first column. MINVALUE and MAXVALUE exclude nothing.
     fn compared(&self, datum: &Datum, op: CompareOp, value: &Expr, is_array: bool) -> Result<Expr> {
         let ty = &self.split.partitioning.keys[0].ty;
         let own = match datum.value(ty)? {

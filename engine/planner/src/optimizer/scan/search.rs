@@ -25,19 +25,19 @@ struct Key {
     index: IndexId,
     key: usize,
     class: Class,
-    /// The place of its column or expression.
+    /// The position of its column or expression.
     place: usize,
 }
 
 /// A search that is the cheapest way to read a table.
 pub(in crate::optimizer) struct Searched {
     pub path: Path,
-    /// The search for each conjunct that has one, with the place of the conjunct.
+    /// The search for each conjunct that has one, with the index of the conjunct.
     parts: Vec<(usize, Search)>,
 }
 
 impl Searched {
-    /// Whether it serves a conjunct from this place on.
+    /// Whether it serves a conjunct at or after the index `first`.
     pub(in crate::optimizer) fn serves_from(&self, first: usize) -> bool {
         self.parts.iter().any(|(at, _)| *at >= first)
     }

@@ -22,8 +22,8 @@ use std::collections::BTreeSet;
 const JUMP: f64 = 50.0;
 
 impl Planner {
-    /// The wish for an index that begins with the columns `keys` of a table, if jumps over its groups of `each` rows would pay.
-    /// Its order is that of the index.
+    /// The requirements for an index that begins with the columns `keys` of a table, if skipping over its groups of
+    /// `each` rows would pay. The order is that of the index.
     pub(in crate::optimizer) fn skipping(&self, input: &Rel, above: &[Expr], keys: &[Expr], each: f64) -> Option<Want> {
         if !self.allows(Rule::SkipScan) || keys.is_empty() {
             return None;

@@ -63,7 +63,7 @@ impl Planner {
         Ok(Some(leaf(NodeKind::Append { inputs }, &columns, rows)))
     }
 
-    /// The paths and conditions of the scans for the OR at place `at`, if an index serves each alternative.
+    /// The paths and conditions of the scans for the OR at index `at`, if an index serves each alternative.
     fn scans_of(
         &self,
         source: &TableSource,

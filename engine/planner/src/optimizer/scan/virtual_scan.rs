@@ -56,7 +56,7 @@ fn key_of(conjunct: &Expr, columns: &[Col]) -> Option<(usize, Vec<Expr>)> {
         Expr::InList { input, list, negated: false } if list.iter().all(is_known) => {
             Some((place(input)?, list.clone()))
         }
-        // What psql makes of `\d name`.
+        // The pattern that psql sends for `\d name`.
         Expr::Regex { input, pattern, case_insensitive: false, negated: false } => {
             let name = pattern.as_literal()?.as_str()?.strip_prefix("^(")?.strip_suffix(")$")?;
             let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');

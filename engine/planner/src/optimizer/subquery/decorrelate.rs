@@ -4,8 +4,9 @@
 //!   (SELECT count(*) FROM b WHERE b.x = a.x)     a LEFT JOIN (SELECT x, count(*) FROM b GROUP BY x), coalesce(count, 0)
 //!   p OR EXISTS (SELECT FROM b WHERE b.x = a.x)  a LEFT JOIN (SELECT x FROM b GROUP BY x), p OR x IS NOT NULL
 //! ```
-//! The pass also meets rows that no row outside asks for, so nothing in it may fail. The expression above the aggregates stays
-//! where the subquery stood, behind its guards. Unlike the general way (`memoize`), it reads no outer rows ahead.
+//! The pass also reads rows that no outer row asks for, so nothing in it may fail. The expression above the aggregates
+//! stays where the subquery was, behind its guards. Unlike the general method (`memoize`), it reads no outer rows
+//! ahead.
 
 use crate::optimizer::build::{Built, Planner, Want, has_subquery, no_row};
 use crate::optimizer::cost;
@@ -18,7 +19,7 @@ use quorate_types::error::Result;
 use quorate_types::{Type, Value};
 use std::collections::BTreeSet;
 
-/// A subquery as groups by the keys that it compares with the row outside.
+/// A subquery rewritten as groups by the keys that it compares with the outer row.
 pub(super) struct OnePass {
     rule: Rule,
     groups: Rel,
@@ -28,7 +29,7 @@ pub(super) struct OnePass {
 }
 
 impl Planner {
-    /// The subquery as one pass, if it has that form and statistics can tell its cost.
+    /// The subquery as one pass, if it has that form and statistics can estimate its cost.
     pub(super) fn one_pass(&mut self, kind: &ApplyKind, query: &Query, built: &Built) -> Option<OnePass> {
         let (rule, input, aggregates, value) = match kind {
             ApplyKind::Exists => (Rule::MarkJoin, &query.rel, &[][..], None),

@@ -41,7 +41,7 @@ struct Pushed {
     number: Col,
     /// Those values, if the rows still have them.
     values: Option<Vec<Col>>,
-    /// The rows of one number stand together.
+    /// Whether the rows of one number are adjacent.
     is_grouped: bool,
 }
 
@@ -55,7 +55,7 @@ impl Pushed {
         Pushed { rel, number, values: None, is_grouped: false }
     }
 
-    /// The same rows, with those of one number together.
+    /// The same rows, with those of one number made adjacent.
     fn grouped(self) -> Pushed {
         if self.is_grouped {
             return self;
@@ -82,8 +82,8 @@ impl<'p> Pushdown<'p> {
         Pushdown { planner, outer, rows, conditions: Vec::new() }
     }
 
-    /// The query for all outer values, with their number as its last column, and the conditions that these must meet. With
-    /// `one_is_enough`, rows behind the first of a number may be missing.
+    /// The query for all outer values, with their number as its last column, and the conditions that these must meet.
+    /// With `one_is_enough`, rows after the first of a number may be missing.
     pub(super) fn run(mut self, query: Query, one_is_enough: bool) -> (Query, Vec<Expr>) {
         let query = match query.rel {
             Rel::Filter { input, predicate } if one_is_enough && query.columns.is_empty() && !self.depends(&input) => {
@@ -264,7 +264,7 @@ impl<'p> Pushdown<'p> {
         Pushed::numbered(Rel::Extend { input, columns: vec![(number.clone(), either)] }, number)
     }
 
-    /// The end of the way down: all pairs of outer values and rows of `rel`, which runs for each value if it still depends on it.
+    /// The base case: all pairs of outer values and rows of `rel`, which runs for each value if it still depends on it.
     fn beside_values(&mut self, mut rel: Rel) -> Pushed {
         let values = self.outer_values();
         if matches!(&rel, Rel::Values { rows, columns } if rows.len() == 1 && columns.is_empty()) {

@@ -73,7 +73,7 @@ impl Planner {
             }
             Expr::Share { value, body } => {
                 self.lift_under(value, guard, rows.as_deref_mut())?;
-                // Guards are evaluated apart from the expression, where the shared value is not at hand.
+                // Guards are evaluated apart from the expression, where the shared value is not available.
                 if let Some(built) = rows.as_deref_mut().filter(|_| has_subquery(body)) {
                     self.make_column(value, guard, built)?;
                     put_shared(body, value);
@@ -168,10 +168,10 @@ impl Planner {
                 ApplyKind::Quantified { left: self.all_slots(left, layout)?, op, all }
             }
         };
-        // Whether there is a row takes no more than one.
+        // One row is enough to decide EXISTS.
         let limit = matches!(kind, ApplyKind::Exists).then(|| Expr::literal(Value::Int8(1), Type::Int8));
         let per_row = correlated || matches!(kind, ApplyKind::Quantified { .. });
-        // Inside of another subquery, an Apply would run anew for each row outside.
+        // Inside another subquery, an Apply would run again for each outer row.
         let is_lazy = self.outer.is_empty() && !guard.iter().all(is_constant);
         let Some(built) = rows.filter(|_| per_row || is_lazy) else {
             if per_row {
@@ -229,7 +229,8 @@ impl Planner {
         self.slots(expr, &[]).map(Some)
     }
 
-    /// Arguments of a function in FROM. If subqueries in them need an Apply, also the one row of it, which they see outside.
+    /// Lifts the arguments of a function in FROM. If their subqueries need an Apply, also returns its one row, which
+    /// they see as an outer row.
     pub(in crate::optimizer) fn lifted_without_input(
         &mut self,
         mut args: Vec<Expr>,
@@ -291,7 +292,7 @@ fn is_null(value: Expr) -> Expr {
     Expr::Distinct { left: Box::new(value), right: Box::new(null), negated: true }
 }
 
-/// Puts `value` in the places where the body of an [`Expr::Share`] reads it.
+/// Substitutes `value` wherever the body of an [`Expr::Share`] reads it.
 fn put_shared(expr: &mut Expr, value: &Expr) {
     match expr {
         Expr::Shared { .. } => *expr = value.clone(),

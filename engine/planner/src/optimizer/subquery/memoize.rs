@@ -22,15 +22,15 @@ use quorate_types::stack::Room;
 
 /// Fewer outer rows are not worth a second plan.
 const LEAST_RUNS: f64 = 8.0;
-/// Passes inside of each other. Each level plans its subquery twice.
+/// Maximum nesting of passes. Each level plans its subquery twice.
 const MOST_NESTED: usize = 3;
-/// Relations of a subquery that gets a pass: the rewriting takes quadratic time, and makes the plan deeper.
+/// Maximum relations of a subquery that gets a pass: the rewriting takes quadratic time, and makes the plan deeper.
 const MOST_RELATIONS: usize = 64;
-/// Finding the rows of an outer row in the cache.
+/// The cost of finding the rows of an outer row in the cache.
 const FIND: f64 = 150.0;
-/// Keeping an outer value, or a row for it.
+/// The cost of caching an outer value, or a row for it.
 const KEEP: f64 = 150.0;
-/// A read that is sent by itself, beyond its price in a batch: its request, its admission and its iterators.
+/// The extra cost of a read that is sent alone rather than in a batch: its request, its admission and its iterators.
 const REQUEST: f64 = 4_000.0;
 /// The share of the present cost that another way must stay below, since its estimates are less sure.
 const MARGIN: f64 = 0.7;
@@ -52,9 +52,9 @@ struct Pass {
 }
 
 impl Planner {
-    /// Whether so many runs of a correlated relation may be shared, and statistics can tell what that costs.
+    /// Whether `runs` runs of a correlated relation may be shared, and statistics can estimate the cost.
     pub(in crate::optimizer) fn may_share(&self, rel: &Rel, runs: f64) -> bool {
-        // Inside another subquery, the cache would begin anew for each row outside.
+        // Inside another subquery, the cache would be rebuilt for each outer row.
         let is_allowed = (self.allows(Rule::Memoize) || self.allows(Rule::DependentJoin)) && self.outer.is_empty();
         if !is_allowed || runs < LEAST_RUNS || !self.estimator.has_statistics() {
             return false;
@@ -120,8 +120,8 @@ impl Planner {
         Ok(memoized(per_row, None, Memoize { keys, condition: Expr::bool(true), cost: least }))
     }
 
-    /// A pass reads its sources to their end. A run that stops early may rely on not doing so with a series or a recursion, whose
-    /// rows no statistics tell.
+    /// Whether a pass is safe. It reads its sources to their end, but a run may rely on stopping early in a series or a
+    /// recursion, whose size no statistics give.
     fn may_push(&self, rel: &Rel, one_is_enough: bool) -> bool {
         let (mut size, mut stops_early, mut may_be_endless) = (0, one_is_enough, false);
         rel.walk(&mut |rel| {
@@ -188,7 +188,7 @@ fn is_repeatable(expr: &Expr) -> bool {
     all
 }
 
-/// Whether making more rows than are read leaves a trace. UPDATE and DELETE read all rows that they lock.
+/// Whether producing more rows than are read has side effects. UPDATE and DELETE read all rows that they lock.
 fn has_effects(node: &mut Node) -> bool {
     let own = match &node.kind {
         NodeKind::Scan(scan) | NodeKind::LookupJoin { scan, .. } => scan.lock.is_some_and(|lock| lock.must_hold),

@@ -1,4 +1,4 @@
-//! Subqueries that run for each row of the query around them, and what they read of relations without an index for it.
+//! Hash probes: lets a correlated subquery look rows up by key in a relation that has no index for it.
 //!
 //! ```text
 //!   SELECT (SELECT max(y) FROM b WHERE b.x = a.x AND b.z > a.z) FROM a
@@ -21,7 +21,7 @@ use crate::plan::{Expr, Node, NodeKind, Scan};
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
 
-/// The share of rows that have the keys wanted, unless statistics tell.
+/// The share of rows that have the wanted keys, without statistics.
 const FOUND: f64 = 0.001;
 
 impl Planner {

@@ -44,7 +44,7 @@ fn plans_are_as_written() {
     }
 }
 
-/// What `SET optimizer = off` and `SET enable_hashjoin = off` promise.
+/// Checks the guarantees of `SET optimizer = off` and `SET enable_hashjoin = off`.
 #[test]
 fn without_the_optimizer_a_plan_follows_the_text() {
     let world = World::new(TPCC);

@@ -12,13 +12,13 @@ use crate::plan::Node;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The place in [`Actuals`] of the work outside of all operators, such as writes and the checks of constraints.
+/// The key in [`Actuals`] for the work outside of all operators, such as writes and the checks of constraints.
 pub const STATEMENT: usize = 0;
 
 /// Figures by the [`origin`] of each node that has run.
 pub type Actuals = BTreeMap<usize, Actual>;
 
-/// Names a node for as long as its plan lives.
+/// Identifies a node for as long as its plan lives.
 pub fn origin(node: &Node) -> usize {
     std::ptr::from_ref(node).addr()
 }
@@ -26,14 +26,14 @@ pub fn origin(node: &Node) -> usize {
 /// The figures of one operator, over all its loops.
 #[derive(Clone, Debug, Default)]
 pub struct Actual {
-    /// How often it was begun.
+    /// How often the operator was started.
     pub loops: u64,
     pub rows: u64,
     /// To the first batch and to the last, with the time of its inputs; `None` if it ran inside of another operator.
     pub times: Option<(Duration, Duration)>,
     /// Its own read requests to ranges.
     pub requests: u64,
-    /// Those of them that went to another node.
+    /// The number of those requests that went to another node.
     pub remote_requests: u64,
     /// Entries of indexes that it has read, before any filter.
     pub entries: u64,

@@ -27,7 +27,7 @@ pub(super) fn write(entries: &[Entry], measured: &[(&'static str, String)]) -> S
     out
 }
 
-/// An operator and those `below` it, which stand deeper until the next that does not.
+/// Writes an operator and its descendants: the entries of `below` up to the first that is not deeper.
 fn write_node(entry: &Entry, below: &[Entry], level: usize, out: &mut String) {
     out.push('{');
     for (place, (name, value)) in entry.parts.iter().enumerate() {

@@ -8,7 +8,8 @@
 //! ```
 //! Slots have no names; the names of a row are found by walking down to the tables that its values come from.
 //!
-//! The operators are collected first, then written as lines or as JSON (`explain_json`).
+//! The operators are collected first, then written as lines or as JSON (`json.rs`). `show.rs` prints expressions, and
+//! `actual.rs` has the figures of EXPLAIN ANALYZE.
 
 pub mod actual;
 mod json;
@@ -29,19 +30,19 @@ const INDENT: usize = 6;
 /// A text is held as an entry, as a line and as a row.
 const COPIES: usize = 3;
 
-/// One operator, or something that is said like one.
+/// One operator, or something that is shown like one.
 pub(super) struct Entry {
-    /// How far below the top it stands.
+    /// The nesting depth.
     pub depth: usize,
     /// As the text shows it: `Index Scan using t_pkey on t`.
     pub name: String,
-    /// The same in parts, for JSON: `Node Type`, `Index Name`, ...
+    /// The name in parts, for JSON: `Node Type`, `Index Name`, ...
     pub parts: Vec<(&'static str, String)>,
     /// Estimated rows.
     pub rows: Option<f64>,
     /// `Filter`, `Output`, ... with their texts.
     pub facts: Vec<(&'static str, Vec<String>)>,
-    /// Names its node, if it has one.
+    /// Identifies its node, if it has one.
     pub origin: Option<usize>,
     /// The figures of EXPLAIN ANALYZE.
     pub actual: Option<Actual>,
@@ -52,7 +53,8 @@ pub fn explain(plan: &Plan, options: ExplainOptions) -> Vec<String> {
     explain_run(plan, options, None, &[], &|_| false)
 }
 
-/// The same, with what was measured while it ran. `is_false` evaluates the gates of partitions, so that pruned ones are left out.
+/// The lines of EXPLAIN ANALYZE, with the measured figures. `is_false` evaluates the gates of partitions, so that
+/// pruned ones are left out.
 pub fn explain_run(
     plan: &Plan,
     options: ExplainOptions,
@@ -189,7 +191,7 @@ impl Text<'_> {
         }
     }
 
-    /// Says in parts what the last operator is.
+    /// Sets the JSON fields that describe the last operator.
     fn parts(&mut self, parts: impl IntoIterator<Item = (&'static str, String)>) {
         if let Some(entry) = self.entries.last_mut() {
             entry.parts = parts.into_iter().collect();

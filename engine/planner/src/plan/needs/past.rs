@@ -2,7 +2,7 @@
 //!
 //! | since then | the statement needs |
 //! |---|---|
-//! | anything | the rights of today; those on a dropped object are its last |
+//! | anything | the current rights; for a dropped object, its last ones |
 //! | a column was dropped, a view was redefined | also the rights of that time |
 //! | a view became `security_invoker` or `security_barrier`, or was replaced under an open transaction | also the reader's own rights below it |
 //! | the reader's policies, or their functions and views, have changed | a later state |
@@ -23,7 +23,8 @@ struct Versions<'c> {
 }
 
 impl Needs {
-    /// As [`Needs::check`], for a plan that was made with `then`. The catalog `now` has the dropped objects of `then` with their
+    /// Like [`Needs::check`], for a plan that was made with `then`. The catalog `now` has the dropped objects of `then`
+    /// with their
     /// last rights. `is_as_of`: the statement has asked for the past.
     ///
     /// # Errors
@@ -57,7 +58,7 @@ impl Versions<'_> {
         Some((self.then.table(TableId(id))?, self.now.table(TableId(id))?))
     }
 
-    /// Checks a need that comes of `table` with the roles and rights of that time.
+    /// Checks a need that arises from `table`, against the roles and rights of that time.
     fn check_then(&self, table: &Table, view: Option<TableId>, need: &Need) -> Result<()> {
         let database = self.then.schema(table.schema).map(|schema| schema.database).unwrap_or_default();
         let actor = Actor::new(self.then, database, self.actor.role);
@@ -67,7 +68,7 @@ impl Versions<'_> {
 
     /// Checks a need of the old query of a view that has been redefined.
     fn check_below(&self, (old, new): (&Table, &Table), need: &Need, is_as_of: bool) -> Result<()> {
-        // Today's owner has not agreed to that query.
+        // The current owner has not agreed to that query.
         self.check_then(old, Some(old.id), need)?;
         let (Some(before), Some(after)) = (old.plain_view(), new.plain_view()) else { return Ok(()) };
         let has_gained = |option| after.is_on(option) && !before.is_on(option);
@@ -89,7 +90,8 @@ impl Versions<'_> {
         self.table(*relation).map_or(Ok(()), |(old, new)| self.check_policies((old, Some(view)), (new, None)))
     }
 
-    /// Fails if the plan has other policies than those that bind the reader now. Each table comes with the view whose owner reads it.
+    /// Fails if the plan has other policies than those that apply to the reader now. Each table comes with the view
+    /// whose owner reads it.
     fn check_policies(&self, old: (&Table, Option<TableId>), new: (&Table, Option<TableId>)) -> Result<()> {
         let Some(policies) = self.now.policies_for(&reader(self.now, new.1, self.actor), new.0) else { return Ok(()) };
         let used = policies.iter().flat_map(|policy| policy.texts()).flat_map(ids_of);

@@ -22,7 +22,7 @@ pub(in crate::binder) struct Choice {
     pub(super) takes_variadic: bool,
 }
 
-/// Names and defaults of a function's parameters; `None` if it is called by place only.
+/// Names and defaults of a function's parameters; `None` if it takes positional arguments only.
 pub(super) fn parameter_names(name: &str) -> Option<Vec<(&'static str, Option<&'static str>)>> {
     let signature = scalar(name)?.iter().find(|signature| !signature.names.is_empty())?;
     Some(signature.names.clone())

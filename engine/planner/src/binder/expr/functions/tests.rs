@@ -1,5 +1,5 @@
-//! Holds the declarations of functions against PostgreSQL's `pg_proc` and against the list in `docs/functions.md`, which
-//! `UPDATE_GOLDEN=1` rewrites.
+//! Checks the declarations of functions against PostgreSQL's `pg_proc` and against the list in `docs/functions.md`,
+//! which `UPDATE_GOLDEN=1` rewrites.
 
 use super::{choose, scalar};
 use crate::catalog::system::{fixed_value, functions_named};

@@ -1,18 +1,18 @@
-//! What PostgreSQL's catalogs say of built-in objects that Quorate has as well: types, functions, operators, casts,
-//! operator classes and their like, with the OIDs by which clients know them.
+//! Facts: the rows of PostgreSQL's catalogs for the built-in objects that Quorate has too. These are types, functions,
+//! operators, casts, operator classes and so on, with the OIDs by which clients know them.
 //!
-//! Each `NAME.txt` is a catalog. Its first line names the columns, with the usual value of those that hardly vary; each
-//! other line is an object: the values of the varying columns, then what is not as usual, by the column's number from 0.
+//! Each `NAME.txt` is a catalog. Its first line names the columns, with the usual value of those that hardly vary. Each
+//! other line is an object: the values of the varying columns, then the exceptions, by column number from 0.
 //!
 //! ```text
-//!   oid  castsource  casttarget  castfunc=0  castcontext=i  castmethod=f        (columns are parted by tabs)
+//!   oid  castsource  casttarget  castfunc=0  castcontext=i  castmethod=f        (columns are separated by tabs)
 //!   10000  20  21  3=714  4=a
 //! ```
 //! Values have the text form of COPY. `UPDATE_FACTS='host=... port=...' cargo test -p quorate --lib facts` asks a
-//! PostgreSQL 15 server for them and writes the files anew (see `tests`): do that when a type, function, operator or cast
+//! PostgreSQL 15 server for them and rewrites the files (see `tests`): do that when a type, function, operator or cast
 //! is added. No line is written by hand.
 //!
-//! Invariant: what is in the files can be used in SQL here, or serves something that can.
+//! Invariant: everything in the files can be used in SQL here, or serves something that can.
 
 #[cfg(test)]
 mod tests;
@@ -247,7 +247,7 @@ pub fn btree_class(ty: &Type) -> u32 {
     fixed_rows("pg_opclass").iter().find(fits).map_or(0, |row| oid_at(row, 0))
 }
 
-/// What PostgreSQL says of a built-in object: by its OID and, if that is known, the catalog that it is in.
+/// PostgreSQL's description of a built-in object, by its OID and, if known, its catalog.
 pub fn description(oid: u32, class: Option<u32>) -> Option<&'static str> {
     let rows = fixed_rows("pg_description");
     let first = rows.partition_point(|row| oid_at(row, 0) < oid);

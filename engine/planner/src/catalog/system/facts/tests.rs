@@ -1,4 +1,4 @@
-//! The facts are read and hold, and are written anew from a PostgreSQL server.
+//! Checks that the facts parse and are true, and regenerates them from a PostgreSQL server.
 
 use super::*;
 use crate::binder::{BindContext, bind};
@@ -112,13 +112,13 @@ fn is_cast(source: &Source, row: usize) -> bool {
     ty("castsource").zip(ty("casttarget")).is_some_and(|(from, to)| can_cast(&from, &to, kind))
 }
 
-/// Marks what Quorate has, and what that refers to.
+/// Marks the objects that Quorate has, and those that they refer to.
 fn choose(all: &mut BTreeMap<&str, Source>) {
     let known = |oid: u32| Type::from_oid(oid, -1).is_some();
     let indexed =
         |oid: u32| [ANY_ARRAY, ANY_ENUM].contains(&oid) || Type::from_oid(oid, -1).is_some_and(|ty| ty.is_orderable());
     let mut keep = |table: &str, test: &dyn Fn(&Source, usize) -> bool| all.get_mut(table).unwrap().keep(test);
-    // Clients name `trigger` to tell the functions of triggers from others.
+    // Clients name `trigger` to distinguish trigger functions from others.
     keep("pg_type", &|it, row| known(it.oid(row, "oid")) || it.get(row, "typname") == "trigger");
     keep("pg_proc", &is_callable);
     let of_user_types = [
@@ -208,7 +208,7 @@ fn ask(server: &str, facts: &Facts) -> Source {
         ("prosqlbody" | "proacl" | "typacl" | "lanacl" | "typdefaultbin" | "collversion", _) => "NULL".to_owned(),
         ("proargdefaults", _) => "pg_get_expr(proargdefaults, 0)".to_owned(),
         (_, Type::Regproc) => format!("{name}::oid"),
-        // The schema's OID is its own on each server.
+        // The schema's OID differs from server to server.
         ("pronamespace", _) => format!(
             "CASE {name}::regnamespace::text WHEN 'information_schema' THEN {} ELSE {name} END",
             INFORMATION_SCHEMA_ID.0
