@@ -1,10 +1,10 @@
-//! The crate's one owner of bincode: how structs become bytes in entries, images, messages and local records.
+//! The crate's only use of bincode: serializes structs for entries, images, messages and local records.
 //!
-//! Fixed-width little-endian integers, `u64` lengths, enum variants as `u32` (bincode's legacy configuration). What is
-//! decoded is bounded: no length claim inside the bytes can make it allocate more than [`MAX_BYTES`].
+//! Fixed-width little-endian integers, `u64` lengths, enum variants as `u32` (bincode's legacy configuration). Decoding
+//! is bounded: no length field in the input can make it allocate more than [`MAX_BYTES`].
 //!
 //! Invariant: decoding never panics, whatever the bytes are.
-//! Invariant: bytes that are longer than the value they hold are refused, so a value has one encoding.
+//! Invariant: trailing bytes after a value are refused, so a value has one encoding.
 
 use crate::Error;
 use bincode::config::{Configuration, Fixint, Limit, LittleEndian};

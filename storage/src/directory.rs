@@ -11,19 +11,20 @@
 //!   cluster-version   small file: which releases may open the directory
 //!   former/    state and log of an earlier node id, until the cluster has removed that id
 //!   kept/      copies of journals while the node starts
-//!   scratch/   what open transactions have written and memory does not hold; cleared when the node starts
+//!    scratch/   spilled writes of open transactions; cleared when the node starts
 //! ```
 //! A directory of format 1 is converted once, by [`DataDir::convert`]:
 //!
 //! ```text
 //!   1  FORMAT says 2 and "converting": releases that know format 1 alone refuse it from now on
-//!   2  state/ takes in what engine/ holds, run by run; a start that is killed goes on where the last run ended
-//!   3  FORMAT says 2; engine/ goes
+//!    2  engine/ is copied into state/, run by run; a killed start resumes where the last run ended
+//!    3  FORMAT says 2; engine/ is deleted
 //! ```
 //! The Raft log stays as it is. Up to step 3 the disk holds the state twice.
 //!
-//! Small files are written whole: a temporary file, fsync, rename, fsync of the directory. Each ends with the crc32 of
-//! what is before it, so that after a crash a file is the old one or the new one, and damage is found when it is read.
+//! Small files are replaced atomically: a temporary file, fsync, rename, fsync of the directory. So after a crash a
+//! file is either the old one or the new one. Each ends with the crc32 of its content, so that damage is found when it
+//! is read.
 //!
 //! Invariant: nothing is written into a directory that is locked, foreign, newer or damaged.
 
@@ -48,9 +49,9 @@ const LOG: &str = "log";
 const FORMER: &str = "former";
 const SCRATCH: &str = "scratch";
 const IDENTITY: &str = "identity";
-/// What a temporary file ends with; leftovers of a crash are overwritten.
+/// The extension of temporary files; leftovers of a crash are overwritten.
 const TEMPORARY: &str = "new";
-/// The most that a format file or a small file may hold, in bytes.
+/// Maximum bytes of a format file or a small file.
 const SMALL_FILE_BYTES: u64 = 16 << 20;
 const CHECKSUM_BYTES: usize = 4;
 
@@ -58,7 +59,7 @@ const CHECKSUM_BYTES: usize = 4;
 #[derive(Debug)]
 pub struct DataDir {
     path: PathBuf,
-    /// Whether `engine/` is the one that counts.
+    /// Whether the state is still in `engine/`, in format 1.
     is_old: bool,
     /// Locked while it is open.
     _lock: File,
@@ -93,7 +94,7 @@ impl DataDir {
         &self.path
     }
 
-    /// Whether [`DataDir::convert`] has to come before the engine can be opened.
+    /// Whether [`DataDir::convert`] must run before the engine can be opened.
     pub fn is_old(&self) -> bool {
         self.is_old
     }
@@ -103,11 +104,11 @@ impl DataDir {
         self.path.join(if self.is_old { FJALL } else { STATE })
     }
 
-    /// Brings the state that `old`, the engine of format 1, holds into that of format 2. Killed on its way, it goes on when it is
-    /// called again.
+    /// Copies the state of `old`, the engine of format 1, into an engine of format 2. If it is interrupted, the next
+    /// call resumes.
     ///
     /// # Errors
-    /// What the engines fail with. The directory can be converted again.
+    /// Any error of the engines. The conversion can be repeated.
     pub fn convert(&mut self, old: &dyn Engine, settings: &EngineSettings) -> Result<(), Error> {
         let format = self.path.join(FORMAT);
         replace_file(&format, format!("{}{CONVERTING}", format_text(FORMAT_VERSION)).as_bytes())?;
@@ -130,10 +131,10 @@ impl DataDir {
         self.path.join(LOG)
     }
 
-    /// Moves state and log out of the way, as those of `node`. Killed on its way, it goes on when it is called again.
+    /// Moves state and log aside, under the former id `node`. If it is interrupted, the next call resumes.
     ///
     /// # Errors
-    /// Input and output.
+    /// An I/O error.
     pub fn set_aside(&self, node: NodeId) -> Result<(), Error> {
         let former = self.path.join(FORMER);
         create_dir(&former)?;
@@ -149,7 +150,7 @@ impl DataDir {
     /// Deletes all that was [set aside](DataDir::set_aside).
     ///
     /// # Errors
-    /// Input and output.
+    /// An I/O error.
     pub fn delete_former(&self) -> Result<(), Error> {
         let former = self.path.join(FORMER);
         if former.exists() {
@@ -158,18 +159,18 @@ impl DataDir {
         sync_dir(&self.path)
     }
 
-    /// Room for what need not survive this process; what an earlier one left is removed.
+    /// Opens the space for temporary files, and removes those of an earlier process.
     ///
     /// # Errors
-    /// Input and output.
+    /// An I/O error.
     pub fn scratch(&self) -> Result<Scratch, Error> {
         Scratch::open(self.path.join(SCRATCH))
     }
 
-    /// Copies what opening engine and log may cut.
+    /// Copies the files that opening the engine and the log may truncate.
     ///
     /// # Errors
-    /// Input and output.
+    /// An I/O error.
     pub fn keep_tails(&self) -> Result<Kept, Error> {
         Kept::copy(&self.path, &self.engine(), &self.log())
     }
@@ -205,7 +206,7 @@ impl DataDir {
     }
 }
 
-/// Empties `from` into `to`, and leaves it in place: it may be a volume of its own, or a link to one.
+/// Moves the files of `from` into `to`. The directory itself stays: it may be a volume of its own, or a link to one.
 fn move_files(from: &Path, to: &Path) -> Result<(), Error> {
     create_dir(to)?;
     for file in fs::read_dir(from).map_err(|error| failed("reading", from, error))? {
@@ -266,7 +267,7 @@ fn check_unused(path: &Path) -> Result<(), Error> {
     Ok(())
 }
 
-/// Keeps others out of `dir` until the file is closed.
+/// Locks `dir` against other processes until the returned file is closed.
 pub(crate) fn lock(dir: &Path) -> Result<File, Error> {
     let path = dir.join(LOCK);
     let open = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path);
@@ -294,7 +295,8 @@ fn format_text(version: u32) -> String {
     format!("{line}crc32 {:08x}\n", crc32fast::hash(line.as_bytes()))
 }
 
-/// Whether the format is 1, or what is left of it still counts. Newer formats keep the two lines; what follows them is theirs.
+/// Checks the format file, and returns whether the state is still in format 1. Newer formats keep the first two lines
+/// and may add their own.
 fn check_format(dir: &Path, bytes: &[u8]) -> Result<bool, Error> {
     let damaged = || Error::Damaged(format!("{} is not a format file", dir.join(FORMAT).display()));
     let text = std::str::from_utf8(bytes).map_err(|_| damaged())?;
@@ -344,7 +346,7 @@ fn read_small(path: &Path) -> Result<Vec<u8>, Error> {
     Ok(bytes)
 }
 
-/// Puts a file with these bytes in the place of `path`, durably; a crash leaves the old one or the new one.
+/// Replaces `path` durably by a file with these bytes; a crash leaves the old one or the new one.
 pub(crate) fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), Error> {
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(format!(".{TEMPORARY}"));

@@ -13,7 +13,7 @@ pub enum Error {
     Locked {
         /// The directory.
         dir: PathBuf,
-        /// Its owner; 0 if it could not be read.
+        /// The id of that process; 0 if it could not be read.
         pid: u32,
     },
     /// The directory holds unrelated files: choose another one.
@@ -32,10 +32,10 @@ pub enum Error {
         /// The newest version that this release reads.
         known: u32,
     },
-    /// The node's cluster has come to a version that this release does not know: use the release of the other nodes.
+    /// The node's cluster has reached a version that this release does not know: use the release of the other nodes.
     #[error("the cluster of this node has come to version {found}; this release knows version {known} at most")]
     Outdated {
-        /// What the cluster requires.
+        /// The version that the cluster requires.
         found: u16,
         /// The newest version that this release knows.
         known: u16,
@@ -43,17 +43,17 @@ pub enum Error {
     /// The cluster has begun a new epoch without this node: let its machine join with a new directory.
     #[error("the cluster was recovered without this node, whose data is of an earlier epoch")]
     Superseded,
-    /// The node lacks what it has acknowledged: start it again, and it joins its cluster under a new id.
+    /// The node has lost data that it acknowledged: start it again, and it joins its cluster under a new id.
     #[error("this node has lost data that it had acknowledged: {0}")]
     Forgotten(String),
-    /// The cluster has gone on without what this node knows: keep its directory.
+    /// The cluster has continued without data that this node holds: keep its directory.
     #[error("the data of this node and of its cluster have diverged: {0}")]
     Diverged(String),
     /// Bytes on disk are not what was written: restore this node from its peers.
     #[error("data on disk is damaged: {0}")]
     Damaged(String),
-    /// A block of a range's data is not what was written: let another replica serve. The engine lists the table in
-    /// [`Engine::damage`](crate::Engine::damage), and works on.
+    /// A block of a range's data is corrupt: let another replica serve. The engine lists the table in
+    /// [`Engine::damage`](crate::Engine::damage), and keeps working.
     #[error("data on disk is damaged: {0}")]
     DamagedTable(String),
     /// The disk has no room: free some, then restart; nothing acknowledged is lost.
@@ -62,7 +62,7 @@ pub enum Error {
     /// The disk refused: the node stops.
     #[error("input/output error on {what}: {source}")]
     Io {
-        /// What was being done, with the path.
+        /// The operation that failed, with the path.
         what: String,
         /// The cause.
         source: Arc<std::io::Error>,
@@ -70,7 +70,7 @@ pub enum Error {
     /// Entries that were asked for are not in the log (truncated, or lost).
     #[error("log of {range} does not hold entries {low}..{high}")]
     LogGap {
-        /// Whose log.
+        /// The range whose log was read.
         range: RangeId,
         /// First entry asked for.
         low: u64,
@@ -83,7 +83,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// Wraps an input/output error, telling a full disk from the others.
+    /// Wraps an I/O error, distinguishing a full disk from other failures.
     pub fn io(what: impl Into<String>, source: std::io::Error) -> Error {
         if source.kind() == std::io::ErrorKind::StorageFull || source.raw_os_error() == Some(28) {
             Error::DiskFull(what.into())

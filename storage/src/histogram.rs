@@ -6,7 +6,7 @@ use std::time::Duration;
 /// Two buckets for each doubling, from a microsecond to more than half an hour.
 const BUCKETS: usize = 64;
 
-/// Counts of durations. Quantiles are right within a third of their value.
+/// Counts of durations. Quantiles are accurate to within a third of their value.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Histogram {
     counts: [u64; BUCKETS],
@@ -48,13 +48,13 @@ impl Histogram {
         self.counts.iter().fold(0, |sum, count| sum.saturating_add(*count))
     }
 
-    /// Their sum.
+    /// The sum of all durations.
     #[must_use]
     pub fn sum(&self) -> Duration {
         self.sum
     }
 
-    /// The duration that `share` of all are shorter than; `None` if there are none.
+    /// The duration below which the fraction `share` of all durations lies; `None` if there are none.
     #[must_use]
     pub fn quantile(&self, share: f64) -> Option<Duration> {
         let mut rest = self.count() as f64 * share;

@@ -1,4 +1,4 @@
-//! The words that name nodes, ranges and replicas.
+//! The identifiers of nodes, ranges and replicas.
 //!
 //! A node is a member process of the cluster; a range is a contiguous slice of the keyspace; a replica is one copy of
 //! a range on a node. Replica ids double as raft-rs peer ids inside their group and are never reused: a node that

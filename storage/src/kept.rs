@@ -1,12 +1,12 @@
-//! Copies of the files that opening may cut, until it is known that the cut was right.
+//! Backup copies of the files that opening may truncate, kept until the truncation is known to be right.
 //!
 //! ```text
 //!   keep_tails ─► fjall cuts a journal, raft-engine its newest file, where a batch is broken ─► engine and log agree?
 //!     copies                                                        yes: forget the copies     no: put them back
 //! ```
-//! After a crash the cut takes what was being written. A damaged byte looks the same to both libraries, and the batches
-//! behind it were whole: only the comparison of engine and log tells, when the bytes are gone. A refused directory must
-//! be left as it was found.
+//! After a crash the truncation removes only the batch that was being written. But a damaged byte looks the same to
+//! both libraries, and the batches after it were complete. Only comparing engine and log reveals that, and by then the
+//! bytes are gone. A refused directory must be left as it was found.
 //!
 //! The copies are not fsynced: they outlive neither the process nor its start.
 
@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 /// Where the copies are, inside the data directory; leftovers of a start that died are removed by the next.
 const COPIES: &str = "kept";
 
-/// Copies of files; dropping it puts them back.
+/// Copies of files; dropping this restores them.
 #[derive(Debug)]
 pub struct Kept {
     copies: PathBuf,
@@ -49,7 +49,7 @@ impl Kept {
         Ok(kept)
     }
 
-    /// The cuts, if there were any, were right.
+    /// Drops the copies without restoring them, because any truncation was right.
     pub fn forget(mut self) {
         self.originals.clear();
     }
@@ -59,7 +59,7 @@ impl Drop for Kept {
     fn drop(&mut self) {
         for file in &self.originals {
             let copy = copy_of(&self.copies, file);
-            // What it replaces was durable.
+            // Sync the copy first: the file that it replaces was durable.
             let synced = fs::File::open(&copy).and_then(|copy| copy.sync_all());
             if let Err(error) = synced.and_then(|()| fs::rename(&copy, file)) {
                 tracing::error!(%error, file = %file.display(), "the file cannot be put back as it was");

@@ -1,4 +1,5 @@
-//! The keyspace map: which component owns which first byte, and where a key's satellites live.
+//! The keyspace map: which component owns which first byte, and where a key's older versions, intent and records are
+//! stored.
 //!
 //! ```text
 //!  first byte   owner                                            range of a new cluster
@@ -39,7 +40,7 @@ pub const USER_PREFIX: u8 = 0x10;
 /// End of the keyspace (exclusive, first byte).
 pub const END_PREFIX: u8 = 0xff;
 
-/// Most bytes of a key in a range: escaped, and with an attempt or an ID behind it, it still fits into an engine key of
+/// Maximum bytes of a key in a range: escaped, and followed by an attempt or an ID, it still fits into an engine key of
 /// 64 KiB.
 pub const MAX_KEY_BYTES: usize = 32_000;
 
@@ -184,7 +185,7 @@ fn escape_into(out: &mut Vec<u8>, key: &[u8]) {
     }
 }
 
-/// `escape(key) 00 01`: the prefix of the satellites of exactly this key.
+/// `escape(key) 00 01`: the prefix of the History and Record keys of exactly this key.
 pub fn escape_terminated(key: &[u8]) -> Vec<u8> {
     let mut out = escape(key);
     out.extend_from_slice(&[0, 1]);

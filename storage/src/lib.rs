@@ -1,4 +1,4 @@
-//! What a node keeps on disk and how a range is replicated.
+//! A node's data on disk, and the replication of ranges.
 //!
 //! ```text
 //!   StoreHandle ──events──► store (one owner, &mut) ──► range ──► raft-rs RawNode

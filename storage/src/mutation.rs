@@ -1,15 +1,15 @@
 //! Deliberate bugs that the simulator must find, or it proves nothing.
 //!
-//! A line that guards something asks here whether to stop guarding. The answer is `false` at compile time unless the
-//! feature `mutations` is on, which only tests turn on; then one bug at a time can be planted, by its
-//! name, in what the current thread simulates. The tests crate lists the bugs and what finds each.
+//! Code that enforces a safety rule asks here whether to skip it. The answer is `false` at compile time unless the
+//! feature `mutations` is on, which only tests turn on. Then one bug at a time can be planted by name in the current
+//! thread's simulation. The tests crate lists the bugs and the test that finds each.
 
 #[cfg(any(test, feature = "mutations"))]
 std::thread_local! {
     static PLANTED: std::cell::Cell<&'static str> = const { std::cell::Cell::new("") };
 }
 
-/// Whether this bug is planted in what the current thread simulates.
+/// Whether this bug is planted in the current thread's simulation.
 #[cfg(any(test, feature = "mutations"))]
 pub fn planted(name: &str) -> bool {
     PLANTED.get() == name
@@ -22,7 +22,7 @@ pub const fn planted(_: &str) -> bool {
     false
 }
 
-/// Plants a bug in what the current thread simulates from now on; the empty name plants none.
+/// Plants a bug in the current thread's simulation from now on; the empty name plants none.
 #[cfg(any(test, feature = "mutations"))]
 pub fn plant(name: &'static str) {
     PLANTED.set(name);
@@ -31,7 +31,7 @@ pub fn plant(name: &'static str) {
 /// Runs `test`, which passes on its own, with the bug planted. A `#[tokio::test]` is such a function too, if it has one thread.
 ///
 /// # Panics
-/// When the test passes all the same.
+/// If the test passes despite the bug.
 #[cfg(any(test, feature = "mutations"))]
 pub fn assert_noticed(name: &'static str, test: fn()) {
     plant(name);

@@ -1,8 +1,8 @@
-//! Room on disk for what need not survive: files without a name, which the system removes with their last user.
+//! Temporary disk space: files without a name, which the system removes when their last user closes them.
 //!
 //! A [`BlockFile`] holds sorted blocks that are read in any order, a [`Spool`] chunks that are read one after the other.
 //!
-//! Invariant: nothing here is read by another process than the one that wrote it.
+//! Invariant: these files are read only by the process that wrote them.
 
 use crate::Error;
 use crate::sorted::Block;
@@ -14,10 +14,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Bits in memory for each key of a block on disk: one lookup in a hundred reads a block in vain.
+/// Bits of Bloom filter for each key of a block on disk: one lookup in a hundred reads a block needlessly.
 const FILTER_BITS: f32 = 10.0;
 
-/// The place of all such files of a node.
+/// The directory of a node's temporary files.
 #[derive(Debug)]
 pub struct Scratch {
     directory: PathBuf,
@@ -28,7 +28,7 @@ impl Scratch {
     /// Uses `directory`, and removes what an earlier process left there.
     ///
     /// # Errors
-    /// Input and output.
+    /// An I/O error.
     pub fn open(directory: PathBuf) -> Result<Scratch, Error> {
         if directory.exists() {
             let io = |error| Error::io(format!("clearing {}", directory.display()), error);
@@ -37,7 +37,7 @@ impl Scratch {
         Ok(Scratch { directory, next: AtomicU64::new(0) })
     }
 
-    /// Room for blocks.
+    /// Creates a file for blocks.
     ///
     /// # Errors
     /// [`Error::DiskFull`], [`Error::Io`].
@@ -45,7 +45,7 @@ impl Scratch {
         Ok(BlockFile(Arc::new(Mutex::new(self.file()?))))
     }
 
-    /// Room for chunks.
+    /// Creates a file for chunks.
     ///
     /// # Errors
     /// [`Error::DiskFull`], [`Error::Io`].
@@ -68,7 +68,7 @@ impl Scratch {
 pub enum Spool {
     /// In memory, for a node that has no disk.
     Memory(Vec<Vec<u8>>),
-    /// In a file: each behind its length (4, LE).
+    /// In a file, each preceded by its length (4, LE).
     File(File),
 }
 
@@ -155,7 +155,7 @@ impl BlockFile {
 }
 
 impl StoredBlock {
-    /// Whether the block may have `key`, as far as memory tells.
+    /// Whether the block may have `key`, according to its in-memory filter.
     pub fn may_have(&self, key: &[u8]) -> bool {
         let filter = StandardBloomFilterReader::new(&self.filter).ok();
         filter.is_none_or(|filter| filter.contains_hash(Filter::get_hash(key)))

@@ -6,20 +6,20 @@ use std::mem::MaybeUninit;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
 
-/// Bytes of a file system.
+/// The size of a file system, in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Space {
-    /// All of them.
+    /// The total size.
     pub capacity: u64,
-    /// Those that a process without privileges may still write.
+    /// The bytes that a process without privileges may still write.
     pub available: u64,
 }
 
 impl Space {
-    /// Of the file system that holds `path`.
+    /// The size of the file system that holds `path`.
     ///
     /// # Errors
-    /// Those of `statvfs`.
+    /// Any error of `statvfs`.
     #[expect(unsafe_code, reason = "the standard library lacks this system call")]
     pub fn of(path: &Path) -> io::Result<Space> {
         let path = CString::new(path.as_os_str().as_bytes())?;

@@ -1,9 +1,9 @@
-//! Room for the rows that statements cannot keep in memory, under a quota.
+//! Disk space for the rows that statements cannot keep in memory, under a quota.
 //!
 //! ```text
 //!   SpillArea   one for each node: files of its `Scratch`, or memory where there is no directory
 //!   SpillFile   blocks are appended, and read in any order; dropping it returns its bytes to the quota
-//!   Extent      place and checksum of one block
+//!    Extent      position and checksum of one block
 //! ```
 //! Invariant: a file has no name, so a statement that is cancelled, fails or is killed leaves nothing behind.
 //! Invariant: spilling leaves the last [`DISK_RESERVE`] bytes of a disk to the log, whose failure would stop the node.
@@ -18,15 +18,15 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 /// Free bytes of a disk below which no block is written.
 pub const DISK_RESERVE: u64 = 256 << 20;
-/// An area with faults fails one of so many reads and writes.
+/// An area with simulated faults fails one in this many reads and writes.
 const FAULT_INTERVAL: u32 = 512;
 const WRITING: &str = "writing rows to the scratch directory";
 const READING: &str = "reading rows from the scratch directory";
 
-/// Why a block was not written or read. The node goes on in every case.
+/// The reason why a block was not written or read. The node keeps running in every case.
 #[derive(Debug, thiserror::Error)]
 pub enum SpillError {
-    /// The files of the node would pass this many bytes.
+    /// The node's spill files would exceed this many bytes.
     #[error("the quota of {0} bytes for spilled rows is used up")]
     Quota(u64),
     /// The disk is full, failed, or returned other bytes than were written.
@@ -51,7 +51,7 @@ impl SpillArea {
         SpillArea { scratch, quota: quota.into(), used: 0.into(), faults: None }
     }
 
-    /// The same area, in which some writes find the disk full and some reads are damaged, as `seed` decides.
+    /// Adds simulated faults: some writes find the disk full and some reads are damaged, as `seed` decides.
     #[must_use]
     pub fn with_faults(self, seed: u64) -> SpillArea {
         SpillArea { faults: Some(seed.into()), ..self }

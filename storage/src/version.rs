@@ -13,8 +13,9 @@
 //!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
 //!   5         after 0.3.0           ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex
 //! ```
-//! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/membership/version.rs`). Here is
-//! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
+//! The node finds out what the cluster has reached, and keeps older nodes out of it
+//! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
+//! by every [`crate::StoreHandle`].
 //!
 //! To add something to what nodes exchange: add a feature under [`NEWEST`], or raise that by one if a release knows it already.
 //! Understand the addition always, and send it only where [`ClusterVersion::has`] says so: nodes learn of a new version one
@@ -115,7 +116,7 @@ impl Feature {
     }
 }
 
-/// What a node knows of its cluster's version. Clones share it.
+/// A node's knowledge of its cluster's version. Clones share it.
 #[derive(Clone, Debug)]
 pub struct ClusterVersion(Arc<Versions>);
 
@@ -127,14 +128,14 @@ struct Versions {
 }
 
 impl Default for ClusterVersion {
-    /// That of a cluster whose nodes are all of this release.
+    /// The version of a cluster whose nodes are all of this release.
     fn default() -> ClusterVersion {
         ClusterVersion::new(NEWEST, NEWEST, NEWEST)
     }
 }
 
 impl ClusterVersion {
-    /// Of a node whose release knows `known`, in a cluster that requires and has reached these.
+    /// The state of a node whose release knows `known`, in a cluster with these required and reached versions.
     #[must_use]
     pub fn new(known: u16, required: u16, reached: u16) -> ClusterVersion {
         ClusterVersion(Arc::new(Versions { known, required: required.into(), reached: reached.into() }))
@@ -164,7 +165,7 @@ impl ClusterVersion {
         self.0.known
     }
 
-    /// Takes in what the cluster requires and has reached now; older news change nothing.
+    /// Records the versions that the cluster requires and has reached now; older values are ignored.
     pub fn learn(&self, required: u16, reached: u16) {
         self.0.required.fetch_max(required, Ordering::Relaxed);
         self.0.reached.fetch_max(reached, Ordering::Relaxed);

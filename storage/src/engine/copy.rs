@@ -1,20 +1,21 @@
-//! Bringing the state of one engine into another, in steps that can be taken up again.
+//! Copies the state of one engine into another, in resumable steps.
 //!
 //! ```text
 //!   data      a ... k | l ... s |          runs of 64 MiB, each durable before the next begins
-//!   history                                the greatest key there tells where to go on
+//!    history                                the greatest key there shows where to resume
 //! ```
 //! The old engine is not written meanwhile, so it does not matter when a part of it is read.
 
 use super::{Engine, Op};
 use crate::{Error, Keyspace, Span};
 
-/// Bytes of keys and values after which what was copied is made durable.
+/// Bytes of keys and values after which the copy is made durable.
 const RUN: usize = 64 << 20;
 /// Bytes of one batch.
 const BATCH: usize = 256 << 10;
 
-/// Copies what `to` does not have yet. `to` was empty at first, and only this has written to it.
+/// Copies the pairs that `to` does not have yet. `to` must have started empty, and only this function may have written
+/// to it.
 pub(crate) fn copy(from: &dyn Engine, to: &dyn Engine) -> Result<(), Error> {
     for keyspace in Keyspace::ALL {
         let mut rest = Span::new([], [0xff; 9]);

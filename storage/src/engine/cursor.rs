@@ -1,5 +1,5 @@
-//! Long ascending scans that lend their pairs, so that a pair costs no allocation and no reference count; and scans of many
-//! short spans that share one cursor, so that a span costs no search from the top.
+//! Cursors for two kinds of scans. Long ascending scans return borrowed pairs, so that a pair costs no allocation and
+//! no reference count. Scans of many short spans share one cursor, so that a span costs no search from the top.
 
 use super::{Engine, Pair, Pairs};
 use crate::{Error, Keyspace, Span};
@@ -9,16 +9,16 @@ pub trait PairCursor: Send {
     /// The next key and value, valid until the next call; `None` at the end.
     ///
     /// # Errors
-    /// The engine cannot be read. The cursor is then of no further use.
+    /// The engine cannot be read. The cursor must not be used afterwards.
     fn next_pair(&mut self) -> Result<Option<(&[u8], &[u8])>, Error>;
 }
 
 /// The pairs of one span after the other. Each span is as of some moment since the cursor was opened.
 pub trait SpanCursor: Iterator<Item = Result<Pair, Error>> {
-    /// Goes on with the pairs of `span`, which lies within the cursor's bounds and behind all spans before.
+    /// Continues with the pairs of `span`, which lies within the cursor's bounds and after all earlier spans.
     ///
     /// # Errors
-    /// The engine cannot be read. The cursor is then of no further use.
+    /// The engine cannot be read. The cursor must not be used afterwards.
     fn seek(&mut self, span: &Span) -> Result<(), Error>;
 }
 

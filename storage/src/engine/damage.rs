@@ -1,21 +1,21 @@
-//! An engine's reports on tables that are not as they were written, and on the scrub that looks for them.
+//! An engine's reports on corrupt tables, and on the scrub that looks for them.
 
 use crate::{Keyspace, Span};
 
-/// A table that a read, a compaction or the scrub has found damaged. Reads go on in the sound blocks. The table stays
-/// until all of `spans` are discarded, since the older values that it hides would come back.
+/// A table that a read, a compaction or the scrub has found damaged. Its intact blocks are still read. The table stays
+/// until all of `spans` are discarded, since the older values that it hides would otherwise come back.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Damage {
     /// The number of the table, which names its file.
     pub table: u64,
     /// The keyspace of its keys.
     pub keyspace: Keyspace,
-    /// The engine keys that the table still decides about, ascending.
+    /// The spans of engine keys for which the table is still in use, ascending.
     pub spans: Vec<Span>,
 }
 
 impl Damage {
-    /// Whether the table reaches into the data of a range with this span.
+    /// Whether the table overlaps the data of a range with this span.
     #[must_use]
     pub fn concerns(&self, range: &Span) -> bool {
         let range = range.in_keyspace(self.keyspace);
@@ -23,7 +23,7 @@ impl Damage {
     }
 }
 
-/// How far the newest scrub has come.
+/// The progress of the latest scrub.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ScrubProgress {
     /// When the scrub began, in microseconds since 1970; 0 if there was none.
@@ -34,7 +34,7 @@ pub struct ScrubProgress {
     pub left_bytes: u64,
 }
 
-/// The rest of `spans` without `gone`, which is not empty, in the same order.
+/// Subtracts the non-empty span `gone` from `spans`, keeping their order.
 pub(crate) fn without(spans: Vec<Span>, gone: &Span) -> Vec<Span> {
     let pieces = spans.into_iter().flat_map(|span| {
         let before = Span::new(span.start.clone(), gone.start.clone().min(span.end.clone()));

@@ -10,16 +10,16 @@
 //!
 //! Inside fjall a batch becomes visible key by key, to plain lookups and even to a fjall snapshot that is taken while a
 //! flush ends (the flush publishes a newer sequence number than that of the batch). A reader could then find neither an
-//! intent nor the value that it became. So `batches` counts up before and after each batch: odd means that one is being
-//! applied. What was read or taken at an even count that has not changed is whole; at an odd count readers use the
-//! snapshot that the writer took before it began.
+//! intent nor the value that it became. So `batches` is incremented before and after each batch: odd means that one is
+//! being applied. A read or snapshot is consistent if the count was even and did not change meanwhile. At an odd count
+//! readers use the snapshot that the writer took before it began.
 //!
 //! fjall limits writers by sleeping (hundreds of milliseconds under heavy load): write from the apply thread only.
 //!
-//! A journal that is damaged in its middle is cut there by fjall without a word. Keyspaces that were flushed would then
-//! be ahead of the others, so every batch also writes one key of a sixth fjall keyspace, `batch`, and opening compares
-//! its newest sequence number with those of all tables. What was cut from all keyspaces alike is a prefix again; the
-//! range layer finds out if it is shorter than the last checkpoint, because its applied index is then older than the
+//! fjall silently truncates a journal that is damaged in its middle. Keyspaces that were flushed would then be ahead of
+//! the others, so every batch also writes one key of a sixth fjall keyspace, `batch`, and opening compares its newest
+//! sequence number with those of all tables. If all keyspaces lost the same batches, the rest is a prefix again. The
+//! range layer notices if that is shorter than the last checkpoint, because its applied index is then older than the
 //! beginning of the Raft log.
 //!
 //! Invariant: readers never wait for a writer.
@@ -35,10 +35,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering, fence};
 
-/// Journal bytes after which the oldest memtables are flushed so that journals can go; bounds recovery time.
+/// Journal bytes after which the oldest memtables are flushed so that journals can be deleted; bounds recovery time.
 const JOURNAL_BYTES: u64 = 64 << 20;
-/// Threads that flush and compact. With several, fjall reserves one for flushes: as long as a compaction is due that the
-/// others have no time for, it takes that task out of the queue and puts it back, without a pause.
+/// Threads that flush and compact. With several, fjall reserves one for flushes, and that one busy-loops: while a
+/// compaction is due that the others have no time for, it keeps taking that task out of the queue and putting it back.
 const WORKERS: usize = 1;
 /// Table files kept open.
 const OPEN_FILES: usize = 256;
@@ -48,8 +48,8 @@ const EVERY_BATCH: &str = "batch";
 /// How much memory an engine on disk may use.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EngineSettings {
-    /// Memory for what was read, in bytes: a half for blocks of all keyspaces, a half for single keys of the data keyspace.
-    /// Filters and indexes of tables take up to an eighth of it besides.
+    /// Bytes of the read caches: half for blocks of all keyspaces, half for single keys of the data keyspace. Filters
+    /// and indexes of tables take up to an eighth of this in addition.
     pub cache_bytes: u64,
     /// Size at which the memtable of the data keyspace is flushed, in bytes; the others take a half or a quarter of
     /// it. Fixed when the directory is created. Up to five memtables of a keyspace can exist while flushes lag.
@@ -83,7 +83,7 @@ pub struct DiskEngine {
     path: PathBuf,
     /// Odd while a batch is being applied; see the head of this file.
     batches: AtomicU64,
-    /// Newest values of the data keyspace.
+    /// A cache of the newest values of the data keyspace.
     recall: Recall,
     /// The state before the batch that is being applied. Held to exchange or clone the snapshot, never longer.
     before_batch: RwLock<Option<Snapshot>>,
@@ -144,7 +144,7 @@ impl DiskEngine {
         }
     }
 
-    /// Whether no batch was begun or ended since `count` was read.
+    /// Whether no batch has begun or ended since `count` was read.
     fn is_unchanged(&self, count: u64) -> bool {
         fence(Ordering::Acquire);
         self.batches.load(Ordering::Relaxed) == count
@@ -154,7 +154,7 @@ impl DiskEngine {
         map_error(error, &self.path, "reading")
     }
 
-    /// The writes as fjall takes them, and the one that takes part in every batch.
+    /// Converts the writes to a fjall batch, and adds the write that is part of every batch.
     fn batch(&self, ops: Vec<Op>) -> fjall::OwnedWriteBatch {
         let mut batch = fjall::OwnedWriteBatch::with_capacity(self.database.clone(), ops.len() + 1);
         batch.insert(&self.every_batch, EVERY_BATCH, Vec::new());
@@ -186,7 +186,7 @@ fn open_database(path: &Path, settings: &EngineSettings) -> fjall::Result<(Datab
     keyspaces.map(|keyspaces| (database, keyspaces, every_batch)).map_err(|_| fjall::Error::Unrecoverable)
 }
 
-/// Refuses tables that hold a later batch than the newest one of which all keyspaces know.
+/// Fails if a table holds a later batch than the newest one that all keyspaces have.
 fn check_level(keyspaces: &Keyspaces, every_batch: &fjall::Keyspace, path: &Path) -> Result<(), Error> {
     let newest = every_batch.tree.get_highest_seqno();
     let ahead = keyspaces.iter().find(|keyspace| keyspace.tree.get_highest_persisted_seqno() > newest);
@@ -199,9 +199,9 @@ fn check_level(keyspaces: &Keyspaces, every_batch: &fjall::Keyspace, path: &Path
     }
 }
 
-/// fjall takes a directory without its `version` file for a new one, and then stumbles over the files that are there.
-/// The version file is written before the first keyspace: if a keyspace exists, the file was lost; if none does, a
-/// crash interrupted the creation and nothing was stored yet.
+/// fjall treats a directory without its `version` file as new, and then fails on the files that are there. The version
+/// file is written before the first keyspace: if a keyspace exists, the file was lost; if none does, a crash
+/// interrupted the creation and nothing was stored yet.
 fn check_version_marker(path: &Path) -> Result<(), Error> {
     // A power failure during the first start may leave the file without its content.
     let is_written = path.join("version").metadata().is_ok_and(|file| file.len() > 0);
@@ -215,7 +215,7 @@ fn check_version_marker(path: &Path) -> Result<(), Error> {
 }
 
 impl Engine for DiskEngine {
-    /// fjall does not tell when it is going to sleep.
+    /// Always true: fjall gives no warning before it stalls a writer.
     fn is_behind(&self) -> bool {
         true
     }

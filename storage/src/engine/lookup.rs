@@ -1,4 +1,4 @@
-//! Values of many ascending keys: by one scan while they lie close together, one by one where they do not.
+//! Looks up many ascending keys: by one scan while they lie close together, one by one where they do not.
 
 use super::{EngineView, Pair, Pairs};
 use crate::{Error, Keyspace, Span};
@@ -7,7 +7,7 @@ use std::cmp::Ordering;
 
 /// Steps of a scan that cost about as much as one lookup.
 const LOOKUP_STEPS: usize = 8;
-/// Steps that a scan may have saved up for a gap between two keys.
+/// Maximum steps that a scan may save up to cross a gap between two keys.
 const MOST_CREDIT: usize = 64;
 
 /// Looks up ascending keys of a span.
@@ -15,11 +15,12 @@ pub struct SortedLookup<'a> {
     view: &'a dyn EngineView,
     keyspace: Keyspace,
     span: Span,
-    /// The scan, and the pair at which it stands.
+    /// The open scan, and its current pair.
     scan: Option<(Pairs<'a>, Option<Pair>)>,
     /// Steps that the scan may take before single lookups would have been cheaper.
     credit: usize,
-    /// Single lookups before the next scan, and how many follow if that does not pay either.
+    /// The number of single lookups before the next scan, and the number that follow if that scan does not pay off
+    /// either.
     singles: usize,
     penalty: usize,
 }
@@ -29,7 +30,7 @@ impl<'a> SortedLookup<'a> {
         SortedLookup { view, keyspace, span, scan: None, credit: 0, singles: 0, penalty: 0 }
     }
 
-    /// The value of a key of the span that is greater than the one before.
+    /// The value of a key in the span, which must be greater than the previous key.
     ///
     /// # Errors
     /// The engine cannot be read.

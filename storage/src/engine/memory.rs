@@ -23,7 +23,7 @@ type Map = OrdMap<Bytes, Bytes>;
 
 /// Bytes that a pair costs besides its key and value: a rough figure for [`Engine::size`].
 const PAIR_OVERHEAD: u64 = 96;
-/// Pairs that a scan takes out of the map first; later steps take more.
+/// The number of pairs that a scan fetches in its first step; later steps fetch more.
 const FIRST_STEP: usize = 8;
 /// Pairs that one step of a scan takes at most.
 const MAX_STEP: usize = 256;
@@ -60,12 +60,12 @@ impl Maps {
     }
 }
 
-/// What a crash may leave, kept only on request.
+/// The states that a crash may leave, kept only on request.
 #[derive(Debug, Default)]
 struct CrashTrack {
     persisted: Maps,
     later: Vec<Maps>,
-    /// How many of them were there when the durable state was last asked for.
+    /// The length of `later` when the durable state was last asked for.
     asked: usize,
 }
 
@@ -99,7 +99,8 @@ impl MemoryEngine {
         MemoryEngine::holding(Maps::default(), Rot::default())
     }
 
-    /// The same engine for crashes that keep no batch after the last persist: its memory does not grow with the batches.
+    /// Makes the engine remember only its newest unpersisted state, so that its memory does not grow with the batches.
+    /// For crashes that keep no batch after the last persist.
     #[must_use]
     pub fn coarse(mut self) -> MemoryEngine {
         self.state.get_mut().is_coarse = true;
@@ -111,9 +112,9 @@ impl MemoryEngine {
         MemoryEngine { state: RwLock::new(State { now: maps, track: Some(track), is_coarse: false, rot }) }
     }
 
-    /// What a restart finds after the process died now: the state of the last persist and the first `keep` batches
-    /// after it (all of them if there are fewer). The new engine tracks crashes too. Without crash tracking nothing
-    /// survives.
+    /// The engine that a restart would find if the process died now: the state of the last persist and the first `keep`
+    /// batches after it (all of them if there are fewer). The new engine tracks crashes too. Without crash tracking
+    /// nothing survives.
     pub fn crash(&self, keep: usize) -> MemoryEngine {
         let state = self.state.read();
         let Some(track) = &state.track else {
@@ -123,18 +124,18 @@ impl MemoryEngine {
         MemoryEngine::holding(kept.unwrap_or(&track.persisted).clone(), state.rot.clone())
     }
 
-    /// Acts from now on, also after crashes, as if it had this table on a disk, and the keys of `block` in it could not be read.
-    /// The damage is found by a read of them, or by a scrub.
+    /// Simulates a damaged table in which the keys of `block` cannot be read, from now on and across crashes. The
+    /// damage is found by a read of those keys, or by a scrub.
     pub fn rot(&self, table: Damage, block: Span) {
         self.state.write().rot.add(table, block);
     }
 
-    /// Whether such a table is left, found or not.
+    /// Whether a simulated damaged table is left, found or not.
     pub fn has_rot(&self) -> bool {
         !self.state.read().rot.is_empty()
     }
 
-    /// The first part of [`Engine::discard`]: such tables lose the span.
+    /// The first part of [`Engine::discard`]: removes the span from the simulated damaged tables.
     pub fn discard_rot(&self, keyspace: Keyspace, span: &Span) {
         self.state.write().rot.discard(keyspace, span);
     }
@@ -194,7 +195,7 @@ impl Engine for MemoryEngine {
         Ok(())
     }
 
-    /// With crash tracking, what was written before the last call: a disk lags behind, too.
+    /// With crash tracking, the state as of the previous call, because a real disk lags behind too.
     fn settled(&self) -> Result<Box<dyn EngineView>, Error> {
         let mut state = self.state.write();
         let State { now, track, rot, .. } = &mut *state;

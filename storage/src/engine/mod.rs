@@ -11,9 +11,9 @@
 //! | `disk.rs` | directories of format 1: fjall |
 //! | `memory.rs` | nodes without a directory, tests, simulation |
 //!
-//! `copy.rs` brings the state of one into another, for directories of format 1. `sample.rs` estimates the size of a span.
-//! `lookup.rs` reads many ascending keys. `cursor.rs` lends the pairs of a long scan, and reads many ascending spans.
-//! `damage.rs` describes damaged tables, and `rot.rs` gives the engine in memory some.
+//! `copy.rs` copies one engine into another, for directories of format 1. `sample.rs` estimates the size of a span.
+//! `lookup.rs` reads many ascending keys. `cursor.rs` has cursors for long scans and for many ascending spans.
+//! `damage.rs` describes damaged tables, and `rot.rs` simulates them for the engine in memory.
 //!
 //! Readers see the newest batches; a scan sees the state of the moment when it began. Reads never block on writes.
 //!
@@ -50,7 +50,7 @@ pub use sample::Sample;
 pub enum Op {
     /// Sets `key` to `value`.
     Put {
-        /// Which map.
+        /// The keyspace to write to.
         keyspace: Keyspace,
         /// The engine key.
         key: Vec<u8>,
@@ -59,7 +59,7 @@ pub enum Op {
     },
     /// Removes `key`; nothing happens if it is absent.
     Delete {
-        /// Which map.
+        /// The keyspace to delete from.
         keyspace: Keyspace,
         /// The engine key.
         key: Vec<u8>,
@@ -72,24 +72,24 @@ pub type Pair = (Bytes, Bytes);
 /// An iterator over pairs in key order (or descending order).
 pub type Pairs<'a> = Box<dyn Iterator<Item = Result<Pair, Error>> + Send + 'a>;
 
-/// Batches of writes that are made while they are read.
+/// Batches of writes that are produced lazily.
 pub type Batches<'a> = &'a mut dyn Iterator<Item = Result<Vec<Op>, Error>>;
 
-/// Work of an engine that waits for the disk, for a thread of its own.
+/// Background work of an engine that waits for the disk, and so gets its own thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Duty {
-    /// Writing out what is in memory: short, and the writer may wait for it.
+    /// Writing memtables to disk. It is short, and the writer may wait for it.
     Flush,
-    /// Keeping what is on disk in order: long.
+    /// Merging tables on disk, which takes long.
     Compact,
 }
 
-/// Keys that one batch of [`Engine::discard`] deletes.
+/// Maximum keys that one batch of [`Engine::discard`] deletes.
 const DISCARDED: usize = 4096;
 /// Longest key that an engine on disk stores.
 const MAX_KEY_BYTES: usize = u16::MAX as usize;
 
-/// Refuses keys that are not stored on disk.
+/// Refuses keys that an engine on disk cannot store.
 fn check_keys(ops: &[Op]) -> Result<(), Error> {
     check_lengths(ops.iter().map(|(Op::Put { key, .. } | Op::Delete { key, .. })| key.len()))
 }
@@ -129,7 +129,7 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// The pairs of `span`, descending, as of now.
     fn scan_reverse<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a>;
 
-    /// The pairs of [`Engine::scan`], lent. It costs more to open, and less for each pair.
+    /// The pairs of [`Engine::scan`], borrowed. It costs more to open, and less for each pair.
     fn cursor<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Box<dyn PairCursor + 'a> {
         Box::new(cursor::Lending::new(self.scan(keyspace, span)))
     }
@@ -156,18 +156,18 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// Makes every batch written so far durable.
     fn persist(&self) -> Result<(), Error>;
 
-    /// The state that is durable: no crash from now on leaves an older one. Only what it holds may go from the redo log.
-    /// It may lag behind the newest state: an engine begins to write out what an earlier call found not to be durable.
+    /// The durable state: no later crash leaves an older one. Only the entries that it holds may be cut from the redo
+    /// log. It may lag behind the newest state; each call starts flushing whatever the previous call found not durable.
     fn settled(&self) -> Result<Box<dyn EngineView>, Error>;
 
     /// Removes all keys of `span`, which must not be written meanwhile. Not atomic: a crash may leave a part of them.
-    /// A damaged table is no obstacle, and loses the span.
+    /// It also works on a damaged table.
     fn discard(&self, keyspace: Keyspace, span: &Span) -> Result<(), Error> {
         discard_by_keys(self, keyspace, span)
     }
 
-    /// Takes in many new keys, keyspace by keyspace and ascending, into spans that hold none and are not written meanwhile.
-    /// Not atomic: a crash may leave a part of them.
+    /// Bulk-loads new keys, keyspace by keyspace and ascending, into spans that are empty and are not written
+    /// meanwhile. Not atomic: a crash may leave a part of them.
     fn ingest(&self, batches: Batches<'_>) -> Result<(), Error> {
         for batch in batches {
             self.write(batch?)?;
@@ -202,7 +202,7 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
         false
     }
 
-    /// Whether much disk space waits for the next flush, which two calls of [`Engine::settled`] bring about.
+    /// Whether the next flush would free much disk space. Two calls of [`Engine::settled`] trigger one.
     fn has_garbage(&self) -> bool {
         false
     }
@@ -212,16 +212,16 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
         Vec::new()
     }
 
-    /// Begins to check all tables anew; `now` is in microseconds since 1970.
+    /// Starts a new check of all tables; `now` is in microseconds since 1970.
     fn begin_scrub(&self, _now: u64) {}
 
-    /// Checks the next few megabytes, if a scrub is under way; returns the bytes that were read. What it finds is no error, but
-    /// shows in [`Engine::damage`].
+    /// Checks the next few megabytes, if a scrub is running; returns the bytes that were read. Damage is not returned
+    /// as an error, but listed in [`Engine::damage`].
     fn scrub(&self) -> Result<u64, Error> {
         Ok(0)
     }
 
-    /// How far the newest scrub has come, of this process or an earlier one.
+    /// The progress of the latest scrub, begun by this process or an earlier one.
     fn scrub_progress(&self) -> ScrubProgress {
         ScrubProgress::default()
     }

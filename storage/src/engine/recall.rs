@@ -1,4 +1,4 @@
-//! Values of single keys that were looked up or written lately, outside of any block.
+//! A cache of the values of single keys that were recently looked up or written, separate from the block cache.
 //!
 //! A lookup in the tree compares keys in every memtable, asks a filter per table and unpacks a block: many times the work
 //! of a hash map. The cache holds what the newest state of the engine says, also that a key is absent.
@@ -8,8 +8,8 @@
 //!                 └─► read the tree ─► `fill`: no batch begun since 20? keep a copy       (under `filling`, shared)
 //!   writer   batch 21 begins ─► `begin_batch`: wait for fills in progress, update what is cached ─► tree ─► published
 //! ```
-//! A reader that fills has seen that no batch has begun, or sees that one has; so nothing older than a batch is put into the
-//! cache after the batch has updated it.
+//! A reader fills the cache only if it sees that no batch has begun since its read. So a value older than a batch never
+//! enters the cache after that batch has updated it.
 
 use super::Op;
 use crate::{Keyspace, Span};
@@ -17,18 +17,18 @@ use bytes::Bytes;
 use parking_lot::RwLock;
 use quick_cache::sync::{Cache, DefaultLifecycle};
 
-/// What an entry costs beside its key and value: its place in the map and in the queue, and two allocations.
+/// The bytes of an entry besides its key and value: its slots in the map and in the queue, and two allocations.
 const OVERHEAD: u64 = 160;
-/// Bytes of an entry, as expected: only the map's first size depends on it.
+/// The expected bytes of an entry. Only the map's initial size depends on it.
 const TYPICAL: u64 = 512;
 
-/// A longer value is not kept: to copy it costs more than to find it again, and it would take the place of hundreds.
+/// Longer values are not cached: copying one costs more than finding it again, and it would evict hundreds.
 const LONGEST: usize = 64 << 10;
 
 #[derive(Clone, Debug)]
 struct Weigher;
 
-/// What is known of a key, and since which batch.
+/// The batch since which an entry is valid, and the key's value, if any.
 type Known = (u64, Option<Bytes>);
 
 impl quick_cache::Weighter<Bytes, Known> for Weigher {
@@ -40,7 +40,7 @@ impl quick_cache::Weighter<Bytes, Known> for Weigher {
 /// Newest values by key; see the head of this file.
 pub(super) struct Recall {
     values: Cache<Bytes, Known, Weigher, ahash::RandomState>,
-    /// Held shared to put what was read into the cache, never while reading; alone by the writer, for a moment.
+    /// Readers hold it shared while they insert, never while they read; the writer takes it exclusively for a moment.
     filling: RwLock<()>,
 }
 
@@ -53,12 +53,12 @@ impl Recall {
         Recall { values, filling: RwLock::new(()) }
     }
 
-    /// What is known of `key` as of `batch`: its value, or that it is absent.
+    /// The cached state of `key` as of `batch`: its value, or `Some(None)` if it is absent.
     pub fn get(&self, key: &[u8], batch: u64) -> Option<Option<Bytes>> {
         self.values.get(key).filter(|(since, _)| *since <= batch).map(|(_, value)| value)
     }
 
-    /// Keeps what was read of `key` as of `batch`, if that is still the newest state.
+    /// Caches the value that was read for `key` as of `batch`, if that is still the newest state.
     pub fn fill(&self, key: &[u8], value: Option<&Bytes>, batch: u64, is_newest: impl FnOnce() -> bool) {
         if value.is_some_and(|value| value.len() > LONGEST) {
             return;
@@ -70,9 +70,9 @@ impl Recall {
         }
     }
 
-    /// `batch` has begun and writes this. Cached keys are updated with its writes; other keys are not added.
+    /// Updates the cached keys with the writes of `batch`, which has begun. Other keys are not added.
     pub fn begin_batch(&self, ops: &[Op], batch: u64) {
-        // A reader that is putting in what it read before the batch ends first.
+        // Wait for readers that are inserting values from before the batch.
         drop(self.filling.write());
         for op in ops {
             let (key, value) = match op {
@@ -82,24 +82,24 @@ impl Recall {
             };
             if self.values.contains_key(key.as_slice()) {
                 let (key, value) = copy(key, value);
-                // If it was evicted meanwhile, nothing is known of it, which is right as well.
+                // If the key was evicted meanwhile, it stays uncached, which is correct too.
                 drop(self.values.replace(key, (batch, value), true));
             }
         }
     }
 
-    /// Forgets keys that the batch which has begun writes in a block.
+    /// Evicts keys that the current batch writes as part of a block.
     pub fn forget<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
         keys.for_each(|key| drop(self.values.remove(key)));
     }
 
-    /// Forgets the keys of a span; a batch has begun since they changed.
+    /// Evicts the keys of a span. A batch must have begun since they changed.
     pub fn forget_span(&self, span: &Span) {
         drop(self.filling.write());
         self.values.retain(|key, _| !span.contains(key));
     }
 
-    /// Forgets everything; a batch has begun.
+    /// Evicts everything. A batch must have begun.
     pub fn clear(&self) {
         drop(self.filling.write());
         self.values.clear();

@@ -1,4 +1,4 @@
-//! Damaged tables of the engine in memory, so that simulations meet what `lsm/damage.rs` does on a disk.
+//! Simulated damaged tables for the engine in memory, which behave like those of `lsm/damage.rs` on a disk.
 
 use super::damage::{Damage, without};
 use crate::{Error, Keyspace, Span};
@@ -19,7 +19,7 @@ struct Rotten {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Rot(Vec<Rotten>);
 
-/// The part of a block that a read comes to first.
+/// The part of a bad block that a read reaches first.
 pub(super) struct BadBlock {
     pub(super) keys: Span,
     found: Arc<AtomicBool>,
@@ -41,7 +41,7 @@ impl Rot {
         self.0.push(Rotten { table, block: vec![block], found: Arc::default() });
     }
 
-    /// The first bad block on the way through `span`.
+    /// The first bad block that a scan of `span` reaches.
     pub(super) fn first(&self, keyspace: Keyspace, span: &Span, reverse: bool) -> Option<BadBlock> {
         let tables = self.0.iter().filter(|rotten| rotten.table.keyspace == keyspace);
         let blocks = tables.flat_map(|rotten| {

@@ -1,8 +1,8 @@
 //! Keeps the logs of one process apart in raft-engine's cache of blocks.
 //!
-//! raft-engine keeps the block of entries that a *thread* has read last, and knows it by queue, file number, offset and
-//! length. Two logs number their files alike, so a thread that reads both (several nodes in one process, or a log that was
-//! closed and opened again) could be given the entries of one as those of the other, and a purge would write them down.
+//! raft-engine caches the block of entries that a *thread* has read last, keyed by queue, file number, offset and
+//! length. Two logs number their files alike, so a thread that reads both (several nodes in one process, or a log that
+//! was closed and opened again) could get the entries of one for those of the other, and a purge would persist them.
 //!
 //! So a thread belongs to the first log that reads entries on it. Other logs read there through a thread of their own, which
 //! begins with an empty cache. The threads of a store serve one log only and never pay for this.
@@ -11,16 +11,16 @@ use std::cell::RefCell;
 use std::sync::{Arc, Weak};
 
 thread_local! {
-    /// The log whose blocks this thread may have in its cache. A weak pointer keeps the address from being used again.
+    /// The log whose blocks this thread may have in its cache. A weak pointer keeps the address from being reused.
     static OWNER: RefCell<Option<Weak<()>>> = const { RefCell::new(None) };
 }
 
-/// One log, as threads know it.
+/// The identity of one log, for the threads that read it.
 #[derive(Debug, Default)]
 pub(super) struct BlockCache(Arc<()>);
 
 impl BlockCache {
-    /// Runs `read`, in which raft-engine reads entries, where no block of another log is in the cache.
+    /// Runs `read`, which reads entries through raft-engine, on a thread whose cache holds no block of another log.
     pub(super) fn reading<T: Send>(&self, read: impl FnOnce() -> T + Send) -> T {
         if self.owns_thread() {
             return read();

@@ -15,7 +15,7 @@ pub fn only_truncates(batch: &LogBatch) -> bool {
         && batch.groups.iter().all(|group| group.entries.is_empty() && group.hard_state.is_none() && !group.reset)
 }
 
-/// Refuses entries with a gap: among themselves, behind the group's last entry, or before its first.
+/// Refuses entries with a gap: among themselves, after the group's last entry, or before its first.
 pub fn check_append(group: &GroupAppend, bounds: Option<(u64, u64)>) -> Result<(), Error> {
     let Some(first) = group.entries.first().map(|entry| entry.index) else {
         return Ok(());

@@ -12,8 +12,8 @@
 //! node. Damage found by a checksum is refused, with one exception: a batch that was torn while it was written is cut off,
 //! since it was never acknowledged ([`super::torn`] proves that).
 //!
-//! A read looks up where its entries stand and then reads the files; a purge may move the entries and recycle the files in
-//! between. The read notices that the oldest file has changed, and begins again.
+//! A read looks up the location of its entries and then reads the files; a purge may move the entries and recycle the
+//! files in between. The read then notices that the oldest file has changed, and starts over.
 //!
 //! Invariant: batches are written one after the other, each durable before the next begins.
 
@@ -36,9 +36,9 @@ use std::sync::Arc;
 
 /// Key of a group's hard state among its key-values.
 const HARD_STATE_KEY: &[u8] = b"hard";
-/// What belongs to the store lies in this group, which no range has.
+/// The group that holds the store's own values; no range has this id.
 const STORE_GROUP: u64 = 0;
-/// Key of [`LogStore::granted`] there.
+/// The key of [`LogStore::granted`] in that group.
 const GRANTED_KEY: &[u8] = b"granted";
 /// Most bytes of entries that one read returns, whatever the caller allows.
 const MAX_READ_BYTES: u64 = 1 << 30;
@@ -60,7 +60,7 @@ impl Default for LogSettings {
     }
 }
 
-/// Tells raft-engine which entries a log has.
+/// Tells raft-engine the type of the log's entries.
 struct Entries;
 
 impl MessageExt for Entries {
@@ -71,7 +71,7 @@ impl MessageExt for Entries {
     }
 }
 
-/// What readers need beside the files.
+/// The in-memory state that readers need besides the files.
 #[derive(Debug)]
 struct Recent {
     tail: Tail,
@@ -120,7 +120,7 @@ impl DiskLog {
             let before = oldest();
             let mut entries = Vec::new();
             let found = self.engine.fetch_entries_to::<Entries>(range.0, low, high, Some(max_bytes), &mut entries);
-            // Files only ever go from the front, and before they are written again.
+            // Files are only removed from the front, and before they are reused.
             if oldest() == before {
                 return found.map(|_| entries);
             }
@@ -143,7 +143,7 @@ impl DiskLog {
         }
     }
 
-    /// Writes the batch behind the waiting truncations. The caller holds `failure`.
+    /// Writes the waiting truncations, then the batch. The caller holds `failure`.
     fn write(&self, batch: LogBatch) -> Result<(), Error> {
         let mut encoded = raft_engine::LogBatch::with_capacity(batch.groups.len() * 2);
         {
@@ -333,7 +333,7 @@ fn prepare(path: &Path) -> Result<(), Error> {
 
 fn map_open_error(error: raft_engine::Error, path: &Path) -> Error {
     match error {
-        // Recovery cuts a broken file, which fails for the older ones because they are open for reading only.
+        // Recovery truncates a broken file, which fails for the older ones because they are open for reading only.
         raft_engine::Error::Io(source) if source.kind() == ErrorKind::InvalidInput => {
             Error::Damaged(format!("{}: an older file is broken ({source})", path.display()))
         }

@@ -87,7 +87,7 @@ impl Read for Cursor {
 impl Write for Cursor {
     fn write(&mut self, bytes: &[u8]) -> Result<usize> {
         self.file.0.write_all_at(bytes, self.offset).map_err(|error| match error.kind() {
-            // raft-engine knows a full disk by this word, and then goes on in a recycled file.
+            // raft-engine recognizes a full disk by this word, and then continues in a recycled file.
             ErrorKind::StorageFull => Error::new(ErrorKind::StorageFull, "nospace"),
             _ => error,
         })?;

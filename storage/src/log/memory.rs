@@ -78,8 +78,8 @@ impl MemoryLog {
         MemoryLog::default()
     }
 
-    /// What a restart finds after the process died now: everything that was appended with `sync`, without the
-    /// truncations that were not.
+    /// The log that a restart would find if the process died now: everything appended with `sync`, but not the unsynced
+    /// truncations.
     pub fn crash(&self) -> MemoryLog {
         let mut groups = self.groups.read().clone();
         for group in groups.values_mut() {

@@ -1,6 +1,6 @@
 //! The Raft log of a store: entries and hard states of all its groups, in one sequence of files.
 //!
-//! One [`LogBatch`] carries what many groups have to say and costs one write and one fsync. When [`LogStore::append`]
+//! One [`LogBatch`] carries the writes of many groups and costs one write and one fsync. When [`LogStore::append`]
 //! has returned, the batch is durable; if the process dies before, all of it or none of it is found again.
 //!
 //! Invariant: nothing is acknowledged (vote, append, client) before `append` returned.
@@ -21,7 +21,7 @@ mod zeroed;
 pub use disk::{DiskLog, LogSettings};
 pub use memory::MemoryLog;
 
-/// What the groups of one store append together.
+/// The writes that the groups of one store append together.
 #[derive(Clone, Debug, Default)]
 pub struct LogBatch {
     /// One element per group that has something to write.
@@ -35,9 +35,9 @@ pub struct LogBatch {
 /// A value that belongs to the whole store, and that only the store decodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Note {
-    /// The newest life, with its count of batches.
+    /// The store's current life, with its count of batches.
     Life,
-    /// The lives before it.
+    /// The store's earlier lives.
     EarlierLives,
     /// The marks of other nodes.
     Peers,
@@ -46,7 +46,7 @@ pub enum Note {
 /// One group's part of a [`LogBatch`].
 #[derive(Clone, Debug)]
 pub struct GroupAppend {
-    /// Whose log.
+    /// The range whose log is written.
     pub range: RangeId,
     /// New entries, ascending and gapless; they replace any entry with an index >= the first one's.
     pub entries: Vec<Entry>,
@@ -67,8 +67,8 @@ impl GroupAppend {
 
 /// The log of one store.
 pub trait LogStore: Send + Sync + std::fmt::Debug + 'static {
-    /// Appends and fsyncs, or fails for good: after an error the log is poisoned and the node must stop.
-    /// `sync = false` leaves out the fsync; only truncations may use it.
+    /// Appends and fsyncs. A failure is permanent: the log is poisoned and the node must stop. `sync = false` leaves
+    /// out the fsync; only truncations may use it.
     fn append(&self, batch: LogBatch, sync: bool) -> Result<(), Error>;
 
     /// Entries `[low, high)` of a group, at most about `max_bytes` but at least one.

@@ -4,10 +4,10 @@
 //!   groups   r1: [7 8 9]   r2: [41]        each a gapless suffix of the group's log
 //!   order    r1/7 r1/8 r2/41 r1/9          in order of append; the oldest is evicted first
 //! ```
-//! Entries that leave a group early (overwritten, truncated) keep their place in `order` until it is their turn, so the
+//! Entries that leave a group early (overwritten, truncated) stay in `order` until their turn for eviction, so the
 //! bytes counted are never less than the bytes held.
 //!
-//! Invariant: what is held of a group ends with the group's last entry.
+//! Invariant: the cached entries of a group end with the group's last entry.
 
 use super::GroupAppend;
 use super::check::entry_bytes;
@@ -35,7 +35,7 @@ impl Tail {
         self.groups.get(&range)
     }
 
-    /// Takes over what was appended.
+    /// Caches the entries that were appended.
     pub fn append(&mut self, group: GroupAppend) {
         let range = group.range;
         if group.reset {

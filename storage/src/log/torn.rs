@@ -1,20 +1,20 @@
-//! Tells a torn tail of the log from damage in its middle, before raft-engine opens it.
+//! Distinguishes a torn tail of the log from damage in its middle, before raft-engine opens it.
 //!
-//! When raft-engine meets a broken batch in its newest file it cuts the file there. That is right for the batch that was
-//! being written when the process died, and wrong for one that was acknowledged. Batches are written one after the
-//! other, each fsynced before the next: a whole batch *behind* a broken one proves that the broken one was durable
-//! once, so it is damage and the log is refused.
+//! When raft-engine finds a broken batch in its newest file, it truncates the file there. That is right for the batch
+//! that was being written when the process died, and wrong for one that was acknowledged. Each batch is fsynced before
+//! the next is written, so an intact batch *after* a broken one proves that the broken one was once durable. That is
+//! damage, and the log is refused.
 //!
 //! ```text
 //!   file    magic (53) | version u64 | alignment u64 (version 2 only) | batch ...
 //!   batch   length (7) compression (1) | offset of items u64 | entries | crc32 | items | crc32 ^ low half of file number
 //! ```
-//! The headers are big-endian, the checksums little-endian. A recycled file still holds the batches of its former life
-//! behind the newest one; they are signed with another file number and do not count.
+//! The headers are big-endian, the checksums little-endian. A recycled file still holds batches from its previous use
+//! after the newest one; they are signed with another file number and do not count.
 //!
 //! The rewrite queue (old entries that purging moved out of the way) is fsynced only when a purge ends, however much it
-//! moved, and until then everything still stands in the files that it came from. So a batch behind a broken one proves
-//! nothing there; the file `rewritten` says how far the queue was durable after the last purge ([`Rewritten`]).
+//! moved, and until then the entries also remain in their original files. So there an intact batch after a broken one
+//! proves nothing; the file `rewritten` says how far the queue was durable after the last purge ([`Rewritten`]).
 
 use crate::Error;
 use crate::directory::{read_checked, write_checked};
@@ -39,7 +39,7 @@ pub struct Rewritten {
 }
 
 impl Rewritten {
-    /// What the last purge left behind; `None` if no purge has moved anything yet.
+    /// The position that the last purge recorded; `None` if no purge has moved anything yet.
     pub fn read(dir: &Path) -> Result<Option<Rewritten>, Error> {
         let path = dir.join(REWRITTEN);
         let Some(bytes) = read_checked(&path)? else { return Ok(None) };
@@ -58,7 +58,8 @@ impl Rewritten {
         let mut bytes = Vec::new();
         let mut file = File::open(&path).map_err(reading)?;
         file.seek(SeekFrom::Start(from)).map_err(reading)?;
-        // Space behind the last batch is reserved as zeros: most purges move nothing, and see that here.
+        // The space after the last batch is reserved as zeros. Most purges move nothing, which this check detects
+        // cheaply.
         let mut next = [0; 8];
         match file.read_exact(&mut next) {
             Err(error) if error.kind() == ErrorKind::UnexpectedEof => return Ok(before),
@@ -79,14 +80,14 @@ impl Rewritten {
         Ok(Some(now))
     }
 
-    /// Refuses a rewrite queue that has lost what was durable.
+    /// Refuses a rewrite queue that has lost durable data.
     fn check(self, dir: &Path) -> Result<(), Error> {
         let Some((newest, path)) = newest(dir, REWRITE)?.filter(|(newest, _)| *newest >= self.number) else {
             let path = file_of(dir, self.number, REWRITE);
             return Err(Error::Damaged(format!("{} is missing", path.display())));
         };
         if newest > self.number {
-            // A purge that did not end began it.
+            // An unfinished purge began the newer file.
             return Ok(());
         }
         let bytes = std::fs::read(&path).map_err(|error| Error::io(format!("reading {}", path.display()), error))?;
@@ -154,13 +155,13 @@ fn newest(dir: &Path, extension: &str) -> Result<Option<(u64, PathBuf)>, Error> 
     Ok(newest)
 }
 
-/// Offset of the first broken batch (0 for the header) if a whole batch follows later.
+/// The offset of the first broken batch (0 for the header), if an intact batch follows later.
 fn broken_before_end(bytes: &[u8], number: u64) -> Option<usize> {
     let signature = number as u32;
     let start = first_batch(bytes);
     let own = if version(bytes) == Some(1) { 0 } else { signature };
     let whole = start.map_or(0, |start| whole_until(bytes, start, own));
-    // A damaged version hides which signature is right.
+    // With a damaged version field it is unknown which signature is right.
     let nothing_read = start == Some(whole);
     let is_whole = |&at: &usize| {
         batch_length(bytes, at, own).is_some() || nothing_read && batch_length(bytes, at, signature).is_some()
@@ -173,7 +174,7 @@ fn version(bytes: &[u8]) -> Option<u64> {
     bytes.strip_prefix(MAGIC).and_then(|rest| rest.first_chunk::<8>()).map(|version| u64::from_be_bytes(*version))
 }
 
-/// Where the batches begin, if the header is whole.
+/// The offset of the first batch, if the header is intact.
 fn first_batch(bytes: &[u8]) -> Option<usize> {
     match version(bytes) {
         Some(1) => Some(MAGIC.len() + 8),
@@ -182,7 +183,7 @@ fn first_batch(bytes: &[u8]) -> Option<usize> {
     }
 }
 
-/// The end of the whole batches that stand one behind the other from `start` on.
+/// The end of the run of intact batches that begins at `start`.
 fn whole_until(bytes: &[u8], start: usize, signature: u32) -> usize {
     let mut end = start;
     while let Some(length) = batch_length(bytes, end, signature) {
@@ -191,7 +192,7 @@ fn whole_until(bytes: &[u8], start: usize, signature: u32) -> usize {
     end
 }
 
-/// Length of the batch at `at`, if there is a whole one.
+/// The length of the batch at `at`, if an intact one is there.
 fn batch_length(bytes: &[u8], at: usize, signature: u32) -> Option<usize> {
     let rest = bytes.get(at..)?;
     let length_and_kind = u64::from_be_bytes(*rest.first_chunk::<8>()?);

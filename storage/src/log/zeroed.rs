@@ -1,9 +1,9 @@
 //! Log files whose space is written, not only reserved, before entries go there.
 //!
 //! Where a file has grown or was only reserved, an fsync has to write the file system's journal too, to hide the former
-//! contents of these blocks; and all syncs on that file system queue for its journal. So zeros go ahead of the entries, as
-//! in PostgreSQL (`wal_init_zero`), two mebibytes at a time. A recycled file was written before and needs none.
-//! Nor do large batches: writing their bytes twice costs more than the journal.
+//! contents of these blocks; and all syncs on that file system queue for its journal. So zeros are written ahead of the
+//! entries, as in PostgreSQL (`wal_init_zero`), two mebibytes at a time. A recycled file was written before and needs
+//! none. Nor do large batches: writing their bytes twice costs more than the journal.
 
 use super::file::{Cursor, LogFile};
 use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
@@ -12,7 +12,7 @@ use std::io::{Result, Seek, SeekFrom, Write};
 use std::path::Path;
 use std::sync::Arc;
 
-/// Mean size of recent batches from which on their space is only reserved, and how many count as recent.
+/// The mean size of recent batches from which space is only reserved, and the number of batches that count as recent.
 const LARGE_BYTES: usize = 128 << 10;
 const RECENT: usize = 4;
 
@@ -50,7 +50,7 @@ impl WriteExt for Writer {
         self.cursor.seek(SeekFrom::Start(offset as u64)).map(drop)
     }
 
-    /// Where this fails, raft-engine goes on and lets the file grow.
+    /// If this fails, raft-engine continues and lets the file grow.
     fn allocate(&mut self, offset: usize, size: usize) -> Result<()> {
         if self.mean >= LARGE_BYTES {
             return self.cursor.file.reserve(offset, size);

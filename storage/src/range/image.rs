@@ -1,4 +1,4 @@
-//! A full copy of a range, streamed to a replica that the log cannot help any more.
+//! A full copy of a range, streamed to a replica that is too far behind to catch up from the log.
 //!
 //! ```text
 //!   stream   header | pairs | pairs | ... | end              one chunk is about 256 KiB
@@ -32,13 +32,13 @@ pub struct ImageHeader {
     pub descriptor: RangeDescriptor,
     /// Index of the newest entry that the image contains.
     pub index: u64,
-    /// Its term.
+    /// The term of that entry.
     pub entry_term: u64,
     /// The leader that sends it.
     pub from: ReplicaId,
     /// The replica that it is for.
     pub to: ReplicaId,
-    /// The leader's term when the image was wanted.
+    /// The leader's term when the image was requested.
     pub term: u64,
     /// The range's floors, as suffix and value.
     pub floors: Vec<(Vec<u8>, Vec<u8>)>,
@@ -63,13 +63,13 @@ enum Part {
 /// A complete, checked image.
 #[derive(Debug)]
 pub struct Image {
-    /// What it is of.
+    /// The range and position that the image shows.
     pub header: ImageHeader,
-    /// Its size as it was received.
+    /// The image's size in bytes, as received.
     pub bytes: usize,
     /// The chunks with the data.
     pairs: Spool,
-    /// Its place among those that a node takes in: given back when it is in the engine, or dropped.
+    /// The permit that limits how many images a node receives at once; released when this one is installed or dropped.
     pub room: Option<OwnedSemaphorePermit>,
 }
 
@@ -105,10 +105,10 @@ pub enum ImageError {
     /// The image is larger than the receiver takes.
     #[error("an image is larger than {0} bytes")]
     TooLarge(usize),
-    /// There is no place for it.
+    /// The receiver has no space for the image.
     #[error("an image has no place here: {0}")]
     NoRoom(Error),
-    /// The end says another number of pairs.
+    /// The final chunk announces a different number of pairs.
     #[error("an image ended after {found} of {expected} pairs")]
     Short {
         /// Pairs announced.
@@ -136,7 +136,7 @@ impl ImageReader {
     /// the range, or not with that member.
     ///
     /// # Errors
-    /// What the view's reads fail with.
+    /// Any read error of the view.
     pub fn open(
         view: Box<dyn EngineView>,
         range: RangeId,
@@ -162,7 +162,7 @@ impl ImageReader {
     /// The next chunk to send; `None` after the last one.
     ///
     /// # Errors
-    /// What the view's reads fail with.
+    /// Any read error of the view.
     pub fn next_chunk(&mut self) -> Result<Option<Vec<u8>>, Error> {
         if let Some(header) = self.header.take() {
             return Ok(Some(self.seal(&Part::Header(header))));
@@ -234,7 +234,7 @@ impl ImageWriter {
         ImageWriter { limit, header: None, spool, bytes: 0, chunk: 0, pairs: 0 }
     }
 
-    /// What the image is of, once the first chunk was accepted.
+    /// The image's header, once the first chunk was accepted.
     pub fn header(&self) -> Option<&ImageHeader> {
         self.header.as_ref()
     }
@@ -242,7 +242,7 @@ impl ImageWriter {
     /// Takes the next chunk; returns the image after its last one.
     ///
     /// # Errors
-    /// Why the stream is not a valid image; the writer is of no use afterwards.
+    /// The stream is not a valid image; the writer must not be used afterwards.
     pub fn push(&mut self, chunk: &[u8]) -> Result<Option<Image>, ImageError> {
         match self.unseal(chunk)? {
             Part::Header(header) if self.chunk == 1 => self.header = Some(header),
@@ -291,7 +291,7 @@ impl ImageWriter {
     }
 }
 
-/// The position and the content of a chunk, if it is as it was sent.
+/// The position and the content of a chunk, if its checksum matches.
 fn unseal(chunk: &[u8]) -> Option<(u32, Part)> {
     let (crc, rest) = chunk.split_first_chunk::<4>()?;
     let (position, body) = rest.split_first_chunk::<4>()?;

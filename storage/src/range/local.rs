@@ -1,4 +1,4 @@
-//! What a replica keeps about itself in [`Keyspace::Local`], under its range id.
+//! A replica's own state, stored in [`Keyspace::Local`] under its range id.
 //!
 //! ```text
 //!  suffix        value                              written
@@ -22,9 +22,9 @@ use crate::keys::local_key;
 use crate::{Engine, Error, Keyspace, Op, RangeId, ReplicaId, Span, codec};
 use std::collections::BTreeMap;
 
-/// Term of the entries that a bootstrapped or split range is thought to have.
+/// The term of the fictitious entries with which a bootstrapped or split range begins.
 pub const FIRST_TERM: u64 = 5;
-/// Index of the last of them: a replica that joins later needs an image, since these entries do not exist.
+/// The index of the last such entry. A replica that joins later needs an image, since these entries do not exist.
 pub const FIRST_INDEX: u64 = 10;
 
 /// Prefix of the suffixes that the transaction layer owns.
@@ -43,7 +43,7 @@ const UNFINISHED: &[u8] = b"unfinished";
 pub struct Position {
     /// Index of the entry.
     pub index: u64,
-    /// Its term.
+    /// The term of the entry.
     pub term: u64,
 }
 
@@ -109,7 +109,7 @@ pub fn load_view(view: &dyn EngineView, range: RangeId) -> Result<Option<(RangeD
     Ok(Some((codec::decode(&descriptor)?, Position::parse(&applied)?)))
 }
 
-/// Reads the states of all ranges that this store knows something about.
+/// Reads the states of all ranges for which this store has any.
 pub fn load_all(engine: &dyn Engine) -> Result<BTreeMap<RangeId, LocalState>, Error> {
     let mut states: BTreeMap<RangeId, LocalState> = BTreeMap::new();
     for pair in engine.scan(Keyspace::Local, &Span::new(Vec::new(), vec![0xff; 9])) {
@@ -131,10 +131,10 @@ pub fn is_empty(engine: &dyn Engine) -> Result<bool, Error> {
 }
 
 impl LocalState {
-    /// Takes in a write (`None`: a deletion) of the key with this suffix; one that is not ours changes nothing.
+    /// Applies a write (`None`: a deletion) of the key with this suffix; unknown suffixes are ignored.
     ///
     /// # Errors
-    /// [`Error::Damaged`] if the value is not what is written under this suffix.
+    /// [`Error::Damaged`] if the value is malformed.
     pub fn set(&mut self, suffix: &[u8], value: Option<&[u8]>) -> Result<(), Error> {
         match suffix {
             REPLICA => self.replica = value.map(codec::decode).transpose()?,
@@ -201,7 +201,7 @@ pub fn put_unfinished(range: RangeId, span: &Span) -> Op {
     put(range, UNFINISHED, codec::encode(span))
 }
 
-/// The write that says that it is done.
+/// The write that says that the deletion or replacement is finished.
 pub fn delete_unfinished(range: RangeId) -> Op {
     delete(range, UNFINISHED)
 }

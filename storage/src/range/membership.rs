@@ -45,7 +45,7 @@ pub enum ChangeRefusal {
     /// The descriptor changed: read it again.
     #[error("the range has another membership by now")]
     Stale,
-    /// Another change is under way: wait for it.
+    /// Another change is in progress: wait for it.
     #[error("another membership change is under way")]
     Busy,
     /// The learner has not caught up: promote it later.

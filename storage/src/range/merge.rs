@@ -14,7 +14,7 @@
 //! |---|---|
 //! | [`SEALED`] | the range waits to be absorbed |
 //! | `NEXT` | the only range that may be absorbed: a range that was absorbed may offer itself again after a split at its first key |
-//! | [`UNFLUSHED`] | a member may yet have to apply an absorption. The range neither splits nor is sealed, or that member could take the image of a newer range first and then absorb over it |
+//! | [`UNFLUSHED`] | a member may not have applied an absorption yet. The range neither splits nor is sealed, or that member could install the image of a newer range first and then overwrite it by the absorption |
 //!
 //! Invariant: the generation of the range that holds a key never falls.
 
@@ -32,7 +32,8 @@ pub const UNFLUSHED: &[u8] = b"floor/unflushed";
 /// The id of the right neighbour (8, BE). Absent or 0 if no merge has ever removed a boundary at the range's end.
 const NEXT: &[u8] = b"floor/next";
 
-/// Most bytes of content that a range is sealed with. Half of an entry, since writes may be applied between count and seal.
+/// Maximum bytes of content in a range that is sealed. Half of an entry, since writes may be applied between count and
+/// seal.
 pub const MOST_CONTENT_BYTES: usize = super::MAX_COMMAND_BYTES / 2;
 /// Bytes of an encoded write besides its key and value.
 const OP_OVERHEAD: usize = 24;
@@ -155,7 +156,7 @@ fn put_next(range: RangeId, next: RangeId) -> Op {
     local::put_floor(range, NEXT, next.0.to_be_bytes().to_vec())
 }
 
-/// Whether a floor belongs to merges. A recovery drops these, since it gives up all logs and renames ranges.
+/// Whether a floor belongs to merges. A recovery drops these, since it discards all logs and renames ranges.
 pub fn is_merge_floor(suffix: &[u8]) -> bool {
     [SEALED, UNFLUSHED, NEXT].contains(&suffix)
 }

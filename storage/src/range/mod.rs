@@ -21,21 +21,22 @@ pub(crate) use span_data::{delete_data, discard_versions};
 pub(crate) use split::create_right;
 pub use versions::NewVersions;
 
-/// Largest encoded [`Command`] that is proposed; larger writes go down in several.
+/// Largest encoded [`Command`] that is proposed; larger writes are divided among several.
 pub const MAX_COMMAND_BYTES: usize = 8 << 20;
 
-/// The span and the replicas of a range. Replicated in the range itself (the truth); copies in the directory are hints.
+/// The span and the replicas of a range. The authoritative copy is replicated in the range itself; those in the
+/// directory are hints.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct RangeDescriptor {
     /// The range.
     pub id: RangeId,
-    /// Its keys.
+    /// The keys of the range.
     pub span: Span,
     /// Raised by every split, seal and absorption.
     pub generation: u64,
     /// Raised by every membership change.
     pub conf_ver: u64,
-    /// Its replicas, ascending by node.
+    /// The replicas of the range, ascending by node.
     pub replicas: Vec<ReplicaDescriptor>,
     /// The replica id that the next replica gets.
     pub next_replica: ReplicaId,
@@ -44,15 +45,15 @@ pub struct RangeDescriptor {
 /// One member of a range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 pub struct ReplicaDescriptor {
-    /// On which node.
+    /// The node that holds the replica.
     pub node: NodeId,
     /// The replica.
     pub replica: ReplicaId,
-    /// What it may do.
+    /// The replica's role in the group.
     pub role: ReplicaRole,
 }
 
-/// What a replica may do in its group.
+/// The role of a replica in its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 pub enum ReplicaRole {
     Voter,
@@ -85,30 +86,30 @@ impl RangeDescriptor {
 /// One entry of a range's Raft log.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Command {
-    /// Generation of the range when the command was evaluated; another one at apply means no effect.
+    /// The range's generation when the command was evaluated. If it differs at apply, the command has no effect.
     pub generation: u64,
     /// Term in which it was evaluated; an entry of another term has no effect.
     pub term: u64,
-    /// What must hold at apply.
+    /// The conditions that must hold at apply.
     pub guards: Vec<Guard>,
-    /// What is written if everything holds.
+    /// The writes, applied only if all guards hold.
     pub ops: Vec<Op>,
-    /// What else it does, in the same batch.
+    /// A further action, applied in the same batch.
     pub admin: Option<Admin>,
 }
 
 /// One condition on the state at apply.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Guard {
-    /// Which map.
+    /// The keyspace of the key.
     pub keyspace: Keyspace,
     /// The engine key.
     pub key: Vec<u8>,
-    /// What must be there.
+    /// The condition on the key's value.
     pub expect: Expect,
 }
 
-/// What a guard expects at its key.
+/// A guard's condition on the value of its key.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Expect {
     /// The key is absent.
@@ -117,23 +118,23 @@ pub enum Expect {
     Equals(Vec<u8>),
     /// The value begins with these bytes (a version's ID, say, without its whole value).
     StartsWith(Vec<u8>),
-    /// As [`Expect::StartsWith`]; what follows these bytes is written to another key. So the version that a write replaces
-    /// moves to where the older ones are, and does not travel through the log once more.
+    /// Like [`Expect::StartsWith`], and also writes the rest of the value to another key. So the version that a write
+    /// replaces moves to History without travelling through the log again.
     Moves {
-        /// The bytes it begins with.
+        /// The required prefix of the value.
         prefix: Vec<u8>,
-        /// The map that the rest is written to.
+        /// The keyspace that the rest is written to.
         keyspace: Keyspace,
-        /// The engine key there.
+        /// The engine key that the rest is written to.
         key: Vec<u8>,
     },
 }
 
-/// What a command does to an engine if its guards hold there: `ops`, and the values that the guards move. Otherwise the
-/// position of the first guard that does not.
+/// The writes of a command if its guards hold in `engine`: `ops`, and the values that the guards move. Otherwise the
+/// index of the first guard that fails.
 ///
 /// # Errors
-/// What the engine fails with.
+/// Any error of the engine.
 pub fn writes(engine: &dyn Engine, guards: Vec<Guard>, mut ops: Vec<Op>) -> Result<Result<Vec<Op>, usize>, Error> {
     for (at, guard) in guards.into_iter().enumerate() {
         let value = engine.get(guard.keyspace, &guard.key)?;
@@ -155,18 +156,18 @@ pub fn writes(engine: &dyn Engine, guards: Vec<Guard>, mut ops: Vec<Op>) -> Resu
     Ok(Ok(ops))
 }
 
-/// What a command does besides its ops.
+/// An action of a command besides its ops.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Admin {
-    /// Cuts the range at `key`: this range keeps `[start, key)`, the new range `right` gets `[key, end)` on the same
-    /// nodes. Records addressed by user key stay where their key lies.
+    /// Splits the range at `key`: this range keeps `[start, key)`, the new range `right` gets `[key, end)` on the same
+    /// nodes. Records addressed by user key stay with their key.
     Split {
         /// First key of the new range.
         key: Vec<u8>,
         /// Id of the new range, from the directory.
         right: RangeId,
     },
-    /// Writes a block of versions. Its rows count as guards behind those of the command. Known since
+    /// Writes a block of versions. Its rows count as further guards, after those of the command. Known since
     /// [`Feature::LargeWrites`](crate::Feature::LargeWrites).
     Versions(NewVersions),
     /// Deletes all versions in the span, which lies inside the range. Known since [`Feature::Changes`](crate::Feature::Changes).
@@ -182,7 +183,7 @@ pub enum Admin {
     Absorb(merge::Sealed),
 }
 
-/// What applying a proposal did.
+/// The outcome of a proposal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// Raft-committed and applied, at this log index.
@@ -202,7 +203,7 @@ pub enum Outcome {
         /// The leader, if known.
         leader: Option<NodeId>,
     },
-    /// The leader changed while the proposal was under way: it may or may not be applied later.
+    /// The leader changed while the proposal was in flight: it may or may not be applied later.
     Ambiguous,
     /// Not proposed: the encoded command exceeds [`MAX_COMMAND_BYTES`].
     TooLarge,

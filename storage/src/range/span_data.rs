@@ -1,4 +1,4 @@
-//! Removing what a range holds.
+//! Deletes the data of a range.
 
 use crate::{Engine, Error, Keyspace, Span};
 
@@ -8,7 +8,7 @@ pub(crate) fn delete_data(engine: &dyn Engine, span: &Span) -> Result<(), Error>
     Keyspace::BY_KEY.into_iter().try_for_each(|keyspace| engine.discard(keyspace, &span.in_keyspace(keyspace)))
 }
 
-/// Deletes the versions of `span`. Data goes last, since what is left of a span is found by its keys there.
+/// Deletes the versions of `span`. Data is deleted last, since the remains of a span are found by their keys there.
 pub(crate) fn discard_versions(engine: &dyn Engine, span: &Span) -> Result<(), Error> {
     let keyspaces = [Keyspace::History, Keyspace::Data];
     keyspaces.into_iter().try_for_each(|keyspace| engine.discard(keyspace, &span.in_keyspace(keyspace)))

@@ -1,11 +1,11 @@
-//! Cutting a range in two: what the split makes of the descriptor and of the replica's local state.
+//! Splits a range in two: the effect on the descriptor and on the replica's local state.
 //!
 //! ```text
 //!   before   r4 [a, z)  generation 3
 //!   after    r4 [a, m)  generation 4        r9 [m, z)  generation 4, log begins after (index 10, term 5)
 //! ```
 //! The right range has the replicas of the left one, ids included: they are unique inside a range, and this range is
-//! new. Data does not move, because keys lie where they lay; only the floors are copied.
+//! new. No data moves, because all replicas of a store share one engine; only the floors are copied.
 
 use super::{RangeDescriptor, local};
 use crate::keys::local_key;

@@ -1,4 +1,4 @@
-//! Thousands of new versions in one entry: what guards and ops do key by key, in one pass over a sorted block.
+//! Thousands of new versions in one entry: the work of guards and ops, done in one pass over a sorted block.
 //!
 //! ```text
 //!   row of the entry (ID 90)      Data before     Data after      History gets
@@ -16,25 +16,26 @@ use crate::sorted::{Block, BlockBuilder, KeyBounds};
 use crate::{Engine, Error, Keyspace, keys};
 use bincode::{Decode, Encode};
 
-/// What follows the ID of a deleted key.
+/// The bytes that follow the ID in a tombstone.
 const DELETED: &[u8] = &[0];
-/// Bytes that one entry moves to History, unless one version is larger. It decides what an entry does, so it is part of the format.
+/// Maximum bytes that one entry moves to History, unless a single version is larger. It affects an entry's result, so
+/// it is part of the format.
 const MOST_MOVED: usize = 16 << 20;
-/// Room that is made at once for a key with its version.
+/// The bytes preallocated for each key with its version.
 const TYPICAL_BYTES: usize = 128;
 
 /// New versions of many keys.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct NewVersions {
-    /// The ID of all of them.
+    /// The ID of all these versions.
     pub id: u64,
     /// For each key: the greatest ID that it may replace (8, BE), then what follows the ID in Data.
     pub rows: Block,
 }
 
 impl NewVersions {
-    /// The blocks to write. Otherwise the place of the first row that may not replace what is there, or the number of rows if
-    /// they replace too much for one entry.
+    /// The blocks to write. Otherwise the index of the first row that may not replace the stored version, or the number
+    /// of rows if they replace too much for one entry.
     pub(crate) fn writes(&self, engine: &dyn Engine) -> Result<Result<Vec<(Keyspace, Block)>, usize>, Error> {
         let view = engine.view();
         let mut stored = SortedLookup::new(view.as_ref(), Keyspace::Data, self.rows.span());

@@ -30,7 +30,7 @@ impl Block {
     /// The block that [`Block::bytes`] came from.
     ///
     /// # Errors
-    /// [`Error::Damaged`] if the bytes are no block.
+    /// [`Error::Damaged`] if the bytes are not a valid block.
     pub fn from_bytes(bytes: Bytes) -> Result<Block, Error> {
         let checked = || {
             let (rest, count) = bytes.split_last_chunk::<WORD>()?;
@@ -80,7 +80,7 @@ impl Block {
         self.field(2 * place + 1)
     }
 
-    /// Key and value as shares of the block.
+    /// Key and value as shared slices of the block.
     #[inline]
     pub fn pair(&self, place: usize) -> (Bytes, Bytes) {
         (self.bytes.slice(self.field(2 * place)), self.bytes.slice(self.field(2 * place + 1)))
@@ -94,17 +94,17 @@ impl Block {
         (0..self.count).map(|place| (self.key(place), self.value(place)))
     }
 
-    /// The place of `key`, if it is here.
+    /// The index of `key`, if the block has it.
     pub fn find(&self, key: &[u8]) -> Option<usize> {
         Some(self.below(key)).filter(|place| *place < self.count && self.key(*place) == key)
     }
 
-    /// The places of the keys in `span`.
+    /// The indexes of the keys in `span`.
     pub fn within(&self, span: &Span) -> Range<usize> {
         self.below(&span.start)..self.below(&span.end)
     }
 
-    /// How many keys are below `key`.
+    /// The number of keys below `key`.
     pub fn below(&self, key: &[u8]) -> usize {
         let (mut low, mut high) = (0, self.count);
         while low < high {
@@ -114,7 +114,7 @@ impl Block {
         low
     }
 
-    /// A copy of some pairs; `None` of none.
+    /// A copy of the pairs at these indexes; `None` if there are none.
     pub fn part(&self, places: Range<usize>) -> Option<Block> {
         let mut part = BlockBuilder::default();
         places.for_each(|place| part.push(self.key(place), &[self.value(place)]));
@@ -152,7 +152,7 @@ impl<Context> Decode<Context> for Block {
 
 bincode::impl_borrow_decode!(Block);
 
-/// Makes blocks, one after the other.
+/// Builds blocks, one after the other.
 #[derive(Debug, Default)]
 pub struct BlockBuilder {
     fields: Vec<u8>,
@@ -160,7 +160,7 @@ pub struct BlockBuilder {
 }
 
 impl BlockBuilder {
-    /// One with room for so many pairs, and bytes of their keys and values.
+    /// A builder with capacity for this many pairs, and bytes of their keys and values.
     pub fn with_capacity(pairs: usize, bytes: usize) -> BlockBuilder {
         BlockBuilder { fields: Vec::with_capacity(bytes), ends: Vec::with_capacity(2 * pairs) }
     }
@@ -179,12 +179,12 @@ impl BlockBuilder {
         self.ends.len() / 2
     }
 
-    /// The bytes that they take.
+    /// The bytes of the pairs so far.
     pub fn size(&self) -> usize {
         self.fields.len() + self.ends.len() * WORD
     }
 
-    /// The pairs since the last call; `None` if there are none.
+    /// Returns the pairs added since the last call as a block; `None` if there are none.
     pub fn finish(&mut self) -> Option<Block> {
         let (count, offsets) = (Some(self.count()).filter(|count| *count > 0)?, self.fields.len());
         assert!(u32::try_from(self.size()).is_ok(), "blocks are finished after megabytes");

@@ -1,4 +1,4 @@
-//! Several runs of blocks as one, without a copy or a reference count for each pair.
+//! Merges several runs of blocks, without a copy or a reference count for each pair.
 //!
 //! [`super::Merge`] hands out owned pairs, from sources of any kind. A commit walks millions of writes and only needs to borrow them.
 //!
@@ -8,15 +8,15 @@ use super::Block;
 use crate::{Error, Span};
 use std::ops::Range;
 
-/// Disjoint blocks in the order of a scan, each read when its turn comes.
+/// Disjoint blocks in scan order, read lazily.
 pub type Blocks<'a> = Box<dyn Iterator<Item = Result<Block, Error>> + Send + Sync + 'a>;
 
-/// Stands at one key of a span at a time. It begins before the first.
+/// A cursor over the keys of a span. It starts before the first key.
 pub struct Cursor<'a> {
     runs: Vec<Run<'a>>,
     /// The runs that have the current key.
     current: Vec<usize>,
-    /// The others that are not at their end; the one that is due comes last.
+    /// The other unfinished runs; the one with the next key comes last.
     waiting: Vec<usize>,
     span: Span,
     reverse: bool,
@@ -25,7 +25,7 @@ pub struct Cursor<'a> {
 struct Run<'a> {
     blocks: Blocks<'a>,
     block: Option<Block>,
-    /// The current place in the block, and those to come.
+    /// The current index in the block, and the remaining ones.
     place: usize,
     rest: Range<usize>,
 }
@@ -36,7 +36,7 @@ impl<'a> Cursor<'a> {
         Cursor { current: (0..runs.len()).collect(), waiting: Vec::new(), runs, span, reverse }
     }
 
-    /// Goes to the next key; `false` if there is none.
+    /// Advances to the next key; `false` if there is none.
     ///
     /// # Errors
     /// A block cannot be read. The cursor must not be used further.
@@ -66,7 +66,7 @@ impl<'a> Cursor<'a> {
         self.current.first().map_or(&[], |run| self.runs[*run].key())
     }
 
-    /// What the runs have under the key, in any order.
+    /// The values that the runs have for the current key, in any order.
     #[inline]
     pub fn values(&self) -> impl Iterator<Item = &[u8]> {
         self.current.iter().map(|run| self.runs[*run].value())

@@ -47,32 +47,32 @@ impl<T: KeyBounds> Disjoint<T> {
         self.get(self.reaching(block.first_key())).is_none_or(|next| block.last_key() < next.first_key())
     }
 
-    /// Adds a block for which there is room.
+    /// Adds a block that overlaps none of these.
     pub fn insert(&mut self, block: T) {
         assert!(self.has_room_for(&block), "the caller has asked for room");
         self.0.insert(self.reaching(block.first_key()), block);
     }
 
-    /// Removes the block that reaches over `key`.
+    /// Removes the block whose span covers `key`.
     pub fn remove(&mut self, key: &[u8]) -> Option<T> {
         self.around(key)?;
         Some(self.0.remove(self.reaching(key)))
     }
 
-    /// The block that reaches over `key`.
+    /// The block whose span covers `key`.
     pub fn around(&self, key: &[u8]) -> Option<&T> {
         self.get(self.reaching(key)).filter(|block| block.first_key() <= key)
     }
 
-    /// The blocks that reach into `span`.
+    /// The blocks that overlap `span`.
     pub fn overlapping(&self, span: &Span) -> &[T] {
         let rest = &self[self.reaching(&span.start)..];
         &rest[..rest.partition_point(|block| block.first_key() < span.end.as_slice())]
     }
 
-    /// The place of the first block that does not end before `key`.
+    /// The index of the first block that does not end before `key`.
     fn reaching(&self, key: &[u8]) -> usize {
-        // Loads ascend: most keys lie behind the last block.
+        // Loads ascend, so most keys come after the last block.
         if self.last().is_none_or(|last| last.last_key() < key) {
             return self.len();
         }

@@ -1,9 +1,9 @@
-//! Several sorted sources as one, each key once.
+//! Merges several sorted sources, yielding each key once.
 
 use crate::Error;
 use bytes::Bytes;
 
-/// Keys in the order of a scan, each once, with what is known of them.
+/// Distinct keys in scan order, each with a value.
 pub type Source<'a, V> = Box<dyn Iterator<Item = Result<(Bytes, V), Error>> + Send + 'a>;
 
 /// `items` from the front, or from the back.
@@ -17,14 +17,14 @@ pub struct Merge<'a, V> {
     current: Option<Source<'a, V>>,
     /// Sources whose next entry has not been read.
     unread: Vec<Source<'a, V>>,
-    /// The others with their next entries; the one that is due comes last.
+    /// The other sources with their next entries; the one with the next key comes last.
     waiting: Vec<((Bytes, V), Source<'a, V>)>,
     reverse: bool,
     combine: fn(&mut V, V),
 }
 
 impl<'a, V> Merge<'a, V> {
-    /// `combine` makes one value of two that different sources have for a key; they come in any order.
+    /// `combine` merges the values that two sources have for one key; they come in any order.
     pub fn new(sources: Vec<Source<'a, V>>, reverse: bool, combine: fn(&mut V, V)) -> Self {
         Merge { current: None, waiting: Vec::with_capacity(sources.len()), unread: sources, reverse, combine }
     }

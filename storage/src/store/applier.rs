@@ -5,9 +5,9 @@
 //!                                no ─► no ops, only the outcome     ├─► engine.write ─► views ─► wake proposers
 //!   applied position of every range in the batch ───────────────────┘
 //! ```
-//! Entries of many ranges share one engine batch. A guard must see the writes of earlier entries: the batch is written
-//! before a guard is compared with a key that the batch (or another key of the same hash) has touched. That decides
-//! only where batches end, never what an entry does.
+//! Entries of many ranges share one engine batch. A guard must see the writes of earlier entries, so the batch is
+//! written before a guard checks a key that the batch has touched (or another key of the same hash). That affects only
+//! where batches end, never what an entry does.
 //!
 //! An entry that absorbs another range parks its own range until the store has made room (`merges.rs`).
 //!
@@ -28,11 +28,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot::Sender;
 
-/// Writes after which a batch is closed, and the bytes of their values.
+/// The number of writes, and the bytes of their values, after which a batch is closed.
 const BATCH_OPS: usize = 4096;
 const BATCH_BYTES: usize = 16 << 20;
 
-/// What the applier knows about an initialized range.
+/// The applier's state of an initialized range.
 #[derive(Debug)]
 pub(super) struct RangeState {
     pub(super) descriptor: Arc<RangeDescriptor>,
@@ -40,14 +40,14 @@ pub(super) struct RangeState {
     is_sealed: bool,
 }
 
-/// The entries of a range from one that waits for [`ApplyTask::Resume`] on.
+/// The entries of a parked range, starting with the one that waits for [`ApplyTask::Resume`].
 #[derive(Debug)]
 struct Parked {
     serial: u64,
     entries: Vec<ApplyEntry>,
 }
 
-/// Applies what the store has raft-committed. See the module.
+/// Applies the entries that the store has raft-committed. See the module.
 pub struct Applier {
     pub(super) node: NodeId,
     pub(super) engine: Arc<dyn Engine>,
@@ -55,7 +55,8 @@ pub struct Applier {
     pub(super) views: Arc<Views>,
     pub(super) ranges: BTreeMap<RangeId, RangeState>,
     pub(super) jobs: Vec<Job>,
-    /// Ranges whose next entry needs a block that cannot be read, each with the replicas that are lost behind it (`damage.rs`).
+    /// Ranges whose next entry needs an unreadable block, each with the replicas that are lost because of it
+    /// (`damage.rs`).
     pub(super) stalled: BTreeMap<RangeId, Vec<(RangeId, ReplicaId)>>,
     batch: ApplyBatch,
     parked: BTreeMap<RangeId, Parked>,
@@ -77,7 +78,7 @@ impl Applier {
     /// is left for [`Applier::take_jobs`].
     ///
     /// # Errors
-    /// What the engine fails with, or [`Error::Damaged`]: the store must stop.
+    /// Any error of the engine, or [`Error::Damaged`]: the store must stop.
     pub fn apply(&mut self, tasks: Vec<ApplyTask>) -> Result<Vec<ApplyResult>, Error> {
         let mut results = Vec::with_capacity(tasks.len());
         for task in tasks {
@@ -109,7 +110,7 @@ impl Applier {
     /// Makes the engine durable.
     ///
     /// # Errors
-    /// What the engine fails with.
+    /// Any error of the engine.
     pub fn persist(&mut self) -> Result<(), Error> {
         self.flush()?;
         self.engine.persist()
@@ -135,7 +136,8 @@ impl Applier {
         entries.filter_map(|entry| entry.waiting).for_each(Waiting::ambiguous);
     }
 
-    /// `has_room`: the store has made room for what the first entry absorbs.
+    /// Applies entries of one range. `has_room` means that the store has made room for the keys that the first entry
+    /// absorbs.
     fn entries(
         &mut self,
         range: RangeId,
@@ -204,7 +206,7 @@ impl Applier {
         Ok(Some(RangeChange::Absorbing { merged, right: right.id }))
     }
 
-    /// Why a command has no effect, apart from its guards.
+    /// The reason why a command has no effect, apart from its guards.
     fn refusal(&mut self, range: RangeId, position: Position, command: &Command) -> Result<Option<Outcome>, Error> {
         if command.term != position.term {
             return Ok(Some(Outcome::Ambiguous));
@@ -294,7 +296,7 @@ impl Applier {
         self.describe(before.absorb(right)).map(RangeChange::Reshaped)
     }
 
-    /// Gives a range a new descriptor, with this batch.
+    /// Gives a range a new descriptor as part of this batch.
     fn describe(&mut self, descriptor: RangeDescriptor) -> Result<Arc<RangeDescriptor>, Error> {
         let descriptor = Arc::new(descriptor);
         self.batch.extend(vec![local::put_descriptor(&descriptor)]);
@@ -303,9 +305,9 @@ impl Applier {
         Ok(descriptor)
     }
 
-    /// The command's own ops and both sides of the cut, in one batch. The right side is left out, and its data
-    /// deleted, if this store has removed a replica of it already or knows a newer one. One with data cannot be here: no
-    /// image is taken of keys that another replica holds.
+    /// Writes the command's own ops and both sides of the split in one batch. The right side is skipped, and its data
+    /// deleted, if this store has already removed a replica of it or knows a newer one. That replica cannot have data:
+    /// a store accepts no image of keys that another of its replicas holds.
     fn split(&mut self, ops: Vec<Op>, left: RangeDescriptor, right: RangeDescriptor) -> Result<RangeChange, Error> {
         let known = local::load(self.engine.as_ref(), right.id)?;
         let here = right.replica_on(self.node).map(|member| member.replica);

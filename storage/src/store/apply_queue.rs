@@ -1,11 +1,11 @@
-//! The way from the raft loop to the applier, which an idle raft loop cuts short.
+//! The queue from the raft loop to the applier, which an idle raft loop bypasses.
 //!
 //! ```text
 //!   raft thread ── tasks ──► apply thread ─► applier
 //!        └── a few small entries, and nothing else to do ──┘
 //! ```
 //! Waking the apply thread takes longer than applying a small entry, and the client of a lone commit waits for both. Under load
-//! the raft loop has events to take in, so applying and the next fsync overlap.
+//! the raft loop has events to handle, so applying and the next fsync overlap.
 //!
 //! Invariant: the raft loop applies only while no task is queued, so entries are applied in their order.
 //! Invariant: an applier that has failed is not used again, not even to persist the engine.
@@ -17,32 +17,32 @@ use parking_lot::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};
 
-/// Bytes of entries that the raft loop applies at once, at most: a fraction of a millisecond.
+/// Maximum bytes of entries that the raft loop applies itself: a fraction of a millisecond of work.
 const MOST_INLINE_BYTES: usize = 32 << 10;
 
 #[derive(Debug)]
 struct Shared {
     /// `None` after a failure. Held while tasks are applied; never contended, see `queued`.
     applier: Mutex<Option<Applier>>,
-    /// Lists of tasks that were sent and whose results are not handed in yet.
+    /// The number of lists of tasks that were sent and whose results are not reported yet.
     queued: AtomicUsize,
 }
 
-/// The raft loop's end.
+/// The raft loop's end of the queue.
 #[derive(Debug)]
 pub struct ApplySender {
     shared: Arc<Shared>,
     tasks: mpsc::Sender<Vec<ApplyTask>>,
 }
 
-/// The apply loop's end.
+/// The apply loop's end of the queue.
 #[derive(Debug)]
 pub struct ApplyReceiver {
     shared: Arc<Shared>,
     tasks: mpsc::Receiver<Vec<ApplyTask>>,
 }
 
-/// Both ends of the way to `applier`.
+/// Creates both ends of the queue to `applier`.
 pub fn apply_queue(applier: Applier) -> (ApplySender, ApplyReceiver) {
     let shared = Arc::new(Shared { applier: Mutex::new(Some(applier)), queued: AtomicUsize::new(0) });
     let (sender, receiver) = mpsc::channel();
@@ -50,7 +50,7 @@ pub fn apply_queue(applier: Applier) -> (ApplySender, ApplyReceiver) {
 }
 
 impl Shared {
-    /// Runs `work` with the applier, which is gone afterwards if that fails or panics.
+    /// Runs `work` with the applier, which is dropped if that fails or panics.
     fn with<T>(&self, work: impl FnOnce(&mut Applier) -> Result<T, Error>) -> Result<T, Error> {
         let mut slot = self.applier.lock();
         let mut applier = slot.take().ok_or_else(ended)?;
@@ -80,7 +80,7 @@ impl ApplySender {
         self.shared.with(|applier| applier.apply(tasks))
     }
 
-    /// Leaves `tasks` to the apply thread.
+    /// Sends `tasks` to the apply thread.
     pub(super) fn send(&self, tasks: Vec<ApplyTask>) -> Result<(), Error> {
         self.shared.queued.fetch_add(1, Ordering::AcqRel);
         self.tasks.send(tasks).map_err(|_| ended())
@@ -88,7 +88,7 @@ impl ApplySender {
 }
 
 impl ApplyReceiver {
-    /// Applies what is sent until the sender is gone, then makes the engine durable.
+    /// Applies tasks until the sender is dropped, then makes the engine durable.
     pub(super) fn serve(
         &self,
         mut hand_in: impl FnMut(Vec<ApplyResult>, Vec<Job>) -> Result<(), Error>,

@@ -11,7 +11,7 @@ use crate::range::MAX_COMMAND_BYTES;
 use crate::{Error, Outcome, codec};
 
 impl Store {
-    /// Appends all proposals, each to another range, or answers all with [`Outcome::NotLeader`].
+    /// Appends all proposals, each to a different range, or answers all with [`Outcome::NotLeader`].
     pub(super) fn propose_atomically(&mut self, proposals: Vec<Proposal>) {
         let room = self.settings.max_uncommitted_bytes;
         let is_decided_here = |Proposal { range, command, .. }: &Proposal| {
@@ -25,7 +25,7 @@ impl Store {
         }
         for Proposal { range, command, reply, .. } in proposals {
             if !self.touch(range).is_some_and(|peer| peer.propose(command, None, reply)) {
-                // The entries before it must not become durable.
+                // The entries already appended for this commit must not become durable.
                 return self.poison(&Error::Poisoned(format!("{range} refused its part of an atomic proposal")));
             }
         }
@@ -40,7 +40,7 @@ impl Peer {
         leads && !self.is_installing() && (is_alone || planted("atomic-among-voters"))
     }
 
-    /// Whether raft-rs takes an entry of so many bytes, if it holds `room` bytes that are not raft-committed.
+    /// Whether raft-rs accepts an entry of this size, given a limit of `room` bytes that are not raft-committed.
     fn has_room(&self, bytes: usize, room: u64) -> bool {
         bytes <= MAX_COMMAND_BYTES && (self.node.raft.uncommitted_size() + bytes) as u64 <= room
     }

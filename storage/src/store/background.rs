@@ -1,7 +1,7 @@
 //! The slow parts of creating, filling and deleting replicas, which run beside the applier.
 //!
 //! ```text
-//!   applier      marks the span as unfinished ─► goes on with the entries of other ranges
+//!    applier      marks the span as unfinished ─► continues with the entries of other ranges
 //!   background                                └► deletes, ingests ─► clears the mark ─► persists ─► result
 //! ```
 //! Jobs run in the order in which the applier made them. Jobs that wait together share one flush of the engine.
@@ -18,7 +18,7 @@ use std::sync::Arc;
 /// An image below this size is written as ordinary batches, which needs no tables of its own.
 const SMALL_IMAGE: usize = 1 << 20;
 
-/// What the applier has begun and left to the background.
+/// Work that the applier has begun and left to the background.
 #[derive(Debug)]
 pub struct Job(pub(super) Work);
 
@@ -28,7 +28,7 @@ pub(super) enum Work {
     Create { range: RangeId, replica: ReplicaId },
     /// The image replaces the data of `span`.
     Install { serial: u64, span: Span, image: Box<Image> },
-    /// The data of `span` goes; a replica without data has none.
+    /// The data of `span` is deleted; a replica without data has no span.
     Destroy { range: RangeId, span: Option<Span> },
 }
 
@@ -43,7 +43,7 @@ impl Background {
     /// Runs `jobs` in order; their effects are durable when it returns.
     ///
     /// # Errors
-    /// What the engine fails with: the store must stop.
+    /// Any error of the engine: the store must stop.
     pub fn run(&self, jobs: Vec<Job>) -> Result<Vec<ApplyResult>, Error> {
         let (mut results, mut installed) = (Vec::new(), Vec::new());
         for Job(work) in jobs {

@@ -1,4 +1,4 @@
-//! Writes that go to the engine together, and what follows them.
+//! Writes that go to the engine together, and the actions that follow them.
 
 use super::event::ChangeOutcome;
 use crate::range::local::{self, Position};
@@ -9,11 +9,11 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use tokio::sync::oneshot::Sender;
 
-/// One engine batch in the making.
+/// An engine batch under construction.
 #[derive(Debug)]
 pub(super) struct ApplyBatch {
     pub(super) ops: Vec<Op>,
-    /// Of one entry, which has the batch to itself.
+    /// The blocks of one entry, which has the batch to itself.
     pub(super) blocks: Vec<(Keyspace, Block)>,
     /// Bytes of the values in `ops`.
     pub(super) bytes: usize,

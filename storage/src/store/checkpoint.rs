@@ -1,13 +1,15 @@
-//! Checkpoints: the log may go as far as the engine is durable. That lags behind what is applied: the engine flushes in its own time.
+//! Checkpoints: the log may be truncated as far as the engine is durable. That lags behind the applied index, since the
+//! engine flushes on its own schedule.
 //!
 //! ```text
 //!   begin ........ durable applied ........ applied ........ last
-//!         ^ truncated up to: min(durable applied, what live followers and images under way still need)
+//!          ^ truncated up to: min(durable applied, what live followers and images in flight still need)
 //! ```
-//! The entry at the new beginning stays in the log: it tells its term after a restart.
+//! The entry at the new beginning stays in the log, so that its term is known after a restart.
 //!
-//! Checkpoints follow the bytes that are logged. A quiet store makes a few more after large writes, whose log files would stay otherwise,
-//! and while the engine has garbage: the end of a large commit frees much with a few small entries.
+//! Checkpoints are triggered by the bytes logged. A quiet store makes a few more after large writes, whose log files
+//! would otherwise stay, and while the engine has garbage: the end of a large commit frees much with a few small
+//! entries.
 //!
 //! Invariant: the log is never truncated beyond what the engine holds durably.
 
@@ -18,16 +20,17 @@ use crate::log::{GroupAppend, LogBatch};
 use crate::range::local::Position;
 use crate::{Error, RangeId};
 
-/// A truncation that gains fewer entries is not worth its write, unless the range is at rest or pins old files.
+/// A truncation that gains fewer entries is not worth its write, unless the range is idle or pins old files.
 const MIN_GAIN: u64 = 64;
 /// A store is quiet if it has logged fewer than so many bytes in so many ticks.
 const QUIET: (u64, u64) = (16 << 10, 30);
 /// Bytes logged since a store was last tidied that make it worth another flush.
 const WORTH_TIDYING: u64 = 4 << 20;
-/// Checkpoints that tidy a store: they note the memtable, flush it, truncate the log, and remove its files.
+/// The number of checkpoints that tidy a store: they note the memtable, flush it, truncate the log, and remove its
+/// files.
 const TIDYING: u8 = 4;
 
-/// When checkpoints are due.
+/// Decides when checkpoints are due.
 #[derive(Default)]
 pub(super) struct Schedule {
     /// Bytes appended to the log since the store was opened.
@@ -104,7 +107,7 @@ fn truncate_at(peer: &Peer, durable: u64, keep: u64, budget: u64) -> Option<Posi
     if peer.lead.is_some() {
         let last = raft_last(&peer.node);
         for (id, progress) in raft.prs().iter() {
-            // One that is away comes back, perhaps at once. Only when the log holds on to old files it costs too much to wait.
+            // Keep the log for an absent follower, which may be back at once, unless the log is pinning old files.
             let waited_for = progress.recent_active || keep > 0;
             let needed = *id != peer.replica.0 && waited_for && progress.matched + budget >= last;
             if needed {

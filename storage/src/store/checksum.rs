@@ -1,7 +1,8 @@
-//! Checksums of replicas at one index of their log, by which replicas are compared.
+//! Checksums of replicas at one log index, for comparing the replicas.
 //!
-//! Each store is told to expect a token. The leader then proposes [`Admin::Checksum`](crate::range::Admin::Checksum) with it, and
-//! the applier of each store keeps a view of the engine at that entry. The view is hashed elsewhere, so applying goes on.
+//! Each store is told to expect a token. The leader then proposes [`Admin::Checksum`](crate::range::Admin::Checksum)
+//! with it, and the applier of each store keeps a view of the engine at that entry. The view is hashed on another
+//! thread, so applying continues.
 //!
 //! Invariant: an entry whose token is not expected keeps nothing, so a replayed log pins no tables.
 
@@ -24,7 +25,7 @@ impl Captured {
     /// Passes all pairs of one keyspace to `visit`, in order.
     ///
     /// # Errors
-    /// What the engine fails with.
+    /// Any error of the engine.
     pub fn read(&self, keyspace: Keyspace, visit: &mut dyn FnMut(&[u8], &[u8])) -> Result<(), Error> {
         let mut pairs = self.view.scan(keyspace, &self.span.in_keyspace(keyspace));
         pairs.try_for_each(|pair| pair.map(|(key, value)| visit(&key, &value)))

@@ -1,7 +1,7 @@
 //! The store: all replicas of one node, and what each event does to them.
 //!
-//! Events only change memory; [`Store::process`] then makes it durable and lets effects out. A group that an event
-//! touched is in `dirty`; a tick visits the groups that are awake.
+//! Events only change memory; [`Store::process`] then makes the changes durable and emits the effects. A group that an
+//! event touched is in `dirty`; a tick visits the groups that are awake.
 
 use super::checkpoint::Schedule;
 use super::event::{ApplyResult, ApplyTask, EffectSink, Event, Notice, Proposal, RangeChange, Results, RoleChange};
@@ -19,10 +19,10 @@ use crate::{Engine, Error, LogStore, NodeId, Outcome, RangeDescriptor, RangeId, 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Messages kept for a replica that is being created.
+/// Maximum messages kept for a replica that is being created.
 const KEPT_MESSAGES: usize = 16;
 
-/// Replicas whose nodes a replica remembers.
+/// Maximum number of other replicas whose node a replica remembers.
 const MAX_ADDRESSES: usize = 256;
 
 /// All replicas of one node. Owned by one loop; see the module for what goes in and out.
@@ -38,37 +38,37 @@ pub struct Store {
     pub(super) dirty: BTreeSet<RangeId>,
     /// Replicas that the applier was asked to create, with the messages that came for them.
     creating: BTreeMap<RangeId, (ReplicaId, Vec<(NodeId, RaftMessage)>)>,
-    /// Replicas that the applier is deleting, when it has applied what came before.
+    /// Replicas that the applier will delete once it has applied their earlier entries.
     pub(super) removing: BTreeMap<RangeId, Peer>,
     /// Replicas that are parked before an absorption.
     pub(super) claims: BTreeMap<RangeId, super::merges::Claim>,
     pub(super) tasks: Vec<ApplyTask>,
     /// Handed out after the entries of the same pass: a split among those may create the replica at less cost.
     pub(super) creations: Vec<ApplyTask>,
-    /// Raft-committed entries of ranges that are led elsewhere, while more of them come: older than what `tasks` has of the same
-    /// ranges, and gone with the next tick at the latest.
+    /// Raft-committed entries of ranges that are led elsewhere, held back while more arrive, until the next tick at the
+    /// latest. They are older than the entries of the same ranges in `tasks`.
     pub(super) patient: Vec<ApplyTask>,
-    /// A pass whose append is due, while its committed entries are on their way to the applier.
+    /// A pass whose append is due, while its committed entries are being handed to the applier.
     pub(super) gathered: Option<Pass>,
-    /// What is proposed to several ranges at once.
+    /// Tracks the entries that are proposed to several ranges at once.
     pub(super) gathering: Gathering,
     /// The log has appended since this flag was last read.
     pub(super) appended: bool,
     /// Messages by destination.
     pub(super) outbox: BTreeMap<NodeId, Vec<RaftMessage>>,
     pub(super) notices: Vec<Notice>,
-    /// A log was reset apart from any pass: the next one tells the sink that there was an append.
+    /// A log was reset outside of any pass; the next pass tells the sink that there was an append.
     pub(super) reset: bool,
-    /// Why the store stopped.
+    /// Whether the store has stopped.
     stopped: bool,
     serial: u64,
     pub(super) ticks: u64,
     pub(super) neighbours: Neighbours,
     pub(super) alarms: Alarms,
     pub(super) checkpoints: Schedule,
-    /// G: no bound above it is acknowledged.
+    /// G (see `lease.rs`): no lease bound above it is acknowledged.
     pub(super) granted: u64,
-    /// What every replica may have granted before the store was opened.
+    /// The bound that any replica may have granted before the store was opened.
     pub(super) restored: u64,
 }
 
@@ -130,7 +130,7 @@ impl Store {
         self.stopped
     }
 
-    /// Takes one event. After a failure everything is answered with "stopped".
+    /// Handles one event. After a failure everything is answered with "stopped".
     pub fn handle(&mut self, event: Event) {
         let results = self.results.take();
         self.on_results(results);
@@ -182,7 +182,7 @@ impl Store {
             Event::ImageOffered { header, reply } => self.on_image_offered(&header, reply),
             Event::ImageArrived { image, reply } => self.on_image(image, reply),
             Event::ImageSent { range, to, ok } => self.on_image_sent(range, to, ok),
-            // It was looked at already.
+            // The results have already been processed.
             Event::Applied => {}
             Event::Unreachable { node } => self.on_unreachable(node),
             Event::Removed { descriptor } => self.ask_members(&descriptor),
@@ -203,7 +203,7 @@ impl Store {
         }
     }
 
-    /// The peer of a range, woken and marked as dirty; `None` if there is none, or while it takes an image in.
+    /// The peer of a range, woken and marked as dirty; `None` if there is none, or while it installs an image.
     pub(super) fn touch(&mut self, range: RangeId) -> Option<&mut Peer> {
         self.wake(range, None);
         let peer = self.peers.get_mut(&range).filter(|peer| !peer.is_installing())?;
@@ -319,7 +319,7 @@ impl Store {
             peer.addresses.entry(message.from).or_insert(from);
         }
         if peer.descriptor.is_none() {
-            // The leader may remember what this replica held before an image was cut short.
+            // The leader may remember entries that this replica held before an image was interrupted.
             if let RaftBody::Heartbeat { commit, .. } = &mut message.body {
                 *commit = 0;
             }
@@ -336,8 +336,8 @@ impl Store {
         self.on_signal(range, sender, term, signal);
     }
 
-    /// Tells a removed replica that it is one, if it asks for votes or for this. Only a leader can be sure of it;
-    /// others pass the question on, once.
+    /// Tells a removed replica of its removal, if it asks for votes or for its membership. Only a leader can be sure;
+    /// other replicas forward the question, once.
     fn tell_gone(&mut self, from: NodeId, message: &RaftMessage) {
         let Some(peer) = self.peers.get(&message.range) else {
             return;
@@ -361,7 +361,8 @@ impl Store {
         self.outbox.entry(node).or_default().push(reply);
     }
 
-    /// A message for a range that this store does not hold: the applier decides whether a replica may be created.
+    /// Handles a message for a range that this store does not hold: the applier decides whether a replica may be
+    /// created.
     fn want_replica(&mut self, from: NodeId, message: RaftMessage) {
         let (range, replica) = (message.range, message.to);
         let invites =
@@ -405,14 +406,14 @@ impl Store {
         Ok(())
     }
 
-    /// Takes in what was applied on this thread, behind what the apply thread has reported.
+    /// Processes the results of applying on this thread, after those that the apply thread has reported.
     pub(super) fn applied_here(&mut self, results: Vec<ApplyResult>) {
         if self.results.add(results) {
             self.handle(Event::Applied);
         }
     }
 
-    /// Takes note of what the applier did.
+    /// Processes the applier's results.
     pub(super) fn on_results(&mut self, results: Vec<ApplyResult>) {
         for result in results {
             if !self.stopped {
@@ -443,7 +444,7 @@ impl Store {
         applied: Position,
         changes: Vec<RangeChange>,
     ) -> Result<(), Error> {
-        // The replica may be gone, or taking an image in: what it has split off is here to stay.
+        // The replica may be gone or installing an image, but the ranges that it has split off stay.
         let current = self.peers.get(&range).is_some_and(|peer| peer.serial == serial && !peer.is_installing());
         for change in changes {
             match change {
@@ -480,7 +481,7 @@ impl Store {
         }
     }
 
-    /// A settled descriptor: if it leaves our replica out, the replica goes.
+    /// Destroys our replica if this settled descriptor leaves it out.
     fn on_removed(&mut self, descriptor: RangeDescriptor) {
         let Some(peer) = self.peers.get(&descriptor.id) else {
             return;
@@ -531,7 +532,7 @@ impl Store {
         self.notices.push(Notice::Role(RoleChange { range, term, role, descriptor }));
     }
 
-    /// Hands out what passes have gathered.
+    /// Emits the messages and notices that passes have gathered.
     pub(super) fn flush<S: EffectSink>(&mut self, sink: &mut S) {
         for (to, messages) in std::mem::take(&mut self.outbox) {
             in_envelopes(messages, |envelope| sink.send(to, envelope));

@@ -1,23 +1,26 @@
 //! Replicas whose data lies in a damaged table.
 //!
 //! ```text
-//!   the engine marks a table ─► sweep: which replicas it reaches into ─► the node tells the planner
+//!    the engine marks a table ─► sweep: which replicas it overlaps ─► the node tells the planner
 //!   a read of the leader fails            it hands the range over
 //!   an entry's guards cannot be read      the replica is stalled: it applies nothing more, and hands over whenever it leads
 //!   the planner has removed the replica   it is deleted like any other, and the table loses its span
 //! ```
-//! The log of a damaged replica is sound. So it votes and acknowledges until it is removed, and Raft sees in it a replica that
-//! applies slowly. That keeps a range available whose third node is down, and leaves it to a change of members, which needs the
-//! other replicas, when the data is deleted. The only voter of a range has none to hand over to: its store stops.
-//! If it has stalled before a change of members it cannot know that it is alone, and stays without a leader.
+//! The log of a damaged replica is intact. So the replica votes and acknowledges until it is removed, and to Raft it
+//! merely applies slowly. That keeps a range available whose third node is down. It also means that the data is deleted
+//! only by a change of members, which needs the other replicas. The only voter of a range cannot hand over, so its
+//! store stops. If it has stalled before a change of members, it cannot know that it is alone, and stays without a
+//! leader.
 //!
-//! A crash may take a split out of the engine whose right side has already acknowledged entries (`splits.rs`). If the left side
-//! stalls before it, the right side has a log and never gets its state. That replica is *lost*: it is silent, and counts as
-//! damaged. Its log is of no use without a state, so it gets a tombstone when the left side is deleted or takes an image, whatever
-//! its own group has left. It still counts as long as that group calls for it.
+//! A crash may undo a split in the engine after its right side has acknowledged entries (`splits.rs`). If the left side
+//! then stalls before the split, the right side has a log but never gets its state. That replica is *lost*: it is
+//! silent, and counts as damaged. Its log is useless without a state, so it gets a tombstone when the left side is
+//! deleted or installs an image, regardless of the state of its own group. It still counts as damaged as long as that
+//! group sends it messages.
 //!
-//! Invariant: a replica never begins anew under its old id, which would let it vote without the entries that it has acknowledged.
-//! Invariant: the data of a damaged table is discarded only where no replica is.
+//! Invariant: a replica never restarts empty under its old id, which would let it vote without the entries that it has
+//! acknowledged.
+//! Invariant: the data of a damaged table is discarded only in spans that no replica holds.
 
 use super::core::ask_membership;
 use super::event::ApplyTask;
@@ -34,7 +37,7 @@ use std::collections::BTreeMap;
 
 /// Ticks between two sweeps, while there is damage.
 const SWEEP_TICKS: u64 = 10;
-/// Sweeps for which a lost replica counts as damaged after a message for it.
+/// The number of sweeps for which a lost replica counts as damaged after a message for it.
 const LOST_SWEEPS: u8 = 5;
 /// Bytes of entries that are searched for splits at a time.
 const SEARCH_BYTES: u64 = 4 << 20;
@@ -45,12 +48,12 @@ pub(super) struct DamagedReplicas(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// As of the last sweep.
+    /// The damaged replicas as of the last sweep.
     listed: Vec<(RangeId, ReplicaId)>,
     stalled: BTreeMap<RangeId, Error>,
-    /// Leaderships that must end, with the hand-overs that were tried.
+    /// Leaderships that must end, each with its error and the number of hand-overs tried.
     unreadable: BTreeMap<RangeId, (Error, usize)>,
-    /// With the sweeps for which each still counts.
+    /// The lost replicas, each with the number of sweeps for which it still counts.
     lost: BTreeMap<RangeId, (ReplicaId, u8)>,
 }
 
@@ -59,7 +62,7 @@ impl DamagedReplicas {
         self.0.lock().stalled.contains_key(&range)
     }
 
-    /// A message came for a lost replica.
+    /// Notes that a message came for a lost replica.
     pub(super) fn call_for(&self, range: RangeId, replica: ReplicaId) {
         self.0.lock().lost.insert(range, (replica, LOST_SWEEPS));
     }
@@ -94,7 +97,8 @@ impl Store {
         }
         for (range, error) in stalled.iter() {
             unreadable.entry(*range).or_insert_with(|| (error.clone(), 0));
-            // A stalled replica does not apply its removal, and a change of members that is not applied keeps it from campaigning.
+            // A stalled replica does not apply its removal, and an unapplied change of members keeps it from
+            // campaigning.
             if let Some(peer) = self.peers.get(range).filter(|peer| is_due && peer.lead.is_none()) {
                 ask_membership(&mut self.outbox, peer, self.node);
             }
@@ -117,8 +121,8 @@ impl Store {
 }
 
 impl Peer {
-    /// Begins a hand-over unless one is under way; whether it did. The voters take turns in the order of a ring, so that damaged
-    /// ones do not pass the range to and fro while a sound one is there.
+    /// Begins a hand-over unless one is in progress, and returns whether it did. The voters take turns in ring order,
+    /// so that damaged ones do not pass the range back and forth while a healthy one exists.
     fn pass_leadership_on(&mut self, tried: usize) -> bool {
         let raft = &self.node.raft;
         let members = self.descriptor.iter().filter(|_| raft.lead_transferee.is_none()).flat_map(|it| &it.replicas);
@@ -148,13 +152,14 @@ impl Applier {
         Ok(())
     }
 
-    /// The data of `range` is about to be replaced or deleted. If it was stalled, the replicas that it has lost are deleted.
+    /// Ends a stall because the data of `range` is about to be replaced or deleted, and deletes the replicas that the
+    /// stall has lost.
     pub(super) fn end_stall(&mut self, range: RangeId) -> Result<(), Error> {
         self.views.damage.0.lock().stalled.remove(&range);
         if self.stalled.remove(&range).is_none() {
             return Ok(());
         }
-        // The last ones first: after a crash, the logs that lead to the others must still be there.
+        // Delete in reverse order: after a crash, the logs that lead to the remaining ones must still exist.
         for (right, replica) in self.lost_behind(range)?.into_iter().rev() {
             self.engine.write(vec![local::put_lost(right, replica)])?;
             self.destroy(right, ReplicaId(replica.0 + 1))?;
@@ -167,7 +172,7 @@ impl Applier {
         self.flush()?;
         let damage = self.engine.damage();
         if damage.iter().any(|table| table.keyspace == Keyspace::Local) {
-            // Which replicas there are cannot be read. Only a new store helps.
+            // The list of replicas itself is unreadable. Only a new store helps.
             return Ok(());
         }
         let states = local::load_all(self.engine.as_ref())?;
@@ -194,7 +199,7 @@ impl Applier {
         Ok(())
     }
 
-    /// The lost replicas that the stalled replica of `range` would have split off, and those that they would.
+    /// The lost replicas that the stalled replica of `range` would have split off, directly or indirectly.
     fn lost_behind(&self, range: RangeId) -> Result<Vec<(RangeId, ReplicaId)>, Error> {
         let left = local::load(self.engine.as_ref(), range)?;
         let (Some(replica), Some(descriptor)) = (left.replica, left.descriptor) else { return Ok(Vec::new()) };
@@ -209,7 +214,8 @@ impl Applier {
         Ok(lost.into_iter().map(|right| (right, replica)).collect())
     }
 
-    /// The ranges with a log and without a state that the committed entries of `range` from `next` on split off `span`.
+    /// The ranges that the committed entries of `range` from `next` on split off `span`, and that have a log but no
+    /// state.
     fn lost_by(&self, range: RangeId, next: u64, span: &Span) -> Result<Vec<RangeId>, Error> {
         let Some((first, last)) = self.log.bounds(range)? else { return Ok(Vec::new()) };
         let last = last.min(self.log.hard_state(range)?.map_or(0, |state| state.commit));

@@ -1,5 +1,5 @@
-//! How a store is driven: blocking loops for three threads of a real node, the same loops as tasks for a simulated one, and
-//! one inline step for tests of the store alone.
+//! Drives a store: by blocking loops on three threads in a real node, by the same loops as tasks in a simulated one,
+//! and by one inline step in tests of the store alone.
 //!
 //! ```text
 //!   events ──► raft_loop ──tasks──► apply_loop ──jobs──► background_loop      threads of a real node; a simulated
@@ -8,12 +8,12 @@
 //! ```
 //! An idle raft loop applies small entries itself (`apply_queue.rs`); the tasks show the same order of events when applying takes no time.
 //!
-//! In a simulation an append to the log returns at once, but what depends on its durability is held back until the
-//! simulated disk says that it is done. If the node dies meanwhile, the disk decides what of the append is found again. The
-//! events channel is bounded, the tasks channel is not: the apply loop may block on the raft loop, never the other way
-//! round. Both are the standard library's. Dropping the receiver drops the queued events, so waiting callers learn that no
-//! answer will come. An idle receiver sleeps at once, whereas crossbeam's channel first yields a few times and so takes
-//! processor time from other threads.
+//! In a simulation an append to the log returns at once, but the effects that depend on its durability are held back
+//! until the simulated disk says that it is done. If the node dies meanwhile, the disk decides how much of the append
+//! survives. The events channel is bounded, the tasks channel is not: the apply loop may block on the raft loop, never
+//! the other way round. Both are the standard library's. Dropping the receiver drops the queued events, so waiting
+//! callers learn that no answer will come. An idle receiver sleeps at once, whereas crossbeam's channel first yields a
+//! few times and so takes CPU time from other threads.
 
 use super::apply_queue::{ApplyReceiver, ApplySender};
 use super::event::{ApplyTask, EffectSink, Effects, Event, Notice};
@@ -28,17 +28,17 @@ use tokio::sync::Notify;
 
 pub use super::apply_queue::apply_queue;
 
-/// Events taken in before they are processed together.
+/// Maximum number of events that are handled before they are processed together.
 const BATCH: usize = 4096;
 
 /// How long to wait for [siblings](super::Siblings), which are one message away if they come at all.
 const LONGEST_WAY: Duration = Duration::from_millis(1);
 
-/// Where a store's events arrive.
+/// The receiving end of a store's events.
 #[derive(Debug)]
 pub struct Inbox {
     receiver: mpsc::Receiver<Event>,
-    /// Received while waiting.
+    /// An event that was received while waiting.
     first: Option<Event>,
     wake: Arc<Notify>,
 }
@@ -68,13 +68,14 @@ impl Inbox {
     }
 }
 
-/// Owns `store` until [`Event::Shutdown`] or a failure. Everything queued is taken in, then processed once; `clock` tells how
-/// long that takes. A panic inside (the log library panics when an fsync fails) stops the store like an error.
+/// Owns `store` until [`Event::Shutdown`] or a failure. Handles all queued events, then processes them once; `clock`
+/// measures how long that takes. A panic inside (the log library panics when an fsync fails) stops the store like an
+/// error.
 ///
-/// Siblings that are on their way are waited for as long as the last fsync took, at most: they spare one.
+/// It waits for siblings in flight at most as long as the last fsync took, since they save one.
 ///
 /// # Errors
-/// What stopped the store.
+/// The error that stopped the store.
 pub fn raft_loop<S: EffectSink>(
     mut store: Store,
     mut inbox: Inbox,
@@ -119,7 +120,7 @@ pub fn raft_loop<S: EffectSink>(
     ended
 }
 
-/// Takes events in until no sibling is missing, for `patience` at most.
+/// Handles events until no sibling is missing, for `patience` at most.
 pub(super) fn gather<S: EffectSink>(
     store: &mut Store,
     inbox: &Inbox,
@@ -130,7 +131,7 @@ pub(super) fn gather<S: EffectSink>(
     let until = clock() + patience;
     while store.awaits_siblings() {
         store.send_ahead(sink);
-        // A queue that is never empty would be taken in for ever.
+        // Check the deadline, or a queue that is never empty would be drained for ever.
         let Some(left) = until.checked_duration_since(clock()).filter(|left| !left.is_zero()) else { return };
         let Ok(next) = inbox.receiver.recv_timeout(left) else { return };
         store.handle(next);
@@ -138,10 +139,11 @@ pub(super) fn gather<S: EffectSink>(
     }
 }
 
-/// Applies what the raft loop sends until that ends, then makes the engine durable. A failure stops the raft loop too.
+/// Applies the raft loop's tasks until that loop ends, then makes the engine durable. A failure stops the raft loop
+/// too.
 ///
 /// # Errors
-/// What the engine failed with.
+/// Any error of the engine.
 pub fn apply_loop(tasks: &ApplyReceiver, jobs: &mpsc::Sender<Job>, to_raft: &StoreHandle) -> Result<(), Error> {
     let ended = guarded(|| {
         tasks.serve(|results, left| {
@@ -150,7 +152,7 @@ pub fn apply_loop(tasks: &ApplyReceiver, jobs: &mpsc::Sender<Job>, to_raft: &Sto
         })
     });
     if let Err(error) = &ended {
-        // Known at once: the raft loop may find out that its tasks are not taken before it takes an event.
+        // Publish the failure at once: the raft loop may notice the closed queue before it handles an event.
         to_raft.fail(error.clone());
     }
     ended
@@ -159,7 +161,7 @@ pub fn apply_loop(tasks: &ApplyReceiver, jobs: &mpsc::Sender<Job>, to_raft: &Sto
 /// Runs the applier's jobs until the apply loop ends. A failure stops the store.
 ///
 /// # Errors
-/// What the engine failed with.
+/// Any error of the engine.
 pub fn background_loop(
     background: &Background,
     jobs: &mpsc::Receiver<Job>,
@@ -181,12 +183,12 @@ fn background_ended() -> Error {
     Error::Poisoned("the background loop ended".into())
 }
 
-/// The time that a simulated disk takes.
+/// The delays of a simulated disk.
 #[async_trait]
 pub trait Pace: Send {
     /// Returns when what was appended to the log is durable.
     async fn appended(&mut self);
-    /// Returns when [siblings](super::Siblings) are waited for no longer.
+    /// Returns when the wait for [siblings](super::Siblings) is over.
     async fn gathered(&mut self);
     /// Returns when the next work may be applied to the engine.
     async fn apply(&mut self);
@@ -206,7 +208,7 @@ enum DeferredEffect {
     Notice(Notice),
 }
 
-/// Lets effects pass until the log appends, and keeps those after it.
+/// Passes effects on until the log appends, and defers those after it.
 struct DeferringSink<'a, S> {
     sink: &'a mut S,
     deferred: &'a mut Deferred,
@@ -237,7 +239,7 @@ impl<S: EffectSink> EffectSink for DeferringSink<'_, S> {
 /// [`raft_loop`] as a task of a simulated node.
 ///
 /// # Errors
-/// What stopped the store.
+/// The error that stopped the store.
 pub async fn raft_task<S: EffectSink>(
     mut store: Store,
     mut inbox: Inbox,
@@ -283,7 +285,7 @@ pub async fn raft_task<S: EffectSink>(
 /// [`apply_loop`] as a task of a simulated node.
 ///
 /// # Errors
-/// What the engine failed with.
+/// Any error of the engine.
 pub async fn apply_task(
     mut applier: Applier,
     mut tasks: tokio::sync::mpsc::UnboundedReceiver<Vec<ApplyTask>>,
@@ -308,7 +310,7 @@ pub async fn apply_task(
 /// [`background_loop`] as a task of a simulated node.
 ///
 /// # Errors
-/// What the engine failed with.
+/// Any error of the engine.
 pub async fn background_task(
     background: Background,
     mut jobs: tokio::sync::mpsc::UnboundedReceiver<Job>,
@@ -332,10 +334,10 @@ fn guarded<T>(run: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
     })
 }
 
-/// Takes `events` in and runs raft and apply inline until both are idle: one step of a simulated node.
+/// Handles `events`, and runs raft and apply inline until both are idle: one step of a simulated node.
 ///
 /// # Errors
-/// What log or engine fail with; the store is stopped then.
+/// Any error of the log or the engine; it stops the store.
 pub fn step(store: &mut Store, applier: &mut Applier, events: Vec<Event>) -> Result<Effects, Error> {
     let mut effects = Effects::default();
     events.into_iter().for_each(|event| store.handle(event));

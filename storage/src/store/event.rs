@@ -12,7 +12,7 @@ use raft::eraftpb::ConfChangeV2;
 use std::sync::Arc;
 use tokio::sync::oneshot::Sender;
 
-/// What happens to a store.
+/// An input of a store.
 #[derive(Debug)]
 pub enum Event {
     /// Append each of these commands if this store leads its range in the command's term: with one fsync.
@@ -25,7 +25,7 @@ pub enum Event {
         range: RangeId,
         /// The term.
         term: u64,
-        /// Whether it does.
+        /// Receives whether the leadership is confirmed.
         reply: Sender<bool>,
     },
     /// Raft messages from another node.
@@ -82,42 +82,42 @@ pub enum Event {
     },
     /// The first chunk of an image was received.
     ImageOffered {
-        /// What it is of.
+        /// The image's header.
         header: Box<ImageHeader>,
-        /// Whether the rest is wanted.
+        /// Receives whether the rest is wanted.
         reply: Sender<bool>,
     },
     /// A complete image was received.
     ImageArrived {
         /// The image.
         image: Box<Image>,
-        /// Whether it is taken.
+        /// Receives whether the image is accepted.
         reply: Sender<bool>,
     },
-    /// An image that was wanted has been sent, or could not be.
+    /// A requested image has been sent, or sending it failed.
     ImageSent {
         /// The range.
         range: RangeId,
         /// The receiving replica.
         to: ReplicaId,
-        /// Whether the receiver took it.
+        /// Whether the receiver accepted it.
         ok: bool,
     },
-    /// The [`super::Applier`] did something that the store shall look at now; the results lie beside the channel.
+    /// The [`super::Applier`] has urgent results. They are passed outside of the channel.
     Applied,
     /// The network cannot reach this node now.
     Unreachable {
         /// The node.
         node: NodeId,
     },
-    /// The newest descriptor of a range that this store may have been removed from, as the directory has it: for replicas
-    /// that have missed so much that they know no member any more. It only says which nodes to ask. The change may not be
-    /// final yet.
+    /// The directory's newest descriptor of a range that this store may have been removed from. It is for replicas that
+    /// have missed so much that they know no current member. It only says which nodes to ask, since the change may not
+    /// be final yet.
     Removed {
         /// The descriptor.
         descriptor: RangeDescriptor,
     },
-    /// Another range is known to have absorbed this one: its replica goes for good.
+    /// Another range is known to have absorbed this one: its replica is deleted permanently.
     Absorbed {
         /// The range.
         range: RangeId,
@@ -128,20 +128,20 @@ pub enum Event {
     Shutdown,
 }
 
-/// A command on its way into a range's log.
+/// A command to append to a range's log.
 #[derive(Debug)]
 pub struct Proposal {
     /// The range.
     pub range: RangeId,
-    /// What to apply.
+    /// The command to apply.
     pub command: Command,
-    /// What is proposed elsewhere at the same time.
+    /// The set of entries that are proposed to other ranges at the same time.
     pub siblings: Option<Siblings>,
     /// Answered after apply.
     pub reply: Sender<Outcome>,
 }
 
-/// What became of a membership change.
+/// The outcome of a membership change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ChangeOutcome {
     /// Entered; the descriptor may be joint, which the group leaves by itself.
@@ -159,22 +159,22 @@ pub enum ChangeOutcome {
     Stopped,
 }
 
-/// Where a store's effects go, in the order in which they must happen.
+/// Receives a store's effects, in the order in which they must happen.
 pub trait EffectSink {
     /// Send these messages to `to`, as one envelope.
     fn send(&mut self, to: NodeId, messages: Vec<RaftMessage>);
-    /// Something that the node should know.
+    /// Reports an event to the node.
     fn notice(&mut self, notice: Notice);
-    /// The log has appended: what follows may happen only because that is durable.
+    /// Marks an append to the log: the effects that follow depend on its durability.
     fn appended(&mut self) {}
 }
 
-/// Something that the node should know.
+/// An event that a store reports to its node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Notice {
-    /// A replica plays another part.
+    /// A replica's role has changed.
     Role(RoleChange),
-    /// Send an image to a replica that the log cannot help, then answer with [`Event::ImageSent`].
+    /// Send an image to a replica that cannot catch up from the log, then answer with [`Event::ImageSent`].
     ImageWanted(ImageRequest),
     /// A replica of this range is gone from this store, its data too.
     Removed(RangeId),
@@ -182,7 +182,7 @@ pub enum Notice {
     Marked(super::Mark),
 }
 
-/// A replica plays another part, in this term.
+/// A replica's new role in a term.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RoleChange {
     /// The range.
@@ -202,7 +202,7 @@ pub struct ImageRequest {
     pub range: RangeId,
     /// The node that needs the image.
     pub node: NodeId,
-    /// Its replica.
+    /// The replica on that node.
     pub to: ReplicaId,
     /// The leader's replica, on this store.
     pub from: ReplicaId,
@@ -238,7 +238,7 @@ impl EffectSink for Effects {
     }
 }
 
-/// What a proposer waits for.
+/// A proposer that waits for its entry to be applied.
 #[derive(Debug)]
 pub enum Waiting {
     /// A command, kept decoded so that its proposer's store does not decode it again.
@@ -257,15 +257,15 @@ impl Waiting {
     }
 }
 
-/// Answers a caller; one that has gone away needs no answer.
+/// Answers a caller, unless it has gone away.
 pub(super) fn answer<T>(reply: Sender<T>, value: T) {
     drop(reply.send(value));
 }
 
-/// A raft-committed entry on its way to the engine.
+/// A raft-committed entry to be applied.
 #[derive(Debug)]
 pub struct ApplyEntry {
-    /// Its place in the log.
+    /// The entry's position in the log.
     pub position: Position,
     /// Whether it changes the membership.
     pub change: bool,
@@ -275,21 +275,21 @@ pub struct ApplyEntry {
     pub waiting: Option<Waiting>,
 }
 
-/// Work of the [`super::Applier`], in order. `serial` names one life of one replica on this store.
+/// A task of the [`super::Applier`]; tasks run in order. `serial` identifies one instance of a replica on this store.
 #[derive(Debug)]
 pub enum ApplyTask {
     /// Apply raft-committed entries.
     Entries {
         /// The range.
         range: RangeId,
-        /// The replica's life.
+        /// The instance of the replica.
         serial: u64,
         /// The entries, gapless.
         entries: Vec<ApplyEntry>,
         /// Whether the replica waits for them to be applied.
         awaited: bool,
     },
-    /// Go on with a range that was parked by `RangeChange::Absorbing`.
+    /// Resume a range that was parked by `RangeChange::Absorbing`.
     Resume {
         /// The range.
         range: RangeId,
@@ -305,7 +305,7 @@ pub enum ApplyTask {
     Install {
         /// The range.
         range: RangeId,
-        /// The replica's life.
+        /// The instance of the replica.
         serial: u64,
         /// The image.
         image: Box<Image>,
@@ -317,32 +317,33 @@ pub enum ApplyTask {
         /// Smallest replica id that may come back.
         smallest: ReplicaId,
     },
-    /// Find out what the engine holds durably, and reclaim log files.
+    /// Find out how far the engine is durable, and reclaim log files.
     Checkpoint,
     /// Find out which replicas are damaged.
     Sweep,
 }
 
 impl ApplyTask {
-    /// Whether it has to come after these: entries do after others of their range, everything else after all.
+    /// Whether this task must run after `earlier`: entries after other entries of their range, any other task after
+    /// all.
     pub(super) fn follows(&self, earlier: &[ApplyTask]) -> bool {
         let ApplyTask::Entries { range, .. } = self else { return true };
         earlier.iter().any(|task| matches!(task, ApplyTask::Entries { range: other, .. } if other == range))
     }
 }
 
-/// What the applier did.
+/// A result of the applier.
 #[derive(Debug)]
 pub enum ApplyResult {
     /// Entries up to here are in the engine.
     Entries {
         /// The range.
         range: RangeId,
-        /// The replica's life.
+        /// The instance of the replica.
         serial: u64,
         /// Newest entry applied.
         applied: Position,
-        /// What they changed about the range, oldest first.
+        /// The changes that the entries made to the range itself, oldest first.
         changes: Vec<RangeChange>,
         /// Whether the replica waits for them.
         awaited: bool,
@@ -358,7 +359,7 @@ pub enum ApplyResult {
     Installed {
         /// The range.
         range: RangeId,
-        /// The replica's life.
+        /// The instance of the replica.
         serial: u64,
     },
     /// The replica is gone, durably.
@@ -376,7 +377,7 @@ pub enum ApplyResult {
 }
 
 impl ApplyResult {
-    /// Whether the store shall look at it now. What is not urgent only tells how far a replica has come.
+    /// Whether the store must process this result now. Other results only report a replica's progress.
     fn is_urgent(&self) -> bool {
         match self {
             ApplyResult::Entries { changes, awaited, .. } => *awaited || !changes.is_empty(),
@@ -385,8 +386,8 @@ impl ApplyResult {
     }
 }
 
-/// What the applier did, oldest first, until the store looks: at its next event, with the next tick at the latest. So the
-/// thread that keeps the log is not woken for every batch.
+/// The applier's results, oldest first, until the store collects them: at its next event, or the next tick at the
+/// latest. So the thread that writes the log is not woken for every batch.
 #[derive(Debug, Default)]
 pub struct Results {
     /// Held for a push or a take.
@@ -394,7 +395,7 @@ pub struct Results {
 }
 
 impl Results {
-    /// Adds some; whether the store has to be woken for them.
+    /// Adds results. Returns whether the store has to be woken for them.
     pub(super) fn add(&self, results: Vec<ApplyResult>) -> bool {
         let urgent = results.iter().any(ApplyResult::is_urgent);
         self.results.lock().extend(results);
@@ -409,11 +410,11 @@ impl Results {
 /// How applying entries changed the range.
 #[derive(Clone, Debug)]
 pub enum RangeChange {
-    /// Another membership.
+    /// The membership changed.
     Members {
         /// The entry's index.
         index: u64,
-        /// What raft-rs has to do.
+        /// The change to apply to raft-rs.
         raft: ConfChangeV2,
         /// The new descriptor.
         descriptor: Arc<RangeDescriptor>,
@@ -427,9 +428,9 @@ pub enum RangeChange {
     },
     /// The range was sealed, or has absorbed another.
     Reshaped(Arc<RangeDescriptor>),
-    /// The range was cut.
+    /// The range was split.
     Split {
-        /// What is left.
+        /// The left side, which keeps the range's id.
         left: Arc<RangeDescriptor>,
         /// The new range; `None` if this store may not hold it.
         right: Option<Arc<RangeDescriptor>>,

@@ -1,4 +1,4 @@
-//! The way into a store: a cheap handle that sends events to the loop which owns it.
+//! The interface of a store: a cheap handle that sends events to the loop which owns it.
 
 use super::event::{ApplyResult, ChangeOutcome, Results};
 use super::{Event, Lease, Proposal, Views};
@@ -10,7 +10,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 use tokio::sync::Notify;
 
-/// The part that a replica plays now, as published by the store loop.
+/// A replica's current role, as published by the store loop.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Role {
     /// Leads in this term, and has applied everything raft-committed before its term began.
@@ -21,7 +21,7 @@ pub enum Role {
     Follower(Option<NodeId>),
 }
 
-/// What others may know about a replica: published after every change, never behind the effects of an answer.
+/// The public state of a replica. It is published after every change, and before any answer that depends on it.
 #[derive(Clone, Debug)]
 pub struct ReplicaView {
     /// The replicated descriptor.
@@ -53,14 +53,15 @@ impl StoreHandle {
         sent
     }
 
-    /// Sends an event if the channel has room, without blocking: for what the sender repeats anyway (Raft messages).
+    /// Sends an event if the channel has room, without blocking. For events that the sender repeats anyway (Raft
+    /// messages).
     pub fn try_send(&self, event: Event) -> bool {
         let sent = self.sender.try_send(event).is_ok();
         self.wake.notify_one();
         sent
     }
 
-    /// Hands in what was applied.
+    /// Reports the applier's results.
     pub(super) fn applied(&self, results: Vec<ApplyResult>) {
         if self.results.add(results) {
             self.send(Event::Applied);
@@ -107,14 +108,16 @@ impl StoreHandle {
         answer.await.unwrap_or_default()
     }
 
-    /// The Raft entries that each other node lacks, over all ranges that this store leads; none while the store is behind.
+    /// The Raft entries that each other node lacks, over all ranges that this store leads; empty while the store is
+    /// overloaded.
     pub async fn lags(&self) -> BTreeMap<NodeId, u64> {
         let (reply, answer) = tokio::sync::oneshot::channel();
         self.try_send(Event::Lags { reply });
         answer.await.unwrap_or_default()
     }
 
-    /// The voters that lack raft-committed entries of ranges that this store leads; none while the store is behind.
+    /// The voters that lack raft-committed entries of ranges that this store leads; empty while the store is
+    /// overloaded.
     pub async fn lagging_voters(&self) -> Vec<super::Lag> {
         let (reply, answer) = tokio::sync::oneshot::channel();
         self.try_send(Event::LaggingVoters { reply });
@@ -137,13 +140,13 @@ impl StoreHandle {
         self.send(Event::ImageOffered { header: Box::new(header), reply }) && answer.await.unwrap_or(false)
     }
 
-    /// Hands in a complete image; whether it is taken. It is in the engine some time later.
+    /// Submits a complete image, and returns whether it is accepted. It is installed some time later.
     pub async fn install_image(&self, image: Image) -> bool {
         let (reply, answer) = tokio::sync::oneshot::channel();
         self.send(Event::ImageArrived { image: Box::new(image), reply }) && answer.await.unwrap_or(false)
     }
 
-    /// What the nodes of the cluster understand.
+    /// The cluster version, which says what all nodes understand.
     pub fn version(&self) -> &ClusterVersion {
         &self.version
     }
@@ -163,7 +166,7 @@ impl StoreHandle {
         self.views.last_starting(Bound::Excluded(end)).filter(|view| end <= view.descriptor.span.end.as_slice())
     }
 
-    /// A number that changes whenever a replica comes or goes, or changes its descriptor or role.
+    /// A number that changes whenever a replica is added or removed, or changes its descriptor or role.
     pub fn revision(&self) -> u64 {
         self.views.revision()
     }
@@ -196,22 +199,22 @@ impl StoreHandle {
         }
     }
 
-    /// What the store grants to this leadership of a range, if it lasts.
+    /// The lease of this leadership of a range, if it still lasts.
     pub fn lease(&self, range: RangeId, term: u64) -> Option<Arc<Lease>> {
         self.views.lease(range, term)
     }
 
-    /// What stopped the store, if it failed: it serves nothing any more.
+    /// The error that stopped the store, if it failed. It then serves nothing.
     pub fn failure(&self) -> Option<Error> {
         self.views.failure()
     }
 
-    /// Resolves when the store has failed, with what stopped it.
+    /// Resolves with the error when the store has failed.
     pub async fn failed(&self) -> Error {
         self.views.failed().await
     }
 
-    /// Tells the store that bytes of its disk could not be read, or are not what was written: it stops.
+    /// Stops the store because its disk could not be read or is corrupt.
     pub fn fail(&self, error: Error) {
         self.views.fail(&error);
         self.send(Event::Failed(error));

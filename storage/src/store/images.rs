@@ -1,10 +1,10 @@
-//! Images between stores: when one is wanted, whether one is taken, what happens when it is in the engine.
+//! Images between stores: when one is requested, whether it is accepted, and what happens once it is installed.
 //!
 //! ```text
 //!   leader                                     follower
 //!   raft-rs wants a snapshot for p4
 //!   Notice::ImageWanted, log pinned ──node──►  first chunk: Event::ImageOffered, go on only if it is of use
-//!                                              chunks gathered and checked
+//!                                               chunks gathered and checked
 //!                                              Event::ImageArrived: checks, step into raft-rs
 //!                                              Ready with snapshot is held; applier replaces the data, persists
 //!                                              log reset with the vote, fsync; Ready goes on
@@ -66,9 +66,9 @@ impl Store {
         answer(reply, taken);
     }
 
-    /// Whether an image is of use. A replica that has its content already lets raft-rs say so to the leader, which
-    /// otherwise would never learn where the log can go on: the replica may have been empty when the leader asked, and
-    /// come to its data by a split since.
+    /// Whether an image is useful. A replica that already has its content lets raft-rs say so to the leader, which
+    /// otherwise would never learn where to resume the log. The replica may have been empty when the leader asked, and
+    /// have got its data by a split since.
     fn wants(&mut self, header: &ImageHeader) -> bool {
         let checked = self.check_image(header).and_then(|offer| self.make_room_for(&header.descriptor).map(|()| offer));
         match checked {
@@ -131,7 +131,7 @@ impl Store {
         Ok(())
     }
 
-    /// The image is in the engine: forget the log that it replaces, then let the held `Ready` go on.
+    /// Finishes an installed image: drops the log that it replaces, then resumes the held `Ready`.
     pub(super) fn on_installed(&mut self, range: RangeId, serial: u64) -> Result<(), Error> {
         let Some(peer) = self.peers.get_mut(&range).filter(|peer| peer.serial == serial) else {
             return Ok(());
@@ -148,7 +148,7 @@ impl Store {
         self.claims.remove(&range);
         peer.node.mut_store().installed(position);
         peer.set_descriptor(descriptor);
-        // The applier has published the replica as one that just began.
+        // The applier has published the replica as a new one.
         peer.published = Peer::UNPUBLISHED;
         let messages = ready.take_persisted_messages();
         let mut light = peer.node.advance_append(*ready);
@@ -161,7 +161,8 @@ impl Store {
     }
 }
 
-/// For how many election timeouts the log is kept for a follower that has taken an image and says nothing: it may still install it.
+/// For how many election timeouts the log is kept for a follower that accepted an image and is silent: it may still be
+/// installing.
 const LONGEST_INSTALL: u64 = 300;
 
 impl Peer {
@@ -178,7 +179,7 @@ impl Peer {
     }
 }
 
-/// What an image is to its receiver.
+/// The value of an image to its receiver.
 enum Offer {
     /// It holds more than the replica knows to be raft-committed.
     New,
@@ -202,7 +203,7 @@ fn check_members(descriptor: &RangeDescriptor, node: NodeId, header: &ImageHeade
     Ok(())
 }
 
-/// Steps the image into raft-rs as a snapshot; whether raft-rs wants it.
+/// Steps the image into raft-rs as a snapshot. Returns whether raft-rs accepts it.
 fn step_image(peer: &mut Peer, image: Box<Image>) -> bool {
     step_snapshot(peer, &image.header);
     let pending = peer.node.snap().map(|snapshot| snapshot.get_metadata().index);

@@ -10,24 +10,25 @@
 //! writes, in the log. Reads at or below its bound stay right even at a leader that is deposed and does not know it. No
 //! clock takes part.
 //!
-//! What every voter says is kept for each of them and counted by the membership that is applied then. That is why an
-//! answer that was under way during a change may count after it: it is about the voter, not about a quorum of before.
-//! What the model calls a grant over a change is a quorum that was counted before, and does not exist here.
+//! Each voter's grant is stored separately, and the quorum is counted by the membership applied at that time. So an
+//! answer that was in flight during a change may count after it: it describes the voter, not an earlier quorum. What
+//! the model calls a grant over a change is a quorum that was counted before the change, and does not exist here.
 //!
-//! From the proposal of a split or of a change of members until this leader has applied it there is no bound: others may
-//! have applied it before, and be elected by voters that granted nothing. What was promised before the proposal is safe:
-//! its ID was handed out before, and every leader begins with a fresh one. For the same reason a leader changes no members
-//! before `voted` is in its log.
+//! From the proposal of a split or of a change of members until this leader has applied it, there is no bound: others
+//! may have applied it earlier, and be elected by voters that granted nothing. A promise made before the proposal is
+//! safe: its ID was handed out before, and every leader begins with a fresh one. For the same reason a leader changes
+//! no members before `voted` is in its log.
 //!
-//! G is one number for the whole store, in the log. It is raised far ahead of what is granted, in a batch that is
-//! written anyway if there is one; a bound above it is acknowledged after that. A restarted store takes every range to
-//! have granted G: floors get too high by that, and the oracle skips some IDs.
+//! G is one durable number for the whole store, an upper bound of all its grants, kept in the log. It is raised far
+//! ahead of the grants, if possible in a batch that is written anyway; a bound above it is acknowledged only after
+//! that. A restarted store assumes that every range has granted G. That makes floors too high, and the oracle skips
+//! some IDs.
 //!
-//! A leader asks in its heartbeats, for what the reads of a few of them are likely to need, and only if it is read. A lone
-//! voter asks for nothing: no other replica can be elected. A range that is read again and again without being written, as by
-//! a feed of changes, asks far ahead: it can then [sleep](super::sleep) while it serves those reads.
+//! A leader asks for a bound in its heartbeats, only if it is being read, and far enough ahead for the reads of a few
+//! heartbeats. A lone voter asks for nothing: no other replica can be elected. A range that is read repeatedly without
+//! being written, as by a change feed, asks far ahead: it can then [sleep](super::sleep) while it serves those reads.
 //!
-//! Invariant: a bound that was acknowledged is told with every later vote of this replica.
+//! Invariant: a bound that was acknowledged is reported with every later vote of this replica.
 //! Invariant: there is no bound while a split or a change of members is proposed and not applied.
 
 use super::StoreSettings;
@@ -42,9 +43,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-/// A bound is at least so far ahead of the greatest ID read.
+/// The minimum distance of a bound ahead of the greatest ID read.
 const LEAST_AHEAD: u64 = 64;
-/// And at most so far.
+/// The maximum distance of a bound ahead of the greatest ID read.
 const MOST_AHEAD: u64 = 1 << 20;
 /// A range is read rarely if more IDs than the first number pass between its reads. Its bound then covers the second number of such gaps.
 const RARELY: (u64, u64) = (256, 32);
@@ -53,7 +54,7 @@ const ONLY_READ: u64 = 10;
 /// How far G is raised beyond what is granted.
 const RAISE: u64 = 1 << 20;
 
-/// What the store and the participant of a range tell each other in one term of leadership.
+/// The state that the store and a range's participant share during one term of leadership.
 #[derive(Debug, Default)]
 pub struct Lease {
     term: u64,
@@ -80,40 +81,40 @@ impl Lease {
         self.bound.load(Ordering::SeqCst)
     }
 
-    /// Something is read at this ID: the bound will be kept ahead of it.
+    /// Notes a read at this ID, so that the bound is kept ahead of it.
     pub fn saw(&self, id: u64) {
         if id > self.seen.load(Ordering::Relaxed) {
             self.seen.fetch_max(id, Ordering::Relaxed);
         }
     }
 
-    /// A floor that is not below [`Lease::voted`] has been applied: the members may change now.
+    /// Notes that a floor of at least [`Lease::voted`] has been applied, so that the members may change.
     pub fn keep_floor(&self) {
         self.floor_kept.store(true, Ordering::Release);
     }
 
-    /// Takes the bound away.
+    /// Revokes the bound.
     pub(super) fn end(&self) {
         self.bound.store(0, Ordering::SeqCst);
     }
 }
 
-/// What a replica has granted, and as a leader is granted.
+/// The bounds that a replica has granted, and those granted to it as a leader.
 pub(super) struct Grants {
     /// The greatest bound that this replica has granted to any leader.
     granted: u64,
-    /// The greatest bound that was told with votes of this term.
+    /// A term, and the greatest bound that was reported with its votes.
     voted: (u64, u64),
-    /// Of the current leadership, or of none.
+    /// The lease of the current leadership, or a placeholder.
     pub(super) lease: Arc<Lease>,
     /// The bound that is asked for; 0 for none.
     ask: u64,
-    /// What each voter has said in this term.
+    /// The bound that each voter has granted in this term.
     said: BTreeMap<ReplicaId, u64>,
     /// Index of the newest split or change of members that was proposed in this term.
     changing: u64,
     pace: Pace,
-    /// The end of the log, and the heartbeats with reads at new IDs since it ends there.
+    /// The log's last index, and the number of heartbeats with reads at new IDs since that entry.
     only_read: (u64, u64),
     heartbeat_ticks: usize,
     /// Whether bounds are asked for.
@@ -128,14 +129,14 @@ struct Pace {
     ticks: usize,
     /// The greatest ID seen at the last heartbeat.
     last: u64,
-    /// By how much it grew between the last heartbeats.
+    /// The growth of that ID between the last heartbeats.
     steps: [u64; 2],
     /// The last steps that followed a heartbeat without reads.
     gaps: [u64; 2],
 }
 
 impl Pace {
-    /// A heartbeat leaves; whether the range has been read at new IDs since the last one.
+    /// Notes a heartbeat. Returns whether the range has been read at new IDs since the last one.
     fn beat(&mut self, seen: u64) -> bool {
         let step = seen.saturating_sub(self.last);
         let known = self.last > 0;
@@ -147,8 +148,8 @@ impl Pace {
         step > 0
     }
 
-    /// How far ahead of the greatest ID the bound shall be: what two heartbeats need, or the next rare read. Of the last
-    /// steps the smaller one counts, because the oracle skips IDs now and then.
+    /// How far ahead of the greatest ID the bound should be: enough for two heartbeats, or for the next rare read. The
+    /// smaller of the last steps counts, because the oracle skips IDs now and then.
     fn ahead(&self) -> u64 {
         let [step, gap] = [self.steps, self.gaps].map(|[last, before]| last.min(before));
         let rare = if gap > RARELY.0 { gap.saturating_mul(RARELY.1) } else { 0 };
@@ -157,7 +158,7 @@ impl Pace {
 }
 
 impl Grants {
-    /// Of a replica that may have granted as much as `granted` in an earlier life.
+    /// The state of a replica that may have granted up to `granted` before a restart.
     pub(super) fn new(range: RangeId, granted: u64, settings: &StoreSettings) -> Grants {
         // Directory and oracle keep their state by raw commands, without a floor; their leaders confirm every round.
         let promises = range != DIRECTORY_RANGE && range != ORACLE_RANGE;
@@ -181,7 +182,7 @@ impl Grants {
         self.granted
     }
 
-    /// Leads in this term from now on.
+    /// Starts a lease as the leader of this term.
     pub(super) fn begin(&mut self, term: u64) {
         let (of, told) = self.voted;
         let voted = if of == term { told.max(self.granted) } else { self.granted };
@@ -189,7 +190,7 @@ impl Grants {
         self.lease = Arc::new(Lease { term, voted, ..Lease::default() });
     }
 
-    /// Leads no more, or may not read ahead for now.
+    /// Ends the lease, because the replica no longer leads or may not have a bound for now.
     pub(super) fn end(&mut self) {
         self.lease.end();
         self.ask = 0;
@@ -197,13 +198,13 @@ impl Grants {
         self.pace = Pace { ticks: self.pace.ticks, ..Pace::default() };
     }
 
-    /// Whether the log of this term's leader says as much as its votes did.
+    /// Whether this leader's log holds a floor as high as the bounds that its votes reported.
     pub(super) fn is_floor_kept(&self) -> bool {
         self.lease.voted == 0 || self.lease.floor_kept.load(Ordering::Acquire)
     }
 }
 
-/// What a message says about bounds, kept while raft-rs takes it in.
+/// The lease information of a message, kept while raft-rs steps it.
 pub(super) enum Said {
     Nothing,
     Grant(u64),
@@ -223,7 +224,7 @@ impl Said {
 }
 
 impl Peer {
-    /// Before raft-rs takes a message of `term` in: a vote may be the one that wins.
+    /// Records a vote's bound before raft-rs steps the message, since that vote may win the election.
     pub(super) fn before_step(&mut self, term: u64, said: &Said) {
         let Said::Voted(granted) = *said else { return };
         if term == self.term() {
@@ -232,7 +233,7 @@ impl Peer {
         }
     }
 
-    /// After raft-rs took it in: what is of an earlier term counts for nothing.
+    /// Records a grant after raft-rs has stepped the message. Messages of an earlier term are ignored.
     pub(super) fn after_step(&mut self, term: u64, said: &Said) {
         if term != self.term() || !self.grants.promises {
             return;
@@ -247,12 +248,13 @@ impl Peer {
         }
     }
 
-    /// Adds to a message of `term` what this replica has to say about bounds; `durable` is G.
+    /// Adds this replica's lease information to a message of `term`; `durable` is G.
     pub(super) fn speak(&self, term: u64, body: &mut RaftBody, durable: u64) {
         let grants = &self.grants;
         match body {
             RaftBody::Heartbeat { grant, .. } if self.lead.is_some_and(|lead| lead.term == term) => *grant = grants.ask,
-            // Of an earlier term: it might tell that leader what was granted to a later one, after its vote.
+            // Only in the current term: an earlier leader must not learn of a bound that was granted to a later one
+            // after the vote.
             RaftBody::HeartbeatReply { granted, .. } if term == self.term() => *granted = grants.granted.min(durable),
             RaftBody::VoteReply { granted, .. } => *granted = grants.granted,
             _ => {}
@@ -272,7 +274,7 @@ impl Peer {
             let (last, (written, beats)) = (raft_last(&self.node), self.grants.only_read);
             self.grants.only_read = (last, if written == last { beats + 1 } else { 0 });
             if !self.is_only_read() {
-                // A near bound has to be moved on by heartbeats.
+                // A near bound has to be advanced by heartbeats, so the range must stay awake.
                 self.rest = Rest::BUSY;
             }
             self.ask_for_bound();
@@ -284,7 +286,7 @@ impl Peer {
         written == raft_last(&self.node) && beats >= ONLY_READ
     }
 
-    /// The next heartbeats ask for a bound ahead of what is read.
+    /// Makes the next heartbeats ask for a bound ahead of the reads.
     pub(super) fn ask_for_bound(&mut self) {
         let seen = self.grants.lease.seen.load(Ordering::Relaxed);
         let wanted = self.grants.asks && self.grants.promises && seen > 0 && !self.votes_alone();
@@ -315,7 +317,7 @@ impl Peer {
         self.grants.lease.bound.fetch_max(bound, Ordering::SeqCst);
     }
 
-    /// The entry that was appended last splits the range, or is a step of a merge.
+    /// Revokes the bound because the entry just appended splits the range, or is a step of a merge.
     pub(super) fn splits(&mut self) {
         if planted("lease-kept-over-split") {
             return;
@@ -324,7 +326,7 @@ impl Peer {
         self.grants.end();
     }
 
-    /// Takes the bound away while the members change; raft-rs proposes to leave a joint configuration by itself.
+    /// Revokes the bound while the members change; raft-rs proposes to leave a joint configuration by itself.
     pub(super) fn watch_members(&mut self) {
         if self.changes_members() && self.grants.ask > 0 {
             self.grants.end();
@@ -340,14 +342,14 @@ impl Peer {
     }
 }
 
-/// The greatest bound that a majority has granted, each of them or more; `None` if there are no voters.
+/// The greatest bound that every voter of some majority has granted; `None` if there are no voters.
 fn by_majority(mut granted: Vec<u64>) -> Option<u64> {
     granted.sort_unstable_by(|one, other| other.cmp(one));
     granted.get(granted.len() / 2).copied()
 }
 
 impl super::Store {
-    /// What G has to be before a bound of `granted` is acknowledged; `None` if it is high enough.
+    /// The value to raise G to before a bound of `granted` is acknowledged; `None` if G is high enough.
     pub(super) fn raise_granted(&self, granted: u64) -> Option<u64> {
         (granted > self.granted).then(|| granted.saturating_add(RAISE))
     }

@@ -1,4 +1,4 @@
-//! Replicas that come and go, as the applier carries it out: create, install an image, destroy, checkpoint.
+//! The applier's side of a replica's lifecycle: create, install an image, destroy, checkpoint.
 //!
 //! Replacing or deleting data takes many engine batches. The first marks the span as unfinished and forgets the
 //! descriptor; the last clears the mark. The engine keeps a prefix of the batches over a crash, so a store that finds
@@ -18,7 +18,7 @@ use crate::{Error, RangeId, ReplicaId, Span};
 use std::collections::BTreeSet;
 
 impl Applier {
-    /// What runs the jobs of this applier.
+    /// The runner of this applier's background jobs.
     pub fn background(&self) -> Background {
         Background { engine: self.engine.clone(), views: self.views.clone() }
     }
@@ -75,7 +75,7 @@ impl Applier {
         Ok(())
     }
 
-    /// Finds out what the engine holds durably, and reclaims log files.
+    /// Finds out how far the engine is durable, and reclaims log files.
     pub(super) fn checkpoint(&mut self) -> Result<ApplyResult, Error> {
         self.flush()?;
         let settled = self.engine.settled()?;

@@ -1,7 +1,7 @@
-//! The history of a node's log, by which others can tell that it was put back to an earlier state. Pure data.
+//! The history of a node's log, by which peers detect that it was restored to an earlier state. Pure data.
 //!
 //! Each start begins a life with a random id, and the log counts the batches that it has synced. A [`Mark`] names a moment
-//! of that history; peers remember the newest one that they were told.
+//! of that history; peers remember the newest one that they have received.
 //!
 //! ```text
 //!   original   life 0 (id 7a): ..40 ── life 1 (id c3): ..55 ┬ ..90          a peer remembers (1, c3, 90)
@@ -16,7 +16,7 @@ use crate::mutation::planted;
 use bincode::{Decode, Encode};
 use std::collections::BTreeMap;
 
-/// Lives that a chain keeps. An older mark cannot be judged, and passes.
+/// Maximum number of lives in a chain. An older mark cannot be checked, and is accepted.
 const MOST_LIVES: usize = 256;
 
 /// A moment in the history of a log.
@@ -75,7 +75,7 @@ impl Chain {
         }
     }
 
-    /// The present moment; `None` before the first life.
+    /// The current mark; `None` before the first life.
     #[must_use]
     pub fn mark(&self) -> Option<Mark> {
         self.0.last().map(|life| life.last)
@@ -103,13 +103,14 @@ impl Chain {
 pub struct Remembered(BTreeMap<NodeId, Mark>);
 
 impl Remembered {
-    /// The mark of a peer, if it has told one.
+    /// The mark of a peer, if it has sent one.
     #[must_use]
     pub fn of(&self, node: NodeId) -> Option<Mark> {
         self.0.get(&node).copied()
     }
 
-    /// Takes in a mark of the life that is remembered, or a peer's first. `false` for another life, which has to be asked first.
+    /// Records a peer's first mark, or one of its remembered life. Returns `false` for another life, which has to be
+    /// verified first.
     pub fn hear(&mut self, node: NodeId, mark: Mark) -> bool {
         let known = self.0.entry(node).or_insert(mark);
         let is_known = known.shares_life_with(mark);
@@ -119,8 +120,8 @@ impl Remembered {
         is_known
     }
 
-    /// Takes in the mark of a life that has found `asked` in its chain. Another life is refused if a late message has raised the
-    /// remembered mark since the question: the peer may lack that one.
+    /// Records the mark of a new life that has found `asked` in its chain. It is refused if a late message has raised
+    /// the remembered mark since the question: the peer may lack that one.
     pub fn follow(&mut self, node: NodeId, asked: Option<Mark>, mark: Mark) {
         if !self.hear(node, mark) && (self.of(node) == asked || planted("late-mark-ignored")) {
             self.0.insert(node, mark);

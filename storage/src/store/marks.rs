@@ -1,13 +1,13 @@
 //! Keeps a store's [`Chain`] and the marks of its peers in the log, and shares them with the network.
 //!
 //! ```text
-//!   a batch with votes, entries or grants   counts; once it is durable, Notice::Marked lets the node tell the new mark
+//!    a batch with votes, entries or grants   counts; once it is durable, Notice::Marked lets the node send the new mark
 //!   the marks of peers                      join such a batch twice a second, or get one that does not count
 //! ```
-//! If they counted, two idle nodes would keep each other writing.
+//! If those batches counted, two idle nodes would keep each other writing.
 //!
-//! Invariant: a mark is told only after its batch is durable, so a crash never looks like an old copy.
-//! Invariant: a store that is held lets nothing out and publishes no term.
+//! Invariant: a mark is sent only after its batch is durable, so a crash never looks like an old copy.
+//! Invariant: a store that is held sends nothing and publishes no term.
 
 use super::Store;
 use super::event::{EffectSink, Notice};
@@ -29,7 +29,7 @@ pub struct Marks(Mutex<State>);
 struct State {
     /// Empty in a store without a network.
     chain: Chain,
-    /// The log lacks the present life.
+    /// The current life is not in the log yet.
     is_new: bool,
     durable: Option<Mark>,
     peers: Remembered,
@@ -40,12 +40,12 @@ struct State {
 }
 
 impl Marks {
-    /// The mark that others may be told; `None` until the first batch of this life is durable.
+    /// The mark that may be sent to peers; `None` until the first batch of this life is durable.
     pub fn own(&self) -> Option<Mark> {
         self.0.lock().durable
     }
 
-    /// Takes in a [`Notice::Marked`].
+    /// Records the mark of a [`Notice::Marked`].
     pub fn publish(&self, mark: Mark) {
         self.0.lock().durable = Some(mark);
     }
@@ -80,12 +80,12 @@ impl Marks {
         self.0.lock().peers.remove(node);
     }
 
-    /// Keeps the store from all Raft work, or lets it go on at its next event.
+    /// Suspends all Raft work of the store, or lets it resume at its next event.
     pub fn hold(&self, is_held: bool) {
         self.0.lock().is_held = is_held;
     }
 
-    /// Whether the store is kept from all Raft work.
+    /// Whether the store's Raft work is suspended.
     pub fn is_held(&self) -> bool {
         self.0.lock().is_held
     }
@@ -136,7 +136,7 @@ impl Remembered {
 }
 
 impl Store {
-    /// Begins a life with this random id, before the store's loop runs. A store that meets no others needs none.
+    /// Begins a life with this random id, before the store's loop runs. A store without peers needs none.
     ///
     /// # Errors
     /// Any error of the log.
@@ -185,7 +185,7 @@ impl Store {
     pub(super) fn on_proof(&mut self, range: RangeId, leader: NodeId, proof: Proof) {
         let leader = leader.0;
         match proof {
-            // Marks find the same before the message arrives, and depend on less.
+            // Marks detect this before the message arrives, and under fewer assumptions.
             Proof::LostEntries if self.settings.version.has(Feature::Marks) => {}
             Proof::LostEntries => {
                 self.poison(&Error::Forgotten(format!(
@@ -199,8 +199,8 @@ impl Store {
     }
 }
 
-/// Whether the engine knows no replica although the log does. A replica is durable in the engine before it votes, and leaves a
-/// tombstone there, so only a [`Store::bootstrap`] that was cut short leaves the same.
+/// Whether the engine knows no replica although the log does. A replica is durable in the engine before it votes, and
+/// leaves a tombstone there. So apart from lost state, only an interrupted [`Store::bootstrap`] looks like this.
 ///
 /// # Errors
 /// Any error of the log or the engine.

@@ -1,16 +1,17 @@
 //! Changing the replicas of a range, from the store's side: proposing, applying, handing leadership over, leaving.
 //!
-//! The descriptor is the truth, changed in the engine when the entry is applied; raft-rs' configuration follows it.
-//! One change at a time: none while one is unapplied or the configuration is joint, none before this term's first
-//! entry is applied (Ongaro's bug of single-server changes), nor before the log holds the floor that the votes told of.
+//! The descriptor is authoritative. It changes in the engine when the entry is applied, and raft-rs' configuration
+//! follows it. Changes happen one at a time: none while one is unapplied or the configuration is joint, none before
+//! this term's first entry is applied (Ongaro's bug of single-server changes), nor before the log holds the floor that
+//! the votes reported.
 //!
 //! ```text
 //!   joint {1,2,3}+{1,4,5}   1 leads, commits leave-joint, tells 2 and 3, dies before it tells 4 and 5
 //!   4 and 5 still need a majority of {1,2,3}: 2 and 3 must go on answering votes, though they know they are out
 //! ```
 //! So a replica that has applied its own removal stays, without a vote of its own, and asks the members now and then.
-//! It goes when a leader answers whose majority knows the change to be raft-committed, durably (the pass that hands a
-//! membership entry to the applier writes the commit index).
+//! It is deleted when it gets an answer from a leader whose majority durably knows that the change is raft-committed
+//! (the pass that hands a membership entry to the applier writes the commit index).
 //!
 //! Invariant: a removed replica deletes itself only when no majority can need its vote any more.
 
@@ -90,7 +91,8 @@ impl Peer {
         }
     }
 
-    /// Refuses a change whose new majority would not be there at once: `conf_ver` does not tell which replicas are alive.
+    /// Refuses a change whose new majority would not be available at once: `conf_ver` does not show which replicas are
+    /// alive.
     fn check_majority(&self, after: &RangeDescriptor) -> Result<(), ChangeRefusal> {
         let voters = after.conf_state().voters;
         let answers = |id: u64| self.node.raft.prs().get(id).is_some_and(|progress| progress.recent_active);

@@ -5,11 +5,12 @@
 //!   store                                   └─► claims the keys ─► destroys ───┘
 //!                                               (no image of them)  their replicas   Resume
 //! ```
-//! The replicas in the way are the sealed range and whatever it had absorbed or was split from, at any age: their content is in
-//! the entry. Each is destroyed for good, once it has replayed its own splits. Other ranges go on meanwhile.
+//! The replicas in the way are the sealed range and any range that it had absorbed or was split from, however old:
+//! their content is in the entry. Each is destroyed permanently, once it has replayed its own splits. Other ranges
+//! continue meanwhile.
 //!
-//! A replica that is newer than the entry can be in the way only of a replica that was removed from its range: the range does
-//! not split before the entry is durable on all members. The removed replica stays parked until it is destroyed.
+//! A replica newer than the entry can block only a replica that was removed from its range, because the range does not
+//! split before the entry is durable on all members. The removed replica stays parked until it is destroyed.
 //!
 //! Invariant: no two replicas of a store hold the same key.
 
@@ -31,19 +32,19 @@ pub(super) struct Claim {
     pub(super) merged: Arc<RangeDescriptor>,
     /// The range that it absorbs.
     right: RangeId,
-    /// The applier was told to go on.
+    /// Whether the applier was told to resume.
     is_granted: bool,
 }
 
 impl Store {
-    /// The applier has parked a replica before the entry that makes it `merged`.
+    /// Claims the keys for a replica that the applier has parked before the entry that makes it `merged`.
     pub(super) fn on_absorbing(&mut self, merged: Arc<RangeDescriptor>, right: RangeId) {
         let range = merged.id;
         self.claims.insert(range, Claim { merged, right, is_granted: false });
         self.make_room(range);
     }
 
-    /// Goes on with every claim that waits.
+    /// Advances every pending claim.
     pub(super) fn pursue_claims(&mut self) {
         let waiting = self.claims.iter().filter(|(_, claim)| !claim.is_granted);
         let waiting: Vec<RangeId> = waiting.map(|(range, _)| *range).collect();
@@ -67,7 +68,7 @@ impl Store {
             return self.abandon(range);
         }
         let mut others = self.peers.values().chain(self.removing.values()).filter(|peer| peer.range != range);
-        // A replica without data may have got some by a split since it was condemned.
+        // A replica without data may have gained some by a split since its removal began.
         let is_unknown = self.removing.values().any(|peer| peer.descriptor.is_none());
         if (is_unknown || others.any(|peer| peer.holds(&merged.span))) && !planted("absorbed-over-replica") {
             return;

@@ -17,11 +17,11 @@ use raft::eraftpb::{Entry, EntryType, Message, MessageType};
 /// Context that raft-rs puts into votes of a leadership transfer.
 const TRANSFER: &[u8] = b"CampaignTransfer";
 
-/// What one envelope holds at most, unless a single entry has more: the network takes twice as many bytes, and no command is
-/// larger.
+/// Maximum bytes of one envelope, unless a single entry is larger. The network accepts twice as many, and no command
+/// exceeds this.
 const ENVELOPE_BYTES: usize = MAX_COMMAND_BYTES;
 
-/// What a message and an entry cost besides their data, at most.
+/// An upper bound of the bytes of a message or an entry besides their data.
 const OVERHEAD: usize = 64;
 
 /// One message between two replicas of a range.
@@ -35,18 +35,18 @@ pub struct RaftMessage {
     pub from: ReplicaId,
     /// The sender's term (a pre-vote's is the one it would campaign in).
     pub term: u64,
-    /// What it says.
+    /// The content of the message.
     pub body: RaftBody,
 }
 
-/// What a [`RaftMessage`] says.
+/// The content of a [`RaftMessage`].
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum RaftBody {
     /// Entries after `(index, log_term)`, and how far the leader's log is raft-committed.
     Append {
         /// Index of the entry before the first one.
         index: u64,
-        /// Its term.
+        /// The term of that entry.
         log_term: u64,
         /// The leader's commit index.
         commit: u64,
@@ -59,7 +59,7 @@ pub enum RaftBody {
         index: u64,
         /// The follower's commit index.
         commit: u64,
-        /// Set when refused: where to try next, and the term there.
+        /// Set if the append is refused: the index to try next, and its term.
         reject: Option<(u64, u64)>,
     },
     /// Asks for a vote.
@@ -68,11 +68,11 @@ pub enum RaftBody {
         pre: bool,
         /// Index of the candidate's last entry.
         index: u64,
-        /// Its term.
+        /// The term of that entry.
         log_term: u64,
         /// The candidate's commit index.
         commit: u64,
-        /// The term there.
+        /// The term of the entry at the commit index.
         commit_term: u64,
         /// The leader asked for this election.
         transfer: bool,
@@ -84,7 +84,7 @@ pub enum RaftBody {
         reject: bool,
         /// The voter's commit index (when refused).
         commit: u64,
-        /// The term there.
+        /// The term of the entry at the commit index.
         commit_term: u64,
         /// The greatest bound of reads that the voter has granted.
         granted: u64,
@@ -140,13 +140,13 @@ pub enum RaftBody {
 /// One log entry on the wire.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RaftEntry {
-    /// Its index.
+    /// The entry's index.
     pub index: u64,
-    /// Its term.
+    /// The entry's term.
     pub term: u64,
     /// Whether it changes the membership.
     pub change: bool,
-    /// What is proposed elsewhere at the same time.
+    /// The set of entries that are proposed to other ranges at the same time.
     pub siblings: Option<Siblings>,
     /// An encoded [`crate::Command`], or an encoded membership change.
     pub data: Bytes,
@@ -176,8 +176,8 @@ impl<C> Decode<C> for RaftEntry {
 
 bincode::impl_borrow_decode!(RaftEntry);
 
-/// Hands `messages` over in envelopes that the network takes. raft-rs puts all that a follower lacks into one append, which is
-/// cut if it has to be.
+/// Packs `messages` into envelopes that fit the network's limit. raft-rs puts all that a follower lacks into one
+/// append, which is split if necessary.
 pub(super) fn in_envelopes(messages: Vec<RaftMessage>, mut send: impl FnMut(Vec<RaftMessage>)) {
     if messages.iter().map(RaftMessage::bytes).sum::<usize>() <= ENVELOPE_BYTES {
         return send(messages);
@@ -196,13 +196,13 @@ pub(super) fn in_envelopes(messages: Vec<RaftMessage>, mut send: impl FnMut(Vec<
 }
 
 impl RaftMessage {
-    /// About how many bytes it takes, hardly ever less.
+    /// The approximate size in bytes, rarely an underestimate.
     fn bytes(&self) -> usize {
         let RaftBody::Append { entries, .. } = &self.body else { return OVERHEAD };
         entries.iter().map(RaftEntry::bytes).sum::<usize>() + OVERHEAD
     }
 
-    /// The same as messages that each fit into an envelope.
+    /// Splits the message into ones that each fit into an envelope.
     fn cut(self) -> Vec<RaftMessage> {
         let RaftMessage { range, to, from, term, body } = self;
         let RaftBody::Append { mut index, mut log_term, commit, entries } = body else {
@@ -234,7 +234,7 @@ impl RaftEntry {
     }
 }
 
-/// The raft-rs message as ours, with nothing said about bounds of reads; `None` for kinds that never leave the store.
+/// Converts a raft-rs message to ours, without lease information; `None` for kinds that never leave the store.
 pub(super) fn to_wire(range: RangeId, mut message: Message) -> Option<RaftMessage> {
     let body = match message.get_msg_type() {
         MessageType::MsgAppend => RaftBody::Append {
@@ -275,7 +275,7 @@ pub(super) fn to_wire(range: RangeId, mut message: Message) -> Option<RaftMessag
     Some(RaftMessage { range, to: ReplicaId(message.to), from: ReplicaId(message.from), term: message.term, body })
 }
 
-/// Our message as raft-rs'; `None` for those that are for the store.
+/// Converts our message to that of raft-rs; `None` for kinds that the store handles itself.
 pub(super) fn from_wire(wire: RaftMessage) -> Option<Message> {
     let mut message = Message { to: wire.to.0, from: wire.from.0, term: wire.term, ..Default::default() };
     match wire.body {

@@ -16,7 +16,7 @@
 //!   messages    message.rs   validate.rs
 //!   applying    applier.rs   batch.rs   lifecycle.rs (create, install, destroy)   checkpoint.rs (log truncation)
 //!               background.rs (the slow parts of lifecycle)   checksum.rs (views for comparing replicas)
-//!   old copies  lives.rs (the history of a log)   marks.rs (kept in the log, told to peers)
+//!    old copies  lives.rs (the history of a log)   marks.rs (kept in the log, sent to peers)
 //!   damage      damage.rs (replicas whose tables cannot be read)
 //!   offline     salvage/ (after a lost quorum)
 //! ```
@@ -33,17 +33,17 @@
 //! 3. `advance_append`: votes and acknowledgements leave, other raft-committed entries go to the [`Applier`]; those of a
 //!    range that is led elsewhere a few at a time while more of them come, since no local proposer waits for them.
 //!
-//! What one transaction proposes to several ranges shares the append on every node, though it comes from several leaders
-//! ([`Siblings`]).
+//! The entries that one transaction proposes to several ranges share an append on every node, even if they come from
+//! several leaders ([`Siblings`]).
 //!
-//! The [`Applier`] writes entries to the engine. It runs beside the loop (its own thread, or inline in simulation)
-//! and reports back; only when the store has looked may the group count the entries as applied. It leaves installing and deleting
-//! replicas to [`Background`], so that they hold up no other range.
+//! The [`Applier`] writes entries to the engine. It runs beside the loop (its own thread, or inline in simulation) and
+//! reports back; the group counts the entries as applied only once the store has collected that report. The applier
+//! leaves installing and deleting replicas to [`Background`], so that they hold up no other range.
 //!
-//! What raft-rs gets wrong for us is handled here: election timeouts are set from our seed after every step (it draws
-//! them from `thread_rng`); ReadIndex requests wait until the term's first entry is applied (it drops them silently);
-//! proposals are appended by a leader only (its followers would forward them); messages are checked before they are
-//! stepped (it panics on nonsense).
+//! The store works around four behaviours of raft-rs: election timeouts are set from our seed after every step (it
+//! draws them from `thread_rng`); ReadIndex requests wait until the term's first entry is applied (it drops them
+//! silently); proposals are appended by a leader only (its followers would forward them); messages are checked before
+//! they are stepped (it panics on invalid ones).
 //!
 //! A leader that is read asks its voters for a bound of IDs, up to which it may promise reads without a round ([`Lease`]).
 //!

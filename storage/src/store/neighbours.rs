@@ -5,11 +5,12 @@
 //!   n1 ── Pulse{incarnation: 9} ──► n2      another number: n1 has restarted, or has missed n2 for a while
 //!   n1 ──         nothing       ──► n2      n1 is silent
 //! ```
-//! A store that restarts leads nothing, however short its silence was. A store that has missed a neighbour may have changed
-//! members without it, and a neighbour that was paused has noticed no silence of its own. The incarnation tells of both.
+//! A store that restarts leads nothing, however short its silence was. A store that has lost contact with a neighbour
+//! may have changed members without it, and a neighbour that was paused has not noticed any silence. A new incarnation
+//! signals both cases.
 //!
-//! Pulses leave from the loop that writes the log, so a node whose disk stalls falls silent. A store sends them to the nodes
-//! of its idle ranges and to every node from which it gets any.
+//! Pulses are sent by the loop that writes the log, so a node whose disk stalls falls silent. A store sends them to the
+//! nodes of its idle ranges and to every node from which it gets any.
 //!
 //! Invariant: a pulse only delays or starts elections; no read or write depends on it.
 
@@ -33,7 +34,7 @@ pub(super) struct Neighbours {
 }
 
 struct Neighbour {
-    /// The incarnation that this store tells the neighbour.
+    /// The incarnation that this store sends to the neighbour.
     ours: u64,
     hearing: Hearing,
     /// The tick of the neighbour's last pulse, or at which it was first expected.
@@ -48,7 +49,7 @@ enum Hearing {
 }
 
 impl Neighbours {
-    /// The incarnation of a node that is heard.
+    /// The incarnation of a node, unless it is silent.
     pub(super) fn incarnation(&self, node: NodeId) -> Option<u64> {
         match self.nodes.get(&node)?.hearing {
             Hearing::Incarnation(incarnation) => Some(incarnation),

@@ -7,7 +7,7 @@
 //! The engine may have lost its newest batches (it is not fsynced), never those before the last checkpoint; the log
 //! lost nothing that was acknowledged. So `begin <= applied <= last`, or the disk lost something: refuse.
 //!
-//! What a crash may have left, and what happens to it:
+//! The possible leftovers of a crash, and their handling:
 //! - an `unfinished` span: data half deleted or half replaced. Delete the rest; an image will come again.
 //! - a log that ends before, or contradicts, the image in the engine: its entries are covered by the image; drop them.
 //! - a log whose range the engine does not know: the engine has lost the split that made the range, and will apply it
@@ -25,16 +25,16 @@ use crate::{Engine, Error, LogStore, NodeId, RangeDescriptor, RangeId, ReplicaId
 use raft::eraftpb::HardState;
 use std::sync::Arc;
 
-/// A store that was opened: the parts that the node drives, and the way in.
+/// An opened store: the parts that the node drives, and its handle.
 #[derive(Debug)]
 pub struct Opened {
     /// For the loop that owns the store.
     pub store: Store,
     /// For the loop that writes the engine.
     pub applier: Applier,
-    /// Where events arrive.
+    /// The receiving end of the store's events.
     pub inbox: Inbox,
-    /// The way in; clone it freely.
+    /// The handle for sending events; clone it freely.
     pub handle: StoreHandle,
 }
 
@@ -43,7 +43,7 @@ impl Store {
     /// first [`Store::process`].
     ///
     /// # Errors
-    /// [`Error::Damaged`] if engine and log contradict each other; otherwise what they fail with.
+    /// [`Error::Damaged`] if engine and log contradict each other; otherwise any error of theirs.
     pub fn open(
         node: NodeId,
         engine: Arc<dyn Engine>,
@@ -69,7 +69,7 @@ impl Store {
 
     fn open_replica(&mut self, range: RangeId, mut state: LocalState) -> Result<(), Error> {
         if let Some(span) = state.unfinished.take() {
-            // The mark goes last: until then all of this is done again.
+            // The mark is removed last, so that a crash before that repeats all of this.
             self.forget_entries(range)?;
             self.finish_deleting(range, &span)?;
             (state.descriptor, state.applied, state.initial) = Default::default();
@@ -159,7 +159,7 @@ impl Store {
     /// fixed position that no log holds, so that a replica which joins later needs an image.
     ///
     /// # Errors
-    /// [`Error::Poisoned`] if one of the ranges exists here; otherwise what log and engine fail with.
+    /// [`Error::Poisoned`] if one of the ranges exists here; otherwise any error of the log or the engine.
     pub fn bootstrap(&mut self, descriptors: &[RangeDescriptor]) -> Result<(), Error> {
         let node = self.node;
         let mine = |descriptor: &RangeDescriptor| Some(descriptor.replica_on(node)?.replica);
@@ -192,7 +192,7 @@ impl Store {
         if let Some(descriptor) = &start.descriptor {
             self.views.insert(super::event::idle_view(descriptor.clone(), start.applied.index));
         }
-        // One without data may have voted and granted before a split brought it some.
+        // A replica without data may have voted and granted bounds before a split gave it data.
         let granted = self.peers.get(&range).map_or(0, |replaced| replaced.grants.granted());
         let mut peer = Peer::new(start, &self.log, &self.settings, self.restored.max(granted))?;
         if peer.votes_alone() {

@@ -4,11 +4,11 @@
 //!   created ──► uninitialized (votes, holds nothing) ──image──► initialized ──► removed
 //!   bootstrap, split ────────────────────────────────────────────────┘
 //! ```
-//! Leadership is tracked here: `lead` is set in the step that wins a term and cleared in the step that loses it. What
-//! waits for a lost term is answered at once: proposals as ambiguous, confirmations with no.
+//! Leadership is tracked here: `lead` is set in the step that wins a term and cleared in the step that loses it.
+//! Requests that wait in a lost term are answered at once: proposals as ambiguous, confirmations with no.
 //!
 //! Invariant: everything in `waiting` was appended in the term of `lead`, in index order.
-//! Invariant: from the moment that an image is stepped in until it is installed, the raft-rs node takes nothing else in.
+//! Invariant: from the moment that an image is stepped in until it is installed, the raft-rs node gets no other input.
 
 use super::event::{ApplyEntry, ApplyTask, Waiting, answer};
 use super::handle::Role;
@@ -28,11 +28,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use tokio::sync::oneshot::Sender;
 
-/// What a replica is made of when it is created or found on disk.
+/// The initial state of a replica that is created or found on disk.
 pub(super) struct PeerStart {
     pub(super) range: RangeId,
     pub(super) replica: ReplicaId,
-    /// One life of one replica on this store; never used again.
+    /// Identifies this instance of the replica on this store; never reused.
     pub(super) serial: u64,
     /// `None` for an uninitialized replica.
     pub(super) descriptor: Option<Arc<RangeDescriptor>>,
@@ -49,25 +49,25 @@ pub(super) struct Lead {
     pub(super) start: u64,
 }
 
-/// Leadership confirmations on their way.
+/// Pending leadership confirmations.
 #[derive(Default)]
 struct Confirms {
-    /// For the next round.
+    /// The callers that wait for the next round.
     queued: Vec<Sender<bool>>,
-    /// Rounds under way, oldest first.
+    /// Rounds in flight, oldest first.
     rounds: VecDeque<(u64, Vec<Sender<bool>>)>,
     next: u64,
 }
 
-/// An image on its way to a replica: the log after `index` is kept for it.
+/// An image that is being sent to a replica: the log after `index` is kept for it.
 pub(super) struct Pin {
     pub(super) index: u64,
-    /// The tick from which on another image may be asked for, once this one was taken: a follower is silent while it
-    /// installs, and one that stays silent for so long is sent none.
+    /// Once this image is accepted, the tick from which another may be requested. A follower is silent while it
+    /// installs, and one that is still silent by then is sent none.
     pub(super) until: Option<u64>,
 }
 
-/// An image on its way into this replica.
+/// An image that this replica is receiving.
 pub(super) enum Incoming {
     /// Stepped into raft-rs; its `Ready` comes next.
     Stepped(Box<Image>),
@@ -89,9 +89,9 @@ pub(super) struct Peer {
     pub(super) led: Option<u64>,
     pub(super) images: BTreeMap<ReplicaId, Pin>,
     pub(super) incoming: Option<Incoming>,
-    /// Index of the newest membership change that this life of the replica has applied.
+    /// Index of the newest membership change that this instance of the replica has applied.
     pub(super) conf_index: u64,
-    /// The commit index that this life of the replica began with.
+    /// The commit index that this instance of the replica began with.
     pub(super) replay_to: u64,
     pub(super) grants: Grants,
     pub(super) rest: Rest,
@@ -103,10 +103,10 @@ pub(super) struct Peer {
 }
 
 impl Peer {
-    /// The term and role of a view that tells neither.
+    /// The placeholder term and role before anything is published.
     pub(super) const UNPUBLISHED: (u64, Role) = (0, Role::Follower(None));
 
-    /// `granted` is what it may have granted in an earlier life.
+    /// `granted` is the bound that the replica may have granted before a restart.
     pub(super) fn new(
         start: PeerStart,
         log: &Arc<dyn LogStore>,
@@ -156,7 +156,7 @@ impl Peer {
         self.descriptor = Some(descriptor);
     }
 
-    /// Whether this replica has keys of `span`, or takes an image in that has.
+    /// Whether this replica holds keys of `span`, or is installing an image that does.
     pub(super) fn holds(&self, span: &Span) -> bool {
         let coming = self.incoming.as_ref().map(|incoming| match incoming {
             Incoming::Stepped(image) => &image.header.descriptor,
@@ -170,7 +170,7 @@ impl Peer {
         self.node.raft.prs().is_singleton() && self.node.raft.promotable()
     }
 
-    /// Whether an image takes the place of what raft-rs knows: entries that came after it would be lost with the old log.
+    /// Whether an image is replacing raft-rs' state. Entries accepted meanwhile would be lost with the old log.
     pub(super) fn is_installing(&self) -> bool {
         self.incoming.is_some()
     }
@@ -217,8 +217,8 @@ impl Peer {
         self.node.raft.set_randomized_election_timeout(timeout);
     }
 
-    /// A function of state that every run of the same seed passes through, so that it does not matter how often
-    /// raft-rs drew one of its own.
+    /// The election timeout, derived only from state that every run with the same seed passes through. So it does not
+    /// matter how often raft-rs drew one of its own.
     fn timeout(&self) -> usize {
         let mixed = mix(self.seed ^ mix(self.term() ^ self.attempts.rotate_left(32)));
         (self.election_ticks + mixed % self.election_ticks) as usize
@@ -240,7 +240,7 @@ impl Peer {
         self.confirms.next = confirms.next;
     }
 
-    /// One tick; whether there may be something to process.
+    /// Handles one tick. Returns whether there may be something to process.
     pub(super) fn tick(&mut self) -> bool {
         if self.is_installing() {
             return false;
@@ -287,7 +287,7 @@ impl Peer {
         self.observe();
     }
 
-    /// Appends the command if this replica leads in its term; whether it did.
+    /// Appends the command if this replica leads in its term. Returns whether it did.
     pub(super) fn propose(&mut self, command: Command, siblings: Option<Siblings>, reply: Sender<Outcome>) -> bool {
         if self.lead.is_none_or(|lead| lead.term != command.term) || self.node.raft.lead_transferee.is_some() {
             answer(reply, Outcome::NotLeader { leader: self.leader().filter(|_| self.lead.is_none()) });
@@ -345,7 +345,7 @@ impl Peer {
         self.node.read_index(round_to(Some(round)).to_vec());
     }
 
-    /// A quorum answered this round, and with it every earlier one.
+    /// Completes a round that a quorum has answered, and with it every earlier one.
     pub(super) fn end_confirm(&mut self, context: &[u8]) {
         let Some(round) = round_from(context) else { return };
         while let Some((_, replies)) = self.confirms.rounds.pop_front_if(|(begun, _)| *begun <= round) {

@@ -1,4 +1,4 @@
-//! One pass: `Ready` of every dirty group, one log batch, one fsync, then what may leave only after it.
+//! One pass: `Ready` of every dirty group, one log batch, one fsync, then the messages that had to wait for it.
 
 use super::Store;
 use super::event::{ApplyTask, EffectSink};
@@ -11,10 +11,10 @@ use raft::Ready;
 use raft::eraftpb::{Entry, EntryType, Message, MessageType};
 use std::collections::BTreeMap;
 
-/// Tasks that wait for each other, at most: an urgent one may come behind them.
+/// Maximum number of delayed tasks, since an urgent one may have to wait behind them.
 const MOST_PATIENT: usize = 16;
 
-/// What one pass gathers before its fsync.
+/// The work that one pass gathers before its fsync.
 #[derive(Default)]
 pub(super) struct Pass {
     batch: LogBatch,
@@ -25,11 +25,11 @@ pub(super) struct Pass {
     taken: Vec<Taken>,
     /// Work that has to wait for the fsync.
     tasks: Vec<ApplyTask>,
-    /// And that may wait longer.
+    /// Work that has to wait for the fsync, and may be delayed further.
     patient: Vec<ApplyTask>,
 }
 
-/// What one group does once the pass is durable.
+/// One group's work for when the pass is durable.
 struct Taken {
     range: RangeId,
     ready: Ready,
@@ -38,20 +38,20 @@ struct Taken {
 }
 
 impl Store {
-    /// Makes durable and lets out what the events since the last call caused. Messages and notices go to `sink`;
-    /// what is returned goes to the [`super::Applier`], whose results come back as an event. Call it again until it
-    /// returns nothing, and take no event in before: what is raft-committed is returned ahead of an fsync that it does not
-    /// need.
+    /// Persists and emits the effects of the events since the last call. Messages and notices go to `sink`; the
+    /// returned tasks go to the [`super::Applier`], whose results come back as an event. Call it again until it returns
+    /// nothing, and handle no event in between: raft-committed entries are returned early, ahead of an fsync that they
+    /// do not need.
     ///
     /// # Errors
-    /// What the log fails with; the store is stopped then.
+    /// Any error of the log; it stops the store.
     pub fn process<S: EffectSink>(&mut self, sink: &mut S) -> Result<Vec<ApplyTask>, Error> {
         if let Some(failure) = self.failure() {
             return Err(failure);
         }
         self.gathering.end();
         if std::mem::take(&mut self.reset) {
-            // What an image makes a replica say, a vote that came with it too, was said once that was durable.
+            // Messages caused by an image, including a vote that came with it, were queued only after that was durable.
             self.appended_for(sink);
         }
         if let Err(error) = self.save_marks(sink) {
@@ -76,7 +76,7 @@ impl Store {
         Ok(self.hand_out())
     }
 
-    /// The tasks for the applier, without those that may wait, unless one of these has to come first.
+    /// The tasks for the applier. Those that may be delayed are held back, unless one of them has to run first.
     fn hand_out(&mut self) -> Vec<ApplyTask> {
         if self.patient.len() >= MOST_PATIENT || self.tasks.iter().any(|task| task.follows(&self.patient)) {
             self.catch_up();
@@ -84,13 +84,13 @@ impl Store {
         std::mem::take(&mut self.tasks)
     }
 
-    /// Lets go what waits, before what has come since.
+    /// Releases the delayed tasks, ahead of the newer ones.
     pub(super) fn catch_up(&mut self) {
         let later = std::mem::replace(&mut self.tasks, std::mem::take(&mut self.patient));
         self.tasks.extend(later);
     }
 
-    /// A pass, or its first half: up to an append that others need not wait for.
+    /// Runs a pass, or only its first half if some tasks need not wait for the append.
     fn pass<S: EffectSink>(&mut self, sink: &mut S) -> Result<(), Error> {
         let pass = match self.gathered.take() {
             Some(pass) => pass,
@@ -113,13 +113,13 @@ impl Store {
         std::mem::take(&mut self.appended)
     }
 
-    /// Whether entries are on their way here that can be written together with what is about to be.
+    /// Whether sibling entries are in flight that could share the next append.
     pub(super) fn awaits_siblings(&self) -> bool {
         !self.is_stopped() && !self.reset && self.gathering.is_incomplete()
     }
 
-    /// Sends what leaders may say before the next fsync. Otherwise as the beginning of [`Store::process`], but events may be
-    /// taken in after it.
+    /// Sends the messages that leaders may send before the next fsync. It is the beginning of [`Store::process`],
+    /// except that events may be handled after it.
     pub(super) fn send_ahead<S: EffectSink>(&mut self, sink: &mut S) {
         for range in &self.dirty {
             if let Some(peer) = self.peers.get_mut(range)
@@ -225,7 +225,7 @@ impl Store {
         self.settle(range)
     }
 
-    /// What follows every step of a group: read errors, images that its followers need, its role.
+    /// Runs after every step of a group: checks for read errors, requests images for its followers, publishes its role.
     pub(super) fn settle(&mut self, range: RangeId) -> Result<(), Error> {
         let Some(peer) = self.peers.get_mut(&range) else {
             return Ok(());

@@ -21,7 +21,7 @@ use std::sync::Arc;
 
 /// Bytes of entries that stay cached after they were handed to the applier.
 const CACHE_BYTES: usize = 256 << 10;
-/// What an entry costs besides its data.
+/// The bytes of an entry besides its data.
 const ENTRY_OVERHEAD: usize = 64;
 
 pub(super) struct ReplicaLog {
@@ -97,7 +97,7 @@ impl ReplicaLog {
         self.last
     }
 
-    /// Entries that the log batch has made durable; they replace any at or after the first one's index.
+    /// Records entries that the log batch has made durable; they replace any at or after the first one's index.
     pub(super) fn appended(&mut self, entries: Vec<Entry>) {
         let Some(first) = entries.first().map(|entry| entry.index) else {
             return;
@@ -132,7 +132,7 @@ impl ReplicaLog {
         (self.cache, self.cache_bytes) = (VecDeque::new(), 0);
     }
 
-    /// An image replaced the log.
+    /// Notes that an image replaced the log.
     pub(super) fn installed(&mut self, position: Position) {
         self.begin = position;
         self.last = position.index;
@@ -141,7 +141,7 @@ impl ReplicaLog {
         self.cache_bytes = 0;
     }
 
-    /// The log now begins after `index`.
+    /// Notes that the log now begins after `position`.
     pub(super) fn truncated(&mut self, position: Position) {
         self.begin = position;
         let keep = self.runs.partition_point(|run| run.index <= position.index).saturating_sub(1);

@@ -2,7 +2,7 @@
 
 use crate::ClusterVersion;
 
-/// Settings of a [`super::Store`]. A tick is whatever the node makes it.
+/// Settings of a [`super::Store`]. The node decides how long a tick is.
 #[derive(Clone, Debug)]
 pub struct StoreSettings {
     /// Decides election timeouts and incarnations, so that a run can be replayed. Each start needs another.
@@ -13,26 +13,26 @@ pub struct StoreSettings {
     pub election_ticks: usize,
     /// Ticks without work after which a range sleeps.
     pub sleep_ticks: u64,
-    /// Ticks after which a sleeping leader makes sure of its followers.
+    /// Ticks after which a sleeping leader wakes to check its followers.
     pub longest_sleep_ticks: u64,
     /// Bytes of entries that are read at once for a follower.
     pub max_message_bytes: u64,
-    /// How many such reads may be under way to one follower. All at once, they must not be more than the network queues.
+    /// Maximum such reads in flight to one follower. Together they must not exceed what the network queues.
     pub max_inflight: usize,
     /// Bytes of proposals that a leader holds before they are raft-committed; more are refused.
     pub max_uncommitted_bytes: u64,
     /// Bytes appended to the log, of all groups, between two checkpoints.
     pub checkpoint_bytes: u64,
-    /// Entries that a follower keeps behind its applied index, for the case that it has to lead.
+    /// Entries that a follower keeps behind its applied index, in case it has to lead.
     pub keep_entries: u64,
-    /// How many entries a follower may be behind before the leader stops keeping the log for it. One that is away is waited for
-    /// as long as the log holds on to no old files.
+    /// How many entries a follower may be behind before the leader stops keeping the log for it. The log is kept for an
+    /// absent follower as long as that pins no old files.
     pub follower_budget: u64,
     /// Events that wait in the channel before senders block.
     pub queue: usize,
     /// Whether leaders ask for bounds of reads; if not, every new ID that is read costs a round. Voters grant in any case.
     pub leases: bool,
-    /// What the nodes of the cluster understand.
+    /// The cluster version, which says what all nodes understand.
     pub version: ClusterVersion,
 }
 

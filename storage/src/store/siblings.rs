@@ -5,34 +5,34 @@
 //!   node 2   leads B      A B │fsync│                   is not needed until the others have answered
 //!   node 3                A ──── A B │fsync│
 //! ```
-//! Without this each node writes what it has first, and what comes a moment later has to wait for that fsync, everywhere:
-//! two ranges that are led apart would take two fsyncs in a row. It is PostgreSQL's `commit_delay`, except that the entries
-//! to wait for are known.
+//! Without this each node would write the entry that it has first, and the one that arrives a moment later would wait
+//! for that fsync: two ranges with different leaders would take two fsyncs in a row. This is PostgreSQL's
+//! `commit_delay`, except that the entries to wait for are known.
 
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use std::collections::VecDeque;
 
-/// Sets that are remembered, so that a late entry does not wait for siblings that were written already.
+/// The number of sets that are remembered, so that a late entry does not wait for siblings that were written already.
 const KEPT: usize = 64;
 
-/// An entry is one of several that are proposed at the same time for ranges with replicas on the same nodes.
+/// Marks an entry as one of a set that is proposed at the same time to ranges with replicas on the same nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Siblings {
-    /// Names the set.
+    /// Identifies the set.
     pub id: u64,
-    /// How many they are.
+    /// The number of entries in the set.
     pub count: u8,
 }
 
 impl Siblings {
-    /// Those that the same ranges are asked for next.
+    /// The set of the next round of requests to the same ranges.
     #[must_use]
     pub fn next(self) -> Siblings {
         Siblings { id: self.id.wrapping_add(1), ..self }
     }
 
-    /// As raft-rs carries it beside an entry's data.
+    /// Encodes the set as the context that raft-rs carries beside an entry's data.
     pub(super) fn to_context(siblings: Option<Siblings>) -> Vec<u8> {
         siblings.map_or_else(Vec::new, |Siblings { id, count }| [&id.to_be_bytes()[..], &[count]].concat())
     }
@@ -49,7 +49,7 @@ struct Set {
     missing: u8,
 }
 
-/// What has come of which set.
+/// Tracks how many entries of each set have arrived.
 #[derive(Default)]
 pub(super) struct Gathering {
     sets: VecDeque<Set>,
@@ -58,7 +58,7 @@ pub(super) struct Gathering {
 }
 
 impl Gathering {
-    /// An entry of a set is here.
+    /// Notes that an entry of a set has arrived.
     pub(super) fn came(&mut self, siblings: Siblings) {
         if let Some(set) = self.sets.iter_mut().rev().find(|set| set.id == siblings.id) {
             set.missing = set.missing.saturating_sub(1);
@@ -76,7 +76,7 @@ impl Gathering {
         self.sets.iter().rev().take(self.awaited).any(|set| set.missing > 0)
     }
 
-    /// What is missing is waited for no longer.
+    /// Stops waiting for the missing entries.
     pub(super) fn end(&mut self) {
         self.awaited = 0;
     }

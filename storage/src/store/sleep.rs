@@ -31,18 +31,19 @@ use crate::mutation::planted;
 use crate::{FIRST_USER_RANGE, Feature, NodeId, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole};
 use std::collections::BTreeSet;
 
-/// Replicas that one tick wakes without a request: thousands of elections at once would delay those that clients wait for.
+/// Maximum replicas that one tick wakes without a request: thousands of elections at once would delay those that
+/// clients wait for.
 pub(super) const WAKES_PER_TICK: usize = 50;
 /// How often, within the longest sleep, the store looks for replicas that have slept for so long.
 const SWEEPS: u64 = 10;
 
 /// Whether a replica sleeps.
 pub(super) enum Rest {
-    /// For a leader, with the ticks since it had anything to do.
+    /// Awake; a leader counts the ticks since it last had work.
     Awake { idle: u64 },
-    /// A leader, with the followers that have fallen asleep.
+    /// A leader that is falling asleep, with the followers that already have.
     Drowsy(BTreeSet<ReplicaId>),
-    /// Since a tick; for a follower, with the incarnation of its leader's node.
+    /// Asleep since a tick; a follower also keeps the incarnation of its leader's node.
     Asleep { since: u64, under: Option<u64> },
 }
 
@@ -55,8 +56,8 @@ impl Rest {
 pub(super) struct Alarms {
     /// Leaders, and followers that campaign.
     urgent: BTreeSet<RangeId>,
-    /// Each with the tick before which it sleeps on: followers that leave the election to another, and replicas at the end
-    /// of the longest sleep.
+    /// Followers that leave the election to another, and replicas at the end of the longest sleep, each with the tick
+    /// at which it wakes.
     patient: BTreeSet<(u64, RangeId)>,
 }
 
@@ -83,7 +84,7 @@ pub(super) enum Signal {
 }
 
 impl Signal {
-    /// Leaves a plain heartbeat or reply in the place of one that speaks of sleep.
+    /// Extracts the signal of a message, and turns a Sleep or Asleep into a plain heartbeat or reply.
     pub(super) fn take(body: &mut RaftBody) -> Signal {
         match *body {
             RaftBody::Sleep { commit } => {
@@ -105,7 +106,7 @@ impl Peer {
         matches!(self.rest, Rest::Asleep { .. })
     }
 
-    /// Lets a heartbeat of a drowsy leader, or the reply of a sleeping follower, say so.
+    /// Turns a drowsy leader's heartbeat into Sleep, and a sleeping follower's reply into Asleep.
     pub(super) fn speak_of_sleep(&self, body: &mut RaftBody) {
         match (&self.rest, &*body) {
             (Rest::Drowsy(_), &RaftBody::Heartbeat { commit, round: None, .. }) if commit == raft_last(&self.node) => {
@@ -173,7 +174,7 @@ impl Peer {
 }
 
 impl Store {
-    /// Counts a tick of an awake replica; whether the replica needs no ticks any more.
+    /// Counts a tick of an awake replica. Returns whether the replica needs no more ticks.
     pub(super) fn doze(&mut self, range: RangeId) -> bool {
         let may_sleep = range >= FIRST_USER_RANGE && self.settings.version.has(Feature::Sleep);
         let Some(peer) = self.peers.get_mut(&range) else {
@@ -227,7 +228,7 @@ impl Store {
     pub(super) fn wake(&mut self, range: RangeId, cause: Option<ReplicaId>) {
         let Some(peer) = self.peers.get_mut(&range).filter(|peer| peer.is_asleep()) else { return };
         let is_lost = peer.has_lost_leader(&self.neighbours);
-        // Unless work follows, the leader only makes sure of its followers.
+        // Unless work follows, the leader only checks its followers and sleeps again.
         peer.rest = Rest::Awake { idle: self.settings.sleep_ticks };
         self.views.awake.write().insert(range);
         let Some(node) = peer.leader().filter(|_| peer.lead.is_none()) else {
@@ -247,7 +248,8 @@ impl Store {
         }
     }
 
-    /// Wakes the others before this store's replica goes: its node's pulses would go on standing in for it.
+    /// Wakes the other members before this store's replica is deleted, since its node's pulses would keep standing in
+    /// for it.
     pub(super) fn wake_members(&mut self, range: RangeId) {
         self.wake(range, None);
         let Some(peer) = self.peers.get(&range).filter(|peer| peer.lead.is_some()) else { return };
@@ -273,7 +275,7 @@ impl Store {
         Some(peer)
     }
 
-    /// Acts on a signal of `term`, whose message raft-rs has taken in.
+    /// Acts on a signal of `term`, whose message raft-rs has stepped.
     pub(super) fn on_signal(&mut self, range: RangeId, from: ReplicaId, term: u64, signal: Signal) {
         if signal == Signal::Work {
             return;
@@ -293,7 +295,7 @@ impl Store {
         }
     }
 
-    /// A node has fallen silent or has another incarnation: finds the sleepers that depend on it.
+    /// Finds the sleeping replicas that depend on a node that has fallen silent or has another incarnation.
     pub(super) fn on_neighbour_changed(&mut self, node: NodeId) {
         let is_silent = self.neighbours.is_silent(node);
         let mut patient = Vec::new();
@@ -314,12 +316,12 @@ impl Store {
                 self.alarms.urgent.insert(*range);
             }
         }
-        // By then the heirs have had their turns, and have woken these followers by asking for their votes.
+        // By then the followers that campaign have had their turns, and have woken these by asking for their votes.
         let due = self.ticks + (self.settings.heartbeat_ticks + patient.len() / WAKES_PER_TICK) as u64;
         self.alarms.patient.extend(patient.into_iter().map(|range| (due, range)));
     }
 
-    /// A request waits for a leader of the range: the election does not wait for its turn.
+    /// Starts the election of a range at once, because a request waits for its leader.
     pub(super) fn on_sought(&mut self, range: RangeId) {
         if self.peers.get(&range).is_some_and(|peer| peer.has_lost_leader(&self.neighbours))
             && let Some(peer) = self.touch(range).filter(|peer| peer.node.raft.promotable())

@@ -1,7 +1,7 @@
-//! What the store does when a split was applied: it starts the right side, without waiting for the engine to be durable.
+//! The store's handling of an applied split: it starts the right side, without waiting for the engine to be durable.
 //!
-//! The right side votes and acknowledges entries in a log of its own. A crash may take the split out of the engine, so the
-//! split must then be applied again, or that log would have no state to go with. Two rules make sure of it:
+//! The right side votes and acknowledges entries in a log of its own. A crash may undo the split in the engine. The
+//! split must then be applied again, or that log would have no matching state. Two rules ensure it:
 //!
 //! 1. the left side's commit index, at or above the split, is in the log ahead of the right side's first write;
 //! 2. a replica is neither replaced by an image nor deleted until it has applied what was committed when it started, unless it is
@@ -21,7 +21,7 @@ use std::sync::Arc;
 const SPLITS_PER_CHECKPOINT: u64 = 128;
 
 impl Store {
-    /// Whether the second rule protects the replica.
+    /// Whether the second rule in this file's head protects the replica.
     pub(super) fn may_replay_split(&self, peer: &Peer) -> bool {
         peer.is_replaying() && !self.views.damage.is_stalled(peer.range)
     }

@@ -18,7 +18,7 @@ pub(super) const MAX_NUMBER: u64 = 1 << 62;
 /// Why a message is dropped.
 pub(super) type Reason = &'static str;
 
-/// What to do with a message.
+/// The result of checking a message.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     /// Step it.
@@ -36,7 +36,7 @@ pub(super) enum Verdict {
 pub(super) enum Proof {
     /// A heartbeat commits only what its receiver has acknowledged, and this one commits beyond the log.
     LostEntries,
-    /// The sender and this replica take different entries at this index for raft-committed.
+    /// The sender and this replica consider different entries at this index raft-committed.
     OtherEntry(u64),
 }
 
@@ -52,7 +52,7 @@ pub(super) fn judge(peer: &Peer, node: NodeId, message: &RaftMessage) -> Verdict
 fn compare_logs(peer: &Peer, message: &RaftMessage) -> Verdict {
     match &message.body {
         RaftBody::Heartbeat { commit, .. } if *commit > raft_last(&peer.node) && peer.descriptor.is_some() => {
-            // The leader of an earlier term may remember entries that were dropped with an image that was cut short.
+            // The leader of an earlier term may remember entries that were dropped by an interrupted image.
             if message.term < peer.term() {
                 return Verdict::Drop("commit index beyond the log");
             }
@@ -92,7 +92,7 @@ fn check(peer: &Peer, node: NodeId, message: &RaftMessage) -> Result<(), Reason>
     match &message.body {
         RaftBody::Append { index, log_term, commit, entries } => {
             bounded(&[*index, *commit])?;
-            // raft-rs takes term 0 for that of any entry it does not have; no log of ours begins before index 10.
+            // raft-rs reports term 0 for any entry that it does not have; no log of ours begins before index 10.
             if *index == 0 || *log_term == 0 {
                 return Err("entries after none");
             }

@@ -25,20 +25,20 @@ pub struct Views {
     /// The ranges by their first key, which never changes.
     starts: RwLock<BTreeMap<Vec<u8>, RangeId>>,
     revision: AtomicU64,
-    /// Of the replicas that lead. Held as `map` is.
+    /// The leases of the replicas that lead. Locked like `map`.
     leases: RwLock<BTreeMap<RangeId, Arc<Lease>>>,
     /// The replicas that get ticks. Written by the store loop alone; held for one change, lookup or copy.
     pub(super) awake: RwLock<BTreeSet<RangeId>>,
     /// The nodes whose pulses have stopped. Held as `awake` is.
     pub(super) silent: RwLock<BTreeSet<NodeId>>,
-    /// What stopped the store.
+    /// The error that stopped the store.
     failure: OnceLock<Error>,
     /// Wakes tasks that wait for the failure.
     failing: Notify,
     pub(super) marks: Arc<super::Marks>,
     pub(super) captures: super::checksum::Captures,
     pub(super) damage: super::damage::DamagedReplicas,
-    /// The passes of the store loop that synced the log. Held for one addition or copy.
+    /// The durations of the passes that synced the log. Locked for one addition or copy.
     pub(super) syncs: Mutex<Histogram>,
 }
 
@@ -72,17 +72,17 @@ impl Views {
         self.awake.read().iter().copied().collect()
     }
 
-    /// What is granted to this leadership, if it lasts.
+    /// The lease of this leadership, if it still lasts.
     pub fn lease(&self, range: RangeId, term: u64) -> Option<Arc<Lease>> {
         self.leases.read().get(&range).filter(|lease| lease.term() == term).cloned()
     }
 
-    /// What stopped the store, if it failed.
+    /// The error that stopped the store, if it failed.
     pub fn failure(&self) -> Option<Error> {
         self.failure.get().cloned()
     }
 
-    /// Resolves when the store has failed, with what stopped it.
+    /// Resolves with the error when the store has failed.
     pub async fn failed(&self) -> Error {
         loop {
             let failing = self.failing.notified();
@@ -114,7 +114,7 @@ impl Views {
         self.leases.write().remove(&range);
     }
 
-    /// Publishes a role; first of all, if it is a leader's, what it is granted.
+    /// Publishes a role; for a leader, its lease is published first.
     pub(super) fn set_role(&self, range: RangeId, term: u64, role: Role, lease: Option<Arc<Lease>>) {
         match lease {
             Some(lease) => self.leases.write().insert(range, lease),

@@ -1,4 +1,4 @@
-//! Sorted blocks that a memtable keeps as they came, so that a large write costs nothing for each key.
+//! Sorted blocks that a memtable keeps intact, so that a large write has no cost per key.
 //!
 //! ```text
 //!   row 0    [a .. f] batch 7   [g .. m] batch 8   [n .. z] batch 9
@@ -54,7 +54,7 @@ impl Blocks {
         Some(Written { batch: stamped.batch, value: Some(stamped.block.pair(place).1) })
     }
 
-    /// The pairs of `span` as of `batch`: one source for each row that reaches into it.
+    /// The pairs of `span` as of `batch`: one source for each row that overlaps it.
     pub(super) fn sources(&self, span: &Span, reverse: bool, batch: u64) -> Vec<Source<'static, Written>> {
         let Some(rows) = self.0.get() else { return Vec::new() };
         let source = |row: &Arc<Disjoint<Stamped>>| -> Option<Source<'static, Written>> {
@@ -83,7 +83,7 @@ impl Blocks {
         rows.iter().map(parts).filter(|parts| !parts.is_empty()).collect()
     }
 
-    /// Where the first row begins and ends, if it has at least so many bytes.
+    /// The span of the first row, if that has at least `least` bytes.
     pub(super) fn extent(&self, least: u64) -> Option<Span> {
         let row = Arc::clone(&self.0.get()?.read()[0]);
         let bytes: u64 = row.iter().map(|stamped| stamped.block.bytes().len() as u64).sum();

@@ -1,36 +1,37 @@
-//! Which tables to merge next: a decision about data, carried out in `compact.rs`.
+//! Chooses the tables to merge next; `compact.rs` carries the merge out.
 //!
 //! ```text
 //!   level 6   all that is old           1,000 MiB
 //!   level 5   a tenth of it               100 MiB      the highest level in use: what level 0 is merged into
 //!   level 0   flushes                     4 tables, then they are merged
 //! ```
-//! Targets follow from the last level, so that a small keyspace has one sorted level and a large one no more than it needs. The
-//! level that is furthest above its target comes first, and of its tables the one that meets the fewest bytes below.
+//! The target sizes follow from the last level, so that a small keyspace has one sorted level and a large one no more
+//! than it needs. The level that is furthest above its target comes first, and within it the table that overlaps the
+//! fewest bytes below.
 //!
-//! A damaged table takes part in no merge. Flushes that would meet it are merged among themselves until it is gone.
+//! A damaged table takes part in no merge. Flushed tables that overlap it are merged among themselves until it is gone.
 
 use super::inventory::TableRecord;
 use super::version::{LEVELS, Levels, Placed, Version};
 use crate::Keyspace;
 use std::collections::BTreeSet;
 
-/// Tables of level 0 that are merged.
+/// The number of tables in level 0 that triggers a merge.
 const FLUSHES: u64 = 4;
 /// How much larger a level is than the one above.
 const RATIO: u64 = 10;
 
-/// Bytes that a deletion is taken to free at least when it meets what it hides.
+/// The minimum bytes that a deletion is assumed to free when it is merged with the value that it hides.
 const FREED: u64 = 100;
 
-/// What to do with tables of a keyspace.
+/// A planned compaction of one keyspace.
 pub(super) struct Merge {
     pub(super) keyspace: Keyspace,
-    /// All of one level that are concerned, and all that they meet in the next.
+    /// The chosen tables of one level, and all tables of the next that they overlap.
     pub(super) inputs: Vec<Placed>,
     /// The level of the result.
     pub(super) to: usize,
-    /// Smallest keys of other tables there, ascending: no new table may reach over them.
+    /// The smallest keys of the other tables in that level, ascending: no new table may span one of them.
     pub(super) fences: Vec<Vec<u8>>,
 }
 
@@ -63,7 +64,7 @@ pub(super) fn choose(version: &Version, smallest: u64, damaged: &BTreeSet<u64>) 
     merge.or_else(|| Keyspace::ALL.into_iter().find_map(|keyspace| reclaim(version, keyspace, smallest, damaged)))
 }
 
-/// Rewrites a table of which a part was discarded: only that gives the part's bytes back.
+/// Rewrites a table of which a part was discarded: only that frees the part's disk space.
 fn reclaim(version: &Version, keyspace: Keyspace, smallest: u64, damaged: &BTreeSet<u64>) -> Option<Merge> {
     let levels = version.levels(keyspace);
     let tables = levels.iter().enumerate().flat_map(|(level, tables)| tables.iter().map(move |table| (level, table)));
@@ -86,14 +87,15 @@ fn bytes<'a>(tables: impl IntoIterator<Item = &'a Placed>) -> u64 {
     tables.into_iter().map(|placed| placed.record.bytes).sum()
 }
 
-/// Bytes that merging a level downwards is expected to free: deletions are small, and would wait long by their size.
+/// The bytes that merging a level downwards is expected to free. Deletions are small, so by their size alone they would
+/// wait long.
 fn freed(levels: &Levels, level: usize) -> u64 {
     let deletions: u64 = levels[level].iter().map(|placed| placed.table.deletions()).sum();
     hidden(levels, deletions).max(deletions * FREED)
 }
 
-/// Bytes of a keyspace's tables that so many deletions are expected to hide. A reservation of a large commit is one value of hundreds
-/// of kilobytes.
+/// The bytes of a keyspace's tables that this many deletions are expected to hide. One value can be large: a
+/// reservation of a large commit has hundreds of kilobytes.
 pub(super) fn hidden(levels: &Levels, deletions: u64) -> u64 {
     let all = || levels.iter().flatten();
     let mean = bytes(all()).checked_div(all().map(|placed| placed.table.values()).sum()).unwrap_or(0);
@@ -105,7 +107,7 @@ fn urgencies(levels: &Levels, smallest: u64) -> impl Iterator<Item = (u64, usize
     let targets = targets(bytes(&levels[LEVELS - 1]), smallest);
     let sorted = (1..LEVELS - 1)
         .map(move |level| ((bytes(&levels[level]) + freed(levels, level)) * 100 / targets[level].max(1), level));
-    // To free half of a small keyspace costs little, and an idle store may get no more flushes that would do it.
+    // Freeing half of a small keyspace is cheap, and an idle store may get no further flush that would trigger it.
     let worth = (bytes(levels.iter().flatten()) / 2).clamp(smallest.div_ceil(8), smallest);
     let flushes = ((levels[0].len() as u64 * 100 / FLUSHES).max(freed(levels, 0) * 100 / worth), 0);
     sorted.chain([flushes])
@@ -125,7 +127,7 @@ fn targets(last: u64, smallest: u64) -> [u64; LEVELS] {
     targets
 }
 
-/// All tables of level 0, with those that they meet in the first level in use; `None` if one of them is damaged.
+/// All tables of level 0, with those that they overlap in the first level in use; `None` if one of them is damaged.
 fn flushes(levels: &Levels, smallest: u64, damaged: &BTreeSet<u64>) -> Option<(Vec<Placed>, usize)> {
     let targets = targets(bytes(&levels[LEVELS - 1]), smallest);
     let is_used = |level: &usize| targets[*level] > 0 || !levels[*level].is_empty();
@@ -137,7 +139,7 @@ fn flushes(levels: &Levels, smallest: u64, damaged: &BTreeSet<u64>) -> Option<(V
         return None;
     }
     let (new, old) = (bytes(&inputs) + freed(levels, 0), bytes(&met));
-    // Few and small: they would make others be rewritten that are many times larger.
+    // Keep small tables in level 0: merging them down would rewrite tables that are many times larger.
     if new < smallest && new * RATIO < old {
         return Some((inputs, 0));
     }
@@ -145,8 +147,8 @@ fn flushes(levels: &Levels, smallest: u64, damaged: &BTreeSet<u64>) -> Option<(V
     Some((inputs, to))
 }
 
-/// The newest tables of level 0 that are of about one size, if they are enough. A large result is left alone until half as much
-/// has come after it, so each byte is rewritten only a few times.
+/// The newest tables of level 0 that are of similar size, if there are enough. A large result is left alone until half
+/// as much has been added after it, so each byte is rewritten only a few times.
 fn newest_flushes(levels: &Levels, damaged: &BTreeSet<u64>) -> Option<(Vec<Placed>, usize)> {
     let mut inputs: Vec<Placed> = Vec::new();
     for flush in levels[0].iter().take_while(|flush| !damaged.contains(&flush.table.id)) {
@@ -158,7 +160,8 @@ fn newest_flushes(levels: &Levels, damaged: &BTreeSet<u64>) -> Option<(Vec<Place
     (inputs.len() as u64 >= FLUSHES).then_some((inputs, 0))
 }
 
-/// The table of a level that meets the fewest bytes for its size in the next level, and what it meets.
+/// The table of a level that overlaps the fewest bytes in the next level relative to its size, and the tables that it
+/// overlaps.
 fn one_table(levels: &Levels, level: usize, damaged: &BTreeSet<u64>) -> Option<(Vec<Placed>, usize)> {
     let to = level + 1;
     let met = |table: &Placed| levels[to].iter().filter(|below| meet(&table.record, &below.record)).cloned().collect();

@@ -1,7 +1,8 @@
-//! Merging tables: the newest version of each key remains, and what was deleted goes when nothing below knows it.
+//! Merges tables: the newest version of each key remains, and a deletion is dropped once no lower level may hold its
+//! key.
 //!
-//! The result replaces its inputs in one edit. If a part of them was discarded meanwhile, the result would bring it back: then it
-//! is thrown away, and the next choice begins from what is left.
+//! The result replaces its inputs in one edit. If a part of them was discarded meanwhile, the result would bring it
+//! back, so it is thrown away and the next choice starts from the remaining tables.
 
 use super::choose::{Merge, choose};
 use super::inventory::Edit;
@@ -62,7 +63,7 @@ impl LsmEngine {
         let newest = merge.inputs.iter().map(|input| input.record.newest).max().unwrap_or(0);
         let mut series = Series::new(&self.tables, merge.keyspace, newest);
         if merge.to == 0 {
-            // It shall be fewer tables than before.
+            // The result must be fewer tables than before.
             series = series.undivided();
         }
         let mut fences = merge.fences.iter().peekable();
@@ -96,8 +97,8 @@ impl LsmEngine {
     }
 }
 
-/// The entries of all inputs. Tables of the level that the result goes to follow each other: as one source, so that each
-/// entry is compared with few others.
+/// The entries of all inputs. The tables of the target level are disjoint, so they form one source, and each entry is
+/// compared with few others.
 fn sources(merge: &Merge) -> Vec<Entries> {
     let follows = |input: &Placed| merge.to > 0 && usize::from(input.record.level) == merge.to;
     let (sorted, others): (Vec<Placed>, Vec<Placed>) = merge.inputs.iter().cloned().partition(follows);

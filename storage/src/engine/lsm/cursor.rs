@@ -1,12 +1,13 @@
 //! A [`PairCursor`] over memtables and tables: values stay in their blocks.
 //!
 //! ```text
-//!   lane   one sorted source, standing at an entry: a run of tables, a row of a memtable's blocks, or a skip list
-//!   lanes  sorted by their keys; the first is lent, moves on, and sinks to its new place
+//!   lane   one sorted source, positioned at an entry: a run of tables, a row of a memtable's blocks, or a skip list
+//!   lanes  sorted by their keys; the first yields its entry, advances, and sinks to its new position
 //! ```
-//! Where sources do not interleave, an entry costs one comparison. So does a seek, for each lane that stands behind its key.
+//! Where sources do not interleave, an entry costs one comparison. So does a seek, for each lane that is already past
+//! its key.
 //!
-//! Invariant: no two lanes stand at the same key. The older one moves on as soon as they meet.
+//! Invariant: no two lanes are at the same key. The older one advances as soon as they meet.
 
 use super::memtable::Walk;
 use super::table_cursor::TableCursor;
@@ -18,14 +19,14 @@ use bytes::Bytes;
 use std::cmp::Ordering;
 use std::ops::Range;
 
-/// The entry at which a lane stands.
+/// The current entry of a lane.
 #[derive(Default)]
 pub(super) struct Entry {
     pub key: Vec<u8>,
     pub batch: u64,
-    /// The bytes that the value lies in.
+    /// The block that holds the value.
     pub block: Bytes,
-    /// Its place there; `None` if the key was deleted.
+    /// The value's position in the block; `None` if the key was deleted.
     pub value: Option<Range<usize>>,
 }
 
@@ -105,7 +106,7 @@ pub(super) struct MergeCursor {
     lanes: Vec<Lane>,
     /// Lanes that have not read their first entry.
     unread: Vec<Input>,
-    /// Whether the entry of the first lane has been lent or skipped.
+    /// Whether the entry of the first lane has been returned or skipped.
     is_taken: bool,
     _view: OpenView,
 }
@@ -145,7 +146,7 @@ impl MergeCursor {
         Ok(())
     }
 
-    /// Brings the first lane to its place among the others.
+    /// Moves the first lane to its sorted position among the others.
     fn sink(&mut self) -> Result<(), Error> {
         let mut at = 0;
         while let [lane, next, ..] = &mut self.lanes[at..] {

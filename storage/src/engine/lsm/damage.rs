@@ -1,10 +1,10 @@
-//! Which tables are damaged.
+//! Tracks the damaged tables.
 //!
 //! ```text
 //!   a read, a compaction, the scrub or opening fails ─► the table is marked ─► compactions leave it where it is
-//!   its spans are discarded by edits, as their replicas are replaced ─► with the last one the table goes
+//!    its spans are discarded by edits, as their replicas are replaced ─► with the last one the table is deleted
 //! ```
-//! Every block has a checksum, so a marked table is read on: a read gets what was written, or an error.
+//! Every block has a checksum, so a marked table is still read: a read gets what was written, or an error.
 //!
 //! Invariant: a table is never dropped because it is damaged: the older values that it hides would come back.
 
@@ -22,7 +22,7 @@ const FILE: &str = "damaged";
 /// The damaged tables. A mark that is lost costs time only: the damage is found again.
 pub(super) struct Marks {
     path: PathBuf,
-    /// The checksum by the number of the table, since numbers are given out again after a restart. Held while the file is written.
+    /// Each table's checksum by its number, since numbers are reused after a restart. Locked while the file is written.
     tables: Mutex<BTreeMap<u64, u128>>,
 }
 
@@ -31,7 +31,7 @@ impl Marks {
         Marks { path: directory.join(FILE), tables: Mutex::default() }
     }
 
-    /// Takes in the marks of an earlier process, and those of tables that could not be opened. Writes nothing.
+    /// Loads the marks of an earlier process, and marks the tables that could not be opened. Writes nothing.
     pub(super) fn load(&self, inventory: &Inventory, unopened: impl Iterator<Item = (u64, u128)>) {
         let stored: Vec<(u64, u128)> = read_note(&self.path).unwrap_or_default();
         let is_there =
@@ -39,7 +39,7 @@ impl Marks {
         *self.tables.lock() = stored.into_iter().filter(is_there).chain(unopened).collect();
     }
 
-    /// Marks a table; whether it was not marked before.
+    /// Marks a table. Returns whether the mark is new.
     pub(super) fn add(&self, id: u64, checksum: u128) -> bool {
         let mut tables = self.tables.lock();
         let is_new = tables.insert(id, checksum).is_none();
@@ -49,7 +49,7 @@ impl Marks {
         is_new
     }
 
-    /// Removes the mark of a table that is gone, or that was found to be sound.
+    /// Removes the mark of a table that is deleted or was found intact.
     pub(super) fn remove(&self, id: u64) {
         let mut tables = self.tables.lock();
         if tables.remove(&id).is_some() {

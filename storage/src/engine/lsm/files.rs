@@ -1,7 +1,7 @@
-//! The engine's seam to the disk: the operations at which a crash, a full disk or a broken one shows.
+//! The engine's interface to the disk: the operations at which a crash, a full disk or a broken one shows.
 //!
-//! lsm-tree writes tables on its own and syncs them when they are complete. Around that the engine starts their pages on
-//! the way to the disk, names them in the manifest and removes them.
+//! lsm-tree writes tables itself and syncs them when they are complete. The engine only starts the write-back of their
+//! pages, lists them in the manifest and removes them.
 
 use crate::directory::replace_file;
 use crate::{Error, codec};
@@ -10,16 +10,16 @@ use std::fs::File;
 use std::io::{ErrorKind, Write};
 use std::path::Path;
 
-/// What the engine does to files. Tests put a disk behind it that dies.
+/// The engine's file operations. Tests implement them with a disk that fails.
 pub(super) trait Files: Send + Sync + 'static {
     /// Appends `bytes` to the open file at `path`; they are durable when it returns.
     fn append(&self, path: &Path, file: &File, bytes: &[u8]) -> Result<(), Error>;
 
-    /// Puts a file with these bytes in the place of `path`; after a crash it is the old one or the new one.
+    /// Replaces `path` by a file with these bytes; after a crash it is the old one or the new one.
     fn replace(&self, path: &Path, bytes: &[u8]) -> Result<(), Error>;
 
-    /// Starts to write out what the system still holds of a table that is being written, without waiting for it: the fsync
-    /// at the end, and those of commits beside it, would otherwise wait behind all of it.
+    /// Starts writing back the dirty pages of a table that is being written, without waiting. Otherwise the table's
+    /// final fsync, and those of concurrent commits, would wait for all of them.
     fn write_back(&self, path: &Path, table: &File) -> Result<(), Error>;
 
     /// Removes a table.
@@ -57,14 +57,14 @@ impl Files for Disk {
     }
 }
 
-/// The bytes of a note: a small file beside the manifest that the engine can do without.
+/// Encodes a note: a small, optional file beside the manifest.
 pub(super) fn sealed_note(content: &impl Encode) -> Vec<u8> {
     let mut bytes = codec::encode(content);
     bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
     bytes
 }
 
-/// The content of a note; `None` unless the file is there and whole.
+/// The content of a note; `None` unless the file exists and is intact.
 pub(super) fn read_note<T: Decode<()>>(path: &Path) -> Option<T> {
     let bytes = std::fs::read(path).ok()?;
     let (body, crc) = bytes.split_last_chunk()?;

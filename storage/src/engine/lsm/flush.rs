@@ -1,10 +1,10 @@
-//! From memory into tables: memtables, runs that come from outside, and spans that go at once.
+//! Writes tables from memory: flushes memtables, ingests sorted runs, and discards whole spans.
 //!
-//! A flush writes one table per keyspace (more if it is large) and names them in one edit, together with the batch that they end
-//! with. Until that edit is durable they do not exist, so a crash leaves all keyspaces at one moment.
+//! A flush writes one table per keyspace (more if it is large) and adds them in one edit, together with the last batch
+//! that they hold. Until that edit is durable they do not count, so a crash leaves all keyspaces at the same batch.
 //!
-//! A span is not written while it is ingested or discarded. So after one flush no memtable knows it, and its edit needs no pause of
-//! the writer.
+//! A span is not written while it is ingested or discarded. So after one flush no memtable holds any of its keys, and
+//! its edit need not pause the writer.
 
 use super::inventory::Edit;
 use super::memtable::Memtable;
@@ -30,7 +30,7 @@ impl LsmEngine {
         self.check_alive()?;
         let layers = self.layers();
         let Some(memtable) = layers.sealed.clone() else { return Ok(false) };
-        // First: what an earlier start left may be what fills the disk.
+        // Remove unused files first: leftovers of an earlier start may be filling the disk.
         self.tables.remove_unused().map_err(|error| self.fail(error))?;
         let new = self.write_out(&memtable, &layers.tables).map_err(|error| self.fail(error))?;
         let (edit, tables) = adding(new, memtable.newest());
@@ -60,7 +60,7 @@ impl LsmEngine {
                 }
                 match value {
                     Some(value) => series.add(InternalValue::from_components(key, value, batch, ValueType::Value))?,
-                    // A deletion is of use only if there is something below that it hides.
+                    // Drop a deletion if no older table holds a value for it to hide.
                     None if below.lacks(keyspace, &key) => {}
                     None => series.add(InternalValue::new_tombstone(key, batch))?,
                 }
@@ -70,7 +70,7 @@ impl LsmEngine {
         Ok(new)
     }
 
-    /// Takes in ascending runs of writes, one keyspace after the other, into spans that are empty.
+    /// Ingests ascending runs of writes, keyspace by keyspace, into spans that are empty.
     pub(super) fn ingest_runs(&self, batches: Batches<'_>) -> Result<(), Error> {
         let mut new = self.write_runs(batches, self.visible.load(Ordering::Acquire) + 1)?;
         // A deletion in a memtable would hide what is in a table.
@@ -86,7 +86,7 @@ impl LsmEngine {
         Ok(())
     }
 
-    /// Takes a span of Data that an edit has changed out of the cache of values.
+    /// Evicts a span of Data that an edit has changed from the cache of values.
     fn forget_values(&self, span: &Span) {
         self.empty_batch(&mut self.writer.lock());
         self.recall.forget_span(span);
@@ -114,7 +114,8 @@ impl LsmEngine {
         Ok(new)
     }
 
-    /// Removes everything in `span`: key by key if it is little, else by an edit. A damaged table loses it only by an edit.
+    /// Removes everything in `span`: key by key if there are few keys, else by an edit. Only an edit removes it from a
+    /// damaged table.
     pub(super) fn discard_span(&self, keyspace: Keyspace, span: &Span) -> Result<(), Error> {
         if span.start >= span.end {
             return Ok(());

@@ -1,10 +1,10 @@
-//! Which tables make up the state: plain data, and the edits that change it.
+//! The list of tables that make up the state, as plain data, and the edits that change it.
 //!
 //! ```text
 //!   edit        of a flush:       batch 90, added 7, 8        everything up to batch 90 is in tables
 //!               of a compaction:  removed 3, 4, 7, added 9
 //!               of a move:        moved 9 to level 5          no byte is copied
-//!               of a discard:     discarded data [k, m)       tables inside go, others remember the span
+//!                of a discard:     discarded data [k, m)       tables inside are dropped, others remember the span
 //! ```
 //! The manifest is the list of the edits, so that a crash leaves the inventory after one of them.
 
@@ -14,7 +14,7 @@ use bincode::{Decode, Encode};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What is known of a table without opening it.
+/// The metadata of a table that is available without opening it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) struct TableRecord {
     pub(super) keyspace: Keyspace,
@@ -22,22 +22,22 @@ pub(super) struct TableRecord {
     pub(super) level: u8,
     /// Newest batch in it: orders the tables of level 0.
     pub(super) newest: u64,
-    /// Of the whole file, by lsm-tree.
+    /// The checksum of the whole file, computed by lsm-tree.
     pub(super) checksum: u128,
     pub(super) bytes: u64,
     pub(super) smallest: Vec<u8>,
     pub(super) greatest: Vec<u8>,
-    /// Spans that were discarded when the table was already there: what it holds in them does not exist.
+    /// Spans that were discarded after the table was written; its entries in them are ignored.
     pub(super) gone: Vec<Span>,
 }
 
 impl TableRecord {
-    /// Whether the table's keys reach into `span`.
+    /// Whether the table's keys overlap `span`.
     pub(super) fn overlaps(&self, span: &Span) -> bool {
         self.smallest < span.end && span.start <= self.greatest
     }
 
-    /// What is left of `span` without the discarded parts, in order.
+    /// The parts of `span` that are not discarded, in order.
     pub(super) fn parts(&self, span: &Span) -> Vec<Span> {
         self.gone.iter().fold(vec![span.clone()], without)
     }
@@ -79,7 +79,7 @@ pub(super) struct Inventory {
 }
 
 impl Inventory {
-    /// Carries out an edit.
+    /// Applies an edit.
     ///
     /// # Errors
     /// [`Error::Damaged`] if it names a table that is not there.

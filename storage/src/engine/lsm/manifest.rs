@@ -4,11 +4,11 @@
 //!   "quorate state 1\n" | record | record | ...
 //!   record   length n (4) | !length (4) | crc32 of the edit (4) | the edit (n) | ed
 //! ```
-//! A crash may tear the record that is being appended. It leaves the file shorter than the record, or with sectors that never
-//! came to the disk and read as zeros; such an end is left out. Anything else that does not match its checksum is damage.
-//! When the list has grown, one record with all tables takes its place, in a new file that is renamed.
+//! A crash may tear the record that is being appended. It leaves the file shorter than the record, or with sectors that
+//! never reached the disk and read as zeros; such a tail is ignored. Any other checksum mismatch is damage. When the
+//! list has grown long, a new file with one record of all tables is renamed over it.
 //!
-//! Invariant: opening changes nothing. A torn end goes with the first edit after it.
+//! Invariant: opening changes nothing. A torn tail is removed by the first edit after it.
 
 use super::files::Files;
 use super::inventory::{Edit, Inventory};
@@ -24,7 +24,7 @@ const HEADER: usize = 12;
 const END: u8 = 0xed;
 /// A crash leaves whole sectors.
 const SECTOR: usize = 512;
-/// Bytes after which the list is written anew, unless the tables alone take a good part of them.
+/// Bytes after which the list is rewritten, unless the live tables alone account for much of them.
 const LONG: u64 = 4 << 20;
 
 /// The open manifest.
@@ -34,7 +34,7 @@ pub(super) struct Manifest {
     /// `None` until the first edit after opening, if the end was torn.
     file: Option<File>,
     bytes: u64,
-    /// Size at which it is written anew.
+    /// The size at which the file is rewritten.
     limit: u64,
 }
 
@@ -66,7 +66,8 @@ impl Manifest {
             inventory.apply(&codec::decode(edit)?)?;
             rest = next;
         }
-        // A killed process may have left its last edit unsynced. Tables and log entries are removed on the strength of it.
+        // A killed process may have left its last edit unsynced. Sync it, since tables and log entries are removed
+        // because of it.
         let file = open_end(path)?;
         file.sync_data().map_err(|error| Error::io(format!("syncing {}", path.display()), error))?;
         sync_dir(path.parent().unwrap_or(path))?;
@@ -76,7 +77,7 @@ impl Manifest {
         Ok((Manifest { path, files, file, bytes: used, limit: LONG.max(2 * used) }, inventory))
     }
 
-    /// Makes `edit` durable; `after` is what it leads to. After an error it may be durable or not.
+    /// Makes `edit` durable; `after` is the resulting inventory. After an error the edit may or may not be durable.
     pub(super) fn note(&mut self, edit: &Edit, after: &Inventory) -> Result<(), Error> {
         let Some(file) = self.file.as_ref().filter(|_| self.bytes < self.limit) else {
             return self.rewrite(after);
@@ -122,7 +123,7 @@ fn length(bytes: &[u8]) -> Option<usize> {
     (u32::from_le_bytes(*check) == !length).then_some(length as usize)
 }
 
-/// The edit at the beginning of `bytes`, if its record is whole, and what follows it.
+/// The edit at the beginning of `bytes`, if its record is intact, and the bytes after it.
 fn read(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let length = length(bytes)?;
     let crc = bytes.get(8..HEADER)?;
@@ -131,7 +132,7 @@ fn read(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     (*end == END && crc == crc32fast::hash(edit).to_le_bytes()).then_some((edit, rest))
 }
 
-/// Whether the record at `at`, which is not whole, was being appended when the process or the machine died.
+/// Whether the invalid record at `at` was being appended when the process or the machine died.
 fn is_torn(bytes: &[u8], at: usize) -> bool {
     let end = at + length(&bytes[at..]).map_or(HEADER, |length| HEADER + length + 1);
     let Some(rest) = bytes.get(end..) else { return true };

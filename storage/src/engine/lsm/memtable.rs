@@ -1,15 +1,15 @@
-//! What was written since the last flush began: skip lists of crossbeam, one for each keyspace, and sorted blocks beside them.
+//! The writes since the last flush began: one crossbeam skip list for each keyspace, and sorted blocks beside them.
 //!
 //! ```text
 //!   key   versions, oldest first                      open views: 12
 //!   a     9 "x" | 20 "y"          9 stays for view 12, and until batch 20 is published
 //!   b     14 "u" | 17 deleted     when 18 replaces 17, no reader needs 14 any more
 //! ```
-//! A key keeps its newest version, the one that readers see while the next batch is being written, and those that open views
-//! need: memory and scans do not grow with what was overwritten. A reader without a view may come too late for its
-//! version; it learns that and looks again.
+//! A key keeps its newest version, the one that readers see while the next batch is being written, and those that open
+//! views need. So memory and scans do not grow with overwritten values. A reader without a view may find its version
+//! already dropped; it notices that and retries.
 //!
-//! Most lookups are for keys that are not here: a filter says so, where the list would compare twenty keys first.
+//! Most lookups are for absent keys. A filter answers these, where the skip list would compare twenty keys first.
 //!
 //! One thread writes. Readers hold the lock of a single key for as long as it takes to copy a reference.
 
@@ -29,18 +29,18 @@ use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Entries that a scan takes out at first; later steps take more.
+/// The number of entries that a scan fetches in its first step; later steps fetch more.
 const FIRST_STEP: usize = 4;
 /// Entries that one step of a scan takes at most.
 const MAX_STEP: usize = 256;
 
-/// Usual keys lie in their nodes: a search misses the processor's cache once for each comparison instead of twice.
+/// Typical keys are stored inline in their nodes, so a comparison costs one CPU cache miss instead of two.
 type Key = SmallVec<[u8; 36]>;
 
-/// What a batch made of a key: a value, or that it is absent.
+/// One batch's write of a key: a value or a deletion.
 struct Version {
     batch: u64,
-    /// The batch that replaced it, whether that one's version is still here or not.
+    /// The batch that replaced this version, even if that batch's version has been dropped.
     until: u64,
     value: Option<Bytes>,
 }
@@ -49,22 +49,22 @@ struct Version {
 struct Versions {
     /// Oldest first.
     kept: SmallVec<[Version; 1]>,
-    /// The first batch that wrote the key, whether its version is still here or not.
+    /// The first batch that wrote the key, even if its version has been dropped.
     first: u64,
 }
 
-/// What a memtable knows of a key.
+/// The result of looking up a key in a memtable.
 pub(super) enum Found {
-    /// Its value, or that it was deleted.
+    /// The key's value, or `None` if it was deleted.
     Value(Option<Bytes>),
-    /// Nothing: older state decides.
+    /// The memtable has no version; the older layers decide.
     Nothing,
-    /// The version that was asked for is gone, since newer ones are published.
+    /// The requested version was dropped, since newer ones are published.
     Overwritten,
 }
 
 impl Versions {
-    /// What counts as of `batch`, unless it was written before the batch `since`.
+    /// The version as of `batch`, unless it was written before the batch `since`.
     fn as_of(&self, batch: u64, since: u64) -> Found {
         match self.kept.iter().rev().find(|version| version.batch <= batch) {
             Some(version) if batch < version.until && version.batch < since => Found::Nothing,
@@ -76,7 +76,7 @@ impl Versions {
         }
     }
 
-    /// Sets what `batch` makes of the key. `views` are open, in ascending order.
+    /// Adds the version that `batch` writes. `views` are the batches of the open views, ascending.
     fn push(&mut self, batch: u64, value: Option<Bytes>, views: &[u64]) {
         match self.kept.last_mut() {
             Some(last) if last.batch == batch => {
@@ -93,10 +93,10 @@ impl Versions {
     }
 }
 
-/// Bytes written for each key, as expected: only the size of the filter depends on it.
+/// The expected bytes written per key. Only the size of the filter depends on it.
 const TYPICAL: u64 = 128;
 
-/// Which keys a memtable may have: three bits for each, in one word.
+/// A Bloom filter of a memtable's keys: three bits for each, in one word.
 struct Filter(Box<[AtomicU64]>);
 
 impl Filter {
@@ -129,12 +129,12 @@ impl Filter {
 pub(super) struct Memtable {
     maps: [SkipMap<Key, Mutex<Versions>>; Keyspace::ALL.len()],
     blocks: [Blocks; Keyspace::ALL.len()],
-    /// Of the keys in `maps`.
+    /// The filter of the keys in `maps`.
     filter: Filter,
     pub(super) samples: WriteSamples,
-    /// Bytes of all writes that came, also of those that were overwritten: the Raft log replays them after a crash.
+    /// Bytes of all writes, including overwritten ones: the Raft log replays them all after a crash.
     written: AtomicU64,
-    /// Deletions that came and were not forgotten.
+    /// The number of deletions written and not yet forgotten.
     deletions: [AtomicU64; Keyspace::ALL.len()],
     /// The oldest and the newest batch.
     oldest: AtomicU64,
@@ -148,7 +148,7 @@ impl Default for Memtable {
 }
 
 impl Memtable {
-    /// An empty one, which is to take about so many bytes of writes.
+    /// An empty memtable for about this many bytes of writes.
     pub(super) fn new(bytes: u64) -> Memtable {
         let (maps, blocks, samples, written, deletions, oldest, newest) = Default::default();
         Memtable { maps, blocks, filter: Filter::new(bytes), samples, written, deletions, oldest, newest }
@@ -181,7 +181,7 @@ impl Memtable {
         self.newest.store(batch, Ordering::Release);
     }
 
-    /// Sets a key (`None`: deletes it). `views` are open, in ascending order.
+    /// Sets a key (`None` deletes it). `views` are the batches of the open views, ascending.
     pub(super) fn write(&self, keyspace: Keyspace, key: &[u8], value: Option<Bytes>, batch: u64, views: &[u64]) {
         let hash = table::hash(key);
         if let Some(value) = &value {
@@ -206,12 +206,12 @@ impl Memtable {
         }
     }
 
-    /// Where a load of at least so many bytes lies.
+    /// The span of a bulk load of at least `least` bytes, if there is one.
     pub(super) fn extent_of_blocks(&self, keyspace: Keyspace, least: u64) -> Option<Span> {
         self.blocks[keyspace as usize].extent(least)
     }
 
-    /// Forgets that `key` was deleted by `batch`, if that is the newest that is known of it.
+    /// Forgets that `batch` deleted `key`, if that is still its newest version.
     pub(super) fn forget(&self, keyspace: Keyspace, key: &[u8], batch: u64) {
         if let Some(entry) = self.maps[keyspace as usize].get(key) {
             let newest = entry.value().lock().kept.last().map(|newest| (newest.batch, newest.value.is_none()));
@@ -222,7 +222,7 @@ impl Memtable {
         }
     }
 
-    /// What is known of a key, of which the `hash` is [`table::hash`].
+    /// Looks up a key as of `batch`; `hash` is the key's [`table::hash`].
     pub(super) fn get(&self, keyspace: Keyspace, key: &[u8], hash: u64, batch: u64) -> Found {
         let in_block = self.blocks[keyspace as usize].get(key, batch);
         let since = in_block.as_ref().map_or(0, |written| written.batch);
@@ -255,7 +255,7 @@ impl Memtable {
         self.blocks[keyspace as usize].sources(span, reverse, batch).into_iter().chain([walk])
     }
 
-    /// The same for an ascending cursor: the rows of blocks, and the skip list.
+    /// Like `sources`, for an ascending cursor: returns the rows of blocks, and the skip list.
     pub(super) fn lanes(
         self: &Arc<Self>,
         keyspace: Keyspace,
@@ -266,7 +266,7 @@ impl Memtable {
         (self.blocks[keyspace as usize].parts(span, batch), list)
     }
 
-    /// How many versions of all keys there are.
+    /// The number of versions of all keys.
     #[cfg(test)]
     pub(super) fn versions(&self, keyspace: Keyspace) -> usize {
         self.maps[keyspace as usize].iter().map(|entry| entry.value().lock().kept.len()).sum()
@@ -319,7 +319,7 @@ impl Walk {
         Walk { memtable, keyspace, low, high, reverse, batch, ready, step: FIRST_STEP, done: false }
     }
 
-    /// Leaves out the entries below `key`, of an ascending walk.
+    /// Skips the entries below `key` in an ascending walk.
     pub(super) fn skip_to(&mut self, key: &[u8]) {
         while self.ready.as_slice().first().is_some_and(|(next, _)| **next < *key) {
             self.ready.next();
@@ -357,7 +357,7 @@ impl Iterator for Walk {
 mod tests {
     use super::*;
 
-    /// A reader that comes late must not take for its own what an older view keeps.
+    /// A late reader must not mistake a version that is kept for an older view for its own.
     #[test]
     fn a_version_counts_until_it_was_replaced() {
         let memtable = Memtable::default();

@@ -13,24 +13,24 @@
 //! |---|---|
 //! | `write.rs` | batches, and when a memtable is sealed |
 //! | `memtable.rs` | the newest writes; forgets what was overwritten |
-//! | `blocks.rs` | sorted blocks that a memtable keeps as they came |
+//! | `blocks.rs` | sorted blocks that a memtable keeps intact |
 //! | `views.rs` | which views are open, so that the memtable keeps what they see |
 //! | `scan.rs` | merges memtables and tables for a span |
 //! | `cursor.rs`, `table_cursor.rs` | the same for long scans, with values that stay in their blocks |
 //! | `sample.rs` | estimates the size of a span without reading it |
-//! | `flush.rs` | memtable to tables; runs that come from outside; spans that go at once |
+//! | `flush.rs` | flushes memtables, ingests sorted runs, discards whole spans |
 //! | `choose.rs`, `compact.rs` | which tables to merge, and the merge |
 //! | `table.rs` | table files, by lsm-tree |
 //! | `inventory.rs`, `manifest.rs` | which tables there are, as data and on disk |
 //! | `version.rs` | the open tables of one moment, for readers |
 //! | `newest.rs` | the greatest version ID in each table, as a hint |
 //! | `damage.rs`, `scrub.rs` | which tables are damaged, and the search for more |
-//! | `pace.rs` | lets the writer wait a little rather than long |
-//! | `files.rs` | the seam at which tests let the disk die |
+//! | `pace.rs` | throttles the writer with short waits instead of long stalls |
+//! | `files.rs` | the file operations, at which tests inject failures |
 //!
-//! Two numbers order everything. Every batch has one; `visible` is that of the newest whole batch, and what a reader sees
-//! ends there. A reader takes the [`Layers`] of the moment: an exchange of memtables and tables never touches those that it
-//! has. So no reader waits for a flush, a compaction or an fsync.
+//! Every batch has a number, and `visible` is that of the newest complete batch; readers see nothing beyond it. A
+//! reader takes the current [`Layers`], which are replaced but never changed when memtables and tables are exchanged.
+//! So no reader waits for a flush, a compaction or an fsync.
 //!
 //! Locks, in the order in which they are taken: `writer`, `flushing` or `compacting`, `book`, `layers`, `pace`.
 //!
@@ -89,23 +89,24 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, PoisonError};
 
 const MANIFEST: &str = "manifest";
-/// The level of a new table until it is known which others there are when it takes its place.
+/// The level of a new table until it is installed, when the other tables determine its real level.
 const UNPLACED: u8 = u8::MAX;
 
-/// Sizes in bytes that decide when what happens, never what is read: tests make them small.
+/// Thresholds in bytes. They affect when work happens, never the results of reads; tests make them small.
 #[derive(Clone, Copy, Debug)]
 struct Sizes {
     /// Writes after which a memtable is sealed.
     memtable: u64,
-    /// Keys and values after which a series of tables goes on in the next one.
+    /// Bytes of keys and values after which the next table of a series begins.
     table: u64,
-    /// Keys and values after which what was written is started on its way to the disk, and others are told of the progress.
+    /// Bytes of keys and values after which write-back is started and progress is reported.
     step: u64,
-    /// Tables below this are never moved without their neighbours; keyspaces below this are asked for a key rather than guessed.
+    /// A smaller table is never moved down without its neighbours. In a smaller keyspace, a key's absence is looked up
+    /// rather than estimated.
     small: u64,
     /// A level with a smaller target is not used.
     level: u64,
-    /// Keys (not bytes) from which on a span is discarded by an edit rather than key by key.
+    /// The number of keys (not bytes) from which a span is discarded by an edit rather than key by key.
     many_keys: usize,
 }
 
@@ -120,14 +121,14 @@ impl Sizes {
 pub struct LsmEngine {
     path: PathBuf,
     sizes: Sizes,
-    /// What readers read. Held to copy or exchange the pointer.
+    /// The current layers. Locked only to copy or exchange the pointer.
     layers: ShardedLock<Arc<Layers>>,
     /// The newest batch that readers see.
     visible: CachePadded<AtomicU64>,
     /// The newest batch of which anything may be in the active memtable.
     begun: CachePadded<AtomicU64>,
     views: Arc<OpenViews>,
-    /// Newest values of the data keyspace.
+    /// A cache of the newest values of the data keyspace.
     recall: Recall,
     /// Held for one batch.
     writer: Mutex<Writer>,
@@ -141,25 +142,25 @@ pub struct LsmEngine {
     pace: Pace,
     scrub: Scrub,
     failure: OnceLock<Error>,
-    /// Locked while it is open: a node that is started again may come before the last reader of the former one has gone.
+    /// Locked while the engine is open: a restarted node may open it before the last reader of the old one is gone.
     _lock: File,
 }
 
-/// What a reader reads, newest first.
+/// The memtables and tables that a reader consults, newest first.
 #[derive(Clone, Default)]
 struct Layers {
     active: Arc<Memtable>,
-    /// Being flushed.
+    /// The memtable that is being flushed.
     sealed: Option<Arc<Memtable>>,
     tables: Arc<Version>,
 }
 
-/// Which tables there are, and where that is noted.
+/// The inventory of tables, and the manifest that records it.
 struct Book {
     manifest: Manifest,
     inventory: Inventory,
     open: BTreeMap<u64, Arc<Table>>,
-    /// Whose tables are being merged: what they become may reach over any key between them.
+    /// The keyspace that is being compacted: the result may cover any key between its inputs.
     merging: Option<Keyspace>,
     /// The tables that could not be opened, with the reasons.
     unopened: BTreeMap<u64, Error>,
@@ -176,8 +177,8 @@ impl LsmEngine {
         unopened.map_or(Ok(engine), |(_, error)| Err(error))
     }
 
-    /// The same for a store whose replicas can be replaced: a table of their data that is missing or cannot be opened is listed in
-    /// [`Engine::damage`], and reads that need it fail.
+    /// Like [`LsmEngine::open`], for a store whose replicas can be replaced. A table of their data that is missing or
+    /// cannot be opened is listed in [`Engine::damage`], and reads that need it fail.
     ///
     /// # Errors
     /// As [`LsmEngine::open`].
@@ -221,19 +222,19 @@ impl LsmEngine {
         self.layers.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Exchanges what readers read.
+    /// Publishes new layers to readers.
     fn change(&self, change: impl FnOnce(&mut Layers)) {
         let mut current = self.layers.write().unwrap_or_else(PoisonError::into_inner);
         let mut layers = Layers::clone(&current);
         change(&mut layers);
         let old = std::mem::replace(&mut *current, Arc::new(layers));
         drop(current);
-        // Last: a memtable that nothing else holds takes a while to free.
+        // Dropped last: a memtable that nothing else holds takes a while to free.
         drop(old);
     }
 
-    /// Makes `edit` durable and shows its result to readers, with what `change` does in the same moment. Nothing happens
-    /// (`false`) if the `inputs` are not in the inventory as they were any more: then their content was discarded.
+    /// Makes `edit` durable and publishes its result, atomically with the effect of `change`. Does nothing and returns
+    /// `false` if the `inputs` have changed in the inventory, which means that some of their content was discarded.
     fn install(
         &self,
         inputs: &[Placed],
@@ -254,7 +255,7 @@ impl LsmEngine {
         for (_, record) in edit.added.iter_mut().filter(|(_, record)| record.level == UNPLACED) {
             record.level = if book.merging == Some(record.keyspace) { 0 } else { version.place(record) };
         }
-        // From here on the manifest may name them, whatever happens.
+        // From here on the manifest may list the new tables, even if the write fails.
         new.iter().for_each(|table| table.set_in_use(true));
         let gone = book.carry_out(&edit, new).map_err(|error| self.fail(error))?;
         let version = Arc::new(Version::new(&book.inventory, &book.open, self.sizes.small));
@@ -270,7 +271,7 @@ impl LsmEngine {
         Ok(true)
     }
 
-    /// Nothing is written after a failure: what the disk holds then is unknown.
+    /// Fails after an earlier failure: the state of the disk is then unknown, so nothing more may be written.
     fn check_alive(&self) -> Result<(), Error> {
         self.failure.get().map_or(Ok(()), |first| Err(first.lasting()))
     }
@@ -338,7 +339,7 @@ impl Book {
         Ok(Book { manifest, inventory, open, merging: None, unopened })
     }
 
-    /// Returns the tables that are not named any more.
+    /// Applies an edit, and returns the tables that are no longer listed.
     fn carry_out(&mut self, edit: &Edit, new: Vec<Arc<Table>>) -> Result<Vec<Arc<Table>>, Error> {
         self.inventory.apply(edit)?;
         self.manifest.note(edit, &self.inventory)?;

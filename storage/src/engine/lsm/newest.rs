@@ -1,4 +1,4 @@
-//! The greatest version ID in each table of Data, so that a search for changes can pass over old tables.
+//! The greatest version ID in each table of Data, so that a search for changes can skip old tables.
 //!
 //! The numbers are hints that lie beside the manifest, in a file that is never synced. A table without one is searched, so a
 //! file that is missing, stale or torn costs time only, and an earlier release can ignore it.
@@ -31,7 +31,7 @@ impl Book {
         }
     }
 
-    /// Leaves the hints of the open tables to the next process.
+    /// Stores the hints of the open tables for the next process.
     pub(super) fn store_hints(&self, directory: &Path) {
         let known = self.inventory.tables.iter().filter_map(|(id, record)| {
             let newest = self.open.get(id)?.newest_id();

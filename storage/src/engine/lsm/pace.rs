@@ -8,8 +8,9 @@
 //!   merged before a written   nothing    as much       twice as much  three times as much
 //!   megabyte is followed by the next
 //! ```
-//! So a writer that is too fast waits for a megabyte at a time, and long before it would have to stop. There is no clock in
-//! this: one side waits for the progress of the other. Without threads for it, the writer does the work itself.
+//! So a writer that is too fast waits for a megabyte at a time, long before it would have to stop. No clock is
+//! involved: one side waits for the progress of the other. If the engine has no background threads, the writer does the
+//! work itself.
 
 use super::Duty;
 use crate::Error;
@@ -25,16 +26,16 @@ pub(super) struct Pace {
 
 #[derive(Default)]
 struct State {
-    /// What the threads of each duty do.
+    /// The state of the thread for each duty.
     flusher: Worker,
     compactor: Worker,
-    /// Whether the threads shall end.
+    /// Whether the threads must stop.
     ending: bool,
-    /// Counts what may have brought new work.
+    /// Counts the events that may have brought new work.
     news: u64,
     /// Bytes of the sealed memtable, and how many of them are in tables.
     sealed: Option<(u64, u64)>,
-    /// Bytes that compactions have read, ever.
+    /// Total bytes that compactions have read.
     merged: u64,
 }
 
@@ -67,7 +68,7 @@ impl Pace {
         self.changed.notify_all();
     }
 
-    /// A memtable of so many bytes waits to be flushed.
+    /// Notes that a memtable of this many bytes waits to be flushed.
     pub(super) fn sealed(&self, bytes: u64) {
         self.change(|state| {
             state.sealed = Some((bytes, 0));
@@ -80,7 +81,7 @@ impl Pace {
         self.change(|state| state.sealed = state.sealed.map(|(all, out)| (all, out + bytes)));
     }
 
-    /// It is gone, and there is a new table.
+    /// Notes that the sealed memtable has become tables.
     pub(super) fn flushed(&self) {
         self.change(|state| {
             state.sealed = None;
@@ -88,12 +89,12 @@ impl Pace {
         });
     }
 
-    /// A span was discarded, which may leave tables to be rewritten.
+    /// Notes that a span was discarded, which may leave tables to be rewritten.
     pub(super) fn discarded(&self) {
         self.change(|state| state.news += 1);
     }
 
-    /// A compaction has read so many bytes more. `false` if its thread shall end.
+    /// Notes that a compaction has read this many more bytes. Returns `false` if its thread must stop.
     pub(super) fn merged(&self, bytes: u64) -> bool {
         self.change(|state| state.merged += bytes);
         let state = self.state.lock();
@@ -119,7 +120,7 @@ impl Pace {
         while state.merged == *seen {
             match state.compactor {
                 Worker::Absent => return None,
-                // It has nothing to do: no reason to wait for it.
+                // The compactor is idle, so there is nothing to wait for.
                 Worker::Waits => return Some(u64::MAX),
                 Worker::Works => self.changed.wait(&mut state),
             }
@@ -157,13 +158,13 @@ impl Pace {
         }
     }
 
-    /// Lets the threads end after what they are at.
+    /// Makes the threads stop after their current work.
     pub(super) fn end(&self) {
         self.change(|state| state.ending = true);
     }
 }
 
-/// Tells the writer when the thread ends, by a panic too.
+/// Notifies the writer when a thread ends, even by a panic.
 struct Present<'a> {
     pace: &'a Pace,
     duty: Duty,

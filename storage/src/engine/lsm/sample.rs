@@ -14,7 +14,7 @@ use std::ops::Bound;
 
 /// Bytes of a memtable that one sample stands for, on average.
 const MEMTABLE_STEP: u64 = 32 << 10;
-/// Samples that are kept of one table.
+/// Maximum number of samples kept per table.
 const PER_TABLE: u64 = 128;
 /// A sample of a table stands for at least this many times the bytes of its own key.
 const LEAST_WEIGHT: u64 = 512;

@@ -10,14 +10,14 @@ use bytes::Bytes;
 use lsm_tree::merge::BoxedIterator;
 use std::sync::Arc;
 
-/// What a batch made of a key.
+/// One batch's write of a key.
 pub(super) struct Written {
     pub(super) batch: u64,
     /// `None` if it deleted the key.
     pub(super) value: Option<Bytes>,
 }
 
-/// The newest that any of the sources has of each key.
+/// Merges the sources, keeping the newest version of each key.
 pub(super) fn newest(sources: Vec<Source<'static, Written>>, reverse: bool) -> Merge<'static, Written> {
     Merge::new(sources, reverse, |kept, other| {
         if other.batch > kept.batch {
@@ -29,7 +29,7 @@ pub(super) fn newest(sources: Vec<Source<'static, Written>>, reverse: bool) -> M
 /// The pairs of a span as of a view, in one direction.
 pub(super) struct Scan {
     entries: Merge<'static, Written>,
-    /// Keeps the versions that the walk has not come to, unless the caller does.
+    /// Keeps the versions alive that the scan has not reached, unless the caller holds a view.
     _view: Option<OpenView>,
 }
 
@@ -42,7 +42,7 @@ impl Scan {
         Scan { entries: newest(memtables.chain(tables).collect(), reverse), _view: None }
     }
 
-    /// The same scan, with the view that it needs.
+    /// Attaches the view that the scan needs.
     pub(super) fn holding(self, view: OpenView) -> Scan {
         Scan { _view: Some(view), ..self }
     }
@@ -62,10 +62,10 @@ impl Iterator for Scan {
     }
 }
 
-/// Tables one after the other, each opened when the walk comes to it.
+/// Reads tables in sequence, opening each when the scan reaches it.
 fn tables(run: Run, reverse: bool) -> Source<'static, Written> {
     let mut rest = directed(run.into_iter(), reverse);
-    // With its table, whose file is removed when the last reference goes.
+    // The iterator keeps its table, whose file is removed when the last reference is dropped.
     let mut current: Option<(BoxedIterator<'static>, Arc<Table>)> = None;
     Box::new(std::iter::from_fn(move || {
         loop {

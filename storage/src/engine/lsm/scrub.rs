@@ -1,8 +1,9 @@
 //! The scrub: reads every table, and compares it with the checksum that the manifest has for the whole file.
 //!
-//! A scrub takes the tables that exist when it begins, by ascending number and a few megabytes at a time; the caller sets the
-//! pace. Reads bypass the page cache, which would hide the disk, and whose pages queries need. A table that does not match is
-//! read a second time before it is marked. One that matches loses its mark: the failure that had set it did not last.
+//! A scrub checks the tables that exist when it begins, by ascending number and a few megabytes at a time; the caller
+//! sets the pace. Reads bypass the page cache, which would hide the state of the disk, and which queries need. A table
+//! that does not match is read a second time before it is marked. One that matches loses its mark: the failure that set
+//! it was transient.
 //!
 //! The position is a note beside the manifest that is never synced. Without it, a scrub begins again.
 
@@ -50,7 +51,7 @@ impl Position {
     }
 }
 
-/// A table of which a part is read.
+/// A table that is partly read.
 struct Reading {
     table: u64,
     offset: u64,
@@ -63,13 +64,13 @@ impl Reading {
         Reading { table, offset: 0, hash: ChecksummedWriter::new(io::sink()), has_failed_once }
     }
 
-    /// Reads on; whether the file has ended.
+    /// Reads the next part. Returns whether the file has ended.
     fn step(&mut self, path: &Path, checksum: u128) -> io::Result<bool> {
         let mut room = vec![0; STEP + ALIGNMENT];
         let skipped = room.as_ptr().align_offset(ALIGNMENT).min(ALIGNMENT);
         let buffer = &mut room[skipped..skipped + STEP];
         let read = match open_direct(path).and_then(|file| read_at(file, self.offset, buffer)) {
-            // Not every file system has direct reads, and none has them after a short one.
+            // Not every file system supports direct reads, and none does after a short read.
             Err(error) if error.kind() == ErrorKind::InvalidInput => read_at(File::open(path)?, self.offset, buffer)?,
             read => read?,
         };

@@ -1,14 +1,14 @@
 //! Sorted tables: lsm-tree writes and reads them, one file each.
 //!
-//! The filter and the index of a table are one piece each, which stays in memory as long as the table is open, until those of
-//! all tables take what they may. From then on they are written in parts of 4 KiB, which the cache takes like any block: a
-//! filter in one piece would be read as a whole for each lookup once the cache has no place for it.
+//! A table's filter and index are each one piece that stays in memory while the table is open, until those of all
+//! tables reach their memory budget. Later tables write them in parts of 4 KiB, which are cached like any block: an
+//! unpartitioned filter that does not fit into the cache would be read in full for each lookup.
 //!
 //! An index has one key for each block, and its top level, which always stays in memory, one for each part. So blocks and parts
 //! grow with the length of their keys: at 4 KiB each, long keys would all be in the top level.
 //!
-//! A table that no edit names, or no longer names, goes when its last reader has let go of it. Its file is removed by the
-//! next flush, compaction or idle checkpoint, never by a reader.
+//! A table that the manifest does not list is dropped with its last reader. Its file is removed by the next flush,
+//! compaction or idle checkpoint, never by a reader.
 
 use super::damage::Marks;
 use super::files::Files;
@@ -32,30 +32,31 @@ use std::sync::{Arc, OnceLock};
 
 /// Bytes after which a block of short keys is closed, and a part of an index or a filter.
 const BLOCK_BYTES: usize = 4 << 10;
-/// The same for old versions, which are only ever scanned and mostly never read: larger blocks cost less to write.
+/// The block size for old versions, which are only scanned and rarely read: larger blocks are cheaper to write.
 const HISTORY_BLOCK_BYTES: usize = 16 << 10;
 /// A block takes at least this many times the bytes of its key in the index; a part of the index twice as many.
 const KEYS_PER_BLOCK: usize = 16;
 /// Extension of a table's file.
 const EXTENSION: &str = "table";
-/// What filters and indexes may take that stay in memory, as a part of the cache for blocks.
+/// Resident filters and indexes may take the size of the block cache divided by this.
 const RESIDENT: u64 = 4;
-/// The part of the cache for blocks that keyspaces other than Data have.
+/// The keyspaces other than Data get the size of the block cache divided by this.
 const SIDE_CACHE: u64 = 8;
-/// All tables of an engine are of one tree to lsm-tree: their numbers tell them apart.
+/// The tree id that lsm-tree sees for all tables of an engine; their numbers distinguish them.
 const TREE: u64 = 0;
 
-/// Where the tables are, and what they share.
+/// The directory of the tables, and their shared caches.
 pub(super) struct Tables {
     directory: PathBuf,
     files: Arc<dyn Files>,
     sizes: Sizes,
     data_blocks: Arc<Cache>,
-    /// Garbage collection reads all old versions and records once. Their blocks would fill a cache of any size.
+    /// A separate cache, because garbage collection reads all old versions and records once and would fill a cache of
+    /// any size.
     other_blocks: Arc<Cache>,
     open_files: Arc<DescriptorTable>,
     next: AtomicU64,
-    /// Bytes of filters and indexes that are in memory as long as their tables are open, and when they are enough.
+    /// Bytes of the filters and indexes that stay in memory while their tables are open, and the budget for them.
     resident: AtomicU64,
     most_resident: u64,
     /// Files to remove. Held for a push or a take.
@@ -179,7 +180,7 @@ pub(super) struct Table {
     tables: Arc<Tables>,
     /// Bytes of its filter and index that are in memory.
     resident: u64,
-    /// Whether the manifest names it, or may do so after a failure.
+    /// Whether the manifest lists the table, or may do so after a failure.
     in_use: AtomicBool,
     samples: OnceLock<Vec<Sample>>,
     /// No version in it has a greater ID.
@@ -187,19 +188,19 @@ pub(super) struct Table {
 }
 
 impl Table {
-    /// What the table says about a key: its value, that it was deleted (`Some(None)`), or nothing.
+    /// Looks up a key: its value, `Some(None)` if it was deleted, or `None` if the table has no entry.
     pub(super) fn get(&self, key: &[u8], hash: u64) -> Result<Option<Option<Bytes>>, Error> {
         let found = self.inner().and_then(|inner| inner.get(key, SeqNo::MAX, hash));
         let found = found.map_err(|error| self.error(error))?;
         Ok(found.map(|found| (!found.is_tombstone()).then(|| found.value.into())))
     }
 
-    /// How many of its entries are deletions.
+    /// The number of entries that are deletions.
     pub(super) fn deletions(&self) -> u64 {
         self.inner.as_ref().map_or(0, lsm_tree::Table::tombstone_count)
     }
 
-    /// How many of them are values.
+    /// The number of entries that are values.
     pub(super) fn values(&self) -> u64 {
         self.inner.as_ref().map_or(0, |inner| inner.metadata.item_count).saturating_sub(self.deletions())
     }
@@ -222,7 +223,7 @@ impl Table {
         self.tables.path(self.id)
     }
 
-    /// The name of the table in the caches of blocks and of open files.
+    /// The table's id in the caches of blocks and of open files.
     pub(super) fn cache_id(&self) -> GlobalTableId {
         (TREE, self.id).into()
     }
@@ -246,7 +247,7 @@ impl Table {
         Ok(self.samples.get_or_init(|| samples))
     }
 
-    /// All entries, past the cache.
+    /// Reads all entries, bypassing the cache.
     pub(super) fn read_all(&self) -> lsm_tree::Result<Scanner> {
         self.inner()?.scan()
     }
@@ -259,12 +260,12 @@ impl Table {
         self.newest_id.store(id, Ordering::Relaxed);
     }
 
-    /// Says whether the manifest names the table.
+    /// Records whether the manifest lists the table.
     pub(super) fn set_in_use(&self, in_use: bool) {
         self.in_use.store(in_use, Ordering::Release);
     }
 
-    /// The error of a failed read. Damage marks the table.
+    /// Converts the error of a failed read, and marks the table if it is damage.
     #[cold]
     pub(super) fn error(&self, error: lsm_tree::Error) -> Error {
         let what = match table_error(error, &self.path(), "reading") {
@@ -289,12 +290,12 @@ impl Drop for Table {
     }
 }
 
-/// Bytes after which a block is closed by a key of this length: at most 1 MiB, since keys have less than 64 KiB.
+/// The block size for keys of this length: at most 1 MiB, since keys have less than 64 KiB.
 pub(super) fn block_bytes(key_bytes: usize) -> usize {
     (key_bytes * KEYS_PER_BLOCK).next_power_of_two().max(BLOCK_BYTES)
 }
 
-/// What the filters of tables know a key by.
+/// The hash of a key in the filters of tables.
 pub(super) fn hash(key: &[u8]) -> u64 {
     Filter::get_hash(key)
 }
@@ -322,7 +323,7 @@ pub(super) fn table_error(error: lsm_tree::Error, path: &Path, doing: &str) -> E
     }
 }
 
-/// A table that is complete and that no edit names yet.
+/// A complete table that the manifest does not list yet.
 pub(super) struct NewTable {
     pub(super) table: Arc<Table>,
     /// Not yet placed in a level.
@@ -345,10 +346,10 @@ struct Growing {
     id: u64,
     path: PathBuf,
     writer: Writer,
-    /// A second handle on the file, for the pages that are on their way.
+    /// A second handle on the file, for starting write-back.
     file: File,
     bytes: u64,
-    /// Of these, those that were started on their way to the disk.
+    /// The bytes whose write-back has been started.
     started: u64,
     /// Bytes after which the writer closes a block, for keys like the last one.
     block_bytes: usize,
@@ -363,7 +364,7 @@ impl<'a> Series<'a> {
         Series { tables, keyspace, newest, limit: tables.sizes.table, current: None, complete: Vec::new() }
     }
 
-    /// The same as one table, however large.
+    /// Makes the series write a single table, however large.
     pub(super) fn undivided(mut self) -> Self {
         self.limit = u64::MAX;
         self
@@ -417,7 +418,7 @@ impl<'a> Series<'a> {
         Ok(())
     }
 
-    /// The tables, all durable.
+    /// Finishes the series, and returns its tables, all durable.
     pub(super) fn finish(mut self) -> Result<Vec<NewTable>, Error> {
         self.cut()?;
         Ok(std::mem::take(&mut self.complete))
@@ -425,7 +426,7 @@ impl<'a> Series<'a> {
 }
 
 impl Drop for Series<'_> {
-    /// A table that was given up on its way is of no use.
+    /// Removes a table that was abandoned before it was complete.
     fn drop(&mut self) {
         self.tables.unused.lock().extend(self.current.take().map(|growing| growing.id));
     }

@@ -1,7 +1,7 @@
 //! The entries of a run of tables, read in place from their blocks.
 //!
-//! lsm-tree's own iterator makes a key and a value of every entry, which costs several times as much as finding them. So its
-//! data blocks are read here; their layout is part of our format, and its version is pinned:
+//! lsm-tree's own iterator builds an owned key and value for every entry, which costs several times as much as finding
+//! them. So its data blocks are parsed here; their layout is part of our format, and its version is pinned:
 //!
 //! ```text
 //!   block     entry* ff trailer
@@ -24,14 +24,14 @@ use std::sync::Arc;
 
 const END_OF_ENTRIES: u8 = 0xff;
 const TRAILER_BYTES: usize = 31;
-/// Places of blocks that are taken from the index at a time.
+/// The number of block handles fetched from the index at a time.
 const HANDLES: usize = 128;
-/// The same after a jump, since another may follow.
+/// The number fetched after a jump: fewer, since another jump may follow.
 const HANDLES_AFTER_JUMP: usize = 8;
 /// Bytes that one read of the file takes at most, unless a block is larger.
 const MOST_READ_BYTES: usize = 128 << 10;
 
-/// Tables one after the other, each opened when the cursor comes to it.
+/// Reads tables in sequence, opening each when the cursor reaches it.
 pub(super) struct TableCursor {
     /// The next byte of the current block, which the [`Entry`] holds.
     at: usize,
@@ -46,7 +46,7 @@ pub(super) struct TableCursor {
     least_key: Vec<u8>,
 }
 
-/// The blocks of one table that reach into a span.
+/// The blocks of one table that overlap a span.
 struct Part {
     table: Arc<Table>,
     span: Span,
@@ -77,7 +77,7 @@ impl TableCursor {
         }
     }
 
-    /// Leaves out the blocks whose keys are all below `key`, the current one too.
+    /// Skips the blocks whose keys are all below `key`, including the current one.
     pub(super) fn skip_blocks_below(&mut self, key: &[u8]) {
         let Some(part) = &mut self.part else { return };
         if part.last_key.as_ref().is_some_and(|last| last[..] >= *key) {
@@ -96,7 +96,7 @@ impl TableCursor {
         }
     }
 
-    /// Makes `entry`, which this cursor alone has written, the next one; `false` at the end.
+    /// Advances `entry`, which only this cursor has written, to the next entry; `false` at the end.
     #[inline]
     pub(super) fn advance(&mut self, entry: &mut Entry) -> Result<bool, Error> {
         loop {
@@ -250,7 +250,7 @@ impl Part {
         Ok(block)
     }
 
-    /// The bytes of a block as the file has them. A read that follows on the one before takes twice as much.
+    /// The stored bytes of a block. A read that directly follows the previous one fetches twice as much.
     fn stored(&mut self, handle: BlockHandle) -> lsm_tree::Result<&[u8]> {
         let (offset, size) = (*handle.offset(), handle.size() as usize);
         let (start, held) = (self.portion.0, self.portion.1.len());

@@ -16,7 +16,7 @@ use std::sync::Arc;
 /// Levels of a keyspace.
 pub(super) const LEVELS: usize = 7;
 
-/// A table in its place.
+/// An open table with its record in the inventory.
 #[derive(Clone)]
 pub(super) struct Placed {
     pub(super) table: Arc<Table>,
@@ -24,7 +24,7 @@ pub(super) struct Placed {
 }
 
 impl Placed {
-    /// Whether the table decides about `key`.
+    /// Whether `key` is in the part of the table's span that is still in use.
     fn may_hold(&self, key: &[u8]) -> bool {
         let record = &self.record;
         let reaches = record.smallest.as_slice() <= key && key <= record.greatest.as_slice();
@@ -35,7 +35,7 @@ impl Placed {
 /// The tables of a keyspace by level; see the head of this file for their order.
 pub(super) type Levels = [Vec<Placed>; LEVELS];
 
-/// Tables that follow each other, with the span to read in each.
+/// Disjoint tables in key order, with the span to read in each.
 pub(super) type Run = Vec<(Arc<Table>, Span)>;
 
 /// All tables of the engine at one moment.
@@ -88,13 +88,13 @@ impl Version {
         self.bytes.iter().sum()
     }
 
-    /// The most tables of level 0 that a keyspace has: what lookups and scans wait for if compactions lag.
+    /// The most tables that any keyspace has in level 0. Lookups and scans slow down with it when compactions lag.
     pub(super) fn depth(&self) -> usize {
         self.keyspaces.iter().map(|levels| levels[0].len()).max().unwrap_or(0)
     }
 
-    /// What the newest table that knows the key says: its value, or that it was deleted (`Some(None)`). The `hash` is that of
-    /// [`table::hash`].
+    /// Looks up a key in the newest table that has it: its value, or `Some(None)` if it was deleted. `hash` is the
+    /// key's [`table::hash`].
     pub(super) fn get(&self, keyspace: Keyspace, key: &[u8], hash: u64) -> Result<Option<Option<Bytes>>, Error> {
         for placed in self.candidates(keyspace, key) {
             let found = placed.table.get(key, hash)?;
@@ -121,7 +121,7 @@ impl Version {
             && matches!(self.get(keyspace, key, table::hash(key)), Ok(None | Some(None)))
     }
 
-    /// Whether no table below `level` reaches over `key`: a deletion that comes there has nothing to hide.
+    /// Whether no table below `level` covers `key`, so that a deletion in that level has nothing to hide.
     pub(super) fn ends_at(&self, keyspace: Keyspace, level: usize, key: &[u8]) -> bool {
         let mut below = self.levels(keyspace)[level + 1..].iter();
         !below.any(|level| level.get(first_reaching(level, key)).is_some_and(|placed| placed.may_hold(key)))
@@ -145,11 +145,11 @@ impl Version {
         runs
     }
 
-    /// The level for a new table whose keys no memtable has: the last one if no other table reaches into its span.
+    /// The level for a new table whose keys are in no memtable: the last level if no other table overlaps it.
     pub(super) fn place(&self, record: &TableRecord) -> u8 {
         let span = record.bounds();
         let mut others = self.levels(record.keyspace).iter().flatten();
-        // A small table among the large ones would stay for good.
+        // A small table in the last level would never be merged.
         if record.bytes < self.small || others.any(|other| other.record.overlaps(&span)) {
             0
         } else {
@@ -158,7 +158,7 @@ impl Version {
     }
 }
 
-/// Position of the first table of a sorted level that ends at `key` or behind it.
+/// The index of the first table of a sorted level that ends at or after `key`.
 fn first_reaching(level: &[Placed], key: &[u8]) -> usize {
     level.partition_point(|placed| placed.record.greatest.as_slice() < key)
 }

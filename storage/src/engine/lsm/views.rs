@@ -4,11 +4,11 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The batches that open views end with, ascending, with the number of views. Held for a step of a few entries.
+/// The last batch of each open view, ascending, with the number of views there. Locked only for a few entries' work.
 #[derive(Default)]
 pub(super) struct OpenViews(Mutex<Vec<(u64, usize)>>);
 
-/// What was written up to a batch is kept in the memtables until this is dropped.
+/// Keeps the versions as of a batch in the memtables until it is dropped.
 pub(super) struct OpenView {
     pub(super) batch: u64,
     views: Arc<OpenViews>,
@@ -18,7 +18,8 @@ impl OpenViews {
     /// Opens a view of what is `visible` now.
     pub(super) fn open(self: &Arc<OpenViews>, visible: &AtomicU64) -> OpenView {
         let mut views = self.0.lock();
-        // Under the lock: the writer, which looks at the list between two batches, sees the view or is not yet further.
+        // Read under the lock, so that the writer, which checks the list between batches, either sees the view or has
+        // not moved on.
         let batch = visible.load(Ordering::Acquire);
         match views.binary_search_by_key(&batch, |(open, _)| *open) {
             Ok(at) => views[at].1 += 1,
@@ -27,7 +28,7 @@ impl OpenViews {
         OpenView { batch, views: self.clone() }
     }
 
-    /// Replaces the content of `list` by the batches.
+    /// Replaces the content of `list` by the batches of the open views.
     pub(super) fn list(&self, list: &mut Vec<u64>) {
         list.clear();
         list.extend(self.0.lock().iter().map(|(batch, _)| *batch));

@@ -1,7 +1,7 @@
-//! Writing batches, and when a memtable has taken enough.
+//! Writes batches, and seals the memtable when it is full.
 //!
 //! ```text
-//!   batch 21    begun = 21 ─► what is recalled of its keys ─► its writes into the memtable ─► visible = 21
+//!    batch 21    begun = 21 ─► the cached values of its keys ─► its writes into the memtable ─► visible = 21
 //!   readers     see batch 20 ........................................................... │ see batch 21
 //! ```
 //! Memtables are sealed between two batches only, under the writer's lock, so a flush holds whole batches of all keyspaces.
@@ -15,23 +15,23 @@ use parking_lot::MutexGuard;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Tables of level 0 in a keyspace from which on the writer gives way to compactions.
+/// With this many tables in level 0 of a keyspace, the writer is throttled in favour of compactions.
 pub(super) const DEEP: usize = 8;
-/// What a write costs in the log beside its key and value, in bytes.
+/// The bytes that a write takes in the log besides its key and value.
 const OVERHEAD: u64 = 32;
 
-/// What the writer knows from batch to batch.
+/// The writer's state between batches.
 #[derive(Default)]
 pub(super) struct Writer {
     /// Batches that open views end with, as of the current batch.
     views: Vec<u64>,
-    /// What the last batch deleted, if the memtable that it went to is still active.
+    /// The keys that the last batch deleted, if its memtable is still active.
     deleted: Vec<(Keyspace, Bytes)>,
     /// Bytes that compactions have to merge before the next batch.
     owed: u64,
-    /// Of what compactions have merged, the part that was counted.
+    /// The bytes merged by compactions that the writer has already counted.
     merged: u64,
-    /// What was visible when the durable state was last asked for.
+    /// The visible batch when the durable state was last asked for.
     asked: u64,
 }
 
@@ -78,8 +78,8 @@ impl LsmEngine {
         self.visible.store(batch, Ordering::Release);
     }
 
-    /// A deletion says that older state of the key does not count. Where there is none it is forgotten as soon as no reader sees
-    /// what was deleted: intents come and go without a trace.
+    /// Drops the last batch's deletions that hide no older state, once no reader sees the deleted values. So
+    /// short-lived intents leave no tombstones.
     fn forget_deleted(&self, writer: &mut Writer) {
         let batch = self.visible.load(Ordering::Relaxed);
         let layers = self.layers();
@@ -122,7 +122,7 @@ impl LsmEngine {
         Ok(())
     }
 
-    /// Begins a new memtable. Nothing is sealed at the moment.
+    /// Seals the active memtable and begins a new one. No other memtable may be sealed.
     fn seal(&self, writer: &mut Writer) {
         writer.deleted.clear();
         let written = self.layers().active.written();
@@ -134,8 +134,8 @@ impl LsmEngine {
         });
     }
 
-    /// Brings everything that was written before the call into tables, while other threads go on writing. Returns the number of an
-    /// empty batch that lies between all tables and all memtables, as long as the guard keeps further flushes away.
+    /// Flushes all earlier writes into tables while other threads keep writing. Returns the number of an empty batch
+    /// that separates all tables from all memtables for as long as the guard blocks further flushes.
     pub(super) fn flush_beside_writer(&self) -> Result<(u64, MutexGuard<'_, ()>), Error> {
         self.flush()?;
         let mut writer = self.writer.lock();
@@ -151,7 +151,7 @@ impl LsmEngine {
         Ok((batch, flushing))
     }
 
-    /// Uses up the number of a batch. What was read before it is not put into the cache of values any more.
+    /// Consumes a batch number, so that values read before it are no longer put into the cache of values.
     pub(super) fn empty_batch(&self, writer: &mut Writer) -> u64 {
         writer.deleted.clear();
         let batch = self.visible.load(Ordering::Relaxed) + 1;
@@ -160,7 +160,7 @@ impl LsmEngine {
         batch
     }
 
-    /// Begins to flush what was not durable when this was called last, if that has not happened yet.
+    /// Starts a flush if writes that were already visible at the previous call are still only in the active memtable.
     pub(super) fn settle(&self) -> Result<(), Error> {
         let mut writer = self.writer.lock();
         self.check_alive()?;
@@ -172,7 +172,7 @@ impl LsmEngine {
                 self.flush()?;
             }
         } else if layers.sealed.is_none() && layers.active.oldest() == 0 {
-            // No flush is coming that would remove them.
+            // No flush is coming that would remove the unused files.
             self.tables.remove_unused().map_err(|error| self.fail(error))?;
         }
         Ok(())

@@ -76,7 +76,7 @@ fn entries_can_be_read_while_a_purge_moves_them() {
     });
 }
 
-/// Before it ends, a purge has fsynced nothing of what it moved, however much that is.
+/// Until it ends, a purge has fsynced none of the entries that it moved, however many.
 #[test]
 fn a_purge_that_died_is_no_damage_and_a_broken_finished_one_is() {
     let dir = tempfile::tempdir().unwrap();

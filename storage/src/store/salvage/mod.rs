@@ -25,11 +25,11 @@ const REPLAY_BYTES: u64 = 4 << 20;
 
 /// A stopped store.
 pub struct Survivor {
-    /// Its node.
+    /// The store's node.
     pub node: NodeId,
-    /// Its state.
+    /// The store's engine.
     pub engine: Arc<dyn Engine>,
-    /// Its Raft log.
+    /// The store's Raft log.
     pub log: Arc<dyn LogStore>,
 }
 
@@ -41,7 +41,7 @@ struct Replay<'a> {
     done: BTreeSet<RangeId>,
 }
 
-/// The range that a replica becomes by the entry before which the applier has parked it, if it has.
+/// The descriptor after the absorption before which the applier has parked a replica, if it has.
 fn absorbing(mut results: Vec<ApplyResult>) -> Option<Arc<RangeDescriptor>> {
     let ApplyResult::Entries { mut changes, .. } = results.pop()? else { return None };
     let RangeChange::Absorbing { merged, .. } = changes.pop()? else { return None };
@@ -49,10 +49,11 @@ fn absorbing(mut results: Vec<ApplyResult>) -> Option<Arc<RangeDescriptor>> {
 }
 
 impl Survivor {
-    /// Applies what the log knows to be committed, as a start would. After a crash the engine may be far behind that.
+    /// Applies the entries that the log knows to be committed, as a start would. After a crash the engine may be far
+    /// behind.
     ///
     /// # Errors
-    /// What log or engine fail with.
+    /// Any error of the log or the engine.
     pub fn apply_committed(&self) -> Result<(), Error> {
         self.apply_up_to(|range| Ok(self.log.hard_state(range)?.map_or(0, |state| state.commit)))
     }
@@ -60,7 +61,7 @@ impl Survivor {
     /// Applies every entry of the log, committed or not. The store must never take part in its old groups again.
     ///
     /// # Errors
-    /// What log or engine fail with.
+    /// Any error of the log or the engine.
     pub fn apply_whole_log(&self) -> Result<(), Error> {
         self.apply_up_to(|_| Ok(u64::MAX))
     }
@@ -129,7 +130,7 @@ impl Survivor {
     /// Reads all tables, so that the engine knows the damaged ones; `now` is in microseconds since 1970.
     ///
     /// # Errors
-    /// What the engine fails with.
+    /// Any error of the engine.
     pub fn scrub(&self, now: u64) -> Result<(), Error> {
         self.engine.begin_scrub(now);
         while self.engine.scrub_progress().left_bytes > 0 {
@@ -141,17 +142,17 @@ impl Survivor {
     /// Whether the store may have lost entries to a damaged table, or be unable to apply them.
     ///
     /// # Errors
-    /// What the engine fails with.
+    /// Any error of the engine.
     pub fn is_damaged(&self) -> Result<bool, Error> {
         let states = local::load_all(self.engine.as_ref())?;
         let has_lost = states.values().any(|state| state.lost.is_some() && state.replica.is_none());
         Ok(has_lost || !self.engine.damage().is_empty())
     }
 
-    /// Gives this store, the first of `survivors`, the data of a piece.
+    /// Copies the data of a piece into this store, the first of `survivors`.
     ///
     /// # Errors
-    /// What the engines fail with.
+    /// Any error of the engines.
     pub fn take(&self, piece: &Piece, survivors: &[Survivor]) -> Result<(), Error> {
         let source = piece.source.as_ref().map(|(at, _)| *at);
         let replace = |keyspaces: &[Keyspace], span: &Span, source: Option<usize>| match source {
@@ -177,10 +178,11 @@ impl Survivor {
         self.engine.ingest(&mut writes)
     }
 
-    /// Forgets all replicas and their logs, and begins `ranges` on the data that is there. `more` joins the same batch.
+    /// Drops all replicas and their logs, and creates `ranges` on the existing data. `more` is written in the same
+    /// batch.
     ///
     /// # Errors
-    /// What log or engine fail with.
+    /// Any error of the log or the engine.
     pub fn restart_with(&self, ranges: &[RangeDescriptor], more: Vec<Op>) -> Result<(), Error> {
         let groups = self.log.groups()?.into_iter().map(|range| GroupAppend { reset: true, ..GroupAppend::new(range) });
         self.log.append(LogBatch { groups: groups.collect(), ..LogBatch::default() }, true)?;

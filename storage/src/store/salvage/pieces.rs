@@ -5,8 +5,9 @@
 //!   n2   r4 [a, f) generation 2   r6 [m, z) generation 3
 //!   ──►  [a, f) from n2   [f, m) from n1, outdated   [m, z) from n2
 //! ```
-//! A replica with a block that cannot be read gives its current rows only: older versions, intents and records are of use only
-//! when they are complete. If the block has current rows, the keys around it are a *hole*, which older replicas fill.
+//! A replica with an unreadable block contributes only its current rows: older versions, intents and records are useful
+//! only when they are complete. If the block has current rows, the keys around it are a *hole*, which older replicas
+//! fill.
 
 use super::Survivor;
 use crate::engine::{Pairs, without};
@@ -40,7 +41,7 @@ pub struct Patch {
     pub source: Option<usize>,
 }
 
-/// What is wrong with a replica that cannot be read whole.
+/// The damage of a replica that cannot be read completely.
 #[derive(Encode, Decode)]
 struct Harm {
     hole: Option<Span>,
@@ -108,8 +109,8 @@ fn overlay<'a>(
     bounds.iter().zip(bounds.keys().skip(1)).map(|((start, last), end)| (Span::new(*start, *end), *last)).collect()
 }
 
-/// The last key but one before a damaged block, or else `edge`; `None` if all pairs can be read. A scan that ends at the very last
-/// key of a block loads the next block too.
+/// The second to last key before a damaged block, or else `edge`; `None` if all pairs can be read. A scan that ends at
+/// the very last key of a block loads the next block too.
 fn before_damage(pairs: Pairs<'_>, edge: &[u8]) -> Result<Option<Vec<u8>>, Error> {
     let (mut last, mut before) = (None, None);
     for pair in pairs {
@@ -123,10 +124,11 @@ fn before_damage(pairs: Pairs<'_>, edge: &[u8]) -> Result<Option<Vec<u8>>, Error
 }
 
 impl Survivor {
-    /// Notes durably what is wrong with the replicas. A run that is repeated would not find the blocks that the first has discarded.
+    /// Durably records the damage of the replicas. A repeated run would not find the blocks that the first has
+    /// discarded.
     ///
     /// # Errors
-    /// What the engine fails with.
+    /// Any error of the engine.
     pub fn note_harm(&self) -> Result<(), Error> {
         let notes = self.replicas(0)?.into_iter().filter_map(|Replica { range, harm, .. }| {
             Some(Op::Put { keyspace: Keyspace::Local, key: local_key(range.id, HARM), value: codec::encode(&harm?) })
@@ -164,7 +166,7 @@ impl Survivor {
             && before_damage(self.engine.scan_reverse(keyspace, keys), &[])?.is_none())
     }
 
-    /// One span that encloses the unreadable rows of `keys`; damaged tables reach into the spans `suspect`.
+    /// One span that encloses the unreadable rows of `keys`; `suspect` are the spans that damaged tables overlap.
     fn hole(&self, keys: &Span, suspect: &[Span]) -> Result<Span, Error> {
         let first = before_damage(self.engine.scan(Keyspace::Data, keys), &keys.start)?;
         let last = before_damage(self.engine.scan_reverse(Keyspace::Data, keys), &keys.end)?;
@@ -245,7 +247,7 @@ mod tests {
         survivor
     }
 
-    /// Salvages twice, as after an interruption; the numbers of older and of newer rows.
+    /// Salvages twice, as after an interruption. Returns the numbers of older and of newer rows.
     fn salvaged(survivors: &[Survivor]) -> [usize; 2] {
         let (target, all) = (&survivors[0], Span::new("a", "z"));
         for _ in 0..2 {

@@ -47,7 +47,7 @@ fn a_follower_that_is_too_far_behind_gets_an_image() {
     world.assert_equal(R, 3);
 }
 
-/// What is left of an image that was cut short.
+/// Writes the remains of an interrupted image.
 fn write_half(engine: &MemoryEngine) {
     let mut ops = vec![local::put_unfinished(R, &descriptor(&[1]).span), put("half", "written")];
     ops.extend(local::delete_state(engine, R).unwrap());
@@ -126,7 +126,7 @@ fn clearing_what_is_left_of_an_image_can_be_cut_short_too() {
     world.assert_equal(R, 3);
 }
 
-/// An image on its way in, and whether it is taken.
+/// The event of an arriving image, and a receiver for whether it is accepted.
 fn arriving(image: Image) -> (Event, Receiver<bool>) {
     let (reply, taken) = channel();
     (Event::ImageArrived { image: Box::new(image), reply }, taken)
@@ -385,7 +385,7 @@ fn other_ranges_are_applied_while_an_image_is_installed() {
     world.assert_equal(R, 3);
 }
 
-/// The leader sends no entries until it hears where the log can go on.
+/// The leader sends no entries until it hears where to resume the log.
 #[test]
 pub(super) fn an_image_of_what_a_replica_has_already_is_answered() {
     let mut world = World::new(3, &[1, 2, 3], small_checkpoints());

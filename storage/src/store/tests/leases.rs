@@ -1,4 +1,4 @@
-//! Bounds of reads: granted by a quorum, told with votes, kept over a crash, taken away while the range changes.
+//! Bounds of reads: granted by a quorum, reported with votes, kept over a crash, revoked while the range changes.
 
 use super::world::*;
 use crate::log::LogStore;
@@ -29,7 +29,7 @@ fn others(world: &World, leader: NodeId) -> [NodeId; 2] {
     others.try_into().unwrap()
 }
 
-/// The greatest bound that heartbeats under way ask for.
+/// The greatest bound that heartbeats in flight ask for.
 fn asked(world: &World) -> u64 {
     let raft = world.queue.iter().filter_map(|(_, _, parcel)| match parcel {
         Parcel::Raft(messages) => Some(messages),

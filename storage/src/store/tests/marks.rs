@@ -6,7 +6,7 @@ use crate::store::event::{EffectSink, Effects, Event, Notice};
 use crate::store::{Chain, Finding, Mark, RaftBody, RaftEntry, RaftMessage, Remembered, StoreSettings, has_lost_state};
 use crate::{ClusterVersion, Error, NodeId, ReplicaId};
 
-/// The marks that a store has told, each after an append.
+/// The marks that a store has published, each after an append.
 #[derive(Default)]
 struct Told {
     appends: usize,

@@ -8,7 +8,7 @@ use crate::{NodeId, Outcome, RangeId};
 const Q: RangeId = RangeId(5);
 const BOTH: Siblings = Siblings { id: 7, count: 2 };
 
-/// Counts what the log appends.
+/// Counts the appends to the log.
 #[derive(Default)]
 struct Counting {
     effects: Effects,
@@ -29,7 +29,7 @@ impl EffectSink for Counting {
     }
 }
 
-/// Three nodes with two ranges that are led apart, by these.
+/// Three nodes with two ranges that have different leaders, which are returned.
 fn apart() -> (World, [NodeId; 2]) {
     let mut world = World::new(3, &[1, 2, 3], settings());
     assert!(matches!(world.split("m", Q), Outcome::Applied { .. }));

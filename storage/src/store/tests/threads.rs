@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
-/// A clock that goes on by a millisecond whenever it is asked.
+/// A clock that advances by a millisecond whenever it is read.
 fn clock() -> impl Fn() -> Instant {
     let now = Cell::new(tokio::time::Instant::now().into_std());
     move || {

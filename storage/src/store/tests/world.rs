@@ -214,7 +214,7 @@ impl World {
         panic!("an image ended without its end");
     }
 
-    /// Runs until a store wants to send an image, which does not leave.
+    /// Runs until a store wants to send an image, without sending it.
     pub fn image_wanted(&mut self) -> (NodeId, ImageRequest) {
         for _ in 0..1000 {
             let at = self.queue.iter().position(|(_, _, parcel)| matches!(parcel, Parcel::Image(_)));

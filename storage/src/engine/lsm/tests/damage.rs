@@ -1,4 +1,4 @@
-//! Tables that are not as they were written: how they are found, and how the engine lives with them until they are discarded.
+//! Corrupt tables: how they are found, and how the engine works around them until they are discarded.
 
 use crate::engine::lsm::LsmEngine;
 use crate::engine::{Engine, EngineSettings, Op};
@@ -37,7 +37,7 @@ fn flip(file: &Path) {
     std::fs::write(file, bytes).unwrap();
 }
 
-/// Runs the scrub to its end; the bytes that it read.
+/// Runs the scrub to its end, and returns the bytes that it read.
 fn finish_scrub(engine: &LsmEngine) -> u64 {
     std::iter::from_fn(|| (engine.scrub_progress().left_bytes > 0).then(|| engine.scrub().unwrap())).sum()
 }

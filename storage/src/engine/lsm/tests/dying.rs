@@ -7,11 +7,11 @@ use std::fs::File;
 use std::io::Write;
 use std::path::Path;
 
-/// What a disk does beside its work.
+/// A misbehaviour of the disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
     None,
-    /// It says that appended bytes are durable and forgets them: the model has to notice.
+    /// The disk reports appended bytes as durable and loses them: the model has to notice.
     Forgets,
 }
 
@@ -66,7 +66,7 @@ impl Files for Dying {
         if self.fault == Fault::Forgets {
             return self.act(|| Ok(()), |_| {});
         }
-        // The bytes came to the disk as a whole, in part, as sectors of which some are empty, or not at all.
+        // The bytes reach the disk completely, in part, with some sectors empty, or not at all.
         let part = |random: u64| {
             let mut torn = bytes.to_vec();
             let cut = (random >> 8) as usize % (bytes.len() + 1);

@@ -17,7 +17,7 @@ type Model = BTreeMap<(Keyspace, Vec<u8>), Vec<u8>>;
 struct Run {
     random: u64,
     model: Model,
-    /// The states since the one that is durable for certain, which comes first.
+    /// The state that is certainly durable, followed by all later ones.
     possible: Vec<Model>,
     views: Vec<(Box<dyn EngineView>, Model)>,
     batch: u32,
@@ -59,7 +59,7 @@ impl Run {
 
     fn key(&mut self) -> Vec<u8> {
         let n = self.below(60) as u8;
-        // Some keys are beginnings of others, and some blocks hold a single key.
+        // Some keys are prefixes of others, and some blocks hold a single key.
         if n.is_multiple_of(7) { vec![1 + n / 7] } else { vec![1 + n / 7, n, 0] }
     }
 
@@ -69,7 +69,7 @@ impl Run {
     }
 
     fn keyspace(&mut self) -> Keyspace {
-        // Most of the work in one of them, so that it has levels.
+        // One keyspace gets most of the work, so that it has levels.
         Keyspace::ALL[(self.below(9) as usize).saturating_sub(4)]
     }
 

@@ -1,4 +1,4 @@
-//! Single promises, each with its own case.
+//! Individual guarantees of the engine, one test each.
 
 use crate::engine::lsm::LsmEngine;
 use crate::engine::{Duty, Engine, EngineSettings, Op};
@@ -154,7 +154,7 @@ fn spans_come_and_go_beside_a_writer_and_merges() {
     let span = Span::new(1u32.to_be_bytes(), 10_000u32.to_be_bytes());
     std::thread::scope(|scope| {
         let mover = scope.spawn(|| {
-            // Few keys go as deletions, which must not hide the next run; many go by an edit.
+            // Few keys are removed by deletions, which must not hide the next run; many by an edit.
             for (round, keys) in (0..20).zip([100, 5_000].into_iter().cycle()) {
                 let run = (1..keys).map(|key| put(Keyspace::Data, key, &[round])).collect();
                 engine.ingest(&mut std::iter::once(Ok(run))).unwrap();
