@@ -69,7 +69,7 @@ pub fn reads_shape_only(function: &Builtin) -> bool {
     matches!(function.name(), "array_length" | "array_upper" | "array_lower" | "array_ndims" | "cardinality")
 }
 
-/// None for NULL.
+/// The elements of an array; empty for NULL.
 fn elements(array: &Value) -> &[Value] {
     as_array(array).map_or(&[], Array::values)
 }
@@ -189,7 +189,7 @@ fn check_bounds(lower: i32, length: usize) -> Result<()> {
     Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, format!("array lower bound is too large: {lower}")))
 }
 
-/// The subscript of the first element of an array that is to get one more; it must have one dimension only.
+/// The lower bound of an array that is about to get another element. It must have only one dimension.
 fn first_subscript(array: Option<&Array>) -> Result<i32> {
     match array.map_or(&[][..], |array| array.dimensions()) {
         [] => Ok(1),

@@ -9,7 +9,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Dimension, Type, Value};
 use std::sync::Arc;
 
-/// More elements than one assignment or `array_fill` may make.
+/// Maximum elements that one assignment or `array_fill` may create.
 const MAX_ELEMENTS: i64 = 1 << 24;
 
 pub(crate) static BUILTINS: &[Builtin] = &[
@@ -53,7 +53,7 @@ pub(crate) fn slice(call: &Call<'_>) -> Result<Value> {
     if dimensions.is_empty() || dimensions.len() < bounds.len() {
         return Ok(empty());
     }
-    // First and last place along each dimension.
+    // First and last position along each dimension.
     let mut ranges = Vec::with_capacity(dimensions.len());
     for (at, dimension) in dimensions.iter().enumerate() {
         let (from, to) = bounds.get(at).copied().unwrap_or((None, None));
@@ -125,7 +125,7 @@ pub(crate) fn assign(call: &Call<'_>) -> Result<Value> {
     let element = array.element_type().clone();
     let dimensions = array.dimensions();
     if dimensions.is_empty() {
-        // An array of one element, at the place that was named.
+        // An array of one element, at the given subscripts.
         let shape = subscripts.iter().map(|lower| Dimension { length: 1, lower: *lower as i32 });
         return Array::with_dimensions(element, shape.collect(), vec![call.args[1].clone()]).map(array_value);
     }

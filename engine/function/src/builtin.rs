@@ -49,7 +49,7 @@ impl Builtin {
         Builtin { strict: false, ..self }
     }
 
-    /// Gives the function the value of a setting behind its other arguments.
+    /// Passes the function the value of a setting, after its other arguments.
     pub(crate) const fn reads(self, setting: &'static str) -> Builtin {
         Builtin { setting: Some(setting), ..self }
     }

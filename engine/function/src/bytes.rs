@@ -96,7 +96,7 @@ fn decoded(call: &Call<'_>) -> Result<String> {
     Ok(text)
 }
 
-/// Bytes that are worked on between two checks for a cancel.
+/// Bytes that are processed between two checks for a cancel.
 const PIECE: usize = 8 << 10;
 
 fn part(bytes: &[u8], start: i64, length: Option<i64>) -> Result<&[u8]> {
@@ -133,7 +133,7 @@ fn trim(call: &Call<'_>, left: bool, right: bool) -> Value {
     )
 }
 
-/// The byte that the second argument points into, when a byte has so many units.
+/// The byte that the second argument points into, when a byte has `units` units.
 fn place(call: &Call<'_>, units: i64) -> Result<usize> {
     let (index, end) = (call.int(1), call.bytes(0).len() as i64 * units);
     if !(0..end).contains(&index) {

@@ -3,11 +3,11 @@
 use crate::regexes::Regexes;
 use quorate_types::{Numeric, Type, TypeContext, Value};
 
-/// A call under way. The arguments have the types of the signature that the binder chose.
+/// A function call. The arguments have the types of the signature that the binder chose.
 #[derive(Clone, Copy)]
 pub struct Call<'a> {
     pub args: &'a [Value],
-    /// The type of the argument in a place.
+    /// The type of the argument at a position.
     pub arg_types: &'a dyn Fn(usize) -> Option<&'a Type>,
     /// Type of the result.
     pub ty: &'a Type,
@@ -23,12 +23,12 @@ impl<'a> Call<'a> {
         self.args.get(index).unwrap_or(&Value::Null)
     }
 
-    /// Argument `index` as text; empty if it is absent or none.
+    /// Argument `index` as text; empty if it is absent or not a text.
     pub fn text(&self, index: usize) -> &'a str {
         self.args.get(index).and_then(Value::as_str).unwrap_or_default()
     }
 
-    /// Argument `index` as an integer; 0 if it is absent or none.
+    /// Argument `index` as an integer; 0 if it is absent or not an integer.
     pub fn int(&self, index: usize) -> i64 {
         self.args.get(index).and_then(Value::as_i64).unwrap_or_default()
     }

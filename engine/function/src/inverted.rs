@@ -25,7 +25,7 @@ const MAX_TERM: usize = 256;
 /// Parts of a query that are nested deeper do not narrow the search.
 const MAX_DEPTH: usize = 32;
 
-/// The way in which values are taken apart.
+/// How values are split into terms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Class {
     Array,
@@ -154,7 +154,7 @@ fn fnv(hash: u64, bytes: &[u8]) -> u64 {
     bytes.iter().fold(hash, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
-/// Arrays are no part of a path: containment does not look at places.
+/// Arrays are not part of a path, since containment ignores positions.
 fn hash_scalars(json: &Json, path: u64, out: &mut Vec<Value>) {
     let hash = match json {
         Json::Array(all) => return all.iter().for_each(|it| stack::deeper(|| hash_scalars(it, path, out))),
@@ -276,7 +276,7 @@ fn of_like(pattern: &str) -> Vec<Trigram> {
     all
 }
 
-/// The trigrams of the runs of ASCII letters and digits that every match has; `None` if the pattern is not simple enough to tell.
+/// The trigrams of the runs of ASCII letters and digits that every match has; `None` if the pattern is too complex.
 fn of_regex(pattern: &str) -> Option<Vec<Trigram>> {
     if pattern.contains(['|', '(']) || pattern.starts_with('*') {
         return None;

@@ -1,7 +1,8 @@
 //! Functions and operators of json and jsonb.
 //!
-//! `json` is text: what is taken out of it is a part of that text, with its blanks, its order and its double keys. `jsonb` is a
-//! tree. Writing values as JSON is in `json_write`, changing jsonb in `json_edit`, paths in `json_path`, rows in `json_rows`.
+//! `json` is text: an extracted part is a slice of that text, with its blanks, its order and its duplicate keys.
+//! `jsonb` is a tree. Writing values as JSON is in `json_write`, changing jsonb in `json_edit`, paths in `json_path`,
+//! rows in `json_rows`.
 
 use crate::Volatility::Immutable;
 use crate::json_edit::{self, Edit};
@@ -134,7 +135,7 @@ fn strip_nulls(value: &Value) -> Result<Value> {
     }
 }
 
-/// Keeps the order and the double keys, but no blanks.
+/// Keeps the order and duplicate keys, but no blanks.
 fn strip_text(text: &str, out: &mut TextBuilder) -> Result<()> {
     match parts(text)? {
         Parts::Scalar(text) => out.push(text),
@@ -201,7 +202,7 @@ pub fn get(value: &Value, path: &[Value], as_text: bool) -> Result<Value> {
     }
 }
 
-/// `->` and `->>`: text is a key, a number a place, and neither is taken for the other.
+/// `->` and `->>`: text is a key and a number is an index, and neither is converted to the other.
 pub fn get_one(value: &Value, step: &Value, as_text: bool) -> Result<Value> {
     if let Value::Jsonb(json) = value {
         return get_each(json, std::slice::from_ref(step), as_text);
@@ -235,7 +236,7 @@ fn get_text(text: &str, path: &[Value], as_text: bool) -> Result<Value> {
     let mut part = text;
     for step in path {
         let below = match (parts(part)?, step) {
-            // Of double keys, the last counts.
+            // Among duplicate keys, the last one wins.
             (Parts::Object(members), Value::Text(key)) => {
                 members.into_iter().rev().find(|(name, _)| name == key.as_str()).map(|(_, value)| value)
             }
@@ -324,7 +325,7 @@ const FEW: usize = 16;
 
 fn contains_below(whole: &Json, part: &Json) -> bool {
     match (whole, part) {
-        // True ends the search through an array, and the parts that are left then take one step each.
+        // On a cancel, true ends the search through an array, and the remaining parts then take one step each.
         _ if interrupt::stopped(1) => true,
         (Json::Object(_), Json::Object(pairs)) => {
             pairs.iter().all(|(key, part)| whole.get(key).is_some_and(|whole| contains_below(whole, part)))

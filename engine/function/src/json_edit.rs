@@ -5,7 +5,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Json, Text, Value, interrupt};
 use std::collections::BTreeSet;
 
-/// What is done at the end of a path.
+/// The change to make at the end of a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Edit {
     /// Put the value there, adding a last step that is missing.
@@ -14,13 +14,13 @@ pub enum Edit {
     Replace,
     /// Add an element before the one there; a member must be missing.
     InsertBefore,
-    /// Add an element behind the one there.
+    /// Add an element after the one there.
     InsertAfter,
-    /// Take away what is there.
+    /// Remove the value there.
     Delete,
 }
 
-/// `json` changed at `path`; steps into what is no container change nothing.
+/// `json` changed at `path`. A step into a scalar changes nothing.
 pub fn edit(json: &Json, path: &[Value], with: &Json, edit: Edit) -> Result<Json> {
     if !is_container(json) {
         let what = if edit == Edit::Delete { "cannot delete path in scalar" } else { "cannot set path in scalar" };
@@ -84,7 +84,7 @@ fn element(elements: &mut Vec<Json>, place: i64, with: &Json, edit: Edit) {
         (Some(place), Edit::InsertAfter) => elements.insert(place + 1, with.clone()),
         (Some(place), Edit::Set | Edit::Replace) => elements[place] = with.clone(),
         (None, Edit::Delete | Edit::Replace) => {}
-        // Beyond an end means at that end.
+        // An index beyond either end inserts at that end.
         (None, _) => elements.insert(if place < 0 { 0 } else { elements.len() }, with.clone()),
     }
 }
@@ -114,7 +114,7 @@ pub fn delete(json: &Json, what: &Value) -> Result<Json> {
     }
 }
 
-/// `SET column[step]... = value`: what is missing on the way is made, with nulls in the gaps of arrays.
+/// `SET column[step]... = value`. Missing parts of the path are created, with nulls in the gaps of arrays.
 pub fn assign(json: Option<&Json>, path: &[Value], with: &Json) -> Result<Json> {
     let Some((first, rest)) = path.split_first() else { return Ok(with.clone()) };
     let Some(key) = first.as_str() else {
@@ -144,7 +144,7 @@ pub fn assign(json: Option<&Json>, path: &[Value], with: &Json) -> Result<Json> 
     }
 }
 
-/// More elements than an assignment may add.
+/// Maximum elements that an assignment may add.
 const MAX_GAP: i64 = 10_000_000;
 
 fn assign_element(mut elements: Vec<Json>, place: i64, rest: &[Value], with: &Json) -> Result<Json> {
@@ -167,7 +167,7 @@ fn assign_element(mut elements: Vec<Json>, place: i64, rest: &[Value], with: &Js
     Ok(Json::Array(elements))
 }
 
-/// `json_strip_nulls`: members that are null go, elements stay.
+/// `json_strip_nulls`: removes members that are null, but keeps array elements.
 pub fn without_nulls(json: &Json) -> Json {
     match json {
         Json::Object(pairs) => {

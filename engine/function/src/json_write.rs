@@ -1,4 +1,4 @@
-//! SQL values as JSON: as text, whose form PostgreSQL's functions fix to the blank, and as trees for jsonb.
+//! SQL values as JSON: as text, with exactly PostgreSQL's spacing, and as trees for jsonb.
 //!
 //! ```text
 //!  to_json, row_to_json     {"a":1,"b":[1,2]}          json_build_object     {"a" : 1, "b" : [1,2]}

@@ -3,7 +3,7 @@
 //! It is PostgreSQL's for numbers, strings, dates, times and UUIDs, because a dump holds the rows of each partition apart:
 //! Bob Jenkins' lookup3 with a seed. Other types are hashed by their bytes in a key.
 //!
-//! Invariant: the hash of a value never changes, since stored rows lie where it has put them.
+//! Invariant: the hash of a value never changes, since it decides where stored rows are.
 
 use crate::Volatility::Immutable;
 use crate::{Builtin, builtin};
@@ -25,7 +25,7 @@ pub fn hash_of_key(values: &[Value]) -> u64 {
     })
 }
 
-/// As [`hash_of_key`], for tables from before cluster version 5: there a `citext` counts with its spelling.
+/// Like [`hash_of_key`], for tables from before cluster version 5: there a `citext` counts with its spelling.
 pub fn hash_of_spellings(values: &[Value]) -> u64 {
     let spelled = |value: &Value| match value {
         Value::Bpchar(text) => Value::text(text.trim_end_matches(' ')),

@@ -41,7 +41,7 @@ fn literal(text: Option<&str>) -> Result<String> {
     Ok(out.into_string())
 }
 
-/// A template of `format` under way. A specifier is `%[position$][-][width | * | *position$]type`.
+/// The state of expanding a template of `format`. A specifier is `%[position$][-][width | * | *position$]type`.
 struct Template<'a, 'c> {
     call: &'a Call<'c>,
     rest: &'a str,

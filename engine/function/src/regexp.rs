@@ -103,7 +103,7 @@ fn split(call: &Call<'_>, function: &str) -> Result<Value> {
     let pattern = pattern(call, 2, function)?;
     let (text, mut from, mut parts) = (call.text(0), 0, ListBuilder::default());
     for found in pattern.matches(text, 0) {
-        // An empty match cuts between two characters, not before the first nor behind the last.
+        // An empty match cuts between two characters, not before the first or after the last.
         if let Some((start, end)) =
             found?.first().copied().flatten().filter(|(start, end)| *start < text.len() && *end > from)
         {
@@ -208,7 +208,7 @@ fn nth_match(call: &Call<'_>, pattern: &Pattern, start: usize, n: usize) -> Resu
     }
 }
 
-/// `regexp_instr(text, pattern [, start [, n [, endoption [, flags [, group]]]]])`: a place from 1, or 0.
+/// `regexp_instr(text, pattern [, start [, n [, endoption [, flags [, group]]]]])`: a position from 1, or 0.
 fn position(call: &Call<'_>) -> Result<Value> {
     let start = counting(call, 2, "start", 1, 1)?;
     let n = counting(call, 3, "n", 1, 1)?;

@@ -16,7 +16,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     Builtin::new("generate_series(timestamptz, timestamptz, interval) -> setof timestamptz", Stable, Body::Series),
 ];
 
-/// A series under way.
+/// The state of a running series.
 #[derive(Debug)]
 pub struct Series {
     next: Option<Value>,

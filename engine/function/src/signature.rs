@@ -37,7 +37,7 @@ pub struct Signature {
     pub text: &'static str,
     pub name: &'static str,
     pub params: Vec<Param>,
-    /// Names and defaults of the parameters; empty if the function is called by place only.
+    /// Names and defaults of the parameters; empty if the function takes positional arguments only.
     pub names: Vec<(&'static str, Option<&'static str>)>,
     /// The least number of arguments.
     pub required: usize,

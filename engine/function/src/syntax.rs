@@ -21,7 +21,7 @@ pub static SESSION_USER: Builtin = session("session_user() -> name", Stable, Ses
 pub static CURRENT_CATALOG: Builtin = session("current_database() -> name", Stable, SessionFn::CurrentDatabase);
 pub static CURRENT_SCHEMA: Builtin = session("current_schema() -> name", Stable, SessionFn::CurrentSchema);
 
-/// One column of the key of a cursor's current row: by the cursor, the table, and the place in its primary key.
+/// One column of the key of a cursor's current row, by the cursor, the table, and the position in its primary key.
 pub static CURRENT_OF: Builtin = session("current_of(text, oid, int4) -> any", Stable, SessionFn::CurrentOf);
 
 pub static LEAST: Builtin = math::LEAST;
@@ -62,7 +62,7 @@ pub static NULLIF: Builtin = builtin("nullif(same, same) -> same", Immutable, |c
 })
 .takes_nulls();
 
-/// A field of a row by its place, from 0.
+/// A field of a row by its position, from 0.
 pub static ROW_FIELD: Builtin = builtin("row_field(record, int4) -> any", Immutable, |c| {
     let (Value::Record(fields), Ok(place)) = (c.arg(0), usize::try_from(c.int(1))) else { return Ok(Value::Null) };
     Ok(fields.get(place).cloned().unwrap_or_default())

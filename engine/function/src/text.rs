@@ -72,7 +72,7 @@ fn changed(call: &Call<'_>, change: impl FnMut(&str, &mut String)) -> Result<Val
     Ok(out.finish())
 }
 
-/// As in the C library, a character without one capital stays.
+/// As in the C library, a character whose upper case is not a single character stays unchanged.
 fn upper(character: char) -> char {
     let mut upper = character.to_uppercase();
     upper.next().filter(|_| upper.next().is_none()).unwrap_or(character)
@@ -92,7 +92,7 @@ fn initcap(call: &Call<'_>) -> Result<Value> {
     })
 }
 
-/// A text cut behind `count` characters.
+/// Splits a text after `count` characters.
 fn split_at(text: &str, count: usize) -> (&str, &str) {
     let (mut left, mut at) = (count, 0);
     for piece in pieces(text).take_while(|_| count < text.len()) {

@@ -32,7 +32,7 @@ pub fn quantify(values: impl Iterator<Item = Option<bool>>, all: bool) -> Value 
     if unknown { Value::Null } else { Value::Bool(all) }
 }
 
-/// How long it takes to go through a value, in bytes.
+/// The work of processing a value, measured in bytes.
 pub fn length(value: &Value) -> usize {
     match value {
         Value::Text(text) | Value::Bpchar(text) | Value::Json(text) => text.len(),

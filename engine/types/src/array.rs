@@ -5,9 +5,9 @@ use crate::budget::{Budget, ListBuilder, weight};
 use crate::error::{Error, Result, SqlState};
 use crate::interrupt;
 
-/// Most dimensions of an array.
+/// Maximum dimensions of an array.
 pub(crate) const MAX_DIMENSIONS: usize = 6;
-/// Most elements of an array.
+/// Maximum elements of an array.
 pub(crate) const MAX_ELEMENTS: usize = 1 << 27;
 
 /// An array value. Elements lie in row-major order; an empty array has no dimensions.
@@ -105,7 +105,7 @@ impl Array {
         self.values.get(self.place(subscripts)?)
     }
 
-    /// The place of the element at `subscripts` among the values, under the conditions of [`Array::get`].
+    /// The index of the element at `subscripts` among the values, under the conditions of [`Array::get`].
     #[doc(hidden)]
     pub fn place(&self, subscripts: &[i64]) -> Option<usize> {
         if subscripts.len() != self.dimensions.len() || self.values.is_empty() {
@@ -144,7 +144,7 @@ impl Array {
         Ok(Array { element: element.into(), dimensions: self.dimensions.clone(), values })
     }
 
-    /// As [`Array::map`], for values that are not kept and so not charged.
+    /// Like [`Array::map`], for values that are not kept and so not charged.
     pub(crate) fn with_values(&self, element: impl Into<stable::Type>, change: impl FnMut(&Value) -> Value) -> Array {
         Array {
             element: element.into(),

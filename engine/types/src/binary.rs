@@ -91,7 +91,7 @@ pub fn encode_sized(value: &Value, ty: &Type, out: &mut Vec<u8>) {
     out[at..at + 4].copy_from_slice(&length.to_be_bytes());
 }
 
-/// Reads a value of type `ty`; SQLSTATE 22P03 (or the type's own errors) for bytes that are none.
+/// Reads a value of type `ty`; SQLSTATE 22P03 (or the type's own errors) for invalid bytes.
 pub fn decode(bytes: &[u8], ty: &Type) -> Result<Value> {
     Ok(match ty {
         Type::Bool => Value::Bool(u8::from_be_bytes(fixed(bytes)?) != 0),

@@ -3,11 +3,11 @@
 use crate::error::{Error, Result, SqlState};
 use crate::{Encoding, Type, Value, binary, stack};
 
-/// Appends the other form of a text.
+/// Appends a text converted to the other encoding.
 type Convert<'a> = &'a dyn Fn(&[u8], &mut Vec<u8>) -> Result<()>;
 
 impl Encoding {
-    /// As [`binary::encode_sized`], with texts in this encoding.
+    /// Like [`binary::encode_sized`], with texts in this encoding.
     pub fn encode_binary(self, value: &Value, ty: &Type, out: &mut Vec<u8>) -> Result<()> {
         if self == Encoding::Utf8 {
             binary::encode_sized(value, ty, out);
@@ -18,7 +18,7 @@ impl Encoding {
         sized(&mut plain.as_slice(), ty, &|text, out| self.encode(&String::from_utf8_lossy(text), out), out)
     }
 
-    /// As [`binary::decode`], of bytes whose texts are in this encoding.
+    /// Like [`binary::decode`], of bytes whose texts are in this encoding.
     pub fn decode_binary(self, bytes: &[u8], ty: &Type) -> Result<Value> {
         if self == Encoding::Utf8 {
             return binary::decode(bytes, ty);
@@ -36,7 +36,7 @@ impl Encoding {
 fn convert_value(mut bytes: &[u8], ty: &Type, convert: Convert<'_>, out: &mut Vec<u8>) -> Result<()> {
     let bytes = &mut bytes;
     match ty.base() {
-        // The version byte before the text of the last two is the same in every encoding.
+        // The version byte before the text of the last two types is the same in every encoding.
         Type::Text
         | Type::Unknown
         | Type::Varchar(_)
@@ -70,7 +70,7 @@ fn convert_value(mut bytes: &[u8], ty: &Type, convert: Convert<'_>, out: &mut Ve
     Ok(())
 }
 
-/// Converts a value behind its length, which changes with it.
+/// Converts a length-prefixed value, and updates its length.
 fn sized(bytes: &mut &[u8], ty: &Type, convert: Convert<'_>, out: &mut Vec<u8>) -> Result<()> {
     let length = word(bytes, out)?;
     if length == u32::MAX {

@@ -69,7 +69,7 @@ impl Budget {
         self.grow(bytes.saturating_sub(self.used))
     }
 
-    /// Returns all but `bytes`.
+    /// Releases all but `bytes`.
     pub fn shrink_to(&mut self, bytes: usize) {
         self.used = self.used.min(bytes);
         if let Some(account) = &self.account

@@ -21,7 +21,7 @@ use super::{Array, Json, Text, Type, TypeContext, Value, record};
 use crate::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
-/// How strong a cast the place allows.
+/// The strongest cast that a context allows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CastKind {
     /// In any expression.
@@ -32,8 +32,8 @@ pub enum CastKind {
     Explicit,
 }
 
-/// Casts `value` of type `from` to `to`. Whether the cast is allowed at all is [`can_cast`]'s matter; a cast that does
-/// not exist is SQLSTATE 42846. NULL stays NULL.
+/// Casts `value` of type `from` to `to`. [`can_cast`] decides whether the cast is allowed; a cast that does not exist
+/// is SQLSTATE 42846. NULL stays NULL.
 pub fn cast(value: &Value, from: &Type, to: &Type, kind: CastKind, ctx: &TypeContext) -> Result<Value> {
     let (from, to) = (from.base(), to.base());
     if value.is_null() || super::is_binary_coercible(from, to) {

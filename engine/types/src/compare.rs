@@ -119,7 +119,7 @@ pub(crate) fn significant(text: &str) -> &str {
     if text.ends_with('\0') { text.split('\0').next().unwrap_or_default() } else { text.trim_end_matches(' ') }
 }
 
-/// The same as bytes.
+/// Like [`significant`], as bytes.
 #[inline]
 pub(crate) fn trimmed(text: &str) -> &[u8] {
     significant(text).as_bytes()

@@ -1,4 +1,4 @@
-//! What reading, writing and casting values needs to know about the session.
+//! `TypeContext`: the session state that reading, writing and casting values depend on.
 
 use super::datetime::Zone;
 use super::oid::Oid;
@@ -94,7 +94,7 @@ pub trait ObjectNames: Send + Sync {
     }
     /// The shortest name, quoted where needed, by which the session can mean the object.
     fn name_of(&self, kind: ObjectKind, oid: Oid) -> Option<String>;
-    /// Whether the session has `bytea_output = escape`. [`TextStyle`] would be its place, but cannot get another field.
+    /// Whether the session has `bytea_output = escape`. This belongs in [`TextStyle`], which cannot get another field.
     #[doc(hidden)]
     fn escapes_bytea(&self) -> bool {
         false

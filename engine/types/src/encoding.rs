@@ -2,15 +2,15 @@
 
 use crate::error::{Error, SqlState};
 
-/// What bytes of texts mean.
+/// A character encoding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Encoding {
-    /// As they are here.
+    /// UTF-8, the internal encoding.
     #[default]
     Utf8,
     /// The first 256 characters of Unicode.
     Latin1,
-    /// The same, with printable characters such as € at 0x80 to 0x9f.
+    /// Like LATIN1, but with printable characters such as € at 0x80 to 0x9f.
     Win1252,
 }
 
@@ -84,7 +84,7 @@ impl Encoding {
         }
     }
 
-    /// Appends a text as the client reads it; 22P05 if it has a character that the client's encoding has not.
+    /// Appends a text as the client reads it; 22P05 if it has a character that the client's encoding lacks.
     pub fn encode(self, text: &str, out: &mut Vec<u8>) -> Result<(), Error> {
         for character in text.chars() {
             out.push(self.byte_of(character).ok_or_else(|| self.untranslatable(character))?);
@@ -92,7 +92,7 @@ impl Encoding {
         Ok(())
     }
 
-    /// Appends a message; characters that the client's encoding has not become question marks.
+    /// Appends a message. Characters that the client's encoding lacks become question marks.
     pub fn encode_lossy(self, text: &str, out: &mut Vec<u8>) {
         out.extend(text.chars().map(|character| self.byte_of(character).unwrap_or(b'?')));
     }

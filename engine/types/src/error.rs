@@ -100,7 +100,7 @@ impl Error {
         Error::build(kind, None, message.into())
     }
 
-    /// Something that PostgreSQL has and this release has not (SQLSTATE 0A000); `hint` says what to use instead.
+    /// An error for a PostgreSQL feature that this release lacks (SQLSTATE 0A000). `hint` says what to use instead.
     pub fn unsupported(message: impl Into<Cow<'static, str>>, hint: impl Into<Cow<'static, str>>) -> Error {
         Error::new(SqlState::FEATURE_NOT_SUPPORTED, message).with_hint(hint)
     }
@@ -160,7 +160,7 @@ impl Error {
         self.0.hint.as_deref()
     }
 
-    /// What was being read when it happened, the innermost first, one a line: `COPY t, line 2, column a: "x"`.
+    /// The context of the error, innermost first, one per line: `COPY t, line 2, column a: "x"`.
     pub fn context(&self) -> Option<&str> {
         self.0.context.as_deref()
     }
@@ -216,7 +216,7 @@ impl Error {
         self.0.txn_id.as_deref()
     }
 
-    /// Of an ambiguous error: what `quorate.txn_status` takes to find out, on any node, how the commit ended.
+    /// For an ambiguous error: the token with which `quorate.txn_status` finds out, on any node, how the commit ended.
     pub fn txn_token(&self) -> Option<&str> {
         self.0.txn_token.as_deref()
     }
@@ -276,7 +276,7 @@ impl Error {
         self
     }
 
-    /// Says what was being read, around what is said already.
+    /// Adds a line of context, outside of the existing ones.
     pub fn with_context(mut self, context: impl Into<String>) -> Error {
         let context = context.into();
         self.0.context = Some(match self.0.context.take() {
@@ -297,7 +297,7 @@ impl Error {
         self
     }
 
-    /// Blames `[start, end)` unless a more precise place is known already.
+    /// Blames `[start, end)` unless a more precise span is known already.
     pub fn or_span(self, start: usize, end: usize) -> Error {
         if self.0.span.is_some() { self } else { self.with_span(start, end) }
     }

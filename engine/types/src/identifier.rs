@@ -128,7 +128,7 @@ pub fn quote_ident(name: &str) -> String {
     }
 }
 
-/// The candidate that is most like `name`, if one is near enough to be a slip of the keys.
+/// The candidate that is most like `name`, if one is near enough to be a typo.
 pub fn closest<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let limit = (name.chars().count() / 3).min(3);
     candidates

@@ -1,15 +1,15 @@
 //! Cancellation and cooperative yielding for statements that compute.
 //!
-//! A statement that waits is ended by dropping it. One that computes has to look up from its work:
+//! A statement that waits is ended by dropping it. One that computes must check regularly:
 //!
 //! ```text
 //!   spend(steps)?           a cancelled or late statement fails here
 //!   turn(steps).await?      the same, and others run first if the statement has had its thread for long
 //!   stopped(steps)          for code that cannot fail: inside `guarded`, it may leave its work unfinished
 //! ```
-//! Steps are counted where work is done: a node of an expression, a row passed on, a piece of a long text. Only now and then
-//! do they cost a look at the clock, so that a loop may ask for every row. [`Interrupt::watch`] says which statement it is
-//! that a thread works for. The work on a statement's trees counts its steps through [`meter`](crate::meter).
+//! Steps are counted where work is done: a node of an expression, a row passed on, a piece of a long text. They read
+//! the clock only now and then, so a loop may count every row. [`Interrupt::watch`] tells a thread which statement it
+//! works for. The work on a statement's trees counts its steps through [`meter`](crate::meter).
 //!
 //! One expression may compute for long without a chance to yield. In the task of a client connection it then passes the thread's
 //! other tasks on to a new thread ([`share_thread`]).
@@ -29,7 +29,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-/// Steps between two looks at the clock; a step takes some ten nanoseconds.
+/// Steps between two readings of the clock. A step takes about ten nanoseconds.
 const STEPS: usize = 512;
 /// How long a statement may keep its thread to itself.
 const SLICE: Duration = Duration::from_millis(2);
@@ -52,12 +52,12 @@ thread_local! {
     static GUARD: Cell<Option<bool>> = const { Cell::new(None) };
 }
 
-/// What all pieces of work for one statement share: its rows may be fetched in many.
+/// The state shared by all pieces of work for one statement, whose rows may be fetched in many calls.
 #[derive(Debug, Default)]
 pub struct Signals {
     /// Cancellation of the statement was requested.
     pub requested: AtomicBool,
-    /// Since when the statement has had its thread, as far as it has looked.
+    /// When the statement got its thread, as far as its checks have seen.
     since: Mutex<Option<Instant>>,
     account: OnceLock<Arc<dyn Account>>,
 }
@@ -68,14 +68,14 @@ impl Signals {
         self.account.get_or_init(|| account);
     }
 
-    /// Another statement begins: what was said to the last one does not concern it.
+    /// Resets the signals for a new statement.
     pub fn reset(&self) {
         self.requested.store(false, Ordering::Release);
         *self.since.lock() = None;
     }
 }
 
-/// What may end the statement that is being worked for.
+/// The conditions that end the running statement.
 pub struct Interrupt {
     runtime: Runtime,
     signals: Arc<Signals>,
@@ -89,17 +89,17 @@ impl Interrupt {
         Interrupt { runtime, signals, deadline, handed_over: Cell::new(None) }
     }
 
-    /// Watches over work that waits in between.
+    /// Runs async work under this interrupt.
     pub fn watch<F: Future>(self, work: F) -> impl Future<Output = F::Output> {
         STATEMENT.scope(self, work)
     }
 
-    /// Watches over work that does not.
+    /// Runs synchronous work under this interrupt.
     pub fn watch_sync<T>(self, work: impl FnOnce() -> T) -> T {
         STATEMENT.sync_scope(self, work)
     }
 
-    /// Whether it is the turn of others.
+    /// Fails if the statement must end. Otherwise returns whether it should yield to other tasks.
     fn look(&self) -> Result<bool> {
         if self.signals.requested.load(Ordering::Acquire) {
             return Err(canceled("user request"));
@@ -177,7 +177,7 @@ pub(crate) fn check(steps: usize) -> Result<()> {
     STATEMENT.try_with(Interrupt::look).unwrap_or(Ok(false)).map(drop)
 }
 
-/// The steps that this thread has counted, but for those since its last check: a measure of work that no clock disturbs.
+/// The steps that this thread has counted up to its last check. This measures work independently of any clock.
 pub fn spent() -> u64 {
     SPENT.get()
 }
@@ -188,7 +188,7 @@ pub fn spend(steps: usize) -> Result<()> {
     count(steps).map(drop)
 }
 
-/// Counts steps of work; fails if the statement must end, and gives way if it is the turn of others.
+/// Counts steps of work. Fails if the statement must end, and yields if its time slice is over.
 pub async fn turn(steps: usize) -> Result<()> {
     std::future::poll_fn(|task| poll_turn(steps, task)).await
 }
@@ -201,7 +201,7 @@ pub fn poll_turn(steps: usize, task: &mut Context<'_>) -> Poll<Result<()>> {
             // Work outside of a statement has no turn to end.
             let _ = STATEMENT.try_with(|statement| *statement.signals.since.lock() = None);
             LEFT.set(STEPS);
-            // Unlike a plain wake, this lets timers and sockets have a look first.
+            // Unlike a plain wake, this lets the runtime poll timers and sockets first.
             pin!(tokio::task::yield_now()).poll(task).map(Ok)
         }
         Ok(false) => Poll::Ready(Ok(())),
@@ -246,7 +246,7 @@ mod tests {
         let runtime = Runtime::real();
         let signals = Arc::new(Signals::default());
         let interrupt = Interrupt::new(runtime.clone(), signals.clone(), None);
-        // Both on one thread: the request can come only because the loop gives way.
+        // Both run on one thread, so the request can come only because the loop yields.
         let request = async {
             tokio::task::yield_now().await;
             signals.requested.store(true, Ordering::Release);

@@ -252,7 +252,7 @@ struct Parser<'a> {
 }
 
 impl<'a> Parser<'a> {
-    /// The token at the current place: a word or number, the rest of the text from a quote, or one character.
+    /// The token at the current position: a word or number, the rest of the text from a quote, or one character.
     fn token(&self) -> &'a str {
         let text: &'a str = self.text;
         let rest = &text[self.at.min(text.len())..];
@@ -304,7 +304,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Counts a member of an array or object with `more` bytes beside it, and tells whether the tree is wanted.
+    /// Counts a member of an array or object plus `more` bytes, and returns whether the tree is wanted.
     fn keeps(&mut self, more: usize, member: &Json) -> Result<bool> {
         let own = match member {
             _ if self.check_only => return interrupt::spend(4).map(|()| false),
@@ -502,7 +502,7 @@ impl<'a> Parser<'a> {
         code.ok_or_else(|| syntax("\"\\u\" must be followed by four hexadecimal digits."))
     }
 
-    /// The error for a token that is none.
+    /// The error for an invalid token.
     fn unexpected(&self) -> Error {
         match self.token() {
             "" => syntax(ENDED),
@@ -510,7 +510,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// The error for a token in the wrong place, or for one that is none.
+    /// The error for an unexpected or invalid token.
     fn expected(&mut self, wanted: &str) -> Error {
         let token = self.token();
         let known = match token.as_bytes().first() {

@@ -42,8 +42,8 @@ pub fn parts(text: &str) -> Result<Parts<'_>> {
     }
 }
 
-/// The value of the first member with this key, as written. `Some(None)` if there is none, or the text is no object; `None` if a
-/// key has an escape, so that only [`parts`] can tell. Allocates nothing.
+/// The value of the first member with this key, as written. `Some(None)` if there is none, or the text is not an
+/// object. `None` if a key has an escape, so that [`parts`] is needed. Allocates nothing.
 pub fn plain_member<'a>(text: &'a str, key: &str) -> Option<Option<&'a str>> {
     let mut scan = Scan { text: text.trim_start_matches(is_blank), at: 1 };
     while scan.text.starts_with('{')
@@ -86,7 +86,7 @@ fn string(quoted: &str) -> Result<String> {
     }
 }
 
-/// What `->>` shows of a value: a string without quotes, nothing for null, all else as written.
+/// The result of `->>` for a value: a string without quotes, nothing for null, all else as written.
 pub fn shown(value: &str) -> Result<Option<String>> {
     match type_name(value) {
         "null" => Ok(None),

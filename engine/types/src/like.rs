@@ -138,7 +138,7 @@ impl LikePattern {
         }
     }
 
-    /// The next place after `start` where the token behind a `%` may begin.
+    /// The next position after `start` where the token after a `%` may begin.
     fn next_start<'a>(&self, token: usize, start: &'a str) -> Option<&'a str> {
         let next = skip_character(start)?;
         match &self.tokens[token] {

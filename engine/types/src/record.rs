@@ -30,7 +30,7 @@ pub(crate) fn parse(text: &str, row: &RowType, ctx: &TypeContext) -> Result<Valu
     Ok(Value::Record(values.into()))
 }
 
-/// The first field without its quotes and escapes, and the text behind it.
+/// The first field without its quotes and escapes, and the text after it.
 fn field(text: &str) -> Option<(String, &str)> {
     let (mut plain, mut quoted) = (String::new(), false);
     let mut characters = text.char_indices().peekable();

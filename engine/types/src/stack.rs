@@ -10,7 +10,8 @@
 //!   descend         one more level of a walk over a query or a plan, counted as a step of the statement
 //!   Room::descend   a level with large frames, below which a whole tree may be copied or dropped
 //! ```
-//! All run their work in place where the thread has enough, which costs a comparison, and on a stack of its own otherwise.
+//! All run their work on the current stack if the thread has enough, which costs a comparison, and on a new stack
+//! otherwise.
 //!
 //! Invariant: the parser refuses statements that nest or chain beyond its limits, so that depth is an error and never a crash.
 
@@ -26,7 +27,7 @@ const SEGMENT_BYTES: usize = 4 << 20;
 pub struct Room(usize);
 
 impl Room {
-    /// What a statement without any nesting takes.
+    /// The stack that a statement without any nesting takes.
     const LEAST: usize = 256 << 10;
     /// For each subquery, parenthesis or CASE inside another. A build without optimization has large frames, and the
     /// profile `quick`, which aborts on a panic, has the largest: it leaves sqlparser unoptimized too.

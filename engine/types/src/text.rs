@@ -1,4 +1,4 @@
-//! `Text`: the string of values. Up to 23 bytes live inside the value, longer ones are shared by count, so that rows
+//! `Text`: the string of values. Up to 23 bytes are stored inline. Longer strings are reference-counted, so that rows
 //! clone without copying.
 
 use smol_str::SmolStr;

@@ -294,7 +294,7 @@ impl Type {
         }
     }
 
-    /// The same type with the modifier `typmod` in the form of [`Type::typmod`].
+    /// This type with the modifier `typmod` in the form of [`Type::typmod`].
     pub fn with_typmod(self, typmod: i32) -> Type {
         let length = (typmod >= 4).then(|| (typmod - 4) as u32);
         let digits = (typmod >= 0).then_some((typmod & 0xffff).min(6) as u8);
@@ -319,7 +319,7 @@ impl Type {
         matches!(self.base(), Type::Record | Type::Row(_))
     }
 
-    /// The same type without modifiers.
+    /// This type without modifiers.
     pub fn without_modifiers(&self) -> Type {
         self.clone().with_typmod(-1)
     }

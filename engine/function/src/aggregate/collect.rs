@@ -30,7 +30,7 @@ impl Kept {
 /// `string_agg`
 #[derive(Clone)]
 pub(super) struct Joined {
-    /// Each value behind its separator.
+    /// Each value, preceded by its separator.
     bytes: Vec<u8>,
     /// The length of the first separator, which the result leaves out.
     skipped: Option<usize>,
@@ -153,7 +153,7 @@ impl Members {
     }
 }
 
-/// `json_agg` and `json_object_agg`, which keep the order and double keys.
+/// `json_agg` and `json_object_agg`, which keep the order and duplicate keys.
 #[derive(Clone)]
 pub(super) struct JsonText(Members);
 

@@ -36,7 +36,7 @@ pub struct Shape<'a> {
 /// Which rows an aggregate leaves out.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Nulls {
-    /// Those whose first argument is NULL.
+    /// Skips rows whose first argument is NULL.
     Skipped,
     Kept,
 }
@@ -75,7 +75,7 @@ macro_rules! aggregates {
                 typing(args)
             }
 
-            /// The state of no rows.
+            /// The initial state, before any row.
             pub fn start(self, shape: &Shape<'_>) -> State {
                 let start: fn(&Shape<'_>) -> State = match self {
                     $(AggregateFunction::$variant => $start,)+
@@ -226,7 +226,7 @@ impl State {
         self.0.any_merge(&*later.0)
     }
 
-    /// Takes `rows` values that a leaseholder has reduced to their count, their sum or the best of them.
+    /// Merges `rows` values that a leaseholder has reduced to their count, sum, minimum or maximum.
     pub fn add_partial(&mut self, rows: i64, value: &Value) -> Result<()> {
         self.0.any_partial(rows, value)
     }

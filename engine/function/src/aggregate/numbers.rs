@@ -28,7 +28,7 @@ struct Sum {
 
 #[derive(Clone)]
 enum Total {
-    /// Exact, and never over in any run that ends.
+    /// An exact sum, which cannot overflow in any realistic run.
     Integers(i128),
     Numerics(Numeric),
     Floats(f64),

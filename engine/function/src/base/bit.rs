@@ -47,7 +47,7 @@ fn string(bits: impl Iterator<Item = bool>) -> Value {
     bits.map(character).collect::<String>().into()
 }
 
-/// The bits from the place `start`, which is counted from 0 and may lie outside.
+/// The bits from position `start`, which counts from 0 and may be out of range.
 fn part(bits: &str, start: i64, length: i64) -> Result<&str> {
     if length < 0 {
         return Err(Error::new(SqlState::SUBSTRING_ERROR, "negative substring length not allowed"));
@@ -56,7 +56,7 @@ fn part(bits: &str, start: i64, length: i64) -> Result<&str> {
     Ok(bits.get(within(start)..within(start + length)).unwrap_or_default())
 }
 
-/// The second argument as a place in the first.
+/// The second argument as a bit position in the first.
 fn place(call: &Call<'_>) -> Result<usize> {
     let (at, length) = (call.int(1), call.text(0).len());
     usize::try_from(at).ok().filter(|at| *at < length).ok_or_else(|| {

@@ -67,7 +67,7 @@ fn inet(call: &Call<'_>, index: usize) -> Inet {
     Inet::of(call.arg(index))
 }
 
-/// A network without the parts of its address that lie behind its length.
+/// A network without the parts of its address that are beyond its prefix length.
 fn abbreviated_network(network: Inet) -> String {
     if network.is_v6 {
         let is_whole = |words: &&str| words.split(':').count() == usize::from(network.length.div_ceil(16).max(2));

@@ -40,7 +40,8 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     }),
 ];
 
-/// The lower case of a character, if that has the same length: places in a folded text are those of the text.
+/// The lower case of a character, if that has the same length, so that offsets in a folded text are those of the
+/// original.
 fn fold(next: char) -> char {
     next.to_lowercase().next().filter(|lower| lower.len_utf8() == next.len_utf8()).unwrap_or(next)
 }

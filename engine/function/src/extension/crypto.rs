@@ -1,4 +1,4 @@
-//! Of `pgcrypto`: digests, their keyed forms, and random bytes.
+//! The part of `pgcrypto` that is implemented: digests, their keyed forms, and random bytes.
 
 use crate::Volatility::{Immutable, Volatile};
 use crate::hosted::{SessionFn, session};

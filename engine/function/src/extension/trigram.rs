@@ -1,7 +1,7 @@
 //! `pg_trgm`: the similarity of texts by the groups of three characters that they share.
 //!
 //! ```text
-//!   'A cat'    "  a" " a " "  c" " ca" "cat" "at "        each word in lower case, with two blanks before it and one behind
+//!   'A cat'    "  a" " a " "  c" " ca" "cat" "at "        each word in lower case, two blanks before, one after
 //! ```
 
 use crate::Volatility::{Immutable, Stable};
@@ -135,7 +135,7 @@ fn within(call: &Call<'_>, whole: usize, strict: bool) -> Result<f32> {
     let known = sorted(text.clone());
     let ids: Vec<usize> = text.iter().map(|trigram| known.partition_point(|other| other < trigram)).collect();
     let is_wanted: Vec<bool> = known.iter().map(|trigram| wanted.binary_search(trigram).is_ok()).collect();
-    // The last place of each trigram so far.
+    // The last position of each trigram so far.
     let mut last: Vec<Option<usize>> = vec![None; known.len()];
     let (mut start, mut shared, mut size, mut best) = (0, 0, 0, 0f32);
     for (end, id) in ids.iter().copied().enumerate() {

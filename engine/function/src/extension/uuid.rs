@@ -1,4 +1,4 @@
-//! `uuid-ossp`: UUIDs from time, from names and from chance (RFC 9562).
+//! `uuid-ossp`: time-based, name-based and random UUIDs (RFC 9562).
 
 use crate::Volatility::{Immutable, Volatile};
 use crate::hosted::{SessionFn, session};
@@ -29,7 +29,7 @@ fn namespace(number: u128) -> Value {
     Value::Uuid((0x6ba7_b810_9dad_11d1_80b4_00c0_4fd4_30c8_u128 | number << 96).to_be_bytes())
 }
 
-/// Sets the bits that tell the version and the variant.
+/// Sets the version and variant bits.
 fn stamped(mut bytes: [u8; 16], version: u8) -> Value {
     bytes[6] = bytes[6] & 0x0f | version << 4;
     bytes[8] = bytes[8] & 0x3f | 0x80;
@@ -42,7 +42,7 @@ fn of_name<D: Digest>(call: &Call<'_>, version: u8) -> Value {
     stamped(std::array::from_fn(|at| digest[at]), version)
 }
 
-/// A UUID of version 1 for a timestamp. Its node is random, and marked as no address of a network card.
+/// A UUID of version 1 for a timestamp. Its node is random, and marked as not being a MAC address.
 pub fn of_time(micros: i64, mut bytes: [u8; 16]) -> Value {
     let ticks = (micros.wrapping_add(EPOCH).wrapping_mul(10) + i64::from(bytes[0] % 10)).to_be_bytes();
     bytes[..8].copy_from_slice(&[4, 5, 6, 7, 2, 3, 0, 1].map(|at| ticks[at]));

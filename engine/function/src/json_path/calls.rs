@@ -1,5 +1,5 @@
-//! The SQL functions of paths. Their arguments are the document, the path, its variables, and whether errors of the data are
-//! passed over. Those that end in `_tz` may use the session's time zone.
+//! The SQL functions of paths. Their arguments are the document, the path, its variables, and whether data errors are
+//! suppressed. Those that end in `_tz` may use the session's time zone.
 
 use super::{Expr, Fault, Item, Kept, Walk, Walked};
 use crate::Volatility::{Immutable, Stable};

@@ -1,11 +1,11 @@
 //! Evaluation of SQL/JSON paths over jsonb.
 //!
-//! A path is a walk: each accessor takes one item and hands on none, one or many. In lax mode an accessor that wants a member
-//! looks into the elements of an array on its own, an accessor that wants elements takes a scalar for an array of one, and
-//! what is missing is nothing; in strict mode all of that is an error. Items are borrowed until they are kept.
+//! A path is a walk: each accessor takes one item and yields none, one or many. In lax mode, a member accessor unwraps
+//! an array automatically, an element accessor treats a scalar as an array of one, and a missing part yields nothing.
+//! In strict mode all of these are errors. Items are borrowed until they are kept.
 //!
-//! Invariant: errors of the data are `Fault::Data`, which conditions turn into "unknown" and silent calls pass over; all others
-//! end the statement.
+//! Invariant: data errors are `Fault::Data`, which conditions turn into "unknown" and silent calls suppress. All other
+//! errors end the statement.
 
 mod calls;
 mod condition;
@@ -86,7 +86,7 @@ impl Kept {
     }
 }
 
-/// A place in the evaluation of one path over one document.
+/// The state of evaluating one path over one document.
 #[derive(Clone, Copy)]
 struct Walk<'a, 'c> {
     call: &'a Call<'c>,
@@ -97,7 +97,7 @@ struct Walk<'a, 'c> {
     variables: &'a Json,
     /// Objects that `keyvalue()` has numbered.
     numbered: &'a Cell<i64>,
-    /// Missing parts are passed over: in lax mode, and below `.**`.
+    /// Whether missing parts are ignored: in lax mode, and below `.**`.
     lenient: bool,
     /// `@`
     current: Item<'a>,
@@ -136,7 +136,7 @@ impl Walk<'_, '_> {
         Ok(kept)
     }
 
-    /// Takes an item through the accessors. `unwrap`: the first may look into an array on its own.
+    /// Passes an item through the accessors. With `unwrap`, the first may unwrap an array automatically.
     fn steps(&self, accessors: &[Accessor], item: Item<'_>, unwrap: bool, out: Sink<'_>) -> Walked {
         interrupt::spend(1)?;
         let [first, rest @ ..] = accessors else { return out(item) };
@@ -153,7 +153,7 @@ impl Walk<'_, '_> {
         }
     }
 
-    /// Nothing in lenient places, an error elsewhere.
+    /// Handles a missing part: nothing if the walk is lenient, otherwise an error.
     fn missing(&self, sqlstate: SqlState, message: impl Into<Cow<'static, str>>) -> Walked {
         if self.lenient { Ok(()) } else { Err(data(sqlstate, message)) }
     }
@@ -208,7 +208,7 @@ impl Walk<'_, '_> {
         }
     }
 
-    /// The places that subscripts name in an array of this length.
+    /// The indexes that subscripts select in an array of this length.
     fn places(&self, list: &[(Expr, Option<Expr>)], length: usize, out: &mut dyn FnMut(usize) -> Walked) -> Walked {
         let inside = Walk { last: length as i64 - 1, ..*self };
         for (from, to) in list {

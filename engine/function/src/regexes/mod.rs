@@ -26,7 +26,7 @@ use std::cell::RefCell;
 use std::sync::{Arc, OnceLock};
 use translate::{Translated, translate};
 
-/// Most patterns kept at a time.
+/// Maximum cached patterns.
 const KEPT: usize = 16;
 /// Bound on the memory of one compiled pattern.
 const SIZE_LIMIT: usize = 10 << 20;

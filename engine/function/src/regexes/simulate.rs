@@ -3,7 +3,8 @@
 //! The library's searches are faster, but cannot be interrupted and know neither look-around nor back references. The translator
 //! writes those two as empty named groups, and a path that comes to such a [`Marker`] is tested here.
 //!
-//! Invariant: paths are listed by priority, which puts earlier starts first. Of two that cannot be told apart the first stays.
+//! Invariant: paths are listed by priority, which puts earlier starts first. Of two equivalent paths, the first is
+//! kept.
 
 use super::translate::{Marker, Translated};
 use super::{Found, SIZE_LIMIT, too_complex};
@@ -221,7 +222,7 @@ impl Automaton {
         paths.seen.insert((path.state, path.resumes, read.copied().collect()))
     }
 
-    /// The path behind the start or end of a group, unless a marker stops it.
+    /// The path after the start or end of a group, unless a marker stops it.
     fn pass(&self, mut path: Path, slot: usize, text: &str, at: usize) -> Result<Option<Path>> {
         let holds = match &self.groups[slot / 2] {
             Group::Captured => {

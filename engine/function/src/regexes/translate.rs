@@ -1,8 +1,9 @@
 //! PostgreSQL's advanced regular expressions in the syntax of the `regex` family of crates.
 //!
-//! What is the same is copied; the rest is spelled out: `\m` `\M` `\y` are borders of words, `\b` is a backspace, classes in
-//! brackets keep their names. While reading, the translator notes whether the whole expression prefers the longest or the
-//! shortest match, which its first quantifier decides, as PostgreSQL's manual has it in "Regular Expression Matching Rules".
+//! Common syntax is copied, and the rest is rewritten: `\m` `\M` `\y` are word boundaries, `\b` is a backspace, classes
+//! in brackets keep their names. While reading, the translator notes whether the whole expression prefers the longest
+//! or the shortest match. Its first quantifier decides that; see "Regular Expression Matching Rules" in PostgreSQL's
+//! manual.
 
 use super::{Flags, invalid, too_complex};
 use quorate_types::error::Result;
@@ -21,13 +22,13 @@ pub(super) struct Translated {
     /// In the library's syntax.
     pub(super) text: String,
     pub(super) prefers_shortest: bool,
-    /// Every way to match ends at the same place, so that no preference counts.
+    /// Whether every way to match ends at the same offset, so that the preference does not matter.
     pub(super) is_unambiguous: bool,
     /// Letters of the library's options.
     pub(super) options: String,
     /// By the numbers in the names of their groups.
     markers: Vec<Marker>,
-    /// A bound on the places in the pattern that a search may be in at once.
+    /// A bound on the states of the pattern that a search may be in at once.
     pub(super) width: usize,
 }
 
@@ -247,7 +248,7 @@ impl<'a> Translator<'a> {
         }
     }
 
-    /// An atom with the quantifier behind it, if there is one.
+    /// An atom with the quantifier after it, if there is one.
     fn quantified(&mut self, atom: Piece, start: Start<'a>, is_constraint: bool) -> Result<Piece> {
         self.skip_comments();
         // `{1,1}` has a preference, `{1}` has not.

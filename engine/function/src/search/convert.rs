@@ -10,7 +10,7 @@ use quorate_types::search::{
 use quorate_types::{Json, Value, interrupt, stack};
 use std::borrow::Cow;
 
-/// The vector of several texts, with `gap` unused places between them.
+/// The vector of several texts, with `gap` unused positions between them.
 pub fn to_vector<'t>(config: Configuration, texts: impl IntoIterator<Item = &'t str>, gap: usize) -> Result<Value> {
     let (mut vector, mut before) = (VectorBuilder::default(), 0);
     for text in texts {
@@ -157,7 +157,7 @@ fn web(config: Configuration, text: &str) -> Result<Query> {
     }
 }
 
-/// Whether a text begins with the word `or`, and has something behind it.
+/// Whether a text begins with the word `or`, and has something after it.
 fn is_or(text: &str) -> bool {
     let Some((_, after)) = text.split_at_checked(2).filter(|(word, _)| word.eq_ignore_ascii_case("or")) else {
         return false;

@@ -14,7 +14,7 @@ fn rebuilt(call: &Call<'_>, mut add: impl FnMut(&mut VectorBuilder, Lexeme<'_>) 
     vector.finish(MAX_POSITIONS)
 }
 
-/// The elements of an array, or a value that is none.
+/// The elements of an array, or the value itself if it is not an array.
 fn elements(value: &Value) -> &[Value] {
     crate::value::as_array(value).map_or(std::slice::from_ref(value), |array| array.values())
 }
@@ -63,7 +63,7 @@ pub(super) fn filter(call: &Call<'_>) -> Result<Value> {
     })
 }
 
-/// `||`: the places of the second vector follow those of the first.
+/// `||`: the positions of the second vector follow those of the first.
 pub(super) fn concat(call: &Call<'_>) -> Result<Value> {
     let last = lexemes(call.arg(0)).flat_map(Lexeme::positions).map(Position::place).max().unwrap_or(0);
     let mut vector = VectorBuilder::default();

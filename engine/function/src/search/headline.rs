@@ -157,7 +157,7 @@ impl Document<'_> {
         let (mut start, mut end) = (cover.start, self.after_words(cover.clone(), max_words));
         let mut words = self.words(start..end);
         if words == max_words {
-            // PostgreSQL looks for a good end from the token behind the cut.
+            // PostgreSQL looks for a good end from the token after the cut.
             let mut last = end.min(cover.end - 1);
             while words > min_words && !self.is_good_end(last) {
                 (words, end) = (words - usize::from(self.is_word(last)), last);

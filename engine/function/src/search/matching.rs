@@ -1,12 +1,13 @@
 //! Whether a query holds for a document.
 //!
-//! Below a phrase operator, an operand stands for the places at which its matches end. A negation stands for all other places.
+//! Below a phrase operator, an operand stands for the positions at which its matches end. A negation stands for all
+//! other positions.
 
 use quorate_types::error::Result;
 use quorate_types::search::{Lexeme, Node, Op, Operand, Query, Term, lexemes};
 use quorate_types::{Value, interrupt, stack};
 
-/// Tells the ascending places of a word of the query; `None` if it occurs at places that are not known.
+/// Returns the ascending positions of a word of the query; `None` if it occurs at unknown positions.
 pub(super) type Find<'f> = &'f dyn Fn(&Term) -> Option<Vec<usize>>;
 
 /// `@@`
@@ -46,11 +47,11 @@ pub(super) fn holds(operand: Operand<'_>, find: Find<'_>) -> Result<bool> {
     })
 }
 
-/// The places at which the matches of an operand end.
+/// The positions at which the matches of an operand end.
 #[derive(Default)]
 struct Ends {
     places: Vec<usize>,
-    /// It matches everywhere but at `places`.
+    /// Whether it matches everywhere except at `places`.
     negated: bool,
     /// The distance from the first word of a match to its last.
     width: usize,
@@ -62,7 +63,7 @@ impl Ends {
     }
 }
 
-/// `None` if the answer depends on places that are not known.
+/// `None` if the answer depends on unknown positions.
 fn ends(operand: Operand<'_>, find: Find<'_>) -> Result<Option<Ends>> {
     let below = |operand| stack::deeper(|| ends(operand, find));
     let (left, op, right) = match operand.node() {
@@ -77,7 +78,7 @@ fn ends(operand: Operand<'_>, find: Find<'_>) -> Result<Option<Ends>> {
     let (Some(left), Some(right)) = (left, right) else { return Ok(None) };
     interrupt::spend(1 + left.places.len() + right.places.len())?;
     let width_of = |side: &Ends| if side.is_none() { 0 } else { side.width };
-    // Matches of different widths begin at the same place.
+    // Matches of different widths begin at the same position.
     let (width, shifts) = match op {
         Op::Phrase(distance) => {
             let shift = usize::from(distance) + right.width;

@@ -1,7 +1,7 @@
 //! Cuts a document into tokens of the kinds that PostgreSQL's default parser has.
 //!
-//! Each rule gets the place at which a token would begin, and gives the place behind its longest match. A compound token is
-//! followed by its parts: `a-b` by `a`, `-` and `b`; a URL by its host and path.
+//! Each rule gets the offset at which a token would begin, and returns the offset after its longest match. A compound
+//! token is followed by its parts: `a-b` by `a`, `-` and `b`; a URL by its host and path.
 
 use quorate_types::error::Result;
 use quorate_types::interrupt;
@@ -111,7 +111,7 @@ fn classify(word: &str, [ascii, letters, mixed]: [Kind; 3]) -> Kind {
 }
 
 impl<'t> Scanner<'t> {
-    /// The byte at a place; 0 behind the end.
+    /// The byte at an offset; 0 past the end.
     fn byte(&self, at: usize) -> u8 {
         self.text.as_bytes().get(at).copied().unwrap_or(0)
     }
@@ -120,7 +120,7 @@ impl<'t> Scanner<'t> {
         self.text.get(at..).and_then(|rest| rest.chars().next()).is_some_and(test)
     }
 
-    /// The place behind the characters that pass a test.
+    /// The offset after the characters that pass a test.
     fn skip(&self, at: usize, test: impl Fn(char) -> bool) -> usize {
         let rest = self.text.get(at..).unwrap_or_default();
         at + rest.find(|next| !test(next)).unwrap_or(rest.len())
@@ -177,7 +177,7 @@ impl<'t> Scanner<'t> {
         longer.unwrap_or((kind, end))
     }
 
-    /// The end of a part of a hyphenated word: digits alone are none.
+    /// The end of a part of a hyphenated word. Digits alone do not make a part.
     fn part(&self, at: usize) -> Option<usize> {
         let letters = self.digits(at);
         (self.is(letters, is_letter) || letters > at && self.is(letters, is_combining_mark)).then(|| self.word_end(at))
@@ -193,7 +193,7 @@ impl<'t> Scanner<'t> {
         Some((classify(&self.text[at..end], [Kind::AsciiHyphenated, Kind::Hyphenated, Kind::NumHyphenated]), end))
     }
 
-    /// Visits the parts of a compound token; returns the place at which the next token begins.
+    /// Visits the parts of a compound token, and returns the offset at which the next token begins.
     fn parts(&self, kind: Kind, start: usize, end: usize, visit: Visit<'_, 't>) -> Result<usize> {
         let whole = &self.text[start..end];
         if kind == Kind::Url {
@@ -207,7 +207,7 @@ impl<'t> Scanner<'t> {
             }
             visit(classify(part, [Kind::AsciiPart, Kind::Part, Kind::NumPart]), part)?;
         }
-        // A number behind the word gets no sign from the hyphen.
+        // A number after the word gets no sign from the hyphen.
         let is_hyphen = self.byte(end) == b'-' && self.byte(end + 1).is_ascii_digit();
         if is_hyphen { visit(Kind::Blank, "-").map(|()| end + 1) } else { Ok(end) }
     }
@@ -338,7 +338,7 @@ impl<'t> Scanner<'t> {
         self.attributes(name_end)
     }
 
-    /// The place behind the `>` that ends a tag.
+    /// The offset after the `>` that ends a tag.
     fn attributes(&self, mut at: usize) -> Option<usize> {
         loop {
             at = self

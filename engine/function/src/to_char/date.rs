@@ -47,7 +47,7 @@ pub fn moment_to_char(local: i64, zone: Option<(&Zone, i64)>, format: &str) -> R
     parts.write(format)
 }
 
-/// An interval: its hours may exceed a day, and it has no place in the calendar.
+/// Formats an interval. Its hours may exceed a day, and it has no calendar fields.
 pub fn interval_to_char(interval: Interval, format: &str) -> Result<String> {
     let (year, month) = (i64::from(interval.months / 12), i64::from(interval.months % 12));
     let parts = Parts {

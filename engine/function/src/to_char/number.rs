@@ -1,7 +1,7 @@
 //! Numbers by a format.
 //!
-//! The digits are rounded to the places of the format first; then the format is walked place by place, which decides for each
-//! whether it shows a digit, a zero, a blank or nothing, and where the sign goes.
+//! The digits are first rounded to the digit positions of the format. Then the format is walked position by position,
+//! which decides for each whether it shows a digit, a zero, a blank or nothing, and where the sign goes.
 
 use super::picture::{Case, ordinal_ending};
 use quorate_types::Numeric;
@@ -36,20 +36,20 @@ pub(super) enum SignPlace {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Format {
     pub(super) parts: Vec<Part>,
-    /// Places before the point.
+    /// Digit positions before the point.
     pub(super) before: usize,
-    /// Places behind it.
+    /// Digit positions after the point.
     pub(super) behind: usize,
     /// Places by which `V` moves the point.
     pub(super) shift: usize,
     pub(super) fill: bool,
     pub(super) has_point: bool,
-    /// The place of the first `0` before the point.
+    /// The position of the first `0` before the point.
     first_zero: Option<usize>,
-    /// Places up to the last `0`.
+    /// Digit positions up to the last `0`.
     last_zero: usize,
     pub(super) sign: Option<SignPlace>,
-    /// Places before `S`.
+    /// Digit positions before `S`.
     before_sign: usize,
     pub(super) minus: bool,
     pub(super) plus: bool,
@@ -355,21 +355,21 @@ fn roman(number: &Digits, format: &Format) -> Result<String> {
     Ok(out)
 }
 
-/// The walk over the places of a format.
+/// The walk over the positions of a format.
 struct Writer<'a> {
     format: &'a Format,
     digits: &'a [u8],
     /// The next digit.
     next: usize,
-    /// Places before the first digit.
+    /// Positions before the first digit.
     blanks: usize,
     negative: bool,
     sign: Option<SignPlace>,
     sign_written: bool,
     angles: bool,
-    /// The last character that counts with `FM`: zeros behind it are left out.
+    /// The last character that counts with `FM`. Zeros after it are left out.
     last: Option<usize>,
-    /// The place of the format, and how many there are.
+    /// The current position in the format, and how many there are.
     place: usize,
     places: usize,
     /// A digit was written, so that separators show.
@@ -512,7 +512,7 @@ impl<'a> Writer<'a> {
     }
 }
 
-/// The last digit behind the point that is no zero, or the point; a `0` of the format keeps more.
+/// The last non-zero digit after the point, or the point. A `0` in the format keeps more.
 fn last_relevant(digits: &[u8], format: &Format, blanks: usize) -> Option<usize> {
     let point = digits.iter().position(|digit| *digit == b'.')?;
     let last = digits.iter().rposition(|digit| *digit != b'0').map_or(point, |last| last.max(point));

@@ -8,7 +8,7 @@ use quorate_types::budget::Budget;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 
-/// What a pattern stands for. Names in three cases have the case apart.
+/// The meaning of a pattern. For names, the case is stored separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pattern {
     /// AD, BC; with points.
@@ -125,7 +125,7 @@ const PATTERNS: [(&str, Pattern); 58] = [
     ("Y", Pattern::Year(1)),
 ];
 
-/// A pattern with what stands around it.
+/// A pattern with its prefix and suffix.
 #[derive(Clone, Copy, Debug)]
 pub struct Field {
     pub pattern: Pattern,

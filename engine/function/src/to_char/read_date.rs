@@ -12,7 +12,7 @@ use quorate_types::error::{Error, Result, SqlState};
 
 const ROMAN_MONTHS: [&str; 12] = ["XII", "XI", "X", "IX", "VIII", "VII", "VI", "V", "IV", "III", "II", "I"];
 
-/// What was read.
+/// The result of reading a text.
 #[derive(Clone, Copy, Debug)]
 pub struct ReadMoment {
     /// The local timestamp.
@@ -52,7 +52,7 @@ struct Found {
     second_of_day: Option<i32>,
     millis: Option<i32>,
     micros: Option<i32>,
-    /// Digits behind the second that FF1 to FF6 ask for.
+    /// Fractional digits of the second that FF1 to FF6 ask for.
     precision: Option<u8>,
     zone_negative: Option<bool>,
     zone_hours: i32,
@@ -73,8 +73,8 @@ pub fn read_moment(text: &str, format: &str) -> Result<ReadMoment> {
     reader.found.moment(text)
 }
 
-/// Reads as the SQL standard does: the text must have every part of the format and nothing else. Also tells whether the format
-/// has a date and a time of day.
+/// Reads as the SQL standard does: the text must have every part of the format and nothing else. Also returns whether
+/// the format has a date and a time of day.
 pub fn read_exactly(text: &str, format: &str) -> Result<(ReadMoment, bool, bool)> {
     let (nodes, mut has_date, mut has_time) = (nodes(format)?, false, false);
     let mut reader = Reader { text, at: 0, found: Found::default() };
@@ -281,7 +281,7 @@ impl<'a> Reader<'a> {
             .with_hint("Do not mix Gregorian and ISO week date conventions in a formatting template."))
     }
 
-    /// The place of the name that the text goes on with.
+    /// The index of the name that the text continues with.
     fn name(&mut self, field: &Field, names: &[&str]) -> Result<usize> {
         let rest = self.rest();
         let begins = |name: &&str| rest.get(..name.len()).is_some_and(|head| head.eq_ignore_ascii_case(name));

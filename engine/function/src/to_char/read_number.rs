@@ -1,4 +1,4 @@
-//! `to_number`: a text by a number format. What the format has and the text has not is passed over, as in PostgreSQL.
+//! `to_number`: reads a text by a number format. Parts of the format that the text lacks are skipped, as in PostgreSQL.
 
 use super::number::{Format, Part, SignPlace};
 use quorate_types::error::{Error, Result, SqlState};
@@ -9,7 +9,7 @@ struct Reader<'a> {
     text: &'a str,
     sign: Option<char>,
     digits: String,
-    /// Digits read before and behind the point.
+    /// Digits read before and after the point.
     before: usize,
     behind: usize,
     after_point: bool,
@@ -58,7 +58,7 @@ impl Reader<'_> {
         self.text = chars.as_str();
     }
 
-    /// Passes over up to `count` characters that are no part of a number.
+    /// Skips up to `count` characters that are not part of a number.
     fn skip_others(&mut self, count: usize) {
         for _ in 0..count {
             if self.first().is_none_or(|c| "0123456789.,+-".contains(c)) {
@@ -116,7 +116,7 @@ impl Reader<'_> {
         }
     }
 
-    /// A place of a digit or the point: a sign may stand before the first and behind the last.
+    /// Reads the position of a digit or the point. A sign may come before the first and after the last.
     fn position(&mut self, part: Part) {
         if self.first() == Some(' ') {
             self.skip();
@@ -153,7 +153,7 @@ impl Reader<'_> {
         {
             return;
         }
-        // What is no digit takes the place of one.
+        // A character that is not a digit uses up the position of one.
         self.skip();
         if wants_sign && is_read && format.sign.is_some() {
             self.take_sign(&['-', '+']);

@@ -4,7 +4,7 @@ use super::no_cast;
 use crate::error::{Error, Result, SqlState};
 use crate::{Text, Type, TypeContext, Value};
 
-/// Most bytes of a name.
+/// Maximum bytes of a name.
 const NAME_BYTES: usize = 63;
 
 /// The text of a value, then the modifiers of `to`.

@@ -6,8 +6,8 @@
 //!   de-AT-x-icu  de_AT  de_AT.utf8    by ICU4X, for each tag in locales.txt
 //! ```
 //! Values never know their collation. A string is ordered by its sort key: the key that ICU4X makes, a zero byte, and the string.
-//! `locales.txt` lists the ICU locales of PostgreSQL 15. A tag's place decides the OIDs of its collations, which descriptors store,
-//! so new tags are appended.
+//! `locales.txt` lists the ICU locales of PostgreSQL 15. A tag's position decides the OIDs of its collations, which
+//! descriptors store, so new tags are appended.
 //!
 //! Invariant: sort keys are equal exactly if their strings are, so equality, hashing and grouping need no collation.
 

@@ -16,7 +16,7 @@ PYST:-12 PYT:-12 RET:16 SADT:42 SAST:8 SCT:16 SGT:32 TAHT:-40 TFT:20 TJT:20 TKT:
 ULAST:36 ULAT:32 UT:0 UTC:0 UYST:-8 UYT:-12 UZST:24 UZT:20 VET:-16 VLAST:40 VLAT:40 VOLT:12 VUT:44 WADT:32 WAKT:48 \
 WAST:28 WAT:4 WDT:36 WET:0 WETDST:4 WFT:48 WGST:-8 WGT:-12 XJT:24 YAKST:36 YAKT:36 YAPT:40 YEKST:24 YEKT:20 Z:0 ZULU:0";
 
-/// Those of them that are daylight saving time.
+/// The abbreviations that mean daylight saving time.
 const DAYLIGHT: &str = "\
 ACDT ACSST ADT AEDT AESST AKDT ALMST AWSST AZOST BDST BRST BST CADT CDT CEST CETDST CHADT CLST CLT EASST EAST \
 EDT EEST EETDST EGST FJST FNST IDT KDT KGST LHDT MDT MEST MESZ METDST MSD MUST NDT NZDT PDT PKST PMDT PYST SADT \
@@ -38,7 +38,7 @@ pub fn abbreviation(word: &str) -> Option<i32> {
     Some(quarters.parse::<i32>().ok()? * 900)
 }
 
-/// Abbreviations whose offset has changed, with the zones that tell the offset at each time.
+/// Abbreviations whose offset has changed, with the zones that give the offset at each time.
 const CHANGED: &str = "\
 AMST:Asia/Yerevan ANAST:Asia/Anadyr ANAT:Asia/Anadyr ARST:America/Argentina/Buenos_Aires \
 ART:America/Argentina/Buenos_Aires AZST:Asia/Baku AZT:Asia/Baku CKT:Pacific/Rarotonga CLT:America/Santiago \
@@ -51,7 +51,7 @@ PETST:Asia/Kamchatka PETT:Asia/Kamchatka PYT:America/Asuncion SGT:Asia/Singapore
 TMT:Asia/Ashgabat ULAT:Asia/Ulaanbaatar VET:America/Caracas VLAST:Asia/Vladivostok VLAT:Asia/Vladivostok \
 VOLT:Europe/Volgograd YAKST:Asia/Yakutsk YAKT:Asia/Yakutsk YEKT:Asia/Yekaterinburg";
 
-/// The zone that tells the offset of an abbreviation, if that has changed.
+/// The zone that gives the offset of an abbreviation, if that has changed.
 pub(super) fn zone_of(word: &str) -> Option<&'static str> {
     let mut known = CHANGED.split(' ').filter_map(|entry| entry.split_once(':'));
     known.find(|(name, _)| name.eq_ignore_ascii_case(word)).map(|(_, zone)| zone)

@@ -10,7 +10,7 @@ use super::{
 use crate::error::{Error, Result, SqlState};
 use crate::{Numeric, Type};
 
-/// What a field is taken from.
+/// The value that a field is extracted from.
 #[derive(Clone, Copy, Debug)]
 pub enum Moment<'a> {
     /// A date.

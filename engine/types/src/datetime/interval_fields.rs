@@ -65,7 +65,7 @@ impl IntervalFields {
         self.0 >> 16
     }
 
-    /// The smallest field: what a number without unit counts.
+    /// The smallest field, which is the unit of a number that has none.
     pub(super) fn smallest(self) -> &'static str {
         FIELDS.iter().rev().find(|(_, bit)| self.bits() & bit != 0).map_or("second", |(name, _)| name)
     }
@@ -75,7 +75,7 @@ impl IntervalFields {
         self.bits() == MINUTE_BIT | SECOND_BIT
     }
 
-    /// Cuts off what is smaller than the smallest field. Larger fields stay, whichever the type names.
+    /// Truncates the fields below the smallest one. Larger fields stay, whichever the type names.
     pub fn restrict(self, interval: Interval) -> Interval {
         let Interval { months, days, micros } = interval;
         let cut = match self.smallest() {

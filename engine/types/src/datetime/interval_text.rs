@@ -108,7 +108,7 @@ impl Interval {
         Interval::parse_as(text, None, IntervalStyle::Postgres)
     }
 
-    /// As [`Interval::parse`], for a type that keeps some fields only, in a session's style.
+    /// Like [`Interval::parse`], for a type that keeps some fields only, in a session's style.
     pub fn parse_as(text: &str, fields: Option<IntervalFields>, style: IntervalStyle) -> Result<Interval> {
         let parsed = match parse_fields(text, fields, style) {
             Err(Fault::Format) if text.trim_start().starts_with('P') => parse_iso(text.trim()),
@@ -210,9 +210,9 @@ fn append(out: &mut String, text: std::fmt::Arguments<'_>) {
 #[derive(Debug)]
 enum Fault {
     Format,
-    /// One field.
+    /// A single field overflows.
     Overflow,
-    /// The sum of fields.
+    /// The sum of the fields overflows.
     OutOfRange,
 }
 
@@ -359,7 +359,7 @@ fn parse_fields(text: &str, fields: Option<IntervalFields>, style: IntervalStyle
     let pieces = scan(text).ok_or(Fault::Format)?;
     let mut sum = Sum::default();
     let mut ago = false;
-    // What a number means that has no unit of its own.
+    // The unit of a number that has none of its own.
     let mut unit = unit_of(fields.map_or("second", IntervalFields::smallest)).ok_or(Fault::Format)?;
     // In the standard, the sign in front is that of the whole, unless others have signs of their own.
     let signed = |piece: &Field<'_>| matches!(piece.kind, Kind::Signed | Kind::SignedWord);

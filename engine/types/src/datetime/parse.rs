@@ -19,7 +19,7 @@ use super::{
 use crate::error::{Error, Result, SqlState};
 use crate::{DateOrder, TypeContext};
 
-/// Why a text is no date; becomes PostgreSQL's message with the text and the type's name.
+/// Why a text is not a date. It becomes PostgreSQL's message, with the text and the type's name.
 #[derive(Debug, PartialEq)]
 pub(super) enum Fault {
     Format,
@@ -36,7 +36,7 @@ enum Special {
     Epoch,
 }
 
-/// What the word before a number says of it.
+/// The meaning that a preceding word gives to a number.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Label {
     /// `J2451187`
@@ -62,7 +62,7 @@ const ERA: u32 = 128;
 const WEEKDAY: u32 = 256;
 const DAYLIGHT: u32 = 512;
 
-/// What a text was found to say.
+/// The fields found in a text.
 struct Parsed<'a> {
     ctx: &'a TypeContext,
     /// Only a time of day is wanted; a date may stand before it.

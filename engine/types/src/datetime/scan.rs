@@ -7,7 +7,7 @@
 //!  "08:30 GMT+3"                     ─►  Time(08:30) Date(GMT+3)
 //! ```
 
-/// What a field looks like.
+/// The lexical kind of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     /// Digits, perhaps with a fraction.

@@ -163,7 +163,7 @@ impl Zone {
         &self.name
     }
 
-    /// What stands for the zone behind a time at an instant: `CEST`, `-03`.
+    /// The zone's abbreviation at an instant, as printed after a time: `CEST`, `-03`.
     pub fn abbreviation_at(&self, micros: i64) -> String {
         match &self.short {
             Some(short) => short.as_str().to_owned(),

@@ -1,4 +1,4 @@
-//! Errors of the transactional map as SQL tells them.
+//! Converts errors of the transactional map to SQL errors.
 
 use crate::error::{Error, SqlState};
 use quorate_txn::{Attempt, Error as TxnError, RetryReason};

@@ -82,7 +82,7 @@ fn is_name(c: char) -> bool {
 fn number_length(text: &str) -> usize {
     let digits = |from: usize| text[from..].bytes().take_while(u8::is_ascii_digit).count();
     let mut length = digits(0);
-    // A point behind digits belongs to the number, unless a member follows: `1.e3` is a thousand.
+    // A point after digits belongs to the number, unless a member follows: `1.e3` is a thousand.
     if let Some(rest) = text[length..].strip_prefix('.')
         && (exponent_length(rest) > 0 || !rest.starts_with(|c: char| c.is_ascii_alphabetic() || c == '*'))
     {
@@ -128,7 +128,7 @@ fn quoted(text: &str) -> Result<(String, &str)> {
     }
 }
 
-/// What follows a backslash: JSON's escapes, `\xHH`, `\u{...}`, `\v`, or the character itself.
+/// Reads the escape after a backslash: JSON's escapes, `\xHH`, `\u{...}`, `\v`, or the character itself.
 fn escape<'a>(text: &'a str, out: &mut String) -> Result<&'a str> {
     let first = text.chars().next().ok_or_else(|| syntax("unexpected end after backslash of jsonpath input"))?;
     let rest = &text[first.len_utf8()..];

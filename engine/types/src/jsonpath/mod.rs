@@ -5,7 +5,7 @@
 //!  └mode┘ │└──────────────── accessors ─────────────┘
 //!         └ base: $  @  $variable  a literal  (expression)
 //! ```
-//! `lexer` cuts a text into tokens, `parse` makes the tree below of them. A path is evaluated by `quorate_function`.
+//! `lexer` splits a text into tokens, and `parse` builds the tree from them. A path is evaluated by `quorate_function`.
 
 mod lexer;
 mod parse;
@@ -22,7 +22,7 @@ use super::Json;
 pub struct JsonPath<M = Method> {
     /// Members that are missing are errors; arrays are not unwrapped on their own.
     pub strict: bool,
-    /// What is evaluated over the document.
+    /// The expression that is evaluated over the document.
     pub root: Expr<M>,
 }
 
@@ -39,7 +39,7 @@ pub enum Expr<M = Method> {
     Variable(String),
     /// null, true, a number, a string
     Literal(Json),
-    /// A base and what is taken from it.
+    /// A base and its accessors.
     Path(Box<Expr<M>>, Vec<Accessor<M>>),
     /// `-x`, `+x`
     Sign(bool, Box<Expr<M>>),

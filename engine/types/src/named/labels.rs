@@ -40,7 +40,7 @@ impl Label {
 pub struct Labels(Vec<Label>);
 
 impl Labels {
-    /// Most labels of one enum.
+    /// Maximum labels of one enum.
     pub const MOST: usize = 10_000;
 
     /// All labels, in their order.
@@ -53,7 +53,7 @@ impl Labels {
         self.0.iter().find(|label| label.text == text)
     }
 
-    /// The place of a value among [`Labels::all`].
+    /// The index of a value in [`Labels::all`].
     pub fn position(&self, value: &Value) -> Option<usize> {
         let Value::Bytea(rank) = value else { return None };
         self.0.binary_search_by(|label| label.rank.cmp(rank)).ok()
@@ -63,7 +63,7 @@ impl Labels {
         self.position(value).map_or("", |at| &self.0[at].text)
     }
 
-    /// Adds a label so that it has the place `at`.
+    /// Inserts a label at index `at`.
     pub fn insert(&mut self, at: usize, oid: Oid, text: String) {
         let (before, after) = (at.checked_sub(1).and_then(|at| self.0.get(at)), self.0.get(at));
         let lower = before.map_or(&[][..], |label| &label.rank);
@@ -87,7 +87,7 @@ impl Labels {
         self.0.iter_mut().map(|label| &mut label.oid)
     }
 
-    /// Gives the label at the place `at` another text.
+    /// Renames the label at index `at`.
     pub fn rename(&mut self, at: usize, text: String) {
         if let Some(label) = self.0.get_mut(at) {
             label.text = text;

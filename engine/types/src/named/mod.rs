@@ -161,7 +161,7 @@ impl Type {
         }
     }
 
-    /// The type with this collation in the place of its own.
+    /// The type with this collation instead of its own.
     pub fn collated(&self, collation: Collation) -> Type {
         let (oid, array_oid, name) = (self.oid(), self.array_oid(), self.internal_name());
         let form = Form::Collated(self.uncollated().clone(), collation);

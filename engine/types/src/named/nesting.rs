@@ -5,11 +5,11 @@ use crate::Type;
 use crate::error::{Error, Result, SqlState};
 use crate::oid::Oid;
 
-/// Most arrays and rows within each other that a stored value can have.
+/// Maximum nesting of arrays and rows in a stored value.
 const MAX_LEVELS: usize = 8;
-/// Most domains on top of each other.
+/// Maximum nesting of domains.
 const MAX_DOMAINS: usize = 32;
-/// Most types within one, each counted as often as it occurs.
+/// Maximum types within one type, each counted as often as it occurs.
 const MAX_PARTS: usize = 10_000;
 
 impl Type {

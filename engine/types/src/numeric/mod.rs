@@ -3,7 +3,7 @@
 //! ```text
 //!  value = coefficient * 10^-scale          scale is the display scale: 1.50 keeps its zero
 //!  Small      coefficient in 128 bits, stored as two words so that a value stays 24 bytes
-//!  Big        any coefficient that does not fit, shared by count
+//!  Big        any coefficient that does not fit, reference-counted
 //!  NaN, +-Infinity
 //! ```
 //!
@@ -28,11 +28,11 @@ use std::sync::Arc;
 
 use crate::error::{Error, SqlState};
 
-/// Most digits after the decimal point.
+/// Maximum digits after the decimal point.
 pub(crate) const MAX_SCALE: u32 = 16_383;
-/// Most digits before the decimal point.
+/// Maximum digits before the decimal point.
 pub(crate) const MAX_INTEGER_DIGITS: u64 = 131_072;
-/// Most digits after the point that a computed (not given) scale reaches.
+/// Maximum digits after the point for a scale that is computed rather than given.
 const MAX_RESULT_SCALE: i64 = 1_000;
 /// Significant digits that inexact operations give at least.
 const MIN_SIGNIFICANT: i64 = 16;
@@ -55,7 +55,7 @@ struct Big {
     scale: u16,
 }
 
-/// What a number is, for the operations.
+/// A view of a number's representation, for the operations.
 #[derive(Clone, Copy)]
 #[doc(hidden)]
 pub enum View<'a> {

@@ -64,7 +64,7 @@ impl<'a> RowWriter<'a> {
         }
     }
 
-    /// Adds a NULL that is written down, because the column's absence would mean its default.
+    /// Adds an explicit NULL, for a column whose absence would mean its default.
     pub fn push_null(&mut self, id: u32) {
         self.head(id, NULL);
     }

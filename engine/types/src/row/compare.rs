@@ -3,7 +3,7 @@
 use super::codec::same_columns;
 use quorate_txn::Compare;
 
-/// Compares rows column by column. Index entries are only compared for being there.
+/// Compares rows column by column. Index entries are compared only for existence.
 #[derive(Clone, Copy, Debug)]
 pub struct RowCompare;
 

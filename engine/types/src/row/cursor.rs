@@ -2,7 +2,7 @@
 
 use crate::error::{Error, Result, SqlState};
 
-/// Stored bytes are not what was written.
+/// The error for damaged stored bytes.
 pub(super) fn damaged() -> Error {
     Error::new(SqlState::DATA_CORRUPTED, "a stored row is damaged")
 }
@@ -73,7 +73,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// A length that the remaining bytes bear out.
+    /// Reads length-prefixed bytes, and checks the length against the remaining input.
     #[inline]
     pub fn sized(&mut self) -> Result<&'a [u8]> {
         let length = usize::try_from(self.varint()?).map_err(|_| damaged())?;

@@ -1,5 +1,5 @@
-//! Stored rows for readers of columns: first the places of the wanted fields are found, row by row; then the fields of one
-//! column are decoded together, and only those of the rows that still matter.
+//! Reads stored rows by column. First the offsets of the wanted fields are found, row by row. Then the fields of one
+//! column are decoded together, and only for the rows that still matter.
 
 use super::codec::{BYTES, EIGHT, FOUR, INT, NULL, NUMBER, SIXTEEN, VERSION, read_payload};
 use super::cursor::{Cursor, damaged, unzigzag};
@@ -9,7 +9,7 @@ use crate::{Type, Value};
 const CLASS_BITS: u32 = 3;
 const HIGH_BITS: u64 = 0x8080_8080_8080_8080;
 
-/// The class of a field, and the place of its payload in a buffer of rows.
+/// The class of a field, and the offset of its payload in a buffer of rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Field(u32);
 
@@ -45,13 +45,14 @@ pub fn locate_fields(row: &[u8], base: usize, ids: &[u32], fields: &mut [Field])
     (at <= row.len()).then_some(at)
 }
 
-/// The place of a row that does not follow the others.
+/// The offset that marks a row whose columns differ from those of the others.
 const IRREGULAR: u32 = u32::MAX;
 
-/// As [`locate_fields`] for all rows of a buffer, which end at `ends`; `fields` has those of one row after the other, all absent.
+/// Like [`locate_fields`], for all rows of a buffer, which end at `ends`. `fields` has the fields of one row after the
+/// other, all absent at first.
 ///
-/// Within a row, each place waits for the length before it. So the rows are passed together, field by field, as long as they have
-/// the same columns, and the processor works on many at once. The others are passed one by one afterwards.
+/// Within a row, each offset depends on the length before it. So the rows are scanned together, field by field, as
+/// long as they have the same columns, which lets the CPU work on many at once. The other rows are scanned one by one.
 pub fn locate_in_rows(rows: &[u8], ends: &[u32], ids: &[u32], fields: &mut [Field]) -> Option<()> {
     if ids.is_empty() {
         return Some(());
@@ -92,7 +93,7 @@ pub fn locate_in_rows(rows: &[u8], ends: &[u32], ids: &[u32], fields: &mut [Fiel
     Some(())
 }
 
-/// Moves each place behind the field there, if that begins with `head`.
+/// Advances each offset past the field there, if that begins with `head`.
 #[inline]
 fn pass_field(rows: &[u8], ends: &[u32], head: u8, places: &mut [u32], skip: impl Fn(usize) -> Option<usize>) {
     for (place, end) in places.iter_mut().zip(ends) {
@@ -189,7 +190,7 @@ impl Field {
     }
 }
 
-/// A varint that mostly has one byte, and the place behind it.
+/// A varint that usually has one byte, and the offset after it.
 #[inline]
 fn short_varint(bytes: &[u8], at: usize) -> Option<(u64, usize)> {
     let first = *bytes.get(at)?;

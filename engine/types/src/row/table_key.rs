@@ -10,7 +10,7 @@ const LENGTH: usize = 9;
 pub struct TableKey;
 
 impl TableKey {
-    /// What all keys of an index begin with.
+    /// The prefix of all keys of an index.
     pub fn prefix(table: u32, index: u32) -> Vec<u8> {
         let mut key = Vec::with_capacity(LENGTH + 23);
         key.push(USER_PREFIX);

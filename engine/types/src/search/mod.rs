@@ -1,7 +1,7 @@
 //! The values of full text search.
 //!
 //! ```text
-//!   tsvector    'cat':3 'fat':2A,4      words with their places and weights         vector.rs
+//!   tsvector    'cat':3 'fat':2A,4      words with their positions and weights      vector.rs
 //!   tsquery     'fat' <-> 'cat':*       a condition on those                        query.rs, query_text.rs
 //! ```
 //! Both are stored as bytes in PostgreSQL's binary format. The parser of documents, the dictionaries and the matching are in
@@ -18,7 +18,7 @@ pub(crate) use vector::{parse_vector, receive_vector, write_vector};
 
 use crate::oid::Oid;
 
-/// The most bytes of a word.
+/// Maximum bytes of a word.
 pub const MAX_WORD: usize = 2_046;
 
 /// The OID of the dictionary that the function `unaccent` takes.
@@ -57,7 +57,7 @@ pub const CONFIGURATIONS: [&str; 29] = [
     "yiddish",
 ];
 
-/// A text search configuration, by its place in [`CONFIGURATIONS`].
+/// A text search configuration, by its index in [`CONFIGURATIONS`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Configuration(pub usize);
 
@@ -65,7 +65,7 @@ impl Configuration {
     pub const SIMPLE: Configuration = Configuration(0);
     pub const ENGLISH: Configuration = Configuration(7);
 
-    /// All of them.
+    /// All configurations.
     pub fn all() -> impl Iterator<Item = Configuration> {
         (0..CONFIGURATIONS.len()).map(Configuration)
     }

@@ -13,7 +13,7 @@ use crate::{Text, Value, interrupt, stack};
 
 /// The greatest distance of a phrase operator.
 pub const MAX_DISTANCE: u16 = 16_384;
-/// The most words and operators of a query.
+/// Maximum words and operators of a query.
 const MAX_ITEMS: usize = 1 << 16;
 
 /// A word of a query.
@@ -258,8 +258,8 @@ fn take_item(rest: &mut &[u8]) -> Option<Item> {
     })
 }
 
-/// A query from which stop words are left out. The places that they took at its ends widen the phrases that it becomes part of.
-/// The default is one stop word.
+/// A query from which stop words are left out. The positions that they took at its ends widen the phrases that it
+/// becomes part of. The default is one stop word.
 #[derive(Clone, Debug, Default)]
 pub struct Partial {
     pub query: Query,

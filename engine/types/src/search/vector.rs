@@ -11,13 +11,13 @@ use crate::error::{Error, Result, SqlState};
 use crate::{Text, Value};
 use std::fmt::Write;
 
-/// The last place in a document; later words have it too.
+/// The last position in a document. Later words get this position too.
 pub const MAX_PLACE: u16 = 0x3fff;
-/// The most positions that a word keeps.
+/// Maximum positions that a word keeps.
 pub const MAX_POSITIONS: usize = 256;
 const MAX_BYTES: usize = (1 << 20) - 1;
 
-/// The place of a word, from 1, with its weight in the upper two bits.
+/// The position of a word, from 1, with its weight in the upper two bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Position(u16);
 
@@ -102,7 +102,7 @@ impl VectorBuilder {
         positions.try_for_each(|position| self.push(word, Some(position)))
     }
 
-    /// The vector, with at most `most` positions for a word. A place that is given twice has the greater weight.
+    /// The vector, with at most `most` positions for a word. A position that is given twice has the greater weight.
     pub fn finish(mut self, most: usize) -> Result<Value> {
         let order = |position: &Option<Position>| position.map(|it| (it.place(), 3 - it.weight()));
         self.words.sort_unstable_by(|a, b| a.0.as_str().cmp(b.0.as_str()).then_with(|| order(&a.1).cmp(&order(&b.1))));

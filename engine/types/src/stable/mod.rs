@@ -36,8 +36,8 @@ pub mod cast {
         crate::can_cast(&from.into(), &to.into(), kind)
     }
 
-    /// Casts `value` of type `from` to `to`. Whether the cast is allowed at all is [`can_cast`]'s matter; a cast that does
-    /// not exist is SQLSTATE 42846. NULL stays NULL.
+    /// Casts `value` of type `from` to `to`. [`can_cast`] decides whether the cast is allowed; a cast that does not
+    /// exist is SQLSTATE 42846. NULL stays NULL.
     pub fn cast(value: &Value, from: &Type, to: &Type, kind: CastKind, ctx: &TypeContext) -> Result<Value> {
         crate::cast(value, &from.into(), &to.into(), kind, ctx)
     }
@@ -57,7 +57,7 @@ pub mod binary {
         crate::binary::encode_sized(value, &ty.into(), out);
     }
 
-    /// Reads a value of type `ty`; SQLSTATE 22P03 (or the type's own errors) for bytes that are none.
+    /// Reads a value of type `ty`; SQLSTATE 22P03 (or the type's own errors) for invalid bytes.
     pub fn decode(bytes: &[u8], ty: &Type) -> Result<Value> {
         crate::binary::decode(bytes, &ty.into())
     }

@@ -169,12 +169,12 @@ impl Type {
         self.inner().typmod()
     }
 
-    /// The same type with the modifier `typmod` in the form of [`Type::typmod`].
+    /// This type with the modifier `typmod` in the form of [`Type::typmod`].
     pub fn with_typmod(self, typmod: i32) -> Type {
         self.inner().with_typmod(typmod).into()
     }
 
-    /// The same type without modifiers.
+    /// This type without modifiers.
     pub fn without_modifiers(&self) -> Type {
         self.inner().without_modifiers().into()
     }

@@ -6,7 +6,8 @@
 //! ```text
 //!   'Ann'    ann 00 Ann 00          'ann'    ann 00 00
 //! ```
-//! So joins, groups, keys and arrays treat it rightly without knowing it. The type has a name only where its extension is installed.
+//! So joins, groups, keys and arrays handle it correctly without special code. The type has a name only where its
+//! extension is installed.
 
 use super::{BaseCast, BaseType};
 use crate::error::Result;

@@ -34,7 +34,7 @@ pub static INET: BaseType = BaseType {
     casts: CASTS,
 };
 
-/// A network: no bit is set behind its length.
+/// A network: no bit is set beyond its prefix length.
 pub static CIDR: BaseType = BaseType {
     oid: CIDR_OID,
     array_oid: 651,
@@ -123,12 +123,12 @@ impl Inet {
         if self.is_v6 { 128 } else { 32 }
     }
 
-    /// The bits of an address that lie behind the first `length`.
+    /// The bits of an address after the first `length`.
     pub fn bits_behind(self, length: u8) -> u128 {
         u128::MAX.checked_shr(128 - u32::from(self.width().saturating_sub(length))).unwrap_or(0)
     }
 
-    /// The same without the host's part.
+    /// The value without its host part.
     pub fn network(self) -> Inet {
         Inet { address: self.address & !self.bits_behind(self.length), ..self }
     }
@@ -164,7 +164,7 @@ impl Inet {
         (inet.length <= inet.width()).then_some(inet)
     }
 
-    /// Bytes at the end may be left out: of an `inet` those behind its length, of a `cidr` any.
+    /// Trailing bytes may be left out: for an `inet` those beyond its prefix length, for a `cidr` any.
     fn parse_v4(address: &str, length: Option<u8>, is_cidr: bool) -> Option<Inet> {
         let (mut bytes, mut given) = ([0; 4], 0);
         for part in address.split('.') {

@@ -57,7 +57,7 @@ pub struct BaseType {
     casts: &'static [BaseCast],
 }
 
-/// The number in parentheses behind the name of a type.
+/// The number in parentheses after the name of a type.
 struct Modifier {
     /// The modifier for a number as written.
     read: fn(i64) -> Result<i32>,
