@@ -179,7 +179,7 @@ impl IndexLayout {
         (!has_null || self.nulls_equal).then_some(UniqueKey { key, is_prefix: has_null || self.deferrable })
     }
 
-    /// Sets `key` to the key of a row in this index. For a secondary index, `suffix` holds the primary key columns.
+    /// Sets `key` to the key of a row in this index. For a secondary index, `suffix` is its encoded primary key.
     pub fn set_key(&self, key: &mut Vec<u8>, row: &[Value], suffix: &[u8]) {
         key.clear();
         key.extend_from_slice(&self.prefix);

@@ -24,8 +24,7 @@ use std::ops::Range;
 const READ_AHEAD: usize = 256;
 
 /// Like [`TableWriter::apply`], for new rows that are written as the clause says. `touched` has the keys of the rows
-/// that the
-/// statement has written.
+/// that the statement has written.
 pub async fn apply(
     context: &mut Context<'_>,
     writer: &mut TableWriter<'_>,

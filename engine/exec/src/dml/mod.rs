@@ -8,7 +8,7 @@
 //! * Every row meets the same steps in the same order (`writer.rs`), and leaves its events in one queue (`events.rs`).
 //! * Rows go in batches, one index after the other (`store.rs`). The source reads the statement's snapshot (`changed_rows.rs`).
 //! * Reads that a constraint depends on are validated at commit at every isolation level: by the write of the same key,
-//! or as promises.
+//!   or as promises.
 //!
 //! ```text
 //!   statements    insert.rs, conflict.rs, update.rs, delete.rs, merge.rs, parts.rs (WITH), changed_rows.rs

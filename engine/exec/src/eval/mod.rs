@@ -9,12 +9,15 @@
 //! ```text
 //!   env.rs               `Env`: parameters, outer rows, session facts, side effects
 //!   context.rs           `Context`: the transaction, and evaluation that may wait
-//!   operator_kernel.rs   binary operators          domain.rs      constraints of domains
-//!   kept.rs              cached sets and relations operands.rs    memory of intermediate values
+//!   operator_kernel.rs   binary operators
+//!   domain.rs            constraints of domains
+//!   kept.rs              cached sets and relations
+//!   operands.rs          memory of intermediate values
 //!   authority.rs         the role that code runs as
 //!   nesting.rs           state shared with called routines
 //!   in_use.rs            definitions that a called routine must not change
-//!   notice.rs            notices and warnings      profile.rs     EXPLAIN ANALYZE
+//!   notice.rs            notices and warnings
+//!   profile.rs           EXPLAIN ANALYZE
 //! ```
 //!
 //! Invariant: AND, OR, CASE and COALESCE evaluate left to right and stop when the result is known.

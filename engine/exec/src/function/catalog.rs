@@ -263,7 +263,7 @@ fn serial_sequence(call: &Call<'_>) -> Result<Value> {
     }))
 }
 
-/// The bytes of a value without compression: those of its type, or of its binary form behind a length.
+/// The bytes of a value without compression: those of its type, or of its binary form with a length.
 fn column_size(call: &Call<'_>) -> i32 {
     let (ty, mut bytes) = (call.arg_type(0), Vec::new());
     if ty.type_len() > 0 {

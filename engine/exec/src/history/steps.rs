@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// A table before and after a commit; `None` where it is not shown.
 pub(super) type Step = (Option<Placed>, Option<Placed>);
 
-/// Drops first, then changes, then new tables. Of tables that exchange their names, one is dropped and created anew.
+/// Drops first, then changes, then new tables. Of tables that exchange their names, one is dropped and recreated.
 pub(super) fn in_order(steps: impl Iterator<Item = Step>) -> Vec<Step> {
     let name = |placed: &Placed| (placed.schema.clone(), placed.table.name.clone());
     let (mut ordered, mut created, mut names, mut waiting) = (Vec::new(), Vec::new(), Vec::new(), BTreeMap::new());

@@ -1,8 +1,7 @@
 //! A stable external merge sort of pairs of bytes, by key.
 //!
 //! Pairs gather in one buffer. When that exceeds the share, it is sorted and written as a run of blocks. At the end the
-//! runs
-//! are merged: all at once if a block of each fits in memory, otherwise in passes.
+//! runs are merged: all at once if a block of each fits in memory, otherwise in passes.
 //!
 //! ```text
 //!   block    record*

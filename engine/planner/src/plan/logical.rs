@@ -348,8 +348,8 @@ impl Rel {
         exprs.into_iter().for_each(|expr| renumber(expr, new));
     }
 
-    /// The same rows, made as if they were asked for alone: no condition from above goes below, and what is volatile runs
-    /// once for each of them.
+    /// Wraps a relation in an optimization fence: no condition from above is pushed below, and volatile calls run
+    /// once for each of its rows.
     pub fn fence(input: Rel) -> Rel {
         Rel::Limit { input: Box::new(input), limit: None, offset: None, ties: Vec::new() }
     }

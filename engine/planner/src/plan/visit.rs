@@ -111,7 +111,7 @@ impl Scan {
 }
 
 impl Plan {
-    /// The same operators with values where EXPLAIN would show parameters. It still needs the values to run.
+    /// A copy with values where EXPLAIN would show parameters. It still needs the values to run.
     pub fn with_values(&self, values: &[Value], evaluator: &dyn Evaluate) -> Plan {
         self.room.provide(|| {
             let mut plan = self.clone();

@@ -12,8 +12,8 @@ use quorate_txn::{Columns, Page, Scan};
 use quorate_types::error::Result;
 use std::collections::VecDeque;
 
-/// Reads `first` together with up to `width - 1` of the spans behind it, until the page has `entries` pairs. The page's `resume`
-/// is that of its last span, and `width` becomes that of the next batch.
+/// Reads `first` together with up to `width - 1` of the spans after it, until the page has `entries` pairs. The page's
+/// `resume` is that of its last span, and `width` becomes that of the next batch.
 pub async fn read_spans(
     first: Scan,
     behind: &mut VecDeque<Span>,

@@ -3,7 +3,7 @@
 //! ```text
 //!   rows      . . a b c | d e . .      the frame is a..e
 //!   front         abc bc c             one state for each row before the cut, from that row to the cut
-//!   back                  de           one state for the rows behind it
+//!   back                  de           one state for the rows after the cut
 //! ```
 //! A row enters at the back and leaves from the front; the value merges two states. When the front is used up, the cut moves to
 //! the end of the frame. Nothing is ever subtracted, so sums of floats do not drift.

@@ -254,7 +254,7 @@ impl Binder<'_> {
     fn is_descending(&self, operator: &ast::ObjectName, span: Span) -> Result<bool> {
         let symbol = name_parts(operator)?.pop().unwrap_or_default();
         match symbol.as_str() {
-            // Those with tildes compare texts by their bytes, as we always do.
+            // Operators with tildes compare texts by their bytes, as we always do.
             "<" | "~<~" => Ok(false),
             ">" | "~>~" => Ok(true),
             _ => {

@@ -57,9 +57,9 @@ impl Guarded {
 
 /// The conditions of the policies for one command.
 struct Conditions {
-    /// Those of the permissive policies, joined by OR.
+    /// The conditions of the permissive policies, joined by OR.
     permissive: Expr,
-    /// With the names of their policies.
+    /// The conditions of the restrictive policies, with their names.
     restrictive: Vec<(String, Expr)>,
 }
 

@@ -76,7 +76,7 @@ impl Lateral {
         can_open(&self.right).then_some(Change::Open)
     }
 
-    /// The same rows after a step.
+    /// The equivalent relation after one rewrite step.
     pub(super) fn changed(self, change: Change) -> Rel {
         let Lateral { left, right, kind, on } = self;
         let lateral = !matches!(change, Change::Plain);

@@ -63,7 +63,7 @@ impl Planner {
         let conjuncts = self.lift_constants(conjuncts)?;
         let TableSource { table, columns, .. } = &source;
         let holds = |conjunct: &Expr| !is_known_not_null(conjunct, table, columns);
-        // A scan filters whole pages, but a call with effects must not reach the rows behind a limit.
+        // A scan filters whole pages, but a call with effects must not reach the rows beyond a limit.
         let is_later = |conjunct: &Expr| has_subquery(conjunct) || want.limit.is_some() && conjunct.is_volatile();
         let (later, own): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().filter(holds).partition(is_later);
         let needed = Want::columns(want.columns.clone()).and_exprs(&later).columns;

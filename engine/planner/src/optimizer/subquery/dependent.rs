@@ -39,7 +39,7 @@ struct Pushed {
     rel: Rel,
     /// The number of the outer values that a row belongs to.
     number: Col,
-    /// Those values, if the rows still have them.
+    /// The outer values, if the rows still have them.
     values: Option<Vec<Col>>,
     /// Whether the rows of one number are adjacent.
     is_grouped: bool,
@@ -55,7 +55,7 @@ impl Pushed {
         Pushed { rel, number, values: None, is_grouped: false }
     }
 
-    /// The same rows, with those of one number made adjacent.
+    /// Makes the rows of each number adjacent.
     fn grouped(self) -> Pushed {
         if self.is_grouped {
             return self;
@@ -288,7 +288,7 @@ impl<'p> Pushdown<'p> {
         Pushed { rel: Rel::OuterValues { columns, rows: self.rows }, number, values: Some(values), is_grouped: false }
     }
 
-    /// The same rows with their outer values, which groups and set operations leave out.
+    /// Adds the outer values back to the rows, since groups and set operations leave them out.
     fn with_values(&mut self, pushed: Pushed) -> Pushed {
         if pushed.values.is_some() {
             return pushed;

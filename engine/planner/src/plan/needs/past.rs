@@ -24,8 +24,7 @@ struct Versions<'c> {
 
 impl Needs {
     /// Like [`Needs::check`], for a plan that was made with `then`. The catalog `now` has the dropped objects of `then`
-    /// with their
-    /// last rights. `is_as_of`: the statement has asked for the past.
+    /// with their last rights. `is_as_of`: the statement has asked for the past.
     ///
     /// # Errors
     /// 42501, or 40001 if a new transaction would be planned with a view that the role may read.
