@@ -1,4 +1,4 @@
-//! The command line: what was typed, as data; and what happens at the end.
+//! The command line: its parsed form, the dispatch to a command, and the exit.
 
 use crate::command::{self, backup, bench, changes, cluster, completions, console, demo, import, sql, start, version};
 use crate::exit::{Exit, Failure};
@@ -30,13 +30,13 @@ pub struct Global {
     /// When to use colours
     #[arg(long, global = true, value_enum, default_value_t, env = "QUORATE_COLOR", hide_env = true)]
     pub color: ColorChoice,
-    /// Less on standard error, no tags among results
+    /// Fewer messages, and no command tags in results
     #[arg(short, long, global = true)]
     pub quiet: bool,
     /// More log lines (-vv: even more)
     #[arg(short, long, global = true, action = ArgAction::Count)]
     pub verbose: u8,
-    /// Form of log lines
+    /// Format of log lines
     #[arg(long, global = true, value_enum, default_value_t, hide_short_help = true, env = "QUORATE_LOG_FORMAT")]
     pub log_format: LogFormat,
 }
@@ -47,15 +47,15 @@ enum Command {
     Sql(sql::SqlArgs),
     /// Run a node; an empty directory becomes a new cluster
     Start(start::StartArgs),
-    /// A cluster in this process to play with, and a shell
+    /// Start a demo cluster in this process, with a shell
     Demo(demo::DemoArgs),
-    /// Look at a cluster, let nodes join and leave
+    /// Inspect a cluster, add and remove nodes
     Cluster(cluster::ClusterArgs),
     /// Back up, once or continuously; list, verify and expire backups
     Backup(backup::BackupArgs),
-    /// Bring a cluster, a database or a table back from a backup
+    /// Restore a cluster, a database or a table from a backup
     Restore(backup::restore::RestoreArgs),
-    /// Move a database of SQLite in
+    /// Import a SQLite database
     Import(import::ImportArgs),
     /// Compare indexes with rows, and replicas with each other
     Check(backup::check::CheckArgs),
@@ -63,21 +63,21 @@ enum Command {
     Console(console::ConsoleArgs),
     /// Follow the changes of a database, as JSON lines
     Changes(changes::ChangesArgs),
-    /// Measure and check
+    /// Run a benchmark and check its results
     Bench(bench::BenchArgs),
     /// Print the completions for a shell
     Completions(completions::CompletionsArgs),
-    /// Print the release
+    /// Print the version
     Version(version::VersionArgs),
 }
 
 impl Command {
-    /// What is logged unless `QUORATE_LOG` says otherwise.
+    /// The log level, unless `QUORATE_LOG` sets one.
     fn log_level(&self, global: &Global) -> &'static str {
         match (self, global.verbose, global.quiet) {
             (_, 0, true) => "error",
             (Command::Start(_), 0, _) => "info",
-            // What a cluster in this process does is the business of its commands.
+            // A cluster in this process logs little: its command reports what matters.
             (_, 0, _) => {
                 "warn,raft_engine=error,quorate=error,quorate_net=error,quorate_storage=error,quorate_txn=error"
             }
@@ -128,7 +128,7 @@ pub fn run() -> ExitCode {
     }
 }
 
-/// Help and version succeed; everything else about the command line is 2.
+/// Prints clap's output. `--help` and `--version` exit with 0, usage errors with 2.
 fn usage(error: &clap::Error) -> ExitCode {
     if let Err(failed) = error.print() {
         tracing::debug!(error = %failed, "the message was not written");

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use toml::{Table, Value};
 
 const NAME: &str = "quorate.toml";
-/// Flags that decide about one start, and would be a danger in a file.
+/// Flags that apply to one start only, and would be dangerous in a file.
 const ONLY_AS_FLAGS: [&str; 4] = ["config", "help", "new", "trust-loopback"];
 
 /// The command line, with the keys of the file if the command is `start` and has one.
@@ -80,7 +80,7 @@ fn error_of(command: &Command, word: &str) -> Option<clap::Error> {
     command.clone().try_get_matches_from(["quorate", "start", word, "DIR"]).err()
 }
 
-/// Why a flag's value is invalid, if it is.
+/// The error message for a flag's value; `None` if it is valid.
 fn refusal(command: &Command, word: &str) -> Option<String> {
     use clap::error::ErrorKind::{InvalidValue, ValueValidation};
     let error = error_of(command, word).filter(|error| matches!(error.kind(), InvalidValue | ValueValidation))?;

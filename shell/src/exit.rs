@@ -85,14 +85,14 @@ impl From<Exit> for ExitCode {
     }
 }
 
-/// Why a command could not do its work. What is empty in `message` has been told already.
+/// The failure of a command. An empty `message` means that the error has been printed already.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// How the program ends.
+    /// The exit code.
     pub exit: Exit,
     /// One sentence; empty if the user has seen the reason.
     pub message: String,
-    /// What to do about it.
+    /// Advice for the user.
     pub hint: Option<String>,
 }
 
@@ -107,7 +107,7 @@ impl Failure {
         Failure::new(exit, "")
     }
 
-    /// A node stopped itself while it ran.
+    /// The failure of a node that stopped itself while it ran.
     pub fn of_stop(error: &quorate::error::Error) -> Failure {
         let mut failure = Failure::of_start(error);
         failure.message = format!("the node stopped itself: {}", failure.message);
@@ -126,7 +126,7 @@ impl Failure {
         self
     }
 
-    /// A node did not start.
+    /// The failure of a node that did not start.
     pub fn of_start(error: &quorate::error::Error) -> Failure {
         let mut failure = Failure::new(Exit::of_start(error), error.message());
         failure.hint = error.hint().map(str::to_owned);
@@ -150,10 +150,10 @@ impl fmt::Display for Failure {
 impl std::error::Error for Failure {}
 
 impl From<std::io::Error> for Failure {
-    /// Standard output or a file refused.
+    /// The failure of a write to standard output or a file.
     fn from(error: std::io::Error) -> Failure {
         match error.kind() {
-            // The reader of a pipe has seen enough (`| head`).
+            // The reader of a pipe has closed it (`| head`).
             std::io::ErrorKind::BrokenPipe => Failure::told(Exit::Failed),
             std::io::ErrorKind::StorageFull => Failure::new(Exit::DiskFull, error.to_string()),
             _ => Failure::new(Exit::Failed, error.to_string()),

@@ -13,7 +13,7 @@
 //!
 //! Invariant: nothing below this crate reads the environment or the command line.
 //! Invariant: every way out of the program has one of the codes of [`exit`].
-//! Invariant: nothing asks back unless a person is there to answer.
+//! Invariant: the command asks questions only in an interactive session.
 
 pub mod cli;
 pub mod client;

@@ -1,4 +1,4 @@
-//! Log lines on standard error: what they say is the libraries' business, how loud they are is decided here.
+//! Writes the libraries' log lines to standard error, and chooses their level and format.
 
 use crate::terminal::Terminal;
 use std::io::{Result, Stderr, Write};
@@ -7,22 +7,22 @@ use tracing_subscriber::EnvFilter;
 /// Lines for people, or one JSON object per line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
 pub enum LogFormat {
-    /// For people on a terminal, JSON otherwise.
+    /// Text on a terminal, JSON otherwise.
     #[default]
     Auto,
-    /// For people.
+    /// Human-readable text.
     Text,
-    /// For programs.
+    /// One JSON object per line.
     Json,
 }
 
-/// Libraries whose INFO lines tell of their insides, which is noise in a node's log.
+/// Libraries whose INFO lines are about their internals, which is noise in a node's log.
 const QUIET: [&str; 6] = ["fjall", "lsm_tree", "raft", "quinn", "quinn_proto", "rustls"];
-/// A library that warns of the torn end that every crash leaves in its log. What is damaged there, the store finds itself.
+/// Hides the warning about a torn end of the Raft log, which every crash leaves. The store detects real damage itself.
 const ANXIOUS: &str = "raft_engine=error";
 
-/// Standard error, as far as it takes anything. A log whose disk is full loses lines; the writing thread goes on, where the
-/// subscriber would panic in the middle of a task.
+/// A writer to standard error that ignores errors. If the log's disk is full, lines are lost; otherwise the subscriber
+/// would panic in the middle of a task.
 struct Patient(Stderr);
 
 impl Write for Patient {
@@ -36,7 +36,7 @@ impl Write for Patient {
     }
 }
 
-/// The filter of a level: its lines and louder ones, but of the libraries only warnings or errors.
+/// A filter for `level` and above, which passes only warnings or errors of the noisy libraries.
 fn filter_of(level: &str) -> EnvFilter {
     let text = match level {
         "info" => QUIET.iter().fold(format!("{level},{ANXIOUS}"), |text, target| format!("{text},{target}=warn")),
@@ -46,7 +46,7 @@ fn filter_of(level: &str) -> EnvFilter {
     EnvFilter::new(text)
 }
 
-/// Sends log lines to standard error: those of `QUORATE_LOG` if it is set, else those of `default` and louder.
+/// Sends log lines to standard error, filtered by `QUORATE_LOG` if it is set, else at `default` and above.
 pub fn start(default: &str, filter: Option<&str>, format: LogFormat, terminal: &Terminal) {
     let filter = match filter {
         Some(text) => EnvFilter::new(text),

@@ -12,9 +12,10 @@ fn main() -> std::process::ExitCode {
     quorate_cli::run()
 }
 
-/// Memory goes back to the system in whole huge pages: smaller pieces split them, and lookups in the caches then miss the TLB. It stays
-/// for ten seconds first: the system clears each page that it hands out again, and large statements need much of it by turns.
-/// `MIMALLOC_ALLOW_THP` and `MIMALLOC_PURGE_DELAY` in the environment take precedence.
+/// Makes the allocator return memory to the system in whole huge pages, because splitting them causes TLB misses in the
+/// caches. It waits ten seconds first, because the system zeroes each page that it hands out again, and large
+/// statements allocate and free much memory repeatedly. `MIMALLOC_ALLOW_THP` and `MIMALLOC_PURGE_DELAY` in the
+/// environment take precedence.
 #[expect(unsafe_code, reason = "mimalloc's options have no safe wrapper")]
 fn tune_allocator() {
     const PURGE_WHOLE_PAGES: std::ffi::c_long = 2;

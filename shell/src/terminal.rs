@@ -1,11 +1,10 @@
-//! What stands at the other end of standard input and output: a person, or a program.
+//! Detects whether the standard streams are terminals.
 
 use clap::ValueEnum;
 use std::fmt::Display;
 use std::io::{IsTerminal, Write};
 
-/// Tells a person something on standard error. Where nothing can be written there (a full disk, a closed pipe), the text is lost,
-/// and the work goes on.
+/// Prints a message on standard error. Write errors (a full disk, a closed pipe) are ignored, so that the work goes on.
 pub fn tell(text: impl Display) {
     drop(writeln!(std::io::stderr(), "{text}"));
 }
@@ -22,20 +21,20 @@ pub enum ColorChoice {
     Never,
 }
 
-/// The surroundings of a command.
+/// The properties of a command's standard streams.
 #[derive(Clone, Copy, Debug)]
 pub struct Terminal {
-    /// Whether a person types.
+    /// Whether standard input is a terminal.
     pub stdin: bool,
-    /// Whether a person reads results.
+    /// Whether standard output is a terminal.
     pub stdout: bool,
-    /// Whether a person reads messages.
+    /// Whether standard error is a terminal.
     pub stderr: bool,
     choice: ColorChoice,
 }
 
 impl Terminal {
-    /// Looks at this process.
+    /// Inspects the streams of this process.
     pub fn detect(choice: ColorChoice) -> Terminal {
         Terminal {
             stdin: std::io::stdin().is_terminal(),

@@ -1,4 +1,4 @@
-//! What a TARGET of the command line means.
+//! The TARGET argument of a command: memory, a directory or a server.
 
 use super::conninfo::is_conninfo;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ pub enum Address {
 }
 
 impl Address {
-    /// Reads a target; none means memory. A directory that exists is one, whatever its name.
+    /// Parses a target; `None` means memory. An existing directory is a directory, even if its name looks like a URL.
     pub fn parse(target: Option<&str>) -> Address {
         match target {
             None => Address::Memory,

@@ -35,7 +35,7 @@ const KEYWORDS: [(&str, &str); 41] = [
     ("sslrootcert", "PGSSLROOTCERT"),
     ("ssl_min_protocol_version", "PGSSLMINPROTOCOLVERSION"),
     ("ssl_max_protocol_version", "PGSSLMAXPROTOCOLVERSION"),
-    // Refused where they demand something.
+    // Refused if their value demands something that the shell cannot do.
     ("sslcertmode", "PGSSLCERTMODE"),
     ("sslcrl", "PGSSLCRL"),
     ("sslcrldir", "PGSSLCRLDIR"),
@@ -70,7 +70,7 @@ fn keyword(word: &str) -> Option<&'static str> {
     KEYWORDS.iter().map(|(keyword, _)| *keyword).find(|keyword| *keyword == word)
 }
 
-/// Whether the text is meant as a connection string, be it a faulty one.
+/// Whether the text is meant as a connection string, even a malformed one.
 pub(super) fn is_conninfo(text: &str) -> bool {
     let mut before_signs = text.split('=').rev().skip(1);
     text.contains("://") || before_signs.any(|part| part.split_whitespace().last().and_then(keyword).is_some())
@@ -104,7 +104,7 @@ impl Conninfo {
         self.0.get(keyword).map(String::as_str).filter(|value| !value.is_empty())
     }
 
-    /// The meaning of a value that is one of a few words.
+    /// Maps the value of `keyword` to one of `words`.
     pub(super) fn choice<T: Copy>(&self, keyword: &str, words: &[(&str, T)]) -> Result<Option<T>, String> {
         let Some(value) = self.get(keyword) else { return Ok(None) };
         let found = words.iter().find(|(word, _)| *word == value).map(|(_, meaning)| Some(*meaning));
@@ -173,12 +173,12 @@ impl Conninfo {
     }
 }
 
-/// The file that is named, or else that of this name in the home directory.
+/// The named file, or else the file `name` in the home directory.
 pub(super) fn file_at_home(named: Option<String>, name: &str, environment: Environment<'_>) -> Option<PathBuf> {
     named.map(PathBuf::from).or_else(|| Some(PathBuf::from(environment("HOME")?).join(name)))
 }
 
-/// The value at the start of `text`, and what is behind it.
+/// Splits `text` into its first value and the rest.
 fn value_of(text: &str) -> Result<(String, &str), String> {
     let quoted = text.strip_prefix('\'');
     let (mut value, mut chars) = (String::new(), quoted.unwrap_or(text).chars());
@@ -195,7 +195,8 @@ fn value_of(text: &str) -> Result<(String, &str), String> {
     Ok((value, chars.as_str()))
 }
 
-/// `user:password`, and what is behind its `@`. A password may hold a raw `@` or `/`, although it should be encoded.
+/// Splits a URL into `user:password` and the part after the `@`. A password may hold a raw `@` or `/`, although it
+/// should be encoded.
 fn split_login(url: &str) -> (&str, &str) {
     let before = |end: char| url.split(end).next().unwrap_or(url);
     let at = before('?').rfind('@').or_else(|| before('/').rfind('@'));

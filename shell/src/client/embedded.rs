@@ -18,7 +18,7 @@ const DATABASE: &str = "postgres";
 pub trait GatewaySource: Send + Sync {
     /// The node to use now; none if no node runs.
     fn gateway(&self) -> Option<Arc<Gateway>>;
-    /// The target for people.
+    /// A description of the target, for messages.
     fn describe(&self) -> String;
 }
 
@@ -64,7 +64,7 @@ impl Embedded {
         Ok(Embedded { session, copy: None, database: database.to_owned(), closed: false })
     }
 
-    /// The same as a [`Connector`] returns it.
+    /// Starts a session, boxed as a [`Connector`] returns it.
     pub(crate) async fn connect(
         gateway: Arc<Gateway>,
         database: Option<&str>,

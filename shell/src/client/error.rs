@@ -3,12 +3,12 @@
 use crate::exit::{Exit, Failure};
 use std::io;
 
-/// What kind of failure it is, by what the shell does next.
+/// The kind of a failure, which decides how the shell continues.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ErrorKind {
     /// The database refused the statement; the session goes on.
     Statement,
-    /// The session is gone, or never came to be.
+    /// The connection was lost, or could not be made.
     Connection,
     /// The results could not be written: give up.
     Output,
@@ -17,21 +17,22 @@ pub enum ErrorKind {
 /// An error of a statement or of a connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SqlError {
-    /// What the shell does next.
+    /// Decides how the shell continues.
     pub kind: ErrorKind,
     /// `ERROR`, `FATAL`, `PANIC`.
     pub severity: String,
     /// PostgreSQL's code.
     pub sqlstate: Option<String>,
-    /// One line.
+    /// The primary message, in one line.
     pub message: String,
-    /// Facts beyond it.
+    /// PostgreSQL's DETAIL.
     pub detail: Option<String>,
     /// A suggestion.
     pub hint: Option<String>,
-    /// Bytes of the statement that are to blame; empty if only the start is known.
+    /// Byte range of the error in the statement; empty if only the start is known.
     pub span: Option<(usize, usize)>,
-    /// The text that `span` counts in, where that differs from the input: variables were put in, or a command made it.
+    /// The text that `span` refers to, if it differs from the input because variables were substituted or a command
+    /// generated it.
     pub statement: Option<String>,
     /// Where it happened, such as the line and column of a COPY.
     pub context: Option<String>,
@@ -139,7 +140,7 @@ impl SqlError {
         matches!(self.sqlstate.as_deref(), Some("40003" | "08007"))
     }
 
-    /// How the program ends if this error ends it.
+    /// The exit code, if this error ends the program.
     pub fn exit(&self) -> Exit {
         match self.kind {
             ErrorKind::Connection => match Exit::of_statement(self.sqlstate.as_deref(), &self.message) {
@@ -161,7 +162,7 @@ impl From<SqlError> for Failure {
     }
 }
 
-/// Bytes of `sql` for a position that counts characters from 1: up to the end of the word or symbol there.
+/// Converts an error position (characters, from 1) into the byte range of the word or symbol there.
 fn span_of(sql: &str, position: usize) -> Option<(usize, usize)> {
     let (start, first) = sql.char_indices().nth(position.checked_sub(1)?)?;
     let is_word = |c: char| c.is_alphanumeric() || c == '_' || c == '.';

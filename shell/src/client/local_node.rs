@@ -16,7 +16,7 @@ use std::time::Duration;
 const NAME: &str = "quorate.addr";
 /// The file of a data directory that is locked while it is open, and names the process.
 const LOCK: &str = "LOCK";
-/// Long enough for loopback, short enough not to be felt.
+/// Time limit for connecting to the node: enough for loopback, too short for a user to notice.
 const KNOCK: Duration = Duration::from_millis(500);
 
 /// The file, owned by the node that wrote it; removed when dropped.
@@ -26,7 +26,7 @@ pub struct NodeFile {
 }
 
 impl NodeFile {
-    /// Says that a node of this process listens at `sql`.
+    /// Writes the file, which records that this process listens at `sql`.
     pub fn write(directory: &Path, sql: SocketAddr) -> io::Result<NodeFile> {
         // The client is on this machine.
         let sql = match sql.ip() {

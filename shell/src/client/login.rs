@@ -129,7 +129,7 @@ impl<'a> Login<'a> {
         Ok(Stage::Scram(Box::new(scram)))
     }
 
-    /// The password, if this method may have it.
+    /// The password, if the connection string allows sending it by this method.
     fn password(&self, method: &str, is_bound: bool) -> Result<&[u8], SqlError> {
         self.demands.allow(method, is_bound)?;
         self.password.as_deref().ok_or_else(|| {

@@ -42,14 +42,14 @@ use std::io;
 /// One row: text as the server writes it; none for NULL.
 pub type Row = Vec<Option<String>>;
 
-/// A message beside the results.
+/// A notice or notification from the server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
     /// `NOTICE`, `WARNING`, ...
     pub severity: String,
-    /// One line.
+    /// The primary message, in one line.
     pub message: String,
-    /// Facts beyond it.
+    /// PostgreSQL's DETAIL.
     pub detail: Option<String>,
     /// A suggestion.
     pub hint: Option<String>,
@@ -78,7 +78,7 @@ pub trait Receive: Send {
     fn notice(&mut self, notice: Notice) -> io::Result<()>;
 }
 
-/// What the connection waits for after a statement.
+/// The input that the connection expects after a statement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub enum Flow {
@@ -88,21 +88,21 @@ pub enum Flow {
     CopyIn,
 }
 
-/// Where the session stands, as the prompt shows it.
+/// The transaction status of the session, as the prompt shows it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Status {
     /// Outside of a transaction block.
     #[default]
     Idle,
-    /// Inside of one.
+    /// Inside a transaction block.
     Open,
-    /// Inside of one that failed.
+    /// Inside a transaction block that has failed.
     Failed,
     /// A commit has an unknown outcome.
     Unknown,
 }
 
-/// Cancels what a connection runs.
+/// Cancels the running statement of a connection.
 #[derive(Clone, Debug)]
 pub enum Canceller {
     /// In this process.
@@ -112,7 +112,7 @@ pub enum Canceller {
 }
 
 impl Canceller {
-    /// Asks; the statement then fails with 57014.
+    /// Requests the cancellation; the statement then fails with 57014.
     pub async fn cancel(&self) {
         match self {
             Canceller::Local(handle) => handle.cancel(),
@@ -132,9 +132,9 @@ pub trait Connection: Send {
     async fn copy_done(&mut self, out: &mut dyn Receive) -> Result<Flow, SqlError>;
     /// Gives the COPY up.
     async fn copy_fail(&mut self, reason: &str) -> Result<(), SqlError>;
-    /// Where the session stands.
+    /// The transaction status.
     fn status(&self) -> Status;
-    /// Cancels what runs, from another task.
+    /// A handle with which another task can cancel the running statement.
     fn canceller(&self) -> Canceller;
     /// The number by which the server knows the session.
     fn process_id(&self) -> i32;
@@ -144,7 +144,7 @@ pub trait Connection: Send {
     fn database(&self) -> &str;
     /// The role of the session.
     fn user(&self) -> &str;
-    /// Ends the session in good order.
+    /// Closes the session gracefully.
     async fn close(&mut self);
 }
 
@@ -153,11 +153,11 @@ pub trait Connection: Send {
 pub trait Connector: Send + Sync {
     /// A new session with `database`, or with the one of the target.
     async fn connect(&self, database: Option<&str>) -> Result<Box<dyn Connection>, SqlError>;
-    /// The target for people: `in memory`, `./bank`, `127.0.0.1:7432`.
+    /// A description of the target, for messages: `in memory`, `./bank`, `127.0.0.1:7432`.
     fn describe(&self) -> String;
 }
 
-/// Rows of a query that is small.
+/// Runs a query and collects its rows in memory.
 pub async fn fetch(connection: &mut dyn Connection, sql: &str) -> Result<Vec<Row>, SqlError> {
     let mut rows = Rows::default();
     match connection.run(sql, &mut rows).await? {

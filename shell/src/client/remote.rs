@@ -13,7 +13,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::net::TcpStream;
 
-/// Longer than a server waits for a quorum twice, for its certificate and for the login, so that its explanation arrives.
+/// Exceeds two of the server's waits for a quorum (for its certificate and for the login), so that the server's own
+/// error arrives.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 const DEFAULT_PORT: u16 = 7432;
 
@@ -25,10 +26,10 @@ pub struct RemoteConnector {
     database: String,
     /// Further parameters of the startup message.
     parameters: Vec<(&'static str, String)>,
-    /// Given, or typed when the server asked for it. Held for moments only.
+    /// The password from the connection string or the prompt. The lock is held only briefly.
     password: Arc<Mutex<Option<Vec<u8>>>>,
     password_file: Option<PathBuf>,
-    /// Whether there is a terminal to ask for it.
+    /// Whether a terminal is available to prompt for the password.
     asks: bool,
     tls: Tls,
     demands: Demands,

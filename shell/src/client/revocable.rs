@@ -21,7 +21,7 @@ pub(crate) struct Sessions {
 }
 
 impl Sessions {
-    /// The same session, until [`Sessions::revoke`].
+    /// Wraps a session so that [`Sessions::revoke`] ends it.
     pub(crate) async fn adopt(&self, connection: Box<dyn Connection>) -> Box<dyn Connection> {
         let revocable = Revocable {
             revoked: self.revoked.clone(),
@@ -49,7 +49,7 @@ impl Sessions {
     }
 }
 
-/// A session, with copies of what can be asked of it without waiting.
+/// A session, with cached copies of its state for the methods that cannot wait for the lock.
 struct Revocable {
     slot: Arc<Slot>,
     revoked: CancellationToken,

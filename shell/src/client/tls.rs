@@ -1,4 +1,4 @@
-//! TLS to a server, as the connection string wants it. The words are libpq's:
+//! TLS to a server, configured by libpq's keywords:
 //!
 //! ```text
 //!   sslmode                 the server has no TLS    its authority          its name
@@ -108,7 +108,7 @@ impl Tls {
         self.mode >= Mode::Require
     }
 
-    /// Shakes hands with the server `host`, if that is wanted and possible.
+    /// Performs the TLS handshake with `host`, if the mode asks for TLS and the server offers it.
     pub(super) async fn secure(&self, mut socket: TcpStream, host: &str) -> Result<Secured, SqlError> {
         let broken = |error: std::io::Error| SqlError::connection(format!("no TLS connection to {host}: {error}"));
         if self.mode == Mode::Disable {
@@ -120,7 +120,7 @@ impl Tls {
             socket.write_all(&request).await.map_err(broken)?;
             match socket.read_u8().await.map_err(broken)? {
                 b'S' => {}
-                // Its text is not authenticated.
+                // The error's text is not authenticated, so it is not shown.
                 b'E' => return Err(SqlError::connection(format!("{host} answers the question for TLS with an error"))),
                 _ if self.mode == Mode::Prefer => return Ok(Secured { stream: Either::Left(socket), binding: None }),
                 _ => return Err(SqlError::connection(format!("{host} does not offer TLS, which sslmode asks for"))),
@@ -195,7 +195,7 @@ fn hash_of(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
     Some(digest(algorithm, certificate).as_ref().to_vec())
 }
 
-/// Accepts what the mode lets through.
+/// Verifies the server's certificate as far as `sslmode` demands.
 #[derive(Debug)]
 struct Verifier {
     provider: Arc<CryptoProvider>,

@@ -19,7 +19,7 @@ use std::io;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
-/// What a second connection needs to cancel a statement.
+/// The data that a second connection needs to cancel a statement.
 #[derive(Clone, Debug)]
 pub struct CancelKey {
     place: String,
@@ -100,13 +100,13 @@ impl Wire {
         }
     }
 
-    /// Sends what was written and passes the answers on, up to ReadyForQuery or a COPY that wants data.
+    /// Flushes the outgoing messages and passes the replies to `out`, up to ReadyForQuery or a COPY that wants data.
     async fn exchange(&mut self, out: &mut dyn Receive) -> Result<Flow, SqlError> {
         self.token = None;
         let done = self.try_exchange(out).await;
         let Err(error) = done else { return done };
         self.closed |= error.kind == super::ErrorKind::Connection;
-        // Without a token, no COMMIT was begun, and an error of the COMMIT itself says what is known.
+        // Without a token, no COMMIT has begun. An error that the server sent for the COMMIT already tells the outcome.
         Err(match self.token.take().filter(|_| self.closed) {
             Some(token) => error.with_hint(format!("Find out how it ended: SELECT quorate.txn_status('{token}')")),
             None => error,

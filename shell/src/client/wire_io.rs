@@ -15,7 +15,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 use tokio_util::either::Either;
 
-/// The most that one message may hold.
+/// Maximum size of a message, in bytes.
 const MAX_MESSAGE: usize = 1 << 30;
 
 /// A socket, perhaps with TLS around it.
@@ -26,7 +26,7 @@ pub(super) type Stream = Either<TcpStream, Box<TlsStream<TcpStream>>>;
 pub(super) struct Channel {
     socket: Stream,
     incoming: BytesMut,
-    /// What [`Channel::flush`] sends.
+    /// Buffered messages, until [`Channel::flush`] sends them.
     pub(super) outgoing: BytesMut,
 }
 
@@ -42,7 +42,7 @@ impl Channel {
         Channel { socket, incoming: BytesMut::with_capacity(16 << 10), outgoing: BytesMut::new() }
     }
 
-    /// Sends what was written.
+    /// Sends the buffered messages.
     pub(super) async fn flush(&mut self) -> io::Result<()> {
         self.socket.write_all(&self.outgoing).await?;
         self.outgoing.clear();
@@ -81,7 +81,7 @@ fn broken(why: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("the server does not speak the protocol: {why}"))
 }
 
-/// What is left of a message.
+/// The unread part of a message.
 #[derive(Debug)]
 pub(super) struct Body(Bytes);
 
@@ -109,7 +109,7 @@ impl Body {
         self.0
     }
 
-    /// What has not been read yet, without taking it.
+    /// The unread bytes, without consuming them.
     pub(super) fn bytes_left(&self) -> Bytes {
         self.0.clone()
     }

@@ -1,7 +1,7 @@
 //! `quorate changes`: the feed of changes as JSON lines, and its named cursors.
 //!
-//! The lines of a transaction are kept until its end is known, so a lost connection is made again without a repeated line. A
-//! cursor moves only over what has been flushed.
+//! A transaction's lines are buffered until its end, so that a reconnect repeats no line. A cursor advances only past
+//! lines that have been flushed.
 
 use super::sql::Opened;
 use super::{Context, runtime};
@@ -23,7 +23,7 @@ Examples:
   quorate changes ./n1 --create-cursor search    remember a position in the cluster
   quorate changes ./n1 --cursor search           go on from there, and move it";
 
-/// Bytes of a transaction's lines beyond which they are written before its end is known.
+/// Buffer limit in bytes. A larger transaction's lines are written before its end is known.
 const MOST_KEPT: usize = 16 << 20;
 /// How often a cursor is moved while changes flow, and while none do.
 const ADVANCE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(10));
@@ -42,13 +42,13 @@ pub struct ChangesArgs {
     /// Begin after this commit ID; now if left out
     #[arg(long, value_name = "ID")]
     after: Option<u64>,
-    /// Begin at a named cursor, and move it along
+    /// Begin at a named cursor, and advance it
     #[arg(long, value_name = "NAME", group = "action", conflicts_with = "after")]
     cursor: Option<String>,
     /// Only the changes of this table
     #[arg(long, value_name = "NAME")]
     table: Option<String>,
-    /// Leave once the feed has caught up
+    /// Exit once the feed has caught up
     #[arg(long)]
     once: bool,
     /// Make a cursor, at --after or now
@@ -162,7 +162,7 @@ async fn beginning(connection: &mut dyn Connection, args: &ChangesArgs) -> Resul
 struct Feed<'a> {
     args: &'a ChangesArgs,
     lines: Lines,
-    /// Where the cursor stands, and since when.
+    /// The cursor's stored position, and when it was stored.
     stored: u64,
     advanced: Instant,
 }
@@ -237,13 +237,13 @@ fn is_passing(error: &SqlError) -> bool {
 /// Writes the rows of `quorate.changes` as lines.
 #[derive(Default)]
 struct Lines {
-    /// Every commit up to it has been written.
+    /// Every commit up to this ID has been written.
     position: u64,
     last_commit: u64,
     /// The ID of the transaction under way, and the beginning of each of its lines.
     open: Option<(u64, String)>,
     kept: Vec<u8>,
-    /// A part of it has been written.
+    /// Whether a part of the open transaction has been written already.
     is_cut: bool,
 }
 

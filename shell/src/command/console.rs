@@ -46,7 +46,7 @@ pub fn run(context: &Context, ConsoleArgs { dir }: &ConsoleArgs) -> Result<(), F
 pub(super) struct KeyFile(PathBuf);
 
 impl KeyFile {
-    /// Without a key, only the file that a killed node has left is removed.
+    /// Writes the key file. Without a key, only removes the file that a killed node has left.
     pub(super) fn write(directory: &Path, key: Option<&ConsoleKey>) -> io::Result<KeyFile> {
         let file = KeyFile(directory.join(FILE));
         file.remove();

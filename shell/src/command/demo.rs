@@ -27,15 +27,15 @@ Examples:
   quorate demo -n 5 --dir ./demo            five nodes whose data survive
   quorate demo --no-shell -e 'SHOW NODES'";
 
-/// How long a recovery is watched.
+/// Time limit for watching a recovery.
 const WATCHING: Duration = Duration::from_secs(15);
-/// Between two looks at it.
+/// Interval at which the recovery is polled.
 const SETTLE_STEP: Duration = Duration::from_millis(20);
 pub(super) const MOST_NODES: u64 = 9;
-/// How long a node that is to go waits until the others have all replicas.
+/// Time limit for the other nodes to get all replicas before a node is stopped.
 const SETTLING: Duration = Duration::from_secs(5);
 
-/// A cluster in this process to play with, and a shell.
+/// Start a demo cluster in this process, with a shell.
 #[derive(Debug, Args)]
 #[command(before_help = EXAMPLES)]
 pub struct DemoArgs {
@@ -48,10 +48,10 @@ pub struct DemoArgs {
     /// Run a statement or meta-command first (repeatable)
     #[arg(short = 'e', long = "execute", visible_short_alias = 'c', value_name = "SQL")]
     execute: Vec<String>,
-    /// Leave after that
+    /// Exit after these, without a shell
     #[arg(long)]
     no_shell: bool,
-    /// Form of results
+    /// Format of results
     #[arg(long, value_enum)]
     format: Option<Format>,
 }
@@ -127,10 +127,10 @@ fn greet(cluster: &Cluster, args: &DemoArgs, console: Option<&ConsoleKey>) {
     eprintln!("  help   \\?  meta-commands   \\h SELECT  syntax   \\demo  break things");
 }
 
-/// What `\demo` does.
+/// Carries out the `\demo` commands.
 pub(super) struct Control {
     cluster: Arc<Cluster>,
-    /// The transfer that is paused, if one is. Held for moments only.
+    /// The paused transfer, if any. The lock is held only briefly.
     paused: Mutex<Option<Paused>>,
     console: OnceLock<ConsoleKey>,
 }
@@ -140,7 +140,7 @@ struct Paused {
     /// The node that coordinates it.
     coordinator: usize,
     transaction: String,
-    /// What the accounts held before it.
+    /// The balances before the transfer.
     before: Vec<i64>,
     committing: JoinHandle<Result<(), String>>,
 }
@@ -181,7 +181,7 @@ impl Control {
         lines.collect::<Vec<_>>().join("\n")
     }
 
-    /// Nothing may be lost by a node that goes: the others must have their replicas first.
+    /// Waits until the ranges are replicated, so that stopping a node loses nothing.
     async fn spare(&self) -> Result<(), SqlError> {
         let all_run = self.cluster.states().iter().all(|state| state.running);
         if !all_run || self.cluster.settle(SETTLING).await {
@@ -199,7 +199,7 @@ impl Control {
         Ok(format!("node {number} killed, as by a crash: nothing flushed, no peer told. {}", self.outlook()))
     }
 
-    /// A node that is not the session's transfers money between two ranges, and stops before PreCommit.
+    /// Starts a transfer between two ranges on a node other than the shell's, and pauses it before PreCommit.
     async fn pause(&self) -> Result<String, SqlError> {
         if self.paused().is_some() {
             return Err(SqlError::usage("a transfer is paused already").with_hint("\\demo resume lets it go on."));
@@ -224,7 +224,7 @@ impl Control {
             };
             return Err(SqlError::usage(format!("no transfer could be paused: {why}")));
         };
-        // Nodes join side by side, so that their ids may be other than their numbers here.
+        // Nodes join concurrently, so their ids may differ from their numbers here.
         let id = node.id();
         let place = format!("node {coordinator} (node_id {id})");
         let text = format!(
@@ -315,14 +315,14 @@ impl Control {
         }
     }
 
-    /// What the cluster stands now.
+    /// Describes the state of the cluster and which failures it can still survive.
     pub(super) fn outlook(&self) -> String {
         let states = self.cluster.states();
         outlook(states.iter().filter(|state| state.running).count(), states.len())
     }
 }
 
-/// A session of the demonstration's own.
+/// A session for the demo's own statements.
 struct Session {
     connection: Box<dyn Connection>,
 }
@@ -355,7 +355,7 @@ impl Session {
         self.connection.query(sql).await.map(drop).map_err(|error| error.to_string())
     }
 
-    /// What each range says of the transaction.
+    /// The state of the transaction in each range.
     async fn in_doubt(&mut self, transaction: &str) -> Result<Vec<String>, SqlError> {
         let rows = self
             .query(&format!(
@@ -381,7 +381,7 @@ fn not_running(number: usize) -> SqlError {
     SqlError::usage(format!("node {number} is not running")).with_hint(format!("\\demo start {number} starts it."))
 }
 
-/// What `running` of `all` nodes mean, if each range has a replica on up to three of them.
+/// Describes the availability with `running` of `all` nodes, if each range has a replica on up to three of them.
 fn outlook(running: usize, all: usize) -> String {
     let replicas = all.min(3);
     let down = all - running;

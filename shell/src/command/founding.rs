@@ -1,9 +1,9 @@
-//! Guards against a member that founds a new cluster because its directory is missing: its volume is not mounted, say.
+//! Keeps a member from founding a new cluster when its directory is missing, as when its volume is not mounted.
 //!
-//! The other members keep dialling its address, and name their cluster in TLS. A founder that hears such a name in its first
-//! minute stops, and notes that in its directory, or a supervisor's restart would pass. `--existing` never founds, and is the
-//! only guard while all other members are down. Later dials only warn: they are not authenticated,
-//! and must not stop a cluster in use.
+//! The other members keep dialling its address, and name their cluster in the TLS handshake. A founder that is dialled
+//! so in its first minute stops. It records that in its directory, because otherwise a restart by a supervisor would
+//! succeed. Later dials only cause a warning: they are not authenticated, and must not stop a cluster in use.
+//! `--existing` never founds a cluster, and is the only guard while all other members are down.
 
 use crate::exit::{Exit, Failure};
 use quorate::node::Node;
@@ -12,12 +12,12 @@ use std::path::Path;
 use std::time::Duration;
 
 const NOTE: &str = "quorate.doubt";
-/// How long after founding a dialler of another cluster stops the node.
+/// Time after founding in which a dial from another cluster stops the node.
 pub(super) const WATCH: Duration = Duration::from_secs(60);
 /// How long a founder that other machines can reach listens before it serves; members dial about once a second.
 pub(super) const LISTEN: Duration = Duration::from_secs(2);
 
-/// The state of the directory that the operator's flags promise.
+/// The state of the directory that the operator's flags imply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Expected {
     New,

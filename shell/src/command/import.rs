@@ -25,7 +25,7 @@ Examples:
 
 const SIGNATURE: &[u8] = b"SQLite format 3\0";
 
-/// Move a database of SQLite in: tables, rows, keys, indexes and views, all or nothing.
+/// Import a SQLite database: tables, rows, keys, indexes and views, all or nothing.
 #[derive(Debug, Args)]
 #[command(before_help = EXAMPLES)]
 pub struct ImportArgs {
@@ -103,7 +103,7 @@ async fn commit(connection: &mut dyn Connection, loaded: Loaded, is_strict: bool
         return Err(SqlError::usage("--strict allows no warning"));
     }
     fetch(connection, "COMMIT").await?;
-    // A process that ends now would leave the tables without statistics.
+    // Analyze now: a process that ends after the import would leave the tables without statistics.
     if !loaded.tables.is_empty()
         && let Err(error) = fetch(connection, &format!("ANALYZE {}", loaded.tables.join(", "))).await
     {
@@ -112,7 +112,7 @@ async fn commit(connection: &mut dyn Connection, loaded: Loaded, is_strict: bool
     Ok(loaded)
 }
 
-/// Reads the source once. A dump is read twice, so one that is no regular file goes to a temporary one.
+/// Runs the first pass. A dump is read twice, so a source that is not a regular file is copied to a temporary one.
 fn read(context: &Context, source: &Path) -> Result<Dump, Failure> {
     let cannot = |error: io::Error| Failure::new(Exit::Failed, format!("cannot read {}: {error}", source.display()));
     let mut file = match source.to_str() {
@@ -169,7 +169,7 @@ fn sqlite3(database: &Path, script: &str) -> Result<File, Failure> {
     Ok(output)
 }
 
-/// Asks the database for what `.dump` omits without a word: the user version, and the rest of a text after a NUL.
+/// Adds remarks on the data that `.dump` silently omits: the user version, and the rest of a text after a NUL.
 fn remark_on_omissions(database: &Path, dump: &mut Dump) -> Result<(), Failure> {
     let name = |name: &str| format!("\"{}\"", name.replace('"', "\"\""));
     let (mut script, mut columns) = ("PRAGMA user_version;\n".to_owned(), Vec::new());

@@ -21,9 +21,9 @@ use std::{fs, io};
 
 /// How long sessions may finish when a node is stopped.
 const GRACE: Duration = Duration::from_secs(2);
-/// How long a node that starts may take to tell the others where it is; without a majority of them it tells later.
+/// Time limit for a starting node to announce its address. Without a majority, it announces later.
 const ANNOUNCING: Duration = Duration::from_secs(2);
-/// Between two looks at the replicas.
+/// Interval at which the replicas are polled.
 const SETTLE_PAUSE: Duration = Duration::from_millis(50);
 
 /// One node without a network.
@@ -58,7 +58,8 @@ impl GatewaySource for Alone {
     }
 }
 
-/// Runs work that fills a target. If the work fails, a directory that was missing or empty is so again.
+/// Runs work that fills a target. If it fails, a directory that was missing or empty before is removed or emptied
+/// again.
 pub fn undoing_creation<T, E>(target: &Address, work: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
     let Address::Directory(path) = target else { return work() };
     let created: Vec<&Path> = path.ancestors().take_while(|path| !path.exists() && *path != Path::new("")).collect();
@@ -79,7 +80,7 @@ pub fn undoing_creation<T, E>(target: &Address, work: impl FnOnce() -> Result<T,
     })
 }
 
-/// A place of the cluster, with its node if that runs.
+/// A position in the cluster, with its node while that runs.
 struct Slot {
     storage: Storage,
     /// Kept over restarts, so that other nodes find it.
@@ -91,16 +92,16 @@ struct Slot {
 struct Running {
     node: Node,
     listener: Option<Listener>,
-    /// Those of the shell.
+    /// The shell's sessions on this node.
     sessions: Arc<Sessions>,
 }
 
-/// What is known of one node.
+/// The state of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeState {
     /// Its number, from 1.
     pub number: usize,
-    /// Its id in the cluster, once it has run. Nodes join side by side, so this may be another number.
+    /// Its id in the cluster, once it has run. Nodes join concurrently, so this may differ from `number`.
     pub id: Option<u64>,
     /// Whether it runs.
     pub running: bool,
@@ -121,7 +122,7 @@ pub enum Keep {
 
 /// A cluster in this process.
 pub struct Cluster {
-    /// Held for moments only, never while a node starts or stops.
+    /// Held only briefly, never while a node starts or stops.
     slots: Mutex<Vec<Slot>>,
     keep: Keep,
     listens: bool,
@@ -138,7 +139,7 @@ impl Cluster {
             listens,
             current: AtomicUsize::new(0),
         };
-        // Members that ran before need each other to serve, and the others need them to join.
+        // Start the former members first: they need each other to serve, and new nodes need them to join.
         let (members, others): (Vec<usize>, Vec<usize>) = (0..count).partition(|at| *at == 0 || cluster.is_member(*at));
         let started = members.into_iter().map(|at| cluster.start_node(at, None));
         let members = futures::future::try_join_all(started).await?;
@@ -171,7 +172,7 @@ impl Cluster {
         Ok(node)
     }
 
-    /// Whether the node of this place has joined before.
+    /// Whether the node of this slot has joined before.
     fn is_member(&self, at: usize) -> bool {
         match &self.slots()[at].storage {
             // Written last: a join that was cut short is done again.
@@ -218,7 +219,7 @@ impl Cluster {
         let wanted = self.slots().len().min(3);
         let Some(node) = self.nodes().into_iter().next() else { return false };
         let settled = async {
-            // What cannot be read now is read again: a node that goes takes leaderships with it.
+            // Retry after an error: a node that stops takes its leaderships with it for a moment.
             while node.wait_for_replicas(wanted).await.is_err() {
                 tokio::time::sleep(SETTLE_PAUSE).await;
             }
@@ -248,7 +249,7 @@ impl Cluster {
         Ok(true)
     }
 
-    /// Stops node `number` in good order; false if it does not run.
+    /// Stops node `number` gracefully; false if it does not run.
     pub async fn stop(&self, number: usize) -> Result<bool> {
         let Some(running) = self.take(number) else { return Ok(false) };
         if let Some(listener) = running.listener {

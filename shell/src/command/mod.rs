@@ -1,4 +1,4 @@
-//! The commands, a module each: what was typed becomes what is done.
+//! The commands, one module each.
 
 pub mod backup;
 pub mod bench;
@@ -23,7 +23,7 @@ use crate::terminal::Terminal;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use tokio::runtime::Runtime;
 
-/// What every command knows.
+/// The context that all commands share.
 #[derive(Clone, Debug)]
 pub struct Context {
     /// Flags of all commands.
@@ -33,7 +33,7 @@ pub struct Context {
 }
 
 impl Context {
-    /// Tells people what goes on, unless they want quiet.
+    /// Prints a progress message on standard error, unless `--quiet` is given.
     pub fn note(&self, line: &str) {
         if !self.global.quiet {
             eprintln!("{line}");
@@ -50,7 +50,7 @@ impl Context {
     }
 }
 
-/// The threads that serve everything of this process.
+/// The async runtime of this process.
 fn runtime() -> Result<Runtime, Failure> {
     tokio::runtime::Builder::new_multi_thread()
         .enable_all()

@@ -14,13 +14,13 @@ use tokio::time::{sleep, timeout};
 const ACCOUNTS: u64 = 1_000;
 /// Clients that make transfers; they are spread over the nodes that run.
 const TELLERS: usize = 6;
-/// Between two transfers of a teller: the demo shares its machine with a browser.
+/// Pause between two transfers of a teller: the demo shares its machine with a browser.
 const PAUSE: Duration = Duration::from_millis(20);
-/// Between two audits.
+/// Pause between two audits.
 const AUDITS: Duration = Duration::from_millis(500);
-/// After this long, a statement is left to a node that may have been killed under it.
+/// Time limit of a statement, whose node may have been killed.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// How long a button may take.
+/// Time limit of a button's action.
 const ACTING: Duration = Duration::from_secs(20);
 
 const OPEN: [&str; 3] = [
@@ -41,7 +41,7 @@ pub(super) struct Playground {
 
 struct Bank {
     cluster: Arc<Cluster>,
-    /// Held for moments only.
+    /// Held only briefly.
     progress: Mutex<Option<Workload>>,
 }
 
@@ -129,7 +129,8 @@ impl Bank {
         Ok(())
     }
 
-    /// The database through the node whose turn this is. No handle is kept: a killed node must be free to start again.
+    /// A handle on the database of the next node in rotation. It is not kept, because it would keep a killed node from
+    /// restarting.
     fn db(&self, turn: usize) -> Option<Database> {
         let nodes = self.cluster.nodes();
         Some(nodes[turn.checked_rem(nodes.len())?].db())

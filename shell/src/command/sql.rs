@@ -22,7 +22,7 @@ Examples:
 
 /// Variables of libpq that make a server the target if none is given.
 const NAMES_A_SERVER: [&str; 4] = ["PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE"];
-/// The only ones that count for the node of a directory.
+/// The only variables that apply when connecting to the node of a directory.
 const GIVES_A_PASSWORD: [&str; 4] = ["QUORATE_PASSWORD", "PGPASSWORD", "PGPASSFILE", "HOME"];
 
 /// SQL shell: in memory, on a directory, or on a server.
@@ -32,19 +32,19 @@ pub struct SqlArgs {
     /// Directory, or URL or connection string of a server; in memory if left out
     #[arg(env = "QUORATE_URL", hide_env_values = true)]
     target: Option<String>,
-    /// Run a statement or meta-command and leave (repeatable; before files)
+    /// Run a statement or meta-command and exit (repeatable; before files)
     #[arg(short = 'e', long = "execute", visible_short_alias = 'c', value_name = "SQL")]
     execute: Vec<String>,
-    /// Run the statements of a file and leave (repeatable; - is standard input)
+    /// Run the statements of a file and exit (repeatable; - is standard input)
     #[arg(short = 'f', long = "file", value_name = "FILE")]
     file: Vec<PathBuf>,
-    /// Form of results; box on a terminal, else table
+    /// Format of results; box on a terminal, else table
     #[arg(long, value_enum, env = "QUORATE_FORMAT")]
     format: Option<Format>,
     /// Set a variable, for :NAME and :'NAME' (repeatable)
     #[arg(long = "set", alias = "variable", value_name = "NAME=VALUE", value_parser = assignment)]
     variables: Vec<(String, String)>,
-    /// Encoding of files that do not show theirs: utf8, win1252, latin1
+    /// Encoding of files that do not declare one: utf8, win1252, latin1
     #[arg(long, value_name = "NAME", value_parser = encoding)]
     encoding: Option<Encoding>,
     /// Go on after errors; still exits with 1
@@ -53,7 +53,7 @@ pub struct SqlArgs {
     /// Refuse statements that write
     #[arg(long)]
     read_only: bool,
-    /// Leave out the statements of $XDG_CONFIG_HOME/quorate/sqlrc
+    /// Do not run $XDG_CONFIG_HOME/quorate/sqlrc
     #[arg(long)]
     no_init: bool,
     /// Cancel statements that run longer
@@ -125,7 +125,7 @@ fn session(
     done
 }
 
-/// A person's session, after the statements of the init file.
+/// Runs the init file, then the interactive prompt.
 pub(super) fn converse(shell: &mut Shell, init: Option<&Path>) -> Result<(), Failure> {
     if let Some(path) = init.filter(|path| path.is_file())
         && ended(shell.run_script(&mut script_of(path)?))?
@@ -172,7 +172,7 @@ fn init_file() -> Option<PathBuf> {
     Some(config.join("quorate/sqlrc"))
 }
 
-/// A file was named where a directory belongs.
+/// The error for a file that was given instead of a directory.
 fn not_a_directory(path: &Path) -> Failure {
     let failure =
         |what: &str| Failure::new(Exit::Directory, format!("{} is no data directory: {what}", path.display()));
@@ -222,7 +222,7 @@ impl Opened {
         Ok(Opened { connector: Arc::new(connector), alone: None, greeting })
     }
 
-    /// Closes what was opened in this process.
+    /// Closes the database, if this process has opened it.
     pub(super) fn close(self, runtime: &Runtime) -> Result<(), Failure> {
         match &self.alone {
             Some(alone) => runtime.block_on(alone.close()).map_err(|error| Failure::of_start(&error)),

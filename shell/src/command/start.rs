@@ -37,9 +37,9 @@ Examples:
 
 /// How long open transactions may go on when the node is asked to stop.
 const GRACE: Duration = Duration::from_secs(10);
-/// How long a majority of the nodes may be missing before this is told.
+/// Time without a majority after which the node reports that it is waiting.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// How long sessions may take to read why the node stopped itself.
+/// Time for sessions to receive the reason why the node stopped itself.
 const LAST_WORDS: Duration = Duration::from_millis(500);
 
 /// Run a node; an empty directory becomes a new cluster.
@@ -68,20 +68,21 @@ pub struct StartArgs {
     http_addr: HttpAddress,
     /// Flags from a file [default: DIR/quorate.toml]
     ///
-    /// Its keys are the long names of flags. Flags go before the environment, and that before the file.
+    ///  Its keys are the long names of flags. Flags override the environment, which overrides the file.
     #[arg(long, value_name = "FILE", env = "QUORATE_CONFIG", hide_short_help = true)]
     config: Option<PathBuf>,
     /// Names of the server in its certificate
     ///
-    /// Host names and addresses by which clients come, those of a load balancer included; the machine's own are in it anyway.
+    ///  Host names and addresses that clients connect to, including those of a load balancer. The machine's own are
+    ///  always included.
     #[arg(long, value_name = "NAME", value_delimiter = ',', env = "QUORATE_SQL_NAME")]
     sql_name: Vec<String>,
-    /// Your own certificate in place of it (PEM)
+    /// Your own server certificate (PEM)
     ///
-    /// With those between it and its authority behind it. It is read again when it changes, and so is its key.
+    ///  Followed by any intermediate certificates. It and its key are reloaded when they change.
     #[arg(long, value_name = "FILE", requires = "sql_key", env = "QUORATE_SQL_CERT")]
     sql_cert: Option<PathBuf>,
-    /// Its private key
+    /// The key of --sql-cert
     #[arg(long, value_name = "FILE", requires = "sql_cert", env = "QUORATE_SQL_KEY")]
     sql_key: Option<PathBuf>,
     /// Ask for passwords on loopback, too
@@ -96,7 +97,7 @@ pub struct StartArgs {
     /// Address that other nodes are told; also listens on all interfaces
     #[arg(long, value_name = "HOST[:PORT]", env = "QUORATE_ADVERTISE")]
     advertise: Option<String>,
-    /// Memory for what was read
+    /// Size of the read cache
     #[arg(long, value_name = "SIZE", default_value = "128MiB", value_parser = units::size, env = "QUORATE_CACHE")]
     cache: u64,
     /// Failure domains, largest first: region=eu,zone=a
@@ -115,7 +116,7 @@ pub struct StartArgs {
     /// Sets the cluster's value if it has none yet; `quorate cluster settings` changes it.
     #[arg(long, value_name = "TIME", value_parser = units::duration, env = "QUORATE_DEAD_NODE_TIMEOUT", hide_short_help = true)]
     dead_node_timeout: Option<Duration>,
-    /// Memory for what open transactions have written
+    /// Memory for the writes of open transactions
     #[arg(long, value_name = "SIZE", default_value = "2GiB", value_parser = units::size, env = "QUORATE_TXN_MEMORY", hide_short_help = true)]
     txn_memory: u64,
     /// Memory for sorts, joins and groups [default: 1/4 of all]
@@ -124,7 +125,7 @@ pub struct StartArgs {
     /// Disk for sorts, joins and groups that do not fit in memory
     #[arg(long, value_name = "SIZE", default_value = "32GiB", value_parser = units::size, env = "QUORATE_QUERY_DISK", hide_short_help = true)]
     query_disk: u64,
-    /// Most SQL sessions at a time; the last three are for superusers
+    /// Limit of SQL sessions; the last three are for superusers
     #[arg(long, value_name = "N", default_value_t = 1000, env = "QUORATE_MAX_CONNECTIONS")]
     max_connections: usize,
 }
@@ -196,7 +197,7 @@ impl StartArgs {
         }
     }
 
-    /// Where clients are told to come.
+    /// The SQL address that is printed for clients.
     fn reached(&self, sql: SocketAddr) -> String {
         if !sql.ip().is_unspecified() {
             return sql.to_string();
@@ -211,7 +212,8 @@ impl StartArgs {
     }
 }
 
-/// Where a node listens that advertises an address: on all interfaces of that family, unless `given` names one.
+/// The listening address of a node that advertises one: all interfaces of that family, unless `given` names an
+/// interface.
 fn listening(given: SocketAddr, advertised: SocketAddr) -> SocketAddr {
     let ip = match advertised.ip() {
         _ if !given.ip().is_loopback() && given.ip() != Ipv4Addr::UNSPECIFIED => given.ip(),
@@ -222,7 +224,7 @@ fn listening(given: SocketAddr, advertised: SocketAddr) -> SocketAddr {
     SocketAddr::new(ip, given.port())
 }
 
-/// What this machine calls itself; empty if it does not tell.
+/// The host name of this machine; empty if it is unknown.
 fn host_name() -> String {
     std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_owned()
 }
@@ -261,7 +263,7 @@ pub fn run(context: &Context, args: StartArgs) -> Result<(), Failure> {
     runtime()?.block_on(serve(context, &args, options, guard))
 }
 
-/// A port that is taken is told before anything is written.
+/// Fails if a port is taken, before anything is written to the directory.
 fn check_ports(args: &StartArgs, options: &NodeOptions) -> Result<(), Failure> {
     let taken = |what: &str, flag: &str, address: SocketAddr, error: std::io::Error| {
         let why = match error.kind() {
@@ -371,7 +373,7 @@ async fn drain(node: &Node, listener: Listener) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Tells the cluster where this node is, and the person how to use it. Waits for the other nodes if that needs them.
+/// Announces the node's address to the cluster, and prints how to use it. Waits for a majority if necessary.
 async fn introduce(
     context: &Context,
     args: &StartArgs,
@@ -410,12 +412,12 @@ async fn introduce(
     Ok(())
 }
 
-/// Whether the same may succeed once more nodes run. What is written here may be written twice.
+/// Whether a retry may succeed once more nodes run. The writes of the start-up are safe to repeat.
 fn wants_majority(error: &Error) -> bool {
     error.kind() == ErrorKind::Unavailable || error.is(SqlState::STATEMENT_COMPLETION_UNKNOWN)
 }
 
-/// What is said first, and the line of it that tells the password which `root` was given.
+/// The start-up message, and separately its line with the password that `root` was given.
 async fn introduction(
     args: &StartArgs,
     node: &Node,

@@ -9,7 +9,7 @@ Examples:
   quorate version
   quorate version --json";
 
-/// Print the release.
+/// Print the version.
 #[derive(Debug, Args)]
 #[command(before_help = EXAMPLES)]
 pub struct VersionArgs {

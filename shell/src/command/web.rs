@@ -6,7 +6,7 @@ use quorate::http::HttpListener;
 use quorate::server::ServerOptions;
 use std::net::{Ipv4Addr, SocketAddr};
 
-/// The port that is taken if none is named and it is free.
+/// The default port, if it is free.
 pub(super) const USUAL_PORT: u16 = 7480;
 
 /// The value of `--http-addr`.

@@ -13,16 +13,16 @@ use std::collections::HashMap;
 use std::fs::File;
 use std::io::{BufReader, Read as _, Seek as _, SeekFrom, Take};
 
-/// A dump that has been read once, and found whole.
+/// A complete dump, after the first pass.
 pub struct Dump {
     file: File,
     pub(super) tables: Vec<Table>,
-    /// Beside `tables`.
+    /// The rows of each table, indexed like `tables`.
     pub(super) contents: Vec<Content>,
     pub(super) indexes: Vec<Index>,
     pub(super) views: Vec<View>,
     pub(super) remarks: Vec<Remark>,
-    /// The place in `tables` by the name in lower case.
+    /// The index in `tables`, by lower-case name.
     places: HashMap<String, usize>,
     /// The last ids of `AUTOINCREMENT`, by the name of the table in lower case.
     sequences: HashMap<String, i64>,
@@ -34,7 +34,7 @@ pub struct Dump {
 #[derive(Debug, Default)]
 pub(super) struct Content {
     pub rows: u64,
-    /// The beginnings and the end offsets of runs of `INSERT` statements.
+    /// The start position and end offset of each run of `INSERT` statements.
     pub runs: Vec<(Position, u64)>,
 }
 
@@ -98,7 +98,7 @@ impl Dump {
         table.identity()?.survey.greatest.max(self.sequences.get(&table.name.to_ascii_lowercase()).copied())
     }
 
-    /// `bytes` reach from the end of the statement before to the end of this one.
+    /// Records one statement. `bytes` spans from the end of the previous statement to the end of this one.
     fn take_in(&mut self, statement: &Statement, bytes: std::ops::Range<u64>) -> Result<(), SqlError> {
         let (mut cursor, line) = (Cursor(&statement.tokens), statement.start.line);
         if cursor.eat("insert into") {
@@ -119,7 +119,7 @@ impl Dump {
         Ok(())
     }
 
-    /// Whether the statement clears the way for what the dump defines later.
+    /// Whether a DROP or DELETE only prepares for later definitions, and removes nothing that the dump has defined.
     fn removes_nothing(&self, mut cursor: Cursor<'_>) -> bool {
         let verbs = ["delete from", "drop table if exists", "drop view if exists", "drop index if exists"];
         let name = cursor.eat_any(&verbs).and_then(|_| cursor.name());
@@ -145,7 +145,7 @@ impl Dump {
         Some(())
     }
 
-    /// Waits for the end of the dump: after `VACUUM`, a virtual table stands behind its shadow tables.
+    /// Runs at the end of the dump, because after `VACUUM` a virtual table comes after its shadow tables.
     fn leave_out_virtual_tables(&mut self) {
         for owner in std::mem::take(&mut self.virtual_tables) {
             let mut shadows = Vec::new();
@@ -202,7 +202,7 @@ impl Dump {
         for column in self.tables.iter_mut().flat_map(|table| &mut table.columns) {
             column.ty = column.survey.choice().unwrap_or(Type::Text);
         }
-        // A foreign key compares columns of one type. Each round carries the parents' types one table further.
+        // Both ends of a foreign key need the same type. Each round propagates the parents' types one table further.
         for _ in 0..self.tables.len() {
             let mut changes = Vec::new();
             for (place, table) in self.tables.iter().enumerate() {

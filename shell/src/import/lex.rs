@@ -6,11 +6,11 @@ use super::unreadable;
 use crate::client::SqlError;
 use std::io::BufRead;
 
-/// Bytes of one statement: more than the largest row in hexadecimal digits.
+/// Maximum bytes of a statement: more than the largest row takes in hexadecimal digits.
 const LONGEST_STATEMENT: u64 = 64 << 20;
-/// Tokens of one statement, which take more memory than their text.
+/// Maximum tokens of a statement. Tokens take more memory than their text.
 const MOST_TOKENS: usize = 4 << 20;
-/// Levels of parentheses; the functions that walk a tree recurse.
+/// Maximum nesting of parentheses, because the functions that walk a tree recurse.
 const DEEPEST: usize = 100;
 /// Bytes after which a message cuts an expression off.
 const ABRIDGED: usize = 60;
@@ -95,7 +95,7 @@ impl<'t> Cursor<'t> {
         self.0.split_off_first()
     }
 
-    /// Passes these keywords, if all of them come next.
+    /// Consumes these keywords, if all of them come next.
     pub fn eat(&mut self, words: &str) -> bool {
         let mut rest = self.0;
         let is_next = words.split(' ').all(|word| rest.split_off_first().is_some_and(|token| token.is(word)));
@@ -105,7 +105,7 @@ impl<'t> Cursor<'t> {
         is_next
     }
 
-    /// Passes the first of these phrases that comes next.
+    /// Consumes the first of these phrases that comes next.
     pub fn eat_any(&mut self, phrases: &[&'static str]) -> Option<&'static str> {
         phrases.iter().copied().find(|phrase| self.eat(phrase))
     }

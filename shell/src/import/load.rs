@@ -1,6 +1,7 @@
 //! The second pass: creates and fills everything in the caller's transaction.
 //!
-//! Tables and rows must arrive, or the import fails. Everything else is tried behind a savepoint, and a refusal becomes a remark.
+//! A failure of a table or row fails the import. Everything else runs under a savepoint, and a refusal becomes a
+//! remark.
 
 use super::Remark;
 use super::dump::{Content, Dump, Insert};
@@ -23,7 +24,7 @@ pub struct Loaded {
     pub tables: Vec<String>,
     /// The rows of all tables.
     pub rows: u64,
-    /// The indexes beside those of keys.
+    /// The indexes, not counting those of keys.
     pub indexes: u64,
     /// The views.
     pub views: u64,
@@ -82,7 +83,7 @@ impl Loader<'_> {
         self.run("SAVEPOINT attempt").await.map(drop)
     }
 
-    /// Keeps the work since the savepoint, or takes it back. The outer error is one that ends the import.
+    /// Releases the savepoint after a success, or rolls back to it. The outer error ends the import.
     async fn settle<T>(&mut self, done: Result<T, SqlError>) -> Result<Result<T, SqlError>, SqlError> {
         match &done {
             Err(error) if !is_refusal(error) => return done.map(Ok),
@@ -92,7 +93,8 @@ impl Loader<'_> {
         self.run("RELEASE attempt").await.map(|_| done)
     }
 
-    /// Runs the statement that defines `object`, and remarks on the doubts about it if it succeeds.
+    /// Runs the statement that defines `object`. If it succeeds, adds a remark for each way in which it may differ from
+    /// SQLite.
     async fn attempt(
         &mut self,
         line: u64,
@@ -111,7 +113,7 @@ impl Loader<'_> {
         self.settle(done).await
     }
 
-    /// Defines `object` or leaves it out, and tells whether it is there.
+    /// Defines `object` or leaves it out. Returns whether it was defined.
     async fn define(
         &mut self,
         line: u64,
@@ -170,7 +172,7 @@ impl Loader<'_> {
         Ok(())
     }
 
-    /// The names and definitions of the generated columns whose expressions have a meaning here.
+    /// The names and definitions of the generated columns whose expressions can be translated.
     async fn generated_columns(&mut self, table: &Table) -> Result<Vec<(String, String)>, SqlError> {
         let inputs: Vec<String> =
             table.stored().map(|it| format!("NULL::{} AS {}", it.type_name(), quoted(&it.name))).collect();
@@ -206,7 +208,7 @@ impl Loader<'_> {
                 }
                 if chunk.len() >= CHUNK {
                     self.connection.copy_data(&std::mem::take(&mut chunk)).await?;
-                    // A session in this process may never wait, and ^C is only seen while the task does.
+                    // An embedded session may never yield by itself, and ^C is noticed only when the task yields.
                     tokio::task::yield_now().await;
                 }
             }
@@ -394,7 +396,7 @@ fn create_index(table: &Table, name: Option<&str>, is_unique: bool, parts: &[Key
             Some(column) => quoted(&column.name),
             None => {
                 let key = translate::index_key(&table.into(), &part.expression)?;
-                // The key of another index decides no result.
+                // Only the key of a unique index can change a result.
                 doubts.extend(key.doubts.into_iter().filter(|_| is_unique));
                 format!("({})", key.sql)
             }

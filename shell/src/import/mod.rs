@@ -1,4 +1,4 @@
-//! Moves a database of SQLite into Quorate, from the text that `sqlite3 .dump` writes.
+//! Imports a SQLite database into Quorate, from the text that `sqlite3 .dump` writes.
 //!
 //! ```text
 //!   text ──► lex ──► dump ───────────► load ──► Connection

@@ -85,7 +85,7 @@ pub struct View {
 }
 
 impl Table {
-    /// Reads what follows the name in `CREATE TABLE`.
+    /// Parses the rest of `CREATE TABLE`, after the name.
     pub fn parse(name: String, line: u64, mut cursor: Cursor<'_>) -> Option<Table> {
         let mut table = Table { name, line, ..Table::default() };
         for element in list(cursor.group()?) {

@@ -5,7 +5,7 @@
 use super::lex::{Cursor, Lexer, Position, Token};
 use super::schema::Table;
 
-/// The beginning of a module's name, the suffix of a table, and its first columns.
+/// For each shadow table: the prefix of its module's name, the suffix of its own name, and its first columns.
 const SHADOWS: [(&str, &str, &[&str]); 14] = [
     ("fts3", "segments", &["blockid", "block"]),
     ("fts3", "segdir", &["level", "idx", "start_block"]),

@@ -21,7 +21,7 @@ pub enum Type {
     Uuid,
 }
 
-/// The types that values alone lead to, narrowest first. Every value fits the last.
+/// The types that can be inferred from values alone, narrowest first. Every value fits the last.
 const BY_VALUES: [Type; 5] = [Type::Bigint, Type::Double, Type::Numeric, Type::Text, Type::Bytea];
 
 /// Parts of declared types, and the types that they propose; the first that is found counts. The first eight are SQLite's own
@@ -114,7 +114,7 @@ impl Type {
     }
 }
 
-/// The rest of a text that begins like `pattern`, in which `9` is a digit and `x` a hexadecimal one in lower case.
+/// Strips a prefix that matches `pattern`, in which `9` is a digit and `x` a lower-case hexadecimal digit.
 fn after<'t>(text: &'t str, pattern: &str) -> Option<&'t str> {
     let (start, rest) = text.split_at_checked(pattern.len())?;
     let matches = |(byte, wanted): (u8, u8)| match wanted {

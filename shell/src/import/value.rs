@@ -2,7 +2,7 @@
 
 use super::lex::{Token, list};
 
-/// Bytes of a value that `replace` may build.
+/// Maximum bytes of a value that `replace` may build.
 const LONGEST: usize = 64 << 20;
 
 #[derive(Clone, Debug, PartialEq)]

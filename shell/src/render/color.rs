@@ -2,7 +2,7 @@
 
 use nu_ansi_term::{Color, Style};
 
-/// What parts of the output look like.
+/// The styles of the parts of the output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Palette {
     enabled: bool,
@@ -29,12 +29,12 @@ impl Palette {
         self.paint(Style::new().bold(), text)
     }
 
-    /// What went wrong.
+    /// The style of errors.
     pub fn error(self, text: &str) -> String {
         self.paint(Style::new().bold().fg(Color::Red), text)
     }
 
-    /// What to do, and what to take note of.
+    /// The style of hints and notices.
     pub fn note(self, text: &str) -> String {
         self.paint(Style::new().fg(Color::Yellow), text)
     }

@@ -37,7 +37,8 @@ impl Delimited {
     }
 }
 
-/// Quotes what could be mistaken; the empty string too, because nothing at all is NULL, and `\.`, which ends the data of a COPY.
+/// Quotes a value if it is ambiguous. That includes the empty string, since an empty field is NULL, and `\.`, which
+/// ends the data of a COPY.
 fn csv(text: &str) -> Cow<'_, str> {
     if text.is_empty() || text == "\\." || text.contains(['"', ',', '\n', '\r']) {
         Cow::Owned(format!("\"{}\"", text.replace('"', "\"\"")))

@@ -1,4 +1,4 @@
-//! Errors as people and tools want to see them.
+//! Formats errors for the prompt and for scripts.
 //!
 //! ```text
 //!   Shell    ERROR 42P01: relation "acounts" does not exist
@@ -20,7 +20,7 @@ pub enum Layout<'a> {
     Psql(Option<(&'a str, usize)>),
 }
 
-/// The text of an error, with a newline at the end. `sql` is the statement that the span counts in.
+/// The text of an error, with a newline at the end. `sql` is the statement that the span refers to.
 pub fn error_text(error: &SqlError, sql: &str, layout: Layout<'_>, palette: Palette, columns: usize) -> String {
     let sql = &with_newlines(error.statement.as_deref().unwrap_or(sql));
     let code = error.sqlstate.as_deref();
@@ -64,13 +64,13 @@ fn push_field(text: &mut String, name: &str, value: Option<&str>, palette: Palet
     }
 }
 
-/// Lines before the blamed one.
+/// The number of lines before the line of the error.
 fn line_of(error: &SqlError, sql: &str) -> usize {
     let start = error.span.map_or(0, |(start, _)| start);
     sql.get(..start).map_or(0, |before| before.matches('\n').count())
 }
 
-/// The blamed line, and marks under the blamed part; long lines are cut around it.
+/// The line of the error, with carets under its span. Long lines are clipped around the span.
 fn caret(error: &SqlError, sql: &str, palette: Palette, columns: usize) -> Option<String> {
     let (start, end) = error.span?;
     let before = sql.get(..start)?;
@@ -89,7 +89,7 @@ fn caret(error: &SqlError, sql: &str, palette: Palette, columns: usize) -> Optio
     Some(format!("{head}{shown}\n{space}{}\n", palette.error(&"^".repeat(marks))))
 }
 
-/// At most `room` columns of the line, with byte `at` among them; and the column where `at` is then.
+/// Clips the line to `room` columns around byte `at`. Also returns the column of `at` in the result.
 fn clip(line: &str, at: usize, room: usize) -> (String, usize) {
     let before = line.get(..at).map_or(0, width);
     if width(line) <= room {

@@ -198,12 +198,12 @@ impl Lines {
         self.lines.iter().map(|line| width(line)).max().unwrap_or(0)
     }
 
-    /// How many there are.
+    /// The number of lines.
     pub fn height(&self) -> usize {
         self.lines.len()
     }
 
-    /// One of them; empty beyond the last.
+    /// Line `at`; empty beyond the last.
     pub fn line(&self, at: usize) -> &str {
         self.lines.get(at).map_or("", String::as_str)
     }
@@ -224,13 +224,13 @@ pub(super) fn with_names(columns: Vec<Column>, shown: fn(&str) -> String) -> Vec
     columns.into_iter().map(with_name).collect()
 }
 
-/// A message, safe to show: it may quote data. Its lines and tabs stay.
+/// Makes the control characters in a message visible, since it may quote data. Newlines and tabs stay.
 pub fn harmless(text: &str) -> String {
     let line = |line: &str| line.split('\t').map(visible).collect::<Vec<_>>().join("\t");
     text.split('\n').map(line).collect::<Vec<_>>().join("\n")
 }
 
-/// Replaces what would move the cursor or change the terminal.
+/// Replaces the characters that would move the cursor or change the terminal's state.
 pub(super) fn visible(line: &str) -> String {
     if !line.chars().any(char::is_control) {
         return line.to_owned();

@@ -1,4 +1,4 @@
-//! INSERT statements that make the result again.
+//! INSERT statements that reproduce a result.
 
 use super::{Renderer, Shown};
 use crate::client::{Column, Kind, Row};

@@ -35,7 +35,8 @@ fn value(text: &str, kind: Kind) -> String {
     }
 }
 
-/// JSON without the space between its tokens. They stay as they are: parsing would round numbers and drop repeated keys.
+/// Removes the white space between JSON tokens. The text is not parsed, which would round numbers and drop repeated
+/// keys.
 fn compact(json: &str) -> String {
     let (mut in_string, mut escaped) = (false, false);
     let keeps = |c: &char| {

@@ -32,7 +32,7 @@ use std::io::{self, Write};
 /// How results are written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// Boxes of lines with types.
+    /// Boxed tables with column types.
     Box,
     /// psql's tables.
     Table,
@@ -44,9 +44,9 @@ pub enum Format {
     Json,
     /// One object per line.
     Jsonl,
-    /// Tables of Markdown.
+    /// Markdown tables.
     Markdown,
-    /// Tables of HTML.
+    /// HTML tables.
     Html,
     /// One line per value.
     Vertical,
@@ -81,13 +81,13 @@ pub struct Style {
     pub format: Format,
     /// Colours, or none.
     pub palette: Palette,
-    /// Most rows of a box; none: all.
+    /// Maximum rows of a box; `None` shows all.
     pub max_rows: Option<usize>,
     /// Columns of the terminal: a grid that is wider becomes vertical.
     pub width: Option<usize>,
 }
 
-/// One result on its way out.
+/// Writes results in one format.
 pub trait Renderer: Send {
     /// A result with these columns begins.
     fn begin(&mut self, columns: Vec<Column>, out: &mut dyn Write) -> io::Result<()>;

@@ -1,4 +1,4 @@
-//! What Tab offers: names and keywords, those first that fit the place in the statement.
+//! Tab completion of names and keywords, ordered by how well they fit the place in the statement.
 //!
 //! ```text
 //!   after FROM, JOIN, INTO, UPDATE, TABLE     tables, then keywords
@@ -6,8 +6,8 @@
 //!   elsewhere                                 columns of the statement's tables, keywords, functions, tables
 //!   after a backslash or dot at the start     meta-commands
 //! ```
-//! Candidates begin with what was typed; if there is none, those that begin with its first letter and hold the others in
-//! order.
+//! Candidates are matched by prefix. If none matches, those count that have the same first letter and contain the other
+//! typed letters in order.
 
 use super::lex::{Piece, Token, pieces};
 use super::meta::COMMANDS;
@@ -234,7 +234,8 @@ fn aliased(alias: &str, line: &str, schema: &Schema) -> Option<String> {
     pair.map(|pair| pair[0].to_owned())
 }
 
-/// Those that begin with what was typed; else those that begin with the same letter and hold the others in order. Each once.
+/// The candidates with the typed prefix, without duplicates; if there are none, those with the same first letter that
+/// contain the other letters in order.
 fn matching(typed: &str, candidates: Vec<(String, &'static str)>) -> Vec<(String, &'static str)> {
     let lower = typed.to_lowercase();
     let begins = |name: &str| name.to_lowercase().starts_with(&lower);

@@ -1,4 +1,4 @@
-//! The data of `COPY ... FROM STDIN`, from where they are to the connection.
+//! Sends the data of `COPY ... FROM STDIN` from a script, a file or standard input to the connection.
 //!
 //! Invariant: a COPY whose data cannot be read to their end is given up, so that no part of them is kept.
 //! Invariant: the data in a script are consumed even if their COPY fails; they never run as statements.
@@ -21,9 +21,9 @@ const PIECE: usize = 64 << 10;
 /// The lines that a COPY reads.
 pub(super) struct CopyData<'a> {
     origin: Origin<'a>,
-    /// A line that was taken from the origin to look at it.
+    /// A line that was read ahead for inspection.
     first: Option<Vec<u8>>,
-    /// The lines pass through it, if they are of a file that COPY might misread.
+    /// Normalizes the lines of a CSV file that COPY might misread.
     tidy: Option<&'a mut Tidy>,
     lines: usize,
     ended: bool,
@@ -56,7 +56,7 @@ impl<'a> CopyData<'a> {
         CopyData { tidy: Some(tidy), ..self }
     }
 
-    /// Passes over what a failed COPY has left of its lines in a script.
+    /// Skips the remaining data lines of a failed COPY in a script.
     pub(super) fn skip(&mut self) -> Result<(), SqlError> {
         while let (Origin::Script(script), false) = (&mut self.origin, self.ended) {
             self.ended = script.copy_line(Encoding::Utf8)?.is_empty();
@@ -102,7 +102,7 @@ impl Shell {
         let sent = self.send(sql, data);
         let Some(connection) = self.connection.as_mut() else { return sent };
         if let Err(error) = sent {
-            // The answer only repeats the reason.
+            // Ignore the server's answer, which only repeats the reason.
             drop(self.runtime.block_on(connection.copy_fail(&error.message)));
             return Err(error);
         }

@@ -1,20 +1,20 @@
-//! The cluster that `\demo` plays with, as the shell sees it.
+//! The shell's interface to the cluster of `\demo`.
 
 use crate::client::SqlError;
 use async_trait::async_trait;
 
-/// What happened.
+/// The result of a `\demo` command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Told {
-    /// For the person.
+    /// The message for the user.
     pub text: String,
     /// Whether the node of the shell's session is gone.
     pub session_lost: bool,
 }
 
-/// Breaks nodes and mends them.
+/// Stops and restarts the demo's nodes.
 #[async_trait]
 pub trait DemoControl: Send + Sync {
-    /// Does what the words after `\demo` say, and tells what happened. `None` if they have no meaning.
+    /// Runs the words after `\demo` as a command. `None` if there is no such command.
     async fn control(&self, words: &[&str]) -> Result<Option<Told>, SqlError>;
 }

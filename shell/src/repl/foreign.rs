@@ -4,7 +4,7 @@ use crate::client::SqlError;
 use std::io::Read;
 use std::path::Path;
 
-/// Where a signature stands, its bytes, and what to do with such a file.
+/// Signatures of binary files: offset, bytes, and advice for such a file.
 const NOT_TEXT: [(usize, &[u8], &str); 15] = [
     (0, b"\xff\xfe\0\0", "it is in UTF-32; save it as UTF-8"),
     (0, b"\0\0\xfe\xff", "it is in UTF-32; save it as UTF-8"),
@@ -34,7 +34,7 @@ const DUMPS: [(&str, &str); 7] = [
     ("/*M!", "MariaDB"),
 ];
 
-/// The kind of a file with this beginning, unless it may be text.
+/// The kind of a binary file with this beginning; `None` if it may be text.
 pub(super) fn not_text(start: &[u8]) -> Option<&'static str> {
     // The header of a tar archive is padded with zeros; a text may have the same word in the same place.
     let fits = |at: usize, signature: &[u8]| {
@@ -43,7 +43,7 @@ pub(super) fn not_text(start: &[u8]) -> Option<&'static str> {
     NOT_TEXT.iter().find(|(at, signature, _)| fits(*at, signature)).map(|(.., what)| *what)
 }
 
-/// The kind of a file, unless it may be text.
+/// The kind of a binary file; `None` if it may be text.
 pub fn kind_of_file(path: &Path) -> Option<&'static str> {
     let mut start = Vec::new();
     std::fs::File::open(path).ok()?.take(512).read_to_end(&mut start).ok()?;
@@ -56,7 +56,7 @@ pub(super) fn dumped_by(first_line: &str) -> Option<&'static str> {
     DUMPS.iter().find(|(start, _)| line.starts_with(start)).map(|(_, database)| *database)
 }
 
-/// An error of a statement in such a dump, with its real cause.
+/// Adds to an error that its real cause is a dump of another database system.
 pub(super) fn blaming(database: &str, error: SqlError) -> SqlError {
     let message = format!("this is a dump of {database}, whose SQL is not PostgreSQL's: {}", error.message);
     SqlError { message, ..error }.with_hint(match database {

@@ -1,4 +1,4 @@
-//! Colours of what is typed.
+//! Syntax highlighting at the prompt.
 
 use super::complete::KEYWORDS;
 use super::lex::{Token, pieces};
@@ -6,7 +6,7 @@ use super::split::is_meta;
 use nu_ansi_term::{Color, Style};
 use reedline::{Highlighter, StyledText};
 
-/// Paints keywords, strings, numbers and comments; what is left open is red.
+/// Colours keywords, strings, numbers and comments. Unterminated ones are red.
 pub(super) struct Painter {
     pub(super) enabled: bool,
 }

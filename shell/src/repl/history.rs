@@ -1,4 +1,4 @@
-//! What was typed before: a plain file that only its owner may read, without secrets.
+//! The input history: a plain file that only its owner may read, without secrets.
 
 use reedline::{FileBackedHistory, History, HistoryItem, HistoryItemId, HistorySessionId, Result, SearchQuery};
 use std::fs::OpenOptions;

@@ -1,4 +1,4 @@
-//! The loop of a person at a terminal.
+//! The read-and-run loop at a terminal.
 
 use super::editor::editor;
 use super::prompt::StatusPrompt;

@@ -15,7 +15,7 @@
 //! | `printer`, `output`, `programs` | where results go; pager, editor and `\!` |
 //! | `meta`, `demo`, `qualify` | meta-commands, and the names in their queries |
 //!
-//! Invariant: what is not typed stops at its first error, unless asked to go on, and is never asked back.
+//! Invariant: a script stops at its first error, unless asked to go on, and never prompts for a confirmation.
 //! Invariant: the terminal is in its normal state while a statement runs, so that ^C reaches it.
 
 mod complete;

@@ -5,14 +5,14 @@ use std::io::{self, BufWriter, Stdout, Write};
 use std::path::Path;
 use tempfile::SpooledTempFile;
 
-/// A buffered way out.
+/// A buffered destination of results.
 #[derive(Debug)]
 pub enum Output {
     /// Standard output.
     Stdout(BufWriter<Stdout>),
     /// A file.
     File(BufWriter<File>),
-    /// Kept until it is known whether it fits the screen.
+    /// Output that is held back until it is known whether it needs the pager.
     Spool(BufWriter<SpooledTempFile>),
 }
 

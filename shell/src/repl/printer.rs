@@ -14,7 +14,7 @@ pub struct Printer<'a> {
     pub table: Option<String>,
     /// How much of the last result was shown; none if there was no result.
     pub shown: Option<Shown>,
-    /// What the statement did.
+    /// The command tag.
     pub tag: Option<String>,
 }
 

@@ -17,12 +17,12 @@ impl Shell {
     pub(super) fn system(&mut self, line: &str) -> Result<(), SqlError> {
         self.flush();
         let line = if line.is_empty() { &chosen(&["SHELL"], "sh") } else { line };
-        // The command must not read statements away.
+        // The command must not consume the statements on standard input.
         let input = if self.script_is_piped { Stdio::null() } else { Stdio::inherit() };
         succeeds(Command::new("sh").args(["-c", line]).stdin(input), line)
     }
 
-    /// `\e [FILE]`: edits the file or the last statement. What was saved goes to the prompt.
+    /// `\e [FILE]`: edits the file or the last statement. The saved text goes to the prompt.
     pub(super) fn edit(&mut self, file: Option<&Path>) -> Result<(), SqlError> {
         if !self.options.interactive || self.depth > 0 {
             return Err(SqlError::usage("\\e works at the prompt only"));
@@ -53,7 +53,7 @@ impl Shell {
         self.output = Output::Spool(BufWriter::new(SpooledTempFile::new(IN_MEMORY)));
         let done = work(self);
         let Output::Spool(spool) = std::mem::replace(&mut self.output, Output::stdout()) else { return done };
-        // What an interrupted statement had written is of no use, and may be long.
+        // Discard the output of an interrupted statement: it is incomplete, and may be long.
         if done.as_ref().is_err_and(|error| error.sqlstate.as_deref() == Some("57014")) {
             return done;
         }

@@ -21,7 +21,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Rows that are counted before a question; more are "more than".
+/// Limit of the row count in a confirmation; beyond it the question says "more than".
 const COUNTED: usize = 1_000_000;
 
 /// Why a script or a shell ends.
@@ -90,7 +90,7 @@ impl Shell {
         }
     }
 
-    /// After an error of a script: the end, unless it is to go on.
+    /// Handles an error in a script: ends the script, unless it runs with `keep_going`.
     fn script_failed(&mut self, error: &SqlError, place: Option<(&str, usize)>) -> Result<(), Stop> {
         self.show_error(error, place);
         let exit = error.exit();
@@ -127,7 +127,7 @@ impl Shell {
         if is_data { Ok(()) } else { self.footer(tag, shown, vertical, started.elapsed()) }
     }
 
-    /// The same for a statement that stands in no script.
+    /// Runs and shows a statement that is not part of a script.
     pub(super) fn show(&mut self, sql: &str, vertical: bool) -> Result<(), SqlError> {
         self.statement(sql, vertical, CopyData::new(Origin::StandardInput))
     }
@@ -179,7 +179,7 @@ impl Shell {
         Ok(outcome)
     }
 
-    /// Runs the statement to its end; an interrupt cancels it, a second one leaves it.
+    /// Runs the statement to its end. An interrupt cancels it, and a second one abandons it.
     fn drive(&mut self, sql: &str, out: &mut dyn Receive, copy: &mut CopyData<'_>) -> Result<(), SqlError> {
         let runtime = self.runtime.clone();
         // Rows of other formats may be on the screen before the statement ends.
@@ -202,7 +202,7 @@ impl Shell {
         }
     }
 
-    /// What follows the result: rows, tag, time.
+    /// Writes the footer of a result: row count, tag and time.
     pub(super) fn footer(
         &mut self,
         tag: Option<String>,
@@ -226,7 +226,7 @@ impl Shell {
         if text.is_empty() { Ok(()) } else { self.say(&text) }
     }
 
-    /// An error may have changed what the shell believes.
+    /// Updates the shell's view of the session after an error.
     fn note_failure(&mut self, error: &SqlError, sql: &str) {
         let [verb] = first_words::<1>(sql);
         let committing = matches!(verb.as_str(), "COMMIT" | "END");
@@ -243,7 +243,7 @@ impl Shell {
         }
     }
 
-    /// Whether the statement may run; a person is asked if it destroys much.
+    /// Whether the statement may run. An interactive user must confirm a destructive one.
     pub(super) fn is_confirmed(&mut self, sql: &str) -> bool {
         let asks = self.settings.safe && self.options.interactive && self.depth == 0;
         let Some(danger) = asks.then(|| danger(sql)).flatten() else { return true };
@@ -261,7 +261,7 @@ impl Shell {
         is_yes
     }
 
-    /// How many rows would go; none if that cannot be said without harm.
+    /// The number of rows that the statement would affect; `None` if counting them could have side effects.
     fn count(&mut self, danger: &Danger) -> Option<String> {
         let table = danger.table()?;
         if self.status() != Status::Idle {
@@ -285,9 +285,9 @@ impl Shell {
     }
 }
 
-/// Waits for `work`; the first interrupt cancels it, the second leaves it (`None`).
+/// Waits for `work`. The first interrupt cancels it, and the second abandons it (`None`).
 ///
-/// Interrupts are taken by a task of their own, because `work` may compute for long without giving way.
+///  A separate task handles the interrupts, because `work` may compute for long without yielding.
 pub(super) async fn interruptible<T>(
     canceller: crate::client::Canceller,
     work: impl Future<Output = Result<T, SqlError>>,
@@ -309,7 +309,8 @@ pub(super) async fn interruptible<T>(
     done
 }
 
-/// Text from web pages and word processors has characters that look like space, or like nothing, and are part of a word in SQL.
+/// Adds a hint if the statement has an invisible character. Text from web pages and word processors has such
+/// characters, which SQL reads as part of a word.
 fn with_invisible_cause(error: SqlError, sql: &str) -> SqlError {
     let blamed =
         error.span.and_then(|(start, _)| sql.get(start..)?.split_ascii_whitespace().next()).unwrap_or_default();

@@ -1,8 +1,8 @@
-//! Statements that destroy more than their author may have meant: a person is asked once before they run.
+//! Detects destructive statements, which an interactive user must confirm.
 
 use super::lex::{Piece, Token, pieces};
 
-/// What a statement would destroy.
+/// The data that a statement would destroy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Danger {
     /// All rows of a table, by DELETE or TRUNCATE.
@@ -38,7 +38,7 @@ impl Danger {
     }
 }
 
-/// What is dangerous about a statement, if anything.
+/// The danger of a statement, if it has one.
 pub fn danger(sql: &str) -> Option<Danger> {
     let words: Vec<Piece> =
         pieces(sql).filter(|piece| matches!(piece.token, Token::Word | Token::Quoted | Token::Symbol)).collect();

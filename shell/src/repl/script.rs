@@ -8,7 +8,7 @@ use crate::client::SqlError;
 use quorate::sql::types::Encoding;
 use std::path::Path;
 
-/// Something to do.
+/// One item of a script.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
     /// A statement.
@@ -39,15 +39,15 @@ pub struct Script {
     pub(super) is_standard_input: bool,
     /// Whether it has ended in the data of a COPY, without `\.`.
     pub(super) lacks_end_marker: bool,
-    /// The other database whose dump it is.
+    /// The other database system that wrote this script as a dump, if any.
     pub(super) dumped_by: Option<&'static str>,
     source: Source,
-    /// What was read and is not a complete statement yet.
+    /// Text that was read and is not a complete statement yet.
     pending: String,
     /// The start of a statement that a command has interrupted: its end in `pending`, and its text with the values that
     /// variables had before the command.
     head: Option<(usize, String)>,
-    /// Whether a person can go on typing after its end.
+    /// Whether the script was typed at the prompt, so that more text may follow its end.
     is_typed: bool,
     /// The line on which `pending` begins.
     line: usize,
@@ -78,7 +78,7 @@ impl Script {
         Ok(Script::new(Some(path.display().to_string()), Source::open(path)?))
     }
 
-    /// What is piped in.
+    /// A script on standard input.
     pub fn standard_input() -> Script {
         Script { is_standard_input: true, ..Script::new(Some("<stdin>".to_owned()), Source::standard_input()) }
     }
@@ -107,18 +107,19 @@ impl Script {
         Ok(())
     }
 
-    /// After a command has failed, such as `\r` or `\if`, the statement around it must not run as if it were not there.
+    /// Makes the interrupted statement fail after a command inside it has failed. It must not run as if `\r` or `\if`
+    /// were not there.
     pub(super) fn spoil(&mut self) {
         if self.is_typed {
             // The rest of what was typed is dropped, so the start alone must not return to the prompt.
             self.head = None;
         } else if let Some((_, text)) = &mut self.head {
-            // A syntax error, which also fails an open transaction.
+            // Append a syntax error, which also fails an open transaction.
             text.push_str("\n\\");
         }
     }
 
-    /// The next thing to do; none at the end. The last statement needs no semicolon.
+    /// The next statement or meta-command; `None` at the end. The last statement needs no semicolon.
     pub(super) fn next_input(&mut self, encoding: Encoding, variables: &Variables) -> Result<Option<Input>, SqlError> {
         let mut look = true;
         loop {
@@ -136,7 +137,7 @@ impl Script {
             }
             // Files that were joined have a byte-order mark each.
             self.pending.push_str(if fresh { line.trim_start_matches('\u{feff}') } else { &line });
-            // Reading on cannot complete a statement unless the line holds what ends one.
+            // Split again only if the new line may end a statement.
             look = fresh || line.contains([';', '\\']) || self.ended;
         }
     }

@@ -1,4 +1,4 @@
-//! What the shell knows between two statements: its session, its settings, its surroundings.
+//! The state of the shell between statements: its session, settings and terminal.
 
 use super::demo::DemoControl;
 use super::output::Output;
@@ -14,10 +14,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::runtime::Handle;
 
-/// Rows of a result that a person sees.
+/// Default number of rows that an interactive session shows.
 const ROWS_SHOWN: usize = 40;
 
-/// How a shell begins.
+/// The options with which a shell starts.
 #[derive(Clone, Debug)]
 pub struct Options {
     /// Format of results; the default depends on whether they go to a terminal.
@@ -28,7 +28,7 @@ pub struct Options {
     pub quiet: bool,
     /// Statements to run in each new session (`SET ...`).
     pub setup: Vec<String>,
-    /// Whether a person types.
+    /// Whether the session is interactive.
     pub interactive: bool,
 }
 
@@ -41,9 +41,9 @@ pub struct Settings {
     pub expanded: Option<bool>,
     /// Whether to tell how long statements took.
     pub timing: bool,
-    /// Whether to ask before much is destroyed.
+    /// Whether destructive statements need a confirmation.
     pub safe: bool,
-    /// Most rows shown.
+    /// Maximum rows shown.
     pub max_rows: Option<usize>,
     /// Whether output that is longer than the screen goes to the pager.
     pub pager: bool,
@@ -75,7 +75,7 @@ pub struct Shell {
     /// How many scripts are open; 0 at the prompt.
     pub(super) depth: usize,
     pub(super) variables: Variables,
-    /// Encoding of files that do not show their own.
+    /// Encoding of files that do not declare their own.
     pub(super) encoding: Encoding,
     /// Whether statements are being read from standard input.
     pub(super) script_is_piped: bool,
@@ -86,7 +86,7 @@ pub struct Shell {
 }
 
 impl Shell {
-    /// A shell that has a session already, so that a target that cannot be reached is told at once.
+    /// Creates a shell and connects at once, so that an unreachable target is reported immediately.
     pub fn connect(
         runtime: Handle,
         connector: Arc<dyn Connector>,
@@ -130,19 +130,19 @@ impl Shell {
         Ok(shell)
     }
 
-    /// The same shell with a cluster to break.
+    /// Attaches the cluster that `\demo` controls.
     #[must_use]
     pub fn with_demo(mut self, demo: Arc<dyn DemoControl>) -> Shell {
         self.demo = Some(demo);
         self
     }
 
-    /// Chooses the encoding of files that do not show their own.
+    /// Chooses the encoding of files that do not declare their own.
     pub fn set_encoding(&mut self, encoding: Encoding) {
         self.encoding = encoding;
     }
 
-    /// A new session, with `database` or the one of the target; the old one goes only if the new one comes.
+    /// Connects to `database`, or to that of the target. The old session is closed only once the new one is open.
     pub(super) fn reconnect(&mut self, database: Option<&str>) -> Result<(), SqlError> {
         let runtime = self.runtime.clone();
         let connector = self.connector.clone();
@@ -177,7 +177,7 @@ impl Shell {
         self.connection.as_mut().ok_or_else(|| SqlError::connection("there is no connection"))
     }
 
-    /// Where the session stands.
+    /// The transaction status.
     pub(super) fn status(&self) -> Status {
         match &self.connection {
             _ if self.unknown => Status::Unknown,
@@ -186,7 +186,7 @@ impl Shell {
         }
     }
 
-    /// Names for completion. Held for moments only; nothing else is locked inside.
+    /// Names for completion. The lock is held only briefly, and no other is taken inside it.
     pub(super) fn schema(&self) -> std::sync::MutexGuard<'_, Schema> {
         self.schema.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -209,13 +209,13 @@ impl Shell {
         Palette::new(self.terminal.color_stderr())
     }
 
-    /// A line for the person, on standard error.
+    /// Prints a message on standard error.
     pub(super) fn tell(&mut self, text: &str) {
         self.flush();
         eprintln!("{text}");
     }
 
-    /// A line among the results.
+    /// Prints a line to the output of results.
     pub(super) fn say(&mut self, text: &str) -> Result<(), SqlError> {
         writeln!(self.output, "{text}").and_then(|()| self.output.flush()).map_err(|error| SqlError::output(&error))
     }
@@ -249,7 +249,7 @@ impl Shell {
         });
     }
 
-    /// Ends the session in good order.
+    /// Closes the session gracefully.
     pub fn close(&mut self) {
         self.flush();
         if let Some(mut connection) = self.connection.take() {

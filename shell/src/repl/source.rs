@@ -16,11 +16,11 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::path::Path;
 
-/// What a user can choose from.
+/// The hint that lists the supported encodings.
 pub const ENCODINGS: &str = "The encodings are utf8, win1252 and latin1; UTF-16 is recognized by itself.";
 /// Bytes that are read at a time.
 const BUFFER: usize = 64 << 10;
-/// The database takes no longer statement and no longer row.
+/// Maximum bytes of a line, which is the database's limit for a statement and for a row.
 const LONGEST_LINE: usize = 64 << 20;
 
 /// Lines of a file, a pipe or a text.
@@ -61,7 +61,7 @@ impl Source {
         Ok(converted)
     }
 
-    /// The same as text.
+    /// The next line as a string.
     pub(super) fn text_line(&mut self, encoding: Encoding) -> Result<String, SqlError> {
         let text = Encoding::Utf8.text(self.line(encoding)?);
         text.map_err(|error| with_encoding_hint(SqlError::of_session(&error)))
@@ -97,7 +97,8 @@ impl Source {
         Ok(line)
     }
 
-    /// Looks at the first bytes; whether they show Unicode. Waits for two only: a pipe may have no more before it is answered.
+    /// Detects Unicode from the first bytes. Waits for only two, because a pipe's writer may wait for an answer before
+    /// it sends more.
     fn recognize(&mut self) -> io::Result<bool> {
         let available = self.reader.fill_buf()?;
         if let Some(what) = not_text(available) {
@@ -120,7 +121,7 @@ impl Source {
     }
 }
 
-/// Says how this shell is told of an encoding, if the error is about bytes that are not UTF-8.
+/// Adds a hint on choosing an encoding, if the error is about invalid UTF-8.
 pub(super) fn with_encoding_hint(error: SqlError) -> SqlError {
     if !error.message.starts_with("invalid byte sequence") || error.message.ends_with("0x00") {
         return error;

@@ -18,7 +18,7 @@ pub struct Cut<'a> {
     pub vertical: bool,
     /// The command that `rest` begins with, if that is where it was cut.
     pub command: Option<Command>,
-    /// What follows it.
+    /// The text after the statement.
     pub rest: &'a str,
 }
 
@@ -31,7 +31,7 @@ pub enum Command {
     Interrupts,
 }
 
-/// The `BEGIN ATOMIC ... END` of a routine, whose semicolons end nothing.
+/// Tracks the `BEGIN ATOMIC ... END` of a routine, in which semicolons do not end the statement.
 #[derive(Default)]
 struct Body {
     /// The number of ENDs that are due: its own, and those of CASEs in it.

@@ -5,7 +5,7 @@
 //! ```
 //! Strings, comments, `::` and names that are not set stay as they are.
 //!
-//! Invariant: a value is put in once, after the input was cut; it never becomes a meta-command.
+//! Invariant: a value is substituted once, after the input was split; it never becomes a meta-command.
 
 use super::lex::{Token, literal, pieces};
 use std::collections::BTreeMap;
@@ -28,7 +28,8 @@ impl Variables {
         out
     }
 
-    /// What stands for the reference (or the `::`) at the start of `text`, and the bytes that it replaces.
+    /// The substitution for the reference (or the `::`) at the start of `text`, and the number of bytes that it
+    /// replaces.
     pub(super) fn reference(&self, text: &str) -> Option<(String, usize)> {
         let rest = text.strip_prefix(':')?;
         let piece = pieces(rest).next()?;

@@ -15,9 +15,9 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
-/// Shorter statements show nothing.
+/// Time after which the line appears.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// Time between two questions, and between two drawings.
+/// Interval at which the progress is polled and redrawn.
 const REFRESH: Duration = Duration::from_millis(500);
 /// Characters of the bar.
 const BAR: usize = 20;

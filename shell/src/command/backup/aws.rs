@@ -1,4 +1,5 @@
-//! Settings of other S3 clients that the commands do not follow. To pass over them would send a backup another way than the user means.
+//! Detects settings of other S3 clients that the commands do not support. Ignoring them would send a backup by a route
+//! that the user did not intend.
 
 use crate::exit::{Exit, Failure};
 use std::net::IpAddr;

@@ -26,7 +26,7 @@ pub struct CheckArgs {
     /// The database of the tables
     #[arg(long, value_name = "NAME", requires = "table")]
     database: Option<String>,
-    /// Form of the answer
+    /// Output format
     #[arg(long, value_enum, default_value_t)]
     format: Answer,
 }
@@ -46,7 +46,7 @@ pub fn run(context: &Context, args: &CheckArgs) -> Result<(), Failure> {
     verdict
 }
 
-/// Fails unless all was checked and found in order.
+/// Fails if a finding is a difference, or something could not be checked.
 pub(super) fn judge(findings: &Rows) -> Result<(), Failure> {
     let with =
         |status| findings.rows.iter().filter(|row| row.get(2).and_then(Option::as_deref) == Some(status)).count();

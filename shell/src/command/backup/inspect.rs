@@ -28,7 +28,7 @@ const EXPIRE: &str =
 pub(super) struct ListArgs {
     /// Directory, or s3://BUCKET/PREFIX
     dest: String,
-    /// Form of the answer
+    /// Output format
     #[arg(long, value_enum, default_value_t)]
     format: Answer,
     #[command(flatten)]
@@ -40,7 +40,7 @@ pub(super) struct ListArgs {
 pub(super) struct VerifyArgs {
     /// Directory, or s3://BUCKET/PREFIX
     dest: String,
-    /// Also restore into a temporary directory, and check that
+    /// Also restore into a temporary directory, and check the result
     #[arg(long)]
     deep: bool,
     #[command(flatten)]
@@ -52,7 +52,7 @@ pub(super) struct VerifyArgs {
 pub(super) struct ExpireArgs {
     /// Directory, or s3://BUCKET/PREFIX
     dest: String,
-    /// The time that stays restorable; the newest backup always does
+    /// Keep this period restorable; the newest backup is always kept
     #[arg(long, value_name = "TIME", value_parser = units::duration)]
     keep: Duration,
     #[command(flatten)]

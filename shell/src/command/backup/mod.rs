@@ -48,13 +48,13 @@ pub struct BackupArgs {
     /// A full backup, even if an incremental one would do
     #[arg(long)]
     full: bool,
-    /// A state of the past: -10m, a time, or an ID
+    /// Back up a past state: -10m, a time, or an ID
     #[arg(long, value_name = "WHEN", allow_hyphen_values = true, conflicts_with = "every")]
     as_of: Option<String>,
-    /// Go on in the cluster, with this pause
+    /// Back up continuously, at this interval
     #[arg(long, value_name = "TIME", value_parser = units::duration)]
     every: Option<Duration>,
-    /// With --every: delete what is older
+    /// With --every: delete backups older than this
     #[arg(long, value_name = "TIME", value_parser = units::duration, requires = "every")]
     keep: Option<Duration>,
     /// End the continuous backup
@@ -69,9 +69,9 @@ pub struct BackupArgs {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// The times that can be restored
+    /// List the times that can be restored
     List(inspect::ListArgs),
-    /// Read everything and check it
+    /// Read all objects and check them
     Verify(inspect::VerifyArgs),
     /// Delete old backups
     Expire(inspect::ExpireArgs),
@@ -102,7 +102,7 @@ pub fn run(context: &Context, args: &BackupArgs) -> Result<(), Failure> {
         None => {}
     }
     let (target, dest) = (existing(args.target.as_deref())?, args.dest.as_deref().unwrap_or_default());
-    // The directory of a job that goes on is one of its node; any other is one of this process.
+    // The node writes a continuous or shared backup itself. Any other goes to the directory as this process sees it.
     let is_of_node = args.shared || args.stop || args.every.is_some() && matches!(target, Address::Directory(_));
     let relay = store::relay(&target, dest, true).filter(|_| !is_of_node);
     if relay.is_some() && args.every.is_some() {
@@ -141,7 +141,7 @@ pub fn run(context: &Context, args: &BackupArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Whether this process finds the backup with this ID in a store. A store that it may not read is at least there.
+/// Whether this process sees the backup `id` in a store. A store that it may not read counts as having it.
 fn has_backup(store: &Store, id: u64) -> Result<bool, Failure> {
     Ok(match runtime()?.block_on(store.list()) {
         Ok(windows) => windows.iter().any(|window| (window.first_id..=window.last_id).contains(&id)),
@@ -149,7 +149,7 @@ fn has_backup(store: &Store, id: u64) -> Result<bool, Failure> {
     })
 }
 
-/// A target that is read: a directory is not created for it.
+/// Parses a target that must exist: a missing directory is an error, and is not created.
 fn existing(target: Option<&str>) -> Result<Address, Failure> {
     match Address::parse(target) {
         Address::Directory(path) if !path.join("FORMAT").exists() => {

@@ -16,7 +16,7 @@ Examples:
   quorate restore s3://bucket/bank ./n1 --as-of '2030-01-01 12:00' into a new cluster
   quorate restore ./saved ./n1 --table account --as old_account --as-of -1h";
 
-/// Bring a cluster, a database or a table back from a backup.
+/// Restore a cluster, a database or a table from a backup.
 #[derive(Debug, Args)]
 #[command(before_help = EXAMPLES)]
 pub struct RestoreArgs {

@@ -12,7 +12,7 @@ use std::future::pending;
 use std::io;
 use std::time::Duration;
 
-/// Time between two questions about the progress.
+/// Interval at which the progress is polled.
 const REFRESH: Duration = Duration::from_millis(400);
 
 pub(super) struct Statement {
@@ -69,7 +69,7 @@ impl Statement {
         }
     }
 
-    /// Answers the server's requests to the directory, for ever.
+    /// Serves the server's requests for the local directory. Never returns.
     async fn relay(&self, connector: &dyn Connector) -> Result<Infallible, SqlError> {
         let Some(relay) = &self.relay else { return pending().await };
         let (mut connection, mut request) = (connector.connect(self.database.as_deref()).await?, Row::new());
@@ -78,7 +78,7 @@ impl Statement {
         }
     }
 
-    /// Moves the bar, for ever. Without figures it shows the time alone.
+    /// Updates the progress bar. Never returns. Without figures, the bar shows only the elapsed time.
     async fn follow(&self, connector: &dyn Connector, session: i32, bar: &ProgressBar) -> Infallible {
         let sql = format!(
             "SELECT greatest(rows_read, rows_written), done, total, unit, error FROM quorate.jobs WHERE session = {session}"

@@ -19,7 +19,7 @@ pub(super) struct StoreFlags {
     /// Region of the bucket; or AWS_REGION
     #[arg(long, value_name = "NAME", hide_short_help = true)]
     region: Option<String>,
-    /// Authorities that may certify the S3 service, instead of the system's; or AWS_CA_BUNDLE
+    /// CA certificates for the S3 service, instead of the system's; or AWS_CA_BUNDLE
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     ca_file: Option<PathBuf>,
     /// Ask the machine's metadata service for credentials, instead of taking AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
@@ -41,7 +41,7 @@ impl StoreFlags {
         self.endpoint.clone().or_else(|| set().filter(|_| place.starts_with("s3://")))
     }
 
-    /// The same for a statement that does not open it.
+    /// The store, without the check for proxies and profiles: for a statement that names it but does not open it.
     pub(super) fn named(&self, place: &str, relay: Option<&RelayClient>) -> Result<Store, Failure> {
         let mut store = match relay {
             Some(relay) => Store::new(relay.url()),

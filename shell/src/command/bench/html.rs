@@ -1,4 +1,4 @@
-//! The report of a run as one page that needs no other file, and the record of the run that its charts are drawn from.
+//! The report of a run as a self-contained HTML page, and the time series behind its charts.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use quorate::http::chart::{Line, STYLE, Unit, chart, grouped};
@@ -10,15 +10,15 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The most points of a chart.
+/// Maximum number of points in a chart.
 const POINTS: u32 = 600;
 
-/// The course of a run.
+/// The time series of a run.
 #[derive(Default)]
 pub(super) struct Record {
     /// Seconds since the begin, and the counters of each kind of transaction then.
     ticks: Vec<(f64, [Counters; 5])>,
-    /// Commits by path; none of servers that do not count them.
+    /// Commits by path; empty if the servers do not count them.
     paths: BTreeMap<String, i64>,
 }
 
@@ -54,7 +54,7 @@ impl Record {
         }
     }
 
-    /// `value` gets the seconds between two ticks, and what was counted in them.
+    /// One line of a chart. `value` gets the seconds between two ticks and the counters of that interval.
     fn line(&self, kind: Kind, value: impl Fn(f64, Counters) -> Option<f64>) -> Line {
         let between = |pair: &[(f64, [Counters; 5])]| {
             let (before, after) = (pair[0].1[kind as usize], pair[1].1[kind as usize]);

@@ -24,7 +24,7 @@ Examples:
   quorate bench tpcc init --url URL -w 10 && quorate bench tpcc run --url URL -w 10
   quorate bench tpcc --nodes 1 --dir ./tpcc --duration 60s --json";
 
-/// Measure and check.
+/// Run a benchmark and check its results.
 #[derive(Debug, Args)]
 #[command(before_help = EXAMPLES)]
 pub struct BenchArgs {
@@ -99,7 +99,7 @@ struct TpccArgs {
     /// Run each transaction as one call of a PL/pgSQL procedure
     #[arg(long)]
     procedures: bool,
-    /// Most retries of one transaction
+    /// Retry limit of a transaction
     #[arg(long, default_value_t = 100)]
     retry_budget: u32,
     /// The report as a JSON object

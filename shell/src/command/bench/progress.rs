@@ -1,4 +1,4 @@
-//! What a person sees while a benchmark works: one line that is drawn again, or a line now and then in a log.
+//! The progress of a benchmark: a line that is redrawn on a terminal, or periodic lines in a log.
 
 use super::super::Context;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -25,7 +25,7 @@ impl Shown {
     }
 }
 
-/// Draws or logs what `line` says, once a second, until finished.
+/// Draws or logs the text of `line` once a second, until finished.
 fn show(
     context: &Context,
     template: &str,

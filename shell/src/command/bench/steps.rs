@@ -32,7 +32,7 @@ pub(super) async fn run(context: &Context, args: &TpccArgs, target: &Arc<dyn Tar
     };
     match (results, checked) {
         (Some(results), checked) => {
-            // What was committed before this run is not in the driver's counts.
+            // The driver's counts lack the commits from before this run.
             let known = checked.as_ref().map(|(conditions, counted)| (conditions.as_slice(), *counted));
             let found = Report::new(
                 target.describe() + if args.procedures { ", procedures" } else { "" },
@@ -50,7 +50,7 @@ pub(super) async fn run(context: &Context, args: &TpccArgs, target: &Arc<dyn Tar
     }
 }
 
-/// The file of `--html` is made first, so that no run is lost to a wrong path.
+/// Creates the file of `--html` before the run, so that a wrong path does not waste a run.
 fn create(path: &std::path::Path, args: &TpccArgs) -> Result<std::fs::File, Failure> {
     if matches!(args.step, Some(Step::Init | Step::Check)) {
         return Err(Failure::new(Exit::Usage, "--html reports a run, and this step has none"));
@@ -79,7 +79,7 @@ async fn measure(
     let live = Arc::new(Live::default());
     let shown = progress::running(context, options, live.clone());
     let stop = live.clone();
-    // What was measured until an interrupt is reported.
+    // After an interrupt, the measurements so far are reported.
     let interrupted = tokio::spawn(async move {
         if tokio::signal::ctrl_c().await.is_ok() {
             stop.stop();

@@ -1,4 +1,4 @@
-//! What is measured: servers by URL, or nodes that this process starts.
+//! The target of a benchmark: servers by URL, or nodes that this process starts.
 
 use super::super::Context;
 use super::super::local::{Cluster, Keep};
@@ -13,7 +13,7 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 use tokio::time::Instant;
 
-/// How long the nodes of this process may take to have their replicas.
+/// Time limit for the nodes of this process to replicate all ranges.
 const SETTLING: Duration = Duration::from_secs(30);
 
 /// A target that is ready.
@@ -52,7 +52,7 @@ impl Prepared {
         Err(Failure::new(Exit::TimedOut, message))
     }
 
-    /// Stops what was started here.
+    /// Stops the nodes that this process has started.
     pub(super) fn close(self, runtime: &Runtime) -> Result<(), Failure> {
         drop(self.target);
         let stopped = match &self.cluster {
@@ -66,7 +66,7 @@ impl Prepared {
     }
 }
 
-/// Waits until the loss of a node would lose nothing, so that what is measured is replicated.
+/// Waits until all ranges are replicated, so that the measurement includes replication.
 async fn settle(context: &Context, cluster: &Cluster) -> bool {
     let voters = cluster.voters();
     if voters > 1 {
@@ -86,7 +86,7 @@ fn servers(args: &TpccArgs) -> Result<Prepared, Failure> {
     }
     let servers = Postgres { urls: args.url.clone(), protocol: args.protocol };
     let parsed: Vec<_> = args.url.iter().map(|url| RemoteConnector::parse(url, &super::super::variable)).collect();
-    // TLS only on demand: it would cost the figures of runs on loopback a share.
+    // Use TLS only if the URL demands it: its cost would distort runs on loopback.
     let target: Arc<dyn Target> = if parsed.iter().flatten().any(RemoteConnector::requires_tls) {
         let all = parsed.into_iter().collect::<Result<_, _>>().map_err(|why| Failure::new(Exit::Usage, why))?;
         Arc::new(Secured { servers, dial: Box::new(InTurn(all)) })

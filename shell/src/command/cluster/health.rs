@@ -17,7 +17,7 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
     let damaged = query(connection, Health::DAMAGED).await.map(|found| found.rows).unwrap_or_default();
     let damaged = damaged.into_iter().flatten().flatten().filter_map(|node| node.parse().ok()).collect();
     let health = Health { damaged, ..health_of(&nodes, &ranges, factor(connection).await) };
-    // Servers that do not know this setting are of the release in which the version was 1.
+    // A server without this setting is of 0.1.0, whose cluster version is 1.
     let version = number(connection, "SHOW cluster_version").await.unwrap_or(1);
     let mut text = match upgraded(&nodes, version) {
         0 => health.sentence(),
@@ -96,13 +96,13 @@ async fn number(connection: &mut dyn Connection, sql: &str) -> Option<u16> {
     query(connection, sql).await.ok()?.rows.first()?.first()?.as_deref()?.parse().ok()
 }
 
-/// How many nodes run a release that knows more than the version that the cluster has reached.
+/// The number of nodes whose release supports a newer cluster version than `version`.
 fn upgraded(nodes: &Rows, version: u16) -> usize {
     let known = |row| field(nodes, row, "max_cluster_version").and_then(|known| known.parse::<u16>().ok());
     nodes.rows.iter().filter(|row| known(row).is_some_and(|known| known > version)).count()
 }
 
-/// The health that the rows of SHOW NODES and SHOW RANGES add up to.
+/// Computes the cluster's health from the rows of SHOW NODES and SHOW RANGES.
 pub(super) fn health_of(nodes: &Rows, ranges: &Rows, factor: usize) -> Health {
     let member = |row| {
         let id = field(nodes, row, "node_id").and_then(|id| id.parse().ok());

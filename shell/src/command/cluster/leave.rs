@@ -1,4 +1,4 @@
-//! Nodes that go: `drain` for a while, `decommission` and `remove` for good.
+//! Taking nodes out of service: `drain` temporarily, `decommission` and `remove` permanently.
 
 use super::health::field;
 use super::{Context, query};
@@ -7,11 +7,11 @@ use crate::exit::Failure;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// How often the node is looked at.
+/// Interval at which the node's state is polled.
 const POLL: Duration = Duration::from_millis(500);
 /// After this long without progress, the user is told what may be the reason.
 const STUCK: Duration = Duration::from_secs(30);
-/// How long a drained node is waited for. One inside another program stops only when that program stops it.
+/// Time limit for a drained node to stop. An embedded node stops only when its program stops it.
 const STOPPING: Duration = Duration::from_secs(30);
 
 /// A node's row of `quorate.nodes`.
@@ -107,7 +107,7 @@ pub(super) async fn decommission(
     remove(connection, node, context).await
 }
 
-/// The time left at the pace so far. A replica counts as one MiB more than it holds.
+/// Estimates the remaining time from the pace so far. Each replica counts as its size plus one MiB.
 fn estimate(first: &NodeRow, now: &NodeRow, elapsed: Duration) -> String {
     let [all, left] = [first, now].map(|row| row.number("ranges") + row.number("size_mb"));
     if left == 0 || left >= all {

@@ -1,5 +1,5 @@
-//! `quorate cluster`: what a running cluster looks like, tokens for nodes that are to join, and nodes that leave. All of
-//! it is SQL, sent to one node, except for what must work without a quorum.
+//! `quorate cluster`: inspects a running cluster, manages join tokens, and removes nodes. Each command is SQL sent to
+//! one node, except those that must work without a quorum.
 //!
 //! `health.rs` is `status`, `top.rs` is `top`; `leave.rs` drains, decommissions and removes; `outage.rs` answers without a quorum; `recover.rs`
 //! recovers from its loss.
@@ -50,7 +50,7 @@ const DRAIN_EXAMPLES: &str = "Examples:\n  quorate cluster drain 3 ./n1\n  quora
 const SETTINGS_EXAMPLES: &str =
     "Examples:\n  quorate cluster settings ./n1\n  quorate cluster settings --set replication_factor=5 ./n1";
 
-/// Look at a cluster, and let nodes join and leave.
+/// Inspect a cluster, add and remove nodes.
 #[derive(Debug, Args)]
 #[command(before_help = EXAMPLES)]
 pub struct ClusterArgs {
@@ -70,25 +70,25 @@ enum Command {
 #[derive(Debug, Subcommand)]
 #[command(disable_help_subcommand = true)]
 enum What {
-    /// Whether it is healthy, in one sentence
+    /// Say whether the cluster is healthy
     #[command(before_help = STATUS_EXAMPLES)]
     Status(Query),
-    /// Its load, sessions, statements and hot keys, until ^C
+    /// Show load, sessions, statements and hot keys, until ^C
     #[command(before_help = TOP_EXAMPLES)]
     Top {
-        /// Print one screen and leave
+        /// Print one screen and exit
         #[arg(long)]
         once: bool,
         #[command(flatten)]
         query: Query,
     },
-    /// Its nodes
+    /// List the nodes
     #[command(before_help = NODES_EXAMPLES)]
     Nodes(Query),
-    /// Its ranges
+    /// List the ranges
     #[command(before_help = RANGES_EXAMPLES)]
     Ranges(Query),
-    /// Show or change its settings
+    /// Show or change the cluster's settings
     #[command(before_help = SETTINGS_EXAMPLES)]
     Settings {
         /// Change a setting; the value `default` resets it
@@ -97,10 +97,10 @@ enum What {
         #[command(flatten)]
         query: Query,
     },
-    /// Stop a node gently, unless that costs a quorum; it keeps its replicas
+    /// Stop a node gracefully, unless a range would lose its quorum; it keeps its replicas
     #[command(before_help = DRAIN_EXAMPLES)]
     Drain {
-        /// Its id, as `nodes` prints it
+        /// The node's id, as `nodes` prints it
         node: u64,
         #[command(flatten)]
         query: Query,
@@ -108,12 +108,12 @@ enum What {
     /// Give the replicas of a node to others, so that it can be removed
     #[command(before_help = DECOMMISSION_EXAMPLES)]
     Decommission {
-        /// Its id, as `nodes` prints it
+        /// The node's id, as `nodes` prints it
         node: u64,
-        /// Until it has none, then remove it
+        /// Wait until it has no replicas, then remove it
         #[arg(long)]
         wait: bool,
-        /// Let it stay after all
+        /// Cancel the decommissioning
         #[arg(long, conflicts_with = "wait")]
         undo: bool,
         #[command(flatten)]
@@ -122,15 +122,15 @@ enum What {
     /// Remove a node that will not come back: its certificate is refused from then on
     #[command(before_help = REMOVE_EXAMPLES)]
     Remove {
-        /// Its id, as `nodes` prints it
+        /// The node's id, as `nodes` prints it
         node: u64,
         #[command(flatten)]
         query: Query,
     },
-    /// The certificate of its authority, which clients check servers with (sslrootcert)
+    /// Print the CA certificate with which clients verify servers (sslrootcert)
     #[command(before_help = CA_EXAMPLES)]
     Ca(Query),
-    /// Tokens for nodes that are to join
+    /// Manage the tokens with which nodes join
     #[command(subcommand, before_help = TOKEN_EXAMPLES)]
     Token(Token),
 }
@@ -138,16 +138,16 @@ enum What {
 #[derive(Debug, Subcommand)]
 #[command(disable_help_subcommand = true)]
 enum Token {
-    /// Make one (valid 1 h, one use) and print it
+    /// Create and print a token (valid 1 h, one use)
     #[command(before_help = CREATE_EXAMPLES)]
     Create(Query),
-    /// Those that were made
+    /// List the tokens
     #[command(before_help = LIST_EXAMPLES)]
     List(Query),
-    /// Make one useless
+    /// Revoke a token
     #[command(before_help = REVOKE_EXAMPLES)]
     Revoke {
-        /// Its id, as `list` prints it
+        /// The token's id, as `list` prints it
         id: String,
         #[command(flatten)]
         query: Query,
@@ -159,7 +159,7 @@ struct Query {
     /// Data directory of a node that runs on this machine, or URL
     #[arg(env = "QUORATE_URL", hide_env_values = true)]
     target: String,
-    /// Form of the answer
+    /// Output format
     #[arg(long, value_enum, default_value_t)]
     format: Answer,
 }
@@ -183,7 +183,7 @@ fn literal(text: &str) -> String {
     format!("'{}'", text.replace('\'', "''"))
 }
 
-/// Asks one node.
+/// Runs the command through one node.
 pub fn run(context: &Context, args: ClusterArgs) -> Result<(), Failure> {
     let what = match args.command {
         Command::Ask(what) => what,
@@ -227,7 +227,7 @@ impl What {
     }
 }
 
-/// A cluster is asked through a node that runs; a directory is never opened here.
+/// Connects to a running node. Unlike `quorate sql`, this never opens a directory itself.
 fn open(runtime: &Runtime, text: &str) -> Result<Opened, Failure> {
     match Address::parse(Some(text)) {
         Address::Directory(path) => match LocalNode::find(&path) {
@@ -321,7 +321,7 @@ fn object(columns: &[Column], row: &crate::client::Row) -> Value {
     Value::Object(fields.collect::<Map<_, _>>())
 }
 
-/// What a node has noted of its cluster's authority; it need not run.
+/// Reads the cluster's CA certificate from a node's directory. The node need not run.
 fn ca_of(directory: &Path) -> Result<String, Failure> {
     let file = directory.join("identity").join("ca.crt");
     std::fs::read_to_string(&file).map_err(|error| {

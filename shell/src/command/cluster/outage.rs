@@ -15,10 +15,10 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 const FILE: &str = "quorate.outage";
-/// How often the file is brought up to date, and looked for.
+/// Interval at which the node rewrites the file, and a command checks for it.
 const REFRESH: Duration = Duration::from_secs(1);
 
-/// What an operator can do about missing nodes.
+/// Advice for an operator whose nodes are missing.
 pub const ADVICE: &str = "Start them again. If their addresses have changed, restart with --peer ID=HOST:PORT. \
     If a majority is lost for good, see: quorate cluster recover --help";
 
@@ -53,8 +53,9 @@ fn read(directory: &Path) -> Option<Outage> {
     Some(Outage { members, unavailable })
 }
 
-/// The outcome of `asked`, unless it hangs while the node reports ranges without a majority, or times out while the node misses
-/// others: then that report is printed. A node knows only of the ranges that it has replicas of, which may be none.
+/// Awaits `asked`. Prints the node's outage report instead if `asked` hangs while the node reports ranges without a
+/// majority, or times out while the node misses other members. A node knows only the ranges of which it has replicas,
+/// which may be none.
 pub(super) async fn unless_unavailable(
     asked: impl Future<Output = Result<(), Failure>>,
     directory: &Path,

@@ -12,7 +12,7 @@ Examples:
   quorate cluster recover ./n1                                   what would be lost; changes nothing
   quorate cluster recover ./n1 --with ./n4 --accept-data-loss    stop all nodes and copy their directories first";
 
-/// Ids that are listed before the rest is counted.
+/// Maximum number of ids in a list; the rest are only counted.
 const LISTED: usize = 20;
 
 #[derive(Debug, Args)]
@@ -23,7 +23,7 @@ pub(super) struct RecoverArgs {
     /// Directories of the other survivors, or copies of them; they are used up
     #[arg(long, value_name = "DIR", value_delimiter = ',')]
     with: Vec<PathBuf>,
-    /// Carry it out; acknowledged commits may be lost
+    /// Perform the recovery; acknowledged commits may be lost
     #[arg(long)]
     accept_data_loss: bool,
 }

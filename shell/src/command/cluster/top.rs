@@ -10,7 +10,7 @@ use std::time::Duration;
 
 const REFRESH: Duration = Duration::from_secs(2);
 
-/// The name of each part in JSON, its title, its most rows on a screen of 50 lines, and its query.
+/// The parts of the screen: name in JSON, title, maximum rows on a screen of 50 lines, and query.
 const PARTS: [(&str, &str, usize, &str); 4] = [
     (
         "nodes",

@@ -16,7 +16,8 @@ impl Scope<'_> {
             "/" => format!("({a} / {})", divisor(&right, b)),
             _ => format!("({a} {operator} {b})"),
         };
-        // The database converts the integer by itself, and a query finds an index only by the same spelling.
+        // No cast in an index key: the database converts the integer itself, and a query uses the index only if it is
+        // spelled alike.
         let is_key = self.context.place == ExprUse::IndexKey;
         if is_key && matches!((left.kind, right.kind), (Kind::Real, Kind::Integer) | (Kind::Integer, Kind::Real)) {
             return Ok(Expr::new(Kind::Real, apply(&left.sql, &right.sql)));

@@ -18,7 +18,7 @@ const SPELLINGS: &str = "dates are compared as times, but SQLite compares their 
 
 impl Scope<'_> {
     pub fn compare(&self, left: &Expr, operator: &str, right: &Expr) -> Result<String, Refusal> {
-        // A day sorts before all texts that begin with it, whatever their precision.
+        // A date without a time sorts before all texts that begin with it, whatever their precision.
         let is_regular =
             matches!(left.kind, Kind::Parsed(Type::Timestamp, Spelling::Fixed { .. } | Spelling::Varying { .. }));
         let is_day = right.kind == Kind::Text && right.constant.as_ref().is_some_and(|it| Type::Date.fits(it));
@@ -115,7 +115,7 @@ impl Scope<'_> {
                 self.doubt("a column without a type is imported as text, and compared with a number");
                 self.with_number_affinity(value, other.kind)
             }
-            // The texts that spell a number in such a column are numbers in SQLite.
+            // In such a column, SQLite stores the texts that spell a number as numbers.
             (_, Affinity::Number, Kind::Text)
                 if other.kind.is_number() || other.as_text().and_then(spelled_number).is_some() =>
             {
@@ -254,7 +254,8 @@ fn class(kind: Kind) -> u8 {
     }
 }
 
-/// Whether dates of this kind have lost their texts, so that they can only be compared with `other` as times.
+/// Whether the original texts of these dates cannot be reconstructed, so that they can be compared with `other` only as
+/// times.
 fn is_irregular(kind: Kind, other: &Expr) -> bool {
     let is_time = matches!(other.kind, Kind::Parsed(_, spelling) if spelling.is_time())
         || other.as_text().is_some_and(|text| Spelling::of(text).is_time());

@@ -181,7 +181,7 @@ fn common_kind(values: &[Expr]) -> Kind {
     }
 }
 
-/// A constant as a value of the kind `Boolean` or `Parsed`, if that kind would give the constant back.
+/// Converts a constant to the kind `Boolean` or `Parsed`, if converting it back would give the same constant.
 pub fn constant_as(value: &Expr, kind: Kind) -> Option<String> {
     let constant = value.constant.as_ref()?;
     match (kind, constant) {

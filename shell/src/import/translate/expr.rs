@@ -116,9 +116,9 @@ pub struct Expr {
     pub parts: Option<Box<Parts>>,
     /// The SQL of the integer that a text is known to spell.
     pub digits: Option<String>,
-    /// The constant, or all that the dump has in the column, is ASCII.
+    /// Whether the constant, or every value of the column in the dump, is ASCII.
     pub is_ascii: bool,
-    /// Likewise, for dates in ISO 8601.
+    /// Whether the constant, or every value of the column in the dump, is a date in ISO 8601.
     pub is_iso: bool,
     /// A column without a value in the dump, so that its format is only a guess.
     pub is_blank: bool,
@@ -155,7 +155,7 @@ impl Expr {
         Expr { parts: Some(Box::new(parts)), ..Expr::new(Kind::Scaled, sql) }
     }
 
-    /// The same value, read from a column of a subquery or a view.
+    /// This value as a column of a subquery or a view.
     pub fn renamed(&self, sql: String) -> Expr {
         let Expr { kind, affinity, is_nocase, is_ascii, is_iso, is_blank, is_canonical, .. } = *self;
         let collation = Collation::Column;

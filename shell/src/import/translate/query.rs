@@ -16,7 +16,7 @@ const CLAUSES: [&str; 10] =
 /// SQLite's limits.
 const MOST_COLUMNS: usize = 2000;
 const MOST_SELECTS: usize = 500;
-/// Translations of a recursive query.
+/// Maximum number of times that a recursive query is translated.
 const MOST_ROUNDS: usize = 4;
 
 pub struct Query {
@@ -95,7 +95,8 @@ impl Scope<'_> {
         Ok(format!("WITH {}{} ", if is_recursive { "RECURSIVE " } else { "" }, definitions.join(", ")))
     }
 
-    /// Translates a recursive query again, until it gives the kinds that it reads. `query` has read those of its first part.
+    /// Translates a recursive query repeatedly, until the kinds of its result equal the kinds that it reads. The first
+    /// round, `query`, assumed those of the non-recursive part.
     fn recursive(&self, tokens: &[Token], (name, columns): Head<'_>, mut query: Query) -> Result<Query, Refusal> {
         let kinds = |query: &Query| query.fields.iter().map(|field| field.value.kind).collect::<Vec<_>>();
         for _ in 0..MOST_ROUNDS {
@@ -142,7 +143,8 @@ impl Scope<'_> {
         Ok(vec![Select { operator, is_distinct, fields, clauses }])
     }
 
-    /// The keys that an operator would take apart. The database would then not recognize them in a result.
+    /// The keys of `GROUP BY` that the translation of an operator would split up, so that the database would not
+    /// recognize them in a result.
     fn divisible_keys(&self, tokens: &[Token], fields: &[Field]) -> Result<Vec<String>, Refusal> {
         let keys = self.expressions(tokens)?;
         let keys =
@@ -198,7 +200,7 @@ impl Scope<'_> {
 
     /// One result column, and whether it has an alias.
     fn result(&self, item: &[Token]) -> Result<(Field, bool), Refusal> {
-        // A column that is only passed on raises no doubt yet.
+        // A column that is only passed through causes no warning yet.
         let name = match item {
             [name @ .., word, _] if word.is("as") => name,
             _ => item,

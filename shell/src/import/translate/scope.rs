@@ -8,9 +8,9 @@ use crate::render::quoted;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 
-/// Levels of expressions and queries within each other.
+/// Maximum nesting of expressions and queries.
 const DEEPEST: usize = 200;
-/// Bytes of SQL for one expression, and for all parts of a definition together.
+/// Maximum bytes of SQL for one expression, and for all parts of a definition together.
 const LONGEST: usize = 1 << 20;
 const BUDGET: usize = 64 << 20;
 
@@ -86,7 +86,7 @@ impl Relation {
     }
 }
 
-/// The use of an expression.
+/// The place where an expression is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExprUse {
     Query,
@@ -155,7 +155,7 @@ impl<'a> Scope<'a> {
         self.context.doubts.borrow_mut().insert(how.into());
     }
 
-    /// Accounts for a piece of output.
+    /// Counts generated SQL against the size limit.
     pub fn spend(&self, sql: &str) -> Result<(), Refusal> {
         self.context.spent.set(self.context.spent.get() + sql.len());
         if sql.len() > LONGEST || self.context.spent.get() > BUDGET {

@@ -35,14 +35,14 @@ pub(super) struct Layout {
     pub(super) delimiter: u8,
     /// Whether quotes enclose values, if the user has said so.
     pub(super) quotes: Option<bool>,
-    /// Lines before the first one that is given.
+    /// The number of lines that were skipped before the first one that [`Tidy`] gets.
     pub(super) skipped: usize,
     pub(super) has_header: bool,
     /// The column of each field; `None` leaves the field out.
     pub(super) fields: Vec<Option<Kind>>,
 }
 
-/// Messages with their hints: the first for each hint.
+/// Messages with their hints. Only the first message of each hint is kept.
 #[derive(Debug, Default)]
 pub(super) struct Warnings(pub(super) Vec<(String, &'static str)>);
 
@@ -54,7 +54,7 @@ impl Warnings {
     }
 }
 
-/// The state between the lines of one file.
+/// Normalizes the lines of one file for COPY.
 #[derive(Debug)]
 pub(super) struct Tidy {
     layout: Layout,
@@ -84,7 +84,7 @@ impl Tidy {
         }
     }
 
-    /// The line of the file that COPY knows by this number.
+    /// Maps a line number that COPY reports to the line in the file.
     pub(super) fn line_in_file(&self, line: usize) -> usize {
         self.left_out.iter().fold(line + self.layout.skipped, |line, left_out| line + usize::from(*left_out <= line))
     }
@@ -159,7 +159,8 @@ impl Tidy {
         Ok(())
     }
 
-    /// Empty fields may follow the last column, but equally many in all rows: one more may come from a delimiter in a value.
+    /// Allows empty fields after the last column only if all rows have equally many: an extra one may come from a
+    /// delimiter in a value.
     fn check_width(&mut self) -> Result<(), SqlError> {
         let (found, columns) = (self.record.fields().len(), self.layout.fields.len());
         let fits =

@@ -2,7 +2,7 @@
 
 use crate::client::SqlError;
 
-/// The database takes no longer row.
+/// Maximum bytes of a record, which is the database's limit for a row of COPY.
 const LONGEST: usize = 64 << 20;
 const QUOTES_OFF: &str =
     "Within quotes, a quote is written twice. If quotes are plain characters in this file, say --quotes off.";
@@ -118,7 +118,7 @@ impl Record {
     }
 }
 
-/// Where the quoted part ends that goes on at `at`.
+/// The position of the closing quote, searching from `at`.
 fn closing_quote(text: &[u8], mut at: usize) -> Option<usize> {
     loop {
         at += text[at..].iter().position(|byte| *byte == b'"')?;

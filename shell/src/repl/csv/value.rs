@@ -63,7 +63,7 @@ pub(super) struct Values {
     /// The first fractions with a point and with a comma.
     point: Example,
     comma: Example,
-    /// Some comma cannot be a separator of thousands.
+    /// Whether a comma was seen that cannot be a thousands separator.
     has_decimal_comma: bool,
 }
 
@@ -91,7 +91,7 @@ impl Values {
         Ok(Some(field.text.into()))
     }
 
-    /// After the last value: fails if the meaning of its commas is still open.
+    /// Called after the last value. Fails if it is still ambiguous whether commas are decimal marks.
     pub(super) fn finish(&self) -> Result<(), SqlError> {
         let is_clear = self.has_decimal_comma || self.spelling.decimal_comma;
         let Some((line, number)) = self.comma.as_ref().filter(|_| !is_clear) else { return Ok(()) };
@@ -123,7 +123,7 @@ impl Values {
         }
     }
 
-    /// A number with a point for its decimal comma.
+    /// Replaces the decimal comma of a number by a point.
     fn fraction<'a>(&mut self, text: &'a [u8], line: usize) -> Result<Cow<'a, [u8]>, SqlError> {
         let example = || (line, String::from_utf8_lossy(text).into_owned());
         if text.contains(&b'.') {

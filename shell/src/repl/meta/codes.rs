@@ -3,7 +3,7 @@
 use crate::client::SqlError;
 use quorate::error::SqlState;
 
-/// What happened and what to do, by code or by the two characters of its class.
+/// The explanation and advice for each code, or for the two characters of its class.
 const PAGES: &[(&str, &str, &str)] = &[
     ("0B", "A transaction cannot begin so.", "Leave out the mode that the message names."),
     ("2D", "A transaction cannot end here.", "COMMIT or ROLLBACK outside of the function."),

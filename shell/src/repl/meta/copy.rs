@@ -14,7 +14,7 @@ use std::io::{self, BufWriter, Write};
 use std::path::PathBuf;
 use tokio::time::Instant;
 
-/// Runs what follows `\copy`.
+/// Runs `\copy` with its arguments in `text`.
 pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<(), SqlError> {
     let text = &shell.variables.interpolate(text.trim());
     let direction = outermost(text).find(|piece| piece.is(text, &["from", "to"])).ok_or_else(usage)?;

@@ -41,7 +41,8 @@ impl Dependencies {
         Ok(all)
     }
 
-    /// Lets a routine go before the objects that its body names and that need it, such as a table whose default calls it.
+    /// Breaks cycles by ordering a routine before the objects that its body names and that need it, such as a table
+    /// whose default calls it.
     fn break_cycles(&mut self, routine: &str, signature: &[String]) {
         let needs_it = |object: &String| self.sorted([object], |_| true).into_iter().any(|needed| needed == routine);
         let needed = self.0.get(routine).into_iter().flatten();
@@ -49,7 +50,8 @@ impl Dependencies {
         self.0.insert(routine.to_owned(), kept);
     }
 
-    /// The objects in their order, but each behind those that it needs and that `counts` selects.
+    /// Sorts objects topologically: each after its dependencies that `counts` selects, and otherwise in the given
+    /// order.
     pub(super) fn sorted<'n>(
         &'n self,
         objects: impl IntoIterator<Item = &'n String>,

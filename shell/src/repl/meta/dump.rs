@@ -9,7 +9,7 @@ use crate::client::{SqlError, Status};
 use crate::repl::copy::{CopyData, Origin};
 use crate::repl::shell::Shell;
 
-/// What names and values are written under, and read under again.
+/// The settings under which a dump is written, and loaded again.
 const SETTINGS: &str = "SET LOCAL search_path = public;\nSET LOCAL IntervalStyle = postgres;";
 
 /// `.schema [PATTERN...]`
@@ -45,7 +45,7 @@ fn write(shell: &mut Shell, statements: &[String]) -> Result<(), SqlError> {
     statements.iter().try_for_each(|statement| shell.say(&format!("{statement};")))
 }
 
-/// Runs `work` in a transaction or below a savepoint, under settings that lose nothing of a value.
+/// Runs `work` in a transaction or under a savepoint, with settings that print values losslessly.
 fn in_snapshot<T>(shell: &mut Shell, work: impl FnOnce(&mut Shell) -> Result<T, SqlError>) -> Result<T, SqlError> {
     let (begin, end) = match shell.session()?.status() {
         Status::Open | Status::Failed => ("SAVEPOINT dump", "ROLLBACK TO dump; RELEASE dump"),

@@ -2,7 +2,7 @@
 
 use super::COMMANDS;
 
-/// The list, one line each. A command without a description is named in that of a neighbour, so that all fit a screen.
+/// The list, one line for each command. To fit a screen, a command without a description is mentioned in a neighbour's.
 pub(super) fn list() -> String {
     let width = COMMANDS.iter().map(|meta| meta.name.len() + meta.args.len() + 1).max().unwrap_or(0);
     let mut text = String::new();

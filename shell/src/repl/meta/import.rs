@@ -26,7 +26,7 @@ const NAME_FIELD: &str =
 
 #[derive(Default)]
 struct Options {
-    /// Lines before the first.
+    /// Lines to skip at the start of the file.
     skip: Option<usize>,
     delimiter: Option<u8>,
     /// Whether quotes enclose values.
@@ -111,7 +111,8 @@ fn load(
     Ok(())
 }
 
-/// Tells where the fields without a name have gone, unless an earlier import has made a column for them.
+/// Warns about the columns that unnamed fields were loaded into, unless an earlier import has created a column for
+/// them.
 fn warn_of_unnamed(shell: &mut Shell, targets: &[Option<Column>]) {
     for (at, target) in targets.iter().enumerate() {
         let fate = match target {

@@ -6,7 +6,7 @@ use crate::repl::shell::Shell;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// The statement to run; `None` if the question before it was answered with no.
+/// The statement to run; `None` if the user has declined its confirmation.
 fn statement(shell: &mut Shell) -> Result<Option<String>, SqlError> {
     let last = shell.last.clone();
     if last.is_empty() {

@@ -43,9 +43,9 @@ const MOST_DEPTH: usize = 16;
 pub(super) struct Meta {
     /// Its name with the backslash.
     pub(super) name: &'static str,
-    /// What follows it.
+    /// Its arguments, as the help shows them.
     pub(super) args: &'static str,
-    /// What it does.
+    /// Its description in the help.
     pub(super) help: &'static str,
 }
 
@@ -53,7 +53,7 @@ const fn meta(name: &'static str, args: &'static str, help: &'static str) -> Met
     Meta { name, args, help }
 }
 
-/// All of them, as `\?` lists them.
+/// All meta-commands, as `\?` lists them.
 pub(super) const COMMANDS: &[Meta] = &[
     meta("\\d", "[NAME]", "tables, or one table: columns, indexes, constraints"),
     meta("\\dt", "[PATTERN]", "tables"),
@@ -114,7 +114,7 @@ const DOTS: &[(&str, &str)] = &[
     (".output", "\\o"),
 ];
 
-/// Runs one; `Some` if it ends the script.
+/// Runs a meta-command; `Some` if it ends the script.
 pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<Option<Stop>, SqlError> {
     let text = unaliased(text);
     if shell.restricted.is_some() {
@@ -239,7 +239,7 @@ fn include(shell: &mut Shell, file: &str) -> Result<Option<Stop>, SqlError> {
     shell.restricted = None;
     match done {
         Ok(()) => Ok(None),
-        // A person goes on after a file that failed.
+        // An interactive session continues after a file that failed.
         Err(Stop::Failed(_)) if shell.options.interactive => Ok(None),
         Err(stop) => Ok(Some(stop)),
     }
@@ -253,7 +253,7 @@ fn demo(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
     let Some(told) = runtime.block_on(demo.control(args))? else { return Err(unknown("\\demo")) };
     shell.say(&told.text)?;
     if told.session_lost {
-        // At once, so that `\demo pause` knows which node the shell uses.
+        // Reconnect now, so that `\demo pause` knows which node the shell uses.
         shell.session()?;
     }
     Ok(())

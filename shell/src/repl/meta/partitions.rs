@@ -1,6 +1,6 @@
 //! Partitions and policies in `.dump`, `.schema` and `\d`.
 //!
-//! A dump makes each partition as a table of its own, and attaches it behind its rows and indexes.
+//! A dump creates each partition as a table of its own, and attaches it after its rows and indexes.
 
 /// Each partitioned table with its clause of CREATE TABLE.
 pub(super) const KEYS: &str =
@@ -12,7 +12,7 @@ pub(super) const ATTACHED: &str = "SELECT inhparent::regclass::text, inhrelid::r
     pg_get_expr(c.relpartbound, c.oid)) FROM pg_inherits JOIN pg_class c ON c.oid = inhrelid \
     WHERE c.relkind IN ('r', 'p') ORDER BY 3";
 
-/// The text of the policy `p` behind its name and table.
+/// The clauses of the policy `p` that follow its name and table.
 macro_rules! policy_clauses {
     () => {
         "concat(CASE WHEN NOT p.polpermissive THEN ' AS RESTRICTIVE' END, \

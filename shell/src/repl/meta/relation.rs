@@ -7,7 +7,7 @@ use crate::render::{Format, write_result};
 use crate::repl::qualified;
 use quorate::sql::catalog::closest;
 
-/// What `\d` shows about a relation.
+/// The facts that `\d` shows about a relation.
 struct Found {
     oid: String,
     schema: String,

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 /// A body may name tables and routines that come later.
 pub(super) const UNCHECKED: &str = "SET check_function_bodies = off";
 
-/// A query of each relation or routine with a statement that completes it.
+/// Selects the statements that follow the rows in a dump, each with its relation or routine.
 pub(super) const AFTER_ROWS: &str = "SELECT name, statement FROM ( \
     SELECT 1 AS turn, tgrelid::regclass::text AS name, pg_get_triggerdef(oid, true) AS statement FROM pg_trigger WHERE NOT tgisinternal \
     UNION ALL SELECT 2, tgrelid::regclass::text, format('ALTER TABLE %s %s TRIGGER %I', tgrelid::regclass::text, \
