@@ -5,8 +5,8 @@
 //! sql-name = ["db.example.com"]
 //! require-password = true
 //! ```
-//! A key is the long name of a flag. The keys that neither the command line nor the environment has set are appended to the
-//! command line, so that each value is checked in one place.
+//! A key is the long name of a flag. The keys that neither the command line nor the environment has set are appended to
+//! the command line, so that each value is checked in one place.
 
 use crate::exit::{Exit, Failure};
 use clap::error::{ContextKind, ContextValue};

@@ -5,7 +5,7 @@ use quorate_bench::target::{Connection, Embedded, Target};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// One place of a cluster: what stays when its node dies.
+/// The parts of a node that survive its crash.
 struct NodeSlot {
     storage: Arc<MemoryStorage>,
     network: Network,
@@ -37,7 +37,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Waits until every range has so many voters.
+    /// Waits until every range has this many voters.
     pub async fn wait_replicated(&self, voters: usize) -> quorate::Result<()> {
         let node = self.any();
         for _ in 0..600 {

@@ -14,8 +14,9 @@
 //!   tests/differ.rs     random statements that must have the same answer in every way that there is to find it
 //!     differ            generates, runs and compares them; `bin/differ.rs` runs any seeds, and against PostgreSQL
 //! ```
-//! Bugs can be planted in the code (feature `mutations`, which `cargo test` turns on); `simulation::mutations` lists them with a
-//! seed or a test that finds each, and the tests check that it does. [`pitfalls`] tells which bugs of other systems are covered.
+//! Bugs can be planted in the code (feature `mutations`, which `cargo test` turns on); `simulation::mutations` lists
+//! them with a seed or a test that finds each, and the tests check that it does. [`pitfalls`] tells which bugs of other
+//! systems are covered.
 //!
 //! Tests that start real processes live beside the binary, in `shell/tests`; `faults` there plays these workloads too.
 
@@ -29,7 +30,7 @@ pub mod simulation;
 pub mod tidy;
 pub mod workload;
 
-/// The examples of the manual run.
+/// Runs the examples of the manual as doc tests.
 #[cfg(doctest)]
 #[doc = include_str!("../../docs/embedding.md")]
 pub struct Embedding;

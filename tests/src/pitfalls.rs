@@ -1,4 +1,5 @@
-//! Which bugs of other systems would show here. The table is checked: what it names exists.
+//! Bugs of other databases, and the tests that would catch them here. A test checks that everything the table names
+//! exists.
 //!
 #![doc = include_str!("../PITFALLS.md")]
 

@@ -1,4 +1,5 @@
-//! Connection strings as libpq reads them: URLs and `keyword=value` pairs, completed by a service file and the environment.
+//! Connection strings as libpq reads them: URLs and `keyword=value` pairs, completed by a service file and the
+//! environment.
 //!
 //! ```text
 //!   postgres://user:password@host:port,host:port/database?keyword=value&keyword=value
@@ -40,7 +41,8 @@ const KEYWORDS: [(&str, &str); 41] = [
     ("sslcrl", "PGSSLCRL"),
     ("sslcrldir", "PGSSLCRLDIR"),
     ("gssencmode", "PGGSSENCMODE"),
-    // Without effect: nodes ask for no client certificate and have no Unix socket, and the shell's sessions are in UTF-8.
+    // Without effect: nodes ask for no client certificate and have no Unix socket, and the shell's sessions are in
+    // UTF-8.
     ("sslcert", ""),
     ("sslkey", ""),
     ("sslpassword", ""),

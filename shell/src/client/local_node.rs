@@ -4,8 +4,8 @@
 //!   DIR/quorate.addr     sql 127.0.0.1:7432
 //!                        pid 4711
 //! ```
-//! The file may outlive a node that was killed, and another may listen there by now: a client trusts it only if the process
-//! that it names still has the directory open, and answers.
+//! The file may outlive a node that was killed, and another may listen there by now: a client trusts it only if the
+//! process that it names still has the directory open, and answers.
 
 use std::fs;
 use std::io;

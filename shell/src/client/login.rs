@@ -1,6 +1,7 @@
 //! Answers a server's requests for a password, as far as the connection string allows them.
 //!
-//! Invariant: a demand of `channel_binding` or `require_auth` is checked before the password, or anything made from it, is sent.
+//! Invariant: a demand of `channel_binding` or `require_auth` is checked before the password, or anything made from it,
+//! is sent.
 //! Invariant: a server that began SCRAM has proved that it knows the password before its session is used.
 
 use super::SqlError;

@@ -6,8 +6,8 @@
 //!                     └─ Wire       messages of the PostgreSQL protocol
 //! ```
 //! Both hand over values as text, the way the server writes them, together with the type of each column. Statements
-//! come one at a time; results go to a [`Receive`] while they arrive, so that nothing has to be held. `revocable` ends a session in
-//! this process when its node goes.
+//! come one at a time; results go to a [`Receive`] while they arrive, so that nothing has to be held. `revocable` ends
+//! a session in this process when its node goes.
 //!
 //! Invariant: after an error of a statement the connection can be used, unless [`Connection::is_closed`].
 //! Invariant: `rows` of one result never follow `complete` of it.

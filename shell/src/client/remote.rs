@@ -136,7 +136,8 @@ impl RemoteConnector {
         self.tls.is_required()
     }
 
-    /// A connection to the first server for another client of the protocol, encrypted as the connection string wants it.
+    /// A connection to the first server for another client of the protocol, encrypted as the connection string wants
+    /// it.
     pub async fn dial(&self) -> Result<quorate_bench::target::Dialled, SqlError> {
         let server = self.servers.first().ok_or_else(|| SqlError::connection("no host was given"))?;
         let failed = |error: io::Error| SqlError::connection(format!("cannot connect to {}: {error}", server.place()));

@@ -8,8 +8,9 @@
 //!   verify-ca               refused                  sslrootcert            not checked
 //!   verify-full             refused                  sslrootcert            checked
 //! ```
-//! `sslrootcert` is `~/.postgresql/root.crt` if that exists; `system` means the system's authorities, and `verify-full`.
-//! `allow` is as `prefer`. `sslnegotiation=direct` begins TLS without asking for it, as servers since PostgreSQL 17 can.
+//! `sslrootcert` is `~/.postgresql/root.crt` if that exists; `system` means the system's authorities, and
+//! `verify-full`. `allow` is as `prefer`. `sslnegotiation=direct` begins TLS without asking for it, as servers since
+//! PostgreSQL 17 can.
 //!
 //! Whatever is checked, a password proves that both sides see the same certificate ([`Secured::binding`]).
 

@@ -4,8 +4,8 @@
 //!   connect (remote.rs) ─► TLS (tls.rs) ─► StartupMessage ─► authentication (login.rs) ─► ReadyForQuery
 //!   run     ─► Query ─► { RowDescription DataRow* CommandComplete | ErrorResponse | CopyIn.. | CopyOut.. }* ReadyForQuery
 //! ```
-//! `ReadyForQuery` says where the transaction stands, and each `RowDescription` the types, so that a statement costs one
-//! round trip.
+//! `ReadyForQuery` says where the transaction stands, and each `RowDescription` the types, so that a statement costs
+//! one round trip.
 //!
 //! Invariant: between two statements the server has answered ReadyForQuery, or the connection is closed.
 

@@ -1,4 +1,5 @@
-//! `quorate console`: a one-time address of a node's console. The node keeps the key for it in its directory while it runs.
+//! `quorate console`: a one-time address of a node's console. The node keeps the key for it in its directory while it
+//! runs.
 
 use super::Context;
 use crate::client::LocalNode;

@@ -131,7 +131,8 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Starts `count` nodes; with `listens`, each accepts SQL clients on a free loopback port (the first on 7432 if it can).
+    /// Starts `count` nodes; with `listens`, each accepts SQL clients on a free loopback port (the first on 7432 if it
+    /// can).
     pub async fn start(count: usize, keep: &Keep, listens: bool) -> Result<Cluster> {
         let cluster = Cluster {
             slots: Mutex::new((0..count).map(|at| slot(at, keep)).collect()),

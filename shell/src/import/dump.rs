@@ -1,4 +1,5 @@
-//! The first pass over a dump: its definitions, a survey of each column's values, and where the rows of each table stand.
+//! The first pass over a dump: its definitions, a survey of each column's values, and where the rows of each table
+//! stand.
 
 use super::lex::{Cursor, Lexer, Position, Statement, Token, list};
 use super::schema::{Index, Rule, Table, View, names};

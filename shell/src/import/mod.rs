@@ -17,7 +17,8 @@
 //! | `translate` | SQLite's expressions and queries in PostgreSQL's dialect |
 //! | `load` | the second pass: one transaction that creates and fills everything |
 //!
-//! Invariant: no text of the dump reaches the database as SQL. Names and values are quoted anew, and only listed functions are called.
+//! Invariant: no text of the dump reaches the database as SQL. Names and values are quoted anew, and only listed
+//! functions are called.
 //! Invariant: whatever is left out or changed has a [`Remark`].
 
 mod dump;

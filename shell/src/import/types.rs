@@ -1,5 +1,5 @@
-//! The type of a column. SQLite stores any value in any column, so the declaration only proposes a type: the column gets it if
-//! all of its values fit, and otherwise the narrowest type that loses none of them.
+//! The type of a column. SQLite stores any value in any column, so the declaration only proposes a type: the column
+//! gets it if all of its values fit, and otherwise the narrowest type that loses none of them.
 
 use super::spelling::Spelling;
 use super::value::Value;
@@ -24,8 +24,8 @@ pub enum Type {
 /// The types that can be inferred from values alone, narrowest first. Every value fits the last.
 const BY_VALUES: [Type; 5] = [Type::Bigint, Type::Double, Type::Numeric, Type::Text, Type::Bytea];
 
-/// Parts of declared types, and the types that they propose; the first that is found counts. The first eight are SQLite's own
-/// rules of affinity.
+/// Parts of declared types, and the types that they propose; the first that is found counts. The first eight are
+/// SQLite's own rules of affinity.
 const BY_DECLARATION: [(&str, &[Type]); 18] = [
     ("int", &[Type::Bigint]),
     ("char", &[Type::Text]),

@@ -41,7 +41,8 @@ impl Keyboard {
     /// Shows a prompt and reads a line; empty after ^D.
     pub(super) fn line(&mut self, prompt: &str) -> Result<String, SqlError> {
         eprint!("{prompt}");
-        // A read would be restarted after ^C. A terminal becomes readable when a line is complete, so wait for that first.
+        // A read would be restarted after ^C. A terminal becomes readable when a line is complete, so wait for that
+        // first.
         let typed = self.wait(async {
             Receiver::from_owned_fd_unchecked(io::stdin().as_fd().try_clone_to_owned()?)?.readable().await?;
             let mut line = String::new();

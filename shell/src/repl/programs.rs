@@ -42,8 +42,8 @@ impl Shell {
         Ok(())
     }
 
-    /// Collects what `work` writes, and shows it in the pager if it is longer than the screen. The pager starts after the work,
-    /// so that reading holds no statement open.
+    /// Collects what `work` writes, and shows it in the pager if it is longer than the screen. The pager starts after
+    /// the work, so that reading holds no statement open.
     pub(super) fn paged(&mut self, work: impl FnOnce(&mut Shell) -> Result<(), SqlError>) -> Result<(), SqlError> {
         let is_wanted = self.options.interactive && self.settings.pager && self.depth == 0;
         let screen = self.terminal.width().zip(self.terminal.height());

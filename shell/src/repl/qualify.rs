@@ -1,15 +1,16 @@
 //! Binds the command's own queries to `pg_catalog`.
 //!
 //! They run with the user's rights on the user's search path, where another role may have put a function with a better
-//! fitting signature, or a view or a type of the same name. The path itself has to stay: it decides how names are printed.
+//! fitting signature, or a view or a type of the same name. The path itself has to stay: it decides how names are
+//! printed.
 
 use super::lex::{Token, pieces};
 
 /// Words of the grammar that look like the name of a function or a type.
 const SYNTAX: [&str; 7] = ["array", "bigint", "coalesce", "extract", "greatest", "least", "nullif"];
 
-/// `sql` with `pg_catalog.` before each function, each type after `::`, and each name that begins with `pg_`. Names that come from
-/// the user must stand in it as strings.
+/// `sql` with `pg_catalog.` before each function, each type after `::`, and each name that begins with `pg_`. Names
+/// that come from the user must stand in it as strings.
 pub fn qualified(sql: &str) -> String {
     let mut out = String::with_capacity(sql.len());
     for piece in pieces(sql) {

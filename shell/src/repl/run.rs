@@ -138,7 +138,8 @@ impl Shell {
         self.submit(sql, &mut rows, &mut CopyData::new(Origin::StandardInput)).map(|()| rows)
     }
 
-    /// A dump names its encoding with `SET client_encoding`. The shell converts the file, so the session stays in UTF-8.
+    /// A dump names its encoding with `SET client_encoding`. The shell converts the file, so the session stays in
+    /// UTF-8.
     fn adopt_client_encoding(&mut self) -> Result<(), SqlError> {
         let name = self.rows("SHOW client_encoding")?.rows.into_iter().flatten().flatten().next();
         self.encoding = name.as_deref().and_then(Encoding::parse).unwrap_or_default();

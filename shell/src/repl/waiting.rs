@@ -4,7 +4,8 @@
 //!  running 3 s   1,200,000 rows written, 400,000/s   ^C cancels
 //!  running 5 s   [########............] 17/42 ranges   ^C cancels
 //! ```
-//! The figures come from `quorate.jobs`, through a second session. Where that cannot be had, the line shows the time alone.
+//! The figures come from `quorate.jobs`, through a second session. Where that cannot be had, the line shows the time
+//! alone.
 
 use super::run::grouped;
 use crate::client::{Connection, Connector, Row, SqlError, fetch};

@@ -1,4 +1,5 @@
-//! Compares answers to random statements: `differ --seeds 0..1000 --postgres "host=127.0.0.1 user=postgres dbname=differ"`.
+//! Compares answers to random statements: `differ --seeds 0..1000 --postgres "host=127.0.0.1 user=postgres
+//! dbname=differ"`.
 //!
 //! `differ stories` plays stories with changes of the schema, roles and two sessions instead.
 //!
@@ -20,7 +21,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-/// Seeds that share a database: what dropped tables leave behind makes it slower.
+/// Number of seeds that share a database. The remains of dropped tables slow it down.
 const SEEDS_PER_DATABASE: u64 = 25;
 
 /// Stories after which each kind of statement must have succeeded. From a tenth of them on, the others are listed.
@@ -38,11 +39,11 @@ struct Arguments {
     /// Statements per seed.
     #[arg(long, default_value_t = 100)]
     statements: u64,
-    /// Kinds of differences that are made small.
+    /// Number of kinds of differences to shrink.
     #[arg(long, default_value_t = 40)]
     shrinks: usize,
-    /// Where PostgreSQL is, as libpq takes it (`host=... user=... dbname=...`, or an URL). It gets schemas `differ_...` in
-    /// this database, whose collation should be C, and whose character type C.UTF-8.
+    /// Where PostgreSQL is, as libpq takes it (`host=... user=... dbname=...`, or an URL). It gets schemas `differ_...`
+    /// in this database, whose collation should be C, and whose character type C.UTF-8.
     #[arg(long, env = "DIFFER_POSTGRES")]
     postgres: Option<String>,
     /// Memory of a sort, join or grouping before it spills, such as 1kB.

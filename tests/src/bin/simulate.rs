@@ -17,7 +17,7 @@ use std::time::Duration;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Tries of making a failing plan smaller.
+/// Maximum attempts to shrink a failing plan.
 const MOST_SHRINKS: usize = 60;
 
 /// Simulate whole clusters from seeds, break them, and check every transaction.
@@ -29,7 +29,8 @@ struct Arguments {
     /// Workloads, separated by commas, or all.
     #[arg(long, default_value = "all")]
     workload: String,
-    /// Kinds of faults, separated by commas; all, lasting (these, and nodes and replicas that come and go), every (those, and lost or damaged data) or none.
+    /// Kinds of faults, separated by commas; all, lasting (these, and nodes and replicas that come and go), every
+    /// (those, and lost or damaged data) or none.
     #[arg(long, default_value = "all")]
     faults: String,
     /// Nodes of the cluster.
@@ -47,32 +48,35 @@ struct Arguments {
     /// Without leases: every new ID that is read costs a round.
     #[arg(long)]
     rounds: bool,
-    /// Tell the story of every run.
+    /// Print the trace of every run.
     #[arg(long)]
     trace: bool,
     /// Leave out the faults with these numbers (from 0) of a seed's plan.
     #[arg(long, value_delimiter = ',')]
     without: Vec<usize>,
-    /// Plant this bug (its name, or a number that counts the bugs round); exit code 0 if it is found by the seeds A..B, or by as many
-    /// as are stated for it from a single seed on, or by its own seed if that is the only one known to.
+    /// Plant this bug, by name or by number (modulo the number of bugs). Exits with 0 if it is found: by the seeds
+    /// A..B; by its stated number of seeds, starting at a single given one; or by its pinned seed, if no number is
+    /// stated.
     #[arg(long)]
     mutation: Option<String>,
-    /// Instead of workloads and faults: check the seed of every planted bug, or of --mutation. For a lost one, try up to so many
-    /// that follow it, and write the first that finds the bug into the source. Run it in the top folder of the project.
+    /// Instead of workloads and faults: check that the pinned seed of every planted bug, or of --mutation, still finds
+    /// it. If not, try up to this many following seeds, and write the first that does into the source. Run it in the
+    /// top folder of the project.
     #[arg(long, value_name = "SEEDS", num_args = 0..=1, default_missing_value = "4000")]
     pin: Option<u64>,
-    /// Instead of workloads and faults: grow a cluster with so many ranges from three to --nodes nodes, with the first seed.
+    /// Instead of workloads and faults: grow a cluster with this many ranges from three to --nodes nodes, with the
+    /// first seed.
     #[arg(long, value_name = "RANGES")]
     scale: Option<usize>,
     /// Go on after a seed has failed, and shrink none.
     #[arg(long)]
     keep_going: bool,
-    /// Runs at the same time.
+    /// Number of parallel runs.
     #[arg(long, default_value_t = 2)]
     jobs: usize,
 }
 
-/// What to run, in order.
+/// The runs to make, in order.
 struct Work {
     plans: Vec<Plan>,
     next: AtomicUsize,
@@ -350,7 +354,7 @@ fn summary(totals: &Totals, arguments: &Arguments, clock: &Runtime, began: Insta
     };
 }
 
-/// Leaves out faults as long as the run still fails, then says how to see it again.
+/// Drops faults for as long as the run still fails, then prints the command that replays it.
 fn shrink(plan: &Plan, arguments: &Arguments) {
     let whole: Vec<Fault> = plan.faults.clone();
     let mut without: Vec<usize> = Vec::new();
@@ -366,7 +370,7 @@ fn shrink(plan: &Plan, arguments: &Arguments) {
     let left = whole.iter().enumerate().filter(|(at, _)| !without.contains(at));
     eprintln!("\nseed {} still fails with {} of {} faults:", plan.seed, whole.len() - without.len(), whole.len());
     left.for_each(|(_, fault)| eprintln!("    {fault}"));
-    // Numbers count in the seed's whole plan.
+    // Faults are numbered within the seed's whole plan.
     let played: Vec<usize> = (0..).filter(|number| !arguments.without.contains(number)).take(whole.len()).collect();
     let mut numbers: Vec<usize> =
         without.iter().map(|at| played[*at]).chain(arguments.without.iter().copied()).collect();

@@ -8,32 +8,32 @@
 //!   process   next in the same session       G2         more than one rw      (write skew, phantoms)
 //!   real time ended before it began          ...-process, ...-realtime: only with those edges
 //! ```
-//! Values are unique, and a read shows the whole list: the longest read of a key therefore tells the order of all versions
-//! of it, and the writer of each. What does not even fit such an order is told by itself: values read of aborted
-//! transactions (G1a) or of the middle of one (G1b), lists that contradict each other, and transactions that do not see
-//! themselves. A transaction of unknown outcome counts as committed as soon as a read saw any value of it.
+//! Values are unique, and a read shows the whole list. So the longest read of a key gives the order of all its
+//! versions, and the writer of each. Histories that fit no such order are reported separately: reads of aborted (G1a)
+//! or intermediate (G1b) values, lists that contradict each other, and transactions that miss their own writes. A
+//! transaction of unknown outcome counts as committed as soon as a read saw any of its values.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 
-/// What a transaction did.
+/// One operation of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
     /// Read a list.
     Read {
         key: u64,
-        /// What it held.
+        /// The values that were read.
         list: Vec<u64>,
     },
     /// Appended a unique value.
     Append {
-        /// To which list.
+        /// The key of the list.
         key: u64,
         value: u64,
     },
 }
 
-/// What its client was told in the end.
+/// The outcome of a transaction, as its client was told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// It is committed.
@@ -52,9 +52,9 @@ pub struct Txn {
     pub begin: u64,
     /// When its client was told.
     pub end: u64,
-    /// What it was told.
+    /// The outcome that its client was told.
     pub outcome: Outcome,
-    /// What it did, in order.
+    /// Its operations, in order.
     pub steps: Vec<Step>,
 }
 
@@ -63,7 +63,7 @@ pub struct Txn {
 pub struct Anomaly {
     /// `G0`, `G1a`, `G2-realtime`, ...
     pub class: String,
-    /// The transactions, by their place in the history, and what binds them.
+    /// The transactions, by their index in the history, and the dependencies between them.
     pub story: String,
 }
 
@@ -73,7 +73,7 @@ impl fmt::Display for Anomaly {
     }
 }
 
-/// Whether a history is strictly serializable; if not, why: of each class of cycles the shortest that was found.
+/// Checks that a history is strictly serializable. Returns the anomalies, with the shortest cycle found of each class.
 ///
 /// ```
 /// use quorate_tests::checker::list_append::{Outcome, Step, Txn, check};
@@ -227,7 +227,7 @@ fn appends(txn: &Txn) -> impl Iterator<Item = (u64, u64)> {
     })
 }
 
-/// What binds two transactions.
+/// A dependency between two transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Edge {
     Ww,
@@ -249,7 +249,7 @@ impl Edge {
     }
 }
 
-/// Which transaction must come before which.
+/// The dependency graph of the transactions.
 struct Graph {
     /// By transaction: the later ones, and why.
     edges: Vec<BTreeSet<(usize, Edge)>>,
@@ -324,7 +324,7 @@ impl Graph {
                 last.insert(history[at].process, at);
             }
         }
-        // At one time, beginnings come before ends: transactions that touch are concurrent.
+        // At equal times, beginnings sort before ends, so transactions that only touch are concurrent.
         events.sort_unstable();
         let mut frontier: Vec<usize> = Vec::new();
         for (_, ends, at) in events {
@@ -337,7 +337,7 @@ impl Graph {
         }
     }
 
-    /// Of each class the shortest cycle, with as few kinds of edges as will do.
+    /// Reports the shortest cycle of each class, using as few kinds of edges as possible.
     fn cycles(&self, found: &mut Vec<Anomaly>) {
         let extras: [(&str, &[Edge]); 3] =
             [("", &[]), ("-process", &[Edge::Process]), ("-realtime", &[Edge::Process, Edge::RealTime])];
@@ -349,7 +349,7 @@ impl Graph {
             let classes =
                 [("G0", Edge::Ww, &ww), ("G1c", Edge::Wr, &wr), ("G-single", Edge::Rw, &wr), ("G2", Edge::Rw, &all)];
             for (class, first, back) in classes {
-                // A cycle of G2 that has only one rw is told as G-single already.
+                // A G2 cycle with only one rw edge has been reported as G-single already.
                 let known = named.contains(class) || class == "G2" && named.contains("G-single");
                 if known {
                     continue;
@@ -362,7 +362,7 @@ impl Graph {
         }
     }
 
-    /// The shortest cycle of an edge of one kind and a way back over others.
+    /// The shortest cycle that consists of one edge of kind `first` and a path back over edges of the kinds `back`.
     fn shortest(&self, first: Edge, back: &[Edge]) -> Option<String> {
         let component = self.components(back, first);
         let mut best: Option<Vec<(usize, Edge)>> = None;
@@ -383,7 +383,7 @@ impl Graph {
         Some(story)
     }
 
-    /// A shortest way, as nodes with the edges that leave them; inside one component.
+    /// A shortest path within one component, as nodes with the edges that leave them.
     fn way(&self, from: usize, to: usize, over: &[Edge], component: &[usize]) -> Option<Vec<(usize, Edge)>> {
         let mut came: BTreeMap<usize, (usize, Edge)> = BTreeMap::new();
         let mut queue = VecDeque::from([from]);
@@ -484,7 +484,7 @@ mod tests {
         steps.iter().enumerate().map(txn).collect()
     }
 
-    /// The same, one after the other.
+    /// Transactions of different sessions, one after the other.
     fn sequential(steps: &[&[Step]]) -> Vec<Txn> {
         let mut history = concurrent(steps);
         for (at, txn) in history.iter_mut().enumerate() {

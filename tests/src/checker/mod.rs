@@ -1,4 +1,4 @@
-//! Checkers: pure judges of what a run left behind.
+//! Checkers: pure functions that validate the history and final state of a run.
 //!
 //! ```text
 //!   witness      every transaction, replayed in the order of its ID      trusts our IDs, sees everything

@@ -1,8 +1,8 @@
 //! Linearizability of registers, key by key: the search of Wing, Gong and Lowe (crate `todc-utils`).
 //!
-//! Keys are judged alone, because linearizability is local: a history is linearizable if each object's part of it is. An
-//! operation of unknown outcome may have taken effect at any time after its call, or never; it is given an answer at the
-//! very end, where no read can see its effect.
+//! Keys are judged alone, because linearizability is local: a history is linearizable if each object's part of it is.
+//! An operation of unknown outcome may have taken effect at any time after its call, or never; it is given an answer at
+//! the very end, where no read can see its effect.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -19,11 +19,11 @@ pub enum Kind {
     Write(u64),
     /// Wrote `to` if it held `from`.
     Cas {
-        /// What it should hold.
+        /// The expected value.
         from: u64,
-        /// What was to be written.
+        /// The new value.
         to: u64,
-        /// Whether it was; `None` if the outcome is unknown.
+        /// Whether the swap happened; `None` if the outcome is unknown.
         ok: Option<bool>,
     },
 }
@@ -32,13 +32,13 @@ pub enum Kind {
 #[derive(Clone, Copy, Debug)]
 pub struct Operation {
     pub process: u64,
-    /// Of which register.
+    /// The key of the register.
     pub key: u64,
     /// When it was sent.
     pub call: u64,
     /// When its answer came; `None`: never.
     pub ret: Option<u64>,
-    /// What it was.
+    /// The operation and its result.
     pub kind: Kind,
 }
 
@@ -113,7 +113,7 @@ pub fn check(operations: &[Operation]) -> Vec<Violation> {
     keys.into_iter().filter_map(bad).collect()
 }
 
-/// What was known at a time: later answers have not come yet.
+/// The history as it was at `time`, without the answers that came later.
 fn until(history: &[Operation], time: u64) -> Vec<Operation> {
     let known = |operation: &Operation| match operation.kind {
         _ if operation.call > time => None,
@@ -128,7 +128,7 @@ fn until(history: &[Operation], time: u64) -> Vec<Operation> {
 }
 
 fn is_linearizable(operations: &[Operation]) -> bool {
-    // At one time, calls come before answers: operations that touch are concurrent.
+    // At equal times, calls sort before answers, so operations that only touch are concurrent.
     let mut events: Vec<(u64, bool, usize)> = Vec::with_capacity(2 * operations.len());
     for (at, operation) in operations.iter().enumerate() {
         events.push((operation.call, false, at));

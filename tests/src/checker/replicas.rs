@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// Compares all replicas of a world at rest.
 ///
 /// # Errors
-/// What is not equal, or not there yet: a range without a leader, a replica behind.
+/// Describes the difference, or why the world is not at rest: a range without a leader, or a lagging replica.
 pub fn check(world: &World) -> Result<(), String> {
     let mut views = Vec::with_capacity(world.len());
     for at in 0..world.len() {

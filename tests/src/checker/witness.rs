@@ -21,7 +21,7 @@ use quorate_txn::transaction::{End, Isolation, ObservedRead};
 use quorate_txn::{Attempt, Columns, Compare, TxnId};
 use std::collections::BTreeMap;
 
-/// Findings of one kind beyond this many are left out.
+/// Maximum number of findings of one kind.
 const MOST: usize = 20;
 
 /// Describes each violation of the rules above.
@@ -105,7 +105,7 @@ impl Checker<'_> {
             for (key, value) in &wanted {
                 match there.get(key) {
                     Some(found) if found == value => {}
-                    // The deletion of nothing leaves nothing.
+                    // Deleting a missing key leaves no version.
                     None if value.is_none() => {}
                     found => {
                         let key = key.escape_ascii();
@@ -125,8 +125,8 @@ impl Checker<'_> {
         }
     }
 
-    /// Whether a transaction of which neither its client nor any record knows the end wanted to write what is there at `id`:
-    /// its coordinator was away until the records were collected.
+    /// Whether the version at `id` may be the write of a transaction whose outcome neither its client nor any record
+    /// knows. That happens if its coordinator was away until the records were collected.
     fn may_be_of_unknown(&self, id: TxnId, transactions: &[Witness]) -> bool {
         let there = &self.by_id[&id];
         transactions.iter().filter(|witness| witness.seen.end == End::Unknown).any(|witness| {
@@ -173,7 +173,7 @@ impl Checker<'_> {
         ObservedRead { pairs, ..read.clone() }
     }
 
-    /// Whether a read is the state at `at`: at its S wholly, at its commit in the columns that were used.
+    /// Checks that a read matches the state at `at`: completely at its S, and in the used columns at its commit.
     fn read(&mut self, witness: &Witness, read: &ObservedRead, at: TxnId, used: Option<&Columns>) {
         let when = if used.is_some() { "its commit" } else { "S" };
         let columns = used.and_then(Option::as_deref);
@@ -183,7 +183,7 @@ impl Checker<'_> {
         };
         let should: Vec<(&[u8], &Bytes)> = self.state.at(&read.span, at).collect();
         let is = || read.pairs.iter().map(|(key, value)| (key.as_slice(), value));
-        // A scan downwards gives the same pairs the other way round.
+        // A reverse scan gives the same pairs in the opposite order.
         let same = should.len() == read.pairs.len()
             && (should.iter().copied().zip(is()).all(|(one, other)| equal(one, other))
                 || should.iter().rev().copied().zip(is()).all(|(one, other)| equal(one, other)));
@@ -234,7 +234,7 @@ impl Checker<'_> {
                     name(witness)
                 ));
             }
-            // What a client was told becomes the floor of all transactions that begin later.
+            // An acknowledged ID is a lower bound for all transactions that begin later.
             let told = match witness.seen.end {
                 End::Committed(id) => id.max(witness.seen.reads.iter().map(|read| read.read_id).max()),
                 End::Aborted | End::Unknown => None,
@@ -326,7 +326,7 @@ mod tests {
         ]
     }
 
-    /// What is found when `more` ran beside the writers.
+    /// The findings when `more` runs beside the writers.
     fn with(more: Witness) -> Vec<String> {
         let mut transactions = writers();
         transactions.push(more);

@@ -1,9 +1,9 @@
-//! What a database answers, and when two answers differ.
+//! The answers of a database, and their comparison.
 //!
-//! Rows are compared as a multiset, and in order as far as ORDER BY decides it: the columns that order the result must
-//! have the same values row by row. Of errors the SQLSTATE counts.
+//! Rows are compared as a multiset, and in order as far as ORDER BY decides it: the sort columns must have the same
+//! values row by row. Errors are compared by SQLSTATE.
 //!
-//! [`EXPLAINED`] lists the differences that are none, each with its reason.
+//! [`EXPLAINED`] lists the acceptable differences, each with its reason.
 
 use std::fmt;
 
@@ -39,7 +39,7 @@ pub enum Answer {
     },
 }
 
-/// In what two answers differ.
+/// The aspect in which two answers differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// One failed, or with another SQLSTATE.
@@ -52,7 +52,7 @@ pub enum Kind {
     Order,
 }
 
-/// A difference that is none.
+/// An acceptable difference.
 pub struct Explanation {
     /// Its name in counts.
     pub name: &'static str,
@@ -61,7 +61,7 @@ pub struct Explanation {
     fits: fn(&Answer, &Answer, &str, Kind) -> bool,
 }
 
-/// All of them.
+/// All acceptable differences.
 pub const EXPLAINED: &[Explanation] = &[
     Explanation {
         name: "too slow",
@@ -124,9 +124,9 @@ pub const EXPLAINED: &[Explanation] = &[
     },
 ];
 
-/// Whether the answers differ at most in an error that depends on what is evaluated.
+/// Whether the answers differ at most in an error that depends on which values were evaluated.
 fn meets_values(left: &Answer, right: &Answer) -> bool {
-    // 0A000: what arrays of several dimensions cannot do.
+    // 0A000 comes from operations that multi-dimensional arrays do not support.
     let of_value = |answer: &Answer| {
         answer.state().is_none_or(|state| state.starts_with("22") || ["21000", "0A000"].contains(&state))
     };
@@ -163,7 +163,7 @@ impl Answer {
         rows
     }
 
-    /// In what two answers differ. `keys`: the columns by whose names the rows are ordered.
+    /// The aspect in which two answers differ, if any. `keys` names the columns by which the rows are ordered.
     pub fn difference(&self, other: &Answer, keys: &[&str]) -> Option<Kind> {
         match (self, other) {
             (Answer::Failed { state: left, .. }, Answer::Failed { state: right, .. }) => {
@@ -190,12 +190,12 @@ impl Answer {
         }
     }
 
-    /// Why a difference is none.
+    /// The explanation of a difference, if it is acceptable.
     pub fn explained(&self, other: &Answer, sql: &str, kind: Kind) -> Option<&'static str> {
         EXPLAINED.iter().find(|known| (known.fits)(self, other, sql, kind)).map(|known| known.name)
     }
 
-    /// A few words that are the same for errors of one kind: names, types, numbers and texts in the message do not count.
+    /// A short key that groups errors of one kind: the message without its names, types, numbers and strings.
     pub fn outline(&self) -> String {
         match self {
             Answer::Rows { .. } | Answer::Done(_) => "an answer".into(),

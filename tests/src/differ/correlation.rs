@@ -10,7 +10,7 @@ const LIMITS: [&str; 5] =
     ["LIMIT 1", "LIMIT 2", "LIMIT 2 OFFSET 1", "OFFSET 2", "OFFSET 1 FETCH FIRST 1 ROW WITH TIES"];
 
 impl Author<'_> {
-    /// A query whose columns have these types, and of whose rows or values the subquery decides.
+    /// A query with columns of these types, whose rows or values depend on a correlated subquery.
     pub(super) fn correlation(&mut self, types: &[&'static str]) -> Tree {
         let (from, mut columns) = self.table();
         let (alias, ty) = (self.alias(), of_class('T', self.rng));

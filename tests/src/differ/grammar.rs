@@ -6,8 +6,8 @@
 //!   {one T}       a query of one column and at most one row
 //!   {column T}    a column, or a constant                {=}               what stood in the last place, once more
 //! ```
-//! Absent are functions that read clocks or random numbers, sums of floats (their last digits depend on the order of the
-//! rows), and aggregates that depend on the order of rows without ORDER BY.
+//! Absent are functions that read clocks or random numbers, sums of floats (their last digits depend on the order of
+//! the rows), and aggregates that depend on the order of rows without ORDER BY.
 
 /// Type of the result, or its class; template.
 pub type Rule = (&'static str, &'static str);
@@ -38,7 +38,7 @@ pub const VALUES: &[Rule] = &[
     ("bool", "{float4} = {float8}"), ("bool", "{numeric} <= {float8}"), ("bool", "{date} <= {timestamp}"),
     ("bool", "{timestamp} = {timestamptz}"), ("bool", "{date} = {timestamptz}"), ("bool", "{varchar} = {text}"),
     ("bool", "{bpchar} = {text}"), ("bool", "{varchar} = {bpchar}"), ("bool", "{numeric} = {int4}"),
-    // What every type has.
+    // Expressions of any type.
     ("A", "CASE WHEN {bool} THEN {A} ELSE {A} END"), ("A", "CASE WHEN {bool} THEN {A} WHEN {bool} THEN {A} END"),
     ("T", "CASE {int4} WHEN {int4} THEN {T} ELSE {T} END"), ("A", "coalesce({A}, {A})"), ("T", "nullif({T}, {T})"),
     ("T", "greatest({T}, {T})"), ("T", "least({T}, {T}, {T})"), ("text", "(ARRAY[{text}, {text}])[{int4}]"),

@@ -10,11 +10,11 @@
 //!                                               planning  random statistics, and rules that are switched off
 //!   run       a seed from its scene to what was found;  stage  the checks;  shrink  the smallest case that still differs
 //! ```
-//! Quorate answers without its optimizer on plain tables, with indexes, and with tables in several ranges and constants as
-//! parameters; and over the wire, where it lifts constants out of the text, with another `spelling` of each statement.
-//! The first way runs row by row, and the one with several ranges in column batches of three rows.
-//! Where PostgreSQL is installed, it decides what is right. Two checks need no second answer: the rows for which
-//! a condition is true, false and NULL are all rows, and a statement that writes touches the rows that a query shows.
+//! Quorate answers without its optimizer on plain tables, with indexes, and with tables in several ranges and constants
+//! as parameters; and over the wire, where it lifts constants out of the text, with another `spelling` of each
+//! statement. The first way runs row by row, and the one with several ranges in column batches of three rows. Where
+//! PostgreSQL is installed, it decides what is right. Two checks need no second answer: the rows for which a condition
+//! is true, false and NULL are all rows, and a statement that writes touches the rows that a query shows.
 //!
 //! A seed decides everything; a difference is printed with a script that reproduces it:
 //!
@@ -24,7 +24,8 @@
 //!
 //! `tests/differ.rs` runs some seeds without PostgreSQL, and plants wrong rules that must be found.
 //!
-//! These statements meet a schema that stays as it is. [`scenario`] changes it between them, with roles and a second session.
+//! These statements meet a schema that stays as it is. [`scenario`] changes it between them, with roles and a second
+//! session.
 
 pub mod answer;
 mod correlation;

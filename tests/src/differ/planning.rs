@@ -1,4 +1,5 @@
-//! Statistics and rules of the optimized sides. The tables are small, so most plans are reached only with invented statistics.
+//! Statistics and rules of the optimized sides. The tables are small, so most plans are reached only with invented
+//! statistics.
 
 use quorate::sql::plan::choices::Rule;
 use rand::rngs::StdRng;

@@ -1,8 +1,9 @@
-//! Random queries over the tables of a scene: valid ones, mostly, because their author knows what type everything has.
+//! Random queries over the tables of a scene. Most are valid, because the generator tracks the type of every
+//! expression.
 //!
-//! A query is asked for with the types of its columns and named `c0`, `c1`, ... An expression sees the columns of its FROM
-//! and those of the queries around it. `fuel` bounds a statement: when it is used up, expressions are columns or constants
-//! and relations are tables.
+//! A query is asked for with the types of its columns and named `c0`, `c1`, ... An expression sees the columns of its
+//! FROM and those of the queries around it. `fuel` bounds a statement: when it is used up, expressions are columns or
+//! constants and relations are tables.
 
 use super::grammar::{AGGREGATES, Rule, VALUES};
 use super::scene::Scene;
@@ -11,7 +12,7 @@ use super::types::{constant, known, of_class, pick};
 use rand::RngExt;
 use rand::rngs::StdRng;
 
-/// Expressions and relations of one statement.
+/// The budget of expressions and relations in one statement.
 const FUEL: u32 = 24;
 
 /// A column that expressions can name.
@@ -23,7 +24,7 @@ pub struct Column {
     pub ty: &'static str,
 }
 
-/// What an expression sees.
+/// The columns that an expression can refer to.
 #[derive(Clone, Debug, Default)]
 pub struct Scope {
     /// Columns of its own query.
@@ -66,13 +67,13 @@ impl<'a> Author<'a> {
     /// A whole statement that reads.
     pub fn statement(&mut self) -> Tree {
         let count = self.rng.random_range(1..4);
-        // What is ordered by all columns needs types that have an order.
+        // Ordering by all columns needs types that have an order.
         let ordered = self.chance(50);
         let types: Vec<&'static str> =
             (0..count).map(|_| of_class(if ordered { 'T' } else { 'A' }, self.rng)).collect();
         let order = self.rng.random_range(0..4);
         let (query, order) = match order {
-            // The parts of a limited query are not the whole: its WHERE is not split.
+            // With a LIMIT, the parts of a query do not add up to the whole, so its WHERE is not split.
             0 if ordered => (self.query(&types, &[]), self.limited(types.len())),
             _ if self.chance(15) => (self.correlation(&types), self.ordered(types.len())),
             _ if self.chance(45) => (self.query(&types, &[]), self.ordered(types.len())),
@@ -163,7 +164,8 @@ impl<'a> Author<'a> {
             match key {
                 Some(key) if self.chance(80) => keys.push(key),
                 _ => {
-                    // An expression as a key is one word from then on: it stands in several places.
+                    // A key expression is frozen as plain text, because it appears in several places that must stay
+                    // equal.
                     let ty = of_class('T', self.rng);
                     let fuel = std::mem::replace(&mut self.fuel, 3);
                     let name = self.value(ty, &inside).text(Part::Written).sql;

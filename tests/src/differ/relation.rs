@@ -1,4 +1,4 @@
-//! What stands in FROM: tables, subqueries, lists of values, functions, and joins of all kinds of them.
+//! The items of FROM: tables, subqueries, lists of values, functions, and all kinds of joins of them.
 
 use super::query::{Author, Column, Scope, named, pick_column};
 use super::tree::{Sort, Tree};

@@ -1,4 +1,4 @@
-//! Seeds: a scene and the statements that are checked on it, with what was found.
+//! Runs seeds: each sets up a scene, checks statements on it, and adds its findings to the report.
 
 use super::query::Author;
 use super::scene::{Layout, Scene};
@@ -13,23 +13,23 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::time::Duration;
 
-/// How much is done.
+/// The amount of work in a run.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     /// Statements per seed.
     pub statements: u64,
-    /// Differences that are made small; what is found after that is only counted.
+    /// Number of differences to shrink; later ones are only counted.
     pub shrinks: usize,
 }
 
-/// What was seen in all seeds so far.
+/// The findings of all seeds so far.
 #[derive(Debug, Default)]
 pub struct Report {
     /// Statements that were checked.
     pub checked: u64,
-    /// Of these, statements that all sides refused in the same way.
+    /// The checked statements that all sides refused in the same way.
     pub refused: u64,
-    /// Differences that are none, by the name of their reason and by their outline, with the first statement.
+    /// Acceptable differences, by explanation and outline, each with its count and first statement.
     pub explained: BTreeMap<(&'static str, String), (u64, String)>,
     /// The statement that took longest, with the side that it ran on.
     pub slowest: (Duration, String),
@@ -69,7 +69,7 @@ impl Report {
         Ok(())
     }
 
-    /// Counts a difference; the first of its kind is made small and kept.
+    /// Counts a difference. The first of its kind is shrunk and kept.
     async fn note(&mut self, stage: &mut Stage, place: (u64, u64), found: Found, limits: Limits) -> Result<()> {
         let raw = outline(&found, false);
         if let Some((count, _)) = self.differences.get_mut(&raw) {
@@ -88,7 +88,7 @@ impl Report {
     }
 }
 
-/// What is checked of one statement: the seed and its number decide it.
+/// The checks of one statement, which the seed and the statement's number determine.
 fn cases(scene: &Scene, seed: u64, number: u64) -> Vec<Case> {
     let mut rng = StdRng::seed_from_u64(seed.wrapping_mul(1_000_003).wrapping_add(number));
     let writes = rng.random_ratio(1, 5);
@@ -104,7 +104,7 @@ fn cases(scene: &Scene, seed: u64, number: u64) -> Vec<Case> {
     checks.into_iter().map(|check| Case { tree: tree.clone(), writes, check }).collect()
 }
 
-/// What differences of one kind have in common: the errors, or else the words of the smallest statement.
+/// A key that groups differences of one kind: the errors, or else the words of the shrunk statement.
 fn outline(found: &Found, is_small: bool) -> String {
     let [left, right] = &found.difference.answers;
     let errors = format!("{:?}: {} / {}", found.difference.kind, left.2.outline(), right.2.outline());
@@ -119,7 +119,7 @@ fn outline(found: &Found, is_small: bool) -> String {
 fn script(stage: &Stage, (seed, number): (u64, u64), found: &Found) -> String {
     let mut out = format!("-- seed {seed}, statement {number}, {:?}\n", found.difference.kind);
     for statement in found.scene.statements(Layout { indexes: true, splits: true }) {
-        // A String takes any text.
+        // Writing to a `String` cannot fail.
         let _ = writeln!(out, "{statement};");
     }
     let mut last = "";

@@ -3,7 +3,7 @@
 //! ```text
 //!   t0 (id PRIMARY KEY, i, s, ...)     t1 (id PRIMARY KEY, ref -> t0, ...)     t2 (no key)     t3 (empty)
 //! ```
-//! The DDL comes in two forms: with what only changes how rows are found (indexes, splits), and without.
+//! The DDL comes in two forms: with and without indexes and splits, which change only how rows are found.
 
 use super::tree::quoted;
 use super::types::{TYPES, constant, known, pick};
@@ -11,7 +11,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeSet;
 
-/// Most rows of a table.
+/// Maximum rows of a table.
 const MOST_ROWS: usize = 9;
 
 /// A column of a table.
@@ -49,7 +49,7 @@ pub struct Scene {
     pub tables: Vec<Table>,
 }
 
-/// Which of the things that do not change answers there are.
+/// The physical layout of the tables, which must not change any answer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Layout {
     /// Indexes that are no constraints.
@@ -181,7 +181,7 @@ fn is_ordered(column: &Column) -> bool {
 }
 
 fn indexes(columns: &[Column], rng: &mut StdRng) -> Vec<String> {
-    // jsonb has no index of ordered keys in every database.
+    // Leave jsonb out, since not every side can have an ordered index on it.
     let fitting: Vec<&str> = columns.iter().filter(|column| is_ordered(column)).map(|column| column.name).collect();
     let mut indexes = Vec::new();
     for _ in 0..rng.random_range(1..4) {
@@ -222,7 +222,7 @@ fn rows(
             let simplest = || known(column.ty).values[0].to_owned();
             row.push(value.or_else(|| column.declared.ends_with("NOT NULL").then(simplest)));
         }
-        // One row per `id` keeps every primary key, whatever else is in it.
+        // One row per `id` satisfies every primary key, whatever other columns it has.
         if !keyed || keys.insert(row[0].clone()) || key.is_empty() {
             rows.push(row);
         }

@@ -1,5 +1,5 @@
-//! Makes a difference smaller: first the statement, then the tables and their rows, as long as the same kind of difference
-//! is left. What is no valid statement any more fails on all sides in the same way, and so is no difference.
+//! Shrinks a difference: first the statement, then the tables and their rows, as long as the same kind of difference
+//! remains. A candidate that is no longer valid SQL fails alike on all sides, and so is rejected.
 
 use super::scene::Scene;
 use super::stage::{Case, Difference, Stage};
@@ -7,12 +7,12 @@ use super::tree::{Part, Tree};
 use quorate::Result;
 use std::collections::BTreeSet;
 
-/// Statements that are tried.
+/// Maximum statements to try.
 const MOST_STATEMENTS: usize = 400;
-/// Scenes that are tried; each is set up anew.
+/// Maximum scenes to try; each is set up anew.
 const MOST_SCENES: usize = 150;
 
-/// A difference with all that it takes to see it again.
+/// A difference with everything that is needed to reproduce it.
 #[derive(Clone, Debug)]
 pub struct Found {
     /// The statement.
@@ -40,7 +40,7 @@ async fn shrink_all(stage: &mut Stage, found: &mut Found) -> Result<()> {
     let mut candidates = found.scene.smaller().into_iter();
     for _ in 0..MOST_SCENES {
         let Some(scene) = candidates.next() else { break };
-        // A scene that is refused (a foreign key without its parent) is not smaller but wrong.
+        // Skip a scene that is invalid, such as one with a foreign key without its parent.
         if stage.set_up(&scene).await.is_err() {
             continue;
         }

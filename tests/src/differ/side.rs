@@ -18,7 +18,7 @@ const TIMEOUT: &str = "SET statement_timeout = '3s'";
 pub trait Side: Send {
     /// A short name.
     fn name(&self) -> &'static str;
-    /// What makes it answer in another way than others: settings, layout.
+    /// A description of its settings and layout.
     fn about(&self) -> String;
     /// Whether constants are sent as parameters.
     fn has_parameters(&self) -> bool;
@@ -27,7 +27,7 @@ pub trait Side: Send {
     /// Runs a statement.
     async fn run(&mut self, text: &Text) -> Answer;
 
-    /// Drops what was there, and makes the tables of a scene.
+    /// Drops the existing tables, and creates those of a scene.
     ///
     /// # Errors
     /// A statement of the set-up fails: the scene is not one of this database.
@@ -48,7 +48,7 @@ pub trait Side: Send {
     }
 }
 
-/// How a session of Quorate answers.
+/// The configuration of a Quorate session.
 #[derive(Clone, Copy, Debug)]
 pub struct Way {
     /// A short name.
@@ -121,14 +121,14 @@ impl Side for Own {
 
     async fn run(&mut self, text: &Text) -> Answer {
         let (session, text) = (self.session.clone(), text.clone());
-        // In a task of its own, a panic is an answer like others.
+        // Run in a separate task, so that a panic becomes an answer.
         match tokio::spawn(async move { answer_of(&session, &text).await }).await {
             Ok(answer) => answer,
             Err(panic) => {
                 if let Ok(fresh) = Own::open(&self.database, self.way).await {
                     *self = fresh;
                     let path = format!("SET search_path = differ_{}", self.way.name);
-                    // The next statement tells if this failed.
+                    // If this fails, the next statement shows it.
                     let _ = self.session.execute(path, ()).await;
                 }
                 Answer::Failed { state: "panic".into(), message: panic.to_string() }
@@ -180,7 +180,8 @@ impl Wire {
     /// The name of the side that [`Wire::to_quorate`] opens.
     pub const OWN: &str = "respelled";
 
-    /// Connects as `config` says: `host=... user=... dbname=...`, or an URL. The database should have the collation C and the character type C.UTF-8.
+    /// Connects as `config` says: `host=... user=... dbname=...`, or an URL. The database should have the collation C
+    /// and the character type C.UTF-8.
     ///
     /// # Errors
     /// The server is not there, or refuses.

@@ -1,6 +1,6 @@
 //! Another spelling of a statement with the same meaning: other spaces, comments, case and quotes.
 //!
-//! Each choice depends on the tokens around it alone, so a statement keeps its spelling while it is made smaller.
+//! Each choice depends only on the neighbouring tokens, so a statement keeps its spelling while it is shrunk.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -83,7 +83,7 @@ fn word(word: &str, is_name: bool, form: usize) -> String {
     }
 }
 
-/// Rarely: a statement with such a string keeps all of its constants in its plan.
+/// Respells a string literal, but rarely, because a statement with such a literal keeps all its constants in its plan.
 fn string(literal: &str, form: usize) -> String {
     match form % 64 {
         0 => format!(" E{}", literal.replace('\\', r"\\")),

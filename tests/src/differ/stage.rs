@@ -16,36 +16,36 @@ use quorate::{Node, Result};
 use quorate_net::runtime::Runtime;
 use std::time::Duration;
 
-/// What is checked.
+/// The property that is checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Check {
     /// Sides agree.
     Sides,
-    /// The parts of a query are the whole.
+    /// The rows for which the WHERE is true, false and NULL add up to all rows.
     Parts,
-    /// What is touched is what is shown.
+    /// A write touches the rows that a SELECT with its WHERE shows.
     Touched,
 }
 
-/// A statement and what is checked of it.
+/// A statement and its check.
 #[derive(Clone, Debug)]
 pub struct Case {
     /// The statement.
     pub tree: Tree,
     /// The table that it writes to, if it writes.
     pub writes: Option<&'static str>,
-    /// What is checked.
+    /// The property to check.
     pub check: Check,
 }
 
 /// Two answers that should be the same.
 #[derive(Clone, Debug)]
 pub struct Difference {
-    /// In what they differ.
+    /// The aspect in which they differ.
     pub kind: Kind,
     /// The statements that were answered, each with the side and its answer.
     pub answers: [(String, String, Answer); 2],
-    /// Why it is none after all.
+    /// The explanation, if the difference is acceptable.
     pub explained: Option<&'static str>,
 }
 
@@ -92,7 +92,8 @@ impl Stage {
         Stage { sides, focus: None, clock: Runtime::real(), slowest, refused: 0, planning, seed: 0 }
     }
 
-    /// Lets operators spill beyond `size` on the optimized sides of Quorate; the plain one stays in memory, to be compared with.
+    /// Lets operators spill beyond `size` on the optimized sides of Quorate; the plain one stays in memory, to be
+    /// compared with.
     ///
     /// # Errors
     /// It is no size.
@@ -138,7 +139,7 @@ impl Stage {
         (0..self.sides.len()).filter(takes_part).collect()
     }
 
-    /// What tells a side from others, by its name.
+    /// A description of the side with this name.
     pub fn about(&self, name: &str, scene: &Scene) -> String {
         let Some(at) = self.sides.iter().position(|side| side.name() == name) else { return String::new() };
         let mut parts = self.planning_of(at, scene);
@@ -157,7 +158,7 @@ impl Stage {
         scene
     }
 
-    /// Checks a case; what it writes stays if `keep` and all is well.
+    /// Checks a case. Its writes are committed if `keep` is set and the check passes.
     pub async fn check(&mut self, case: &Case, keep: bool) -> Option<Difference> {
         match case.check {
             Check::Sides => self.sides_agree(case, keep).await,
@@ -200,7 +201,7 @@ impl Stage {
         found
     }
 
-    /// What a side answers to a statement, and then holds in the table that was written.
+    /// A side's answer to a statement, and afterwards the rows of the written table.
     async fn answers(&mut self, at: usize, case: &Case) -> Vec<(String, Answer)> {
         let text = self.text(at, &case.tree, Part::Written);
         let Some(table) = case.writes else {

@@ -1,17 +1,18 @@
-//! Statements as trees: they are written in several forms, and know how they can become smaller.
+//! Statements as trees, which can be rendered in several forms and shrunk.
 //!
 //! ```text
 //!   SELECT a1.i AS c0 FROM t0 AS a1 WHERE (a1.i > 1)            Part::Written, as text
 //!   SELECT a1.i AS c0 FROM t0 AS a1 WHERE (a1.i > $1::int4)     the same with parameters
 //!   SELECT a1.i AS c0 FROM t0 AS a1 WHERE NOT (a1.i > 1)        Part::Opposite; Unknown: (a1.i > 1) IS NULL; Whole: no WHERE
 //! ```
-//! [`Tree::smaller`] needs no knowledge of SQL beyond [`Sort`]: an expression gives way to a part of it or to a constant,
-//! a query to a query in it, a join to one of its sides. Whether the result still is a statement, the databases tell.
+//! [`Tree::smaller`] needs no knowledge of SQL beyond [`Sort`]: it replaces an expression by a part of it or a
+//! constant, a query by a query in it, and a join by one of its sides. The databases decide whether the result is still
+//! valid.
 
 use super::types::known;
 use std::fmt::Write;
 
-/// What can stand for each other.
+/// A class of subtrees that can replace each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sort {
     /// An expression of a type.
@@ -35,29 +36,29 @@ pub enum Tree {
     May(Box<Tree>),
     /// Things with a separator; one must be left.
     List(Vec<Tree>, &'static str),
-    /// Something that others of its sort can stand for.
+    /// A subtree that others of its sort can replace.
     Of(Sort, Box<Tree>),
     /// The condition of the outermost WHERE.
     Where(Box<Tree>),
-    /// A part of a statement that writes, and the words that are there instead in the query which tells what it will touch.
+    /// A part of a writing statement, and its replacement in the query that shows which rows the statement will touch.
     Either(Box<Tree>, String),
     /// A column of the result by whose name its rows are ordered.
     Key(String),
 }
 
-/// Which rows are asked for.
+/// The variant of a statement to render.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Part {
-    /// Those of the statement as it is.
+    /// The statement as it is.
     #[default]
     Written,
     /// Without its WHERE.
     Whole,
-    /// Those for which the condition of WHERE is false.
+    /// The rows for which the WHERE is false.
     Opposite,
-    /// Those for which it is NULL.
+    /// The rows for which the WHERE is NULL.
     Unknown,
-    /// Those that a statement will touch, instead of touching them.
+    /// A query for the rows that the statement would touch.
     Asked,
 }
 
@@ -174,7 +175,7 @@ impl Tree {
         found
     }
 
-    /// What can stand in the place of the whole tree.
+    /// The trees that can replace the whole tree.
     fn replacements(&self) -> Vec<Tree> {
         match self {
             Tree::May(tree) if **tree != Tree::All(Vec::new()) => vec![Tree::All(Vec::new())],
@@ -250,7 +251,7 @@ impl Text {
 
     /// The same constant is the same parameter: GROUP BY compares expressions by how they are written.
     fn constant(&mut self, ty: &'static str, value: Option<&str>, parameters: bool) {
-        // A String takes any text.
+        // Writing to a `String` cannot fail.
         let _ = match value {
             None => write!(self.sql, "NULL::{ty}"),
             Some(value) if !parameters && ty == "int4" && !value.starts_with('-') => write!(self.sql, "{value}"),

@@ -13,7 +13,8 @@ const EXTREMES_ONE_IN: u32 = 60;
 pub struct Type {
     /// Its SQL name, without modifiers; templates of the grammar use it.
     pub name: &'static str,
-    /// Names and declared types of the columns that have it. A name has one type in all tables, so that NATURAL JOIN fits.
+    /// Names and declared types of the columns that have it. A name has one type in all tables, so that NATURAL JOIN
+    /// fits.
     pub columns: &'static [(&'static str, &'static str)],
     /// The classes that it belongs to, as the grammar names them.
     pub classes: &'static str,
@@ -59,7 +60,7 @@ pub const TYPES: &[Type] = &[
     define("text[]", &[("ta", "text[]")], "AT", &["{}", "{a}", "{a,b}"], &["{NULL,\"\"}"]),
 ];
 
-/// What is known of a type. The name is one of [`TYPES`].
+/// The type of this name, which must be one of [`TYPES`].
 pub fn known(name: &str) -> &'static Type {
     TYPES.iter().find(|ty| ty.name == name).unwrap_or(&TYPES[0])
 }

@@ -1,14 +1,15 @@
 //! Queries with window functions.
 //!
-//! Their values never depend on the order of peers: ROWS and the functions that count rows get an order by all columns, and
-//! everything else reads whole groups of peers.
+//! Their values never depend on the order of peers: ROWS and the functions that count rows get an order by all columns,
+//! and everything else reads whole groups of peers.
 
 use super::query::{Author, Column, Scope, named};
 use super::tree::Tree;
 use super::types::pick;
 use rand::RngExt;
 
-/// Partition, key and value. Equal values of these types are written alike, so it does not matter which of them comes first.
+/// Partition, key and value. Equal values of these types are written alike, so it does not matter which of them comes
+/// first.
 const COLUMNS: [&str; 3] = ["bool", "int4", "int4"];
 
 /// Calls and their types, over a relation `w`.
@@ -27,7 +28,7 @@ const OF_PEERS: &[(&str, &str)] = &[
     ("first_value(w.c1)", "int4"),
 ];
 
-/// The same for calls that tell rows apart.
+/// Calls that distinguish between peers, and their types.
 const OF_ROWS: &[(&str, &str)] = &[
     ("row_number()", "int8"),
     ("ntile(3)", "int4"),

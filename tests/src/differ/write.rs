@@ -1,7 +1,7 @@
 //! Random statements that write: INSERT, UPDATE and DELETE with what can belong to each.
 //!
-//! What they do never depends on the order of rows: SET reads the row itself, not those of FROM, and rows for
-//! `ON CONFLICT DO NOTHING` come in a total order.
+//! Their effect never depends on the order of rows: SET reads the row itself, not those of FROM, and rows for `ON
+//! CONFLICT DO NOTHING` come in a total order.
 
 use super::query::{Author, Column, Scope};
 use super::scene::Table;
@@ -80,7 +80,7 @@ impl Author<'_> {
         let scope = Scope { columns: columns_of(table, "old"), ..Scope::default() };
         let mut set = Vec::new();
         for _ in 0..self.rng.random_range(1..3) {
-            // The key stays: by it the touched rows are known.
+            // Never update the key, which identifies the touched rows.
             let column = &table.columns[self.rng.random_range(1..table.columns.len())];
             set.push(Tree::All(vec![Tree::words(format!("{} = ", column.name)), self.value(column.ty, &scope)]));
         }
@@ -96,7 +96,8 @@ impl Author<'_> {
         self.with_condition(table, written, " USING ", &scope)
     }
 
-    /// With a condition over the row alone, which can be asked for before; or with other relations.
+    /// Adds a condition: either on the row alone, so that a SELECT can predict the touched rows, or with other
+    /// relations.
     fn with_condition(&mut self, table: &Table, written: Tree, others: &str, scope: &Scope) -> Tree {
         if self.chance(25) {
             let (from, columns) = self.relation(&[]);

@@ -1,7 +1,8 @@
 //! A commit over two ranges by one entry each, beside a question for its outcome, a read, crashes and elections.
 //!
-//! Range 0 is the anchor's. Before the commit, range 1 has another transaction's entry for the same key under way, which may fail.
-//! Each range applies its entry alone, and loses that again in a crash. The read is at the commit ID, of one range after the other.
+//! Range 0 is the anchor's. Before the commit, range 1 has another transaction's entry for the same key under way,
+//! which may fail. Each range applies its entry alone, and loses that again in a crash. The read is at the commit ID,
+//! of one range after the other.
 
 use stateright::{Model, Property};
 
@@ -36,7 +37,7 @@ enum Entry {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct State {
-    /// The gateway has tried, or died.
+    /// The gateway has tried to commit, or has died.
     tried: bool,
     entries: [Entry; 2],
     /// A key is latched, or its range does not serve yet.

@@ -1,7 +1,7 @@
 //! A read of changes and a hold, beside a writer, the horizon and the collection of one key's versions.
 //!
-//! The hold and the horizon are set by transactions of two steps each: they read, and commit if what they read still holds. The
-//! read of changes takes three: admission, the versions, a second look at the floor.
+//! The hold and the horizon are set by transactions of two steps each: they read, and commit if what they read still
+//! holds. The read of changes takes three: admission, the versions, a second look at the floor.
 
 use stateright::{Model, Property};
 

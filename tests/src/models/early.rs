@@ -1,8 +1,9 @@
-//! A commit that counts before its intent is resolved, beside the next writer, a read, lost entries and changes of the leader.
+//! A commit that counts before its intent is resolved, beside the next writer, a read, lost entries and changes of the
+//! leader.
 //!
-//! One key. The first transaction has all votes at ID 2, and writes the key or deletes it, absent as it is. The second commits on
-//! path ONE at ID 3. Queued entries are applied in their order, or refused by the store one by one. The read takes three steps:
-//! admission, the intent, Data.
+//! One key. The first transaction has all votes at ID 2, and writes the key or deletes it, absent as it is. The second
+//! commits on path ONE at ID 3. Queued entries are applied in their order, or refused by the store one by one. The read
+//! takes three steps: admission, the intent, Data.
 
 use stateright::{Model, Property};
 

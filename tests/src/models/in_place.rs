@@ -1,8 +1,9 @@
-//! A large commit that writes its rows in place before it is decided, beside a read, a recovery and changes of the leader.
+//! A large commit that writes its rows in place before it is decided, beside a read, a recovery and changes of the
+//! leader.
 //!
-//! Two keys in one range, each a block of its own. The register stands for the quorum, which `three_phase` models. An entry with
-//! rows that was proposed once may be applied at any later time, again and again. The read takes three steps: admission, Data,
-//! History.
+//! Two keys in one range, each a block of its own. The register stands for the quorum, which `three_phase` models. An
+//! entry with rows that was proposed once may be applied at any later time, again and again. The read takes three
+//! steps: admission, Data, History.
 
 use quorate_txn::api::RegisterState::{self, Aborted, Committed, PreCommit, Prepared};
 use stateright::{Model, Property};
@@ -160,7 +161,7 @@ impl Model for InPlace {
                 }
             }
             Action::NewLeader => {
-                // It has applied what earlier terms proposed before it serves, or that is lost.
+                // A new leader serves only after the proposals of earlier terms are applied or lost.
                 state.keys.iter_mut().for_each(|key| key.proposed = false);
                 (state.seen, state.known) = (state.oracle, state.stored.filter(|_| !self.lacks(Mutant::IdUnloaded)));
             }

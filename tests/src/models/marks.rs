@@ -1,7 +1,8 @@
-//! A node that crashes and is put back from a snapshot, and a peer that remembers its marks: the product's `Chain` and `Remembered`.
+//! A node that crashes and is put back from a snapshot, and a peer that remembers its marks: the product's `Chain` and
+//! `Remembered`.
 //!
-//! A history is the set of batches that a log holds, one bit each. The node appends twice and starts twice more; the peer is up,
-//! but crashes back to the marks that it has saved. Every mark that was told may arrive at any later time.
+//! A history is the set of batches that a log holds, one bit each. The node appends twice and starts twice more; the
+//! peer is up, but crashes back to the marks that it has saved. Every mark that was told may arrive at any later time.
 
 use quorate_storage::store::{Chain, Finding, Mark, Remembered};
 use quorate_storage::{NodeId, mutation};
@@ -37,7 +38,7 @@ struct Log {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Peer {
     marks: Remembered,
-    /// The batches behind all marks that it has taken.
+    /// The batches that the marks which the peer has accepted stand for.
     history: u8,
 }
 

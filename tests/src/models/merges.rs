@@ -4,9 +4,10 @@
 //!   LEFT    Absorb(FIRST) ─ flushed ─ Split ──────────────── Absorb(SECOND)
 //!   FIRST   Seal ┘                      └► SECOND   Seal ────┘
 //! ```
-//! One key changes hands, and is written twice. The logs are those that Raft has committed. A sealed range may be offered at any
-//! time and any number of times. The node applies entries, takes images of any age, flushes, crashes, and may be removed from the
-//! left range. The node destroys a replica only after it has replayed its splits; that rule is left to the tests of the store.
+//! One key changes hands, and is written twice. The logs are those that Raft has committed. A sealed range may be
+//! offered at any time and any number of times. The node applies entries, takes images of any age, flushes, crashes,
+//! and may be removed from the left range. The node destroys a replica only after it has replayed its splits; that rule
+//! is left to the tests of the store.
 
 use stateright::{Model, Property};
 
@@ -30,7 +31,7 @@ pub enum Mutant {
     AppliedForFlushed,
     /// The applier does not wait for the replicas in its way.
     AbsorbedOverReplica,
-    /// The store destroys whatever is in its way.
+    /// The store destroys any replica that overlaps, even a newer one.
     NewerDestroyed,
 }
 

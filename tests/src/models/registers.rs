@@ -9,8 +9,8 @@
 //!        6..9   ballot accepted
 //!        9..12  commit ID
 //! ```
-//! FORGOTTEN stands for two histories: a decided register was collected, or the floor passed one that was NONE. Both write
-//! nothing any more, whatever the message, and answer Forgotten; they are indistinguishable.
+//! FORGOTTEN stands for two histories: a decided register was collected, or the floor passed one that was NONE. Both
+//! write nothing any more, whatever the message, and answer Forgotten; they are indistinguishable.
 
 use quorate_txn::api::{Register, RegisterState};
 use quorate_txn::commit::{Core, Message, Step, Survey, Value, choose_acceptors, step, step_arbiter};
@@ -28,11 +28,11 @@ const STATES: [RegisterState; 7] = [
     RegisterState::Aborted,
 ];
 
-/// A register, or the answer of one; as an answer, the default says that there was none.
+/// A register, or its answer. As an answer, the default value means that none has arrived.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Cell(u16);
 
-/// What a register does with a message.
+/// A register's reaction to a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
     /// The register afterwards.
@@ -53,12 +53,12 @@ impl Cell {
         Cell::of(Core { state: RegisterState::Prepared, commit_id: id, ..Core::default() })
     }
 
-    /// Takes a message, as the product does; below the floor, what is not there stays so.
+    /// Applies a message as the product does. Below the floor, a missing register is not created.
     pub fn take(&mut self, message: Message) -> Answer {
         self.take_by(step, message)
     }
 
-    /// The same for the register of an arbiter.
+    /// Applies a message to the register of an arbiter.
     pub fn take_arbiter(&mut self, message: Message) -> Answer {
         self.take_by(step_arbiter, message)
     }
@@ -75,12 +75,12 @@ impl Cell {
         Answer::Register(*self)
     }
 
-    /// Where it stands; `None` if it is FORGOTTEN.
+    /// Its state; `None` if it is FORGOTTEN.
     pub fn state(self) -> Option<RegisterState> {
         STATES.get(usize::from(self.0 & 7)).copied()
     }
 
-    /// Whether it stands there.
+    /// Whether it is in this state.
     pub fn is(self, state: RegisterState) -> bool {
         self.state() == Some(state)
     }
@@ -199,7 +199,7 @@ impl Verdict {
         matches!(self, Verdict::Commit(_))
     }
 
-    /// As the product proposes it.
+    /// The value that the product proposes for this outcome.
     pub fn value(self) -> Option<Value> {
         match self {
             Verdict::Open => None,
@@ -208,7 +208,7 @@ impl Verdict {
         }
     }
 
-    /// As the outcome that registers are told.
+    /// The message that tells registers this outcome.
     pub fn told(self) -> Option<Message> {
         match self {
             Verdict::Open => None,
@@ -227,31 +227,31 @@ impl From<Value> for Verdict {
     }
 }
 
-/// What a recoverer knows of a member that it asked.
+/// A recoverer's knowledge of whether a member has forgotten the attempt.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Forgotten {
-    /// Not that it forgot.
+    /// The member has not answered Forgotten.
     #[default]
     No,
-    /// That it has forgotten the attempt, since this ask.
+    /// The member has answered Forgotten in the current inquiry.
     Now,
-    /// That it had forgotten the attempt before this ask.
+    /// The member had answered Forgotten before the current inquiry.
     Before,
 }
 
 impl Forgotten {
-    /// The member answered so.
+    /// Records an answer of Forgotten.
     pub fn note(&mut self) {
         *self = (*self).max(Forgotten::Now);
     }
 
-    /// As the next ask sees it.
+    /// This knowledge, as the next inquiry sees it.
     pub fn aged(self) -> Forgotten {
         if self == Forgotten::No { self } else { Forgotten::Before }
     }
 }
 
-/// Everything that was ever true of the outcome of one attempt.
+/// All outcomes that were ever recorded or reported for one attempt.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct History {
     /// The ID at which a register, or a process that answers the client, had it committed; 0 if none did.
@@ -285,7 +285,8 @@ pub struct Members {
 }
 
 impl Members {
-    /// The given number of participants, and an arbiter behind them if they have one; the product chooses the deciding ones.
+    /// The given number of participants, and an arbiter behind them if they have one; the product chooses the deciding
+    /// ones.
     pub fn new(participants: usize, arbiter: bool) -> Members {
         let arbiter = arbiter.then(|| key(participants));
         let participants: Vec<Vec<u8>> = (0..participants).map(key).collect();
@@ -298,7 +299,7 @@ impl Members {
         self.acceptors.contains(&key(member))
     }
 
-    /// Asks the product what these answers, by member, mean to the sender of `ballot`.
+    /// Runs the product's `Survey` over these answers, by member, for the sender of a ballot.
     pub fn survey<T>(&self, number: u8, answers: impl Iterator<Item = Cell>, ask: impl FnOnce(&Survey<'_>) -> T) -> T {
         let answered = answers.enumerate().filter(|(_, cell)| *cell != Cell::default());
         let replies: BTreeMap<Vec<u8>, Register> =

@@ -1,7 +1,7 @@
 //! SQL sessions of simulated nodes: the session lives in its node's process, its client does not.
 //!
-//! When the process is killed, the client is told that the connection is gone, which leaves the outcome of a COMMIT open.
-//! When it is paused, the client waits.
+//! When the process is killed, the client is told that the connection is gone, which leaves the outcome of a COMMIT
+//! open. When it is paused, the client waits.
 
 use super::world::World;
 use quorate::node::Node;
@@ -10,7 +10,8 @@ use quorate_net::runtime::Runtime;
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 
-/// Errors that no fault and no race explains. A workload takes them for an abort, and would go on without testing anything.
+/// SQLSTATEs that no fault or race can cause. They are violations, because a workload would take them for aborts and
+/// test nothing.
 const NEVER_TOLD: [&str; 7] = ["0A000", "22P02", "42601", "42804", "42846", "42883", "XX000"];
 
 enum Ask {
@@ -22,7 +23,8 @@ enum Ask {
 
 type Answer = Result<Vec<Row>, TargetError>;
 
-/// The nodes of a world as a target of workloads: connection `index` goes to node `index + 1`, counted round.
+/// The nodes of a world as a target of workloads. Connection `index` goes to node `index + 1`, modulo the number of
+/// nodes.
 pub struct Nodes {
     world: Arc<World>,
 }
@@ -52,7 +54,7 @@ impl Target for Nodes {
     }
 }
 
-/// The session's side.
+/// Runs a session inside the node's process.
 async fn serve(node: Node, mut asked: mpsc::Receiver<(Ask, oneshot::Sender<Answer>)>) {
     let mut session = Embedded::new(&[node], "one node").connect(0).await;
     while let Some((ask, reply)) = asked.recv().await {
@@ -70,7 +72,7 @@ async fn serve(node: Node, mut asked: mpsc::Receiver<(Ask, oneshot::Sender<Answe
     }
 }
 
-/// The client's side.
+/// The client's end of a session.
 struct Remote {
     asks: mpsc::Sender<(Ask, oneshot::Sender<Answer>)>,
     at: usize,

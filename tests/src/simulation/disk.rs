@@ -1,4 +1,4 @@
-//! The simulated disk of a node: what a crash leaves of it, how long it takes, how it fails.
+//! The simulated disk of a node: its content after a crash, its latency, and its failures.
 //!
 //! ```text
 //!   log      seen     what the node reads: everything appended
@@ -8,8 +8,8 @@
 //! An append is durable when its fsync has ended, which takes the time that [`LogPace`] draws. A write that asks for no
 //! fsync waits for the next one.
 //!
-//! A write that is torn is a write that did not happen: log and engine check every batch as a whole when they are opened
-//! (their own tests tear them), so that a crash here keeps or loses whole batches.
+//! A torn write counts as not written, because log and engine verify each batch as a whole when they are opened (their
+//! own tests cover that). So a crash here keeps or loses whole batches.
 //!
 //! Invariant: a disk that has failed once takes nothing more until the node starts again.
 
@@ -38,7 +38,7 @@ const APPLY_US: std::ops::Range<u64> = 50..400;
 /// How long installing or deleting replicas takes: many batches are applied meanwhile.
 const BACKGROUND_US: std::ops::Range<u64> = 500..50_000;
 
-/// What is wrong with a disk.
+/// The faults of a disk.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Trouble {
     /// Nothing gets durable before this moment.
@@ -113,20 +113,20 @@ impl Disk {
         Disk { node, shared: Arc::new(Mutex::new(shared)), observer }
     }
 
-    /// Changes what is wrong with it.
+    /// Changes its faults.
     pub fn set(&self, change: impl FnOnce(&mut Trouble)) {
         change(&mut self.shared.lock().trouble);
     }
 
-    /// Loses what a power failure loses: of the appends in flight a last part, of the engine a last part of what was not
-    /// persisted. What was wrong with the disk is over, but it stays full or slow.
+    /// Simulates a power failure: a suffix of the appends in flight is lost, and a suffix of the engine's unpersisted
+    /// batches. The disk's faults end, except that it stays full or slow.
     pub fn crash(&self) {
         let mut shared = self.shared.lock();
         let in_flight = std::mem::take(&mut shared.in_flight);
         let kept = shared.rng.random_range(0..=in_flight.len());
         let durable = shared.durable.crash();
         for (batch, sync) in in_flight.into_iter().take(kept) {
-            // It was accepted once, and the log is the same.
+            // The batch was accepted once by an identical log, so this cannot fail.
             let again = durable.append(batch, sync);
             debug_assert!(again.is_ok(), "{again:?}");
         }
@@ -138,7 +138,7 @@ impl Disk {
         shared.failed = false;
         shared.trouble.fsync_fails = false;
         shared.trouble.read_fails = None;
-        // The observer reads what was written, damaged or not.
+        // The observer reads everything that was written, including damaged blocks.
         let whole = shared.engine.crash(0);
         Keyspace::BY_KEY.into_iter().for_each(|keyspace| whole.discard_rot(keyspace, &Span::all()));
         self.observer.crashed(self.node, &whole);
@@ -158,7 +158,7 @@ impl Disk {
         self.observer.crashed(self.node, &shared.engine);
     }
 
-    /// Whether the disk has lost what was durable.
+    /// Whether the disk was put back to a snapshot, and so has lost durable data.
     pub(super) fn was_put_back(&self) -> bool {
         self.shared.lock().was_put_back
     }
@@ -211,7 +211,7 @@ impl Disk {
         Arc::new(SimulatedLog { log: self.shared.lock().seen.clone(), disk: self.clone() })
     }
 
-    /// The time that log and engine take.
+    /// The simulated latencies of log and engine.
     #[must_use]
     pub fn pace(&self) -> [Box<dyn Pace>; 3] {
         std::array::from_fn(|_| Box::new(DiskPace { disk: self.clone() }) as Box<dyn Pace>)
@@ -233,7 +233,7 @@ impl Disk {
         failure.map_or(Ok(()), Err)
     }
 
-    /// The fsync has ended.
+    /// Completes an fsync.
     pub(super) fn settle(&self) {
         let mut shared = self.shared.lock();
         let Some(last) = shared.in_flight.iter().rposition(|(_, sync)| *sync) else { return };

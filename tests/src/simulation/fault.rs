@@ -1,7 +1,7 @@
 //! The faults of a run: planned from a seed, so that a plan can be repeated, printed and shrunk.
 //!
-//! A plan is a list of faults, each with its beginning, its length and a number of its own from which it draws its targets.
-//! Leaving one out changes nothing about the others.
+//! A plan is a list of faults, each with its beginning, its length and a number of its own from which it draws its
+//! targets. Leaving one out changes nothing about the others.
 
 use super::trip::Side;
 use super::world::World;
@@ -61,7 +61,8 @@ pub enum Kind {
     Split,
     /// Old versions and records are kept for a moment only, and a client reads the past.
     Collect,
-    /// A node dies and comes back when all is over, if no other fault starts it. From then on, silent nodes are replaced.
+    /// A node dies and comes back when all is over, if no other fault starts it. From then on, silent nodes are
+    /// replaced.
     Lost,
     /// A node dies and comes back while its replicas are being replaced.
     LateReturn,
@@ -75,7 +76,8 @@ pub enum Kind {
     Move,
     /// Ranges are split in quick succession, and by size during the whole run.
     SplitStorm,
-    /// A node that leads a sleeping range dies and is back within a second. Ranges sleep after short pauses in the whole run.
+    /// A node that leads a sleeping range dies and is back within a second. Ranges sleep after short pauses in the
+    /// whole run.
     SleeperRestart,
     /// Ranges are split and merged again while they are used, beside moves and a crash.
     MergeStorm,
@@ -118,7 +120,7 @@ impl Kind {
     pub const TOPOLOGY: [Kind; 7] =
         [Kind::Lost, Kind::LateReturn, Kind::LostForGood, Kind::WipedDisk, Kind::Join, Kind::Move, Kind::SplitStorm];
 
-    /// Both of these.
+    /// [`Kind::ALL`] and [`Kind::TOPOLOGY`].
     pub const LASTING: [Kind; 29] = {
         let mut kinds = [Kind::Lost; 29];
         let (passing, lasting) = kinds.split_at_mut(Kind::ALL.len());
@@ -127,7 +129,8 @@ impl Kind {
         kinds
     };
 
-    /// Kinds that are laid over a plan, each from a stream of its own: naming one changes nothing about the other faults.
+    /// Kinds that are added on top of a plan, each with its own random stream, so that enabling one does not change the
+    /// other faults.
     pub const ADDED: [Kind; 5] = [Kind::SleeperRestart, Kind::OldCopy, Kind::StateLost, Kind::MergeStorm, Kind::BitRot];
 
     /// [`Kind::LASTING`] and [`Kind::ADDED`].
@@ -136,7 +139,7 @@ impl Kind {
         [&Kind::LASTING[..], &Kind::ADDED].concat()
     }
 
-    /// The kinds before there was collection.
+    /// The kinds without [`Kind::Collect`], for seeds that were found before it existed.
     pub const SECOND: [Kind; 21] = {
         let mut kinds = [Kind::Partition; 21];
         let mut at = 0;
@@ -147,8 +150,8 @@ impl Kind {
         kinds
     };
 
-    /// The kinds of the first plans, before nodes were killed at steps of a commit, and before there were leases and
-    /// one-round commit over several ranges: seeds that found something then find it with these.
+    /// The kinds of the oldest plans, without kills at the steps of a commit. Seeds from before leases and one-round
+    /// commits need these to reproduce their findings.
     pub const FIRST: [Kind; 19] = {
         let mut kinds = [Kind::Partition; 19];
         let (mut from, mut to) = (0, 0);
@@ -213,11 +216,11 @@ impl Kind {
 /// One fault of a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fault {
-    /// What happens.
+    /// The kind of the fault.
     pub kind: Kind,
-    /// When, after the workload began.
+    /// Its start, counted from the start of the workload.
     pub at: Duration,
-    /// For how long.
+    /// Its duration.
     pub lasts: Duration,
     /// Selects its targets.
     pub salt: u64,
@@ -239,7 +242,8 @@ pub fn plan(seed: u64, kinds: &[Kind], length: Duration) -> Vec<Fault> {
         let stream = kind.name().bytes().fold(seed, |stream, byte| stream.rotate_left(7) ^ u64::from(byte));
         faults.extend(draw(stream, &[kind], length, 6));
     }
-    // One node's damaged replicas and another's lost ones may be a majority, which no repair makes up for. So the seed chooses.
+    // Damaged replicas on one node and lost ones on another may be a majority, which no repair can fix. So the seed
+    // chooses one of the two.
     let (rot, loss) = (&[Kind::BitRot][..], &[Kind::OldCopy, Kind::StateLost][..]);
     if [rot, loss].iter().all(|group| group.iter().any(|kind| kinds.contains(kind))) {
         let left_out = if StdRng::seed_from_u64(seed).random() { rot } else { loss };
@@ -266,7 +270,7 @@ fn draw(seed: u64, kinds: &[Kind], length: Duration, spacing: u32) -> Vec<Fault>
     faults
 }
 
-/// Lets a fault happen and takes it back.
+/// Injects a fault, and ends it after its duration.
 pub async fn inject(world: Arc<World>, fault: Fault) {
     tokio::time::sleep(fault.at).await;
     let mut rng = StdRng::seed_from_u64(fault.salt);
@@ -460,7 +464,7 @@ fn links_of(world: &World, at: usize, slow: Duration) {
     }
 }
 
-/// A node whose store has failed, or will: it dies like its process would, and comes back.
+/// Crashes a node whose store has failed or will fail, as its process would exit, and restarts it.
 async fn fails(world: &World, at: usize, lasts: Duration) {
     tokio::time::sleep(lasts).await;
     let failed = world.running(at).is_some_and(|(node, _)| node.failure().is_some());

@@ -14,7 +14,7 @@ use tokio::time::{sleep, timeout};
 
 /// How often the supervisor looks at its node.
 const LOOK: Duration = Duration::from_millis(50);
-/// How long an old copy runs at a time until it is found, by its own clock: less than it waits for members.
+/// Time, by its own clock, for which an undetected old copy runs before it is killed: less than its wait for members.
 const SPELL: Duration = Duration::from_millis(2_800);
 
 /// A snapshot of a node's machine.
@@ -50,7 +50,7 @@ pub(super) async fn lose_state(world: &Arc<World>, at: usize, lasts: Duration) {
     }
 }
 
-/// Does for the node what `quorate start` does, until its successor runs.
+/// Restarts the node as `quorate start` would, until it runs under its new id.
 pub(super) async fn supervise(world: Arc<World>, at: usize) {
     loop {
         if let Some(successor) = world.files(at).successor() {
@@ -102,7 +102,7 @@ mod tests {
     use quorate_storage::{Error, Role};
 
     const MINUTE: Duration = Duration::from_secs(60);
-    /// The node that is put back, the one that knows better, and the one that lags.
+    /// The node that is put back. The next two are the node that has seen its later state, and the one that lags.
     const COPY: usize = 0;
     const WITNESS: usize = 1;
     const LAGGARD: usize = 2;
@@ -197,7 +197,7 @@ mod tests {
         world.start(LAGGARD).await.unwrap();
         sleep(MINUTE / 6).await;
         assert_eq!(ask(&world, LAGGARD, "SELECT count(*) FROM t").await[0][0].int(), 0, "no node that runs can know");
-        // An entry of the laggard would give the loss away too, but an image would not.
+        // A log entry from the lagging node would reveal the loss too, but an image would not.
         world.network().set(LAGGARD as u64 + 1, WITNESS as u64 + 1, |weather| weather.cut = true);
         world.start(WITNESS).await.unwrap();
         sleep(MINUTE / 6).await;

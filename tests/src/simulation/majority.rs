@@ -1,7 +1,8 @@
-//! The right end of a run in which a lost disk and bit rot have destroyed the majority of a range.
+//! Checks the end of a run in which a lost disk and bit rot have destroyed the majority of a range.
 //!
 //! Such a range may heal, since damaged replicas vote. If it does not, `quorate cluster status` must say so, and
-//! `quorate cluster recover` must make a database of the remaining disks in which every key can be read. Every other run must heal.
+//! `quorate cluster recover` must make a database of the remaining disks in which every key can be read. Every other
+//! run must heal.
 
 use super::client::Nodes;
 use super::world::World;
@@ -20,7 +21,7 @@ const RECOVERING: Duration = Duration::from_secs(300);
 const NODES: &str = "SELECT node_id, (status = 'live')::int FROM quorate.nodes";
 const RANGES: &str = "SELECT replicas::text, lagging::text, (lease_holder IS NOT NULL)::int FROM quorate.ranges";
 
-/// What an operator has left.
+/// The remains of a cluster that has lost a majority.
 pub(super) struct Wreck {
     /// The ranges that have stopped.
     ranges: Vec<RangeId>,
@@ -78,7 +79,7 @@ fn destroyed(world: &World) -> Vec<RangeId> {
 /// Examines a world that has not healed.
 ///
 /// # Errors
-/// `why` if the world should have healed; otherwise what the status says wrongly.
+/// `why`, if the world should have healed; otherwise a description of the error in the status.
 pub(super) async fn examine(world: &Arc<World>, why: String) -> Result<Wreck, String> {
     let ranges = destroyed(world);
     if ranges.is_empty() || !world.has_had_rot() {
@@ -91,7 +92,7 @@ pub(super) async fn examine(world: &Arc<World>, why: String) -> Result<Wreck, St
                 return Err(format!("{ranges:?} have stopped, and n{} says: {}", at + 1, health.sentence()));
             }
             Ok(Ok(_)) => {}
-            // Without SQL the status tells the node's own knowledge. Only a node with a replica can name the range.
+            // Without SQL, the status shows the node's own knowledge. Only a node with a replica can name the range.
             _ if node.outage().is_some()
                 && running().any(|(_, node)| node.outage().is_some_and(|it| !it.unavailable.is_empty())) => {}
             _ => return Err(format!("{ranges:?} have stopped, and n{} has no status: {:?}", at + 1, node.outage())),
@@ -119,7 +120,7 @@ impl Wreck {
     /// Recovers onto the disk that `seed` chooses, in real time as the command does, and uses the result.
     ///
     /// # Errors
-    /// What does not work.
+    /// Describes the step that failed.
     pub(super) fn recover(self, seed: u64) -> Result<(), String> {
         let real = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
         let recovered = async { tokio::time::timeout(RECOVERING, self.recover_and_use(seed)).await };
@@ -171,7 +172,7 @@ mod tests {
     use quorate_storage::{Engine, FIRST_USER_RANGE, Keyspace, Op, Span};
     use tokio::time::sleep;
 
-    /// One voter of `range` misses so many `writes` that it needs an image. Of the other two, one is lost and the other damaged.
+    /// Stops `range`: one voter misses so many `writes` that it needs an image, one is lost, and the third is damaged.
     async fn stop(range: RangeId, writes: fn(usize) -> String) -> Wreck {
         let world = World::form(&Plan::of(1, "counter", 4, 0, &[])).await.unwrap();
         let ask = async |at, sql: &str| Nodes::new(world.clone()).connect(at).await.unwrap().batch(sql).await.unwrap();

@@ -27,12 +27,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
-/// How long the way of a message takes when nothing is wrong.
+/// The delay of a message on a healthy link.
 const DELAY_US: std::ops::Range<u64> = 200..1_200;
 /// After so long without a sign of the other side, the transport gives up a connection, and its pending calls fail.
 const GIVEN_UP: Duration = Duration::from_secs(6);
 
-/// What is wrong with a link, in one direction.
+/// The faults of a link, in one direction.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Weather {
     /// Nothing arrives.
@@ -63,7 +63,7 @@ struct State {
     rng: StdRng,
     nodes: BTreeMap<PeerId, Member>,
     weather: BTreeMap<(PeerId, PeerId), Weather>,
-    /// When the newest message in order arrives.
+    /// The arrival time of the newest in-order message on each link.
     last: BTreeMap<(PeerId, PeerId), Instant>,
     sent: u64,
     trips: Trips,
@@ -73,7 +73,7 @@ struct State {
 struct Member {
     handler: Arc<dyn Handler>,
     runtime: Runtime,
-    /// Tells lives of a node apart.
+    /// Distinguishes the restarts of a node.
     life: u64,
 }
 
@@ -121,17 +121,17 @@ impl Network {
         self.shared.state.lock().nodes.remove(&PeerId(node));
     }
 
-    /// Changes the weather from one node to another.
+    /// Changes the faults of the link from one node to another.
     pub fn set(&self, from: u64, to: u64, change: impl FnOnce(&mut Weather)) {
         change(self.shared.state.lock().weather.entry((PeerId(from), PeerId(to))).or_default());
     }
 
-    /// Fair weather everywhere.
+    /// Ends the faults of all links.
     pub fn heal(&self) {
         self.shared.state.lock().weather.clear();
     }
 
-    /// Resolves when, after `left` others, a step of the commit protocol passes this side of a node.
+    /// Resolves when a step of the commit protocol passes this side of a node, after `left` steps have been skipped.
     pub fn step(&self, node: u64, side: Side, left: u32) -> oneshot::Receiver<()> {
         self.shared.state.lock().trips.wait(PeerId(node), side, left)
     }
@@ -148,7 +148,8 @@ impl State {
         self.weather.get(&(from, to)).copied().unwrap_or_default()
     }
 
-    /// Decides what becomes of something sent now. `reliable`: losses are repaired by the transport, and cost time.
+    /// Decides the fate of a message that is sent now. If it is `reliable`, the transport repairs a loss at the cost of
+    /// time.
     fn route(&mut self, from: PeerId, to: PeerId, reliable: bool) -> Result<Arrival, Loss> {
         self.sent += 1;
         let weather = self.weather(from, to);
@@ -184,7 +185,8 @@ impl Shared {
         self.state.lock().trips.passes(node, side, request);
     }
 
-    /// Whether something on its way may still arrive: the link was not cut meanwhile, the receiver is the same process.
+    /// Whether a message in flight may still arrive: the link was not cut meanwhile, and the receiver is the same
+    /// process.
     fn arrives(&self, from: PeerId, to: PeerId, life: u64) -> bool {
         let state = self.state.lock();
         !state.weather(from, to).cut && state.nodes.get(&to).is_some_and(|member| member.life == life)
@@ -205,7 +207,7 @@ struct Link {
 }
 
 impl Link {
-    /// Whether this is still the node's own life.
+    /// Whether this transport still belongs to the node's current life.
     fn is_open(&self) -> bool {
         self.shared.state.lock().nodes.get(&self.id).is_some_and(|member| member.life == self.life)
     }
@@ -353,7 +355,7 @@ impl Transport for Link {
                 return Err(lost);
             }
             let last = chunk.is_none();
-            // A receiver that has heard enough no longer listens; its answer tells why.
+            // A receiver may stop reading early; its answer gives the reason.
             if sender.send(chunk).await.is_err() || last {
                 break;
             }

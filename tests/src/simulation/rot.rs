@@ -1,6 +1,6 @@
 //! Bit rot: a block of one node's state cannot be read any more, until its replicas are replaced.
 //!
-//! One disk at a time has it. With two, a range may have no sound majority, and then it is right that nothing is repaired.
+//! Only one disk at a time rots. With two, a range may have no sound majority, and then correctly nothing is repaired.
 
 use super::fault::{leaders, restart};
 use super::world::World;
@@ -14,11 +14,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// Time for a store to find out which of its replicas a damaged table reaches into.
+/// Time for a store to find out which of its replicas overlap a damaged table.
 const NOTICING: Duration = Duration::from_millis(1_500);
 
-/// Damages a replica; a read finds it, or else a scrub after `lasts`. Every other time, another replica of the range is down
-/// meanwhile, and comes back when only the damaged one can tell it what it has missed.
+/// Damages a replica; a read finds that, or else a scrub after `lasts`. Half of the time, another replica of the range
+/// is down meanwhile, and returns when only the damaged one has the entries that it has missed.
 pub(super) async fn strike(world: &World, rng: &mut StdRng, lasts: Duration) {
     let Some(range) = choose_range(world, rng) else { return };
     let mut places: Vec<usize> = range.replicas.iter().map(|replica| replica.node.0 as usize - 1).collect();
@@ -55,7 +55,8 @@ fn choose_range(world: &World, rng: &mut StdRng) -> Option<Arc<RangeDescriptor>>
     Some(world.running(*at)?.0.store().view(*range)?.descriptor)
 }
 
-/// The table is that of one range, or a flush that reaches over all; the block has a few of the range's keys.
+/// Damages a block with a few of the range's keys. Its table covers either that range alone or, like a flush, all
+/// ranges.
 fn damage(world: &World, at: usize, range: &Span, rng: &mut StdRng) {
     if (0..world.len()).any(|at| !world.is_given_up(at) && world.disk(at).state().has_rot()) {
         return;

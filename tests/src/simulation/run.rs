@@ -1,4 +1,4 @@
-//! One run: a world, a workload, faults; then peace, and every checker.
+//! One run: a world, a workload and faults; then healing, and all checkers.
 //!
 //! ```text
 //!   form ─► set up ─► clients ┬─► clients end ─► heal ─► rest ─► the workload's own check ─► witness, replicas
@@ -32,10 +32,10 @@ const CLIENTS: usize = 5;
 /// Virtual time of a run in which faults begin.
 const FAULTS: Duration = Duration::from_secs(25);
 
-/// What a run is made of.
+/// The parameters of a run.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// Decides everything.
+    /// The source of all randomness.
     pub seed: u64,
     /// Name of the workload.
     pub workload: &'static str,
@@ -45,11 +45,11 @@ pub struct Plan {
     pub steps: u64,
     /// Longest pause of a client between two transactions.
     pub think: Duration,
-    /// What clients choose from for `commit_protocol`.
+    /// The values from which clients choose their `commit_protocol`.
     pub protocols: &'static [&'static str],
-    /// What goes wrong.
+    /// The faults to inject.
     pub faults: Vec<Fault>,
-    /// Whether reads are promised under leases; if not, each by a round.
+    /// Whether leaders serve reads under leases, instead of confirming each with a quorum.
     pub leases: bool,
     /// Whether to keep a story.
     pub tells: bool,
@@ -69,7 +69,7 @@ impl Plan {
     }
 }
 
-/// What came of a run.
+/// The result of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
     /// Everything that contradicts a rule; empty is good.
@@ -88,12 +88,12 @@ pub struct Report {
     pub messages: u64,
     /// Hash of everything that happened.
     pub hash: u64,
-    /// What happened, if it was asked for.
+    /// The trace, if the plan asked for it.
     pub story: Vec<String>,
 }
 
-/// Runs a plan on a thread and in a runtime of its own. Each thread counts the steps after which a statement gives way to others, so a
-/// count left by an earlier run would change the schedule.
+/// Runs a plan on its own thread and runtime. A thread counts the steps until a statement yields, so a count left by an
+/// earlier run would change the schedule.
 ///
 /// # Errors
 /// The runtime cannot be made.
@@ -223,8 +223,8 @@ async fn play(
     Ok(())
 }
 
-/// Reads states of the past while they are collected: at once, and again later in the same transaction. The witness compares
-/// what was read; that it may be refused is no finding.
+/// Reads past states while they are being collected: once, and again later in the same transaction. The witness checks
+/// the rows; a refused read is no violation.
 async fn look_back(workload: Arc<dyn workload::Workload>, target: Arc<dyn Target>, fault: Fault) {
     tokio::time::sleep(fault.at).await;
     let mut rng = StdRng::seed_from_u64(fault.salt ^ 0x0070_6173_7400);
@@ -240,7 +240,7 @@ async fn look_back(workload: Arc<dyn workload::Workload>, target: Arc<dyn Target
                 connection.query(workload.query()).await?;
                 connection.batch("COMMIT").await
             };
-            // A node that is down or paused, or a state that has gone.
+            // Ignore failures: the node may be down or paused, or the state collected.
             drop(tokio::time::timeout(pause * 2, looking).await);
         }
         tokio::time::sleep(Duration::from_millis(100)).await;
@@ -256,7 +256,7 @@ async fn panics(tasks: &mut tokio::task::JoinSet<()>) -> Vec<String> {
     found
 }
 
-/// Ends whatever is wrong: fair weather, whole disks, every node up.
+/// Ends all faults of links and disks, and starts every node.
 async fn heal(world: &Arc<World>) {
     world.network().heal();
     for at in 0..world.len() {

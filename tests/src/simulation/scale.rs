@@ -13,7 +13,7 @@ const SPLITS_AT_ONCE: usize = 512;
 const REST: Duration = Duration::from_secs(25);
 const LIMIT: Duration = Duration::from_secs(600);
 
-/// What the nodes hold at one moment.
+/// The distribution of replicas at one moment.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Census {
     /// By node.
@@ -70,8 +70,8 @@ fn extremes(counts: &[u64]) -> (u64, u64) {
     counts.iter().fold((u64::MAX, 0), |(least, most), count| (least.min(*count), most.max(*count)))
 }
 
-/// Grows a cluster with `ranges` ranges of one row to `nodes` nodes, and reports its progress. Returns the virtual time from the first
-/// join to the last change.
+/// Grows a cluster with `ranges` ranges of one row to `nodes` nodes, and reports its progress. Returns the virtual time
+/// from the first join to the last change.
 ///
 /// # Errors
 /// The cluster does not come to rest, is uneven then, or has broken a rule on the way.

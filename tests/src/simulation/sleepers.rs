@@ -10,13 +10,14 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 const LOOK: Duration = Duration::from_millis(50);
-/// From the restart until its followers must be awake. Counted from the crash, that is long enough to notice a silence too.
-/// The time is shorter than most election timeouts, after which the restarted replicas would wake their followers themselves.
+/// Time after the restart by which the leader's followers must be awake. Counted from the crash, it also suffices to
+/// notice a silence. It is shorter than most election timeouts, after which the restarted replicas would wake their
+/// followers themselves.
 const WAKING: Duration = Duration::from_millis(1300);
 /// How long a cluster without clients may take to fall asleep.
 const FALLING: Duration = Duration::from_secs(60);
 
-/// Waits for a sleeping leader and restarts its node within a second. Returns the followers that sleep on under it.
+/// Waits for a sleeping leader and restarts its node within a second. Returns the followers that wrongly stay asleep.
 pub(super) async fn restart_leader(world: Arc<World>, fault: Fault, plan: Vec<Fault>) -> Vec<String> {
     sleep(fault.at).await;
     let (mut rng, began) = (StdRng::seed_from_u64(fault.salt), Instant::now());

@@ -1,4 +1,4 @@
-//! What the disks of a world hold in the end: every version, every record, every intent.
+//! The final content of a world's disks: every version, record and intent.
 
 use bytes::Bytes;
 use quorate_storage::engine::MemoryEngine;
@@ -114,7 +114,7 @@ impl State {
         })
     }
 
-    /// What each ID wrote.
+    /// The writes of each commit ID.
     #[must_use]
     pub fn by_id(&self) -> BTreeMap<TxnId, BTreeMap<&[u8], Option<&Bytes>>> {
         let mut by_id: BTreeMap<TxnId, BTreeMap<&[u8], Option<&Bytes>>> = BTreeMap::new();

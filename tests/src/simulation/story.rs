@@ -5,7 +5,7 @@ use quorate_net::Message;
 /// Longest text of one message.
 const LONGEST: usize = 400;
 
-/// What a message says.
+/// A one-line description of a message.
 #[must_use]
 pub fn describe(what: &str, message: &Message) -> String {
     let mut text = words(what, message).unwrap_or_else(|| format!("kind {:#06x}", message.kind));

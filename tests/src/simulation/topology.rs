@@ -31,7 +31,7 @@ pub(super) async fn return_late(world: &World, at: usize, late: Duration) {
     restart(world, at).await;
 }
 
-/// The node never returns, and its disk counts for nothing. Only one node of a run does, since two may be a majority.
+/// Kills a node for good and discards its disk. Only one node of a run is lost so, since two may be a majority.
 pub(super) async fn lose_for_good(world: &World, at: usize) {
     if world.give_up(at) {
         lose(world, at).await;

@@ -1,4 +1,4 @@
-//! What happened in a run, in order: hashed always, told as a story on request.
+//! The events of a run, in order. They are always hashed, and on request kept as a readable story.
 //!
 //! The hash covers the virtual time and the content of every event, so that two runs with one seed can be compared as a
 //! whole. The story is the readable form: messages, crashes and replies.
@@ -42,7 +42,7 @@ impl Trace {
         u64::try_from(self.began.elapsed().as_micros()).unwrap_or(u64::MAX)
     }
 
-    /// Records an event: what it was, the nodes involved, and its bytes. `tell` makes the line of the story.
+    /// Records an event: its kind, the nodes involved, and its bytes. `tell` makes the line of the story.
     pub fn event(&self, what: &str, who: [u64; 2], bytes: &[u8], tell: impl FnOnce() -> String) {
         let now = self.now();
         let mut shared = self.shared.lock();

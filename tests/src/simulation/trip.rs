@@ -39,7 +39,7 @@ struct Trip {
 }
 
 impl Trips {
-    /// Resolves when, after `left` others, a step passes this side of `node`.
+    /// Resolves when a step passes this side of `node`, after `left` steps have been skipped.
     pub fn wait(&mut self, node: PeerId, side: Side, left: u32) -> oneshot::Receiver<()> {
         let (fires, fired) = oneshot::channel();
         self.waiting.push(Trip { node, side, left, fires });

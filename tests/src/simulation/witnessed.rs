@@ -19,7 +19,7 @@ struct State {
 /// A transaction and when it ended.
 #[derive(Clone, Debug)]
 pub struct Witness {
-    /// What was seen of it; `began` is on the same scale as `ended`.
+    /// Its reads, writes and outcome. Its `began` is on the same scale as `ended`.
     pub seen: Observed,
     /// When its client was told, or its task was dropped.
     pub ended: u64,

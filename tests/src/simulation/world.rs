@@ -48,7 +48,7 @@ pub struct World {
     observer: Arc<ClusterObserver>,
     message_observer: Arc<MessageObserver>,
     places: Mutex<Vec<NodeSlot>>,
-    /// After how long silent nodes are replaced, if that was said.
+    /// The dead-node timeout, if a fault has set one.
     dead_after: Mutex<Option<Duration>>,
     cluster: ClusterSettings,
     /// The place that is lost for good.
@@ -61,16 +61,16 @@ pub struct World {
     findings: Mutex<Vec<String>>,
 }
 
-/// What stays when a node dies.
+/// The parts of a node that survive its crash.
 struct NodeSlot {
     disk: Disk,
     /// Small files of the disk.
     files: Arc<MemoryStorage>,
-    /// The newest cluster version that the release knows which is started here.
+    /// The newest cluster version that this slot's release supports.
     release: u16,
     lives: u64,
     life: Option<Life>,
-    /// Held while a node starts or dies: two faults at one moment must not put two nodes on the disk.
+    /// Held while a node starts or dies, so that two simultaneous faults cannot run two nodes on one disk.
     turn: Arc<futures::lock::Mutex<()>>,
 }
 
@@ -82,7 +82,7 @@ struct Life {
 
 /// Small enough that checkpoints, truncations and images happen within a short run.
 fn settings(plan: &Plan) -> StoreSettings {
-    // Clients leave few ranges alone for seconds.
+    // Clients leave few ranges idle for seconds, so this fault needs ranges that fall asleep sooner.
     let naps = plan.faults.iter().any(|fault| fault.kind == Kind::SleeperRestart);
     StoreSettings {
         leases: plan.leases,
@@ -104,7 +104,7 @@ impl World {
         World::form_of(plan, NEWEST).await
     }
 
-    /// The same with nodes of a release that knows this version of clusters.
+    /// Like [`World::form`], with nodes of a release that supports up to this cluster version.
     ///
     /// # Errors
     /// As [`World::form`].
@@ -151,7 +151,8 @@ impl World {
         }
     }
 
-    /// Keeps the node at `at` from ever starting again. Refused for a second node, and where none could take its replicas.
+    /// Keeps the node at `at` from ever starting again. Refused for a second node, and where none could take its
+    /// replicas.
     pub fn give_up(&self, at: usize) -> bool {
         self.len() > REPLICATION_FACTOR && self.doom(at) && self.given_up.set(at).is_ok()
     }
@@ -187,7 +188,8 @@ impl World {
         self.places.lock()[at].files = Arc::new(machine.files);
     }
 
-    /// Lets the machine at `at` go on at the place of the id that it has enrolled. A join may have started that place already.
+    /// Moves the machine at `at` to the slot of the new id that it has enrolled. A join may have started that slot
+    /// already.
     pub(super) async fn succeed(self: &Arc<World>, at: usize, successor: u64) {
         self.crash(at).await;
         self.given_up.get_or_init(|| at);
@@ -201,7 +203,7 @@ impl World {
         super::fault::restart(self, new).await;
     }
 
-    /// Whether the node at `at`, counted round, is lost for good.
+    /// Whether the node at `at` (modulo the number of slots) is lost for good.
     #[must_use]
     pub fn is_given_up(&self, at: usize) -> bool {
         self.given_up.get() == Some(&(at % self.len()))
@@ -262,7 +264,7 @@ impl World {
         let node = match started {
             Ok(Ok(node)) => node,
             Ok(Err(error)) => {
-                // The process exits, and with it goes that its disk had failed: the next one opens it anew.
+                // The process exits, which also clears the disk's failed state: the next process opens it anew.
                 process.kill();
                 self.network.detach(id);
                 disk.crash();
@@ -284,7 +286,7 @@ impl World {
         self.kill(at).await;
     }
 
-    /// The caller has the turn.
+    /// Kills the node. The caller holds the slot's `turn`.
     async fn kill(&self, at: usize) {
         let Some(life) = self.places.lock()[at].life.take() else { return };
         if let Some(alarm @ (Error::Forgotten(_) | Error::Diverged(_))) = life.node.store().failure()
@@ -295,7 +297,7 @@ impl World {
         self.trace.event("crash", [at as u64 + 1, 0], &[], || format!("n{}        crashes", at + 1));
         life.process.kill();
         self.network.detach(at as u64 + 1);
-        // Nothing of it runs any more; this only takes apart what its parts hold of each other.
+        // None of the node's tasks runs any more; this only breaks the reference cycles between its parts.
         life.node.kill().await;
         self.places.lock()[at].disk.crash();
     }
@@ -304,7 +306,7 @@ impl World {
         self.places.lock()[at].turn.clone().lock_owned()
     }
 
-    /// Stops the node at `at` and starts it with a release that knows this version of clusters.
+    /// Stops the node at `at` and restarts it with a release that supports up to this cluster version.
     ///
     /// # Errors
     /// It does not start.
@@ -314,7 +316,7 @@ impl World {
         self.start(at).await
     }
 
-    /// Waits until every range has so many voters.
+    /// Waits until every range has this many voters.
     ///
     /// # Errors
     /// They did not get there in time.
@@ -349,7 +351,7 @@ impl World {
         self.len() == 0
     }
 
-    /// The node at `at`, counted round, if it has not died.
+    /// The node at `at` (modulo the number of slots), if it has not died.
     #[must_use]
     pub fn running(&self, at: usize) -> Option<(Node, Runtime)> {
         let places = self.places.lock();
@@ -395,7 +397,7 @@ impl World {
         &self.network
     }
 
-    /// What happened.
+    /// The trace of the run.
     #[must_use]
     pub fn trace(&self) -> &Trace {
         &self.trace
@@ -430,12 +432,12 @@ impl World {
         self.observer.merges()
     }
 
-    /// Adds what was collected to what the disks hold in the end.
+    /// Adds the collected versions and decisions to the final state.
     pub fn complete(&self, state: &mut State) {
         self.observer.complete(state);
     }
 
-    /// Takes the whole world apart.
+    /// Shuts the whole world down.
     pub async fn end(&self) {
         for at in 0..self.len() {
             let life = self.places.lock()[at].life.take();

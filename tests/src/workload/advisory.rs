@@ -1,5 +1,5 @@
-//! Counters that only advisory locks or a table lock guard, at READ COMMITTED: the holder reads one, and writes one more. Two
-//! holders at a time lose an increment, or change the counter under a client that shares its lock.
+//! Counters that only advisory locks or a table lock guard, at READ COMMITTED: the holder reads one, and writes one
+//! more. Two holders at a time lose an increment, or change the counter under a client that shares its lock.
 
 use super::{Client, Outcome, Workload, split_at};
 use parking_lot::Mutex;
@@ -121,7 +121,7 @@ impl Workload for Advisory {
 
     async fn check(&self, target: &dyn Target) -> Result<Vec<String>, TargetError> {
         let mut connection = target.connect(0).await?;
-        // No lock has outlived its session for good.
+        // Every lock of an ended session must become free.
         connection.batch("SET lock_timeout = '60s'").await?;
         connection.batch(&format!("SELECT pg_advisory_xact_lock(id) FROM generate_series(0, {LOCKS}) AS id")).await?;
         let rows = connection.query("SELECT * FROM guarded UNION ALL SELECT * FROM ledger").await?;

@@ -80,7 +80,7 @@ impl Append {
     }
 }
 
-/// Carries the steps out. Steps that were not carried out are taken away, so that the history holds what was done.
+/// Runs the steps, and removes those that did not run, so that the history holds only real operations.
 async fn play(client: &mut Client, steps: &mut Vec<Step>) -> Result<(), TargetError> {
     for at in 0..steps.len() {
         let sql = match &steps[at] {

@@ -24,7 +24,8 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 /// All members, in a way that reads one span.
 const PLAIN: &str = "SELECT team, seat, points FROM member ORDER BY team, seat";
-/// The same through batched reads; `TEAMS` stands for the list of all teams, and `coach` is an indexed copy of `team`.
+/// Queries for all members through batched reads. `TEAMS` stands for the list of all teams, and `coach` is an indexed
+/// copy of `team`.
 const BATCHED: [&str; 7] = [
     "SELECT team, seat, points FROM member WHERE team IN (TEAMS) ORDER BY team, seat",
     "SELECT team, seat, points FROM member WHERE coach IN (TEAMS) ORDER BY team, seat",
@@ -151,11 +152,11 @@ async fn dissolve(client: &mut Client) -> Result<(), TargetError> {
         client.query(&format!("INSERT INTO team SELECT unnest(ARRAY[{teams}])")).await?;
         return Ok(());
     }
-    // Most are taken back, or the leagues would never be full.
+    // Roll most of these back, or the leagues would never be full.
     Err(TargetError::new("40001", "the client has changed its mind"))
 }
 
-/// Describes the difference between a batched read and the plain one, behind a write of the transaction's own.
+/// Compares a batched read with the plain one after a write of the same transaction, and describes the difference.
 async fn compare(client: &mut Client) -> Result<Option<String>, TargetError> {
     let batched = BATCHED[client.rng.random_range(0..BATCHED.len())].replace("TEAMS", &list(0..TEAMS));
     if client.rng.random_bool(0.3) {

@@ -12,16 +12,16 @@ use tokio::time::Instant;
 /// How long a client waits before it looks for another node.
 const RECONNECT: Duration = Duration::from_millis(50);
 
-/// How often a client loses patience with a COMMIT, and after how many microseconds at most.
+/// The share of COMMITs for which a client stops waiting. The next constant is its longest wait then, in microseconds.
 const IMPATIENT: f64 = 0.05;
 const PATIENCE: u64 = 50_000;
 /// How often a client asks how a COMMIT ended before it gives up.
 const ASKS: usize = 20;
 
-/// What clients choose from for `commit_protocol` when they connect, so that every way to commit meets every other.
+/// The values from which clients choose `commit_protocol` when they connect, so that all commit paths meet each other.
 pub const PROTOCOLS: [&str; 4] = ["auto", "auto", "one_round", "three_phase"];
 
-/// What all clients of a run share.
+/// The state that all clients of a run share.
 #[derive(Debug)]
 pub struct Clients {
     left: AtomicU64,
@@ -50,7 +50,7 @@ pub struct Client {
     pub rng: StdRng,
     target: Arc<dyn Target>,
     connection: Option<Box<dyn Connection>>,
-    /// Of the COMMIT under way.
+    /// The token of the COMMIT under way.
     token: LastToken,
     all: Arc<Clients>,
 }
@@ -73,7 +73,7 @@ impl Clients {
         self.outcomes[outcome as usize].load(Ordering::Relaxed)
     }
 
-    /// Client `at`, from its first transaction to its last.
+    /// Runs client `at`, from its first transaction to its last.
     pub async fn client(self: Arc<Self>, at: usize, seed: u64, target: Arc<dyn Target>, workload: Arc<dyn Workload>) {
         let rng = StdRng::seed_from_u64(seed);
         let mut client = Client {
@@ -157,7 +157,7 @@ impl Client {
     /// Begins a transaction.
     ///
     /// # Errors
-    /// What the node says.
+    /// The node's error.
     pub async fn begin(&mut self, isolation: Isolation) -> Result<(), TargetError> {
         self.sql()?.batch(isolation.begin()).await
     }
@@ -165,7 +165,7 @@ impl Client {
     /// Runs a statement given as text.
     ///
     /// # Errors
-    /// What the node says.
+    /// The node's error.
     pub async fn query(&mut self, sql: &str) -> Result<Vec<Row>, TargetError> {
         self.sql()?.query(sql).await
     }
@@ -214,7 +214,7 @@ impl Client {
         }
     }
 
-    /// What any node says about a token: the commit may be under way still, on another one.
+    /// Asks any node for the outcome of a token. The commit may still be under way on another node.
     async fn ask_how_it_ended(&mut self, token: &str) -> Outcome {
         for _ in 0..ASKS {
             self.connect().await;

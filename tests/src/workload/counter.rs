@@ -1,5 +1,5 @@
-//! Counters that are incremented by single statements, some of them only up to a bound: a client that learns that a counter
-//! has reached its bound has seen a state that was committed.
+//! Counters that are incremented by single statements, some of them only up to a bound: a client that learns that a
+//! counter has reached its bound has seen a state that was committed.
 
 use super::{Client, Outcome, Workload, split_at};
 use parking_lot::Mutex;
@@ -84,7 +84,7 @@ impl Workload for Counter {
 }
 
 impl Counter {
-    /// What the counter must be at least by now.
+    /// The lower bound of a counter, by the answers so far.
     fn least(&self, id: i64) -> i64 {
         let state = self.state.lock();
         let told = state.counts.get(&id).map_or(0, |counts| counts[0]);

@@ -1,7 +1,7 @@
 //! Deferred constraints and a unique partial index: guests who trade seats, at tables that come and go.
 //!
-//! Transactions break the constraints on their way and often leave them broken, with savepoints and SET CONSTRAINTS in between.
-//! Whatever commits holds them, and each index says what the table says.
+//! Transactions break the constraints on their way and often leave them broken, with savepoints and SET CONSTRAINTS in
+//! between. Every committed state must satisfy them, and each index must agree with the table.
 
 use super::{Client, Workload, split_at};
 use quorate_bench::target::{Isolation, Target, TargetError};
@@ -64,7 +64,7 @@ fn action(client: &mut Client) -> Vec<String> {
         5 => vec![format!("UPDATE guest SET speaks = NOT speaks WHERE id = {guest}")],
         6 => vec![clear, format!("DELETE FROM guest WHERE board = {board}")],
         7 => vec![leave],
-        // The checks that the savepoint has run must run again.
+        // The checks that ran after the savepoint must run again after the rollback.
         8 => {
             let mended = ["SAVEPOINT s", &lay, "SET CONSTRAINTS ALL IMMEDIATE", "ROLLBACK TO s"].map(str::to_owned);
             [clear].into_iter().chain(mended).collect()
@@ -85,7 +85,7 @@ impl Workload for Deferred {
     }
 
     async fn step(&self, client: &mut Client) {
-        // A later transaction may mend what an earlier one broke, so the end is not the only time to look.
+        // A later transaction may repair an earlier violation, so check during the run too.
         if client.rng.random_ratio(1, 4) {
             let (wrong, query) = BROKEN[client.rng.random_range(0..BROKEN.len())];
             let guests = client.single(query).await.0.unwrap_or_default();

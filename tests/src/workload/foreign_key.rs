@@ -1,5 +1,5 @@
-//! Parents that are deleted while children are inserted: no child without its parent, ever. Transactions of several statements
-//! take rows in any order, so that many of them wait for each other; none may wait for ever.
+//! Parents that are deleted while children are inserted: no child without its parent, ever. Transactions of several
+//! statements take rows in any order, so that many of them wait for each other; none may wait for ever.
 
 use super::{Client, Workload, split_at};
 use parking_lot::Mutex;
@@ -8,7 +8,7 @@ use rand::RngExt;
 use std::time::Duration;
 
 const PARENTS: i64 = 6;
-/// No fault lasts as long, and no client waits for more than one.
+/// A wait this long counts as a hang: no fault lasts as long, and no client waits for more than one fault.
 const FOR_EVER: Duration = Duration::from_secs(60);
 
 /// The workload.

@@ -1,4 +1,4 @@
-//! An indexed column that changes all the time: the index and the table always say the same.
+//! An indexed column that changes all the time: the index must always agree with the table.
 
 use super::{Client, Outcome, Workload, split_at};
 use parking_lot::Mutex;
@@ -6,7 +6,7 @@ use quorate_bench::target::{Isolation, Row, Target, TargetError};
 use rand::RngExt;
 
 const ROWS: i64 = 20;
-/// Colours that there are.
+/// The number of colours.
 pub(super) const COLOURS: i64 = 3;
 
 /// The workload.
@@ -85,7 +85,7 @@ fn by_index(colour: i64) -> String {
     format!("SELECT id FROM thing WHERE colour = {colour} ORDER BY id")
 }
 
-/// The same rows, in a way that no index helps with.
+/// A query for the rows of a colour that no index can serve.
 fn by_table(colour: i64) -> String {
     format!("SELECT id FROM thing WHERE colour + 0 = {colour} ORDER BY id")
 }

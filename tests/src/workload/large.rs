@@ -1,5 +1,5 @@
-//! Pages that are written as a whole, some with so much in them that their rows are written in place, or resolved one by one
-//! after the commit. An index adds inserts and deletions.
+//! Pages that are written as a whole, some with so much in them that their rows are written in place, or resolved one
+//! by one after the commit. An index adds inserts and deletions.
 
 use super::{Client, Outcome, Workload, split_at};
 use parking_lot::Mutex;
@@ -22,7 +22,7 @@ struct State {
     marks: i64,
     /// The next ticket to be taken.
     ticket: i64,
-    /// Visits told, and perhaps made.
+    /// Acknowledged visits, and those of unknown outcome.
     visits: [i64; 2],
     found: Vec<String>,
 }
@@ -68,7 +68,7 @@ impl Workload for Large {
                     state.marks += 1;
                     state.marks
                 };
-                // Some go on from what another page says.
+                // Some writes derive their mark from another page.
                 let mark = if client.rng.random_bool(0.3) {
                     format!("(SELECT mark + 1 FROM line WHERE id = {})", client.rng.random_range(0..PAGES) * 10)
                 } else {
@@ -124,7 +124,8 @@ impl Workload for Large {
 }
 
 impl Large {
-    /// Another client mostly takes the ticket first. That shows only after the first rows are written, which must then be undone.
+    /// Writes a page and inserts a ticket. Another client usually takes the ticket first, which shows only after the
+    /// first rows are written, so these must be undone.
     async fn write_with_ticket(&self, client: &mut Client, lines: &str) -> Result<(), TargetError> {
         client.begin(Isolation::Serializable).await?;
         client
@@ -135,7 +136,7 @@ impl Large {
         client.query("SELECT pg_sleep(0.3) IS NULL").await.map(drop)
     }
 
-    /// A page is seen as one transaction has written it, twice.
+    /// Reads a page twice. Each read must show it as a single transaction wrote it.
     async fn read(&self, client: &mut Client, sql: &str) -> Result<(), TargetError> {
         client.begin(Isolation::RepeatableRead).await?;
         let (one, two) = (client.query(sql).await?, client.query(sql).await?);

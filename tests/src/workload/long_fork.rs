@@ -20,7 +20,7 @@ pub struct LongFork {
 #[derive(Default)]
 struct State {
     writes: i64,
-    /// What readers saw of a group: one bit per key.
+    /// The keys of a group that each reader saw, one bit per key.
     seen: BTreeMap<i64, Vec<u64>>,
 }
 

@@ -1,4 +1,4 @@
-//! Workloads: what clients do to a database while things go wrong, and what must hold afterwards.
+//! Workloads: the operations of clients while faults are injected, and the invariants that must hold afterwards.
 //!
 //! ```text
 //!   bank         transfers between ranges             the sum, at every moment; told is there, refused is not
@@ -97,13 +97,13 @@ pub trait Workload: Send + Sync {
     /// One transaction of a client.
     async fn step(&self, client: &mut Client);
 
-    /// Splits a table somewhere; `at` is from 0 to 999. A split that fails is no finding.
+    /// Splits a table at a position `at` from 0 to 999. A failed split is no violation.
     async fn split(&self, target: &dyn Target, node: usize, at: u64);
 
-    /// A query that may be asked of any state, from the first on.
+    /// A query that is valid on every state since the set-up.
     fn query(&self) -> &'static str;
 
-    /// Ends what clients have left open. They have stopped, and nothing goes wrong any more.
+    /// Ends the transactions that clients have left open. Clients and faults have stopped by then.
     async fn wind_up(&self, _target: &dyn Target) -> Result<(), TargetError> {
         Ok(())
     }
@@ -152,7 +152,7 @@ fn anywhere(at: u64) -> i64 {
 /// Runs one `ALTER TABLE ... SPLIT AT`, through any node.
 async fn split_at(target: &dyn Target, node: usize, table: &str, value: i64) {
     if let Ok(mut connection) = target.connect(node).await {
-        // Refused or not: a split is a fault here, nothing depends on it.
+        // Ignore the result: a split only serves as a fault here.
         drop(connection.batch(&format!("ALTER TABLE {table} SPLIT AT VALUES ({value})")).await);
     }
 }

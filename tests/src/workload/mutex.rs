@@ -1,5 +1,5 @@
-//! Rows that are locked only to keep others out of rows elsewhere, at READ COMMITTED: the client that holds a door reads
-//! what is in its room, and writes one more. Two behind one door lose an increment.
+//! Rows that are locked only to keep others out of rows elsewhere, at READ COMMITTED: the client that holds a door
+//! reads what is in its room, and writes one more. Two behind one door lose an increment.
 
 use super::{Client, Outcome, Workload, split_at};
 use parking_lot::Mutex;

@@ -1,7 +1,7 @@
 //! Counters that notify of each new value, and clients that listen.
 //!
-//! The commits of one counter give 1, 2, 3 and so on, so a listener must hear exactly that from its LISTEN on. A notification
-//! that is lost, repeated, late or of an attempt that did not commit breaks the sequence.
+//! The commits of one counter give 1, 2, 3 and so on, so a listener must hear exactly that from its LISTEN on. A
+//! notification that is lost, repeated, late or of an attempt that did not commit breaks the sequence.
 
 use super::{Client, Workload, split_at};
 use parking_lot::Mutex;
@@ -23,7 +23,7 @@ pub struct Notify {
 
 /// The knowledge of one listener about one counter.
 struct Heard {
-    /// Its value just after the LISTEN: all later ones must come.
+    /// The counter's value just after the LISTEN. All later values must be notified.
     read: i64,
     last: Option<i64>,
 }

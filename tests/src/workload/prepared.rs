@@ -1,5 +1,5 @@
-//! Transfers that are prepared by one client and ended by another, later, on any node. The sum never changes; what was
-//! told to be committed is there, what was told to be rolled back is not.
+//! Transfers that one client prepares and another ends later, on any node. The sum never changes, acknowledged commits
+//! are there, and acknowledged rollbacks are not.
 //!
 //! A transfer stays prepared beyond the time-out of recovery, to show that only a client ends it.
 
@@ -15,9 +15,9 @@ const ACCOUNTS: i64 = 24;
 const OPENING: i64 = 1_000;
 /// How long a transfer stays prepared at least, in microseconds.
 const HELD: u64 = 3_000_000;
-/// Prepared transfers at most: the others' rows are free.
+/// Maximum prepared transfers at a time, so that other rows stay free.
 const MOST: usize = 3;
-/// Looks at what clients have left open, in the end.
+/// Maximum rounds of ending the transfers that clients have left prepared.
 const ROUNDS: usize = 30;
 
 /// The workload.
@@ -54,7 +54,7 @@ impl Workload for Prepared {
     }
 
     async fn step(&self, client: &mut Client) {
-        // A row that is prepared makes others wait until some client comes and ends that.
+        // A prepared row blocks others until a client ends its transfer, so limit the wait.
         let limited = client.query("SET statement_timeout = '2s'").await;
         if let Err(error) = limited {
             client.failed(&error).await;
@@ -161,7 +161,7 @@ impl Prepared {
         self.ended(open, ended);
     }
 
-    /// Notes what came of a try to end a transfer.
+    /// Records the result of an attempt to end a transfer.
     fn ended(&self, open: Open, ended: Result<(), TargetError>) {
         let mut ledger = self.ledger.lock();
         match ended {
@@ -175,7 +175,7 @@ impl Prepared {
                     ledger.unknown.insert(open.id);
                 }
             }
-            // Perhaps it is ended, and perhaps not: the same word again, later.
+            // The outcome is unknown, so repeat the same command later.
             Err(error) => {
                 let sure = open.sure && error.sqlstate == "58C00";
                 ledger.open.push(Open { sure, ..open });

@@ -1,4 +1,4 @@
-//! Indexes, checks and columns that come and go under concurrent writes: whatever is there holds for every row.
+//! Indexes, checks and columns that come and go under concurrent writes. Those that exist must hold for every row.
 
 use super::index::{COLOURS, Index};
 use super::{Client, Workload};
@@ -9,7 +9,7 @@ use std::time::Duration;
 /// One in so many transactions changes the table as a whole.
 const RARELY: u32 = 12;
 
-/// What clients do to the table now and then. Half of these fail, as it has been done.
+/// The schema changes that clients try now and then. Half of them fail, because they are already done.
 const CHANGES: [&str; 8] = [
     "CREATE INDEX thing_colour ON thing (colour)",
     "DROP INDEX thing_colour",
@@ -74,7 +74,7 @@ impl Workload for Schema {
     async fn check(&self, target: &dyn Target) -> Result<Vec<String>, TargetError> {
         let mut found = self.things.check(target).await?;
         let mut connection = target.connect(0).await?;
-        // What is there already holds, or was built now: both times the rows have to agree.
+        // Each object either exists already or is built now. Either way the rows must agree with it.
         let columns = "SELECT attname FROM pg_attribute WHERE attrelid = 'thing'::regclass AND attname = 'size'";
         if !connection.query(columns).await?.is_empty() {
             let empty = connection.query("SELECT id FROM thing WHERE size + 0 IS NULL").await?;

@@ -18,7 +18,7 @@ const TAGS: i64 = 4;
 const CAPACITY: usize = 3;
 const WORDS: [&str; 5] = ["amber", "birch", "cedar", "dune", "ember"];
 
-/// About half of these fail, since they have been done.
+/// The schema changes that clients try. About half of them fail, because they are already done.
 const CHANGES: [&str; 6] = [
     "CREATE INDEX note_tags ON note USING gin (tags)",
     "CREATE INDEX CONCURRENTLY note_tags ON note USING gin (tags)",
@@ -127,7 +127,7 @@ async fn write(client: &mut Client) -> Result<(), TargetError> {
     Ok(())
 }
 
-/// Describes the difference between a search and a scan, behind a write of the transaction's own.
+/// Compares a search with a scan after a write of the same transaction, and describes the difference.
 async fn compare(client: &mut Client) -> Result<Option<String>, TargetError> {
     if client.rng.random_bool(0.3) {
         write(client).await?;

@@ -1,5 +1,5 @@
-//! Comments: one client inserts numbers in order, into different ranges, each after the last was told. A read that sees a
-//! number sees all before it.
+//! One client inserts numbers in order, into different ranges, each after the previous one was acknowledged. A read
+//! that sees a number must see all before it. This is Jepsen's "comments" test.
 
 use super::{Client, Outcome, Workload, split_at};
 use parking_lot::Mutex;
@@ -17,7 +17,7 @@ pub struct Sequential {
 
 #[derive(Default)]
 struct State {
-    /// Numbers told, per writing client, in the order in which they were told.
+    /// The acknowledged numbers of each writing client, in order.
     told: BTreeMap<u64, Vec<i64>>,
     next: i64,
     found: Vec<String>,

@@ -1,4 +1,4 @@
-//! Write skew: two transactions that each look before they write, and must not both be right.
+//! Write skew: two transactions that each read before they write, and must not both commit.
 //!
 //! ```text
 //!   rows         on call: of two people at least one stays on duty

@@ -1,4 +1,5 @@
-//! TPC-C in small: one warehouse with two districts; orders, payments and deliveries; the conditions between the tables.
+//! TPC-C in small: one warehouse with two districts; orders, payments and deliveries; the conditions between the
+//! tables.
 //!
 //! The full benchmark loads half a million rows for a warehouse. This one keeps its shape: a counter per district that
 //! every order takes, orders with lines, stock that orders use up, money that adds up on three levels.

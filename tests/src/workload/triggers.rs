@@ -1,5 +1,5 @@
-//! Payments made by a procedure, and booked by triggers. However often a statement is run again, each trigger has fired once for
-//! each committed row, and the writes of a block whose error was handled are gone.
+//! Payments made by a procedure, and booked by triggers. However often a statement is run again, each trigger has fired
+//! once for each committed row, and the writes of a block whose error was handled are gone.
 
 use super::{Client, Outcome, Workload, split_at};
 use parking_lot::Mutex;

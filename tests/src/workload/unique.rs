@@ -1,4 +1,4 @@
-//! The same value from everywhere: a unique column lets one row have it.
+//! Concurrent inserts of the same value through all nodes: a unique column must admit only one row.
 
 use super::{Client, Outcome, Workload, anywhere, split_at};
 use parking_lot::Mutex;

@@ -1,7 +1,8 @@
-//! `quorate backup`, `quorate restore` and `quorate check`. Each is one statement, sent to a node or run in this process.
+//! `quorate backup`, `quorate restore` and `quorate check`. Each is one statement, sent to a node or run in this
+//! process.
 //!
-//! `store.rs` and `aws.rs` read the flags of a store; `statement.rs` runs a statement with its progress bar; `inspect.rs` is `list`, `verify`
-//! and `expire`, which need no cluster.
+//! `store.rs` and `aws.rs` read the flags of a store; `statement.rs` runs a statement with its progress bar;
+//! `inspect.rs` is `list`, `verify` and `expire`, which need no cluster.
 
 mod aws;
 pub mod check;

@@ -1,4 +1,5 @@
-//! Runs one long statement: with a progress bar from `quorate.jobs`, ^C to cancel it, and the relay to a local directory.
+//! Runs one long statement: with a progress bar from `quorate.jobs`, ^C to cancel it, and the relay to a local
+//! directory.
 
 use super::super::sql::Opened;
 use super::super::{Context, runtime};

@@ -22,7 +22,8 @@ pub(super) struct StoreFlags {
     /// CA certificates for the S3 service, instead of the system's; or AWS_CA_BUNDLE
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     ca_file: Option<PathBuf>,
-    /// Ask the machine's metadata service for credentials, instead of taking AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+    /// Ask the machine's metadata service for credentials, instead of taking AWS_ACCESS_KEY_ID and
+    /// AWS_SECRET_ACCESS_KEY
     #[arg(long, value_name = "URL", num_args = 0..=1, require_equals = true, hide_short_help = true)]
     instance_credentials: Option<Option<String>>,
 }
@@ -68,8 +69,8 @@ impl StoreFlags {
     }
 }
 
-/// The relay by which another process reaches a directory as this one sees it. A node on the same machine may have another user,
-/// other mounts and a `/tmp` of its own.
+/// The relay by which another process reaches a directory as this one sees it. A node on the same machine may have
+/// another user, other mounts and a `/tmp` of its own.
 pub(super) fn relay(target: &Address, place: &str, may_write: bool) -> Option<RelayClient> {
     let is_elsewhere = match target {
         Address::Url(_) => true,

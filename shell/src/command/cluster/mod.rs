@@ -1,8 +1,8 @@
 //! `quorate cluster`: inspects a running cluster, manages join tokens, and removes nodes. Each command is SQL sent to
 //! one node, except those that must work without a quorum.
 //!
-//! `health.rs` is `status`, `top.rs` is `top`; `leave.rs` drains, decommissions and removes; `outage.rs` answers without a quorum; `recover.rs`
-//! recovers from its loss.
+//! `health.rs` is `status`, `top.rs` is `top`; `leave.rs` drains, decommissions and removes; `outage.rs` answers
+//! without a quorum; `recover.rs` recovers from its loss.
 
 mod health;
 mod leave;

@@ -1,7 +1,7 @@
 //! `status` and `nodes` without a quorum, when no SQL session can begin.
 //!
-//! While a node misses other members, it keeps what it knows in `DIR/quorate.outage`. A command that was given the directory
-//! falls back on that file. One that was given a URL gets the same facts as the DETAIL of its error.
+//! While a node misses other members, it keeps what it knows in `DIR/quorate.outage`. A command that was given the
+//! directory falls back on that file. One that was given a URL gets the same facts as the DETAIL of its error.
 
 use super::{Answer, Context, What, print_rows};
 use crate::client::{Column, Kind, Rows};

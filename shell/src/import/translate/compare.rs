@@ -1,5 +1,5 @@
-//! Comparisons. SQLite first applies the affinity of one operand to the other. Values that then differ in their class are ordered
-//! by it: numbers before texts before blobs.
+//! Comparisons. SQLite first applies the affinity of one operand to the other. Values that then differ in their class
+//! are ordered by it: numbers before texts before blobs.
 
 use super::Refusal;
 use super::convert::{NUMBER, SPACE, constant_as, spelled_number};
@@ -217,7 +217,8 @@ impl Scope<'_> {
         Ok(Expr { sql: value.cast(if is_nocase { "citext" } else { "text" }), is_nocase, ..value })
     }
 
-    /// SQLite's `LIKE` ignores the case of ASCII letters and all collations, and has no escape character unless one is named.
+    /// SQLite's `LIKE` ignores the case of ASCII letters and all collations, and has no escape character unless one is
+    /// named.
     pub fn like(&self, value: &Expr, pattern: &Expr, escape: Option<&Expr>) -> Result<String, Refusal> {
         let escape = match escape {
             None => "''".to_owned(),

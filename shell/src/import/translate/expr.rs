@@ -90,8 +90,8 @@ pub enum Collation {
     Explicit,
 }
 
-/// A number whose storage class differs from row to row. An operator extends each part on its own, so that a chain of operators
-/// does not double the SQL at each step.
+/// A number whose storage class differs from row to row. An operator extends each part on its own, so that a chain of
+/// operators does not double the SQL at each step.
 #[derive(Clone, Debug)]
 pub struct Parts {
     /// Conditions that all hold if the value is an integer.

@@ -7,7 +7,8 @@ use super::scope::{ExprUse, Scope};
 use crate::import::lex::{Cursor, Token};
 use crate::repl::literal;
 
-/// The names of result columns that are not those of SQLite's functions: a result is named as PostgreSQL's counterpart names it.
+/// The names of result columns that are not those of SQLite's functions: a result is named as PostgreSQL's counterpart
+/// names it.
 const RESULT_NAMES: [(&str, &str); 7] = [
     ("char", "chr"),
     ("group_concat", "string_agg"),

@@ -5,9 +5,9 @@
 //!   stock / boxes                (stock / nullif(boxes, 0))
 //!   code = 0 AND sold            ((code = '0') AND (sold <> 0))         code is TEXT, sold is INTEGER
 //! ```
-//! One pass parses and translates. Each part becomes an `Expr`, which knows the storage class, affinity and collation that it has
-//! in SQLite. A part has one of three outcomes: SQL that `shell/tests/import/seeded.rs` shows to be equal, SQL with a doubt that
-//! says how it may differ, or a [`Refusal`].
+//! One pass parses and translates. Each part becomes an `Expr`, which knows the storage class, affinity and collation
+//! that it has in SQLite. A part has one of three outcomes: SQL that `shell/tests/import/seeded.rs` shows to be equal,
+//! SQL with a doubt that says how it may differ, or a [`Refusal`].
 //!
 //! | file | job |
 //! |---|---|

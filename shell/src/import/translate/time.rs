@@ -1,4 +1,5 @@
-//! Dates and times. SQLite keeps them as texts in UTC; here they are computed as `timestamp`, and become texts only on demand.
+//! Dates and times. SQLite keeps them as texts in UTC; here they are computed as `timestamp`, and become texts only on
+//! demand.
 
 use super::Refusal;
 use super::expr::{Expr, Kind};

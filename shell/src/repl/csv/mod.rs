@@ -1,4 +1,5 @@
-//! CSV as people and programs write it, made into the CSV that COPY reads: `record` finds the fields, `value` reads each.
+//! CSV as people and programs write it, made into the CSV that COPY reads: `record` finds the fields, `value` reads
+//! each.
 //!
 //! | in the file | COPY would | here |
 //! |---|---|---|
@@ -89,7 +90,8 @@ impl Tidy {
         self.left_out.iter().fold(line + self.layout.skipped, |line, left_out| line + usize::from(*left_out <= line))
     }
 
-    /// Takes the next line with its ending, and appends the row that it completes to `out`. An empty line ends the file.
+    /// Takes the next line with its ending, and appends the row that it completes to `out`. An empty line ends the
+    /// file.
     pub(super) fn line(&mut self, line: &[u8], out: &mut Vec<u8>) -> Result<(), SqlError> {
         if line.is_empty() {
             return self.record.expect_closed().and_then(|()| self.values.finish());

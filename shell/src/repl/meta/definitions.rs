@@ -1,4 +1,5 @@
-//! The statements that create types, sequences, tables and views, put together from `pg_catalog` with a query per kind of object.
+//! The statements that create types, sequences, tables and views, put together from `pg_catalog` with a query per kind
+//! of object.
 //!
 //! ```text
 //!   before the rows   schemas; extensions; types, routines, sequences, tables with their keys and checks, views: each behind those

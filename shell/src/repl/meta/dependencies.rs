@@ -5,8 +5,8 @@ use crate::client::SqlError;
 use crate::repl::shell::Shell;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Each object with one that it needs. Defaults, checks and the rules of views count as their relation or domain, and an array
-/// as its element. Foreign keys do not count: they are added last.
+/// Each object with one that it needs. Defaults, checks and the rules of views count as their relation or domain, and
+/// an array as its element. Foreign keys do not count: they are added last.
 const EDGES: &str = "WITH named (class, id, name) AS ( \
         SELECT 'pg_class'::regclass, oid, oid::regclass::text FROM pg_class WHERE oid >= 16384 \
         UNION ALL SELECT 'pg_type'::regclass, oid, rtrim(format_type(oid, NULL), '[]') FROM pg_type WHERE oid >= 16384 \

@@ -5,7 +5,8 @@
 //!   is new         names its columns, all of type text
 //!   exists         is a header if each field names a column, in any order; a row if none does; else an error
 //! ```
-//! A header may begin with fields without a name, which pandas and R write above the names of rows, and may end with delimiters.
+//! A header may begin with fields without a name, which pandas and R write above the names of rows, and may end with
+//! delimiters.
 
 use crate::client::SqlError;
 use crate::repl::csv::{Kind, SKIP_TITLE};
@@ -50,8 +51,8 @@ pub(super) fn new_columns(fields: &[String]) -> Result<Vec<Column>, SqlError> {
 
 /// The column of each field, if the fields are a header. With `skip`, a line that is only partly a header is a row.
 ///
-/// A field without a name goes to the column in its place, unless that has another field or a default: an index of pandas must
-/// not take the place of a serial key.
+/// A field without a name goes to the column in its place, unless that has another field or a default: an index of
+/// pandas must not take the place of a serial key.
 pub(super) fn named_columns(
     fields: &[String],
     columns: &[Column],

@@ -209,7 +209,8 @@ fn kind_of(ty: &str) -> Kind {
     }
 }
 
-/// The delimiter and the fields of the first line. Of several delimiters that occur, the one that gives `columns` fields counts.
+/// The delimiter and the fields of the first line. Of several delimiters that occur, the one that gives `columns`
+/// fields counts.
 fn fields_of(line: &str, number: usize, options: &Options, columns: usize) -> Result<(u8, Vec<String>), SqlError> {
     let split = |delimiter: u8| -> Result<(u8, Vec<String>), SqlError> {
         let mut record = options.record(delimiter);

@@ -1,4 +1,5 @@
-//! Functions, procedures and triggers in lists and dumps. A dump has triggers after the rows, so that loading does not fire them.
+//! Functions, procedures and triggers in lists and dumps. A dump has triggers after the rows, so that loading does not
+//! fire them.
 
 use super::definitions::texts;
 use super::describe::{OURS, filter};

@@ -5,8 +5,8 @@ use crate::repl::lex::{Token, pieces};
 use crate::repl::variables::Variables;
 use std::path::PathBuf;
 
-/// Cuts at white space and puts variables in. Single quotes group and are removed; double quotes group and stay, as they are
-/// part of a name.
+/// Cuts at white space and puts variables in. Single quotes group and are removed; double quotes group and stay, as
+/// they are part of a name.
 pub(super) fn words(text: &str, variables: &Variables) -> Vec<String> {
     let (mut words, mut rest) = (Vec::new(), text.trim_start());
     while !rest.is_empty() {

@@ -1,4 +1,4 @@
-//! The checks of a story: all rows against PostgreSQL's, and the ways by which Quorate gives rows back.
+//! The checks of a story: Quorate's rows against PostgreSQL's, also after backup, UNDO and UNDROP.
 
 use super::connection::Connection;
 use super::databases::connect;
@@ -19,8 +19,8 @@ pub(super) const LEAVES: &str = "relkind = 'r'";
 const PLANS_IN_STORED_ORDER: &str =
     "SET enable_indexscan = off; SET enable_indexonlyscan = off; SET enable_hashagg = off";
 
-/// Adds the valid constraints that meet a condition once more. It fails with their error if the rows break one, and else with
-/// another, which leaves all as it was.
+/// A statement that adds the valid constraints that meet `condition` a second time. It always fails, and so changes
+/// nothing: with a constraint's error if the rows break one, and otherwise with another error.
 fn validation(condition: &str) -> String {
     format!(
         "DO $$DECLARE again text; BEGIN FOR again IN \
@@ -113,7 +113,7 @@ impl Player<'_> {
         self.same(subject, expected, actual)
     }
 
-    /// Runs a statement of Quorate that must succeed, and tells whether it has.
+    /// Runs a statement on Quorate that must succeed. Returns whether it did.
     pub async fn must(
         &mut self,
         subject: &'static str,
@@ -212,7 +212,7 @@ impl Player<'_> {
         if quorate.ask(sql).await.state().is_none() && last_commit().await? != before {
             match quorate.ask("UNDO LAST TRANSACTION").await {
                 done if done.state().is_none() => self.record.succeeded.push("UNDO LAST TRANSACTION".to_owned()),
-                // Triggers may have taken the change back; the rows will tell.
+                // Triggers may have reverted the change; the comparison of rows will show that.
                 Answer::Failed { message, .. } if message.contains("changed no rows") => {}
                 Answer::Failed { message, .. } if self.names_unvalidated(&message).await? => {
                     return Err(Stop::Explained(explained::NOT_VALID.to_owned()));
@@ -229,8 +229,9 @@ impl Player<'_> {
         Ok(names.iter().any(|name| message.contains(&format!("constraint \"{name}\""))))
     }
 
-    /// PostgreSQL keeps its tables while the statements `meanwhile` run. If they succeed there too, it has the rows that must
-    /// come back. Quorate may refuse to bring a table back after a change, but never brings back rows that break a rule.
+    /// Drops and undrops Quorate's tables, with the statements `meanwhile` in between. PostgreSQL keeps its tables, so
+    /// if the statements succeed there too, it has the expected rows. Quorate may refuse to undrop after a change, but
+    /// must never bring back rows that break a rule.
     async fn undrop(&mut self, meanwhile: &str) -> Result<(), Stop> {
         let quorate = self.observer.quorate.clone();
         let tables: Vec<String> = self.relations(TABLES).await?.into_iter().map(|table| table.name).collect();
@@ -262,7 +263,8 @@ impl Player<'_> {
         self.consistency("result of CHECK TABLE after UNDROP", &quorate, &returned).await
     }
 
-    /// Brings tables back for as long as any comes: a policy needs those that it reads. Returns the others, with their errors.
+    /// Undrops tables in rounds until none returns, since a policy needs the tables that it reads. Returns the
+    /// remaining ones with their errors.
     async fn undrop_in_any_order(&mut self, mut tables: Vec<String>) -> Result<Vec<(String, Answer)>, String> {
         loop {
             let mut left = Vec::new();

@@ -1,7 +1,7 @@
-//! A session on either server, and what it replies.
+//! A session on either server, and its replies.
 //!
-//! It speaks the simple protocol by itself: `tokio_postgres` hides command tags and the state of the transaction, and loses its
-//! connection when a COPY is refused.
+//! It speaks the simple protocol by itself: `tokio_postgres` hides command tags and the state of the transaction, and
+//! loses its connection when a COPY is refused.
 
 use crate::differ::answer::{Answer, Column, Row};
 use bytes::{Bytes, BytesMut};
@@ -29,7 +29,7 @@ const FIRST_USER_OID: u32 = 10_000;
 /// Longest wait for a message. A COMMIT has no `statement_timeout`.
 const SILENCE: Duration = Duration::from_secs(120);
 
-/// All that a server says to a statement.
+/// The complete reply of a server to a statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Reply {
     pub answer: Answer,
@@ -105,13 +105,13 @@ impl Connection {
         match &mut reply.answer {
             Answer::Failed { message, .. } => {
                 *message = message.replace(&self.roles, "role_");
-                // Each side meets the error after other rows.
+                // Drop the notices: each side may have processed different rows before the error.
                 reply.log.clear();
             }
             plan if sql.starts_with("EXPLAIN") => *plan = Answer::Done(0),
             _ => {}
         }
-        // The same holds for an error that a block has caught.
+        // Also drop the notices before an error that a block has caught.
         if let Some(caught) = reply.log.iter().rposition(|line| line == "undone") {
             reply.log.drain(..caught);
         }
@@ -152,7 +152,7 @@ impl Socket {
         }
     }
 
-    /// Sends what is written, and reads a message.
+    /// Flushes the outgoing messages, and reads one message.
     async fn next(&mut self) -> io::Result<Message> {
         self.stream.write_all_buf(&mut self.output).await?;
         loop {

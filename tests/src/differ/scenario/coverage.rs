@@ -1,7 +1,7 @@
 //! Each kind of statement and object is part of the stories, or is excused by name.
 //!
-//! The lists are matches without a `_` arm, so a new variant of these enums does not compile until it has a line here. A kind
-//! names the forms of statements that make it; a run has covered it once a statement of each form has succeeded.
+//! The lists are matches without a `_` arm, so a new variant of these enums does not compile until it has a line here.
+//! A kind names the forms of statements that make it; a run has covered it once a statement of each form has succeeded.
 
 use quorate::sql::catalog::Descriptor;
 use quorate::sql::parser::StatementKind;

@@ -7,8 +7,8 @@ use tokio_postgres::Config;
 
 const SETTINGS: &str = "SET TimeZone = 'UTC'; SET default_transaction_isolation = 'read committed'";
 
-/// Runs `work` with a fresh prefix for names and an empty database `{prefix}story` on each side. Afterwards it drops all
-/// databases and roles with that prefix, none of which existed before.
+/// Runs `work` with a fresh prefix for names and an empty database `{prefix}story` on each side. Afterwards it drops
+/// all databases and roles with that prefix, none of which existed before.
 pub(super) async fn in_fresh_databases<T>(
     servers: &Servers,
     work: impl AsyncFnOnce(&str) -> Result<T, String>,

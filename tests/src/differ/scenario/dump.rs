@@ -23,7 +23,8 @@ impl Player<'_> {
         let actual = self.reload(&[" TO %;", " FROM %;", " FOR ROLE % "].into_iter().fold(dump, rename)).await?;
         let mut expected = self.definitions_and_rows("story").await?;
         if expected.iter().zip(&actual).any(|(left, right)| left.difference(right, &[]).is_some()) {
-            // PostgreSQL words some expressions differently once it has read them back, and does not load all of its own dumps.
+            // PostgreSQL words some expressions differently once it has read them back, and does not load all of its
+            // own dumps.
             expected = self.reload(&self.program("pg_dump", postgres, "story", &[]).await?).await?;
         }
         let ([definitions, rows], [our_definitions, our_rows]) = (expected, actual);

@@ -1,4 +1,4 @@
-//! The differences that are none. Each has a name under which the report counts it.
+//! The acceptable differences. Each has a name under which the report counts it.
 
 use super::connection::Reply;
 use super::coverage::has_form;
@@ -28,7 +28,7 @@ pub(super) struct Situation<'a> {
     pub sql: &'a str,
     /// The statements of its session since both sessions were last outside of transactions.
     pub own: Vec<&'a str>,
-    /// Those of the other session.
+    /// The other session's statements in the same period.
     pub other: Vec<&'a str>,
     /// The statements of the story that have succeeded.
     pub story: &'a [String],
@@ -45,7 +45,8 @@ impl Situation<'_> {
     }
 
     /// Whether the action of a foreign key may mend the rows of another key, or those of another part of WITH or MERGE.
-    /// In a table that refers to itself, PostgreSQL checks a row that moves, or is written again, before its parent's action runs.
+    /// In a table that refers to itself, PostgreSQL checks a row that moves, or is written again, before its parent's
+    /// action runs.
     fn has_mending_action(&self) -> bool {
         let keys: Vec<&String> = self.story.iter().filter(|sql| has_form(sql, "ALTER TABLE % REFERENCES ")).collect();
         let is_to_itself =
@@ -112,7 +113,7 @@ impl Situation<'_> {
     }
 }
 
-/// Why neither side is given a statement.
+/// The reason for skipping a statement on both sides, if any.
 pub(super) fn omission(refusals: &Rules, sql: &str) -> Option<String> {
     reason(refusals, "Neither ", |form| has_form(sql, form))
 }
@@ -123,7 +124,7 @@ fn reason(refusals: &Rules, kind: &str, fits: impl Fn(&str) -> bool) -> Option<S
     refusals.iter().find(|(_, lines)| lines.iter().any(is_meant)).map(|(reason, _)| reason.clone())
 }
 
-/// Why Quorate may fail where PostgreSQL need not be asked.
+/// The reason why Quorate may refuse a statement, in which case PostgreSQL does not run it.
 pub(super) fn refusal(situation: &Situation<'_>, actual: &Answer) -> Option<String> {
     if actual.state() == Some("40001") && situation.has_one_snapshot() {
         return Some("40001 above READ COMMITTED, beside another transaction".to_owned());

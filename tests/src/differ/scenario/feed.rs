@@ -1,4 +1,5 @@
-//! The check of the feed: a reader that applies `quorate.changes` in order, as the manual describes, ends with the tables.
+//! The check of the feed: a reader that applies `quorate.changes` in order, as the manual describes, ends with the
+//! tables.
 
 use super::checks::LEAVES;
 use super::player::{Player, Stop};

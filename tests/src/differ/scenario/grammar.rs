@@ -1,4 +1,5 @@
-//! The rules that stories are made from, and the expansion of their templates. The head of `rules/story.txt` has the notation.
+//! The rules that stories are made from, and the expansion of their templates. The head of `rules/story.txt` has the
+//! notation.
 
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -8,7 +9,8 @@ use std::path::Path;
 /// Rules inside each other; an expansion that goes deeper fails.
 const MAX_DEPTH: usize = 16;
 
-/// Rules that one part of a story may try. Where a recursive rule finds no objects, the tries double with each level.
+/// Maximum rules that one part of a story may try. Where a recursive rule finds no objects, the tries double with each
+/// level.
 const MAX_TRIES: u32 = 100_000;
 
 /// Templates with their weights, by the name of their rule.
@@ -164,7 +166,7 @@ fn choices(text: &str) -> Vec<&str> {
     ends.map(|end| &text[std::mem::replace(&mut start, end + 1)..end]).collect()
 }
 
-/// The name, the silence and the template of `X=template` or `X:=template`.
+/// Parses `X=template` or `X:=template` into the name, whether the binding is silent (`:=`), and the template.
 fn binding(text: &str) -> Option<(&str, bool, &str)> {
     let (left, template) = text.split_once('=')?;
     let name = left.trim_end_matches(':');

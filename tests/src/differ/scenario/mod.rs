@@ -6,15 +6,16 @@
 //!   step        a step, and stories as scripts     player     plays a step on both sides, and compares
 //!   servers     given, or started for the run      checks     rows, CHECK, backup, UNDO and UNDROP
 //!   connection  a session and its replies          dump, feed the other two checks
-//!   explained   differences that are none          coverage   each kind of statement succeeds, or is excused
+//!   explained   acceptable differences             coverage   each kind of statement succeeds, or is excused
 //!   databases   their names, and their removal     difference two answers, as they are shown
 //!   run         seeds, shrinking, and the report
 //! ```
-//! The author has no model of the database: after each change of the schema it asks PostgreSQL's catalog what exists. So a
-//! step uses the objects of the steps before it, whatever failed, was rolled back or went with a CASCADE.
+//! The author has no model of the database: after each change of the schema it asks PostgreSQL's catalog what exists.
+//! So a step uses the objects of the steps before it, whatever failed, was rolled back or went with a CASCADE.
 //!
-//! Each step is compared in its rows or SQLSTATE, in the notices that its triggers raise, and in the rows of all tables after
-//! it. The first difference ends a story. Steps are then dropped for as long as it stays, and the rest is printed:
+//! Each step is compared in its rows or SQLSTATE, in the notices that its triggers raise, and in the rows of all tables
+//! after it. The first difference ends a story. Steps are then dropped for as long as it stays, and the rest is
+//! printed:
 //!
 //! ```text
 //! target/release/differ stories --duration 20m --nodes 3

@@ -1,7 +1,8 @@
 //! Plays the steps of one story on both sides, in databases of its own, and compares the replies.
 //!
-//! Quorate gets each statement first, so that PostgreSQL can leave out one that Quorate refuses. A statement that waits for
-//! the other session's transaction is compared when that has ended; until then, the steps of its session are passed over.
+//! Quorate gets each statement first, so that PostgreSQL can leave out one that Quorate refuses. A statement that waits
+//! for the other session's transaction is compared when that has ended; until then, the steps of its session are passed
+//! over.
 
 use super::connection::{Connection, Reply, Running};
 use super::databases::connect;
@@ -17,10 +18,11 @@ use std::time::Duration;
 /// Puts a transaction into the state after an error.
 const FAILURE: &str = "SELECT 1 / 0";
 
-/// Time between two questions whether a statement waits for a lock.
+/// Interval at which a statement is checked for a lock wait.
 const POLL: Duration = Duration::from_millis(10);
 
-/// Questions after which a statement of Quorate counts as waiting: not every wait of a schema change shows a blocker.
+/// Polls after which a statement of Quorate counts as waiting, because not every wait of a schema change shows a
+/// blocker.
 const PATIENCE: usize = 150;
 
 /// The reason for which a story ends early.
@@ -66,7 +68,7 @@ pub(super) struct Record {
     pub explained: BTreeMap<String, u64>,
     /// PostgreSQL's side of the last comparison of each statement and subject.
     pub expected: BTreeMap<(String, &'static str), Answer>,
-    /// The place of the last step that has waited in PostgreSQL, and of the step that let it go on.
+    /// The index of the last step that has waited in PostgreSQL, and of the step that unblocked it.
     pub last_wait: Option<(usize, usize)>,
 }
 
@@ -114,7 +116,7 @@ impl<'a> Player<'a> {
         self.open == [false; 2] && self.waiting.is_none()
     }
 
-    /// The rows of a query of PostgreSQL's catalog, as the first session sees it if that can be asked without effect.
+    /// The rows of a query of PostgreSQL's catalog, as the first session sees it if querying there has no side effect.
     pub async fn facts(&self, query: &str) -> Result<Option<Vec<Row>>, String> {
         if self.waiting.is_some() || self.open[1] {
             return Ok(None);
@@ -139,7 +141,8 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Cancels a statement that still waits, and ends the transactions, whose locks would hold up the removal of the story.
+    /// Cancels a statement that still waits, and ends the transactions, whose locks would hold up the removal of the
+    /// story.
     pub async fn close(self) -> Result<Record, String> {
         if let Some(Waiting { session, expected, actual, .. }) = self.waiting {
             let (observer, pair) = (&self.observer, &self.sessions[session]);
@@ -179,7 +182,7 @@ impl<'a> Player<'a> {
             return Ok(());
         }
         if sql.starts_with("SET ROLE") || sql.starts_with("SET LOCAL ROLE") {
-            // PostgreSQL asks for the right on a schema only when it reads a statement, not when it runs a plan that it has kept.
+            // PostgreSQL checks rights on a schema only when it parses a statement, not when it runs a cached plan.
             pair.postgres.ask("DISCARD PLANS").await;
         }
         let expected = pair.postgres.start(sql);
@@ -295,7 +298,7 @@ impl<'a> Player<'a> {
     }
 }
 
-/// Whether a statement waits for a lock, or has not ended after so many questions.
+/// Whether a statement waits for a lock, or has not ended after the given number of polls.
 async fn waits(
     observer: &Connection,
     session: &Connection,
@@ -319,9 +322,9 @@ async fn waits(
 
 /// The notices of a statement, as far as SQL decides them.
 ///
-/// A notice is `DEPTH event [saw VALUE]`. INSERT takes its rows in a known order, so the place of its own triggers' notices
-/// counts, and what these saw. In other statements and in nested triggers, only the events count: PostgreSQL's COPY goes partition
-/// by partition.
+/// A notice is `DEPTH event [saw VALUE]`. INSERT processes its rows in a known order, so the order and values of its
+/// own triggers' notices are compared. For other statements and nested triggers, only the events are compared:
+/// PostgreSQL's COPY, for example, goes partition by partition.
 fn comparable_log(sql: &str, log: &[String]) -> Answer {
     let is_ordered = sql.starts_with("INSERT");
     let (ordered, others): (Vec<_>, Vec<_>) = log.iter().partition(|line| is_ordered && line.starts_with("1 "));

@@ -151,7 +151,8 @@ impl Run<'_> {
     /// Explains a difference, or shrinks and reports it.
     async fn investigate(&mut self, name: String, outcome: Outcome) -> Result<Option<&'static str>, String> {
         let Some(outline) = outcome.difference().map(Difference::outline) else { return Ok(None) };
-        // Replays need only the check that has failed. Without the others, a story that differs only now and then may pass.
+        // Replays need only the check that has failed. Without the others, a story that differs only now and then may
+        // pass.
         let last = outcome.steps.len() - 1;
         let needed =
             outcome.steps.iter().enumerate().filter(|(at, step)| *at == last || !matches!(step, Step::Check(..)));
@@ -174,7 +175,8 @@ impl Run<'_> {
         Ok(outcome.difference().is_some_and(|it| it.outline() == outline).then_some(outcome))
     }
 
-    /// Drops runs of steps, first long ones, for as long as the difference stays. The last step shows it, and is kept.
+    /// Drops runs of steps, long ones first, for as long as the difference stays. The last step shows the difference,
+    /// and is kept.
     async fn shrink(&self, mut found: Outcome, outline: &str) -> Result<Outcome, String> {
         let mut length = found.steps.len().div_ceil(4);
         let mut end = found.steps.len() - 1;
@@ -185,7 +187,7 @@ impl Run<'_> {
                 }
                 (length, end) = (length.div_ceil(3), found.steps.len() - 1);
             }
-            // From the end: a step can go only after those that use its objects.
+            // Go from the end: a step can be dropped only after those that use its objects.
             let start = end.saturating_sub(length);
             if let Some(smaller) = self.differs(&[&found.steps[..start], &found.steps[end..]].concat(), outline).await?
             {
@@ -196,7 +198,7 @@ impl Run<'_> {
         Ok(found)
     }
 
-    /// Asks PostgreSQL whether SQL leaves the outcome open: it plays the story again in other ways that are as right.
+    /// Checks whether SQL leaves the outcome open, by replaying the story on PostgreSQL in other, equally valid ways.
     async fn second_opinion(&self, found: &Outcome) -> Result<Option<&'static str>, String> {
         let (Some(difference), steps) = (found.difference(), &found.steps) else { return Ok(None) };
         if !matches!(steps.last(), Some(Step::Both(..) | Step::Check(Check::Rows, _))) {

@@ -15,7 +15,8 @@ const RELEASE: &str = "15";
 /// Where the servers are. Addresses are as libpq takes them, and name a superuser.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct Addresses {
-    /// PostgreSQL 15 (`host=... user=...`, or an URL). Without it, the installed one is started in a temporary directory.
+    /// PostgreSQL 15 (`host=... user=...`, or an URL). Without it, the installed one is started in a temporary
+    /// directory.
     #[arg(long, env = "DIFFER_POSTGRES", value_name = "ADDRESS")]
     pub postgres: Option<String>,
     /// A node of Quorate; repeat it for more nodes of one cluster. Without it, nodes are started in this process.
@@ -24,8 +25,8 @@ pub struct Addresses {
     /// Nodes to start.
     #[arg(long, default_value_t = 1, conflicts_with = "quorate")]
     pub nodes: usize,
-    /// A directory that this process shares with the given nodes, for backups, which SHOW BACKUPS will list. Without it, a
-    /// given cluster restores from its history.
+    /// A directory that this process shares with the given nodes, for backups, which SHOW BACKUPS will list. Without
+    /// it, a given cluster restores from its history.
     #[arg(long, value_name = "DIRECTORY")]
     pub backups: Option<PathBuf>,
 }
@@ -112,12 +113,12 @@ pub(super) fn output(command: &mut Command) -> Result<String, String> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// A server of PostgreSQL in a temporary directory, which ends with this value.
+/// A PostgreSQL server in a temporary directory. It stops when this is dropped.
 struct Scratch {
     address: String,
     folder: TempDir,
     programs: PathBuf,
-    /// The user that runs it, if this process is root's, which PostgreSQL refuses.
+    /// The user that runs the server if this process runs as root, which PostgreSQL refuses.
     user: Option<u32>,
 }
 

@@ -15,7 +15,7 @@ use std::fmt;
 pub enum Check {
     /// Tables and materialized views hold the same rows on both sides.
     Rows,
-    /// So do views.
+    /// Views show the same rows on both sides.
     Views,
     /// CHECK TABLE finds nothing.
     Consistency,
@@ -57,7 +57,8 @@ pub enum Step {
 }
 
 impl Step {
-    /// Reads a line of a script or a text of the rules, in which `\n` is a line break; `None` if it is empty or a comment.
+    /// Reads a line of a script or a text of the rules, in which `\n` is a line break; `None` if it is empty or a
+    /// comment.
     pub(super) fn parse(line: &str) -> Option<Step> {
         let line = line.trim().trim_end_matches(';').replace("\\n", "\n");
         if let Some(check) = line.strip_prefix("-- check ") {

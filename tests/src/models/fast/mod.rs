@@ -12,9 +12,9 @@
 //! in the memory of a leader and goes with it, and a copy of the same prepare might be taken. Attempt 2 writes the same
 //! keys: its vote makes attempt 1 ABORTED in the same entry, and attempt 1 is not laid where attempt 2 holds something.
 //!
-//! Forgotten is no vote and no outcome: the attempt may have been committed and collected everywhere. An inquirer remembers
-//! the members that answered so, and asks all again. A register that it then finds undecided proves that these were ABORTED
-//! or never voted.
+//! Forgotten is no vote and no outcome: the attempt may have been committed and collected everywhere. An inquirer
+//! remembers the members that answered so, and asks all again. A register that it then finds undecided proves that
+//! these were ABORTED or never voted.
 //!
 //! Bounds: two attempts, one recoverer each. Members are alike: states that differ by their order count once.
 
@@ -27,13 +27,13 @@ pub use state::{Attempt, Column, Phase, Promise, State};
 use stateright::{Model, Property};
 pub use steps::Action;
 
-/// Most participants.
+/// Maximum number of participants.
 pub const MEMBERS: usize = 3;
 /// Attempts of the transaction.
 pub const ATTEMPTS: usize = 2;
-/// The gateway's part of an attempt, and its recoverer.
+/// The index of the gateway among an attempt's processes.
 pub const GATEWAY: usize = 0;
-/// See [`GATEWAY`].
+/// The index of the recoverer among an attempt's processes.
 pub const RECOVERER: usize = 1;
 
 /// The rule that is left out.
@@ -52,13 +52,14 @@ pub enum Mutant {
     Unfenced,
     /// An inquirer takes a member that has forgotten the attempt for ABORTED, whatever the others say.
     ForgottenIsAborted,
-    /// It does so once a register is undecided, which may have been read before that answer.
+    /// An inquirer takes a forgetful member for ABORTED once any register is undecided, even one read before that
+    /// member's answer.
     OrderIgnored,
     /// A leader that was deposed answers inquiries, with the vote that it knows of.
     InquiredUnconfirmed,
     /// A register that is NONE answers Forgotten while the floor is being raised, which may fail.
     ForgottenTooSoon,
-    /// The gateway takes Forgotten for a refusal for ever.
+    /// The gateway takes Forgotten for a permanent refusal.
     ForgottenTold,
     /// A refusal for a promise does not look whether the floor has passed the attempt meanwhile.
     RefusedBelowFloor,
@@ -68,7 +69,7 @@ pub enum Mutant {
     SupersededUntold,
 }
 
-/// A transaction over so many ranges, and what is wrong.
+/// The model of a transaction over some ranges, perhaps without a rule.
 #[derive(Clone, Debug)]
 pub struct Fast {
     participants: usize,

@@ -15,17 +15,17 @@ pub struct State {
 /// One member.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Column {
-    /// What readers were promised that attempt 1 would break.
+    /// The promise to readers that attempt 1 would break.
     pub promise: Promise,
     /// Its register of each attempt.
     pub registers: [Cell; ATTEMPTS],
     /// Its last answer to gateway and recoverer of each attempt.
     pub answers: [[Cell; 2]; ATTEMPTS],
-    /// What these know of its forgetting.
+    /// Whether gateway and recoverer know that it has forgotten each attempt.
     pub forgotten: [[Forgotten; 2]; ATTEMPTS],
     /// Whether a prepare of attempt 1 is about to be refused for a promise, where that takes two steps.
     pub refusing: bool,
-    /// Of each attempt, whether a deposed leader may take it for PREPARED, where such leaders answer.
+    /// For each attempt, whether a deposed leader may report it as PREPARED, in the mutant where such leaders answer.
     pub voted: [bool; ATTEMPTS],
 }
 
@@ -45,11 +45,11 @@ pub enum Promise {
 pub struct Attempt {
     /// How far gateway and recoverer are.
     pub phases: [Phase; 2],
-    /// What was ever concluded.
+    /// All outcomes that were ever concluded.
     pub history: History,
 }
 
-/// How far a gateway or a recoverer is; messages of earlier phases may still arrive.
+/// The phase of a gateway or a recoverer. Messages of earlier phases may still arrive.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Phase {
     /// Has sent nothing.
@@ -69,7 +69,7 @@ impl State {
         self.attempts[attempt].phases[process] == Phase::Done(verdict)
     }
 
-    /// What each member answered.
+    /// The answer of each member.
     pub fn answers(&self, attempt: usize, process: usize) -> impl Iterator<Item = Cell> {
         self.columns.iter().map(move |column| column.answers[attempt][process])
     }
@@ -90,7 +90,7 @@ impl State {
         }
     }
 
-    /// Whether a process knows of a member that has forgotten, at least for so long.
+    /// Whether a process has known at least since `since` of a member that has forgotten.
     pub fn knows_forgotten(&self, attempt: usize, process: usize, since: Forgotten) -> bool {
         self.columns.iter().any(|column| column.forgotten[attempt][process] >= since)
     }

@@ -30,11 +30,11 @@ pub enum Action {
     Promise(usize),
     /// A prepare of attempt 1 is found to be below a promise, and waits for the leadership to be confirmed.
     Block(usize),
-    /// It is refused.
+    /// The waiting prepare is refused.
     Refuse(usize),
     /// A member's range changes its leader.
     Lead(usize),
-    /// The floor of a member's range rises above an attempt, and what may go there goes.
+    /// The floor of a member's range rises above an attempt, and the registers that may be collected are.
     Collect(usize, usize),
 }
 
@@ -168,7 +168,7 @@ impl Fast {
         }
     }
 
-    /// The vote of an attempt ends the one before, in the same entry; unless that was committed.
+    /// The vote for an attempt aborts the previous attempt in the same entry, unless that was committed.
     fn supersede(&self, state: &mut State, attempt: usize, member: usize) -> bool {
         let Some(before) = attempt.checked_sub(1) else { return true };
         let answer = self.deliver(state, before, member, Message::DoAbort);
@@ -234,7 +234,7 @@ impl Fast {
         answer
     }
 
-    /// All PREPARED is a commit, whether a process knows it or not.
+    /// Records a commit once all registers are PREPARED, whether or not a process knows it.
     fn note_unanimity(&self, state: &mut State, attempt: usize) {
         let registers = state.columns.iter().map(|column| column.registers[attempt]);
         if self.members.survey(0, registers, |survey| survey.unanimous()) {
@@ -242,8 +242,8 @@ impl Fast {
         }
     }
 
-    /// Whether a floor above the attempt lets this register go. Of a commit, the others are asked whether they have
-    /// ended too, which is also so where there is no register.
+    /// Whether a floor above the attempt may collect this register. A committed one is collected only if the other
+    /// members have ended too, which includes having no register.
     fn may_go(&self, state: &State, attempt: usize, member: usize) -> bool {
         let ended = || self.registers(state, attempt).all(|register| !register.is_open());
         match state.columns[member].registers[attempt].state() {
@@ -276,8 +276,7 @@ impl Fast {
         self.registers(state, 0).all(|register| register == Cell::FORGOTTEN)
     }
 
-    /// A recoverer that has not begun would end any attempt now, unless all have forgotten it. It asks twice if it
-    /// must.
+    /// Whether a fresh recoverer would end every attempt now, unless all members have forgotten it. It may ask twice.
     pub(super) fn recovery_ends(&self, state: &State) -> bool {
         (0..self.attempts).all(|attempt| {
             let [gateway, recoverer] = state.attempts[attempt].phases;

@@ -8,9 +8,9 @@
 //!   read at S <= E     served; so is one at S > E after a quorum confirmed the term. No later write here at C <= S
 //!   write at C         taken if C > floor and above all that was read here
 //! ```
-//! A deposed leader that does not know it goes on reading at S <= E, rightly: every later leader has a floor of E at least.
-//! Clocks take no part. The question is what happens to that floor when the range is split, whose right half is a group of
-//! fresh voters, and when the voters change.
+//! A deposed leader that does not know it goes on reading at S <= E, rightly: every later leader has a floor of E at
+//! least. Clocks take no part. The question is what happens to that floor when the range is split, whose right half is
+//! a group of fresh voters, and when the voters change.
 //!
 //! ```text
 //!   split or change of voters:   nothing is served from its proposal until it is applied; E := 0 then, and what was
@@ -39,12 +39,12 @@ use stateright::{Model, Property};
 pub use steps::{Action, Step};
 
 pub const NODES: usize = 3;
-/// The range, or its left half; and the right half.
+/// The index of the group of the whole range, which becomes its left half.
 pub const WHOLE: usize = 0;
-/// See [`WHOLE`].
+/// The index of the group of the right half.
 pub const RIGHT: usize = 1;
 
-/// What happens to the range.
+/// The change that the range undergoes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
     Nothing,
@@ -78,7 +78,7 @@ pub enum Mutant {
     GrantOverChange,
 }
 
-/// One range, and what is wrong.
+/// The model of one range, perhaps without a rule.
 #[derive(Clone, Debug)]
 pub struct Leases {
     change: Change,
@@ -92,7 +92,7 @@ pub struct Leases {
 }
 
 impl Leases {
-    /// A range to which this happens.
+    /// The model of a range that undergoes `change`.
     pub fn new(change: Change) -> Leases {
         let (ids, terms, entries) = match change {
             Change::Nothing => (3, [3, 0], 4),

@@ -1,4 +1,4 @@
-//! One replica: its log, what it granted, and what it holds as a leader.
+//! One replica: its log, its grants, and its state as a leader.
 
 /// Longest log of any model.
 pub const ENTRIES: usize = 5;
@@ -7,7 +7,7 @@ pub const ENTRIES: usize = 5;
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Entry(u8);
 
-/// What an entry does.
+/// The effect of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// The floor that a term begins with, or a half inherits.
@@ -40,7 +40,7 @@ impl Entry {
         self.0 >> 6
     }
 
-    /// What it does.
+    /// Its effect.
     pub fn kind(self) -> Kind {
         match self.0 >> 3 & 7 {
             1 => Kind::Floor(self.0 & 7),
@@ -74,7 +74,7 @@ pub struct Node {
     pub term: u8,
     /// The greatest bound that it granted.
     pub granted: u8,
-    /// What it holds while it believes to lead.
+    /// Its state as a leader, while it believes that it leads.
     pub lead: Lead,
 }
 
@@ -83,7 +83,7 @@ pub struct Node {
 pub struct Lead {
     /// Whether it believes to lead.
     pub leads: bool,
-    /// Writes must be above it: the floor, and what was read since.
+    /// Writes must lie above this ID: the floor, raised by the reads since.
     pub floor: u8,
     /// The bound that was granted to it.
     pub bound: u8,
@@ -103,7 +103,7 @@ impl Node {
         &self.log[..usize::from(self.applied)]
     }
 
-    /// Its entries that are not.
+    /// Its entries that are not applied yet.
     pub fn pending(&self) -> &[Entry] {
         &self.entries()[usize::from(self.applied)..]
     }
@@ -144,8 +144,8 @@ impl Node {
         }
     }
 
-    /// Forgets what can make no difference any more: grants below what every later leader's log says, how far a
-    /// follower is between changes, and what a leader holds for a key that `moved` away.
+    /// Clears state that no longer matters, to keep the search small: grants below the floor in every later leader's
+    /// log, a follower's progress between changes, and a leader's state for a key that has `moved` away.
     pub fn forget(&mut self, moved: bool) {
         if self.granted <= Node::floor(self.done()) {
             self.granted = 0;

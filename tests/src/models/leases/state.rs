@@ -1,4 +1,4 @@
-//! The state of the model: both halves' replicas, the oracle, and what reads missed.
+//! The state of the model: both halves' replicas, the oracle, and the writes that reads have missed.
 
 use super::node::{Entry, Kind, Lead, Node};
 use super::{Change, NODES, RIGHT, WHOLE};
@@ -8,7 +8,7 @@ use super::{Change, NODES, RIGHT, WHOLE};
 pub struct State {
     /// The ID that the oracle hands out next.
     pub next: u8,
-    /// IDs at or below some read that it did not see written.
+    /// The IDs at or below some read's ID at which that read saw no write.
     pub missed: u8,
     /// IDs at which a write was committed.
     pub committed: u8,
@@ -17,14 +17,16 @@ pub struct State {
 }
 
 impl State {
-    /// The first node leads the range in term 1, and all nodes know it. The right half begins in that term too, once it exists.
+    /// The first node leads the range in term 1, and all nodes know it. The right half begins in that term too, once it
+    /// exists.
     pub fn new() -> State {
         let mut groups = [[Node { term: 1, ..Node::default() }; NODES]; 2];
         groups[WHOLE][0].lead = Lead { leads: true, ..Lead::default() };
         State { next: 1, missed: 0, committed: 0, groups }
     }
 
-    /// The state that stands for all that differ by the numbers of like nodes, or by fields that are never read again.
+    /// The canonical form of all states that differ only in the numbering of symmetric nodes, or in fields that are
+    /// never read again.
     pub fn representative(mut self, change: Change) -> State {
         for n in 0..NODES {
             let split = self.has_right(n);

@@ -13,7 +13,7 @@ pub enum Action {
     At(usize, usize, Step),
 }
 
-/// What a node does.
+/// A step of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
     /// It is elected by this set of nodes; if it led, it had crashed.
@@ -112,7 +112,7 @@ impl Leases {
         }
     }
 
-    /// What a leader proposes while no change is under way.
+    /// The proposals that a leader can make while no change is under way.
     fn proposals(&self, state: &State, group: usize, n: usize, steps: &mut Vec<Step>) {
         let node = &state.groups[group][n];
         if node.entries().len() == self.entries {
@@ -194,7 +194,8 @@ impl Leases {
         self.apply(state, group, other, applied);
     }
 
-    /// A leader knows that it and `other` have its whole log: in every configuration, that is a quorum if any is one.
+    /// The leader learns that it and `other` have its whole log, and commits the log if the two are a quorum. In every
+    /// modelled configuration, two nodes suffice for one.
     fn heard(&self, state: &mut State, group: usize, n: usize, other: usize) {
         let node = state.groups[group][n];
         if node.pending().is_empty() || !self.is_quorum(self.configuration(&node), 1 << n | 1 << other) {

@@ -6,7 +6,8 @@ use quorate_txn::api::RegisterState;
 use quorate_txn::commit::quorum;
 
 impl ThreePhase {
-    /// Once the attempt counts as committed anywhere, a quorum holds that, and goes on holding it until it is collected.
+    /// Once the attempt counts as committed anywhere, a quorum holds that, and goes on holding it until it is
+    /// collected.
     pub(super) fn commit_lies_in_a_quorum(&self, state: &State) -> bool {
         let committed = state.history.committed;
         let holds = |register: Cell| {
@@ -18,7 +19,8 @@ impl ThreePhase {
         committed == 0 || holding >= quorum(acceptors().count())
     }
 
-    /// Readers pass the intents of a participant below the ID that its register proves: the attempt commits at no other.
+    /// Readers pass the intents of a participant below the ID that its register proves: the attempt commits at no
+    /// other.
     pub(super) fn readers_pass_below_the_commit(&self, state: &State) -> bool {
         let committed = state.history.committed;
         let mut proven = self.registers(state).take(self.participants).filter_map(Cell::only_commit_id);
@@ -31,9 +33,9 @@ impl ThreePhase {
             || self.registers(state).take(self.participants).all(|register| !register.is(RegisterState::None))
     }
 
-    /// One more terminator would end the attempt now, even if any one group of a majority of three were away; unless all
-    /// members that it reaches have forgotten the attempt. It asks twice if it must. An arbiter is no spare any more once
-    /// its floor has passed the attempt: it could have been asked for as long as records are kept.
+    /// Whether one more terminator would end the attempt now, even with any one of three deciding groups away, unless
+    /// all members that it reaches have forgotten the attempt. It may ask twice. An arbiter whose floor has passed the
+    /// attempt no longer counts as a spare: it was available for as long as records are kept.
     pub(super) fn recovery_ends(&self, state: &State) -> bool {
         let last = self.processes - 1;
         if state.processes[last].phase != Phase::Idle {

@@ -7,18 +7,18 @@
 //!   terminators (ballots 1 ..) Inquire(b) ─► Survey::decide ─► PreCommit(b, C=b+1) / PreAbort(b) ─► quorum ─► told
 //!   range                      attempt floor: NONE, ABORTED, and COMMITTED where all have ended, become FORGOTTEN
 //! ```
-//! The coordinator gives up early too (PreAbort before all have voted): the product inquires instead, the protocol allows
-//! both. Two participants decide together; three or four by the majority of three; two with an arbiter by the majority of
-//! the three. An arbiter is a group without keys and without a vote: any CanCommit makes its register, at any time before
-//! its floor has passed the attempt, and no other message does.
+//! The coordinator gives up early too (PreAbort before all have voted): the product inquires instead, the protocol
+//! allows both. Two participants decide together; three or four by the majority of three; two with an arbiter by the
+//! majority of the three. An arbiter is a group without keys and without a vote: any CanCommit makes its register, at
+//! any time before its floor has passed the attempt, and no other message does.
 //!
 //! Forgotten is no vote and no outcome: the attempt may have been committed and collected everywhere. A terminator
-//! remembers the members that answered so. A register that it then finds undecided, in a later ask, proves that these were
-//! ABORTED or never voted.
+//! remembers the members that answered so. A register that it then finds undecided, in a later ask, proves that these
+//! were ABORTED or never voted.
 //!
-//! Bounds: a ballot per terminator (one that tries again is one more, with its list of members that have forgotten); commit
-//! IDs are 1 and ballot + 1, for only their being different matters. Members of one kind are alike: states that differ by
-//! their order count once.
+//! Bounds: a ballot per terminator (one that tries again is one more, with its list of members that have forgotten);
+//! commit IDs are 1 and ballot + 1, for only their being different matters. Members of one kind are alike: states that
+//! differ by their order count once.
 
 mod claims;
 mod state;
@@ -30,7 +30,7 @@ pub use state::{Column, Phase, Process, State};
 use stateright::{Model, Property};
 pub use steps::Action;
 
-/// Most members of an attempt.
+/// Maximum members of an attempt.
 pub const MEMBERS: usize = 4;
 /// A coordinator and at most three terminators.
 pub const PROCESSES: usize = 4;
@@ -41,7 +41,8 @@ pub enum Mutant {
     /// None: the protocol as it is.
     #[default]
     None,
-    /// Textbook three-phase commit: a participant that voted yes aborts by a timer, one that accepted a commit commits by one.
+    /// Textbook three-phase commit: a participant that voted yes aborts by a timer, one that accepted a commit commits
+    /// by one.
     TimersDecide,
     /// A register accepts proposals below the ballot that it promised.
     FenceIgnored,
@@ -61,7 +62,8 @@ pub enum Mutant {
     Unfenced,
     /// A terminator takes a member that has forgotten the attempt for ABORTED, whatever the others say.
     ForgottenIsAborted,
-    /// It does so once a register is undecided, which may have been read before that answer.
+    /// A terminator takes a forgetful member for ABORTED once any register is undecided, even one read before that
+    /// member's answer.
     OrderIgnored,
     /// A member that answers a proposal with NONE counts as one that has forgotten.
     NoneIsForgotten,
@@ -72,7 +74,7 @@ pub enum Mutant {
 }
 
 impl Mutant {
-    /// The product's name for the bug, if the product's line is the one that is missed.
+    /// The name of the bug to plant in the product, if the rule lies in the product's code.
     fn planted(self) -> &'static str {
         match self {
             Mutant::FenceIgnored => "fence-ignored",
@@ -125,7 +127,7 @@ impl ThreePhase {
         member >= self.participants
     }
 
-    /// The first so many members are alike.
+    /// The number of leading members that are interchangeable.
     fn alike(&self) -> usize {
         self.participants.min(MEMBERS - 1)
     }

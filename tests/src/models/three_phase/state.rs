@@ -10,7 +10,7 @@ pub struct State {
     pub columns: [Column; MEMBERS],
     /// The coordinator, and the terminators.
     pub processes: [Process; PROCESSES],
-    /// What was ever concluded.
+    /// All outcomes that were ever concluded.
     pub history: History,
 }
 
@@ -21,22 +21,22 @@ pub struct Column {
     pub register: Cell,
     /// Its last answer to each process, as far as that still matters to it.
     pub answers: [Cell; PROCESSES],
-    /// What each process knows of its forgetting.
+    /// Whether each process knows that it has forgotten the attempt.
     pub forgotten: [Forgotten; PROCESSES],
 }
 
 /// A coordinator or terminator.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Process {
-    /// How far it is.
+    /// Its phase.
     pub phase: Phase,
-    /// What it proposed.
+    /// Its proposal.
     pub sent: Verdict,
-    /// What it concluded, told the client, and tells the members.
+    /// The outcome that it has concluded, which it tells the client and the members.
     pub done: Verdict,
 }
 
-/// How far a process is; messages of earlier phases may still arrive.
+/// The phase of a process. Messages of earlier phases may still arrive.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Phase {
     /// Has sent nothing.
@@ -58,7 +58,7 @@ impl State {
         self.processes[process].done == verdict
     }
 
-    /// What each member answered to a process.
+    /// The answer of each member to a process.
     pub fn answers(&self, process: usize) -> impl Iterator<Item = Cell> {
         self.columns.iter().map(move |column| column.answers[process])
     }
@@ -89,7 +89,7 @@ impl State {
         self.enter(then, Phase::Asking);
     }
 
-    /// Whether a process knows of a member that has forgotten, at least for so long.
+    /// Whether a process has known at least since `since` of a member that has forgotten.
     pub fn knows_forgotten(&self, process: usize, since: Forgotten) -> bool {
         self.columns.iter().any(|column| column.forgotten[process] >= since)
     }

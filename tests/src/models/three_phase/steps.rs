@@ -19,11 +19,11 @@ pub enum Action {
     Again(usize, usize),
     /// A process makes its proposal.
     Decide(usize, Verdict),
-    /// It arrives at this member.
+    /// The proposal of this process arrives at this member.
     Propose(usize, usize),
     /// The outcome that this process tells arrives at this member.
     Tell(usize, usize),
-    /// The floor of this member's range rises above the attempt, and what may go there goes.
+    /// The floor of this member's range rises above the attempt, and its register is collected if it may be.
     Collect(usize),
     /// This member's timer rings, where timers decide.
     Ring(usize),
@@ -176,11 +176,12 @@ impl ThreePhase {
         (process + 1..self.processes).find(|other| state.processes[*other].phase == Phase::Idle)
     }
 
-    /// Records the members that have forgotten; whether that, and a register still undecided, says that the attempt is aborted.
+    /// Records the members that have forgotten. Returns whether that, with a register that is still undecided, proves
+    /// an abort.
     fn concludes(&self, state: &mut State, process: usize, member: usize, answer: Answer) -> bool {
         let none = Answer::Register(Cell::default());
         let forgotten = answer == Answer::Forgotten || answer == none && self.mutant == Mutant::NoneIsForgotten;
-        // Later is when it proposes, or begins anew.
+        // Forgotten matters only if the process can ask again later: by proposing, or by beginning anew.
         let later = state.processes[process].phase == Phase::Asking || self.next_idle(state, process).is_some();
         if forgotten && later && (!self.is_arbiter(member) || self.mutant == Mutant::ArbiterAbsent) {
             state.columns[member].forgotten[process].note();
@@ -191,7 +192,7 @@ impl ThreePhase {
         open && state.knows_forgotten(process, if at_once { Forgotten::Now } else { Forgotten::Before })
     }
 
-    /// An answer to a proposal. A refusal that does not end it is forgotten: it will lead nowhere.
+    /// Handles an answer to a proposal. A refusal that does not end the attempt is dropped, since it has no effect.
     fn proposed(&self, state: &mut State, process: usize, member: usize, cell: Cell) {
         let Some(value) = state.processes[process].sent.value() else { return };
         let before = std::mem::replace(&mut state.columns[member].answers[process], cell);
@@ -215,8 +216,8 @@ impl ThreePhase {
         answer
     }
 
-    /// Whether a floor above the attempt lets this register go. Of a commit, the others are asked whether they have
-    /// ended too, which is also so where there is no register.
+    /// Whether a floor above the attempt may collect this register. A committed one is collected only if the other
+    /// members have ended too, which includes having no register.
     fn may_go(&self, state: &State, member: usize) -> bool {
         let fenced = |member| !self.is_arbiter(member) || self.mutant == Mutant::ArbiterUnfenced;
         let open = |(member, register): (usize, Cell)| {

@@ -1,7 +1,8 @@
 //! The bugs that can be planted ([`quorate_storage::mutation`]), and what finds each. Every area has a file.
 //!
 //! To add a bug, ask `planted("name")` at the line that guards against it, and list the name in the file of its area.
-//! Prefer [`Finder::Test`]: a seed is lost whenever the schedule of requests changes, and `simulate --pin` must find another.
+//! Prefer [`Finder::Test`]: a seed is lost whenever the schedule of requests changes, and `simulate --pin` must find
+//! another.
 
 mod commit;
 mod disk;
@@ -58,7 +59,8 @@ pub enum Finder {
         workload: &'static str,
         /// A seed whose run ends with a violation.
         seed: u64,
-        /// Any so many seeds in a row hold one that finds the bug; `None` if that has not been counted.
+        /// The length of a run of seeds that always includes one that finds the bug; `None` if that has not been
+        /// measured.
         within: Option<u64>,
     },
     /// The test function of this name, which plants the bug and asserts that the outcome differs.

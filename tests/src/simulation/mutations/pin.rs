@@ -1,4 +1,5 @@
-//! Pins seeds anew: a change of the schedule of requests leaves many of them without the run that found their bug.
+//! Finds new seeds for planted bugs. After a change in the schedule of requests, many pinned seeds no longer find
+//! theirs.
 
 use super::{Finder, Mutation};
 use crate::simulation::fault::Kind;

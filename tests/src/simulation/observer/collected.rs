@@ -9,7 +9,7 @@
 //!                 only after all its registers were decided
 //!   nothing       is made for an attempt whose record has gone
 //! ```
-//! The witness compares every read with every version that ever was, so what has gone is kept here.
+//! The witness compares every read with all versions that ever existed, so the collected ones are kept here.
 
 use super::MOST;
 use super::registers::Registers;
@@ -80,7 +80,7 @@ impl Collected {
         [std::mem::take(&mut self.findings), listed].concat()
     }
 
-    /// Adds what has gone to what the disks hold in the end.
+    /// Adds the collected versions and decisions to the final state.
     pub(super) fn complete(&self, state: &mut State) {
         for (key, id) in &self.gone {
             if let Some(value) = self.versions.get(key).and_then(|versions| versions.get(id)) {

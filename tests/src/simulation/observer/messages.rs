@@ -35,11 +35,12 @@ pub struct MessageObserver {
 struct State {
     /// By node, from node 1 on.
     disks: Vec<Disk>,
-    /// Of nodes that run.
+    /// The stores of the running nodes.
     stores: BTreeMap<u64, StoreHandle>,
     /// The newest index of each range that was found on a quorum.
     committed: BTreeMap<RangeId, u64>,
-    /// The newest entry that each node has acknowledged in a range, or called committed, when that entry was durable there.
+    /// The newest entry that each node has acknowledged in a range, or called committed, when that entry was durable
+    /// there.
     held: BTreeMap<(RangeId, u64), u64>,
     /// Commit IDs that were given out: first and end.
     given: BTreeMap<u64, u64>,
@@ -47,7 +48,7 @@ struct State {
 }
 
 impl MessageObserver {
-    /// Nothing was said yet.
+    /// An observer that has seen no message yet.
     #[must_use]
     pub fn new(observer: Arc<ClusterObserver>) -> MessageObserver {
         MessageObserver { observer, state: Mutex::default() }
@@ -58,7 +59,7 @@ impl MessageObserver {
         self.state.lock().disks.push(disk);
     }
 
-    /// What a node says in public, from now on; `None` while it starts.
+    /// Registers the store whose published state belongs to a node from now on; `None` while the node starts.
     pub fn lives(&self, node: u64, store: Option<StoreHandle>) {
         let stores = &mut self.state.lock().stores;
         match store {
@@ -106,7 +107,7 @@ impl State {
     fn raft(&mut self, observer: &ClusterObserver, from: u64, message: &RaftMessage) {
         let (range, term) = (message.range, message.term);
         let tombstone = observer.tombstone(from, range);
-        // Members pass on what a replica asks that was removed elsewhere.
+        // Members forward the requests of a replica that was removed elsewhere.
         let passed_on = matches!(message.body, RaftBody::AskMembership { node } if node.0 != from);
         if !passed_on && tombstone.is_some_and(|smallest| message.from < smallest) {
             self.found(format!("n{from} has removed {} of {range}, which speaks: {message:?}", message.from));
@@ -120,7 +121,7 @@ impl State {
             self.found(format!("n{from} has lost data, and takes part in {range}: {message:?}"));
         }
         let public = self.stores.get(&from).and_then(|store| store.view(range)).map_or(0, |view| view.term);
-        // Without a term in public it confirms none.
+        // A node that has published no term contradicts none.
         if votes && public > 0 && public < term {
             self.found(format!("n{from} votes in term {term} of {range}, and tells others that it is in {public}"));
         }
@@ -140,7 +141,8 @@ impl State {
             }
             _ => {}
         }
-        // A leader acknowledges nothing, and its copy counts too. Others learn from these messages what it has committed.
+        // A leader sends no acknowledgement, but its own copy counts too. These messages tell the others its commit
+        // index.
         if let RaftBody::Append { commit, .. }
         | RaftBody::Heartbeat { commit, .. }
         | RaftBody::Sleep { commit }
@@ -161,15 +163,15 @@ impl State {
         self.disks.get(usize::try_from(node).ok()?.checked_sub(1)?)
     }
 
-    /// Whether a node would still have an entry after a crash. What lies before a range's first entry is no entry. A disk that was put
-    /// back may have had any.
+    /// Whether a node would still have an entry after a crash. Indexes before a range's first entry need no entry. A
+    /// disk that was put back may have had any.
     fn holds(&self, observer: &ClusterObserver, node: u64, range: RangeId, index: u64) -> bool {
         index <= FIRST_INDEX
             || self.disk(node).is_some_and(|disk| disk.durable_last(range) >= index || disk.was_put_back())
             || observer.applied(node, range) >= index
     }
 
-    /// The greatest bound of reads that a node would still take itself to have granted after a crash.
+    /// The greatest read bound that a node would remember having granted after a crash.
     fn granted(&self, node: u64) -> u64 {
         self.disk(node).map_or(0, Disk::durable_granted)
     }
@@ -183,7 +185,8 @@ impl State {
             return;
         }
         let Some(voters) = observer.voters(leader, range) else { return };
-        // After a sleep or a change of members, the first check of an index may follow a merge that has deleted other replicas.
+        // After a sleep or a change of members, the first check of an index may follow a merge that has deleted other
+        // replicas.
         let has_held = |node: u64| {
             observer.tombstone(node, range).is_some()
                 && self.held.get(&(range, node)).is_some_and(|index| *index >= commit)

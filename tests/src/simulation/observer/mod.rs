@@ -1,4 +1,4 @@
-//! The observer that sees what no node sees: every batch before it is written, every message before it leaves.
+//! A global observer, which sees every batch before it is written and every message before it leaves.
 //!
 //! ```text
 //!   batch   ─► registers     one attempt has one outcome, decided by a quorum, for ever          (finality, agreement)
@@ -8,8 +8,8 @@
 //!   message ─► messages      acknowledged is durable; raft-committed is durable on a quorum;
 //!                            removed replicas are silent; no ID is given out twice               (durability)
 //! ```
-//! The final state would show most of this as well, but not when and why, and a step that happens to do no harm would not
-//! show at all. What reads were promised needs no observer: the witness compares every read with the final state.
+//! The final state would reveal most of these violations too, but not their time and cause, and not those that happen
+//! to do no harm. Promises to reads need no observer: the witness compares every read with the final state.
 
 mod collected;
 mod messages;
@@ -26,10 +26,10 @@ use parking_lot::Mutex;
 use quorate_storage::Op;
 use quorate_storage::engine::MemoryEngine;
 
-/// Findings of one part beyond this many are left out.
+/// Maximum number of findings of one part.
 const MOST: usize = 20;
 
-/// Sees what is written to the engines of a world.
+/// Observes the writes to the engines of a world.
 #[derive(Debug)]
 pub struct ClusterObserver {
     trace: Trace,
@@ -64,12 +64,12 @@ impl ClusterObserver {
         self.replicas.lock().absorbed.len()
     }
 
-    /// Adds what was collected to what the disks hold in the end.
+    /// Adds the collected versions and decisions to the final state.
     pub fn complete(&self, state: &mut State) {
         self.collected.lock().complete(state);
     }
 
-    /// Node `node` has lost what its engine had not made durable; this is left.
+    /// Node `node` has crashed and lost its engine's unpersisted writes; `engine` is the remainder.
     pub fn crashed(&self, node: u64, engine: &MemoryEngine) {
         self.replicas.lock().crashed(node, engine);
     }

@@ -26,7 +26,7 @@ pub(super) struct Registers {
     findings: Vec<String>,
 }
 
-/// What was seen of an attempt.
+/// The observed history of an attempt.
 #[derive(Debug, Default)]
 struct Seen {
     /// Changes of each register, by the engine key of its header.
@@ -55,8 +55,8 @@ impl Registers {
         puts(ops).filter_map(|(key, value)| self.header(key, value)).collect()
     }
 
-    /// Whether each register has been decided that may ask the register `own`. One that an arbiter has not, `is_passed` says that it will never
-    /// have, by its engine key.
+    /// Whether all registers that may ask the register `own` are decided. For an arbiter without a register,
+    /// `is_passed` tells by the engine key whether it will never get one.
     pub(super) fn are_all_decided(&self, attempt: Attempt, own: &[u8], is_passed: impl Fn(&[u8]) -> bool) -> bool {
         let Some(seen) = self.attempts.get(&attempt) else { return true };
         let is_apart = is_wide(seen.participants.len()) && !seen.acceptors.contains(own);
@@ -130,7 +130,7 @@ impl Seen {
         found
     }
 
-    /// Why a vote on path FAST was not to be.
+    /// Describes the violation if this vote on path FAST is not allowed.
     fn fast_vote(&mut self, commit_id: TxnId) -> Option<String> {
         let first = *self.fast.get_or_insert(commit_id);
         if first != commit_id {
@@ -145,7 +145,7 @@ impl Seen {
         self.participants.iter().filter(|key| !is_arbiters(key)).all(yes)
     }
 
-    /// Why an outcome was not to be told yet.
+    /// Describes the violation if the votes so far do not justify this outcome.
     fn unfounded(&self, outcome: Core) -> Option<String> {
         if let Some(commit_id) = self.fast {
             let fine = match outcome.state {

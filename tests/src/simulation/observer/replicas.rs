@@ -1,4 +1,4 @@
-//! What every disk says about its replicas, batch by batch.
+//! Tracks the replicas on every disk, batch by batch, and checks these rules:
 //!
 //! ```text
 //!   a batch with data of a range     also moves the applied position of that range, or the data lies in a span that is
@@ -27,13 +27,13 @@ pub(super) struct Replicas {
     nodes: BTreeMap<u64, OnDisk>,
     /// The newest descriptor of each range that any node has written.
     newest: BTreeMap<RangeId, RangeDescriptor>,
-    /// The same ranges by their first keys, which never change.
+    /// The ranges of `newest` by their first keys, which never change.
     starts: BTreeMap<Vec<u8>, RangeId>,
     /// The ranges that any node has sealed, and those of them that were absorbed, which have left `starts`.
     sealed: BTreeSet<RangeId>,
     pub(super) absorbed: BTreeSet<RangeId>,
-    /// The greatest attempt floor of each range that any node has applied: every log that counts has it, whatever a crash
-    /// takes from an engine.
+    /// The greatest attempt floor of each range that any node has applied. It is raft-committed, so it holds even if a
+    /// crash rolls an engine back.
     passed: BTreeMap<RangeId, TxnId>,
     findings: Vec<String>,
 }
@@ -42,7 +42,7 @@ pub(super) struct Replicas {
 #[derive(Debug, Default)]
 struct OnDisk {
     ranges: BTreeMap<RangeId, Here>,
-    /// Those with a descriptor, by first key.
+    /// The ranges with a descriptor, by first key.
     starts: BTreeMap<Vec<u8>, RangeId>,
     /// Spans that are marked as unfinished.
     marks: BTreeMap<RangeId, Span>,
@@ -81,13 +81,13 @@ fn last_starting<'a>(starts: &'a BTreeMap<Vec<u8>, RangeId>, limit: Bound<&[u8]>
 pub(super) struct Here {
     pub(super) local: LocalState,
     floor: TxnId,
-    /// Of the history, and of attempts.
+    /// The history floor and the attempt floor.
     collected: (TxnId, TxnId),
 }
 
 impl Replicas {
-    /// The floors, of the history and of attempts, of the range that holds `key` on a node; `None` if what the node has
-    /// there is not whole: an image is taken in, or a replica deleted.
+    /// The history floor and attempt floor of the range that holds `key` on a node. `None` while the replica is
+    /// incomplete, because an image is being installed or the replica is being deleted.
     pub(super) fn floors(&self, node: u64, key: &[u8]) -> Option<(TxnId, TxnId)> {
         let here = self.nodes.get(&node)?;
         let (_, owner) = here.owner(key).filter(|_| !here.is_marked(key))?;
@@ -101,7 +101,7 @@ impl Replicas {
         range.and_then(|range| self.passed.get(&range.id)).is_some_and(|floor| *floor > birth)
     }
 
-    /// What node `node` has of a range.
+    /// The state of a range on node `node`.
     pub(super) fn here(&self, node: u64, range: RangeId) -> Option<&Here> {
         self.nodes.get(&node)?.ranges.get(&range)
     }
@@ -151,7 +151,7 @@ impl Replicas {
         self.findings.extend(found.into_iter().take(room));
     }
 
-    /// Takes in the descriptors that a batch of node `node` touched, then looks at them as a whole.
+    /// Records the descriptors that a batch of node `node` has touched, then checks them together.
     fn learn(&mut self, node: u64, ranges: BTreeSet<RangeId>) -> Option<String> {
         let mut news = Vec::new();
         for range in ranges {
@@ -175,7 +175,8 @@ impl Replicas {
         news.iter().find_map(|range| self.overlap(&self.newest[range]))
     }
 
-    /// Takes the sealed ranges out that `merged` has absorbed. Any other range in its span is found by [`Replicas::overlap`].
+    /// Takes the sealed ranges out that `merged` has absorbed. Any other range in its span is found by
+    /// [`Replicas::overlap`].
     fn absorb(&mut self, merged: &RangeDescriptor) {
         let inside = self.starts.range(merged.span.start.clone()..merged.span.end.clone()).map(|(_, range)| *range);
         let is_absorbed = |range: &RangeId| self.sealed.contains(range) && merged.supersedes(&self.newest[range]);
@@ -233,7 +234,8 @@ fn user_key(keyspace: Keyspace, key: &[u8]) -> Option<Vec<u8>> {
     }
 }
 
-/// The first key of the batch whose range does not move its applied position along with it, and is not marked.
+/// The first key in the batch whose range neither advances its applied position in the same batch nor is marked as
+/// unfinished.
 fn beside_their_position(here: &OnDisk, ops: &[Op]) -> Option<String> {
     let applied = |range: RangeId| {
         let key = local::put_applied(range, local::Position::default());

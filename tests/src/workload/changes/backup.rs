@@ -1,7 +1,8 @@
-//! The workload of the feed, beside a continuous backup: a table that is restored to any ID equals the table AS OF that ID.
+//! The workload of the feed, beside a continuous backup: a table that is restored to any ID equals the table AS OF that
+//! ID.
 //!
-//! The expected states are those that the feed has noted, which the workload of the feed compares with AS OF. Restored tables are
-//! ordinary tables, so the feed and the backup follow them too.
+//! The expected states are those that the feed has noted, which the workload of the feed compares with AS OF. Restored
+//! tables are ordinary tables, so the feed and the backup follow them too.
 
 use super::copy::{self, Tables};
 use super::{Changes, Client, Workload};
@@ -12,7 +13,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 const NO_TABLE: &str = "42P01";
-/// A damaged or missing object, a moment that the store lacks, an index that cannot be built, an internal error.
+/// SQLSTATEs that must not occur: a damaged or missing object, a moment that the store lacks, an index that cannot be
+/// built, an internal error.
 const NEVER: [&str; 4] = ["XX001", "42704", "23505", "XX000"];
 const TABLES: [&str; 5] = ["item", "note", "spare", "other", "ticket"];
 /// Each ticket is the last value of a block of the sequence, which is taken after the row's commit ID is drawn.
@@ -28,7 +30,8 @@ pub struct Backup {
 }
 
 impl Default for Backup {
-    /// The path is part of messages between nodes. So it has a fixed length, and runs that follow each other get the same one.
+    /// The path is part of messages between nodes, and so of the trace. It therefore has a fixed length, and
+    /// consecutive runs get the same one.
     fn default() -> Backup {
         let memory = Path::new("/dev/shm");
         let parent = if memory.is_dir() { memory.to_owned() } else { std::env::temp_dir() };

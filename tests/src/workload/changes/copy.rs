@@ -1,4 +1,5 @@
-//! A copy of the tables that is kept by the feed of changes alone, and the same tables as a query of the past shows them.
+//! A copy of the tables that is kept by the feed of changes alone, and the same tables as a query of the past shows
+//! them.
 
 use quorate_bench::target::{Connection, TargetError};
 use serde_json::{Map, Value};
@@ -79,7 +80,7 @@ pub async fn rows(connection: &mut dyn Connection, table: &str) -> Result<Vec<St
 }
 
 impl Replica {
-    /// Applies an event; `false` if it does not fit what is there.
+    /// Applies an event; `false` if it contradicts the copy.
     pub fn apply(&mut self, Event { table, op, key, old, new, .. }: &Event) -> bool {
         match op.as_str() {
             "create" => self.0.insert(table.clone(), BTreeMap::new()).is_none(),

@@ -27,7 +27,7 @@ const COMPARED: usize = 10;
 /// Bytes of each of three rows that together need more than one entry.
 const LARGE: [u32; 2] = [350_000, 180_000];
 
-/// What clients do to whole tables. Many of these fail, as they have been done or cannot be.
+/// The schema changes that clients try. Many fail, because they are already done or impossible.
 const CHANGES: [&str; 14] = [
     "ALTER TABLE item ADD COLUMN size INT NOT NULL DEFAULT 7",
     "ALTER TABLE item DROP COLUMN size",
@@ -92,7 +92,8 @@ impl Changes {
         format!("n{}", state.names)
     }
 
-    /// Notes it if the history under a cursor was too old, unless `is_held` says that the cursor has moved on.
+    /// Records a violation if a read under a cursor failed as too old, unless `is_held` says that the cursor has moved
+    /// on.
     fn held<T>(&self, read: Result<T, TargetError>, is_held: impl Fn(&State) -> bool) -> Result<T, TargetError> {
         let mut state = self.state.lock();
         read.inspect_err(|error| {
@@ -161,7 +162,7 @@ impl Changes {
             let name = self.name();
             client.single(&format!("PREPARE TRANSACTION '{name}'")).await;
             tokio::time::sleep(Duration::from_millis(client.rng.random_range(0..600))).await;
-            // The others wait for its rows, so its client does not give up.
+            // Other clients wait for the prepared rows, so retry until the transaction is ended.
             loop {
                 match client.query(&format!("COMMIT PREPARED '{name}'")).await {
                     Err(error) if error.sqlstate != UNKNOWN => client.reconnect().await,
@@ -214,7 +215,7 @@ impl Workload for Changes {
                      ON CONFLICT (id) DO UPDATE SET text = excluded.text"
                 );
                 client.single(&sql).await;
-                // Few states have such rows, since each is compared.
+                // Keep such large rows short-lived, since every state is compared.
                 "UPDATE item SET text = NULL WHERE text IS NOT NULL".to_owned()
             }
             43..58 => {
