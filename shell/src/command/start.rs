@@ -68,18 +68,18 @@ pub struct StartArgs {
     http_addr: HttpAddress,
     /// Flags from a file [default: DIR/quorate.toml]
     ///
-    ///  Its keys are the long names of flags. Flags override the environment, which overrides the file.
+    /// Its keys are the long names of flags. Flags override the environment, which overrides the file.
     #[arg(long, value_name = "FILE", env = "QUORATE_CONFIG", hide_short_help = true)]
     config: Option<PathBuf>,
     /// Names of the server in its certificate
     ///
-    ///  Host names and addresses that clients connect to, including those of a load balancer. The machine's own are
-    ///  always included.
+    /// Host names and addresses that clients connect to, including those of a load balancer. The machine's own are
+    /// always included.
     #[arg(long, value_name = "NAME", value_delimiter = ',', env = "QUORATE_SQL_NAME")]
     sql_name: Vec<String>,
     /// Your own server certificate (PEM)
     ///
-    ///  Followed by any intermediate certificates. It and its key are reloaded when they change.
+    /// Followed by any intermediate certificates. It and its key are reloaded when they change.
     #[arg(long, value_name = "FILE", requires = "sql_key", env = "QUORATE_SQL_CERT")]
     sql_cert: Option<PathBuf>,
     /// The key of --sql-cert

@@ -288,7 +288,7 @@ impl Shell {
 
 /// Waits for `work`. The first interrupt cancels it, and the second abandons it (`None`).
 ///
-///  A separate task handles the interrupts, because `work` may compute for long without yielding.
+/// A separate task handles the interrupts, because `work` may compute for long without yielding.
 pub(super) async fn interruptible<T>(
     canceller: crate::client::Canceller,
     work: impl Future<Output = Result<T, SqlError>>,

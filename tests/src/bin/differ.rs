@@ -1,5 +1,5 @@
-//! Compares answers to random statements: `differ --seeds 0..1000 --postgres "host=127.0.0.1 user=postgres
-//! dbname=differ"`.
+//! Compares answers to random statements:
+//! `differ --seeds 0..1000 --postgres "host=127.0.0.1 user=postgres dbname=differ"`.
 //!
 //! `differ stories` plays stories with changes of the schema, roles and two sessions instead.
 //!
