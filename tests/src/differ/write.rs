@@ -1,7 +1,7 @@
 //! Random statements that write: INSERT, UPDATE and DELETE with what can belong to each.
 //!
-//! Their effect never depends on the order of rows: SET reads the row itself, not those of FROM, and rows for `ON
-//! CONFLICT DO NOTHING` come in a total order.
+//! Their effect never depends on the order of rows: SET reads the row itself, not those of FROM, and rows for
+//! `ON CONFLICT DO NOTHING` come in a total order.
 
 use super::query::{Author, Column, Scope};
 use super::scene::Table;

@@ -55,7 +55,7 @@ pub struct BackupArgs {
     /// Back up continuously, at this interval
     #[arg(long, value_name = "TIME", value_parser = units::duration)]
     every: Option<Duration>,
-    /// With --every: delete backups older than this
+    /// With --every: keep this period restorable
     #[arg(long, value_name = "TIME", value_parser = units::duration, requires = "every")]
     keep: Option<Duration>,
     /// End the continuous backup
