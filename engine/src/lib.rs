@@ -15,16 +15,16 @@
 //! replicated cluster ([`Node`]).
 //!
 //! ```text
-//!   server (PostgreSQL wire)   database (embedded API)         node: assembles and runs txn, storage and net
-//!            └──────┬──────────────┘                             │
-//!                session ──► sql ──► quorate_txn  ◄──────────────┘
+//!    server (PostgreSQL wire)   database (embedded API)   http (console, metrics)
+//!             └──────────────┬─────────────┴─────────────────────┘
+//!         backup ◄──────► session ──► sql ──► quorate_txn ◄── node: assembles and runs txn, storage and net
 //! ```
 //!
 //! Isolation: strict serializability by default; `REPEATABLE READ` is snapshot isolation, `READ COMMITTED` takes a
 //! snapshot per statement. Durability: a commit is acknowledged after a quorum of the written ranges' replicas has
 //! fsynced it.
 //!
-//! What it is not: a client for other servers, an ORM, or a place for clocks: nothing in here orders by time.
+//! It is not a client for other servers, nor an ORM. It does not depend on clocks: nothing in here orders by time.
 //!
 //! Invariant: no global state; any number of nodes and databases live in one process.
 //! Invariant: the library installs no logger, signal handler, panic hook or allocator, and never ends the process.

@@ -8,7 +8,7 @@
 //! ```
 //! Of this module, [`types`] and [`parser::parse`] are stable. The hidden rest may change in any release.
 
-/// What a column can hold, and how it is read, written, compared and computed with.
+/// The types of columns and their values: how they are parsed, printed, compared and computed with.
 pub mod types {
     #[doc(inline)]
     pub use quorate_types::stable::{

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
-/// The age in microseconds from which a piece without a manifest belongs to no backup that is still being written.
+/// The age in microseconds from which a piece without a manifest cannot belong to a backup that is still being written.
 const ORPHANED: u64 = 2 * 86_400_000_000;
 
 /// The intervals that can be restored, the oldest first.
@@ -32,7 +32,7 @@ pub(crate) async fn list(archive: &Archive) -> Result<Vec<Window>> {
     Ok(windows)
 }
 
-/// Reads every manifest and piece. `progress` is told the bytes that are done, and of how many.
+/// Reads every manifest and piece. `progress` is called with the bytes done and the total.
 #[crate::boxed]
 pub(crate) async fn verify(archive: &Arc<Archive>, progress: &(dyn Fn(u64, u64) + Sync)) -> Result<Verification> {
     let (chains, mut found, mut done) = (archive.chains().await?, Verification::default(), 0u64);
@@ -66,7 +66,7 @@ pub(crate) async fn verify(archive: &Arc<Archive>, progress: &(dyn Fn(u64, u64) 
     Ok(Verification { bytes: total, ..found })
 }
 
-/// Fails unless the manifests on the way to a backup are sound, and their pieces are there. The pieces are not read.
+/// Fails unless the manifests on the path to a backup are intact, and their pieces exist. The pieces are not read.
 #[crate::boxed]
 pub(super) async fn audit(archive: &Archive, source: &str, path: Vec<Link>) -> Result<()> {
     let stored = archive.list(&format!("{source}/{PIECES}")).await?;
@@ -91,7 +91,7 @@ impl Verification {
     }
 }
 
-/// Deletes what is not needed to restore the last `keep`, nor the newest backup of each source.
+/// Deletes everything that is needed neither to restore the last `keep` nor for the newest backup of each source.
 #[crate::boxed]
 pub(crate) async fn expire(archive: &Archive, keep: Duration) -> Result<Expiry> {
     let mut all = Expiry::default();
@@ -106,7 +106,7 @@ pub(crate) async fn expire(archive: &Archive, keep: Duration) -> Result<Expiry> 
     Ok(all)
 }
 
-/// The same for one source. Pieces are listed only if a manifest goes, or `seek_orphans` asks for it.
+/// Expires one source. Its pieces are listed only if a manifest is deleted, or `seek_orphans` is set.
 pub(super) async fn expire_source(
     archive: &Archive,
     source: &str,
@@ -117,7 +117,7 @@ pub(super) async fn expire_source(
     let now = archive.runtime.wall();
     let since = keep.map_or(0, |keep| now.saturating_sub(u64::try_from(keep.as_micros()).unwrap_or(u64::MAX)));
     let (expired, mut expiry) = (chain.expired(now, since), Expiry::default());
-    // From the newest, and manifests before pieces, so that an interrupted expiry leaves no gap.
+    // Delete the newest first, and manifests before pieces, so that an interrupted expiry leaves no gap.
     for link in expired.iter().rev() {
         archive.delete(&link.path(source)).await?;
         (expiry.manifests, expiry.bytes) = (expiry.manifests + 1, expiry.bytes.saturating_add(link.bytes));

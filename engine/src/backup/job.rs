@@ -1,7 +1,7 @@
 //! Durable jobs: a row with an owner and an epoch, and a heartbeat beside it.
 //!
 //! ```text
-//!   create ─► the statement's session owns it ─┬─► end: the row goes, since the client has the answer
+//!    create ─► the statement's session owns it ─┬─► end: the row is deleted, since the client has the answer
 //!                                              ├─► hand over: a continuous backup waits for a node's runner
 //!                                              └─► the node is silent: another one claims it under a new epoch
 //! ```
@@ -26,7 +26,7 @@ const BEAT: Duration = Duration::from_millis(500);
 const IDLE_BEATS: u32 = 5;
 /// The number of pauses after which all nodes are reminded that there are jobs.
 const REMINDER: u32 = 40;
-/// Jobs that have ended without a client, and are still shown.
+/// Maximum number of jobs that ended without a client and are still shown.
 const MOST_ENDED: usize = 20;
 
 /// One node's ownership of a job.
@@ -72,7 +72,7 @@ pub(crate) struct Job {
     pub client: Client,
     pub runtime: Runtime,
     pub tenure: Tenure,
-    /// A client waits for it. If its statement is dropped, the job is cancelled.
+    /// Whether a client waits for the job. If its statement is dropped, the job is cancelled.
     is_attended: AtomicBool,
     /// The locks are held for one change.
     pulse: Mutex<Pulse>,
@@ -122,7 +122,7 @@ impl Job {
         change(&mut self.pulse.lock());
     }
 
-    /// Shows the job as retrying whenever this store makes it wait.
+    /// Shows the job as retrying whenever a request to this store waits for a retry.
     pub(super) fn watch(&self, archive: &Archive) {
         *self.trouble.lock() = archive.trouble();
     }
@@ -144,7 +144,7 @@ impl Job {
         std::mem::take(&mut self.notices.lock())
     }
 
-    /// Shows and logs the trouble of an attempt that no client waits for; each only once while it lasts.
+    /// Shows and logs the problems of an attempt that no client waits for, each only once while it lasts.
     pub(crate) fn attempted(&self, error: Option<Error>) {
         let warning = self.take_notices().pop().map(|notice| notice.message);
         let trouble = error.map(|error| error.message().to_owned()).or(warning);
@@ -204,7 +204,7 @@ impl Job {
         self.tenure.end(txn, self.outcome(None)).await
     }
 
-    /// Ends the job, if it is still ours. One whose node is stopping is left for the others.
+    /// Ends the job, if it is still ours. If this node is stopping, the job is left for the other nodes.
     pub(crate) async fn end(&self, error: Option<&Error>, is_stopping: bool) {
         self.is_attended.store(false, Ordering::Relaxed);
         if !is_stopping {
@@ -212,7 +212,7 @@ impl Job {
         }
     }
 
-    /// Leaves a continuous backup to the runners, in the place of the jobs that `replaces` names.
+    /// Hands a continuous backup over to the runners, replacing the jobs that `replaces` selects.
     pub(crate) async fn hand_over(&self, replaces: fn(&StoredJob, &StoredJob) -> bool) -> Result<()> {
         let tenure = self.tenure;
         retry(&self.client, |txn| {

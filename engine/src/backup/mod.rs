@@ -1,4 +1,4 @@
-//! Backups: the places that keep them, and the options of [`Database::backup`](crate::Database::backup) and
+//! Backups: the stores that keep them, and the options of [`Database::backup`](crate::Database::backup) and
 //! [`Database::restore`](crate::Database::restore).
 //!
 //! ```
@@ -24,16 +24,17 @@
 //!
 //! | files | job |
 //! |---|---|
-//! | `objects`, `directory`, `s3`, `relay` | the kinds of stores |
-//! | `seal`, `archive`, `manifest`, `chain` | the format: envelope, header, contents, names |
-//! | `take`, `series` | one base or layer; the next one that is due |
-//! | `read` | the state that a restore loads |
-//! | `inspect` | list, verify, expire |
-//! | `job` | durable jobs |
-//! | `options` | the public types, and the SQL that they stand for |
+//! | `statement/` | BACKUP, RESTORE and their jobs, run in sessions |
+//! | `store/` | the kinds of stores: a directory, S3, a client's directory |
+//! | `format/` | the stored form: envelope, header, manifests, pieces |
+//! | `take.rs`, `series.rs` | writes one base or layer; decides which is due next |
+//! | `read.rs` | the state that a restore loads |
+//! | `inspect.rs` | list, verify, expire |
+//! | `job.rs` | durable jobs |
+//! | `options.rs` | the public types, and the SQL that they stand for |
 //!
 //! Invariant: an object never changes, and a manifest is written after all its pieces.
-//! Invariant: nothing in here knows a session.
+//! Invariant: only `statement/` knows sessions.
 
 mod format;
 pub(crate) mod inspect;

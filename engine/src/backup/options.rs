@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-/// A place for backups: a directory, or `s3://bucket/prefix` with the feature `s3`.
+/// A location for backups: a directory, or `s3://bucket/prefix` with the feature `s3`.
 #[derive(Clone, Debug)]
 pub struct Store(StoreSpec);
 
@@ -41,7 +41,7 @@ impl Store {
         Store(StoreSpec { region: Some(region.into()), ..self.0 })
     }
 
-    /// The authorities that may certify the service, as PEM, in the place of the system's.
+    /// The authorities that may certify the service, as PEM, instead of the system's.
     #[must_use]
     pub fn certificate(self, pem: impl Into<String>) -> Store {
         Store(StoreSpec { certificate: Some(pem.into()), ..self.0 })
@@ -60,7 +60,7 @@ impl Store {
         Store(StoreSpec { credentials: Some(Credentials::Instance(service)), ..self.0 })
     }
 
-    /// Declares that all nodes see the same directory, so that any of them may go on with a job.
+    /// Declares that all nodes see the same directory, so that any of them may continue a job.
     #[must_use]
     pub fn shared(self) -> Store {
         Store(StoreSpec { shared: true, ..self.0 })
@@ -69,24 +69,26 @@ impl Store {
     /// The intervals that can be restored, the oldest first. It needs no key.
     ///
     /// # Errors
-    /// The place is no store, or cannot be read.
+    /// The location is not a store, or cannot be read.
     #[crate::boxed]
     pub async fn list(&self) -> Result<Vec<Window>> {
         inspect::list(&*self.open(Access::Names).await?).await
     }
 
-    /// Reads all objects and checks their checksums and their chain. `progress` is told the bytes done, and of how many.
+    /// Reads all objects and checks their checksums and their chain. `progress` is called with the bytes done and the
+    /// total.
     ///
     /// # Errors
-    /// The place is no store or cannot be read, or the key is wrong. Damage is no error: see [`Verification::problems`].
+    /// The location is not a store or cannot be read, or the key is wrong. Damage is not an error: see
+    /// [`Verification::problems`].
     pub async fn verify(&self, progress: impl Fn(u64, u64) + Sync) -> Result<Verification> {
         inspect::verify(&self.open(Access::Read).await?, &progress).await
     }
 
-    /// Deletes all that is not needed to restore the last `keep`, nor the newest backup. It needs no key.
+    /// Deletes everything that is needed neither to restore the last `keep` nor for the newest backup. It needs no key.
     ///
     /// # Errors
-    /// The place is no store, or refuses.
+    /// The location is not a store, or refuses a request.
     pub async fn expire(&self, keep: Duration) -> Result<Expiry> {
         inspect::expire(&*self.open(Access::Names).await?, keep).await
     }
@@ -152,7 +154,7 @@ fn identifier(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
-/// The choices of a backup. By default it is of the whole cluster, and incremental if it can be.
+/// The options of a backup. By default it covers the whole cluster, and is incremental if possible.
 #[derive(Clone, Debug, Default)]
 pub struct BackupOptions {
     database: Option<String>,
@@ -176,13 +178,14 @@ impl BackupOptions {
         BackupOptions { full: true, ..self }
     }
 
-    /// The state of the past, as AS OF SYSTEM TIME takes it: `-10s`, a time or an ID.
+    /// Backs up a past state, given as for AS OF SYSTEM TIME: `-10s`, a time or an ID.
     #[must_use]
     pub fn as_of(self, moment: impl ToString) -> BackupOptions {
         BackupOptions { as_of: Some(moment.to_string()), ..self }
     }
 
-    /// Goes on in the background after the first backup, also after a restart, and keeps the last `keep`, or else everything.
+    /// Continues in the background after the first backup, also across restarts. Keeps the last `keep`, or else
+    /// everything.
     #[must_use]
     pub fn every(self, pause: Duration, keep: Option<Duration>) -> BackupOptions {
         BackupOptions { every: Some(pause), keep, ..self }
@@ -214,7 +217,7 @@ impl BackupOptions {
     }
 }
 
-/// The choices of a restore. By default it brings the newest state of the whole cluster into an empty one.
+/// The options of a restore. By default it brings the newest state of the whole cluster into an empty one.
 #[derive(Clone, Debug, Default)]
 pub struct RestoreOptions {
     database: Option<String>,
@@ -231,7 +234,7 @@ impl RestoreOptions {
         RestoreOptions { database: Some(name.into()), table: None, ..self }
     }
 
-    /// Only this table, named as in SQL: `[[database.]schema.]table`. It comes into the database of the handle.
+    /// Only this table, named as in SQL: `[[database.]schema.]table`. It is restored into the database of the handle.
     #[must_use]
     pub fn table(self, name: impl Into<String>) -> RestoreOptions {
         RestoreOptions { table: Some(name.into()), database: None, ..self }
@@ -243,7 +246,7 @@ impl RestoreOptions {
         RestoreOptions { rename: Some(name.into()), ..self }
     }
 
-    /// An earlier state, as AS OF SYSTEM TIME takes it: `-10s`, a time or an ID.
+    /// Restores an earlier state, given as for AS OF SYSTEM TIME: `-10s`, a time or an ID.
     #[must_use]
     pub fn as_of(self, moment: impl ToString) -> RestoreOptions {
         RestoreOptions { as_of: Some(moment.to_string()), ..self }
@@ -274,25 +277,25 @@ impl RestoreOptions {
     }
 }
 
-/// A backup that is complete.
+/// The result of a completed backup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct BackupReport {
-    /// Whether it stands by itself; an incremental one needs those before it.
+    /// Whether it is a full backup; an incremental one needs those before it.
     pub is_full: bool,
-    /// The transaction ID of the state that it has.
+    /// The transaction ID of the state that was backed up.
     pub id: u64,
     /// The time of that state.
     pub time: SystemTime,
     /// The rows, or versions of rows, that were written.
     pub rows: u64,
-    /// Their size in the store.
+    /// The bytes written to the store.
     pub bytes: u64,
-    /// The job that goes on, for `CANCEL JOB`.
+    /// The job that continues the backup, for `CANCEL JOB`.
     pub job: Option<u64>,
 }
 
-/// A restore that is complete.
+/// The result of a completed restore.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct RestoreReport {
@@ -300,15 +303,15 @@ pub struct RestoreReport {
     pub id: u64,
     /// The tables and materialized views that were filled.
     pub tables: u64,
-    /// The rows that these have.
+    /// The rows that were restored.
     pub rows: u64,
 }
 
-/// A full backup with the layers that go on from it. Every ID and time between its ends can be restored.
+/// A full backup with the layers that follow it. Every ID and time between its ends can be restored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Window {
-    /// The cluster that wrote it; for one database, followed by the OID and name of that.
+    /// The cluster that wrote it; for a backup of one database, followed by that database's OID and name.
     pub source: String,
     /// The ID of the full backup.
     pub first_id: u64,
@@ -320,7 +323,7 @@ pub struct Window {
     pub last_time: SystemTime,
     /// The number of incremental backups.
     pub layers: u64,
-    /// The size of all of them in the store.
+    /// The bytes of the full and incremental backups in the store.
     pub bytes: u64,
 }
 
@@ -330,11 +333,11 @@ pub struct Window {
 pub struct Verification {
     /// The full and incremental backups that were read.
     pub manifests: u64,
-    /// Their objects with rows.
+    /// The objects with rows that were read.
     pub pieces: u64,
-    /// The versions of rows in these.
+    /// The versions of rows in those objects.
     pub rows: u64,
-    /// Their size in the store.
+    /// The bytes that were read.
     pub bytes: u64,
     /// A sentence for each object that is missing or damaged.
     pub problems: Vec<String>,
@@ -346,8 +349,8 @@ pub struct Verification {
 pub struct Expiry {
     /// The full and incremental backups that were deleted.
     pub manifests: u64,
-    /// Their objects with rows.
+    /// The objects with rows that were deleted.
     pub pieces: u64,
-    /// Their size in the store.
+    /// The bytes that were freed in the store.
     pub bytes: u64,
 }

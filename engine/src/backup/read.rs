@@ -20,22 +20,22 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use tokio_util::task::AbortOnDropHandle;
 
-/// Manifests that are read at once, and pieces that are read ahead.
+/// The number of manifests that are read concurrently, and of pieces that are read ahead.
 pub(super) const MANIFESTS_AHEAD: usize = 8;
 const PIECES_AHEAD: usize = 2;
-/// Intervals that an error lists.
+/// Maximum number of intervals that an error lists.
 const MOST_LISTED: usize = 5;
 
-/// One moment of a cluster.
+/// The state of a cluster at one moment.
 pub(crate) struct State<'a> {
     pub id: u64,
     /// In microseconds since 1970, if it is known.
     pub time: Option<u64>,
-    /// The greatest ID of the backups that it is from.
+    /// The greatest ID of the backups that the state comes from.
     pub newest_id: u64,
     pub image: Image,
     pub settings: Vec<(String, String)>,
-    /// The series that a cluster which is restored from a store goes on with there.
+    /// The series that a cluster restored from this store continues there.
     pub series: Option<Newest>,
     pub rows: Box<dyn RowSource + 'a>,
 }
@@ -62,7 +62,7 @@ pub(crate) async fn from_history(job: &Job, id: TxnId, time: Option<u64>) -> Res
 struct History<'a> {
     job: &'a Job,
     txn: Transaction,
-    /// The next one last.
+    /// The remaining spans, with the next one last.
     spans: Vec<Span>,
 }
 
@@ -98,7 +98,7 @@ pub(crate) struct Wanted<'a> {
     pub moment: Option<Moment>,
 }
 
-/// The state in a store.
+/// Opens the wanted state in a store.
 #[crate::boxed]
 pub(crate) async fn from_store<'a>(job: &'a Job, archive: Arc<Archive>, wanted: Wanted<'a>) -> Result<State<'a>> {
     job.watch(&archive);
@@ -155,7 +155,7 @@ fn resolve(link: Link, marks: &[(u64, u64)], moment: Option<Moment>) -> (u64, Op
     }
 }
 
-/// The link of a series that has a moment; a complete one if there is any, and a base before a layer.
+/// The link of a series that covers a moment; a complete one if there is any, and a base before a layer.
 fn find(chain: &Chain, moment: Option<Moment>) -> Option<Link> {
     let Some(moment) = moment else { return chain.tip() };
     let has = |link: &&Link| match moment {
@@ -280,7 +280,7 @@ struct Pieces<'a> {
     pieces: VecDeque<Piece>,
     reading: VecDeque<AbortOnDropHandle<Result<Versions>>>,
     indexes: BTreeSet<IndexKey>,
-    /// The key and ID of the last version that was given out. Older versions of the key follow it, and are passed over.
+    /// The key and ID of the last version returned. Older versions of the key follow it, and are skipped.
     last: (Bytes, u64),
     total: usize,
 }

@@ -3,11 +3,12 @@
 //! ```text
 //!   choose the end ─► hold the beginning, note the mark ─► pieces ─► manifest ─► note the newest restorable ID
 //! ```
-//! Beside its layers, a continuous backup replaces many small layers by one, takes a new base when the layers outweigh the old
-//! one, and expires. Its hold trails at the beginning of the small layers.
+//! Besides adding layers, a continuous backup replaces many small layers by one, takes a new base when the layers
+//! outweigh the old one, and expires old backups. Its hold stays at the beginning of the small layers.
 //!
 //! Invariant: a layer is read only under a hold at or below its beginning.
-//! Invariant: a layer goes on only from a manifest whose mark this cluster has noted, never from that of a copy of the cluster.
+//! Invariant: a layer follows only a manifest whose mark this cluster has noted, never one written by a copy of the
+//! cluster.
 
 use super::format::archive::Archive;
 use super::format::chain::{Chain, Link, are_related, source_name, successor_of, writer_of};
@@ -37,18 +38,19 @@ use tokio::sync::Notify;
 
 /// The age of the ID at which a backup ends, so that few writers have to draw a new one.
 const SETTLING: Duration = Duration::from_millis(20);
-/// Looks at the frontier before the read itself waits for undecided writers.
+/// How often the frontier is checked before the read itself waits for undecided writers.
 const LOOKS: usize = 10;
-/// An idle cluster writes an empty layer this often, so that the store shows how far it reaches; and twice in a retention.
+/// An idle cluster writes an empty layer this often, and at least twice per retention, so that the store shows how far
+/// it reaches.
 const IDLE_LAYERS: Duration = Duration::from_secs(60);
-/// Small layers are replaced by one when they are so many, or span so many microseconds.
+/// Small layers are replaced by one when there are this many, or when they span this many microseconds.
 const MOST_SMALL: usize = 120;
 const SMALL_TIME: u64 = 3_600_000_000;
-/// Layers of fewer bytes never call for a new base.
+/// Layers with fewer bytes than this never trigger a new base.
 const LEAST_WEIGHT: u64 = 64 << 20;
-/// How often a continuous backup looks whether the objects that it builds on are still there.
+/// How often a continuous backup checks that the objects that it builds on still exist.
 const AUDITS: Duration = Duration::from_secs(600);
-/// Marks of unfinished attempts that are remembered, and stores whose series are.
+/// Maximum number of remembered marks of unfinished attempts, and of stores whose series are remembered.
 const MOST_MARKS: usize = 32;
 const MOST_SERIES: usize = 64;
 
@@ -69,7 +71,7 @@ pub(crate) struct Series<'a> {
     archive: &'a Arc<Archive>,
     work: &'a BackupWork,
     cluster: &'a Weak<dyn ClusterInfo>,
-    /// When the way to the newest backup was last found whole.
+    /// When the path to the newest backup was last found complete.
     audited: Mutex<Option<Instant>>,
 }
 
@@ -84,7 +86,7 @@ impl<'a> Series<'a> {
         Series { job, archive, work, cluster, audited: Mutex::default() }
     }
 
-    /// Adds a layer if its history is still there, and else a base.
+    /// Adds a layer if its history is still available, and else a base.
     #[crate::boxed]
     pub(crate) async fn back_up(&self, full: bool, even_empty: bool) -> Result<Taken> {
         loop {
@@ -94,7 +96,7 @@ impl<'a> Series<'a> {
         }
     }
 
-    /// `None` if another job has gone on meanwhile, and has let go of the history that this one began at.
+    /// Tries one backup; `None` if another job has advanced meanwhile and released the history that this one began at.
     #[crate::boxed]
     async fn attempt(&self, full: bool, even_empty: bool) -> Result<Option<Taken>> {
         self.archive.confirm().await?;
@@ -123,7 +125,7 @@ impl<'a> Series<'a> {
         }
         if let Some(tip) = tip.filter(|tip| !full && (upto == tip.upto || upto < tip.upto && self.work.as_of.is_none()))
         {
-            // It may replace a job, whose hold goes then.
+            // This job may replace another, whose hold is then released.
             if self.work.every.is_some() {
                 let tenure = self.job.tenure;
                 retry(&self.job.client, |txn| Box::pin(hold_from(txn, tenure, TxnId(tip.upto), false))).await?;
@@ -156,7 +158,8 @@ impl<'a> Series<'a> {
         self.add(&series, base, true).await.map(Some)
     }
 
-    /// The newest backup, unless it can no longer be restored. A base at `upto` takes its place then, and must be newer.
+    /// The newest backup, unless it can no longer be restored. In that case a base at `upto` replaces it, and must be
+    /// newer.
     async fn audited(&self, series: &Newest, chain: &Chain, tip: Link, upto: u64) -> Result<Option<Link>> {
         let now = self.job.runtime.now();
         if self.audited.lock().is_some_and(|at| now.saturating_duration_since(at) < AUDITS) {
@@ -195,7 +198,7 @@ impl<'a> Series<'a> {
         Ok((series, chain))
     }
 
-    /// Reads or makes the row of the series. One with the writer `given_up` is replaced.
+    /// Reads or creates the row of the series. A row whose writer is `given_up` is replaced.
     async fn series(&self, given_up: Option<u64>) -> Result<Newest> {
         let (store_id, store, database) = (self.archive.id, self.work.store.name.clone(), self.work.database);
         let random = self.job.runtime.random_u64();
@@ -299,7 +302,7 @@ impl<'a> Series<'a> {
         Taking { job: self.job, archive: self.archive, source, database: self.work.database, cluster: self.cluster }
     }
 
-    /// Adds a layer after each pause, and tends the series meanwhile. Failures are shown and tried again.
+    /// Adds a layer after each pause, and maintains the series meanwhile. Failures are shown and retried.
     pub(crate) async fn continue_every(&self, every: Duration) -> Infallible {
         let (runtime, added) = (&self.job.runtime, Notify::new());
         let layers = async {
@@ -373,7 +376,7 @@ async fn database_name(txn: &mut Transaction, id: u32) -> Result<String> {
     }
 }
 
-/// Makes sure of the history from an ID on. A hold below it stays there, unless it is `moved`.
+/// Holds the history from an ID on. An existing hold below that ID stays where it is, unless `moved` is set.
 async fn hold_from(txn: &mut Transaction, tenure: Tenure, from: TxnId, moved: bool) -> Result<()> {
     tenure.fence(txn).await?;
     let held = holds::get(txn, &tenure.hold()).await?.filter(|hold| !hold.lost && hold.id <= from);
@@ -389,7 +392,8 @@ async fn announce(txn: &mut Transaction, tenure: Tenure, suffix: Vec<u8>, link: 
     let Some(mut series) = records::get::<Newest>(txn, &suffix).await? else {
         return Err(TxnError::Retry(quorate_txn::RetryReason::ReadConflict).into());
     };
-    // The first mark is that of the newest backup. The others go by their last use, since jobs beside this one may rely on them.
+    // The first mark is that of the newest backup. The others are ordered by last use, since concurrent jobs may rely
+    // on them.
     for mark in [link.mark].into_iter().chain((!link.is_base()).then_some(link.parent)) {
         if series.marks.first() != Some(&mark) {
             series.marks.retain(|known| *known != mark);
@@ -401,7 +405,8 @@ async fn announce(txn: &mut Transaction, tenure: Tenure, suffix: Vec<u8>, link: 
     Ok(())
 }
 
-/// Notes that the store reaches up to `link`. The `announced` mark of an empty layer goes, so that it displaces no other.
+/// Notes that the store reaches up to `link`. Drops the `announced` mark of an empty layer, so that it displaces no
+/// other.
 async fn record(txn: &mut Transaction, series: Newest, link: Link, announced: u64) -> Result<()> {
     let stored = records::get::<Newest>(txn, &series.suffix()).await?;
     let Some(mut known) = stored.filter(|known| known.writer == series.writer && known.id <= link.upto) else {

@@ -25,10 +25,10 @@ use std::time::Duration;
 
 /// The precision with which a time is turned into an ID.
 pub(super) const MARK_SPACING: Duration = Duration::from_millis(100);
-/// Bounds the way from an object up to its database.
+/// Maximum number of parents between an object and its database.
 const MOST_ANCESTORS: usize = 8;
 
-/// Tells which rows of the catalog, and which tables, belong into a backup.
+/// Decides which rows of the catalog, and which tables, belong in a backup.
 #[derive(Default)]
 struct Contents {
     database: Option<u32>,
@@ -83,7 +83,7 @@ impl Contents {
     }
 }
 
-/// The place and the scope of one base or layer.
+/// The destination and the scope of one base or layer.
 pub(super) struct Taking<'a> {
     pub job: &'a Job,
     pub archive: &'a Arc<Archive>,

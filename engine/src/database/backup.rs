@@ -10,12 +10,12 @@ impl Database {
     /// See [`crate::backup`] for an example.
     ///
     /// # Errors
-    /// The store is full (53100) or refuses (58030), or the key is not its own (22023). Earlier backups are unharmed.
+    /// The store is full (53100) or refuses (58030), or the key is wrong (22023). Earlier backups are unharmed.
     pub async fn backup(&self, to: impl Into<Store>) -> Result<BackupReport> {
         self.backup_with(to, &BackupOptions::default()).await
     }
 
-    /// As [`Database::backup`], of one database, of the past, or continuously.
+    /// Like [`Database::backup`], with options: one database, a past state, or continuous.
     ///
     /// # Errors
     /// As [`Database::backup`].
@@ -35,7 +35,7 @@ impl Database {
         self.restore_with(from, &RestoreOptions::default()).await
     }
 
-    /// As [`Database::restore`], of one database or table, of an earlier moment, or under another name.
+    /// Like [`Database::restore`], with options: one database or table, an earlier moment, or another name.
     ///
     /// # Errors
     /// As [`Database::restore`]; the name is taken (42P04, 42P07), or the store does not have that moment (42704).

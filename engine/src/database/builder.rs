@@ -1,4 +1,4 @@
-//! How a database is opened.
+//! The builder that opens a database.
 
 use super::handle::Database;
 use crate::error::Result;
@@ -6,7 +6,7 @@ use crate::node::{Node, NodeOptions};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Choices for opening a [`Database`]; begun by [`Database::builder`].
+/// Options for opening a [`Database`]; created by [`Database::builder`].
 #[derive(Clone, Debug)]
 pub struct Builder {
     directory: Option<PathBuf>,
@@ -42,7 +42,7 @@ impl Builder {
         Builder { directory: Some(path.into()), ..self }
     }
 
-    /// Bytes of memory for what was read from the disk.
+    /// Bytes of memory for caching data read from the disk.
     #[must_use]
     pub fn cache_bytes(self, bytes: u64) -> Builder {
         Builder { cache_bytes: Some(bytes), ..self }
@@ -55,7 +55,7 @@ impl Builder {
         Builder { retention: Some(retention), ..self }
     }
 
-    /// Bytes of memory for what open transactions have written; 2 GiB by default. A million small rows take about 200 MB,
+    /// Bytes of memory for the writes of open transactions; 2 GiB by default. A million small rows take about 200 MB,
     /// and without a directory 600 MB.
     #[must_use]
     pub fn txn_memory(self, bytes: u64) -> Builder {

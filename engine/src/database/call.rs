@@ -1,4 +1,5 @@
-//! One call on a line, and the methods that [`Database`], [`Transaction`] and [`Session`] share.
+//! One call on a line (a session with its prepared statements), and the methods that [`Database`], [`Transaction`] and
+//! [`Session`] share.
 //!
 //! [`Database`]: super::Database
 //! [`Transaction`]: super::Transaction
@@ -16,10 +17,10 @@ use std::pin::pin;
 use std::sync::Arc;
 use tokio::sync::MutexGuard;
 
-/// The use of a line.
+/// One use of a line.
 pub(super) struct Call {
     pub(super) line: Arc<Line>,
-    /// Where the line goes when the call has ended, if it came from a pool.
+    /// The pool to which the line returns after the call, if it came from one.
     pub(super) home: Option<Arc<Pool>>,
     /// Whether it belongs to a transaction, outside of which it must not run.
     pub(super) in_transaction: bool,
@@ -72,7 +73,7 @@ impl Call {
         }
     }
 
-    /// The line is not needed any more.
+    /// Ends the call, and returns a pooled line to its pool.
     pub(super) fn end(self) {
         if let Some(pool) = self.home {
             pool.give_back(self.line);
@@ -80,7 +81,7 @@ impl Call {
     }
 }
 
-/// A transaction that COMMIT or ROLLBACK ended as a text: what follows would be no part of it.
+/// The error for a call after an SQL COMMIT or ROLLBACK has ended the transaction: the call would run outside of it.
 pub(super) fn ended() -> Error {
     Error::new(SqlState::NO_ACTIVE_SQL_TRANSACTION, "the transaction was ended by a statement of its own")
         .with_hint("Begin another one.")
@@ -91,7 +92,7 @@ fn begins_block(sql: &str) -> bool {
     word.eq_ignore_ascii_case("begin") || word.eq_ignore_ascii_case("start")
 }
 
-/// Statements that change their session have no meaning on a line that the next call may not get.
+/// Refuses statements that change their session on a pooled line, since the next call may get another line.
 fn check_pooled(inner: &Inner, outcome: Result<Outcome>) -> Result<Outcome> {
     if outcome.is_ok() && inner.status() != TransactionStatus::Idle {
         return Err(open_block());
@@ -131,7 +132,7 @@ pub(super) fn decode_opt<T: FromRow>(mut outcome: Outcome) -> Result<Option<T>> 
     T::from_row(Row::new(columns, values, outcome.context), &map).map(Some)
 }
 
-/// A row that must be there is not.
+/// The error for a query that returned no row where one is required.
 pub(super) fn no_row() -> Error {
     Error::of_kind(ErrorKind::NoRows, "the query returned no rows")
 }
@@ -144,7 +145,7 @@ fn no_rows_at_all() -> Error {
 macro_rules! statement_methods {
     ($type:ident) => {
         impl $type {
-            /// Runs a statement and returns how many rows it changed; rows that it returns are let go of.
+            /// Runs a statement and returns how many rows it changed; rows that it returns are discarded.
             ///
             /// # Errors
             /// The statement failed, or its parameters do not fit.
@@ -198,11 +199,12 @@ macro_rules! statement_methods {
                 self.call().await?.batch(sql).await
             }
 
-            /// Parses and analyses a statement: tells its parameters and columns, and finds its errors early. Running a
-            /// text many times is as fast: texts are prepared once per session by themselves.
+            /// Parses and analyses a statement, to learn its parameters and columns and to find its errors early.
+            /// Running the plain text many times is just as fast, since each session prepares a text once
+            /// automatically.
             ///
             /// # Errors
-            /// The text is wrong.
+            /// The statement is invalid.
             pub async fn prepare(&self, sql: &str) -> Result<Statement> {
                 let call = self.call().await?;
                 let numbered = super::named::Numbered::of(sql);
@@ -215,7 +217,7 @@ macro_rules! statement_methods {
             /// number of rows. It is not run again after a conflict, since the data can be read only once.
             ///
             /// # Errors
-            /// The text is no such COPY, `data` cannot be read, or a line is refused
+            /// The text is not such a COPY, `data` cannot be read, or a line is refused
             /// ([`Error::context`](crate::Error::context) names it). No row is kept then.
             pub async fn copy_in(&self, sql: &str, data: impl tokio::io::AsyncRead) -> Result<u64> {
                 self.call().await?.copy_in(sql, data).await
@@ -225,7 +227,7 @@ macro_rules! statement_methods {
             /// the number of rows.
             ///
             /// # Errors
-            /// The text is no such COPY, its query failed, or `out` cannot be written.
+            /// The text is not such a COPY, its query failed, or `out` cannot be written.
             pub async fn copy_out(&self, sql: &str, out: impl tokio::io::AsyncWrite) -> Result<u64> {
                 self.call().await?.copy_out(sql, out).await
             }

@@ -12,10 +12,10 @@ const CHANGES: &str = "SELECT commit_id, time, schema_name, table_name, op, key,
 const WAIT: &str = "SELECT quorate.wait_for_changes($1)";
 const LOOK: &str = "SELECT quorate.wait_for_changes($1, '0')";
 const ADVANCE: &str = "SELECT quorate.advance_cursor($1, $2)";
-/// How often a cursor follows commits that hold nothing for its reader, so that quiet tables keep no history.
+/// How often a cursor advances over commits that hold nothing for its reader, so that quiet tables keep no history.
 const FOLLOW: Duration = Duration::from_secs(10);
 
-/// The place at which a feed begins. A `&str` converts to a name, a `u64` to an ID.
+/// The position at which a feed begins. A `&str` converts to a name, a `u64` to an ID.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Cursor {
@@ -49,9 +49,9 @@ impl From<u64> for Cursor {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Commit {
-    /// Its commit ID: `AS OF SYSTEM TIME` this ID shows the state right after it.
+    /// The commit ID: `AS OF SYSTEM TIME` this ID shows the state right after the commit.
     pub id: u64,
-    /// When it drew that ID, by the clock of the oracle, if that is remembered.
+    /// The time at which the ID was allocated, by the oracle's clock, if that is still known.
     pub time: Option<SystemTime>,
     /// Changes of definitions first, then those of rows; one for each row, however often the transaction wrote it.
     pub changes: Vec<Change>,
@@ -100,7 +100,7 @@ pub enum ChangeOp {
 pub struct Changes {
     db: Database,
     name: Option<String>,
-    /// Every commit up to it has been returned.
+    /// Every commit up to this ID has been returned.
     position: u64,
     /// Whether a commit was returned since the last acknowledgement.
     is_pending: bool,
@@ -109,7 +109,7 @@ pub struct Changes {
     reading: Option<Reading>,
 }
 
-/// An interval under way.
+/// An interval that is being read.
 #[derive(Debug)]
 struct Reading {
     rows: Rows<Row>,
@@ -177,7 +177,7 @@ impl Changes {
     /// Waits for the next transaction. After an error, or when the future is dropped, the next call goes on without a gap.
     ///
     /// # Errors
-    /// 72000 if the history at the position is no longer kept; those of any query.
+    /// 72000 if the history at the position is no longer kept; any error of a query.
     pub async fn next(&mut self) -> Result<Commit> {
         loop {
             if let Some(commit) = self.poll(WAIT).await? {
@@ -194,7 +194,7 @@ impl Changes {
         self.poll(LOOK).await
     }
 
-    /// The ID up to which all transactions have been returned; [`Cursor::After`] it goes on from here.
+    /// The ID up to which all transactions have been returned; [`Cursor::After`] with it continues from here.
     #[must_use]
     pub fn position(&self) -> u64 {
         self.position
@@ -203,7 +203,7 @@ impl Changes {
     /// Moves the named cursor to [`Changes::position`]: the transactions returned so far are handled. It costs one commit.
     ///
     /// # Errors
-    /// 55000 if the feed has no named cursor; those of `quorate.advance_cursor`.
+    /// 55000 if the feed has no named cursor; any error of `quorate.advance_cursor`.
     pub async fn acknowledge(&mut self) -> Result<()> {
         let Some(name) = &self.name else {
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "this feed has no named cursor"));
@@ -214,7 +214,7 @@ impl Changes {
         Ok(())
     }
 
-    /// The next commit of the interval under way, or else of a new one, whose end `wait` gives.
+    /// The next commit of the current interval, or else of a new one, whose end the query `wait` returns.
     async fn poll(&mut self, wait: &'static str) -> Result<Option<Commit>> {
         if let Some(commit) = self.read().await? {
             return Ok(Some(commit));

@@ -6,7 +6,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::session::ColumnDesc;
 use smallvec::SmallVec;
 
-/// Where the columns of a type are in a result: found once per result, used for each of its rows.
+/// The positions of a type's columns in a result: found once per result, used for each of its rows.
 #[derive(Clone, Debug, Default)]
 pub struct ColumnMap(SmallVec<[usize; 8]>);
 
@@ -20,7 +20,7 @@ impl ColumnMap {
         names.iter().map(find).collect::<Result<_>>().map(ColumnMap)
     }
 
-    /// Takes the columns as they come; there must be `count`.
+    /// Takes the columns in order; there must be `count`.
     ///
     /// # Errors
     /// [`ErrorKind::Decode`] if there are more or fewer.

@@ -15,7 +15,8 @@ pub trait FromValue: Sized {
     /// The Rust value, or `None` if the SQL value is not one of this type.
     fn from_value(value: Value) -> Option<Self>;
 
-    /// As [`FromValue::from_value`], given what the text of the value depends on: its column's type and the session's settings.
+    /// Like [`FromValue::from_value`], with the column's type and the session's settings, which determine the value's
+    /// text.
     #[doc(hidden)]
     fn from_column(value: Value, _ty: &Type, _context: Option<&TypeContext>) -> Option<Self> {
         Self::from_value(value)
@@ -108,7 +109,7 @@ impl FromValue for u8 {
     }
 }
 
-/// The integer that a value is, exactly.
+/// The value as an integer, if it is exactly one.
 fn integer(value: &Value) -> Option<i128> {
     match value {
         Value::Numeric(number) => whole(number),
@@ -217,7 +218,7 @@ impl<T: FromValue> FromValue for Vec<T> {
     }
 }
 
-/// What a value is, for messages.
+/// Describes a value for error messages.
 pub(super) fn describe(null: bool, ty: &Type) -> String {
     if null { "NULL".to_owned() } else { format!("of type {}", ty.sql_name()) }
 }

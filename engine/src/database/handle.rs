@@ -1,4 +1,4 @@
-//! [`Database`]: the front door.
+//! [`Database`]: the entry point of the embedded API.
 
 use super::builder::Builder;
 use super::call::{Call, decode_all, decode_opt, no_row, statement_methods};
@@ -52,7 +52,7 @@ impl Database {
         Database::builder().open().await
     }
 
-    /// Chooses more than [`Database::open`] does.
+    /// A builder with more options than [`Database::open`].
     pub fn builder() -> Builder {
         Builder::default()
     }
@@ -62,8 +62,9 @@ impl Database {
         Database { pool: Arc::new(Pool::new(node, owned, user, database)) }
     }
 
-    /// The same database with the rights of another role, which must exist and have LOGIN. Nothing that runs on the handle can
-    /// switch to a third role, unless this one is allowed to. It ends with the database; closing the handle closes it alone.
+    /// A handle on this database with the rights of another role, which must exist and have LOGIN. Nothing that runs on
+    /// the handle can switch to a third role, unless this one is allowed to. The handle ends with the database; closing
+    /// it closes only itself.
     ///
     /// ```
     /// # #[tokio::main]
@@ -86,7 +87,7 @@ impl Database {
         Database { pool: self.pool.of_role(role.into()) }
     }
 
-    /// Begins a transaction with the default options; see [`Database::transaction`] for one that repeats itself.
+    /// Begins a transaction with the default options; see [`Database::transaction`] for one that retries automatically.
     ///
     /// # Errors
     /// The database is closed or cannot be reached.
@@ -102,7 +103,7 @@ impl Database {
         Transaction::begin(self.call().await?, options, 1).await
     }
 
-    /// A session of its own: its calls share settings and prepared statements.
+    /// Opens a dedicated session, whose calls share settings and prepared statements.
     ///
     /// # Errors
     /// The database is closed or cannot be reached.
@@ -128,7 +129,7 @@ impl Database {
     /// task or file handle is left. The database is closed for all clones; closing twice does nothing.
     ///
     /// # Errors
-    /// The failure that had stopped the database before.
+    /// The failure that had stopped the database earlier, if any.
     pub async fn close(&self) -> Result<()> {
         self.pool.close().await
     }

@@ -24,7 +24,7 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use tokio::sync::{Mutex, MutexGuard};
 
-/// Statements that a line keeps prepared.
+/// Maximum number of statements that a line keeps prepared.
 const KEEP_STATEMENTS: NonZeroUsize = NonZeroUsize::MIN.saturating_add(255);
 /// Notices of batches that a session keeps until they are asked for; older ones are dropped.
 const KEEP_NOTICES: usize = 10_000;
@@ -44,12 +44,12 @@ pub(super) struct Inner {
     statements: LruCache<Arc<str>, Known, RandomState>,
     /// Texts with named parameters.
     numbered: LruCache<String, Arc<Numbered>, RandomState>,
-    /// What batches took out of the session.
+    /// The notices that batches have taken from the session.
     notices: Vec<Notice>,
     busy: bool,
-    /// Whether something outlives its transaction that the next user of a pooled line must not see.
+    /// Whether the session has state that outlives its transaction, which the next user of a pooled line must not see.
     touched: bool,
-    /// Why the transaction block cannot commit, or was rolled back; none while it can.
+    /// The reason why the transaction block cannot commit, or was rolled back; `None` while it can commit.
     failure: Option<Box<Failure>>,
 }
 
@@ -66,7 +66,7 @@ impl Known {
     }
 }
 
-/// An error that a later COMMIT tells of.
+/// An error that a later COMMIT reports.
 struct Failure {
     sqlstate: Option<SqlState>,
     message: String,
@@ -79,7 +79,7 @@ impl Failure {
         Box::new(Failure { sqlstate: error.sqlstate(), message: error.message().to_owned(), txn_token })
     }
 
-    /// The error again, if it says what to do about the transaction: run it again, or find out how it ended.
+    /// A copy of the error, if it calls for action on the transaction: run it again, or find out how it ended.
     fn decisive(&self) -> Option<Error> {
         let state = self.sqlstate.filter(|state| state.is_retryable() || state.is_ambiguous())?;
         let error = Error::new(state, self.message.clone());
@@ -132,23 +132,24 @@ impl Line {
         Ok(inner)
     }
 
-    /// The failure for which the whole transaction should be run again, or its outcome be asked for. Also after a call that
-    /// was cancelled halfway.
+    /// The failure after which the whole transaction should be run again, or its outcome be looked up. Also works after
+    /// a call that was cancelled halfway.
     pub(super) async fn decisive_failure(&self) -> Option<Error> {
         self.inner.lock().await.decisive_failure()
     }
 
-    /// Gives an execution up; its rows are let go of by the next call.
+    /// Abandons an execution; the next call closes it.
     pub(super) fn abandon(&self, execution: Execution) {
         self.abandoned.lock().push(execution);
     }
 
-    /// Cancels what runs.
+    /// A handle that cancels the running statement.
     pub(super) fn cancel_handle(&self) -> CancelHandle {
         self.cancel.clone()
     }
 
-    /// Drops the notices of the last call, and says whether the line is as good as new. It is not while a call uses it.
+    /// Drops the notices of the last call, and returns whether the line is clean enough to reuse. It is not while a
+    /// call uses it.
     pub(super) fn recycle(&self) -> bool {
         let Ok(mut inner) = self.inner.try_lock() else { return false };
         inner.notices();
@@ -179,7 +180,7 @@ impl Inner {
         self.failure.as_ref().and_then(|failure| failure.decisive())
     }
 
-    /// Why the block that has failed cannot commit.
+    /// The reason why the failed block cannot commit.
     pub(super) fn failure(&self) -> Error {
         let aborted = failed_transaction();
         match &self.failure {
@@ -190,7 +191,8 @@ impl Inner {
         }
     }
 
-    /// Ends a call. The session alone knows whether its block can commit: a rollback to a savepoint mends it.
+    /// Ends a call. Only the session knows whether its block can commit, since a rollback to a savepoint clears a
+    /// failure.
     fn settle<T>(&mut self, outcome: Result<T>) -> Result<T> {
         self.busy = false;
         match &outcome {
@@ -304,7 +306,7 @@ impl Inner {
         Ok(Outcome { context, columns: execution.columns().cloned(), rows, tag: execution.tag().clone() })
     }
 
-    /// Runs a text with any number of statements; results are let go of.
+    /// Runs a text with any number of statements, and discards their results.
     pub(super) async fn batch(&mut self, sql: &str) -> Result<()> {
         let mut sink = Discard::default();
         self.busy = true;
@@ -320,21 +322,21 @@ impl Inner {
         }
     }
 
-    /// Lets go of an execution.
+    /// Closes an execution.
     pub(super) async fn close(&mut self, execution: Execution) -> Result<()> {
         self.busy = true;
         let closed = self.session.close(execution).await;
         self.settle(closed)
     }
 
-    /// Messages that came up.
+    /// Takes the pending notices.
     pub(super) fn notices(&mut self) -> Vec<Notice> {
         let mut notices = std::mem::take(&mut self.notices);
         notices.append(&mut self.session.notices());
         notices
     }
 
-    /// Takes over what the statements of a text left in their sink.
+    /// Takes over the tags and notices that the statements of a text left in their sink.
     fn absorb(&mut self, mut sink: Discard) {
         for tag in &sink.tags {
             self.note(tag);

@@ -5,22 +5,22 @@
 //!     │ begin, transaction            ▲
 //!     ├──► Transaction ───────────────┤      a line of its own until commit
 //!     ├──► Session ───────────────────┘      a line of its own, for SET and temporary state
-//!     └──► Rows ──────────────────────┘      keeps its line until the last row, or gives the query up when dropped
+//!     └──► Rows ──────────────────────┘      keeps its line until the last row, or cancels the query when dropped
 //!
 //!  parameters   Params (tuples, arrays, slices, ()) ─► Value ─► fitted to the types that the statement wants
 //!  rows         Row, tuples, scalars, #[derive(FromRow)]    columns are looked up once per result
 //! ```
 //!
-//! A line is a session with the statements that it has prepared, by text. Lines are pooled; a call takes one, and gives it
-//! back when it stands outside of a transaction. Point statements run on the caller's task from end to end.
+//! A line is a session with the statements that it has prepared, by text. Lines are pooled; a call takes one, and
+//! returns it when it is outside of a transaction. Point statements run on the caller's task from end to end.
 //!
 //! | files | job |
 //! |---|---|
 //! | `builder`, `node`, `handle`, `session`, `transaction`, `statement` | the handles, and how they are opened |
 //! | `pool`, `line`, `call` | the sessions behind them, and one call on a session |
 //! | `retry`, `nested` | transaction closures: running them again; calls that would wait for their own closure |
-//! | `into_value`, `params`, `named` | Rust values on their way in |
-//! | `rows`, `row`, `from_row`, `from_value` | results on their way out |
+//! | `into_value`, `params`, `named` | Rust values as parameters |
+//! | `rows`, `row`, `from_row`, `from_value` | results as Rust values |
 //! | `changes` | the feed of changes |
 //! | `notifications` | LISTEN as a stream |
 //! | `convert` | types of other crates, both ways |
@@ -29,12 +29,13 @@
 //! **Cancelling.** Dropping the future of a call cancels the statement: a pooled line is thrown away, which rolls back; a
 //! [`Transaction`] can only be rolled back after it.
 //!
-//! **Retries.** [`Database::transaction`] runs its closure again after SQLSTATE 40001, 40P01 and their like; single
-//! statements are run again by the session. Of a commit whose answer is lost it finds out the outcome; one whose outcome
-//! cannot be found out ([`crate::Error::is_ambiguous`], with [`crate::Error::txn_token`]) is never run again, unless [`TxOptions::idempotent`] allows it.
+//! **Retries.** [`Database::transaction`] runs its closure again after SQLSTATE 40001, 40P01 and the like; single
+//! statements are run again by the session. If the answer to a commit is lost, it looks up the outcome. If that cannot
+//! be found out ([`crate::Error::is_ambiguous`], with [`crate::Error::txn_token`]), the closure is not run again,
+//! unless [`TxOptions::idempotent`] allows it.
 //!
 //! Invariant: nothing global; two databases in one process know nothing of each other.
-//! Invariant: a line in the pool stands outside of a transaction, with its settings as they were at its start.
+//! Invariant: a line in the pool is outside of a transaction, with its settings as they were at its start.
 //! Invariant: nothing of an earlier attempt of a transaction closure is left when the next begins.
 
 mod backup;

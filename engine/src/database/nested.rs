@@ -1,12 +1,13 @@
-//! A call inside a transaction closure that waits for a lock of that closure's transaction.
+//! Detects a call inside a transaction closure that waits for a lock of that closure's transaction.
 //!
 //! ```text
 //!   db.transaction(async |tx| {
 //!       tx.execute("UPDATE t ...")      locks the row until the closure returns
 //!       db.execute("UPDATE t ...")      another transaction: waits for the row, so the closure never returns
 //! ```
-//! The deadlock detector sees only one of the two waits; the other is in the program. So the task remembers which closures it
-//! is inside, and a slow call on another line looks at the locks. A timer starts that look, the locks decide.
+//! The deadlock detector sees only one of the two waits; the other is in the program. So the task remembers which
+//! closures it is inside, and a slow call on another line inspects the locks. A timer only starts that check; the locks
+//! decide.
 
 use crate::error::{Error, Result, SqlState};
 use crate::session::{CancelHandle, Gateway};
@@ -20,10 +21,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::futures::TaskLocalFuture;
 
-/// Pause between two looks at the locks.
+/// The pause between two checks of the locks.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
-/// A session among those of all databases of the process.
+/// Identifies a session among those of all databases of the process.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct SessionId {
     incarnation: u64,
@@ -103,7 +104,7 @@ impl Watch {
     }
 }
 
-/// The attempts in the way of `waiter`. The list has the holders of each key, then its queue in order.
+/// The attempts that block `waiter`. The list has the holders of each key, then its queue in order.
 fn blockers(locks: &[&Locked], waiter: Attempt) -> impl Iterator<Item = Attempt> {
     let waits = locks.iter().enumerate().filter(move |(_, lock)| lock.attempt == waiter && !lock.granted);
     waits.flat_map(|(at, wait)| {
@@ -116,7 +117,7 @@ fn blockers(locks: &[&Locked], waiter: Attempt) -> impl Iterator<Item = Attempt>
     })
 }
 
-/// Not 40P01: that would run the closure again, to the same end.
+/// The error for such a call. Not 40P01: that would run the closure again, with the same result.
 fn stuck() -> Error {
     Error::new(SqlState::LOCK_NOT_AVAILABLE, "this call waits for a lock of the transaction whose closure makes it")
         .with_detail(

@@ -9,10 +9,10 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Pause between looks at the ranges.
+/// The pause between two polls of the ranges.
 const REPLICA_POLL: Duration = Duration::from_millis(20);
 
-/// Choices for starting a [`Node`]; begun by [`Node::builder`] or [`Node::in_memory`].
+/// Options for starting a [`Node`]; created by [`Node::builder`] or [`Node::in_memory`].
 #[derive(Clone, Debug)]
 pub struct NodeBuilder {
     options: NodeOptions,
@@ -96,7 +96,7 @@ impl NodeBuilder {
         self
     }
 
-    /// Bytes of memory for what was read from the disk.
+    /// Bytes of memory for caching data read from the disk.
     #[must_use]
     pub fn cache_bytes(mut self, bytes: u64) -> NodeBuilder {
         self.options.cache_bytes = bytes;
@@ -111,7 +111,7 @@ impl NodeBuilder {
         self
     }
 
-    /// Bytes of memory for what open transactions have written; 2 GiB by default. A million small rows take about 200 MB,
+    /// Bytes of memory for the writes of open transactions; 2 GiB by default. A million small rows take about 200 MB,
     /// and without a directory 600 MB.
     #[must_use]
     pub fn txn_memory(mut self, bytes: u64) -> NodeBuilder {

@@ -35,7 +35,7 @@ impl Database {
     /// ```
     ///
     /// # Errors
-    /// Those of a statement.
+    /// Any error of a statement.
     pub async fn listen(&self, channel: &str) -> Result<Notifications> {
         let session = self.session().await?;
         let notifications = Notifications {
@@ -52,7 +52,7 @@ impl Notifications {
     /// Listens on one more channel.
     ///
     /// # Errors
-    /// Those of a statement.
+    /// Any error of a statement.
     pub async fn listen(&self, channel: &str) -> Result<()> {
         self.session.execute(format!("LISTEN {}", quote_ident(channel)).as_str(), ()).await.map(drop)
     }
@@ -60,7 +60,7 @@ impl Notifications {
     /// Stops listening on a channel.
     ///
     /// # Errors
-    /// Those of a statement.
+    /// Any error of a statement.
     pub async fn unlisten(&self, channel: &str) -> Result<()> {
         self.session.execute(format!("UNLISTEN {}", quote_ident(channel)).as_str(), ()).await.map(drop)
     }
@@ -68,7 +68,8 @@ impl Notifications {
     /// Waits for the next notification. A call that is dropped loses none.
     ///
     /// # Errors
-    /// 54000 once more than 16 MiB were waiting, and some were lost; that of a statement once the database is closed.
+    /// 54000 once more than 16 MiB were waiting, and some were lost; the error of a statement once the database is
+    /// closed.
     pub async fn next(&self) -> Result<Notification> {
         loop {
             if let Some(notification) = self.inbox.take()? {
@@ -88,7 +89,7 @@ impl Notifications {
         self.inbox.take()
     }
 
-    /// The same as a stream, which ends after an error.
+    /// The notifications as a stream, which ends after an error.
     pub fn into_stream(self) -> impl Stream<Item = Result<Notification>> + Send {
         futures::stream::unfold(Some(self), |notifications| async {
             let notifications = notifications?;

@@ -94,7 +94,7 @@ pub(super) fn fit(values: &mut [Value], types: &[Type], context: impl Fn() -> Ty
     Ok(())
 }
 
-/// The cases in which nothing is to be done, without a look at tables.
+/// Whether the value already has exactly this type, so that no conversion needs to be looked up.
 fn is_exactly(value: &Value, ty: &Type) -> bool {
     matches!(
         (value, ty),

@@ -1,4 +1,4 @@
-//! The lines of a database, and what they are made from.
+//! The pool of a database's lines, and the parts from which new ones are made.
 
 use super::line::Line;
 use crate::error::{Error, ErrorKind, Result};
@@ -8,10 +8,10 @@ use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
 use std::sync::{Arc, Weak};
 
-/// Idle lines that are kept.
+/// Maximum number of idle lines that are kept.
 const KEEP_LINES: usize = 64;
 
-/// What all clones of a [`super::Database`] share.
+/// The state that all clones of a [`super::Database`] share.
 pub(super) struct Pool {
     pub(super) runtime: Runtime,
     user: String,
@@ -29,7 +29,7 @@ struct State {
     /// The node, also if it does not belong to this database.
     host: Option<Node>,
     idle: Vec<Arc<Line>>,
-    /// The same database for other roles: it ends with this one.
+    /// The pools of this database for other roles; they close with this one.
     of_roles: Vec<Weak<Pool>>,
 }
 
@@ -43,7 +43,7 @@ impl Pool {
         Pool { runtime, user, database, state }
     }
 
-    /// Lines of another role on the same node, which does not belong to them.
+    /// A pool for another role on the same node, which it does not own.
     pub(super) fn of_role(&self, user: String) -> Arc<Pool> {
         let mut state = self.state.lock();
         let pool = Arc::new(Pool {
@@ -77,12 +77,12 @@ impl Pool {
         Ok(Arc::new(Line::new(session, gateway)))
     }
 
-    /// What sessions of this database are made from.
+    /// The gateway from which this database's sessions are made.
     pub(super) fn gateway(&self) -> Result<Arc<Gateway>> {
         self.state.lock().gateway.clone().ok_or_else(closed)
     }
 
-    /// Takes a line back, if it is clean; otherwise lets go of it, which rolls back what it did.
+    /// Takes a line back if it is clean; otherwise drops it, which rolls back its transaction.
     pub(super) fn give_back(&self, line: Arc<Line>) {
         if Arc::strong_count(&line) > 1 || !line.recycle() {
             return;
@@ -93,7 +93,7 @@ impl Pool {
         }
     }
 
-    /// Lets go of everything, and stops the node if it belongs to the database. The second time nothing happens.
+    /// Drops all lines, and stops the node if the database owns it. A second call does nothing.
     #[crate::boxed]
     pub(super) async fn close(&self) -> Result<()> {
         let (node, gateway, idle, of_roles) = {

@@ -7,15 +7,15 @@
 //!                                                        │ yes, and time is left
 //!                                                        └─► pause: random in 0 .. min(1 ms * 2^(n-1), 100 ms)
 //! ```
-//! Retryable is the closure's own error or, if the closure swallowed or wrapped it, the failure that keeps the attempt from
-//! committing. An attempt that the closure itself has committed is never run again.
+//! An attempt is retried if the closure's own error is retryable or, if the closure swallowed or wrapped it, the
+//! failure that keeps the attempt from committing. An attempt that the closure itself has committed is never run again.
 //!
-//! A closure may be shown rows that are on their way to be committed (a row that many lock one after the other). Its own
-//! commit fails if they never are, and its error is given to the caller only after that has been made sure of; except after
-//! a call that the closure has dropped halfway, for its session answers nothing more.
+//! A closure may read rows speculatively, before they are committed (a contended row). Its own commit fails if they
+//! never are, and its error is returned to the caller only after those reads are confirmed. The exception is a call
+//! that the closure dropped halfway, after which its session answers nothing.
 //!
-//! A commit with unknown outcome is asked for by its token, on the ranges that decide, until they answer or for
-//! [`RESOLVING`]: committed is done, aborted is run again.
+//! If a commit's outcome is unknown, the deciding ranges are asked by its token until they answer, for [`RESOLVING`] at
+//! most. A committed attempt is done; an aborted one is run again.
 
 use super::handle::Database;
 use super::transaction::Transaction;
@@ -28,15 +28,15 @@ use std::time::Duration;
 
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(1), LONGEST_PAUSE);
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);
-/// How long a commit with unknown outcome is asked for.
+/// How long the unknown outcome of a commit is looked up.
 const RESOLVING: Duration = Duration::from_secs(20);
-/// Retries that are worth a warning.
+/// The number of retries that is worth a warning.
 const MANY_ATTEMPTS: u32 = 5;
 
 /// An async closure whose future has a name, so that it can be required to be `Send`. Implemented for all closures that
 /// return futures; there is no need to implement it.
 pub trait AsyncFunc<A, R>: Fn(A) -> <Self as AsyncFunc<A, R>>::Fut {
-    /// What the closure returns.
+    /// The future that the closure returns.
     type Fut: Future<Output = R>;
 }
 
@@ -48,7 +48,7 @@ where
     type Fut = Fut;
 }
 
-/// How much a transaction is kept apart from others.
+/// The isolation level of a transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Isolation {
@@ -61,24 +61,24 @@ pub enum Isolation {
     ReadCommitted,
 }
 
-/// Told of an error after which a closure is run again, and of the number of the attempt that failed.
+/// Called with an error after which a closure is run again, and with the number of the attempt that failed.
 pub type RetryHook = Arc<dyn Fn(&Error, u32) + Send + Sync>;
 
-/// How a transaction runs.
+/// The options of a transaction.
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct TxOptions {
-    /// How much it is kept apart from others.
+    /// The isolation level.
     pub isolation: Isolation,
-    /// Whether it may not write.
+    /// Whether writes are refused.
     pub read_only: bool,
     /// How long a closure is run again after retryable errors.
     pub deadline: Duration,
-    /// How often a closure is run at most.
+    /// The maximum number of times that a closure is run.
     pub max_attempts: u32,
     /// Whether running the closure twice is harmless, so that it may be run again when the outcome of a commit is unknown.
     pub idempotent: bool,
-    /// Told of each error after which the closure is run again, with the number of the attempt that failed.
+    /// Called with each error after which the closure is run again, and with the number of the attempt that failed.
     pub on_retry: Option<RetryHook>,
 }
 
@@ -96,37 +96,37 @@ impl Default for TxOptions {
 }
 
 impl TxOptions {
-    /// The same options with another isolation.
+    /// Sets the isolation level.
     #[must_use]
     pub fn isolation(self, isolation: Isolation) -> TxOptions {
         TxOptions { isolation, ..self }
     }
 
-    /// The same options for a transaction that only reads.
+    /// Makes the transaction read-only.
     #[must_use]
     pub fn read_only(self) -> TxOptions {
         TxOptions { read_only: true, ..self }
     }
 
-    /// The same options with another deadline.
+    /// Sets how long a closure is retried.
     #[must_use]
     pub fn deadline(self, deadline: Duration) -> TxOptions {
         TxOptions { deadline, ..self }
     }
 
-    /// The same options with a bound of attempts.
+    /// Sets the maximum number of attempts.
     #[must_use]
     pub fn max_attempts(self, max_attempts: u32) -> TxOptions {
         TxOptions { max_attempts, ..self }
     }
 
-    /// The same options for a closure that may run twice without harm.
+    /// Declares that the closure may run twice without harm.
     #[must_use]
     pub fn idempotent(self) -> TxOptions {
         TxOptions { idempotent: true, ..self }
     }
 
-    /// The same options with a hook that is told of retries.
+    /// Sets a hook that is called before each retry.
     #[must_use]
     pub fn on_retry(self, hook: impl Fn(&Error, u32) + Send + Sync + 'static) -> TxOptions {
         TxOptions { on_retry: Some(Arc::new(hook)), ..self }
@@ -168,8 +168,8 @@ impl Database {
     /// the database. A call on the database itself inside of the closure is a separate transaction; if it needs a lock
     /// of the closure's transaction, it fails with 55P03 instead of waiting forever.
     ///
-    /// A row that others are changing may be shown to the closure while their commit is still on its way to disk. Should it
-    /// never arrive there, the closure is run again too, and what it returned before, or its error, is discarded.
+    /// The closure may see a change of another transaction whose commit is not durable yet. If that commit fails, the
+    /// closure is run again too, and its earlier result or error is discarded.
     ///
     /// ```
     /// # async fn example(db: quorate::Database, from: i64, to: i64, amount: i64) -> quorate::Result<()> {
@@ -222,8 +222,8 @@ impl Database {
         }
     }
 
-    /// One attempt. Its error is retryable if a failure was that it could not commit for; with it comes whether the closure
-    /// has committed by itself.
+    /// Runs one attempt. If a retryable failure kept it from committing, that is its error. The flag beside the error
+    /// says whether the closure has committed by itself.
     async fn attempt<T, F>(&self, options: &TxOptions, attempt: u32, f: &F) -> Result<T, (Error, bool)>
     where
         for<'r> F: AsyncFn(&'r Transaction) -> Result<T> + AsyncFunc<&'r Transaction, Result<T>, Fut: Send>,
@@ -258,7 +258,7 @@ impl Database {
 }
 
 impl Database {
-    /// Finds out how a commit ended, if that can be found out: an error that is still ambiguous says that it cannot.
+    /// Finds out how a commit ended. If that is not possible, the error is still ambiguous.
     #[crate::boxed]
     async fn resolve(&self, unknown: Error) -> Result<()> {
         let Some(Ok(token)) = unknown.txn_token().map(str::parse::<CommitToken>) else { return Err(unknown) };

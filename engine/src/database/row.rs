@@ -6,7 +6,7 @@ use crate::session::ColumnDesc;
 use crate::sql::types::{TypeContext, Value};
 use std::sync::Arc;
 
-/// Characters of a value that an error shows.
+/// Maximum characters of a value that an error shows.
 const SHOWN: usize = 100;
 
 /// One row: values, and the columns that they belong to.
@@ -114,7 +114,7 @@ impl Row {
     }
 }
 
-/// The result has no such column.
+/// The error for a column that the result does not have.
 pub(super) fn no_column(shown: &str, columns: &[ColumnDesc]) -> Error {
     let names: Vec<&str> = columns.iter().map(|column| &*column.name).collect();
     Error::of_kind(ErrorKind::Decode, format!("the result has no column {shown}"))

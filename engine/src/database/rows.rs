@@ -13,8 +13,8 @@ use std::sync::Arc;
 
 /// The rows of a query, fetched in batches as they are read. Dropping them cancels the query.
 ///
-/// They are those of the state in which the query began. So, when another statement of the same transaction writes, all rows
-/// that are left are read into memory first.
+/// They show the state in which the query began. So when another statement of the same transaction writes, all
+/// remaining rows are read into memory first.
 ///
 /// ```
 /// # async fn example(db: quorate::Database) -> quorate::Result<()> {
@@ -35,7 +35,7 @@ pub struct Rows<T = Row> {
     row: PhantomData<fn() -> T>,
 }
 
-/// What is not fetched yet.
+/// The part of the result that is not fetched yet.
 struct Rest {
     call: Call,
     execution: Execution,
@@ -71,7 +71,7 @@ impl<T: FromRow> Rows<T> {
         }
     }
 
-    /// Fetches a batch; whether there may be one.
+    /// Fetches a batch; `false` if the result had already ended.
     async fn fetch(&mut self) -> Result<bool> {
         let Some(rest) = &mut self.rest else { return Ok(false) };
         let mut inner = rest.call.line.lock().await?;

@@ -1,4 +1,4 @@
-//! A session of its own.
+//! [`Session`]: a dedicated session, outside of the pool.
 
 use super::call::{Call, decode_all, decode_opt, no_row, statement_methods};
 use super::from_row::FromRow;
@@ -21,13 +21,13 @@ impl Session {
         Session { line }
     }
 
-    /// Cancels what the session runs, from another task.
+    /// A handle that cancels the session's running statement from another task.
     #[must_use]
     pub fn cancel_handle(&self) -> CancelHandle {
         self.line.cancel_handle()
     }
 
-    /// Notices that came up since the last call of this method, those of `batch` included.
+    /// The notices raised since the last call of this method, including those of `batch`.
     ///
     /// # Errors
     /// A call was cancelled halfway.
@@ -35,7 +35,7 @@ impl Session {
         Ok(self.line.lock().await?.notices())
     }
 
-    /// Where the session stands.
+    /// The state of the session's transaction.
     ///
     /// # Errors
     /// A call was cancelled halfway.

@@ -1,4 +1,4 @@
-//! Statements as calls name them: by text or prepared.
+//! The statement argument of calls: a text, or a prepared statement.
 
 use crate::session::{ColumnDesc, Prepared};
 use crate::sql::types::Type;
@@ -7,7 +7,7 @@ use std::sync::Arc;
 /// A statement that was parsed and analysed once. Cheap to clone; usable with any call of its [`super::Database`].
 #[derive(Clone, Debug)]
 pub struct Statement {
-    /// As it was given, with its `:name`s.
+    /// The text as it was given, with its `:name`s.
     sql: Arc<str>,
     prepared: Arc<Prepared>,
 }
@@ -36,7 +36,7 @@ impl Statement {
     }
 }
 
-/// What a call can run: a text, or a [`Statement`].
+/// A statement that a call can run: a text, or a [`Statement`].
 pub trait ToStatement: Send + Sync {
     /// The text.
     fn sql(&self) -> &str;

@@ -275,7 +275,7 @@ async fn thirty_two_tasks_add_up_on_one_row() {
     db.close().await.unwrap();
 }
 
-/// Adds ten times one; reads before it writes, so that conflicts hurt.
+/// Increments ten times, reading before each write so that conflicts show.
 async fn add_ten(db: Database) -> Result<(), Error> {
     let id = 1;
     for _ in 0..10 {
@@ -337,7 +337,7 @@ async fn a_commit_tells_how_it_came_about() {
     db.execute("ALTER TABLE account SPLIT AT VALUES (2)", ()).await.unwrap();
     let session = db.session().await.unwrap();
     let trace = "SHOW COMMIT TRACE FOR LAST TRANSACTION";
-    // Both sides of the split are led then; a leader that begins refuses commit IDs that were drawn before.
+    // This waits until both sides of the split have a leader; a new leader refuses commit IDs that were drawn before.
     session.query_all::<i32>("SELECT id FROM account", ()).await.unwrap();
     session.execute("UPDATE account SET balance = 7", ()).await.unwrap();
     let rows: Vec<Row> = session.query_all(trace, ()).await.unwrap();
@@ -479,7 +479,7 @@ async fn a_rollback_to_a_savepoint_mends_a_transaction() {
     tx.execute("RELEASE a", ()).await.unwrap();
     tx.commit().await.unwrap();
     assert_eq!(ids(&db).await, [1, 2, 4]);
-    // The same in a closure, and errors of a text that is not even a statement.
+    // Check the same in a closure, and with a text that is not even a statement.
     db.transaction(async |tx| {
         tx.batch("SAVEPOINT a").await?;
         assert!(tx.batch("SELEC 1").await.is_err());

@@ -7,7 +7,8 @@
 //!            │ a failure that the caller swallowed still decides whether the transaction is run again
 //!            ╰ COMMIT, ROLLBACK or PREPARE TRANSACTION as a text ends it: `commit` then says how, and nothing more runs
 //! ```
-//! Invariant: whether it is open, failed or over is what its session says; there is no second opinion here.
+//! Invariant: only the session knows whether the transaction is open, failed or over; no copy of that state is kept
+//! here.
 
 use super::call::{Call, decode_all, decode_opt, ended, no_row, statement_methods};
 use super::from_row::FromRow;
@@ -50,7 +51,7 @@ impl Transaction {
         Transaction { call, attempt: self.attempt, guard: Guard { over: true } }
     }
 
-    /// Which attempt of its closure this is, from 1.
+    /// The number of this attempt of the closure, from 1.
     #[must_use]
     pub fn attempt(&self) -> u32 {
         self.attempt
@@ -89,13 +90,15 @@ impl Transaction {
         }
     }
 
-    /// From now on nothing that it reads leaves the closure before it is committed, or [`Transaction::confirm`] has succeeded.
+    /// Allows speculative reads: nothing read may leave the closure before the commit or [`Transaction::confirm`] has
+    /// succeeded.
     pub(super) async fn speculate(&self) -> Result<()> {
         self.call.line.lock().await?.speculate();
         Ok(())
     }
 
-    /// Makes sure that what it has read is committed. After a call that was cancelled halfway nothing can be asked any more.
+    /// Confirms that the rows read are committed. After a call that was cancelled halfway this can no longer be
+    /// checked.
     #[crate::boxed]
     pub(super) async fn confirm(&self) -> Result<()> {
         match self.call.line.lock().await {

@@ -77,7 +77,7 @@ impl Site {
 }
 
 impl HttpListener {
-    /// Listens on `address`; port 0 takes a free one. Of `options`, the names and the certificate count.
+    /// Listens on `address`; port 0 takes a free one. Only the names and the certificate of `options` are used.
     ///
     /// # Errors
     /// [`ErrorKind::Config`] for an address that others can reach if there is no certificate; [`ErrorKind::Io`] if the port
@@ -126,7 +126,7 @@ impl HttpListener {
         Ok(HttpListener { address, key, _stop: stop.drop_guard() })
     }
 
-    /// Where it listens.
+    /// The address on which it listens.
     #[must_use]
     pub fn local_addr(&self) -> SocketAddr {
         self.address
@@ -160,7 +160,8 @@ async fn accept_all(socket: TcpListener, site: Arc<Site>) {
                 let close = stop.child_token();
                 let served = serve(stream, from, site.clone(), slots.take(close.clone()));
                 drop(site.runtime.spawn(share_thread(close.run_until_cancelled_owned(served))));
-                // The new connection reads its request, and a closed one frees its descriptor, before the next comes.
+                // Yield before the next accept, so that the new connection reads its request and a closed one frees its
+                // descriptor.
                 tokio::task::yield_now().await;
             }
             Err(error) => {
@@ -191,7 +192,8 @@ async fn serve(socket: TcpStream, from: SocketAddr, site: Arc<Site>, slot: Slot)
     }
 }
 
-/// Shakes hands if the client begins so. One port takes both, since the probes of orchestrators speak plain HTTP.
+/// Runs a TLS handshake if the client begins one. One port serves both, since the probes of orchestrators speak plain
+/// HTTP.
 async fn secure(
     socket: TcpStream,
     site: &Site,

@@ -17,7 +17,7 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Logins that are kept; the one that was used longest ago makes room.
+/// Maximum number of logins; the least recently used is evicted.
 const MOST: NonZeroUsize = NonZeroUsize::MIN.saturating_add(999);
 /// How long a login lasts.
 const LIFE: Duration = Duration::from_hours(12);
@@ -32,7 +32,7 @@ pub(super) struct Login {
     pub(super) database: String,
     /// The token that the forms of its pages carry.
     pub(super) token: String,
-    /// The verifier of the password that it has shown.
+    /// The verifier of the password with which the visitor logged in.
     verifier: Option<String>,
     until: Instant,
     /// The outcome of its last action, for the next page.
@@ -47,7 +47,7 @@ pub(super) struct Logins {
     attempts: Attempts,
     /// By cookie. Held for one look-up.
     known: Mutex<LruCache<String, Login>>,
-    /// The tickets that have been used and have not run out. Held for one look-up.
+    /// The tickets that have been used and have not expired. Held for one look-up.
     used: Mutex<BTreeSet<Ticket>>,
 }
 
@@ -92,7 +92,7 @@ impl Logins {
         let fits = move || match verifier {
             Some(verifier) => password::is_of(&verifier, &given),
             None => {
-                // The same work for a role that has no password, or does not exist.
+                // Do the same work for a role that has no password or does not exist, so that timing reveals nothing.
                 drop(password::verifier_of(&given, [0; SALT_BYTES]));
                 false
             }

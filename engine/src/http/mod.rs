@@ -3,7 +3,7 @@
 //! ```text
 //!   listener.rs ── connection ──► routes.rs ──► probes.rs    /livez  /healthz  /readyz  /metrics
 //!   plain or TLS                  Host, Origin  logins.rs    passwords, one-time addresses (ticket.rs), cookies
-//!   slots.rs: room                              console/     pages, each made of SQL that runs as the visitor's role
+//!    slots.rs: limit                             console/     pages, each made of SQL that runs as the visitor's role
 //! ```
 //! |                   | loopback listener | other listener |
 //! |---|---|---|

@@ -20,7 +20,8 @@ const GRACE: Duration = Duration::from_secs(10);
 #[derive(Default)]
 pub(super) struct Probes(Mutex<Option<Instant>>);
 
-/// Of this process and its disk alone: an orchestrator that restarted nodes for want of a quorum would stop the survivors.
+/// Checks only this process and its disk: an orchestrator that restarted nodes for lack of a quorum would stop the
+/// survivors.
 pub(super) fn live(node: &Node) -> Answer {
     verdict(node.failure().map(|failure| failure.message().to_owned()).into_iter().collect())
 }

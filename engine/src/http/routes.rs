@@ -16,9 +16,9 @@ use maud::Markup;
 use std::net::IpAddr;
 use std::time::Duration;
 
-/// Bytes of a form.
+/// Maximum bytes of a form.
 const FORM_BYTES: usize = 64 << 10;
-/// How long a client may take to send one.
+/// How long a client may take to send a form.
 const SENDING: Duration = Duration::from_secs(10);
 
 /// The headers of every answer.

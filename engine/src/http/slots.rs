@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
-/// Connections at a time.
+/// Maximum number of concurrent connections.
 pub(super) const CONNECTIONS: usize = 128;
 
 /// The mutex is held for one pass over the connections.
@@ -27,14 +27,14 @@ struct Entry {
     close: CancellationToken,
 }
 
-/// The place of one connection, until it is dropped.
+/// The slot of one connection, until it is dropped.
 pub(super) struct Slot {
     slots: Slots,
     id: u64,
 }
 
 impl Slots {
-    /// A place for a new connection; `close` is cancelled when the place is needed for another.
+    /// A slot for a new connection; `close` is cancelled when the slot is needed for another.
     pub(super) fn take(&self, close: CancellationToken) -> Slot {
         let mut open = self.0.lock();
         if open.by_id.len() >= CONNECTIONS {

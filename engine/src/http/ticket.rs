@@ -12,7 +12,7 @@ use ring::hmac;
 use std::fmt;
 use std::str::FromStr;
 
-/// Seconds for which an address is good.
+/// Seconds for which an address is valid.
 const VALIDITY: u32 = 600;
 
 /// The address of a console, and the secret that opens it. Its text form holds the secret.
@@ -22,7 +22,7 @@ pub struct ConsoleKey {
     secret: [u8; 32],
 }
 
-/// A ticket that is genuine and has not run out. Tickets sort by their end.
+/// A ticket that is genuine and has not expired. Tickets sort by their expiry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Ticket([u8; 8]);
 
@@ -48,7 +48,7 @@ impl ConsoleKey {
     pub(super) fn check(&self, text: &str, runtime: &Runtime) -> Option<Ticket> {
         let bytes = from_hex(text)?;
         let (ticket, tag) = bytes.split_first_chunk()?;
-        // Comparing the tags of both tags takes a time that tells nothing.
+        // Compare the HMACs of both tags, so that the time taken reveals nothing.
         hmac::verify(&self.hmac(), tag, hmac::sign(&self.hmac(), &self.tag(ticket)).as_ref()).ok()?;
         Some(Ticket(*ticket)).filter(|ticket| !ticket.is_over(runtime))
     }

@@ -24,13 +24,13 @@ use tokio_util::sync::CancellationToken;
 pub(crate) const LEADS: u16 = 0x0103;
 /// Kind of a call that asks for the node's report to the planner.
 pub(crate) const SURVEY: u16 = 0x0104;
-/// Kind of a call with the planner's orders; answered by nothing when they were tried.
+/// Kind of a call with the planner's orders; its empty answer comes when they have been tried.
 pub(crate) const ORDERS: u16 = 0x0105;
 /// Kind of a call that asks the node to drain; answered by `true`.
 pub(crate) const DRAIN: u16 = 0x0106;
 
-/// Kind of a call that passes on the cancel request of a client: process id and secret, two `i32`. Only nodes that know it
-/// give out process ids that lead to them, so that no other gets it. Answered by nothing.
+/// Kind of a call that forwards a client's cancel request: process id and secret, two `i32`. The answer is empty. Only
+/// nodes that know this call give out process ids that lead to them, so older nodes never receive it.
 pub(crate) const CANCEL: u16 = 0x0110;
 
 /// Kind of a call with a [`quorate_exec::monitor::Question`]. Known since `Feature::Monitoring`.
@@ -42,8 +42,8 @@ pub(crate) const CHECKSUM: u16 = 0x0150;
 /// Kind of a call that says that the caller has damaged replicas; answered by nothing. Known since `Feature::Repair`.
 pub(crate) const DAMAGED: u16 = 0x0160;
 
-/// The receiving half of a node. The transport is bound before the node is whole: until then only the store and the
-/// transaction layer are served. An empty answer says that a call was not taken.
+/// The receiving half of a node. The transport is bound before the node is complete: until then only the store and the
+/// transaction layer are served. An empty answer means that a call was not handled.
 pub(crate) struct Dispatch {
     pub(super) epoch: u64,
     pub(super) members: Arc<Members>,

@@ -1,9 +1,9 @@
-//! Images of ranges on their way between nodes: read from an engine view, sent over a bulk stream, gathered and given
-//! to the store.
+//! Transfers images of ranges between nodes: read from an engine view, sent over a bulk stream, gathered and given to
+//! the store.
 //!
-//! Reading and gathering touch the disk, so they run on the blocking pool; the receiver's flow control paces them chunk by
-//! chunk. A node takes in a few images at a time. The others are refused at once and
-//! come again: an unread stream would take the connection's room from all the rest.
+//! Reading and gathering touch the disk, so they run on the blocking pool; the receiver's flow control paces them chunk
+//! by chunk. A node receives only a few images at a time. Others are refused at once and sent again later: an unread
+//! stream would use up the connection's flow-control window for all other traffic.
 
 use bytes::Bytes;
 use quorate_net::runtime::Runtime;
@@ -18,23 +18,23 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Kind of a bulk transfer that carries an image.
 pub(crate) const IMAGE: u16 = 0x0101;
-/// Images that a node takes in at a time.
+/// Maximum number of images that a node receives at a time.
 pub(super) const MOST_IMAGES: usize = 2;
-/// Bytes of one image that a node without a disk takes.
+/// Maximum bytes of one image on a node without a disk.
 const MOST_IN_MEMORY: usize = 2 << 30;
-/// After how long an image is tried again for which the receiver had no room. It may be too large for good.
+/// The pause before an image is retried for which the receiver had no space. It may never fit.
 const NO_ROOM_PAUSE: Duration = Duration::from_secs(30);
-/// The same for which the receiver had no time.
+/// The pause before an image is retried for which the receiver was too busy.
 const BUSY_PAUSE: Duration = Duration::from_millis(50);
 /// After a chunk the sender rests this many times as long as reading it took, so that a copy leaves both nodes to their clients.
 const REST_FACTOR: u32 = 8;
-/// The receiver's answer when the store took the image.
+/// The receiver's answer when the store accepted the image.
 const TAKEN: &[u8] = b"taken";
-/// The same when the store did not want it.
+/// The receiver's answer when the store did not want the image.
 const REFUSED: &[u8] = b"refused";
-/// The same when there is no room for it, at least for now.
+/// The receiver's answer when there is no space for the image, at least for now.
 const NO_ROOM: &[u8] = b"no room";
-/// The same when it takes in others.
+/// The receiver's answer when it is busy with other images.
 const BUSY: &[u8] = b"busy";
 
 /// Sends the wanted image and tells the store how it went. Images for the same node share `turns`.
@@ -76,13 +76,13 @@ async fn send_chunks(
     };
     let mut chunks = ReaderChunks { reader: Some(reader), runtime: runtime.clone() };
     let answer = transport.send_bulk(PeerId(request.node.0), IMAGE, Bytes::new(), &mut chunks).await?;
-    // It holds a view of the engine.
+    // Drop the reader before pausing: it holds a view of the engine.
     drop(chunks);
     if answer == BUSY {
         runtime.sleep(BUSY_PAUSE).await;
     } else if answer == NO_ROOM {
         tracing::warn!(range = %request.range, node = %request.node, "the receiver has no room for an image");
-        // Smaller images may fit.
+        // Give up the turn during the pause, since smaller images may fit.
         drop(turn);
         runtime.sleep(NO_ROOM_PAUSE).await;
     }
@@ -123,10 +123,10 @@ async fn blocking<T: Send + 'static>(
     runtime.blocking(work).await.ok_or_else(|| NetError::Cancelled("reading an image panicked".into()))
 }
 
-/// Takes images in, a few at a time.
+/// Receives images, a few at a time.
 pub(crate) struct Receiver {
     store: StoreHandle,
-    /// Where they are gathered; in memory without it.
+    /// The disk space in which images are gathered; without it they are gathered in memory.
     scratch: Option<Arc<Scratch>>,
     runtime: Runtime,
     /// One permit for each image until it is in the engine.
@@ -138,7 +138,7 @@ impl Receiver {
         Receiver { store, scratch, runtime, places: Arc::new(Semaphore::new(MOST_IMAGES)) }
     }
 
-    /// Gathers an image from a peer and gives it to the store; the answer for the sender.
+    /// Gathers an image from a peer and gives it to the store. Returns the answer for the sender.
     pub(crate) async fn receive(&self, from: PeerId, chunks: &mut dyn ChunkStream) -> Bytes {
         match self.gather(chunks).await {
             Ok(Gathered::Whole(image)) => {
@@ -204,7 +204,7 @@ enum Gathered {
     /// The store does not want what the header announces; the rest was not received.
     Unwanted,
     Busy,
-    /// There is no room for it, and why.
+    /// There is no space for the image, for this reason.
     NoRoom(String),
     Incomplete,
 }

@@ -1,7 +1,7 @@
 //! From the store's notices to participants: one for each range and term that this node leads.
 //!
-//! The Raft thread only hands notices over; what they ask for happens in tasks. A participant that is told late of the
-//! end of its term does no harm: it compares the published term and role with its own at every request.
+//! The Raft thread only hands notices over; tasks act on them. A participant that learns late of the end of its term
+//! does no harm: it compares the published term and role with its own at every request.
 
 use super::images;
 use super::membership::gate;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 use tokio::sync::Semaphore;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
-/// The store's effects, as the Raft thread meets them.
+/// Receives the store's effects on the Raft thread.
 pub(super) struct Sink {
     transport: Arc<LateTransport>,
     notices: UnboundedSender<Notice>,
@@ -46,7 +46,7 @@ impl EffectSink for Sink {
     }
 }
 
-/// Carries out what notices ask for.
+/// Acts on the store's notices.
 pub(super) struct Leases {
     pub(super) engine: Arc<dyn Engine>,
     pub(super) monitor: Arc<quorate_exec::monitor::Monitor>,

@@ -2,9 +2,9 @@
 //!
 //! ```text
 //!   Node::start
-//!     1  open the data directory (or memory)             storage.rs
-//!     2  join a cluster by token, if asked to            identity.rs
-//!     3  open the store; a new cluster gets r1..r4       bootstrap
+//!      1  open the data directory (or memory)             start/storage.rs
+//!      2  join a cluster by token, if asked to            start/identity.rs
+//!      3  open the store; a new cluster gets r1..r4       start/mod.rs
 //!     4  threads: Raft loop, apply loop, flushes, compactions; tasks: ticks, leases, placement, address book
 //!     5  network, on threads of its own, then the gateway for sessions
 //!
@@ -12,12 +12,19 @@
 //!        ▲                                                     images task per wanted image
 //!        └── Event ── dispatch ◄── peers
 //! ```
-//! Nodes find each other through the catalog; until they can read it, by what each has noted in its own directory. A node
-//! that starts again does not wait for others: it serves once a majority runs. How nodes of two releases live in one cluster, and when
-//! what the older one does not understand is switched on, is the chapter of `version.rs`. `placement/` moves and splits
-//! ranges, `settings.rs` and `passwords.rs` have the settings of the cluster, `aging.rs` what is due after a long time, `census.rs`,
-//! `monitor.rs` and `metrics.rs` what operators are shown, and `recover.rs` the way out of a lost quorum. `gate.rs` finds a
-//! node that has lost what it had acknowledged, and `rejoin.rs` brings it back. `damage.rs` scrubs its files.
+//! Nodes find each other through the catalog; until they can read it, they use the addresses noted in their own
+//! directories. A restarted node does not wait for others: it serves once a majority runs.
+//!
+//! | part | job |
+//! |---|---|
+//! | `options.rs` | the options of a node |
+//! | `start/` | opens storage, builds the node, and owns its tasks and threads |
+//! | `dispatch.rs`, `leases.rs`, `images.rs` | incoming messages; the store's notices; transfers of images |
+//! | `membership/` | joining, the cluster version, rejoining after lost data, recovery from a lost quorum |
+//! | `placement/` | moves, splits and merges ranges |
+//! | `health/` | status, metrics and warnings for operators; the scrub and CHECK |
+//! | `upkeep/` | periodic work: ticks, the address book, old versions, certificates, disk space |
+//! | `settings.rs`, `passwords.rs` | the settings of the cluster |
 //!
 //! Invariant: only this module knows all layers; it holds no protocol logic of its own.
 //! Invariant: every task and thread of a node ends before [`Node::shutdown`] returns.
@@ -65,8 +72,9 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 /// A running member of a cluster (or a cluster of its own). Clones are handles on the same node, and so are the databases
-/// and sessions that came from it. When the last handle is dropped, the node ends in the background, as after a crash: all
-/// that was committed is there again. [`Node::shutdown`] hands over in an orderly way, and tells when the directory is free.
+/// and sessions that came from it. When the last handle is dropped, the node ends in the background, as after a crash:
+/// nothing that was committed is lost. [`Node::shutdown`] hands over in an orderly way, and returns when the directory
+/// is free.
 ///
 /// ```
 /// # async fn example() -> quorate::Result<()> {
@@ -82,14 +90,14 @@ pub struct Node {
     gateway: Arc<Gateway>,
 }
 
-/// What the tasks of a node share.
+/// The state that the tasks of a node share.
 #[derive(quorate_derive::SendSync)]
 pub(crate) struct Inner {
     pub(crate) id: NodeId,
     pub(crate) runtime: Runtime,
     pub(crate) router: Arc<Router>,
     pub(crate) membership: Membership,
-    /// `HOST:PORT` of this node for other nodes, as told to them.
+    /// `HOST:PORT` of this node, as announced to other nodes.
     pub(crate) advertised: Vec<String>,
     /// Where clients reach this node, as far as it was announced. Held for moments only.
     sql_address: Mutex<Option<String>>,
@@ -147,7 +155,8 @@ impl Node {
         self.inner.cluster_name.as_deref()
     }
 
-    /// The cluster's version: what all of its nodes understand. It rises by itself when all of them run a newer release.
+    /// The cluster's version, which all of its nodes understand. It rises by itself when all of them run a newer
+    /// release.
     #[must_use]
     pub fn cluster_version(&self) -> u16 {
         self.inner.running.store.version().reached()
@@ -159,7 +168,7 @@ impl Node {
         self.inner.founded
     }
 
-    /// What sessions of this node share.
+    /// The gateway that this node's sessions share.
     #[must_use]
     pub fn gateway(&self) -> Arc<Gateway> {
         self.gateway.clone()
@@ -180,7 +189,8 @@ impl Node {
     /// Tells the cluster where clients reach this node (`HOST:PORT`), and where nodes do.
     ///
     /// # Errors
-    /// The catalog cannot be written now, for want of a majority of the nodes, say. It is written as soon as it can be.
+    /// The catalog cannot be written now, for example without a majority of the nodes. It is written as soon as it can
+    /// be.
     #[crate::boxed]
     pub async fn announce(&self, sql_address: Option<String>) -> Result<()> {
         *self.inner.sql_address.lock() = sql_address;
@@ -217,13 +227,13 @@ impl Node {
         self.gateway.client.coordinator().commit_pause().arm();
     }
 
-    /// The transaction that is held, as soon as one is; `None` once nothing is to be held.
+    /// Waits for a commit to be held, and returns its transaction; `None` once nothing is to be held.
     pub async fn held_commit(&self) -> Option<String> {
         let held = self.gateway.client.coordinator().commit_pause().paused().await;
         held.map(|attempt| attempt.to_string())
     }
 
-    /// What is held goes on.
+    /// Lets a held commit continue.
     pub fn release_commits(&self) {
         self.gateway.client.coordinator().commit_pause().release();
     }
@@ -240,7 +250,7 @@ impl Node {
         self.inner.members.replace_after(silence);
     }
 
-    /// Gives the leadership of a range to another node, if both can: locks that are held there stay.
+    /// Gives the leadership of a range to another node, if both are able to. The locks held in the range are kept.
     #[crate::boxed]
     pub async fn hand_over(&self, range: u64, to: u64) {
         let (range, to) = (quorate_storage::RangeId(range), quorate_storage::NodeId(to));
@@ -249,7 +259,8 @@ impl Node {
         }
     }
 
-    /// Begins to give all leaderships to other nodes, ahead of [`Node::shutdown`]. The node keeps its replicas and serves on.
+    /// Begins to give all leaderships to other nodes, ahead of [`Node::shutdown`]. The node keeps its replicas and
+    /// keeps serving.
     pub fn drain(&self) {
         self.inner.draining.cancel();
     }
@@ -266,8 +277,9 @@ impl Node {
         self.inner.draining.cancelled().await;
     }
 
-    /// Resolves, with its address, once a dialler has expected a node of another cluster here. For a cluster that was just
-    /// created, this suggests a member of that one whose directory is missing. The dialler is not authenticated.
+    /// Resolves with the caller's address once a node of another cluster has dialled this one. If this cluster was just
+    /// created, that suggests that this node is a member of the other cluster whose directory is missing. The caller is
+    /// not authenticated.
     pub async fn dialled_by_another_cluster(&self) -> SocketAddr {
         let mut stranger = self.inner.stranger.clone();
         let from = stranger.wait_for(Option::is_some).await.ok().and_then(|last| last.map(|last| last.from));
@@ -306,7 +318,7 @@ impl Node {
     /// opened again once all handles on the node are dropped.
     ///
     /// # Errors
-    /// The failure that had stopped the store before.
+    /// The failure that had stopped the store earlier, if any.
     #[crate::boxed]
     pub async fn shutdown(&self) -> Result<()> {
         self.inner.put_in_order().await;

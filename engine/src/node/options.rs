@@ -17,7 +17,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long old versions are kept if nothing else is said.
+/// How long old versions are kept by default.
 pub const RETENTION: Duration = Duration::from_secs(3600);
 
 /// Where a node keeps its data.
@@ -40,7 +40,7 @@ pub struct MemoryStorage {
     pub(super) facts: Mutex<Facts>,
 }
 
-/// What a data directory keeps in small files.
+/// The facts that a data directory keeps in small files.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Facts {
     pub(super) node: Option<NodeId>,
@@ -59,15 +59,15 @@ impl Default for MemoryStorage {
 }
 
 impl MemoryStorage {
-    /// An empty one that can lose what was not synced.
+    /// An empty disk that can lose unsynced writes.
     #[must_use]
     pub fn with_crashes() -> MemoryStorage {
         let parts = (Arc::new(MemoryEngine::with_crashes().coarse()), Arc::new(MemoryLog::new()));
         MemoryStorage { parts: Mutex::new(parts), facts: Mutex::default() }
     }
 
-    /// Loses what a power failure would lose: everything of the log that was not synced, and of the engine what was
-    /// written after its last checkpoint. The node that used it must have stopped.
+    /// Simulates a power failure: loses the log's unsynced writes, and the engine's writes since its last checkpoint.
+    /// The node that used it must have stopped.
     pub fn crash(&self) {
         let mut parts = self.parts.lock();
         *parts = (Arc::new(parts.0.crash(0).coarse()), Arc::new(parts.1.crash()));
@@ -117,7 +117,7 @@ impl MemoryStorage {
 pub struct Network {
     /// UDP address on which it listens for nodes; port 0 takes the one it had when it ran last, or a free one.
     pub listen: SocketAddr,
-    /// Addresses that others are told, if not the one bound.
+    /// The addresses announced to other nodes, if not the one bound.
     pub advertise: Vec<SocketAddr>,
 }
 
@@ -127,8 +127,8 @@ impl Network {
         Network { listen: SocketAddr::from(([127, 0, 0, 1], 0)), advertise: Vec::new() }
     }
 
-    /// The same with a fixed port in place of port 0: a node that joins tells its port to others before it listens, and
-    /// one that starts again is looked for where it `listened`.
+    /// Replaces port 0 by a fixed port. A joining node announces its port before it listens, and a restarted one is
+    /// expected where it `listened`.
     pub(super) fn settled(mut self, listened: Option<SocketAddr>) -> Network {
         if self.listen.port() == 0 {
             let former = listened.map(|address| SocketAddr::new(self.listen.ip(), address.port()));
@@ -151,12 +151,12 @@ pub struct NodeOptions {
     pub network: Option<Network>,
     /// Admission to an existing cluster, for a node without data.
     pub join: Option<JoinToken>,
-    /// Bytes of memory for what was read from the disk.
+    /// Bytes of memory for caching data read from the disk.
     pub cache_bytes: u64,
     /// How long rows are kept after they were changed or deleted, for reads in the past and long transactions.
-    /// A value other than the default is short for that of [`NodeOptions::cluster`].
+    /// than the default is shorthand for the one in [`NodeOptions::cluster`].
     pub retention: Duration,
-    /// Bytes of memory for what open transactions have written; a million small rows take about 200 MB, and without a
+    /// Bytes of memory for the writes of open transactions; a million small rows take about 200 MB, and without a
     /// directory 600 MB.
     pub txn_memory: u64,
     /// Bytes of memory for the rows that statements sort, join, group and buffer; by default a quarter of the machine's or
@@ -164,11 +164,11 @@ pub struct NodeOptions {
     pub query_memory: Option<u64>,
     /// Whether leaders are granted bounds of IDs up to which they read without asking a quorum.
     pub leases: bool,
-    /// Values for the settings of the cluster. Each holds unless the cluster has one already.
+    /// Values for the settings of the cluster. Each applies unless the cluster has one already.
     pub cluster: ClusterSettings,
     /// The node's failure domains.
     pub locality: Locality,
-    /// Where members, by id, listen now that have changed their addresses while this node was down.
+    /// The new addresses, by id, of members that moved while this node was down.
     pub peers: BTreeMap<u64, SocketAddr>,
 }
 
@@ -195,13 +195,13 @@ impl NodeOptions {
         NodeOptions { storage: Storage::Directory(path.into()), ..NodeOptions::memory() }
     }
 
-    /// The same node with a network.
+    /// Gives the node a network.
     #[must_use]
     pub fn with_network(self, network: Network) -> NodeOptions {
         NodeOptions { network: Some(network), ..self }
     }
 
-    /// The same node, joining with a token.
+    /// Makes the node join a cluster with a token.
     #[must_use]
     pub fn joining(self, token: JoinToken) -> NodeOptions {
         NodeOptions { join: Some(token), ..self }

@@ -1,8 +1,8 @@
 //! Settings that are the same on all nodes: one row of the catalog, which every node reads with the members.
 //!
-//! A node may be started with values of its own. Each becomes the cluster's if the cluster has none yet; otherwise the
-//! cluster's value holds, and the node says so. A node keeps a copy in its directory, so that it collects nothing too early
-//! between its start and its first read of the row.
+//! A node may be started with its own values. Each becomes the cluster's if the cluster has none yet; otherwise the
+//! cluster's value applies, and the node warns. A node keeps a copy in its directory, so that it collects nothing too
+//! early between its start and its first read of the row.
 
 use super::Inner;
 use super::options::RETENTION;
@@ -74,7 +74,7 @@ const DEFINITIONS: [Definition; 4] = [
     },
 ];
 
-/// It stands apart because [`ClusterSettings`] is released without it.
+/// Defined separately because [`ClusterSettings`] was released without it.
 const HOLD_LIMIT: Definition = Definition {
     name: "hold_limit",
     unit: Unit::Milliseconds,
@@ -185,7 +185,7 @@ impl Inner {
         *self.settings.lock()
     }
 
-    /// The rows of the settings that [`ClusterSettings`] is released without.
+    /// The rows of the settings that [`ClusterSettings`] was released without.
     pub(super) fn later_settings(&self) -> [SettingStatus; 2] {
         let millis = |time: Duration| u64::try_from(time.as_millis()).ok();
         let hold_limit = millis(self.running.client.participants().hold_limit());

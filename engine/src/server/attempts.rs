@@ -11,13 +11,13 @@ use std::num::NonZeroUsize;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Failures that cost nothing.
+/// The number of failures that cause no delay.
 const FREE: u32 = 3;
-/// Between two turns after the next failure; twice as long with each more.
+/// The pause between two turns after the next failure; it doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
-/// Between two turns at most.
+/// The longest pause between two turns.
 const LONGEST_PAUSE: Duration = Duration::from_secs(8);
-/// Addresses and roles that are remembered.
+/// Maximum number of remembered pairs of address and role.
 const REMEMBERED: NonZeroUsize = NonZeroUsize::MIN.saturating_add(9_999);
 
 /// Recent failed logins.
@@ -52,7 +52,7 @@ impl Attempts {
         self.runtime.sleep_until(turn).await;
     }
 
-    /// The password was wrong.
+    /// Records a wrong password.
     pub(crate) fn failed(&self, from: IpAddr, role: &str) {
         let now = self.runtime.now();
         let mut all = self.failed.lock();
@@ -61,13 +61,13 @@ impl Attempts {
         failed.turn = failed.turn.max(now + pause(failed.failures));
     }
 
-    /// The password was right.
+    /// Records a successful login.
     pub(crate) fn succeeded(&self, from: IpAddr, role: &str) {
         self.failed.lock().pop(&key(from, role));
     }
 }
 
-/// Roles have short names; what else clients send need not be kept.
+/// The key of an attempt. Real role names are short, so a longer name need not be kept in full.
 fn key(from: IpAddr, role: &str) -> (IpAddr, String) {
     (from, role.chars().take(64).collect())
 }

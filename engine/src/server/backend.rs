@@ -1,6 +1,6 @@
 //! Messages of the server, appended to the connection's buffer.
 //!
-//! What every statement needs is written here; the rest are messages of the `pgwire` crate.
+//! The messages that every statement needs are encoded here; the rest by the `pgwire` crate.
 
 use super::encoding::Encoding;
 use super::ending::{Ending, Flow};
@@ -38,7 +38,7 @@ pub(super) enum Bare {
     CopyDone = pgwire::messages::copy::MESSAGE_TYPE_BYTE_COPY_DONE as isize,
 }
 
-/// How loud an error is.
+/// The severity of an error.
 #[derive(Clone, Copy)]
 pub(super) enum Loudness {
     /// The statement fails.
@@ -116,7 +116,7 @@ impl Output {
         Ok(self.check_row())
     }
 
-    /// `sql` is the text that the error's position counts in.
+    /// Sends an error. `sql` is the text that the error's position refers to.
     pub(super) fn error(&mut self, loudness: Loudness, error: &Error, sql: Option<&str>) -> Flow<()> {
         let severity = match loudness {
             Loudness::Error => "ERROR",
@@ -152,7 +152,7 @@ impl Output {
         Ok(())
     }
 
-    /// The texts of an error or notice, each behind its letter.
+    /// The fields of an error or notice, each after its type letter.
     fn fields(&mut self, kind: u8, fields: &[(u8, String)]) {
         let at = self.begin(kind);
         for (letter, text) in fields {
@@ -167,10 +167,10 @@ impl Output {
         self.message(&ParameterStatus::new(name.to_owned(), clean(value)))
     }
 
-    /// The token of the COMMIT that comes next. It is written at once: the connection may be lost while that is carried out.
+    /// Sends the token of the next COMMIT. It is flushed at once, since the connection may be lost during the commit.
     pub(super) async fn token(&mut self, token: &str) -> Flow<()> {
         self.parameter_status("txn_token", token)?;
-        // That an old one is over can wait for the answer.
+        // Clearing an old token can wait for the answer.
         if token.is_empty() { Ok(()) } else { self.flush().await }
     }
 
@@ -196,12 +196,12 @@ impl Output {
         self.message(&Authentication::SASLFinal(proof.into()))
     }
 
-    /// What a CancelRequest must name.
+    /// Sends the key that a CancelRequest must name.
     pub(super) fn key_data(&mut self, process_id: i32, secret: i32) -> Flow<()> {
         self.message(&BackendKeyData::new(process_id, SecretKey::I32(secret)))
     }
 
-    /// Tells the version that is spoken, and what else was asked for.
+    /// Sends the protocol version that is spoken, and the requested options that are not supported.
     pub(super) fn negotiate(&mut self, unsupported: Vec<String>) -> Flow<()> {
         self.message(&NegotiateProtocolVersion::new(PROTOCOL, unsupported))
     }
@@ -248,7 +248,7 @@ fn head(severity: &str, code: &str, message: &str) -> Vec<(u8, String)> {
     vec![(b'S', severity.to_owned()), (b'V', severity.to_owned()), (b'C', code.to_owned()), (b'M', clean(message))]
 }
 
-/// Strings of the protocol end with a zero byte, so they hold none.
+/// Makes a text fit for the protocol, whose strings end with a zero byte and so cannot contain one.
 fn clean(text: &str) -> String {
     text.replace('\0', "")
 }

@@ -1,4 +1,4 @@
-//! The certificate that clients are shown, and what follows from it: how TLS is accepted, and what binds a password to it.
+//! The certificate that clients are shown, with the TLS configuration and the channel binding that follow from it.
 //!
 //! ```text
 //!   the cluster's     made by its authority when the first client asks for TLS; again for an address of this machine at
@@ -7,7 +7,7 @@
 //! ```
 //! Clients show no certificates: those of the cluster are for nodes.
 //!
-//! Invariant: a certificate that cannot be replaced goes on to be shown, and the reason is logged once.
+//! Invariant: a certificate that cannot be replaced stays in use, and the reason is logged once.
 
 use super::options::{CertificateFiles, ServerOptions};
 use crate::error::{Error, ErrorKind, Result};
@@ -27,13 +27,13 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tokio_rustls::TlsAcceptor;
 
-/// What TLS calls the protocol (ALPN).
+/// The protocol's name in TLS (ALPN).
 pub(super) const PROTOCOL: &[u8] = b"postgresql";
-/// How often the operator's files are looked at.
+/// How often the operator's files are checked.
 const LOOKING: Duration = Duration::from_secs(1);
-/// How soon it is tried again to replace a certificate of the cluster.
+/// The pause before a failed replacement of the cluster's certificate is retried.
 const TRYING: Duration = Duration::from_secs(60);
-/// Addresses of this machine that a certificate bears; there is no end of them where whole networks are routed to it.
+/// Maximum addresses of this machine in a certificate; they are unbounded if whole networks are routed to it.
 const MOST_ADDRESSES: usize = 64;
 
 /// Where the certificate comes from, and the one that is shown now.
@@ -42,21 +42,21 @@ pub(crate) struct Certificates {
     source: Source,
     /// Held for moments only.
     state: Mutex<State>,
-    /// Held while another one is made.
+    /// Held while a new certificate is made.
     making: tokio::sync::Mutex<()>,
 }
 
 enum Source {
-    /// The cluster's authority, and names by which clients come.
+    /// The cluster's authority, with the names by which clients connect.
     Cluster(Vec<String>),
     Files(CertificateFiles),
 }
 
 struct State {
     shown: Option<Arc<Shown>>,
-    /// When another one may be due.
+    /// When a new certificate may be due.
     due: Instant,
-    /// Why it could not be replaced.
+    /// The reason why the certificate could not be replaced.
     complaint: Option<String>,
 }
 
@@ -70,7 +70,7 @@ pub(crate) struct Shown {
 }
 
 impl Certificates {
-    /// Those that a listener shows; `None` if there is neither an authority nor a file.
+    /// The certificates of a listener; `None` if there is neither an authority nor a file.
     pub(crate) async fn new(gateway: &Arc<Gateway>, options: &ServerOptions) -> Result<Option<Certificates>> {
         let config = |error: &dyn std::fmt::Display| Error::of_kind(ErrorKind::Config, error.to_string());
         options.names.iter().try_for_each(|name| check_server_name(name)).map_err(|error| config(&error))?;
@@ -119,7 +119,7 @@ impl Certificates {
         }
     }
 
-    /// The present one, if no other is due.
+    /// The current certificate, unless a new one is due.
     fn good(&self, at: IpAddr) -> Option<Arc<Shown>> {
         let state = self.state.lock();
         let fits = |shown: &&Arc<Shown>| match self.source {

@@ -30,7 +30,7 @@ const MESSAGE_TYPE_BYTE_FUNCTION_CALL: u8 = b'F';
 /// How long a session that is being drained waits for its client's next request.
 const NEXT_REQUEST: Duration = Duration::from_millis(250);
 
-/// Tells why a COPY ends while its data are waited for.
+/// Resolves with the reason if a COPY is stopped while it waits for data.
 type Stopped<'a> = Pin<&'a mut (dyn Future<Output = Error> + Send)>;
 
 /// The end of a wait for the client.
@@ -71,11 +71,11 @@ impl Connection {
         }
     }
 
-    /// Serves the client until it leaves or must leave.
+    /// Serves the client until it disconnects or is disconnected.
     pub(super) async fn serve(mut self) {
         let ending = self.run().await;
-        // The rollback may wait for nodes that cannot be reached, longer than the listener waits for this connection. So the
-        // reason is sent beside it, and only the closing after it.
+        // The rollback may wait for unreachable nodes, longer than the listener waits for this connection. So the
+        // reason is sent concurrently with it, and only the closing waits for it.
         let tell = async {
             let Err(Ending::Fatal(error)) = ending else { return ending };
             self.output.error(Loudness::Fatal, &error, None)?;
@@ -98,8 +98,8 @@ impl Connection {
         Ok(())
     }
 
-    /// The next message. A COPY waits until it is `stopped`; between statements, the client is not silent for longer than the
-    /// session allows.
+    /// Waits for the next message. A COPY waits until it is `stopped`; between statements the session's idle time-out
+    /// applies.
     pub(super) async fn next_frame(&mut self, mut stopped: Option<Stopped<'_>>) -> Flow<Next> {
         let idle = stopped.is_none();
         loop {
@@ -172,7 +172,7 @@ impl Connection {
         Ok(())
     }
 
-    /// Commits what the pipeline did, or learns that it cannot.
+    /// Commits the pipeline's work, or reports why it cannot.
     async fn sync(&mut self) -> Flow<()> {
         if self.pipelined || self.skipping {
             self.end_implicit().await?;
@@ -191,7 +191,7 @@ impl Connection {
         }
     }
 
-    /// The server is ready for the next command: tells so, and everything that has changed beside results.
+    /// Sends ReadyForQuery, after everything else that has changed besides results.
     pub(super) fn ready(&mut self) -> Flow<()> {
         self.send_notices()?;
         for (name, value) in self.session.changed_parameters() {
@@ -235,7 +235,7 @@ impl Connection {
         Ok(())
     }
 
-    /// Gives up what is left of a portal. An error of it concerns rows that the client no longer wants.
+    /// Closes a portal. Its error is ignored, since it concerns rows that the client no longer wants.
     pub(super) async fn close_portal(&mut self, progress: Progress) {
         if let Progress::Running(execution) = progress
             && let Err(error) = self.session.close(*execution).await
@@ -244,7 +244,7 @@ impl Connection {
         }
     }
 
-    /// The same of a named portal or a cursor; whether there is one does not matter.
+    /// Closes a named portal or a cursor, if it exists.
     pub(super) async fn close_cursor(&mut self, name: &str) {
         if let Err(error) = self.session.close_cursor(Some(name)).await {
             tracing::debug!(%error, "closing a portal failed");
@@ -270,7 +270,7 @@ fn idle_for_too_long(outside: bool) -> Error {
     Error::new(state, format!("terminating connection due to {limit}"))
 }
 
-/// A message that no state knows.
+/// The error for a message type that is not valid in any state.
 pub(super) fn unknown_message(kind: u8) -> Ending {
     Ending::Fatal(violation(format!("invalid frontend message type {kind}")))
 }

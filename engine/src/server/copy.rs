@@ -19,7 +19,7 @@ enum End {
 }
 
 impl Connection {
-    /// Feeds a COPY. Returns the next one, if the text that this one came from holds another.
+    /// Feeds a COPY its data. Returns the next COPY, if the same text holds another.
     pub(super) async fn copy_in(&mut self, mut copy: CopyIn) -> Flow<Result<(Option<CopyIn>, Effects), Error>> {
         self.output.copy_in(copy.is_binary(), copy.columns())?;
         match self.receive(&mut copy).await? {
@@ -74,7 +74,7 @@ impl Connection {
     }
 }
 
-/// What a message that holds no data means while data are wanted.
+/// Interprets a message without data that arrives during a COPY.
 fn end_of(frame: &Frame) -> Flow<Result<Option<End>, Error>> {
     Ok(match frame.kind {
         copy::MESSAGE_TYPE_BYTE_COPY_DONE => Ok(Some(End::Done)),

@@ -22,7 +22,7 @@ fn bound(limit: usize) -> usize {
     limit.saturating_sub(descriptors::reserve(limit) + WAITING)
 }
 
-/// How many clients could be admitted when one came, this one included.
+/// The number of clients that the descriptor limit still allowed when one connected, including that one.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Room(usize);
 

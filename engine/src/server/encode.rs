@@ -28,7 +28,7 @@ impl Output {
         }
     }
 
-    /// A value behind its length.
+    /// Writes a value, preceded by its length.
     pub(super) fn value(&mut self, value: &Value, ty: &Type, format: Format, ctx: &TypeContext) {
         match format {
             Format::Binary => {

@@ -7,14 +7,14 @@
 //! ```
 //! Binary values and the data of COPY are converted where their types and options are known.
 //!
-//! A change holds from the next message on, when the client has been told of it.
+//! A change applies from the next message on, after the client has been told of it.
 
 use super::input::Frame;
 pub(super) use crate::sql::types::Encoding;
 use bytes::Bytes;
 use pgwire::messages::{copy, extendedquery, simplequery};
 
-/// The message with its texts in UTF-8. One that is broken stays so, for its reader to refuse.
+/// The message with its texts in UTF-8. A malformed one is left unchanged, for its parser to refuse.
 pub(super) fn translate(encoding: Encoding, frame: Frame) -> Frame {
     let texts = match frame.kind {
         _ if encoding == Encoding::Utf8 => return frame,

@@ -6,7 +6,7 @@ use std::io;
 /// The end of a connection, apart from errors of statements, which do not end it.
 #[derive(Debug)]
 pub(super) enum Ending {
-    /// The client is gone: nothing can be told to it any more.
+    /// The client is gone: nothing can be sent to it any more.
     Gone,
     /// The client is told why (severity FATAL).
     Fatal(Error),

@@ -2,11 +2,12 @@
 //!
 //! ```text
 //!                        on this machine              elsewhere
-//!   loopback listener    comes in, unless passwords   cannot come
-//!                        are required
+//!    loopback listener    admitted, unless passwords   cannot connect
+//!                         are required
 //!   other listener       password                     TLS and password
 //! ```
-//! A pooler or a tunnel makes every client one of this machine; so none comes in without a password where others can come.
+//! A pooler or a tunnel makes every client look local, so a listener that others can reach admits none without a
+//! password.
 
 use super::certificate::{Certificates, Shown};
 use super::connection::{Connection, farewell};
@@ -30,7 +31,7 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 
-/// How long a client may be silent before the system asks whether it is there; up to nine times, six times as often.
+/// How long a client may be silent before TCP keep-alive probes begin: up to nine, at a sixth of this interval.
 const KEEPALIVE: Duration = Duration::from_secs(60);
 
 /// The state needed to admit clients.
@@ -44,10 +45,10 @@ pub(super) struct Entry {
     pub(super) trust: Trust,
 }
 
-/// A client that has said what it wants.
+/// A client that has sent its startup request.
 struct Client {
     from: IpAddr,
-    /// Its port, and the listener's.
+    /// The client's port, and the listener's.
     ports: [u16; 2],
     shown: Option<Arc<Shown>>,
     /// The deadline for authentication.
@@ -63,7 +64,7 @@ struct Opened {
 }
 
 impl Entry {
-    /// Serves a client until one of both leaves.
+    /// Serves a client until either side ends the connection.
     pub(super) async fn serve(&self, socket: TcpStream, room: Room) {
         if let Err(error) = socket.set_nodelay(true) {
             tracing::debug!(%error, "TCP_NODELAY was refused");
@@ -91,7 +92,7 @@ impl Entry {
             Ok(Purpose::Session(wish)) => self.open(wish, &client, input, &mut output).await.map(Some),
             Ok(Purpose::Cancel { process_id, secret }) => {
                 self.gateway.cancel(process_id, secret).await;
-                // The client waits for the end, and inside TLS for an orderly one.
+                // The client waits for the connection to close, and with TLS for an orderly shutdown.
                 output.close().await.map(|()| None)
             }
             Err(ending) => Err(ending),

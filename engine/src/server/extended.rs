@@ -1,7 +1,7 @@
 //! The extended protocol: Parse, Bind, Describe, Execute, Close.
 //!
-//! A statement whose Execute is followed by Sync at once commits with itself, and may be run again by the session while no
-//! row of it has left; any other one waits for Sync in one implicit transaction with its neighbours.
+//! A statement whose Execute is directly followed by Sync commits by itself, and the session may run it again as long
+//! as none of its rows was sent. Any other statement shares one implicit transaction with its neighbours until Sync.
 
 use super::backend::Bare;
 use super::connection::{Connection, unknown_message};
@@ -21,7 +21,7 @@ use std::sync::Arc;
 /// Rows that are taken from a session at once when the client wants all of them.
 const BATCH_ROWS: usize = 1024;
 
-/// A statement that failed, and the text that the error's position counts in.
+/// A statement that failed, and the text that the error's position refers to.
 pub(super) struct Failure {
     pub(super) error: Error,
     pub(super) sql: Option<Arc<str>>,
@@ -58,7 +58,7 @@ impl Connection {
         let Parse { name, sql, types } = frontend::parse(body)?;
         self.session.hold_statement();
         if name.is_empty() {
-            // It is gone even if the new one fails.
+            // The unnamed statement is dropped even if the new one fails.
             self.names.remove_statement("");
         }
         let statement = if is_blank(sql) {
@@ -211,7 +211,7 @@ impl Connection {
         Ok(outcome.map_err(|error| Failure { error, sql: Some(prepared.sql.clone()) }))
     }
 
-    /// Takes a portal's work out of it; what is left of it is put back.
+    /// Takes a portal's work out of it; the unfinished rest is put back later.
     fn take<'a>(&mut self, message: &Execute<'a>) -> Result<Run<'a>> {
         let name = message.portal;
         let has_failed = self.session.transaction_status() == TransactionStatus::Failed;
@@ -308,7 +308,7 @@ impl Connection {
             Ok(sent) => sent,
             Err(error) => return Ok(Err(error)),
         };
-        // A limit that is reached suspends, even if no row is left.
+        // Reaching the row limit suspends the portal, even if no row is left.
         if !done || sent > 0 && sent == rows.max_rows {
             self.bare(Bare::PortalSuspended);
             self.put_back(rows.name, Progress::Running(Box::new(execution)));
@@ -351,7 +351,7 @@ impl Connection {
         }
     }
 
-    /// `sent`: what the tag of a resumed portal counts, which is this Execute's rows only.
+    /// Ends a portal. `sent` is the count for the tag of a resumed portal: only the rows of this Execute.
     fn finish(&mut self, name: &str, tag: &CommandTag, sent: Option<usize>) {
         match sent {
             Some(sent) if tag.rows.is_some() => {

@@ -14,11 +14,11 @@ const LENGTH: usize = 24;
 const ATTEMPTS: u32 = 20;
 
 impl Listener {
-    /// Gives `root` a random password, if clients need passwords here and it has none, and tells it. The listener that gave it
-    /// tells it again when it is asked again, as after an error, until it is changed.
+    /// Gives `root` a random password and returns it, if clients need passwords here and it has none. The listener that
+    /// set it returns it again on later calls, such as a retry after an error, until it is changed.
     ///
     /// # Errors
-    /// The catalog cannot be read or written now, for want of a majority of the nodes, say.
+    /// The catalog cannot be read or written now, for example without a majority of the nodes.
     #[crate::boxed]
     pub async fn first_password(&self) -> Result<Option<String>> {
         if !self.needs_passwords() {
@@ -46,8 +46,8 @@ fn draw(runtime: &Runtime) -> String {
     bytes.iter().map(|byte| char::from(LETTERS[usize::from(byte % 32)])).collect()
 }
 
-/// Makes it the password of `root` if that has none; whether it is the password now. One transaction, since other nodes may
-/// start at the same moment.
+/// Makes `first` the password of `root` if that has none, and returns whether it is the password now. This is one
+/// transaction, since other nodes may start at the same moment.
 async fn offer(session: &mut Session, first: &str, runtime: &Runtime) -> Result<bool> {
     run(session, "BEGIN").await?;
     let rows = run(session, "SELECT rolpassword FROM pg_authid WHERE rolname = 'root'").await?;

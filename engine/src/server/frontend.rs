@@ -24,7 +24,7 @@ pub(super) struct Bind<'a> {
     pub(super) result_formats: Formats,
 }
 
-/// What Describe and Close speak of.
+/// The object of a Describe or Close.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Target<'a> {
     Statement(&'a str),
@@ -52,9 +52,9 @@ pub(super) struct FunctionCall<'a> {
 /// Formats of parameters or result columns.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Formats {
-    /// The same for all.
+    /// One format for all values.
     All(Format),
-    /// One each.
+    /// A format for each value.
     Each(Vec<Format>),
 }
 
@@ -158,7 +158,7 @@ pub(super) fn startup_pairs(body: &[u8]) -> Result<Vec<(&str, &str)>> {
     }
 }
 
-/// The rest of a body.
+/// The unread rest of a message body.
 struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {
@@ -253,7 +253,7 @@ fn short() -> Error {
     violation("insufficient data left in message")
 }
 
-/// The client breaks the protocol.
+/// The error for a client that violates the protocol.
 pub(super) fn violation(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
     Error::new(SqlState::PROTOCOL_VIOLATION, message)
 }

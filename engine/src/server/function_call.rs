@@ -15,7 +15,7 @@ use quorate_types::{Type, Value};
 const MESSAGE_TYPE_BYTE_FUNCTION_CALL_RESPONSE: u8 = b'V';
 
 impl Connection {
-    /// Calls a function and says how it went, up to ReadyForQuery.
+    /// Calls a function and sends its result or error, up to ReadyForQuery.
     pub(super) async fn call_function(&mut self, body: &[u8]) -> Flow<()> {
         let called = match frontend::function_call(body) {
             Ok(call) => Box::pin(self.evaluate(&call)).await.map(|result| (call, result)),

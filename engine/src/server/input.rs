@@ -16,11 +16,11 @@ use std::pin::pin;
 use std::time::Duration;
 use tokio::io::AsyncReadExt;
 
-/// What a read asks the socket for at least.
+/// Minimum bytes that a read requests from the socket.
 const READ_BYTES: usize = 8 << 10;
 /// Longest startup packet and longest message of the small kinds, as in PostgreSQL.
 pub(super) const SMALL_MESSAGE_BYTES: usize = 10_000;
-/// A buffer above this is given back while the connection is idle.
+/// A buffer larger than this is freed while the connection is idle.
 const KEEP_BYTES: usize = 64 << 10;
 
 /// The incoming half of a connection.
@@ -34,7 +34,7 @@ pub(super) struct Input {
 pub(super) struct Frame {
     /// The type byte.
     pub(super) kind: u8,
-    /// What follows the length.
+    /// The bytes after the length.
     pub(super) body: Bytes,
 }
 
@@ -74,7 +74,7 @@ impl Input {
     }
 }
 
-/// What a client sent before it left may be a short statement that it wanted done: that is given this much time.
+/// The time that a statement still gets after its client has left: it may be a short one that the client wanted done.
 const FAREWELL: Duration = Duration::from_millis(50);
 
 impl Input {
@@ -94,7 +94,8 @@ impl Input {
         work.await
     }
 
-    /// Waits until the client has closed the connection. What else it sends meanwhile is kept; a lot of it is left where it is.
+    /// Waits until the client has closed the connection. Input that arrives meanwhile is buffered up to a limit; the
+    /// rest stays in the socket.
     async fn left(&mut self) {
         while self.buffer.len() < KEEP_BYTES {
             if self.fill().await.is_err() {
@@ -109,7 +110,7 @@ fn length_of(bytes: &[u8]) -> Option<i32> {
     bytes.first_chunk().map(|length| i32::from_be_bytes(*length))
 }
 
-/// A length that a client claims, if it lies in these bounds.
+/// Checks that a length that a client claims lies in these bounds.
 pub(super) fn checked(length: i32, least: usize, most: usize) -> Flow<usize> {
     match usize::try_from(length) {
         Ok(length) if (least..=most).contains(&length) => Ok(length),

@@ -29,7 +29,7 @@ const FAREWELL: Duration = Duration::from_secs(1);
 /// Pause after the system refused a connection (out of file handles, say).
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// A listener for PostgreSQL clients. Dropping it ends the connections; [`Listener::shutdown`] does so politely.
+/// A listener for PostgreSQL clients. Dropping it ends the connections; [`Listener::shutdown`] does so gracefully.
 pub struct Listener {
     address: SocketAddr,
     shared: Arc<Shared>,
@@ -54,7 +54,7 @@ impl Listener {
     ///
     /// # Errors
     /// [`ErrorKind::Config`] for an address that others can reach if there is no certificate for TLS, and for names and files
-    /// that make none; [`ErrorKind::Io`] if the port is taken.
+    /// that do not yield one; [`ErrorKind::Io`] if the port is taken.
     #[crate::boxed]
     pub async fn bind(address: SocketAddr, gateway: Arc<Gateway>, options: ServerOptions) -> Result<Listener> {
         let is_far = !address.ip().to_canonical().is_loopback();
@@ -91,13 +91,13 @@ impl Listener {
         Ok(Listener { address, shared, task: Some(task) })
     }
 
-    /// Where it listens.
+    /// The address on which it listens.
     #[must_use]
     pub fn local_addr(&self) -> SocketAddr {
         self.address
     }
 
-    /// Sessions there now.
+    /// The number of open sessions.
     #[must_use]
     pub fn sessions(&self) -> usize {
         self.shared.entry.registry.len()
@@ -109,7 +109,7 @@ impl Listener {
         self.shared.entry.trust == Trust::Never
     }
 
-    /// What makes the first password, and where it is kept.
+    /// The gateway that sets the first password, and the cell that keeps it.
     pub(super) fn first(&self) -> (&Arc<Gateway>, &OnceLock<String>) {
         (&self.shared.entry.gateway, &self.shared.first_password)
     }

@@ -4,35 +4,36 @@ use quorate_net::identity::check_server_name;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Bounds of a listener, and how it shows itself to clients.
+/// The limits of a listener, and its names and certificate.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct ServerOptions {
     /// Sessions at the same time; more are refused with SQLSTATE 53300.
     pub max_connections: usize,
-    /// How many of them only superusers may take: so many, but never half of all.
+    /// The number of those sessions that are reserved for superusers; always less than half of all.
     pub reserved_connections: usize,
     /// Bytes of one message of a client, and so of one statement text; longer ones end the connection.
     pub max_message_bytes: usize,
     /// How long a client may take for startup and authentication.
     pub startup_timeout: Duration,
-    /// Whether clients on this machine need a password even if no others can come.
+    /// Whether clients on this machine need a password even if no others can connect.
     pub require_passwords: bool,
-    /// Whether a loopback listener asks for no password even if the cluster requires one: the way back from a lost password.
+    /// Whether a loopback listener asks for no password even if the cluster requires one: the way to recover from a
+    /// lost password.
     pub trust_loopback: bool,
-    /// Host names and addresses by which clients come, those of a load balancer included: the certificate that the cluster
-    /// makes for the listener bears them, and the addresses of this machine besides.
+    /// The host names and addresses by which clients connect, including those of a load balancer. The certificate that
+    /// the cluster makes for the listener lists them, and the addresses of this machine too.
     pub names: Vec<String>,
-    /// A certificate of the operator's own in place of that.
+    /// The operator's own certificate, instead of one made by the cluster.
     pub certificate: Option<CertificateFiles>,
 }
 
-/// Where a certificate lies. The files may be replaced while the listener runs.
+/// The files of a certificate. They may be replaced while the listener runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CertificateFiles {
-    /// The certificate in PEM format, with those between it and its authority behind it.
+    /// The certificate in PEM format, followed by any intermediate certificates.
     pub certificate: PathBuf,
-    /// Its private key in PEM format.
+    /// The certificate's private key in PEM format.
     pub key: PathBuf,
 }
 
@@ -52,13 +53,13 @@ impl Default for ServerOptions {
 }
 
 impl ServerOptions {
-    /// The same options with another bound of sessions.
+    /// Sets the maximum number of sessions.
     #[must_use]
     pub fn with_max_connections(self, max_connections: usize) -> ServerOptions {
         ServerOptions { max_connections, ..self }
     }
 
-    /// The same options with another bound of messages.
+    /// Sets the maximum bytes of a client's message.
     #[must_use]
     pub fn with_max_message_bytes(self, max_message_bytes: usize) -> ServerOptions {
         ServerOptions { max_message_bytes, ..self }
@@ -70,13 +71,13 @@ impl ServerOptions {
         ServerOptions { startup_timeout, ..self }
     }
 
-    /// The same options, and clients on this machine need a password.
+    /// Requires a password from clients on this machine too.
     #[must_use]
     pub fn with_passwords(self) -> ServerOptions {
         ServerOptions { require_passwords: true, ..self }
     }
 
-    /// The same options, and clients come by these names and addresses.
+    /// Sets the names and addresses by which clients connect.
     #[must_use]
     pub fn with_names(self, names: impl IntoIterator<Item = impl Into<String>>) -> ServerOptions {
         ServerOptions { names: names.into_iter().map(Into::into).collect(), ..self }
@@ -91,7 +92,7 @@ impl ServerOptions {
         self
     }
 
-    /// The same options with a certificate of the operator's own.
+    /// Uses the operator's own certificate.
     #[must_use]
     pub fn with_certificate(self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> ServerOptions {
         let files = CertificateFiles { certificate: certificate.into(), key: key.into() };

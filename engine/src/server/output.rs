@@ -9,7 +9,7 @@ use tokio::io::AsyncWriteExt;
 
 /// A buffer that has grown to this is written although more follows.
 const WRITE_BYTES: usize = 64 << 10;
-/// A buffer above this is given back once it is written.
+/// A buffer larger than this is freed once it is written.
 const KEEP_BYTES: usize = 128 << 10;
 
 /// The outgoing half of a connection.
@@ -19,9 +19,9 @@ pub(super) struct Output {
     pub(super) buffer: Vec<u8>,
     /// Reused by values whose text is made piece by piece.
     pub(super) scratch: String,
-    /// How texts are written.
+    /// The client's encoding.
     pub(super) encoding: Encoding,
-    /// A value that cannot be written so.
+    /// The error of a value that cannot be written in that encoding.
     pub(super) untranslatable: Option<Error>,
     /// Tells whether the statement whose rows are written must end.
     pub(super) statement: CancelHandle,
@@ -46,12 +46,12 @@ impl Output {
         self.untranslatable.take().map_or(Ok(()), Err)
     }
 
-    /// The client waits for what is buffered: it is written before the next wait for input.
+    /// Notes that the client waits for the buffered output, so that it is written before the next wait for input.
     pub(super) fn want(&mut self) {
         self.wanted = true;
     }
 
-    /// Writes what the client waits for.
+    /// Writes the buffer if the client waits for it.
     pub(super) async fn flush_wanted(&mut self) -> Flow<()> {
         if self.wanted { self.flush().await } else { Ok(()) }
     }
@@ -76,13 +76,13 @@ impl Output {
         self.buffer.len() >= WRITE_BYTES
     }
 
-    /// Writes rows that fill the buffer. A slow reader takes the statement's time, so that may have to end then.
+    /// Writes rows that fill the buffer. A slow reader uses up the statement's time, so the statement may have to end.
     pub(super) async fn relieve(&mut self) -> Flow<Result<(), Error>> {
         self.flush().await?;
         Ok(self.statement.check_sending())
     }
 
-    /// Says goodbye on the socket's level.
+    /// Shuts the socket down.
     pub(super) async fn close(&mut self) -> Flow<()> {
         self.flush().await?;
         Ok(self.half.shutdown().await?)

@@ -23,7 +23,7 @@ pub(super) fn decode(bind: &Bind<'_>, types: &[Type], encoding: Encoding, ctx: &
     decoded.collect()
 }
 
-/// Which parameter was being read; its value may be a secret.
+/// Names the parameter that was being read, without its value, which may be a secret.
 fn place(portal: &str, index: usize, format: Format) -> String {
     let portal = if portal.is_empty() { "unnamed portal".to_owned() } else { format!("portal \"{portal}\"") };
     let value = if format == Format::Text { " = '...'" } else { "" };

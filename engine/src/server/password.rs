@@ -10,7 +10,7 @@
 //! A role that does not exist, or has no password, is treated alike: its salt follows from its name and a secret that all
 //! nodes share, so that it is the same everywhere and every time.
 //!
-//! Invariant: neither a password nor what proves one is ever logged.
+//! Invariant: neither a password nor a proof of one is ever logged.
 
 use super::attempts::Attempts;
 use super::certificate::Shown;
@@ -37,7 +37,7 @@ const BOUND: &str = "SCRAM-SHA-256-PLUS";
 pub(super) struct Passwords {
     gateway: Arc<Gateway>,
     attempts: Attempts,
-    /// What invented salts follow from; read when it is first needed.
+    /// The secret from which invented salts are derived; read when it is first needed.
     secret: OnceCell<hmac::Key>,
 }
 
@@ -45,7 +45,7 @@ pub(super) struct Passwords {
 pub(super) struct Claim<'a> {
     pub(super) role: &'a str,
     pub(super) from: IpAddr,
-    /// The certificate inside whose TLS it is said.
+    /// The certificate of the TLS connection, if there is one.
     pub(super) shown: Option<&'a Shown>,
 }
 
@@ -55,7 +55,7 @@ impl Passwords {
         Passwords { gateway, attempts, secret: OnceCell::new() }
     }
 
-    /// Goes on once the client has proved to know the password of its role.
+    /// Returns once the client has proved that it knows the password of its role.
     pub(super) async fn check(
         &self,
         claim: &Claim<'_>,
@@ -94,7 +94,7 @@ impl Passwords {
         }
     }
 
-    /// What stands for the verifier of a role that has none; no password fits it.
+    /// A fake verifier for a role that has none; no password matches it.
     async fn invented(&self, role: &str) -> Result<ScramSecret> {
         let secret = async {
             let secret = self.gateway.cluster.shared_secret().await?;
@@ -107,12 +107,12 @@ impl Passwords {
     }
 }
 
-/// The next message, which must be an answer to what was asked.
+/// The next message, which must answer the last authentication request.
 async fn response(input: &mut Input) -> Flow<Frame> {
     loop {
         match input.frame()? {
             Some(frame) if frame.kind == MESSAGE_TYPE_BYTE_PASSWORD_MESSAGE_FAMILY => return Ok(frame),
-            // A client without a password comes again when it has asked for one.
+            // A client without a password disconnects, prompts its user, and connects again.
             Some(frame) if frame.kind == terminate::MESSAGE_TYPE_BYTE_TERMINATE => return Err(Ending::Gone),
             Some(frame) => {
                 let message = format!("expected SASL response, got message type {}", frame.kind);

@@ -17,7 +17,7 @@ use quorate_types::Type;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What Parse made.
+/// A statement made by Parse.
 #[derive(Debug)]
 pub(super) struct Statement {
     /// `None` for a text without a statement.
@@ -36,7 +36,7 @@ impl Statement {
 
     pub(super) fn new(prepared: Arc<Prepared>) -> Statement {
         Statement {
-            // 'now' is a timestamp, though no timestamp is written so.
+            // Reading 'now' as a timestamp needs the session, although writing a timestamp does not.
             params_need_context: prepared.parameters.iter().any(|ty| needs_context(ty) || *ty == Type::Timestamp(None)),
             rows_need_context: prepared.declared.is_some()
                 || prepared.columns.iter().flat_map(|columns| columns.iter()).any(|c| needs_context(&(&c.ty).into())),
@@ -45,12 +45,12 @@ impl Statement {
     }
 }
 
-/// What Bind made.
+/// A portal made by Bind.
 #[derive(Debug)]
 pub(super) struct Portal {
     pub(super) statement: Arc<Statement>,
     pub(super) formats: Formats,
-    /// Of the unnamed portal.
+    /// The progress of the unnamed portal; the session keeps that of named ones.
     pub(super) progress: Progress,
 }
 
@@ -96,12 +96,12 @@ impl Names {
         Err(Error::new(SqlState::INVALID_SQL_STATEMENT_NAME, message))
     }
 
-    /// Forgets a statement; whether there was one does not matter.
+    /// Forgets a statement, if it exists.
     pub(super) fn remove_statement(&mut self, name: &str) {
         self.statements.remove(name);
     }
 
-    /// Forgets the named statements that the session has let go of: DEALLOCATE, DISCARD ALL.
+    /// Forgets the named statements that the session has dropped by DEALLOCATE or DISCARD ALL.
     pub(super) fn follow(&mut self, session: &Session) {
         self.statements.retain(|name, statement| {
             let Some(prepared) = &statement.prepared else { return true };
@@ -109,12 +109,12 @@ impl Names {
         });
     }
 
-    /// Adds a portal; the one that it replaces comes back, to be closed.
+    /// Adds a portal, and returns the one that it replaces, for the caller to close.
     pub(super) fn add_portal(&mut self, name: &str, portal: Portal) -> Option<Portal> {
         if name.is_empty() { self.unnamed.replace(portal) } else { self.portals.insert(name.into(), portal) }
     }
 
-    /// A portal with its progress. That of a named one is the session's, and SQL may have ended it.
+    /// A portal with its progress. The session keeps that of a named one, and SQL may have ended it.
     pub(super) fn portal<'a>(&'a mut self, name: &str, session: &'a mut Session) -> Result<OpenPortal<'a>> {
         let portal = if name.is_empty() { self.unnamed.as_mut() } else { self.portals.get_mut(name) };
         let open = portal.and_then(|Portal { statement, formats, progress }| {
@@ -153,7 +153,7 @@ pub(super) fn is_blank(sql: &str) -> bool {
     }
 }
 
-/// Where a comment ends whose opening has been read; comments nest.
+/// The end of a comment whose opening has been read; comments nest.
 fn comment_end(bytes: &[u8]) -> Option<usize> {
     let (mut depth, mut at) = (1usize, 0);
     while depth > 0 {

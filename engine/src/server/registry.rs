@@ -28,7 +28,7 @@ struct Seats {
     draining: bool,
 }
 
-/// One connection, as others reach it.
+/// One connection's entry in the registry, by which it can be drained or ended.
 pub(super) struct Seat {
     standing: Standing,
     cancel: CancelHandle,
@@ -39,7 +39,7 @@ pub(super) struct Seat {
     end: Notify,
 }
 
-/// A seat taken; given back when dropped.
+/// An occupied seat; freed when this is dropped.
 pub(super) struct SeatGuard {
     pub(super) seat: Arc<Seat>,
     number: u64,
@@ -91,7 +91,7 @@ impl Registry {
         Ok(())
     }
 
-    /// No more sessions; those there end as soon as they stand outside of a transaction.
+    /// Admits no more sessions; the open ones end as soon as they are outside of a transaction.
     pub(super) fn drain(&self) {
         let mut seats = self.seats.lock();
         seats.draining = true;
@@ -101,7 +101,7 @@ impl Registry {
         }
     }
 
-    /// Ends everything that runs: the sessions are about to end.
+    /// Terminates all running statements, because the sessions are about to end.
     pub(super) fn terminate_all(&self) {
         for seat in self.seats.lock().by_number.values() {
             seat.cancel.terminate();
@@ -109,7 +109,7 @@ impl Registry {
         }
     }
 
-    /// Sessions there now.
+    /// The number of open sessions.
     pub(super) fn len(&self) -> usize {
         self.seats.lock().by_number.len()
     }
@@ -133,7 +133,7 @@ impl Seat {
         self.end.notified().await;
     }
 
-    /// Cancels what its session runs, unless that is over by then.
+    /// Cancels the session's running statement after `moment`, unless it has ended by then.
     pub(super) async fn cancel_after(&self, moment: Duration) {
         self.runtime.sleep(moment).await;
         self.cancel.cancel();

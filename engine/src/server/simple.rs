@@ -14,7 +14,7 @@ use std::sync::Arc;
 const TEXT: Formats = Formats::All(Format::Text);
 
 impl Connection {
-    /// Runs a text and says how it went, up to ReadyForQuery.
+    /// Runs a text and sends its results, up to ReadyForQuery.
     pub(super) async fn query(&mut self, body: &[u8]) -> Flow<()> {
         self.names.remove_statement("");
         if let Some(portal) = self.names.remove_portal("") {
@@ -36,7 +36,7 @@ impl Connection {
         self.ready()
     }
 
-    /// Runs a text; whether all of it succeeded.
+    /// Runs a text. Returns whether all of it succeeded.
     async fn run_text(&mut self, sql: &str) -> Flow<bool> {
         let mut sink = Sink::new(&mut self.output, true);
         let mut outcome = self.input.attended(&self.seat, self.session.simple(sql, &mut sink)).await;
@@ -82,7 +82,7 @@ pub(super) struct Sink<'a> {
     ending: Option<Ending>,
 }
 
-/// What finished statements mean for the connection.
+/// The effects of finished statements on the connection.
 #[derive(Debug, Default)]
 pub(super) struct Effects {
     /// Prepared statements are gone.
@@ -90,7 +90,7 @@ pub(super) struct Effects {
 }
 
 impl Effects {
-    /// Notes what a finished statement means.
+    /// Records the effects of a finished statement.
     pub(super) fn note(&mut self, tag: &CommandTag) {
         self.forget_statements |= matches!(tag.verb.as_ref(), "DEALLOCATE" | "DEALLOCATE ALL" | "DISCARD ALL");
     }
@@ -115,7 +115,7 @@ impl<'a> Sink<'a> {
         }
     }
 
-    /// Ends the use of the sink: the end of the connection, if writing failed.
+    /// Returns the effects, or the end of the connection if writing failed.
     pub(super) fn into_effects(self) -> Flow<Effects> {
         self.ending.map_or(Ok(self.effects), Err)
     }

@@ -8,14 +8,14 @@ use tokio_util::either::Either;
 
 type Secured = Box<TlsStream<TcpStream>>;
 
-/// A whole one.
+/// A socket that is not split.
 pub(super) type Socket = Either<TcpStream, Secured>;
 /// The half that is read.
 pub(super) type Reader = Either<OwnedReadHalf, ReadHalf<Secured>>;
 /// The half that is written. TLS keeps what it cannot send at once: it has to be flushed.
 pub(super) type Writer = Either<OwnedWriteHalf, WriteHalf<Secured>>;
 
-/// Takes a socket apart.
+/// Splits a socket into its halves.
 pub(super) fn split(socket: Socket) -> (Reader, Writer) {
     match socket {
         Either::Left(plain) => {

@@ -32,22 +32,22 @@ const TLS_HANDSHAKE: u8 = 0x16;
 /// A client must not choose its identity by this setting in place of authentication.
 const SESSION_AUTHORIZATION: &str = "session_authorization";
 
-/// What a new connection is for.
+/// The purpose of a new connection.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Purpose {
-    /// A session.
+    /// Starting a session.
     Session(Wish),
-    /// Cancelling what another connection runs.
+    /// Cancelling the statement of another connection.
     Cancel { process_id: i32, secret: i32 },
 }
 
-/// What a StartupMessage asks for.
+/// The contents of a StartupMessage.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Wish {
     pub(super) user: String,
     pub(super) database: String,
     pub(super) settings: Vec<(String, String)>,
-    /// Options of newer protocols, which the client is told are not known here.
+    /// Options of newer protocols, which are reported to the client as unsupported.
     pub(super) unsupported: Vec<String>,
     pub(super) newer_minor: bool,
 }
@@ -56,11 +56,11 @@ pub(super) struct Wish {
 pub(super) struct Arrival {
     /// None once a TLS handshake has failed.
     pub(super) socket: Option<Socket>,
-    /// The certificate inside whose TLS it speaks.
+    /// The certificate of the TLS connection, if there is one.
     pub(super) shown: Option<Arc<Shown>>,
-    /// Where it comes from.
+    /// The client's address.
     pub(super) from: IpAddr,
-    /// To which address of this machine.
+    /// The address of this machine that the client connected to.
     at: IpAddr,
 }
 
@@ -70,8 +70,8 @@ impl Arrival {
         Ok(Arrival { socket: Some(Either::Left(socket)), shown: None, from, at })
     }
 
-    /// Reads until the client has said what it wants. Nothing is read beyond that: what comes after an SSLRequest is taken
-    /// for TLS, so that plain text cannot be injected before it (CVE-2021-23214).
+    /// Reads up to the client's startup or cancel request, and nothing beyond it. The bytes after an SSLRequest are
+    /// treated as TLS, so that plain text cannot be injected before the handshake (CVE-2021-23214).
     pub(super) async fn negotiate(&mut self, certificates: Option<&Certificates>) -> Flow<Purpose> {
         if let Some(certificates) = certificates
             && self.begins_tls().await?
@@ -90,8 +90,8 @@ impl Arrival {
                             self.secure(shown, false).await?;
                             continue;
                         }
-                        // The first certificate needs a majority. Clients do not show an error that comes in place of TLS,
-                        // so one that may go on in plain text is told by its login which nodes are missing.
+                        // The first certificate needs a majority. Clients do not show an error that is sent instead of
+                        // TLS, so one that may continue in plain text learns at its login which nodes are missing.
                         Err(error) if self.from.is_loopback() && error.is(SqlState::RANGE_UNAVAILABLE) => {}
                         Err(error) => return Err(Ending::Fatal(error)),
                     }
@@ -113,8 +113,8 @@ impl Arrival {
         Ok(count == 1 && first == [TLS_HANDSHAKE])
     }
 
-    /// Shakes hands. A client that did so without asking must name the protocol, or what it sends may be meant for a server
-    /// of another one.
+    /// Runs the TLS handshake. A client that began it without an SSLRequest must name the protocol by ALPN, since its
+    /// bytes could otherwise be meant for a server of another protocol.
     async fn secure(&mut self, shown: Arc<Shown>, direct: bool) -> Flow<()> {
         let Some(Either::Left(plain)) = self.socket.take() else { return Err(Ending::Gone) };
         let secured = shown.acceptor.accept(plain).await?;

@@ -18,7 +18,7 @@ use std::sync::Arc;
 /// The statement that a session is measuring.
 #[derive(Default)]
 pub(super) struct Measure {
-    /// When the text was shown whose first statement has not begun yet.
+    /// The time at which the current text was shown, until its first statement begins.
     shown: Option<Instant>,
     running: Option<Running>,
     /// The session's statements stay out of all counters.
@@ -47,7 +47,7 @@ impl Session {
         self.state.activity.set_peer(peer);
     }
 
-    /// The session begins to work on a text, which the statements in it may not spell out.
+    /// Shows the text that the session begins to work on, which its statements may not repeat verbatim.
     pub(super) fn show_text(&mut self, text: &str) {
         if self.measure.running.is_some() {
             self.end_open(Ok(0));
@@ -70,7 +70,7 @@ impl Session {
         result
     }
 
-    /// A statement begins. One that runs another, as EXECUTE does, is replaced by that.
+    /// Begins to measure a statement. One that runs another, as EXECUTE does, is replaced by that.
     pub(super) fn begin_measure(&mut self, prepared: &Prepared) {
         if self.measure.shown.is_none() {
             self.show_text(&prepared.sql);
@@ -88,21 +88,21 @@ impl Session {
         self.measure.running.as_ref().map(|running| running.began)
     }
 
-    /// The running statement uses the tables behind these gates.
+    /// Notes that the running statement uses the tables behind these gates.
     pub(super) fn note_tables(&self, gates: &[Gate]) {
         if let Some(running) = &self.measure.running {
             running.shape.uses(gates.iter().map(|gate| gate.object));
         }
     }
 
-    /// The running statement is about to be run again.
+    /// Notes that the running statement is about to be run again.
     pub(super) fn note_retry(&mut self) {
         if let Some(running) = &mut self.measure.running {
             running.so_far.retries += 1;
         }
     }
 
-    /// The transaction in `last_commit` has just committed.
+    /// Notes that the transaction in `last_commit` has just committed.
     pub(super) fn note_commit(&mut self) {
         let Some(last) = self.last_commit.as_ref().filter(|last| last.committed.commit_id.is_some()) else { return };
         if let Some(running) = &mut self.measure.running {
@@ -115,7 +115,7 @@ impl Session {
         }
     }
 
-    /// The call that began the statement returns.
+    /// Notes the result of the call that began the statement.
     pub(super) fn measured(&mut self, result: &Result<Execution, Error>) {
         match (result, &mut self.measure.running) {
             (Ok(execution), Some(running)) if !execution.is_over() => {
@@ -126,14 +126,14 @@ impl Session {
         }
     }
 
-    /// The statement that is open ends with this number of rows, if there is one.
+    /// Ends the measurement of the open statement, if there is one, with this number of rows.
     pub(super) fn end_open(&mut self, rows: Result<u64, &Error>) {
         if self.measure.running.as_ref().is_some_and(|running| running.is_open) {
             self.end_measure(rows);
         }
     }
 
-    /// The same, if it is the statement of this stream.
+    /// Ends the measurement of the open statement, if it belongs to this stream.
     pub(super) fn end_stream(&mut self, stream: u64, rows: Result<u64, &Error>) {
         if self.measure.running.as_ref().is_some_and(|running| running.stream == Some(stream)) {
             self.end_measure(rows);

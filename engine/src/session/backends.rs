@@ -4,10 +4,10 @@
 //!   process id    0nnn nnnn nnnn nnnn  ssss ssss ssss ssss      n  the node's id: 1 to 32767, then from 1 again
 //!                                                               s  a number that is free on the node
 //! ```
-//! Earlier releases counted the sessions of each node from 1, so that what such a node gives out names no node here, and no
-//! request is passed on to it, which would not understand.
+//! Earlier releases counted the sessions of each node from 1. Their process ids therefore name no node in this scheme,
+//! and no cancel request is forwarded to such a node, which would not understand it.
 //!
-//! Invariant: no two sessions of a node have one number, and the number is free again once the session is gone.
+//! Invariant: no two sessions of a node share a number, and a number is free again once its session is gone.
 
 use super::CancelHandle;
 use parking_lot::Mutex;
@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 /// Bits of a process id that count sessions.
 const SESSION_BITS: u32 = 16;
-/// Ids of nodes that process ids can tell apart.
+/// The number of node ids that process ids can distinguish.
 const NODES: u64 = (1 << 15) - 1;
 
 /// The stream of random numbers that secrets come from.
@@ -52,9 +52,9 @@ struct Known {
 
 /// The number of a session, for as long as that lives.
 pub(crate) struct Backend {
-    /// What clients know the session by.
+    /// The id by which clients know the session.
     pub(crate) process_id: i32,
-    /// What a CancelRequest must know besides.
+    /// The secret that a CancelRequest must name too.
     pub(crate) secret: i32,
     backends: Arc<Backends>,
 }
@@ -94,7 +94,7 @@ impl Backends {
         known.filter(|_| gives_out(self.node, process_id))
     }
 
-    /// Cancels what a session runs, for a client that knows its secret. Says nothing, whatever happens.
+    /// Cancels a session's running statement, for a client that knows its secret. It never reports a result.
     pub(crate) fn cancel(&self, process_id: i32, secret: i32) {
         let known = self.known.lock().by_number.get(&(process_id as u16)).cloned();
         match known {

@@ -16,7 +16,7 @@ use std::task::Poll;
 use std::time::Duration;
 use tokio::sync::Notify;
 
-/// Cancels what a session runs at the moment. Cheap to clone; outlives the session harmlessly.
+/// Cancels a session's running statement. Cheap to clone; outlives the session harmlessly.
 #[derive(Clone, Debug, Default)]
 pub struct CancelHandle {
     inner: Arc<Inner>,
@@ -73,7 +73,7 @@ impl CancelHandle {
         self.inner.signals.requested.load(Ordering::Acquire)
     }
 
-    /// What tells the running statement that it has been cancelled.
+    /// The signals by which the running statement learns that it has been cancelled.
     pub(super) fn signals(&self) -> Arc<Signals> {
         self.inner.signals.clone()
     }
@@ -83,7 +83,7 @@ impl CancelHandle {
         if self.inner.ends.load(Ordering::Acquire) { terminated() } else { canceled("user request") }
     }
 
-    /// A statement begins: an older request does not concern it.
+    /// Clears an older cancel request when a statement begins.
     pub(super) fn reset(&self) {
         self.inner.signals.reset();
         self.inner.has_committed.store(false, Ordering::Relaxed);
@@ -93,7 +93,8 @@ impl CancelHandle {
         *self.inner.deadline.lock() = deadline;
     }
 
-    /// Notes whether the running statement has committed changes: an error would then tell its client that it had none.
+    /// Notes whether the running statement has committed changes. An error after that would wrongly tell its client
+    /// that it had not.
     pub(super) fn set_committed(&self, has_committed: bool) {
         self.inner.has_committed.store(has_committed, Ordering::Relaxed);
     }
@@ -112,7 +113,7 @@ impl CancelHandle {
         }
     }
 
-    /// Waits until a request comes, and tells why.
+    /// Waits for a cancel request, and returns its reason.
     pub(super) async fn requested(&self) -> Error {
         loop {
             let wake = self.inner.wake.notified();
@@ -124,13 +125,13 @@ impl CancelHandle {
     }
 }
 
-/// Why a session ends that did not want to.
+/// The error of a session that is terminated.
 pub(crate) fn terminated() -> Error {
     Error::new(SqlState::ADMIN_SHUTDOWN, "terminating connection due to administrator command")
 }
 
 impl Session {
-    /// Why the session can run no more statements, if that is so.
+    /// The reason why the session can run no more statements, if there is one.
     pub(crate) fn end_reason(&self) -> Option<Error> {
         let expelled = self.cancel.inner.expelled.load(Ordering::Acquire);
         expelled.then(terminated).or_else(|| self.state.keeper.is_lost().then(lock_lost))
@@ -157,14 +158,14 @@ fn lock_lost() -> Error {
         .with_detail("This node was silent for too long, and another session has taken the lock over.")
 }
 
-/// The result of `work`, unless it is cancelled or takes longer than what is `left`, which becomes less by what it took.
+/// Runs `work` unless it is cancelled or takes longer than the time `left`, from which its duration is subtracted.
 pub(crate) async fn unless_stopped<T>(
     cancel: &CancelHandle,
     runtime: &Runtime,
     left: &mut Option<Duration>,
     work: Pin<&mut impl Future<Output = Result<T, Error>>>,
 ) -> Result<T, Error> {
-    // A timer gives work that is always ready no chance to be late: what has been used up is looked at first.
+    // Check for a spent budget first: work that is ready at its first poll finishes before any timer fires.
     if left.is_some_and(|left| left.is_zero()) {
         return Err(canceled("statement timeout"));
     }
@@ -180,15 +181,15 @@ pub(crate) async fn unless_stopped<T>(
     });
     let mut has_waited = false;
     let result = poll_fn(|task| {
-        // The work comes last: it may use up what its task may do before it gives way, and a timer that is asked after
-        // that does not answer.
+        // Poll the work last: it may use up the task's cooperative budget, and a timer that is polled after that does
+        // not fire.
         if (has_waited || cancel.is_requested())
             && let Poll::Ready(why) = stopped.as_mut().poll(task)
         {
             return Poll::Ready(Err(why));
         }
         match work.as_mut().poll(task) {
-            // Most statements never wait, and so are never entered as waiters for a request or a timer.
+            // Most statements never wait, and so never register for a cancel request or a timer.
             Poll::Pending if !std::mem::replace(&mut has_waited, true) => stopped.as_mut().poll(task).map(Err),
             polled => polled,
         }
@@ -201,7 +202,7 @@ pub(crate) async fn unless_stopped<T>(
     result
 }
 
-/// Work that found out by itself that it was cancelled does not know why.
+/// Adds the reason to the error of work that noticed the cancellation by itself.
 pub(super) fn told_why(error: Error, cancel: &CancelHandle) -> Error {
     if error.is(SqlState::QUERY_CANCELED) && cancel.is_requested() { cancel.reason() } else { error }
 }

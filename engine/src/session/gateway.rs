@@ -13,7 +13,7 @@ use quorate_net::runtime::Runtime;
 use quorate_txn::Listener;
 use std::sync::Arc;
 
-/// The way from sessions to the rest of a node. One per node, shared by its sessions.
+/// The sessions' access to the rest of a node. One per node, shared by its sessions.
 #[derive(quorate_derive::SendSync)]
 pub struct Gateway {
     /// Begins transactions.
@@ -46,7 +46,7 @@ pub struct Gateway {
     pub(super) started: i64,
 }
 
-/// Acts on the words of the sessions of all nodes.
+/// Acts on the broadcasts of the sessions of all nodes.
 struct Words {
     statistics: Arc<Statistics>,
     hub: std::sync::Weak<Hub>,
@@ -113,7 +113,7 @@ impl Gateway {
         }
     }
 
-    /// Cancels what a session runs, on whichever node. Says nothing, whatever happens.
+    /// Cancels a session's running statement, on whichever node. It never reports a result.
     pub(crate) async fn cancel(&self, process_id: i32, secret: i32) {
         if gives_out(self.cluster.node_id(), process_id) {
             self.backends.cancel(process_id, secret);
@@ -122,7 +122,8 @@ impl Gateway {
         }
     }
 
-    /// What to tell of an error: if this node stopped itself, the reason for that; if nodes are missing, which.
+    /// The error as a client should see it: with the reason if this node stopped itself, or with the nodes that are
+    /// missing.
     pub(crate) fn told(&self, error: Error) -> Error {
         if error.is(SqlState::RANGE_UNAVAILABLE) || error.is(SqlState::IO_ERROR) {
             return self.cluster.failure().unwrap_or_else(|| match self.cluster.outage() {

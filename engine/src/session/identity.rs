@@ -4,8 +4,8 @@
 //!   login ── SET SESSION AUTHORIZATION ──► session ── SET ROLE ──► the role whose rights count (`Actor`)
 //! ```
 //! The names are settings, and undone with the transaction that set them; the roles behind them are looked up when the names
-//! change, so that a role may be renamed meanwhile. Rights are those of the newest catalog (`rights`): what is revoked
-//! counts from the next statement on, for rows of the past, too.
+//! change, so that a role may be renamed meanwhile. Rights are those of the newest catalog (`transaction/rights.rs`): a
+//! revocation applies from the next statement on, also to reads of the past.
 //!
 //! Invariant: each statement that is planned passes [`Session::permit`] before it runs.
 
@@ -27,11 +27,11 @@ pub(crate) struct Identity {
     pub login: RoleId,
     /// The role after SET SESSION AUTHORIZATION, with the value of that setting.
     session: (String, RoleId),
-    /// The role after SET ROLE, likewise.
+    /// The role after SET ROLE, with the value of that setting.
     current: (String, RoleId),
     /// The name of the session's role now.
     pub session_user: Arc<str>,
-    /// What the current role may do.
+    /// The privileges of the current role.
     pub actor: Arc<Actor>,
     /// The catalog that all this is taken from.
     seen: Weak<CatalogView>,
@@ -65,7 +65,7 @@ impl Identity {
         Setter { actor: &self.actor, authority: Authority::Session, rights, roles, database, in_transaction: false }
     }
 
-    /// The role of the session, whatever SET ROLE has made of it.
+    /// The session's role, regardless of SET ROLE.
     pub(super) fn session_role(&self) -> RoleId {
         self.session.1
     }
@@ -77,7 +77,7 @@ impl Identity {
 }
 
 impl Session {
-    /// Learns what the session may do in the catalog that its transaction sees, if that is another than before.
+    /// Updates the session's privileges if the catalog that its transaction sees has changed.
     pub(super) fn know_rights(&mut self) {
         let Some(view) = self.rights_view() else { return };
         if self.identity.seen.as_ptr() != Arc::as_ptr(view) {
@@ -86,7 +86,7 @@ impl Session {
         }
     }
 
-    /// Works out what depends on the settings.
+    /// Recomputes the state that depends on the settings.
     pub(super) fn settings_changed(&mut self) {
         self.state.activity.set_application(self.settings.get("application_name").unwrap_or_default());
         if let Some(view) = self.rights_view().cloned().or_else(|| self.gateway.catalog.latest()) {
@@ -94,7 +94,7 @@ impl Session {
         }
     }
 
-    /// Looks the roles up, their rights, and the schemas that names without one are looked for in.
+    /// Looks up the roles, their rights, and the search path.
     pub(super) fn identify(&mut self, view: &Arc<CatalogView>) {
         let identity = &mut self.identity;
         let role = |setting| self.settings.get(setting).unwrap_or_default().to_owned();
@@ -121,7 +121,7 @@ impl Session {
         self.find_path(view);
     }
 
-    /// The search path without the schemas that the role may not use: they are passed over without a word.
+    /// Computes the search path, silently leaving out the schemas that the role may not use.
     fn find_path(&mut self, view: &CatalogView) {
         let schemas = view.usable_schemas(&self.identity.actor, self.database_id, &self.settings.derived().search_path);
         if self.path.schemas != schemas || self.path.database != self.database_id {
@@ -138,8 +138,8 @@ impl Session {
         Ok(())
     }
 
-    /// Takes the settings that the catalog has for the session: those of the role in this database go before those of the
-    /// role, of the database, and of all.
+    /// Applies the settings that the catalog has for the session: those of the role in this database take precedence
+    /// over those of the role, of the database, and of all.
     pub(super) fn apply_settings(&mut self, view: &CatalogView, role: &Role, database: DatabaseId) {
         if let Some(database) = view.database(database).filter(|database| database.locale != Default::default()) {
             let [collate, ctype] = database.locale.names();

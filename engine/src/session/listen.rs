@@ -28,7 +28,7 @@ impl Session {
         if self.block.is_some() { Ok(None) } else { self.inbox().take() }
     }
 
-    /// Returns when [`Session::notification`] has something to tell.
+    /// Returns when [`Session::notification`] has something to return.
     pub(crate) async fn notified(&self) {
         if self.block.is_some() || !self.state.channels.listens() {
             return std::future::pending().await;

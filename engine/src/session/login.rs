@@ -5,19 +5,19 @@ use crate::error::{Error, SqlState};
 use quorate_exec::wall_to_pg;
 use std::sync::Arc;
 
-/// What a session counts as where sessions are limited.
+/// The facts about a session that connection limits depend on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Standing {
-    /// Its role.
+    /// The session's role.
     pub(crate) role: Arc<str>,
     /// Whether the role is a superuser.
     pub(crate) superuser: bool,
-    /// Sessions that the role may have at a time.
+    /// Maximum number of concurrent sessions of the role.
     pub(crate) limit: Option<usize>,
 }
 
 impl Session {
-    /// The verifier of the role's password: none if there is no such role, or no password that is good now.
+    /// The verifier of the role's password; `None` if there is no such role, or it has no currently valid password.
     #[crate::boxed]
     pub(crate) async fn verifier(&self) -> Result<Option<String>, Error> {
         let view = self.current_catalog().await?;
@@ -27,14 +27,14 @@ impl Session {
         Ok(valid.and_then(|role| role.verifier.clone()))
     }
 
-    /// What the session counts as, once it has started.
+    /// The session's standing for connection limits, once it has started.
     pub(crate) fn standing(&self) -> Standing {
         let view = self.gateway.catalog.latest();
         let role = view.as_ref().and_then(|view| view.role_named(&self.user));
         Standing {
             role: self.user.clone(),
             superuser: role.is_some_and(|role| role.superuser),
-            // A negative one is none.
+            // A negative limit means no limit.
             limit: role.and_then(|role| usize::try_from(role.record.connection_limit).ok()),
         }
     }
@@ -44,13 +44,13 @@ impl Session {
         (self.process_id, self.backend.as_ref().map_or(0, |backend| backend.secret))
     }
 
-    /// Tells clients a fact of the server as the value of a setting.
+    /// Reports a fact of the server to clients as the value of a setting.
     pub(crate) fn tell(&mut self, name: &str, value: impl Into<String>) {
         Arc::make_mut(&mut self.settings).set_fixed(name, value);
     }
 }
 
-/// No number is left for another session.
+/// The error when no process id is left for another session.
 pub(super) fn too_many() -> Error {
     Error::new(SqlState::TOO_MANY_CONNECTIONS, "sorry, too many clients already")
 }

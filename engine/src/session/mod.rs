@@ -1,5 +1,5 @@
-//! Sessions: what a client talks to, without the wire. The PostgreSQL listener, the embedded API and the shell all drive
-//! a [`Session`]; it owns the transaction state and decides what is run again.
+//! Sessions: a client's interface to the database, without the wire protocol. The PostgreSQL listener, the embedded API
+//! and the shell all drive a [`Session`]; it owns the transaction state and decides what is run again.
 //!
 //! ```text
 //!             begin                     error inside                         statement outside a block:
@@ -13,28 +13,22 @@
 //! ```
 //!
 //! ```text
-//!   the session    state.rs (the struct)   gateway.rs (shared by a node's sessions)   identity.rs, login.rs (roles)
-//!                  backends.rs (process ids)   cancel.rs   result.rs (columns, tags, notices)   temporary.rs
-//!                  activity.rs (its row of pg_stat_activity, and the counting of statements)
-//!   a statement    simple.rs (a text of several)   prepared.rs (plans)   plan_cache.rs   named.rs (by name)   deadline.rs
-//!                  execution.rs (attempts, rows)   stream.rs (unfetched rows)   closed.rs (waiting for DDL)
-//!                  effects.rs (notices, settings and the catalog that evaluation leaves)
-//!                  environment.rs (what its expressions see)
-//!                  special.rs (DDL, and other plans without operators)
-//!                  plans.rs (which plan of a statement runs; EXPLAIN of it)
-//!                  declared.rs (parameters and rows of named types)
-//!   a transaction  block.rs (begin, end)   savepoint.rs   two_phase.rs (PREPARE TRANSACTION)
-//!                  constraints.rs (deferred checks)
-//!                  rights.rs (those of the newest catalog)   snapshot.rs (another state than that of its begin)   token.rs
-//!   without a plan command.rs (dispatch)   settings.rs   cursor.rs, scroll.rs   table_lock.rs   standalone.rs (VACUUM and its like)
-//!                  cluster.rs (SHOW NODES, SHOW RANGES)   commit_trace.rs   listen.rs
-//!   backups        maintenance.rs (statements)   restore.rs   jobs.rs (the runner of durable jobs)   check.rs
-//!   COPY           copy.rs (in)   copy_out.rs
+//!    the session    state.rs (the struct)   gateway.rs (shared by a node's sessions)   identity.rs, login.rs (roles)
+//!                   backends.rs (process ids)   cancel.rs   result.rs (columns, tags, notices)
+//!                   activity.rs (its row of pg_stat_activity, and the counting of statements)
+//!    its state      settings.rs (SET, SHOW)   listen.rs (LISTEN)   temporary.rs (its temporary schema)
+//!    statement/     prepares, plans and runs one statement
+//!    transaction/   begin and end, savepoints, prepared transactions, rights, commit tokens
+//!    cursor/        cursors and named portals
+//!    copy/          COPY in both directions
+//!    admin/         SHOW RANGES, SHOW NODES, EXPLAIN, CHECK
 //! ```
+//! BACKUP and RESTORE are in `backup/statement/`, beside this folder.
 //!
-//! For example, `UPDATE account SET balance = 0 WHERE id = 7` arrives outside a block. `prepared` turns its literals into
-//! parameters and finds the plan in the cache. `execution` has `block` open an implicit transaction, runs the plan and commits.
-//! If that fails with 40001, the client has seen nothing yet, so `execution` runs it again. The client gets only `UPDATE 1`.
+//! For example, `UPDATE account SET balance = 0 WHERE id = 7` arrives outside a block. `statement/prepared.rs` turns
+//! its literals into parameters and finds the plan in the cache. `statement/execution.rs` has `transaction/block.rs`
+//! open an implicit transaction, runs the plan and commits. If that fails with 40001, the client has seen nothing yet,
+//! so the statement is run again. The client gets only `UPDATE 1`.
 //!
 //! How the callers use it:
 //!
@@ -44,8 +38,8 @@
 //! * *Extended protocol*: as embedded, with [`ExecuteMode::Pipelined`] when messages other than Sync follow, and
 //!   [`Session::sync`] at Sync. A portal is an [`Execution`] that the server keeps; fetching with a limit suspends it.
 //!
-//! Calls behind which most of the engine lies return boxed futures, here and in [`crate::node`]: the code of an async
-//! function is compiled into every crate that awaits it, that of a boxed one stays here.
+//! Calls that reach most of the engine return boxed futures, here and in [`crate::node`]: the code of an async function
+//! is compiled into every crate that awaits it, while that of a boxed one stays here.
 //!
 //! Invariant: a statement outside a block that fails leaves nothing behind.
 //! Invariant: nothing is run again after a row of it has left the session.

@@ -12,15 +12,15 @@ use std::sync::Arc;
 /// One column of a result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ColumnDesc {
-    /// Its name.
+    /// The column's name.
     pub name: Arc<str>,
-    /// Its type.
+    /// The column's type.
     pub ty: Type,
     /// OID of the table and number of the column (from 1) that it comes from; zeros for computed columns.
     pub origin: (u32, i16),
 }
 
-/// What a finished statement did, as drivers parse it: `INSERT 0 3`, `SELECT 5`, `CREATE TABLE`.
+/// The summary of a finished statement, as drivers parse it: `INSERT 0 3`, `SELECT 5`, `CREATE TABLE`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommandTag {
     /// The verb.
@@ -77,14 +77,14 @@ pub enum CopyFormat {
     Csv,
 }
 
-/// Where the results of [`super::Session::simple`] go, statement by statement:
+/// Receives the results of [`super::Session::simple`], statement by statement:
 /// `columns rows* complete | complete | empty | copy_out data* complete`.
 #[async_trait]
 pub trait ResultSink: Send {
-    /// The next result has columns of these types, which [`ColumnDesc`] cannot name. For the listener only.
+    /// The next result has columns of these types, which [`ColumnDesc`] cannot express. For the listener only.
     #[doc(hidden)]
     fn declare(&mut self, _types: Option<&Arc<[quorate_types::Type]>>) {}
-    /// The next COPY TO STDOUT is in binary format, which [`CopyFormat`] cannot say.
+    /// The next COPY TO STDOUT is in binary format, which [`CopyFormat`] cannot express.
     fn copy_is_binary(&mut self) {}
     /// A result with these columns begins; `context` says how its values are written as text.
     async fn columns(&mut self, columns: &Arc<[ColumnDesc]>, context: &TypeContext) -> Result<(), Error>;
@@ -94,14 +94,14 @@ pub trait ResultSink: Send {
     async fn complete(&mut self, tag: &CommandTag) -> Result<(), Error>;
     /// The text held no statement.
     async fn empty(&mut self) -> Result<(), Error>;
-    /// Data of COPY TO STDOUT with so many columns begin.
+    /// The data of a COPY TO STDOUT with this many columns begin.
     async fn copy_out(&mut self, format: CopyFormat, columns: usize) -> Result<(), Error>;
     /// Data of COPY TO STDOUT.
     async fn copy_data(&mut self, rows: CopyRows) -> Result<(), Error>;
     /// A notice, at the moment when it is due.
     async fn notice(&mut self, notice: &Notice) -> Result<(), Error>;
-    /// The token of the COMMIT that comes next, if the session tells tokens: it must have left before this returns. An
-    /// embedded caller learns it from the error of the commit, and needs nothing here.
+    /// The token of the next COMMIT, if the session reports tokens. It must have been sent before this returns. An
+    /// embedded caller gets it from the error of the commit, and needs nothing here.
     async fn token(&mut self, token: &str) -> Result<(), Error> {
         tracing::trace!(token, "about to commit");
         Ok(())

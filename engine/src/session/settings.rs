@@ -1,7 +1,7 @@
 //! SET, RESET, SHOW and SET TRANSACTION.
 //!
-//! A setting is undone with the transaction that set it. A statement that stands alone commits with itself; the others of
-//! a pipeline or of a text share one transaction, which the first of them opens.
+//! A setting is undone with the transaction that set it. A statement that stands alone commits by itself; the
+//! statements of a pipeline or of a text share one transaction, which the first of them opens.
 
 use super::statement::execution::{ExecuteMode, Execution};
 use super::statement::prepared::describe;
@@ -54,7 +54,8 @@ impl Session {
         Ok(CommandTag::new("SET"))
     }
 
-    /// A pipeline is a transaction, but no block: what is set for it holds, with a warning.
+    /// Warns outside of a block. A pipeline is a transaction but not a block: settings made for it apply, with a
+    /// warning.
     pub(super) fn warn_outside_of_blocks(&mut self, what: &str, mode: ExecuteMode) {
         let explicit = self.block.as_ref().is_some_and(|block| block.explicit);
         if !explicit && mode != ExecuteMode::Text {

@@ -46,14 +46,14 @@ impl Default for StartupParams {
     }
 }
 
-/// Where a session stands, as ReadyForQuery tells it.
+/// The state of a session's transaction, as ReadyForQuery reports it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransactionStatus {
     /// Outside of a transaction block.
     Idle,
-    /// Inside of one.
+    /// Inside a transaction block.
     Open,
-    /// Inside of one that failed: only its end is accepted.
+    /// Inside a block that failed: only its end is accepted.
     Failed,
 }
 
@@ -92,12 +92,12 @@ pub struct Session {
     pub(crate) path: Arc<SearchPath>,
     pub(super) temporary: Option<Temporary>,
     pub(super) environment: Environment,
-    /// The settings that the client was told of last.
+    /// The settings that were last reported to the client.
     told: Option<Arc<Settings>>,
     /// The last transaction that committed.
     pub(super) last_commit: Option<LastCommit>,
     pub(super) deadline: super::statement::deadline::Deadline,
-    /// The token that the client was told last.
+    /// The token that was last sent to the client.
     pub(super) told_token: Option<String>,
     /// Whether the last transaction block that ended was committed or prepared.
     pub(super) has_kept_block: bool,
@@ -105,7 +105,7 @@ pub struct Session {
     pub(super) serial: u64,
     /// Values of named types are exchanged as they are stored, not as text.
     pub(super) stored_values: bool,
-    /// Counts streams; the number of one is its name.
+    /// Counts streams; each is identified by its number.
     pub(super) streams: u64,
 }
 
@@ -208,7 +208,7 @@ impl Session {
         view
     }
 
-    /// Rolls back what is open and lets go of everything. Dropping a session does the same a little later.
+    /// Rolls back any open transaction and releases everything. Dropping a session does the same a little later.
     #[crate::boxed]
     pub async fn end(&mut self) {
         self.state.keeper.give_up_all();
@@ -219,7 +219,7 @@ impl Session {
         self.cursors.clear();
     }
 
-    /// Where the session stands.
+    /// The state of the session's transaction.
     pub fn transaction_status(&self) -> TransactionStatus {
         match &self.block {
             Some(block) if block.explicit && block.failed => TransactionStatus::Failed,
@@ -243,7 +243,7 @@ impl Session {
         self.settings.are_set() || self.temporary.is_some() || self.state.channels.listens()
     }
 
-    /// A cancel request that came while nothing ran is for nothing.
+    /// Discards a cancel request that came while nothing ran.
     pub fn forget_cancel(&self) {
         self.cancel.reset();
     }
@@ -258,7 +258,7 @@ impl Session {
         (limit > 0).then(|| Duration::from_millis(limit))
     }
 
-    /// The name by which a function is called whose OID is given.
+    /// The name of the function with this OID.
     pub(crate) fn function_name(&self, oid: u32) -> Option<String> {
         self.type_context().names.and_then(|names| names.name_of(ObjectKind::Function, oid))
     }
@@ -268,7 +268,7 @@ impl Session {
         self.gateway.runtime.sleep(duration).await;
     }
 
-    /// Messages that came up since the last call (outside of [`Session::simple`], which sends them itself).
+    /// The notices raised since the last call (outside of [`Session::simple`], which sends them itself).
     pub fn notices(&mut self) -> Vec<Notice> {
         let least = self.settings.derived().least_severity;
         let mut notices = std::mem::take(&mut self.notices);
@@ -281,7 +281,7 @@ impl Session {
         self.process_id
     }
 
-    /// A statement begins in the open transaction.
+    /// Starts the job of a statement in the open transaction.
     pub(super) fn begin_job(&mut self, statement: Arc<str>, now: Instant) {
         let statement = if planted("statement-text-copied") { Arc::from(&*statement) } else { statement };
         self.job = Job::new(self.process_id, self.user.clone(), statement, now);
@@ -290,13 +290,13 @@ impl Session {
         }
     }
 
-    /// Cancels what runs, from another task.
+    /// A handle that cancels the running statement from another task.
     pub fn cancel_handle(&self) -> CancelHandle {
         self.cancel.clone()
     }
 
-    /// Settings that changed since the last call and that clients are told of (ParameterStatus): name, value.
-    /// The first call tells all of them.
+    /// The name and value of each reported setting (ParameterStatus) that changed since the last call. The first call
+    /// returns all of them.
     pub fn changed_parameters(&mut self) -> Vec<(&'static str, String)> {
         let told = match &self.told {
             Some(told) if Arc::ptr_eq(told, &self.settings) => return Vec::new(),

@@ -1,7 +1,7 @@
 //! The temporary schema of a session: ON COMMIT, DISCARD TEMP, and its removal once the session is gone.
 //!
-//! The schema names its node, and the node knows the schemas that its sessions hold. One that is not held has lost its session,
-//! by an orderly end or by a crash alike, and the node drops it (`node::temporary`).
+//! The schema names its node, and the node knows the schemas that its sessions hold. One that is not held has lost its
+//! session, by an orderly end or by a crash alike, and the node drops it (`node/upkeep/temporary.rs`).
 //!
 //! Invariant: a schema is held before the transaction that makes it commits.
 
@@ -23,7 +23,7 @@ use tokio::sync::Notify;
 pub(crate) struct Temporaries {
     /// The lock is held for one look-up.
     held: Mutex<BTreeSet<SchemaId>>,
-    /// Notified when a session lets go of its schema.
+    /// Notified when a session releases its schema.
     pub(crate) released: Notify,
 }
 
@@ -50,7 +50,7 @@ impl Drop for Temporary {
 }
 
 impl Session {
-    /// Lets the open transaction go on with the catalog that its DDL has made.
+    /// Switches the open transaction to the catalog that its DDL has made.
     pub(crate) fn adopt(&mut self, change: &mut CatalogChange) {
         if let (Some(block), Some(view)) = (&mut self.block, change.view.take()) {
             block.change_view(view);
@@ -72,7 +72,7 @@ impl Session {
         }
     }
 
-    /// A prepared transaction outlives its session, and so the session's tables.
+    /// Refuses PREPARE TRANSACTION after a use of temporary tables: the transaction would outlive them.
     pub(super) fn refuse_temporary(&self) -> Result<(), Error> {
         if self.temporary.as_ref().is_none_or(|temporary| temporary.used_in != self.serial) {
             return Ok(());
@@ -112,7 +112,7 @@ impl Session {
     /// Drops a temporary schema whose session is gone.
     #[crate::boxed]
     pub(crate) async fn drop_abandoned(gateway: Arc<Gateway>, schema: &Schema) -> Result<(), Error> {
-        // It is no client, so it takes no process id.
+        // This session has no client, so it takes no process id.
         let mut session = Session::new(gateway, StartupParams { process_id: -1, ..StartupParams::default() });
         session.database_id = schema.database;
         session.run_alone(&Ddl::DiscardTemporary { schema: schema.id, whole: true }).await
@@ -141,7 +141,7 @@ impl Session {
         Ok(Run::new(Arc::new(Program::new(Arc::new(plan))?), env))
     }
 
-    /// Runs DDL that no statement has asked for in the open transaction.
+    /// Runs internal DDL, which no statement has asked for, in the open transaction.
     async fn run_own(&mut self, ddl: &Ddl) -> Result<(), Error> {
         let mut run = self.bare_run()?;
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());

@@ -25,16 +25,16 @@ pub(crate) enum Access {
     /// Only the names of objects, for which no key is needed.
     Names,
     Read,
-    /// An empty place becomes a store.
+    /// Writing, which turns an empty location into a store.
     Write,
 }
 
 pub(crate) struct Archive {
     objects: Box<dyn Objects>,
     pub(in crate::backup) runtime: Runtime,
-    /// Its URL, for messages.
+    /// The store's URL, for messages.
     pub(in crate::backup) url: String,
-    /// The random number in its header.
+    /// The random number in the store's header.
     pub(crate) id: u64,
     header: Bytes,
     key: Option<MasterKey>,
@@ -85,14 +85,14 @@ impl Archive {
             self.key = Some(key);
         }
         self.header = format!("{text}sha256 {}\n", hex(&seal::checksum(text.as_bytes()))).into();
-        // The key has taken a while, and not every store refuses a second header.
+        // Check again: deriving the key took a while, and not every store refuses a second header.
         if self.call(Verb::Get, HEADER, Bytes::new()).await?.is_none() {
             self.call(Verb::Put, HEADER, self.header.clone()).await?;
         }
         self.adopt(password, access).await
     }
 
-    /// Takes the header of a new store: its own, or that of another first backup which was quicker.
+    /// Adopts the header of a new store: our own, or that of a concurrent first backup that won the race.
     async fn adopt(&mut self, password: Option<String>, access: Access) -> Result<()> {
         let header = self.call(Verb::Get, HEADER, Bytes::new()).await?.ok_or_else(|| self.not_the_store())?;
         if header == self.header {
@@ -136,7 +136,7 @@ impl Archive {
         self.runtime.blocking(move || MasterKey::derive(&password, &salt, rounds)).await.ok_or_else(interrupted)
     }
 
-    /// Fails if the place no longer holds this store: it was emptied, or its disk is not mounted.
+    /// Fails if the location no longer holds this store: it was emptied, or its disk is not mounted.
     pub(in crate::backup) async fn confirm(&self) -> Result<()> {
         let header = self.call(Verb::Get, HEADER, Bytes::new()).await?;
         if header.as_ref() == Some(&self.header) { Ok(()) } else { Err(self.not_the_store()) }
@@ -164,7 +164,7 @@ impl Archive {
         })
     }
 
-    /// The names right below a folder, in order.
+    /// The names directly inside a folder, in order.
     pub(in crate::backup) async fn list(&self, folder: &str) -> Result<Vec<String>> {
         let listed = self.call(Verb::List, folder, Bytes::new()).await?.unwrap_or_default();
         let mut names: Vec<String> = String::from_utf8_lossy(&listed).lines().map(str::to_owned).collect();

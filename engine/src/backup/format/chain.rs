@@ -1,13 +1,13 @@
-//! The manifests of one series as a graph, made of their names alone.
+//! The manifests of one series as a graph, built from their names alone.
 //!
 //! ```text
 //!   base 100 ── layer (100, 140] ── layer (140, 190] ── layer (190, 230]
 //!        └───────── layer (100, 190] ──────────┘ │
 //!                                           base 190
 //! ```
-//! A point is an ID with a random mark. A layer leads from one point to another, and a base stands for a point by itself. Every
-//! way to a point gives the same state, so a longer layer or a new base can be added beside the others at any time, and two
-//! writers of one cluster do each other no harm.
+//! A point is an ID with a random mark. A layer leads from one point to another, and a base stands for a point by
+//! itself. Every path to a point gives the same state, so a longer layer or a new base can be added beside the others
+//! at any time, and two writers of one cluster do not interfere.
 
 use super::archive::MANIFESTS;
 use super::seal::hex;
@@ -26,7 +26,7 @@ pub(in crate::backup) struct Link {
     pub after: u64,
     /// All commits up to this time are at or below `upto`; in microseconds since 1970.
     pub time: u64,
-    /// The size of its pieces and its catalog.
+    /// The bytes of the manifest's pieces and catalog.
     pub bytes: u64,
     pub mark: u64,
     /// The mark of the point that it begins at.
@@ -63,12 +63,13 @@ pub(in crate::backup) fn escaped(name: &str) -> String {
     name.bytes().map(|it| if is_plain(it) { char::from(it).to_string() } else { format!("-{}", hex(&[it])) }).collect()
 }
 
-/// The cluster of a series; `None` if the name is that of no series.
+/// The cluster that writes a series; `None` if this is not the name of a series.
 pub(in crate::backup) fn writer_of(source: &str) -> Option<u64> {
     u64::from_str_radix(source.split('.').next().filter(|digits| digits.len() == 16)?, 16).ok()
 }
 
-/// The bits of a cluster's name that its successors take over: those that are restored from its backups, or recovered from it.
+/// The bits of a cluster's name that its successors inherit: the clusters restored from its backups, or recovered from
+/// it.
 const FAMILY: u64 = 0xffff_ffff_0000_0000;
 
 /// The name under which a successor of the cluster `writer` writes.
@@ -85,7 +86,7 @@ pub(in crate::backup) fn database_of(source: &str) -> Option<&str> {
     source.split('.').nth(2)
 }
 
-/// A base and the layers that go on from it.
+/// A base and the layers that follow it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::backup) struct Run {
     pub base: Link,
@@ -98,7 +99,7 @@ pub(in crate::backup) struct Run {
 pub(in crate::backup) struct Chain {
     /// In ascending order.
     pub links: Vec<Link>,
-    /// For each point that can be reached, the last link of the shortest way there.
+    /// For each reachable point, the last link of the shortest path there.
     ways: BTreeMap<(u64, u64), Link>,
 }
 
@@ -114,7 +115,7 @@ impl Chain {
         Chain { links, ways }
     }
 
-    /// The last link of the shortest way to the beginning of a layer.
+    /// The last link of the shortest path to the beginning of a layer.
     pub fn before(&self, link: &Link) -> Option<Link> {
         self.ways.get(&(link.after, link.parent)).copied()
     }
@@ -129,7 +130,7 @@ impl Chain {
         self.links.last().map(|last| self.ways.get(&(last.upto, last.mark)).copied().unwrap_or(*last))
     }
 
-    /// The way from a base to a complete link.
+    /// The path from a base to a complete link.
     pub fn path(&self, link: Link) -> Vec<Link> {
         let mut path: Vec<Link> = std::iter::successors(Some(link), |link| self.before(link)).collect();
         path.reverse();
@@ -160,7 +161,7 @@ impl Chain {
         runs
     }
 
-    /// The manifests that neither the times from `since` on nor the newest backup need.
+    /// The manifests that are needed neither for the times from `since` on nor for the newest backup.
     pub fn expired(&self, now: u64, since: u64) -> Vec<Link> {
         let mut by_end = self.links.clone();
         by_end.sort_by_key(|link| (std::cmp::Reverse(link.upto), link.after));

@@ -14,9 +14,9 @@ use tokio_util::task::AbortOnDropHandle;
 
 /// The size before compression at which a piece is full.
 const PIECE_BYTES: usize = 8 << 20;
-/// Pieces that are sealed and written while the next one is read.
+/// Maximum number of pieces that are sealed and written while the next one is read.
 const IN_FLIGHT: usize = 3;
-/// In the place of a value's length.
+/// Stored instead of a value's length, for a deletion.
 const DELETED: u32 = u32::MAX;
 
 /// One base or layer.
@@ -33,7 +33,7 @@ pub(in crate::backup) struct Manifest {
     pub counters: Vec<(Vec<u8>, Vec<u8>)>,
     /// The settings of the cluster that are not at their defaults.
     pub settings: Vec<(String, String)>,
-    /// In the order in which they apply.
+    /// The pieces, in the order in which they are applied.
     pub pieces: Vec<Piece>,
 }
 
@@ -60,7 +60,7 @@ impl Piece {
     }
 }
 
-/// The key, ID and value of each version in a piece; `None` if the bytes are no piece.
+/// The key, ID and value of each version in a piece; `None` if the bytes are malformed.
 pub(in crate::backup) fn versions(mut rest: Bytes) -> Option<Vec<(Bytes, u64, Option<Bytes>)>> {
     let mut versions = Vec::new();
     while !rest.is_empty() {
@@ -72,7 +72,7 @@ pub(in crate::backup) fn versions(mut rest: Bytes) -> Option<Vec<(Bytes, u64, Op
     Some(versions)
 }
 
-/// Writes the pieces of one manifest. Those of an attempt that is given up are deleted, as far as the store allows.
+/// Writes the pieces of one manifest. The pieces of an abandoned attempt are deleted, as far as the store allows.
 pub(in crate::backup) struct PieceWriter {
     archive: Arc<Archive>,
     source: String,
@@ -150,7 +150,7 @@ impl PieceWriter {
         Ok(())
     }
 
-    /// Writes the rest. From here on the pieces stay: a manifest may reach the store even if its write fails.
+    /// Writes the last piece. From here on the pieces are kept: a manifest may reach the store even if its write fails.
     pub async fn finish(&mut self) -> Result<Vec<Piece>> {
         if self.versions > 0 {
             self.begin_piece();
@@ -160,7 +160,7 @@ impl PieceWriter {
         Ok(std::mem::take(&mut self.written))
     }
 
-    /// Deletes the pieces after a failure, so that a full store gets its room back at once.
+    /// Deletes the pieces after a failure, so that a full store gets its space back at once.
     pub async fn discard(&mut self) {
         while self.wait_for(0).await.is_err() {}
         delete(self.archive.clone(), std::mem::take(&mut self.begun)).await;

@@ -12,12 +12,12 @@ pub(super) const VERSION: u8 = 1;
 /// Magic, version, whether it is encrypted, and the length of the object.
 const HEAD: usize = 14;
 const SALT: usize = 32;
-/// The most that lz4 can make of one byte.
+/// The most bytes that lz4 can expand one byte to.
 const MOST_EXPANSION: usize = 255;
 
 pub(in crate::backup) type Checksum = [u8; 32];
 
-/// The key of a store, from which each object gets one of its own.
+/// The key of a store, from which each object's key is derived.
 #[derive(Clone)]
 pub(crate) struct MasterKey([u8; 32]);
 
@@ -28,7 +28,7 @@ impl MasterKey {
         MasterKey(key)
     }
 
-    /// A value that tells a wrong key from a damaged object.
+    /// A check value that distinguishes a wrong key from a damaged object.
     pub(super) fn witness(&self) -> String {
         hex(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &self.0), b"quorate backup key").as_ref())
     }
@@ -47,7 +47,7 @@ pub(super) fn checksum(bytes: &[u8]) -> Checksum {
     sum
 }
 
-/// The object of this name and content; `None` if it is too large.
+/// Builds the object with this name and content; `None` if it is too large.
 pub(in crate::backup) fn seal(name: &str, plain: &[u8], key: Option<&MasterKey>, salt: [u8; SALT]) -> Option<Vec<u8>> {
     let mut payload = (plain.len() <= MOST_BYTES / 2).then(|| lz4_flex::block::compress_prepend_size(plain))?;
     if let Some(key) = key {
@@ -64,7 +64,7 @@ pub(in crate::backup) fn seal(name: &str, plain: &[u8], key: Option<&MasterKey>,
     Some(object)
 }
 
-/// The content of an object, or the reason why it has none.
+/// The content of an object, or the reason why it cannot be read.
 pub(super) fn unseal(name: &str, object: &[u8], key: Option<&MasterKey>) -> Result<Vec<u8>, String> {
     let cut = || format!("is cut off after {} bytes", object.len());
     let (head, _) = object.split_first_chunk::<HEAD>().ok_or_else(cut)?;

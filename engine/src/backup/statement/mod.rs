@@ -1,4 +1,8 @@
-//! BACKUP, RESTORE and the statements about their stores and jobs. They are for superusers, and run outside of any transaction.
+//! BACKUP, RESTORE and the statements about their stores and jobs. They are for superusers, and run outside of any
+//! transaction.
+//!
+//! This file runs the statements in their client's session. `restore.rs` is the job of a RESTORE, and `runner.rs` is
+//! each node's runner of the jobs that have no client.
 
 mod restore;
 pub(crate) mod runner;
@@ -22,7 +26,7 @@ use quorate_types::{Type, Value};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// The pause and the number of looks while a node that has just started raises the cluster's version.
+/// The pause between polls, and their number, while a node that has just started raises the cluster's version.
 const RISING: (Duration, u32) = (Duration::from_millis(50), 40);
 
 /// The columns of a statement's result.
@@ -120,7 +124,7 @@ impl Session {
         Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
     }
 
-    /// The statements that are no job.
+    /// Runs the statements that need no job.
     #[crate::boxed]
     async fn manage(&mut self, statement: &Maintenance) -> Result<Vec<Row>> {
         Ok(match statement {
@@ -177,7 +181,7 @@ impl Session {
         })
     }
 
-    /// A store without a name. A relative path is that of this node's process.
+    /// A store given inline, without a name. A relative path is resolved in this node's process.
     fn inline_store(&self, spec: &StoreSpec) -> Result<NamedStore> {
         let (mut spec, here) = (spec.clone(), self.gateway.cluster.node_id());
         if let StoreLocation::Directory(path) = StoreLocation::of(&spec)? {
@@ -197,7 +201,7 @@ impl Session {
         }
     }
 
-    /// A store that this node sees.
+    /// Resolves a store that this node can access.
     async fn store(&self, name: &StoreName) -> Result<NamedStore> {
         let store = self.find_store(name).await?;
         let Some(node) = store.node.filter(|node| *node != self.gateway.cluster.node_id()) else { return Ok(store) };
@@ -276,7 +280,7 @@ impl Session {
         .await
     }
 
-    /// It does not open the store, which may be the reason to stop.
+    /// Stops a continuous backup without opening the store, whose failure may be the reason to stop.
     async fn stop_backup(&self, store: &StoreName, database: Option<&str>) -> Result<()> {
         let (store, database) = (self.find_store(store).await?, self.database_named(database).await?);
         let message = format!("no continuous backup into \"{}\" is running", store.name);
@@ -367,7 +371,7 @@ impl Session {
         Ok(vec![vec![number(restored.id), at, number(restored.tables), number(restored.rows)]])
     }
 
-    /// Whether a statement ended because its node stops, so that its job goes on elsewhere.
+    /// Whether a statement ended because its node is stopping, so that its job continues elsewhere.
     fn is_stopping(&self, error: Option<&Error>) -> bool {
         error.is_some_and(|error| error.is(SqlState::ADMIN_SHUTDOWN)) && self.end_reason().is_none()
     }

@@ -19,7 +19,7 @@ use quorate_txn::history::holds;
 use quorate_txn::{Error as TxnError, RetryReason, TxnId};
 use std::sync::Arc;
 
-/// Attempts at the whole restore, and at publishing what one has loaded.
+/// Maximum attempts at the whole restore, and at publishing the rows that one attempt has loaded.
 const LOADS: u32 = 3;
 const PUBLICATIONS: u32 = 20;
 
@@ -41,7 +41,7 @@ pub(crate) async fn run(
     work: &RestoreWork,
     stop: &mut Stop,
 ) -> Result<Restored> {
-    // It is no client, so it takes no process id.
+    // This session has no client, so it takes no process id.
     let (user, database) = (stored.user.clone(), stored.database.clone());
     let mut session =
         Session::new(gateway.clone(), StartupParams { user, database, settings: Vec::new(), process_id: -1 });
@@ -70,7 +70,7 @@ impl Session {
             if !self.block.as_ref().and_then(|block| block.view.as_ref()).is_some_and(|it| restoration.holds_in(it)) {
                 break;
             }
-            // The commit is outside of the watch: a cancel must not hide that it took place.
+            // The commit runs outside of the watch: a cancel must not hide that it took place.
             let published = match stop.watch(job, self.publish_restored(job, &restoration, &restored)).await {
                 Ok(()) => self.commit_block().await,
                 Err(error) => Err(error),
@@ -99,7 +99,7 @@ impl Session {
         let mut context = run.context(txn.ok_or_else(|| Error::internal("no transaction is open"))?, &gateway.client);
         let restoration = Restoration::load(&mut context, &image, &work.selection, &work.schemas, &mut *rows).await?;
         if work.selection == Selection::Cluster {
-            // An ID then means one thing in all backups of the store.
+            // Skip past the backups' IDs, so that an ID means the same in all backups of the store.
             gateway.client.oracle().advance_to(TxnId(newest_id)).await?;
         }
         let (tables, rows) = (restoration.table_count() as u64, restoration.rows);
@@ -155,7 +155,7 @@ async fn state<'a>(gateway: &Gateway, job: &'a Job, work: &'a RestoreWork, datab
     read::from_store(job, archive, Wanted { source: work.source.as_deref(), database, moment: work.as_of }).await
 }
 
-/// Gives the cluster the settings of the backup that it has left at their defaults. The number of replicas is its own affair.
+/// Applies the backup's settings to those that the cluster has left at their defaults, except the number of replicas.
 async fn restore_settings(gateway: &Gateway, job: &Job, settings: &[(String, String)]) {
     let own = gateway.cluster.cluster_settings().await.unwrap_or_default();
     for (name, value) in settings {

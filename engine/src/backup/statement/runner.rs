@@ -1,7 +1,7 @@
-//! The runner of a node: it goes on with continuous backups, and with the jobs of nodes that are silent.
+//! The job runner of a node: it runs continuous backups, and takes over the jobs of silent nodes.
 //!
-//! It sleeps until it is told of a job, and looks at the jobs every few seconds while there are any. The silence of an owner only
-//! starts a takeover; the epoch in the job's row decides who may commit.
+//! It sleeps until it is notified of a job, and polls the jobs every few seconds while there are any. The silence of an
+//! owner only starts a takeover; the epoch in the job's row decides who may commit.
 
 use crate::backup::job::{Job, SILENCE};
 use crate::backup::{Access, Archive, Relays, Series, Taken};
@@ -22,7 +22,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::Notify;
 
-/// The pause between two looks at the jobs, and between two attempts at one.
+/// The pause between two polls of the jobs, and between two attempts at one.
 const PAUSE: Duration = Duration::from_secs(2);
 /// Attempts at a job that no client waits for, while ranges are unavailable.
 const ATTEMPTS: u32 = 30;
@@ -57,13 +57,13 @@ pub(super) fn continues(job: &StoredJob, store: &StoreSpec, database: Option<u32
     work.every.is_some() && work.database == database && own.url == store.url && own.endpoint == store.endpoint
 }
 
-/// Whether a new continuous backup takes the place of an older job.
+/// Whether a new continuous backup replaces an older job.
 pub(crate) fn replaces(new: &StoredJob, old: &StoredJob) -> bool {
     let Work::Backup(work) = &new.work else { return false };
     continues(old, &work.store.spec, work.database) && store_of(old).is_some_and(|old| old.node == work.store.node)
 }
 
-/// One backup.
+/// Takes one backup.
 pub(crate) async fn back_up(
     job: &Job,
     archive: &Arc<Archive>,

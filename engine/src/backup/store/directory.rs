@@ -47,7 +47,7 @@ fn list(folder: &Path) -> io::Result<Bytes> {
     Ok(names.collect::<io::Result<Vec<String>>>()?.join("\n").into())
 }
 
-/// Only the header makes a store. Any other object needs the header, or it would land below a bare mount point.
+/// Writes an object. Any but the header requires the header to exist, or it could land under an unmounted mount point.
 fn write(root: &Path, path: &Path, data: &[u8], writer: u64) -> io::Result<()> {
     let (folder, header) = (parent(path), root.join(HEADER));
     // While the header is open, its file system cannot be unmounted.
@@ -66,7 +66,7 @@ fn write(root: &Path, path: &Path, data: &[u8], writer: u64) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }
 
-/// Unlike a rename, a link never replaces a file. Some file systems have none.
+/// Renames an object into place. The header is linked instead where possible, since a link never replaces a file.
 fn publish(temporary: &Path, path: &Path) -> io::Result<()> {
     if path.ends_with(HEADER) && (fs::hard_link(temporary, path).is_ok() || path.exists()) {
         return Ok(());
@@ -74,7 +74,7 @@ fn publish(temporary: &Path, path: &Path) -> io::Result<()> {
     fs::rename(temporary, path)
 }
 
-/// Creates a folder and those above it, but never `existing`.
+/// Creates a folder and its parents, but never `existing`.
 fn create_folder(folder: &Path, existing: Option<&Path>) -> io::Result<()> {
     if existing == Some(folder) || folder.is_dir() {
         return Ok(());

@@ -12,7 +12,8 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-/// The object that makes a place a store. It has the salt of the key, so the first one that is written must stay.
+/// The object that marks a location as a store. It has the salt of the key, so the first one written must never be
+/// replaced.
 pub(in crate::backup) const HEADER: &str = "BACKUP";
 /// The largest object that is read.
 pub(in crate::backup) const MOST_BYTES: usize = 1 << 30;
@@ -21,9 +22,9 @@ pub(in crate::backup) const MOST_BYTES: usize = 1 << 30;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::backup) enum Verb {
     Get,
-    /// Whole or not at all, and durable when it returns. It leaves a [`HEADER`] that exists as it is.
+    /// Writes an object atomically and durably. An existing [`HEADER`] is left as it is.
     Put,
-    /// The names right below a folder, one on each line.
+    /// Lists the names directly inside a folder, one per line.
     List,
     Delete,
 }
@@ -41,16 +42,16 @@ impl Verb {
     }
 }
 
-/// The complaint of a store while a request waits to be sent again. The lock is held for one look.
+/// The store's error while a request waits to be retried. The lock is held for one access.
 pub(in crate::backup) type Trouble = Arc<Mutex<Option<String>>>;
 
-/// Named byte strings.
+/// A store of named byte strings.
 #[async_trait]
 pub(in crate::backup) trait Objects: Send + Sync {
-    /// `None` if there is no such object or folder, or nothing to answer.
+    /// Runs an operation; `None` if there is no such object or folder, or if the operation has no result.
     async fn call(&self, verb: Verb, name: &str, data: Bytes) -> io::Result<Option<Bytes>>;
 
-    /// `None` if it never sends a request again.
+    /// The slot for retry errors; `None` if this store never retries.
     fn trouble(&self) -> Option<Trouble> {
         None
     }
@@ -64,12 +65,12 @@ pub(crate) enum StoreLocation<'a> {
         bucket: &'a str,
         prefix: &'a str,
     },
-    /// A directory of the client that relays requests under this token, with the path that the client calls it by.
+    /// A directory of the client that relays requests under this token, with the client's path for it.
     Client(&'a str, &'a str),
 }
 
 impl StoreLocation<'_> {
-    /// The place of a store whose options fit it.
+    /// The location of a store, after checking that its options fit that kind.
     pub(crate) fn of(spec: &StoreSpec) -> Result<StoreLocation<'_>> {
         let place = match spec.url.split_once("://") {
             None if spec.url.is_empty() => return Err(invalid("the URL of a backup store is empty")),

@@ -37,7 +37,7 @@ pub(crate) struct Relays(Mutex<BTreeMap<String, Weak<Queue>>>);
 struct Queue {
     waiting: Mutex<VecDeque<(Verb, String, Bytes, Reply)>>,
     arrived: Notify,
-    /// Of the request that the client has.
+    /// The reply channel of the request that the client is working on.
     taken: Mutex<Option<Reply>>,
 }
 
@@ -118,7 +118,7 @@ impl RelayClient {
         format!("client://{}/{}", self.token, self.directory.root.display())
     }
 
-    /// The statement to send next, after the one before has returned this row, or none.
+    /// The next statement to send, given the row (or none) that the previous one returned.
     pub async fn statement(&self, request: &[Option<String>]) -> String {
         let head = format!("BACKUP RELAY '{}'", self.token);
         let [Some(verb), Some(name), Some(data)] = request else { return head };

@@ -1,4 +1,4 @@
-//! What connects blocking callers to the asynchronous engine: a runtime, and an adapter for readers and writers.
+//! Connects blocking callers to the asynchronous engine: a runtime, and an adapter for readers and writers.
 
 use crate::error::{Error, ErrorKind, Result};
 use std::io::{self, Read, Write};

@@ -62,7 +62,7 @@ impl Database {
         Ok(Database { inner, driver: Arc::new(driver) })
     }
 
-    /// More choices than [`Database::open`] has; end them with [`Builder::open_blocking`].
+    /// A builder with more options than [`Database::open`]; finish it with [`Builder::open_blocking`].
     pub fn builder() -> Builder {
         Builder::default()
     }
@@ -77,12 +77,12 @@ impl Database {
         Database::builder().open_blocking()
     }
 
-    /// The same database with the rights of a role; see [`crate::Database::as_role`].
+    /// A handle on this database with the rights of a role; see [`crate::Database::as_role`].
     pub fn as_role(&self, role: impl Into<String>) -> Database {
         Database { inner: self.inner.as_role(role), driver: self.driver.clone() }
     }
 
-    /// A session of its own; see [`crate::Database::session`].
+    /// Opens a dedicated session; see [`crate::Database::session`].
     pub fn session(&self) -> Result<Session> {
         Ok(Session { inner: self.driver.wait(self.inner.session())?, driver: self.driver.clone() })
     }
@@ -102,7 +102,7 @@ impl Database {
         self.transaction_with(TxOptions::default(), f)
     }
 
-    /// The same with options; see [`crate::Database::transaction_with`].
+    /// Like `transaction`, with options; see [`crate::Database::transaction_with`].
     pub fn transaction_with<T: Send>(&self, options: TxOptions, f: impl FnMut(&Transaction) -> Result<T>) -> Result<T> {
         let f = RefCell::new(f);
         let attempt = |tx: &crate::Transaction| {
@@ -129,14 +129,14 @@ impl Session {
         self.driver.wait(self.inner.notices())
     }
 
-    /// Where the session stands; see [`crate::Session::transaction_status`].
+    /// The state of the session's transaction; see [`crate::Session::transaction_status`].
     pub fn transaction_status(&self) -> Result<TransactionStatus> {
         self.driver.wait(self.inner.transaction_status())
     }
 }
 
 impl Transaction {
-    /// Which attempt of its closure this is; see [`crate::Transaction::attempt`].
+    /// The number of this attempt of the closure; see [`crate::Transaction::attempt`].
     pub fn attempt(&self) -> u32 {
         self.inner.attempt()
     }

@@ -27,7 +27,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 /// Microseconds from 1970 to 2000.
 const EPOCH: i64 = UNIX_EPOCH_DAYS as i64 * DAY;
 
-/// SQL's timestamp for nanoseconds since 1970. One that is too far away stays finite, so that fitting it fails.
+/// Converts nanoseconds since 1970 to SQL's timestamp. A value out of range stays finite, so that the range check
+/// refuses it.
 fn from_unix(nanos: i128) -> i64 {
     i64::try_from(nanos.div_euclid(1000) - i128::from(EPOCH)).unwrap_or(i64::MAX - 1)
 }
@@ -37,7 +38,7 @@ fn to_unix(micros: i64) -> Option<i64> {
     micros.checked_add(EPOCH).filter(|_| !is_infinite(micros))
 }
 
-/// The interval of so many nanoseconds. One that is too long goes as text, whose parser reports the overflow.
+/// The interval of this many nanoseconds. One that is too long is passed as text, whose parser reports the overflow.
 fn interval(nanos: i128) -> Value {
     let micros = nanos / 1000;
     match i64::try_from(micros) {

@@ -8,7 +8,7 @@ pub const STYLE: &str = include_str!("console.css");
 
 /// The size of a chart's drawing, which is stretched to its card.
 const SIZE: (f64, f64) = (600.0, 120.0);
-/// The colours of the style sheet.
+/// The number of colours in the style sheet.
 const COLOURS: usize = 6;
 
 /// The unit of a number.
@@ -66,9 +66,9 @@ pub fn grouped(value: f64) -> String {
 /// Values at equal distances in time; `None` is a gap.
 #[derive(Clone, Debug)]
 pub struct Line {
-    /// Its name in the legend.
+    /// The line's name in the legend.
     pub name: String,
-    /// The oldest first.
+    /// The values, oldest first.
     pub values: Vec<Option<f64>>,
 }
 

@@ -56,7 +56,7 @@ fn colour(commit: Row<'_>) -> String {
     format!("c{}", COLOURS.iter().position(|(path, _)| *path == commit.text("path")).unwrap_or(0))
 }
 
-/// One bar for each commit, as high as the root of its duration, so that a slow one does not flatten the others.
+/// One bar for each commit, as high as the square root of its duration, so that a slow one does not flatten the others.
 fn bars(recent: &Query, chosen: &str) -> Markup {
     let took = |row: Row<'_>| row.number("duration_ms").unwrap_or(0.0);
     let longest = recent.rows().map(took).fold(1e-3, f64::max);

@@ -27,20 +27,20 @@ pub trait Demo: Send + Sync {
 pub enum DemoAction {
     /// Begin transfers between the accounts of a bank.
     StartWorkload,
-    /// End them.
+    /// Stop the transfers.
     StopWorkload,
     /// Let one more node join.
     AddNode,
     /// End a node as a crash would.
     Kill(u64),
-    /// Start it again.
+    /// Start a killed node again.
     Restart(u64),
 }
 
 /// The demo at one moment.
 #[derive(Clone, Debug)]
 pub struct DemoState {
-    /// By id.
+    /// The nodes, ordered by id.
     pub nodes: Vec<DemoNode>,
     /// The bank, once it has been opened.
     pub workload: Option<Workload>,
@@ -49,7 +49,7 @@ pub struct DemoState {
 /// A node of the demo.
 #[derive(Clone, Copy, Debug)]
 pub struct DemoNode {
-    /// Its id in the cluster.
+    /// The node's id in the cluster.
     pub id: u64,
     /// Whether it runs.
     pub is_running: bool,
@@ -68,7 +68,7 @@ pub struct Workload {
     pub total: i64,
     /// Audits so far.
     pub audits: u64,
-    /// Audits that have read another sum than the opening one.
+    /// Audits whose sum differed from the opening one.
     pub wrong: u64,
 }
 

@@ -15,7 +15,8 @@ pub(super) const EVENTS: &str =
 const LINES: usize = 8;
 /// Seconds within which a node's events of one kind make one line.
 const BURST: f64 = 10.0;
-/// The kinds whose messages name a range as their second word, and what stands before and after the number of ranges.
+/// The kinds of events whose message names a range as its second word, with the text before and after the number of
+/// ranges.
 const SUMMED: [(&str, &str, &str); 4] = [
     ("leader", "took over", ""),
     ("split", "split off", ""),

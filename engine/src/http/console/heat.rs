@@ -9,13 +9,13 @@ use maud::{Markup, html};
 use std::collections::BTreeMap;
 
 const HEAT: &str = "SELECT * FROM quorate.heat WHERE time > now() - interval '15 minutes'";
-/// The busiest tables that are drawn.
+/// The number of tables drawn, the busiest first.
 const TABLES: usize = 12;
 /// The most columns and rows of a map.
 const SIZE: (usize, usize) = (60, 24);
 /// Microseconds between two samples of a node.
 const PERIOD: i64 = 5_000_000;
-/// The shades of the style sheet.
+/// The number of shades in the style sheet.
 const SHADES: f64 = 8.0;
 
 /// The requests for one table.

@@ -8,11 +8,11 @@ use maud::{Markup, html};
 use std::collections::BTreeMap;
 
 const SAMPLES: &str = "SELECT * FROM quorate.metrics WHERE time > now() - $1::text::interval";
-/// Values of a line.
+/// The number of values in a line.
 const POINTS: i64 = 90;
-/// A sample stands for at least this many microseconds after it, a little more than the time until the next.
+/// How long a sample stays valid at least, in microseconds: a little more than the time until the next.
 const LASTING: i64 = 6_000_000;
-/// The same for one of the averages that are kept after an hour.
+/// How long one of the averages that are kept after an hour stays valid, in microseconds.
 const AVERAGE_LASTING: i64 = 360_000_000;
 const HOUR: i64 = 3_600_000_000;
 
@@ -32,7 +32,7 @@ const CHARTS: [(&str, &str, Unit); 12] = [
     ("Entries that followers lack", "replica_lag", Unit::Count),
 ];
 
-/// The way from the values of the nodes to that of the cluster.
+/// How the values of the nodes combine into that of the cluster.
 #[derive(Clone, Copy)]
 pub(super) enum Combine {
     Sum,
@@ -47,7 +47,7 @@ pub(super) struct Samples {
 }
 
 impl Samples {
-    /// Those of the last `seconds`. The window is narrower if they reach back less far.
+    /// Reads the samples of the last `seconds`. The window is narrower if they do not reach that far back.
     pub(super) async fn read(page: &mut Page<'_>, seconds: u32) -> Samples {
         let query = page.query(SAMPLES, &[&format!("{seconds} seconds")]).await;
         let oldest = query.rows().filter_map(|row| row.time("time")).min().unwrap_or(page.now);

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   page ─► a session of the visitor's role (query.rs) ─► cards (parts.rs, chart.rs) ─► the frame (frame.rs)
-//!        └► no quorum: what this node knows by itself (overview.rs)
+//!         └► no quorum: this node's local knowledge (overview.rs)
 //! ```
 //! `overview`, `nodes`, `sessions`, `statements`, `plan`, `ranges`, `heat`, `commits`, `metrics` and `lists` are the pages.
 //! `action.rs` runs their buttons, `demo.rs` has those of `quorate demo`, `events.rs` sums events up.

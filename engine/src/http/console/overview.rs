@@ -85,7 +85,7 @@ fn hero(state: &str, sentences: &str) -> Markup {
     html! { section #verdict class={ "hero " (state) } { i.pulse {} div { h2 { (first) } p { (rest) } } } }
 }
 
-/// Every page while no query can run: what this node knows by itself.
+/// The content of every page while no query can run: this node's local knowledge.
 pub(super) fn without_quorum(node: Option<&Node>, login: &Login) -> Markup {
     let Some(node) = node else { return hero("bad", "Not available. No node runs.") };
     let Some(outage) = node.outage() else {

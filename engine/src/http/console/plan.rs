@@ -32,7 +32,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     }
 }
 
-/// Rows that rest on a guess are left out: a join of two tables of two rows would show billions.
+/// Renders the tree. Row counts based on a guess are left out: a join of two tables of two rows would show billions.
 fn tree(explained: &Json) -> Markup {
     let guessed = explained["No Statistics"].as_str();
     html! {

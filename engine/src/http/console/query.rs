@@ -13,7 +13,7 @@ use std::sync::Arc;
 /// The `application_name` of the console's sessions.
 const APPLICATION: &str = "quorate console";
 
-/// A page that is being made.
+/// A page under construction.
 pub(super) struct Page<'a> {
     pub(super) login: &'a Login,
     pub(super) kind: Kind,
@@ -98,7 +98,7 @@ impl<'a> Page<'a> {
 }
 
 impl Query {
-    /// No rows if it has failed.
+    /// The rows; none if the query has failed.
     pub(super) fn rows(&self) -> impl DoubleEndedIterator<Item = Row<'_>> + ExactSizeIterator + Clone {
         self.rows.as_deref().unwrap_or_default().iter().map(|values| Row { columns: &self.columns, values })
     }
@@ -118,7 +118,7 @@ impl<'a> Row<'a> {
         place.and_then(|place| self.values.get(place)).unwrap_or(&Value::Null)
     }
 
-    /// NULL is empty.
+    /// A column as text; NULL is empty.
     pub(super) fn text(self, column: &str) -> String {
         match self.value(column) {
             Value::Null => String::new(),
@@ -131,7 +131,7 @@ impl<'a> Row<'a> {
         value.as_f64().or_else(|| value.as_i64().map(|number| number as f64))
     }
 
-    /// NULL is 0.
+    /// A column as an integer; NULL is 0.
     pub(super) fn int(self, column: &str) -> i64 {
         self.value(column).as_i64().unwrap_or(0)
     }

@@ -13,7 +13,7 @@ const GRID: usize = 120;
 /// Rows of one page of the list.
 const LISTED: usize = 50;
 
-/// The part that a node plays in a range, in ascending order of what a cell of several ranges should show.
+/// A node's role in a range. A cell that stands for several ranges shows the greatest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Part {
     Absent,

@@ -1,4 +1,4 @@
-//! What a node can find out about all ranges and nodes: with a quorum, and without one.
+//! A node's census of all ranges and nodes, with a quorum and without one.
 
 use crate::error::Result;
 use crate::node::Inner;
@@ -10,12 +10,12 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// Ranges that an [`Outage`] names in its text.
+/// Maximum number of ranges that an [`Outage`] names in its text.
 const NAMED_RANGES: usize = 8;
 
 /// All ranges, and the nodes that answered just now.
 pub(in crate::node) struct Census {
-    /// By key.
+    /// The ranges, in key order.
     pub(in crate::node) ranges: Vec<KnownRange>,
     pub(in crate::node) answering: BTreeSet<NodeId>,
     pub(in crate::node) draining: BTreeSet<NodeId>,
@@ -24,7 +24,7 @@ pub(in crate::node) struct Census {
 pub(crate) struct KnownRange {
     pub(in crate::node) descriptor: RangeDescriptor,
     pub(in crate::node) leader: Option<NodeId>,
-    /// Known if the leader has reported.
+    /// The range's size, if its leader has reported it.
     pub(in crate::node) bytes: Option<u64>,
 }
 
@@ -84,7 +84,7 @@ impl Inner {
         let undamaged = &connected - &self.damaged_nodes();
         let damaged = BTreeMap::from_iter(self.running.store.damaged_replicas());
         let is_available = |view: &ReplicaView| {
-            // A damaged voter may be unable to lead, or to bring a sound one up to date.
+            // A damaged voter may be unable to lead, or to bring a healthy one up to date.
             let is_led = match view.role {
                 Role::Follower(leader) => leader.is_some_and(|leader| connected.contains(&leader)),
                 Role::Leader | Role::Candidate => !damaged.contains_key(&view.descriptor.id),
@@ -148,7 +148,7 @@ impl Inner {
         Ok(Census { ranges, answering, draining })
     }
 
-    /// Older releases send no reports, but tell what they lead when they are inspected.
+    /// Asks for the led ranges by inspection, since older releases send no reports.
     async fn inspect_leaders(&self, known: &mut BTreeMap<RangeId, KnownRange>) {
         for (node, shown) in self.running.client.inspect().await {
             for range in shown.leads {

@@ -21,14 +21,14 @@ use ring::digest::{Context, SHA256};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The time for a short call, and for a replica to apply the entry.
+/// Time limit for a short call, and for a replica to apply the entry.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// The time to read a whole replica.
+/// Time limit for reading a whole replica.
 const HASHING: Duration = Duration::from_secs(600);
 /// A view that is not asked for is dropped after this time.
 const KEPT: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(5);
-/// Rounds for a range whose leader or members change meanwhile.
+/// Maximum rounds for a range whose leader or members change meanwhile.
 const ROUNDS: usize = 3;
 
 /// Known since `Feature::Backups`.
@@ -183,7 +183,7 @@ fn sums(captured: &Captured) -> Result<Sums, quorate_storage::Error> {
     Keyspace::BY_KEY.into_iter().map(of_keyspace).collect()
 }
 
-/// The replies that say something, without the digests of another index than most have.
+/// The informative replies, without digests taken at another index than the majority's.
 fn comparable(replies: Vec<(NodeId, Reply)>) -> BTreeMap<NodeId, Reply> {
     let index = |(_, reply): &(NodeId, Reply)| if let Reply::IndexedDigest(at, ..) = reply { Some(*at) } else { None };
     let indexes = || replies.iter().filter_map(index);
@@ -196,8 +196,8 @@ fn comparable(replies: Vec<(NodeId, Reply)>) -> BTreeMap<NodeId, Reply> {
     kept.collect()
 }
 
-/// Names the replicas that are silent, unreadable, or differ from most others. Of earlier rounds, the failures stay in `judged`
-/// until a round finds a failure with all replicas answering.
+/// Names the replicas that are silent, unreadable, or differ from most others. Failures of earlier rounds stay in
+/// `judged` until a round finds a failure with all replicas answering.
 fn judge(range: &RangeDescriptor, digests: &BTreeMap<NodeId, Reply>, judged: &mut BTreeMap<NodeId, Finding>) {
     let readable =
         digests.iter().filter_map(|(node, it)| if let Reply::Digest(_, sums) = it { Some((node, sums)) } else { None });

@@ -4,9 +4,10 @@
 //!   node with damaged replicas ──DAMAGED, every second──► all nodes
 //!   planner that has heard it  ──Question::Scrubs───────► all nodes, in every round: which replicas are damaged
 //! ```
-//! So a sound cluster sends nothing, and the planner takes no replica for sound whose node has not just said so.
-//! `placement/replicas.rs` replaces the replicas; `store/damage.rs` of the storage crate says what they do until then. A table
-//! of the keyspace Local concerns all replicas, so the node goes the way of `rejoin.rs`.
+//! So a healthy cluster sends nothing, and the planner considers a replica intact only if its node has just said so.
+//! `node/placement/replicas.rs` replaces the replicas; `store/damage.rs` of the storage crate says what they do until
+//! then. A damaged table of the keyspace Local concerns all replicas, so the node rejoins
+//! (`node/membership/rejoin.rs`).
 
 use crate::node::Inner;
 use crate::node::dispatch::DAMAGED;
@@ -23,13 +24,14 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::Notify;
 
-/// From the beginning of one scrub to that of the next.
+/// The time from the beginning of one scrub to that of the next.
 const PERIOD: Duration = Duration::from_secs(7 * 86_400);
-/// How often a node looks whether a scrub is due; first after this time, so that short-lived programs do none.
+/// How often a node checks whether a scrub is due. The first check comes after this time, so short-lived programs do
+/// none.
 const DUE_CHECK: Duration = Duration::from_secs(600);
 /// The pace of a scrub that was not requested.
 const BYTES_PER_SECOND: u64 = 8_000_000;
-/// How often a node looks for new damage, and reports what it has.
+/// How often a node checks for new damage, and reports the damage that it has.
 const REPORT: Duration = Duration::from_secs(1);
 /// For how long after a report the planner asks all nodes.
 const HEARD_FOR: Duration = Duration::from_secs(5);
@@ -40,7 +42,7 @@ pub(in crate::node) struct Scrubber {
     /// Whether an operator waits for the scrub.
     is_requested: AtomicBool,
     wake: Arc<Notify>,
-    /// Damaged tables since the node started.
+    /// The number of damaged tables found since the node started.
     pub(in crate::node) found: AtomicU64,
     /// When each node last reported damaged replicas. Held for a copy.
     heard: Mutex<BTreeMap<NodeId, Instant>>,
@@ -109,7 +111,7 @@ impl Inner {
         }
     }
 
-    /// One step; the pause before the next, unless the scrub has ended or cannot go on now.
+    /// Runs one step. Returns the pause before the next, unless the scrub has ended or cannot continue now.
     async fn scrub_step(&self) -> Option<Duration> {
         let (engine, began) = (self.engine.clone(), self.runtime.now());
         let stepped = self.runtime.blocking(move || engine.scrub()).await?;
@@ -129,7 +131,7 @@ impl Inner {
         None
     }
 
-    /// Adds an event for each table that has come or gone since `known`.
+    /// Adds an event for each damaged table that has appeared or disappeared since `known`.
     fn note_damage(&self, damage: &[Damage], known: &mut BTreeSet<u64>) {
         let history = &self.monitor.history;
         for table in damage.iter().filter(|table| !known.contains(&table.table)) {
@@ -157,7 +159,7 @@ impl Inner {
         }
     }
 
-    /// Whether all other nodes are sound and up to date, and a majority of each range of this one.
+    /// Whether all other nodes are healthy and up to date, and form a majority of each range of this one.
     async fn is_dispensable(&self) -> bool {
         if self.running.transport.is_none() || !self.running.store.version().has(Feature::Repair) {
             return false;

@@ -23,7 +23,7 @@ use quorate_txn::inspect::Inspection;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// How long a node may take to answer that it has a request to cancel or to drain.
+/// How long a node may take to acknowledge a request to cancel or to drain.
 const PASSING_ON: Duration = Duration::from_secs(2);
 
 /// How long a node that removes itself waits for its clients; less than the grace that the asking session gets.
@@ -38,7 +38,7 @@ impl ClusterInfo for Inner {
     async fn nodes(&self) -> Result<Vec<NodeStatus>> {
         let mut records: Vec<_> = membership::members(self.read_roster().await?.admitted).collect();
         if records.is_empty() {
-            // A node alone, without a network, is not written down anywhere.
+            // A lone node without a network has no record.
             records.push(NodeRecord { id: self.id, node_addresses: Vec::new(), sql_address: None, joined_at: 0 });
         }
         let mut releases = self.membership.releases().await?;
@@ -81,7 +81,7 @@ impl ClusterInfo for Inner {
     async fn lagging_voters(&self, ranges: &[RangeStatus]) -> Vec<(u64, u64)> {
         let leaders: BTreeSet<NodeId> = ranges.iter().filter_map(|range| range.leaseholder).map(NodeId).collect();
         let mut lagging = BTreeSet::from_iter(self.all_lagging(Vec::from_iter(leaders)).await);
-        // A damaged voter may be unable to lead, or to bring a sound one up to date.
+        // A damaged voter may be unable to lead, or to bring a healthy one up to date.
         let connected = self.sound_nodes();
         let mut in_need =
             BTreeSet::from_iter(ranges.iter().filter(|it| it.leaseholder.is_none()).map(|it| RangeId(it.id)));
@@ -303,7 +303,7 @@ fn status(KnownRange { descriptor: range, leader, bytes }: KnownRange) -> RangeS
 }
 
 impl Inner {
-    /// Makes `key` the first key of a range, if it is not. `pins`: no merge shall undo that.
+    /// Makes `key` the first key of a range, if it is not. With `pins`, no merge may undo that.
     pub(in crate::node) async fn split(&self, key: Vec<u8>, pins: bool) -> Result<()> {
         let (size, limit) = (key.len(), MAX_KEY_BYTES);
         if size > limit {
@@ -345,7 +345,7 @@ impl Inner {
         self.runtime.timeout(LEAVING, ended).await;
     }
 
-    /// Refuses what nodes of older releases would ignore.
+    /// Refuses an operation that nodes of older releases would ignore.
     pub(in crate::node) fn needs(&self, feature: Feature, what: &str) -> Result<()> {
         if self.running.transport.is_none() {
             return Err(no_authority());

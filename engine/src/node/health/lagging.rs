@@ -13,7 +13,7 @@ use std::time::Duration;
 /// Kind of a call that asks a node for the lagging voters of the ranges that it leads. Known since `Feature::Marks`.
 pub(in crate::node) const LAGGING: u16 = 0x0109;
 
-/// The pauses between a leader's looks; a voter has their sum to catch up.
+/// The pauses between a leader's checks; a voter has their sum to catch up.
 const LOOKS_MS: [u64; 7] = [5, 15, 30, 50, 100, 300, 500];
 /// How long a node may take to answer.
 const ANSWER: Duration = Duration::from_secs(2);

@@ -1,7 +1,7 @@
 //! The metrics of a node: read from its layers when they are asked for, and written in the OpenMetrics text format.
 //!
 //! Invariant: no label names a range, a table or a statement, so the number of series does not grow with the data.
-//! Invariant: reading them needs no quorum; those of backups and holds are then the ones that were read last.
+//! Invariant: reading metrics needs no quorum; without one, those of backups and holds keep their last values.
 
 use super::census::has_majority;
 use crate::node::placement::voters_among;
@@ -25,7 +25,7 @@ use std::time::Duration;
 /// How long a scrape waits for a store that is stuck.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// How long it waits for the catalog.
+/// How long a scrape waits for the catalog.
 const READING: Duration = Duration::from_millis(250);
 
 /// The figures that are stored in the catalog's range. Times are microseconds since 1970.
@@ -43,7 +43,7 @@ pub(super) struct Readings {
     at: Instant,
     counts: Counts,
     sessions: BTreeMap<State, u64>,
-    /// By path.
+    /// Commits by commit path.
     commits: BTreeMap<String, u64>,
     syncs: Histogram,
     /// The other members, each with its round trip while it is connected.
@@ -183,13 +183,13 @@ pub struct Metrics {
 
 #[derive(Clone, Debug)]
 struct Family {
-    /// Without the `_total` of a counter.
+    /// The name, without the `_total` of a counter.
     name: &'static str,
     help: &'static str,
     kind: MetricType,
     /// The name of its one label, if it has one.
     label: Option<&'static str>,
-    /// By the value of that label.
+    /// The readings, by the value of that label.
     series: Vec<(String, Reading)>,
 }
 
@@ -329,7 +329,7 @@ impl Metrics {
 }
 
 impl Node {
-    /// The node's metrics. They are there without a quorum too.
+    /// The node's metrics. They are available without a quorum too.
     #[crate::boxed]
     pub async fn metrics(&self) -> Metrics {
         use MetricType::Gauge;

@@ -1,4 +1,17 @@
-//! The health of a cluster in a few sentences, for `quorate cluster status` and the console.
+//! The health of a node and of its cluster: what operators are shown, and the search for damage.
+//!
+//! This file sums the cluster up in a few sentences, for `quorate cluster status` and the console.
+//!
+//! | file | job |
+//! |---|---|
+//! | `census.rs` | all ranges and nodes, with a quorum and without one |
+//! | `info.rs` | the cluster as SQL sessions see it |
+//! | `lagging.rs` | voters that do not keep up with their leaders |
+//! | `warnings.rs` | conditions that need an operator |
+//! | `metrics.rs` | the node's metrics, in the OpenMetrics format |
+//! | `monitor.rs` | samples of metrics and heat, and questions to other nodes |
+//! | `checksum.rs` | CHECK: compares the replicas of each range |
+//! | `damage.rs` | paces the scrub, and reports damaged replicas |
 
 pub(super) mod census;
 mod checksum;
@@ -14,30 +27,32 @@ use super::placement::voters_among;
 /// The voters of a range, by node id.
 #[derive(Debug)]
 pub struct Voters {
-    /// All that the range has.
+    /// All voters of the range.
     pub all: Vec<u64>,
-    /// Those that do not keep up with the leader, and damaged ones beside those or without a leader.
+    /// The voters that do not keep up with the leader. Damaged ones count too if another lags or the range has no
+    /// leader.
     pub lagging: Vec<u64>,
-    /// Whether one of them leads.
+    /// Whether one of the voters leads.
     pub has_leader: bool,
 }
 
-/// The sum of the nodes and ranges of a cluster.
+/// A summary of the nodes and ranges of a cluster.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Health {
-    /// All members.
+    /// The number of members.
     pub nodes: usize,
-    /// Those that answer.
+    /// The number of members that answer.
     pub live: usize,
-    /// All ranges.
+    /// The number of ranges.
     pub ranges: usize,
-    /// Those without a leader.
+    /// Ranges without a leader.
     pub leaderless: usize,
-    /// Those with too few voters.
+    /// Ranges with too few voters.
     pub under_replicated: usize,
-    /// Those with a voter that is live and does not keep up.
+    /// Ranges with a voter that is live but does not keep up.
     pub lagging: usize,
-    /// Those of whose voters no majority is live, and those that have stopped since one is down and another damaged.
+    /// Ranges without a live majority of voters, and those that have stopped because one voter is down and another
+    /// damaged.
     pub without_majority: usize,
     /// The ids of the nodes that are down.
     pub down: Vec<u64>,
@@ -54,7 +69,7 @@ impl Health {
     pub const DAMAGED: &str =
         "SELECT node_id FROM quorate.scrubs WHERE damaged_files <> '{}' OR damaged_ranges <> '{}'";
 
-    /// From the id of each node and whether it is live, and from the voters of each range.
+    /// Sums up the nodes, each with its id and whether it is live, and the voters of each range.
     pub fn of(nodes: &[(u64, bool)], ranges: impl Iterator<Item = Voters>, factor: usize) -> Health {
         let down: Vec<u64> = nodes.iter().filter(|(_, is_live)| !is_live).map(|(id, _)| *id).collect();
         let (live, voters) = (nodes.len() - down.len(), voters_among(nodes.len().min(factor)));
@@ -116,7 +131,7 @@ impl Health {
         format!("Degraded, still available. {facts}")
     }
 
-    /// What a healthy cluster survives.
+    /// Describes the failures that a healthy cluster survives.
     fn redundancy(&self) -> &'static str {
         match (self.voters, self.nodes) {
             (1, 1) => "No node may fail: a third one would change that.",

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 /// How long a node may take to answer a question.
 const ANSWERING: Duration = Duration::from_secs(1);
-/// Between two samples.
+/// The time between two samples.
 const PERIOD: Duration = Duration::from_secs(5);
 /// A span with fewer bytes is read, since the engine's samples are too coarse for it.
 const READ_WHOLE: u64 = 1 << 20;
@@ -87,14 +87,14 @@ impl Inner {
         let measure = move || parts.iter().map(|span| bytes_of(engine.as_ref(), span)).sum::<Result<u64, Error>>();
         match self.runtime.blocking(measure).await? {
             Ok(bytes) => return Some(codec::encode(&bytes)),
-            // The engine has noted it.
+            // The engine has recorded the damage.
             Err(Error::DamagedTable(_)) => {}
             Err(error) => self.running.store.fail(error),
         }
         None
     }
 
-    /// Adds an event for each node that has come or gone since `before`.
+    /// Adds an event for each node that has connected or disconnected since `before`.
     fn note_connections(&self, before: &mut BTreeSet<NodeId>) {
         let now = self.connected_nodes();
         for node in now.symmetric_difference(before).filter(|node| **node != self.id) {

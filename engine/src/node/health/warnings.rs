@@ -12,9 +12,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 const DAY_US: u64 = 86_400_000_000;
-/// How long before the end of the former `ca.crt` the warning begins.
+/// How long before the former `ca.crt` expires the warning begins.
 const NOTICE_US: u64 = 365 * DAY_US;
-/// How long the warning stays after that end, to explain why clients fail.
+/// How long the warning stays after that expiry, to explain why clients fail.
 const AFTERMATH_US: u64 = 90 * DAY_US;
 /// Members dial an absent one about once a second, so after this silence they have stopped.
 const DIALS_END: Duration = Duration::from_secs(10);
@@ -42,7 +42,7 @@ impl Stranger {
 
 /// The warning for clients that still have the authority's certificate from before its renewal.
 fn of_former_authority(former: FormerAuthority, wall: u64) -> Option<String> {
-    // A cluster that was off for long renews only after the end.
+    // A cluster that was off for long renews only after the expiry.
     let until = former.not_after.max(former.replaced_at).saturating_add(AFTERMATH_US);
     let when = match former.not_after.checked_sub(wall) {
         Some(left) if left <= NOTICE_US => format!("ends in {} days", left / DAY_US),

@@ -8,11 +8,13 @@
 //!   own is of the life I remember   take the envelope, unless
 //!   yours is not in my chain        I have forgotten: stop, and rejoin (`rejoin.rs`)
 //! ```
-//! A copy and a node that lags would pass each other's checks. So a node that starts does no Raft work until all members have
-//! answered its greeting, or for [`HOLD`] if some are down. If it votes after that, a peer that returns and knows better stops
-//! before its log is overwritten. Nodes also greet every second, because two followers exchange no envelopes.
+//! An old copy and a node that lags would pass each other's checks. So a starting node does no Raft work until all
+//! members have answered its greeting, or for [`HOLD`] if some are down. If it votes after that, a returning peer that
+//! knows a newer mark stops before its own log is overwritten. Nodes also greet every second, because two followers
+//! exchange no envelopes.
 //!
-//! Invariant: the timer only ends a wait. A node counts as having forgotten by a mark that it once told, never by silence.
+//! Invariant: the timer only ends a wait. A node counts as having forgotten only by a mark that it once sent, never by
+//! silence.
 //! Invariant: a node believes only peers that have lost nothing themselves. A clone of the cluster remembers lives that the
 //! original never had.
 
@@ -54,7 +56,8 @@ impl Greeting {
         Greeting { own: marks.own(), yours: marks.of(node) }
     }
 
-    /// Whether the receiver is known to understand marks. One that has told a mark does, whatever version this node has heard of.
+    /// Whether the receiver is known to understand marks. One that has sent a mark does, whatever version this node has
+    /// heard of.
     fn is_understood(&self, version: &ClusterVersion) -> bool {
         self.own.is_some() && (self.yours.is_some() || version.has(Feature::Marks))
     }
@@ -89,11 +92,11 @@ pub fn raft_messages(envelope: &Message) -> Option<Result<Vec<RaftMessage>, Erro
     Some(open(envelope)?.map(|(_, messages)| messages))
 }
 
-/// Why a node runs without its data, and the history of that data.
+/// The reason why a node runs without its data, and the history of that data.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(in crate::node) struct Forgotten {
     pub(in crate::node) reason: String,
-    /// Tells peers that return later whether the node has voted without what they know.
+    /// Shows peers that return later whether the node has voted without the entries that they know.
     pub(in crate::node) chain: Chain,
 }
 
@@ -112,9 +115,9 @@ pub(in crate::node) struct Gate {
 struct Peers {
     /// The members whose answers the store is held for.
     awaited: BTreeSet<NodeId>,
-    /// Those with a greeting under way.
+    /// The nodes with a greeting in flight.
     greeted: BTreeSet<NodeId>,
-    /// Those whose last answer was that they have forgotten.
+    /// The nodes whose last answer was that they have forgotten.
     forgetful: BTreeSet<NodeId>,
 }
 
@@ -189,8 +192,8 @@ impl Gate {
         }
     }
 
-    /// Whether both logs are known to hold all that they have told. A sender of another life is asked; if this log lacks
-    /// something, the store stops.
+    /// Whether both logs are known to hold everything up to the marks that they have sent. A sender of another life is
+    /// greeted first; if this log lacks something, the store stops.
     fn admits(self: &Arc<Gate>, from: NodeId, theirs: Greeting) -> bool {
         let marks = self.store.marks();
         if self.forgotten.is_some() {

@@ -4,9 +4,9 @@
 //!   live ──no connection──► suspect ──for dead_node_timeout──► dead ──connects──► live
 //!     └─ decommission ─► leaving ─ remove ─► gone: its connections are refused
 //! ```
-//! Each node measures the silence of the others itself, from when it began to look. So a restart makes no node dead too
-//! soon, and a new planner does not begin to count anew. The timer only starts a replacement: each range changes its own
-//! membership.
+//! Each node measures the silence of the others itself, from when it began to watch. So a restart declares no node dead
+//! too soon, and a new planner does not restart the count. The timer only starts a replacement: each range changes its
+//! own membership.
 
 use super::records::Standing;
 use crate::node::ClusterSettings;
@@ -18,17 +18,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// What a node knows of the members. The lock is held for one call.
+/// A node's knowledge of the members. The lock is held for one call.
 pub(crate) struct Members(Mutex<State>);
 
 #[derive(Default)]
 struct State {
-    /// Removed nodes are among them.
+    /// The standing of each node, including removed ones.
     standings: BTreeMap<NodeId, Standing>,
     localities: BTreeMap<NodeId, Locality>,
     /// Where the other members are dialled; known before the catalog can be read.
     addresses: BTreeMap<NodeId, Vec<SocketAddr>>,
-    /// When each was last connected, or first looked for.
+    /// When each node was last connected, or first watched.
     heard: BTreeMap<NodeId, Instant>,
     dead_after: Duration,
 }
@@ -40,7 +40,7 @@ impl Default for Members {
 }
 
 impl Members {
-    /// Takes note of what was read.
+    /// Stores the standings and localities that were read from the catalog.
     pub(crate) fn learn(&self, standings: BTreeMap<NodeId, Standing>, localities: BTreeMap<NodeId, Locality>) {
         let mut state = self.0.lock();
         (state.standings, state.localities) = (standings, localities);

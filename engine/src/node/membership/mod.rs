@@ -1,14 +1,25 @@
-//! Cluster membership: join tokens, admission of nodes, the address book.
+//! Cluster membership: join tokens, admission of nodes, the address book, and rejoining after lost data.
 //!
 //! ```text
 //!   token create   random id and secret; TokenRecord with the secret's hash          one transaction
 //!   join           token unused and not expired -> used; next node id; NodeRecord    one transaction, then the signature
-//!   every second   each node reads the node records and tells its transport the addresses
+//!   periodically   each node reads the node records and tells its transport the addresses
 //!   new release    what it knows, and the cluster's version if that rises by it                one transaction (`version`)
 //! ```
 //!
+//! This file has the transactions on the cluster's own rows.
+//!
+//! | file | job |
+//! |---|---|
+//! | `records.rs` | those rows: nodes, join tokens, the certificate authority |
+//! | `members.rs` | the members as this node last read them, and the state of each |
+//! | `version.rs` | raises the cluster version during a rolling upgrade |
+//! | `gate.rs` | keeps a node whose log is an old copy out of Raft |
+//! | `rejoin.rs` | brings such a node back under a new id |
+//! | `recover.rs` | recovery from a lost quorum |
+//!
 //! Invariant: a token admits one node, also when two joiners present it at the same moment.
-//! Invariant: the CA key never leaves the catalog range but to sign.
+//! Invariant: the CA key leaves the catalog range only for signing.
 
 pub(super) mod gate;
 pub(super) mod members;
@@ -71,7 +82,7 @@ pub(crate) struct Membership {
     runtime: Runtime,
 }
 
-/// What every node reads again and again.
+/// The members and settings, which every node reads periodically.
 #[derive(Default)]
 pub(crate) struct Roster {
     /// All nodes that were ever admitted, by id, with their standing.
@@ -83,7 +94,7 @@ pub(crate) struct Roster {
 /// A join token as `cluster token list` shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TokenStatus {
-    /// Its id, hexadecimal.
+    /// The token's id, in hexadecimal.
     pub id: String,
     /// `valid`, `used by n2`, `expired` or `revoked`.
     pub state: String,
@@ -121,7 +132,7 @@ impl Membership {
         transaction!(self, |txn| { read(txn, &records::cluster_key(), "cluster").await })
     }
 
-    /// A secret that all nodes have; the first that asks for it makes it.
+    /// A secret that all nodes share; the first node that asks for it creates it.
     pub(crate) async fn secret(&self) -> Result<[u8; 32]> {
         let drawn: [u8; 32] = self.runtime.random_bytes();
         transaction!(self, |txn| {
@@ -143,7 +154,8 @@ impl Membership {
         made.map_err(|error| Error::new(SqlState::CONFIG_FILE_ERROR, error.to_string()))
     }
 
-    /// The authority, if there is one, after its certificate was renewed if due; and the former end, if this call renewed it.
+    /// Renews the authority's certificate if that is due. Returns the authority, if there is one, and the former expiry
+    /// if this call renewed it.
     pub(crate) async fn renew_authority(&self, wall: u64) -> Result<Option<(ClusterAuthority, Option<u64>)>> {
         transaction!(self, |txn| {
             let Some(cluster) = read::<ClusterRecord>(txn, &records::cluster_key(), "cluster").await? else {
@@ -165,7 +177,8 @@ impl Membership {
         transaction!(self, |txn| { read(txn, &records::former_authority_key(), "former authority").await })
     }
 
-    /// The trust of each node's listeners, after it was written for the node of `own`, and the settings at the same moment.
+    /// Writes the trust of the node in `own`, and returns the trust of each node's listeners with the settings of the
+    /// same moment.
     pub(crate) async fn trust_of_listeners(&self, own: Option<(NodeId, u8)>) -> Result<(BTreeMap<NodeId, u8>, Values)> {
         transaction!(self, |txn| {
             let mut nodes = BTreeMap::new();
@@ -222,7 +235,7 @@ impl Membership {
         Ok(members(self.roster().await?.admitted).collect())
     }
 
-    /// Sets what is to become of a member, while some are `dead`.
+    /// Sets the standing of a member, given the nodes that are `dead`.
     ///
     /// # Errors
     /// There is no such member, or too few would stay.
@@ -243,8 +256,8 @@ impl Membership {
         })
     }
 
-    /// Writes what the release of `node` knows, and what the cluster agrees on then; see [`version`]. Without members the node
-    /// agrees with itself.
+    /// Records the version that the release of `node` knows, and returns the version that the cluster then agrees on;
+    /// see [`version`]. Without members the node agrees with itself.
     pub(crate) async fn agree(&self, node: NodeId, own: &ReleaseRecord) -> Result<VersionRecord> {
         transaction!(self, |txn| {
             let nodes = roster(txn).await?.admitted;
@@ -266,7 +279,7 @@ impl Membership {
         })
     }
 
-    /// What members have said of their releases.
+    /// The releases that the members have announced.
     pub(crate) async fn releases(&self) -> Result<BTreeMap<NodeId, ReleaseRecord>> {
         transaction!(self, |txn| { releases(txn).await })
     }
@@ -333,7 +346,7 @@ impl Membership {
         })
     }
 
-    /// Makes a token useless. `false` if there is no such token.
+    /// Revokes a token; `false` if there is no such token.
     pub(crate) async fn revoke_token(&self, id: &[u8]) -> Result<bool> {
         transaction!(self, |txn| {
             let key = records::token_key(id);
@@ -346,7 +359,8 @@ impl Membership {
         })
     }
 
-    /// Uses up the token and gives the joiner, whose release knows the `known` version at most, its node id, or says why not.
+    /// Uses up the token and gives the joiner its node id, or says why not. `known` is the newest version that its
+    /// release knows.
     async fn admit(&self, request: &JoinRequest, known: u16) -> Result<std::result::Result<NodeId, String>> {
         let now = self.runtime.wall();
         transaction!(self, |txn| {
@@ -406,7 +420,7 @@ impl Membership {
         Ok((successor, Some(Certificate { node, key: key.pem(), authority: cluster.ca_certificate_pem })))
     }
 
-    /// Makes a node a member for which the caller vouches, without a certificate.
+    /// Adds a member without a certificate; the caller vouches for it.
     pub(crate) async fn enrol(&self) -> Result<NodeId> {
         let now = self.runtime.wall();
         transaction!(self, |txn| {

@@ -12,7 +12,7 @@
 //!  03 f0 'i'                   the node id that the next joiner gets (8, BE)
 //!  03 f0 's'                   a secret of the nodes (32 bytes), made when it is first needed
 //!  03 f0 't' token id (6)      TokenRecord
-//!  03 f0 'u' node id, ticket   the id under which a node that has forgotten goes on (8 each, BE)
+//!   03 f0 'u' node id, ticket   the new id of a node that has forgotten (8 each, BE)
 //!  03 f0 'v'                   VersionRecord: the cluster's version; absent, it is 1
 //!  03 f0 'r' node id (8, BE)   ReleaseRecord: what a node knows; absent, its release is 0.1.0
 //! ```
@@ -29,7 +29,7 @@ const CLUSTER_SPACE: u8 = 0xf0;
 /// Bound on one record's encoding.
 const MAX_RECORD: usize = 64 << 10;
 
-/// What every member knows of the cluster.
+/// The cluster's identity and authority, known to every member.
 #[derive(Clone, Encode, Decode)]
 pub(crate) struct ClusterRecord {
     pub(crate) cluster: [u8; 16],
@@ -49,42 +49,42 @@ pub(crate) struct FormerAuthority {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct NodeRecord {
     pub(crate) id: NodeId,
-    /// Where other nodes reach it.
+    /// The addresses at which other nodes reach it.
     pub(crate) node_addresses: Vec<String>,
-    /// Where clients reach it, if it listens.
+    /// The address at which clients reach it, if it listens.
     pub(crate) sql_address: Option<String>,
     /// Unix time of admission, microseconds.
     pub(crate) joined_at: u64,
 }
 
-/// What is to become of a member.
+/// Whether a member stays in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) enum Standing {
-    /// It stays.
+    /// The node stays a member.
     Stays,
-    /// Its replicas go to other nodes.
+    /// The node's replicas move to other nodes.
     Leaves,
-    /// It is none any more, and its id never returns.
+    /// The node is no longer a member, and its id is never reused.
     Removed,
 }
 
-/// The version of the cluster. Never changed: releases of all versions read it.
+/// The version of the cluster. Its encoding must never change: releases of all versions read it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct VersionRecord {
-    /// What a node must know to take part.
+    /// The version that a node must know to take part.
     pub(crate) required: u16,
-    /// What all nodes know, and have noted.
+    /// The version that all nodes know and have noted in their directories.
     pub(crate) reached: u16,
 }
 
-/// What a member says of its release. Never changed, as [`VersionRecord`].
+/// A member's announcement of its release. Like that of [`VersionRecord`], its encoding must never change.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ReleaseRecord {
     /// The newest version that it knows.
     pub(crate) known: u16,
     /// The version that its directory requires of a release that opens it.
     pub(crate) noted: u16,
-    /// Its display name.
+    /// The release's display name.
     pub(crate) release: String,
 }
 

@@ -7,9 +7,10 @@
 //!   4  remove all other members from the catalog; if commits may be lost, give up cursors and series of backups
 //!   5  mark this directory with the next epoch
 //! ```
-//! Every handshake compares epochs, and a node of an earlier one is refused. Otherwise the lost nodes could return as a majority
-//! of the old members and overwrite what was recovered. The counters of ids jump, because the lost nodes may have used values that no
-//! survivor knows. The ids of an epoch's new nodes begin at a million times the epoch, which tells a joining node its epoch.
+//! Every handshake compares epochs, and a node of an earlier one is refused. Otherwise the lost nodes could return as a
+//! majority of the old members and overwrite the recovered data. The counters of ids jump, because the lost nodes may
+//! have used values that no survivor knows. The ids of an epoch's new nodes begin at a million times the epoch, which
+//! tells a joining node its epoch.
 
 use super::rejoin::{Rejoin, Stage};
 use crate::backup::successor_of;
@@ -44,7 +45,7 @@ const OID_GAP: u32 = 1_000_000;
 /// How far the oracle jumps.
 const ORACLE_GAP: u64 = 1 << 40;
 
-/// What a directory says of recoveries.
+/// A directory's record of recoveries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(in crate::node) struct Epoch {
     pub(in crate::node) number: u64,
@@ -68,7 +69,7 @@ impl Epoch {
     }
 }
 
-/// What a recovery keeps, and what it may lose.
+/// The data that a recovery keeps, and the data that it may lose.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RecoveryPlan {
     /// The node that becomes the cluster.
@@ -136,7 +137,7 @@ impl Recovery {
         Ok(Recovery { survivors, places, plan, runtime })
     }
 
-    /// What [`Recovery::run`] will do.
+    /// The plan that [`Recovery::run`] will carry out.
     #[must_use]
     pub fn plan(&self) -> &RecoveryPlan {
         &self.plan
@@ -161,7 +162,8 @@ impl Recovery {
         let (client, random) = (&node.inner.running.client, node.inner.runtime.random_u64());
         retry(client, |txn| Box::pin(begin_series(txn, random))).await?;
         if !plan.doubtful.is_empty() || !plan.lost.is_empty() {
-            // Readers of the feed may have commits that the cluster has lost, and no change would take these back.
+            // Readers of the feed may have seen commits that the cluster has lost, and no later change would undo
+            // these.
             retry(client, |txn| Box::pin(async { Ok(holds::give_up_all(txn).await?) })).await?;
             // An older catalog would give a new table the id, and so the rows, of one that it does not know.
             allocate_ids(client, OID_GAP).await?;
@@ -201,7 +203,8 @@ async fn open_survivor(storage: Storage, runtime: &Runtime) -> Result<(Survivor,
     }
     let survivor = Survivor { node: place.node()?.ok_or_else(no_node)?, engine, log };
     let now = runtime.wall();
-    // Otherwise the plan would go by the members and ranges of the engine's last flush, and choose blocks that cannot be read.
+    // Otherwise the plan would use the members and ranges as of the engine's last flush, and choose blocks that cannot
+    // be read.
     let prepare = move || survivor.apply_committed().and_then(|()| survivor.scrub(now)).map(|()| survivor);
     let replayed = runtime.blocking(prepare).await;
     Ok((replayed.ok_or_else(|| Error::internal("replaying the log panicked"))?.map_err(storage_error)?, place))
@@ -254,7 +257,7 @@ fn rebuild(survivors: &[Survivor]) -> Result<(), quorate_storage::Error> {
     let first_ranges = start::first_ranges(target.node);
     let (mut ranges, mut ops, mut without_history, mut seen) = (Vec::new(), Vec::new(), Vec::new(), 0);
     for piece @ Piece { span, source, patches } in &pieces {
-        // An id stays with its first key.
+        // A range id stays with the range's first key.
         let mut former = source.iter().map(|(_, range)| range).chain(&first_ranges);
         let id = former.find(|range| range.span.start == span.start).map_or_else(
             || {

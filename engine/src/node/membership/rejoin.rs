@@ -1,4 +1,4 @@
-//! The way back of a node that has lost data which it had acknowledged: it becomes a new node of its cluster.
+//! Rejoins a node that has lost data which it had acknowledged: it becomes a new node of its cluster.
 //!
 //! ```text
 //!   stage       the node runs as                     and goes on when
@@ -31,10 +31,10 @@ use std::collections::BTreeSet;
 use std::sync::Weak;
 use std::time::Duration;
 
-/// The pause after a step that was not possible.
+/// The pause before a step that was not possible is retried.
 const AGAIN: Duration = Duration::from_secs(1);
 
-/// How far a directory has come on its way back.
+/// A directory's progress in rejoining.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(in crate::node) struct Rejoin {
     pub(in crate::node) stage: Stage,
@@ -56,7 +56,7 @@ pub(in crate::node) enum Stage {
         successor: NodeId,
         certificate: Option<Certificate>,
     },
-    /// The directory is evidence, and no node starts from it.
+    /// The directory is kept as evidence, and no node starts from it.
     Diverged(String),
 }
 
@@ -74,7 +74,7 @@ impl std::fmt::Debug for Certificate {
     }
 }
 
-/// Makes the directory that of its successor, if one is enrolled. Every step can be repeated.
+/// Switches the directory to its successor's id, if one is enrolled. Every step can be repeated.
 pub(in crate::node) fn resume(place: &NodeHome) -> Result<()> {
     let Rejoin { stage: Stage::Enrolled { former, successor, certificate }, former: mut all } = place.rejoin()? else {
         return Ok(());
@@ -114,7 +114,7 @@ pub(in crate::node) fn examine(opened: &mut Opened, founds: bool, has_network: b
     Ok(Some(forgotten))
 }
 
-/// Takes the next step of the way back, if the node is on it, and notes a failure that begins or ends that way.
+/// Takes the next step of rejoining, if the node is doing so, and records a failure that begins or ends it.
 pub(in crate::node) async fn run(node: Weak<Inner>) {
     let mut told = None;
     while let Some(inner) = node.upgrade() {
@@ -130,7 +130,7 @@ pub(in crate::node) async fn run(node: Weak<Inner>) {
     }
 }
 
-/// Notes the failure of the store, once there is one, if it has to outlast the process.
+/// Waits for a failure of the store, and records it if it has to outlast the process.
 pub(in crate::node) async fn watch(node: Weak<Inner>) {
     let Some(store) = node.upgrade().map(|inner| inner.running.store.clone()) else { return };
     store.failed().await;
@@ -139,8 +139,7 @@ pub(in crate::node) async fn watch(node: Weak<Inner>) {
     }
 }
 
-/// Refuses to do without a node unless each of its ranges has a majority and a leader elsewhere. That leader has every
-/// raft-committed entry.
+/// Checks that each range of a node has a majority and a leader elsewhere. That leader has every raft-committed entry.
 fn check_dispensable(census: &Census, node: NodeId) -> Result<()> {
     let mut unled = census.ranges_on(node).filter(|range| range.leader.is_none_or(|leader| leader == node));
     let Some(range) = census.needing(node).or_else(|| Some(unled.next()?.descriptor.id)) else { return Ok(()) };
@@ -149,7 +148,7 @@ fn check_dispensable(census: &Census, node: NodeId) -> Result<()> {
 }
 
 impl Inner {
-    /// Changes the note of the directory; fails once the node has ended.
+    /// Changes the directory's record of rejoining; fails once the node has ended.
     fn change_rejoin<T>(&self, change: impl FnOnce(&mut Rejoin) -> T) -> Result<T> {
         let place = self.running.place.lock();
         let place = place.as_deref().ok_or_else(|| Error::new(SqlState::ADMIN_SHUTDOWN, "the node has ended"))?;
@@ -162,7 +161,7 @@ impl Inner {
         Ok(result)
     }
 
-    /// Notes that the store has forgotten or diverged; whether the next start goes on with the way back.
+    /// Records that the store has forgotten or diverged. Returns whether the next start continues with rejoining.
     pub(in crate::node) fn note_failure(&self) -> Result<bool> {
         match self.running.store.failure() {
             Some(StorageError::Forgotten(reason)) => {
@@ -175,7 +174,7 @@ impl Inner {
         }
     }
 
-    /// The ticket for the enrolment, unless that is over.
+    /// Records that the node has forgotten. Returns the ticket for its enrolment, unless that is done.
     fn note_forgotten(&self, forgotten: &Forgotten) -> Result<Option<u64>> {
         self.change_rejoin(|rejoin| {
             if rejoin.stage == Stage::Sound {

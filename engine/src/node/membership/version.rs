@@ -1,8 +1,8 @@
 //! Raises the cluster version while nodes are replaced one by one under load.
 //!
-//! What nodes of an older release could not decode is switched on by the cluster's version ([`quorate_storage::version`]).
-//! It is not a setting: it rises when every member runs a release that knows it, in two steps, each a row of the catalog
-//! ([`super::records`]), which releases before these rows store like any other and never read.
+//! The cluster's version ([`quorate_storage::version`]) switches on whatever nodes of an older release could not
+//! decode. It is not a setting: it rises when every member runs a release that knows it, in two steps. Each step writes
+//! a row of the catalog ([`super::records`]), which older releases store like any other and never read.
 //!
 //! ```text
 //!                    version row                  a member                                   release row of the member
@@ -10,15 +10,15 @@
 //!   all know 2       required 2, reached 1        notes in its directory that 2 is required  known 2, noted 2
 //!   all have noted   required 2, reached 2        switches on what belongs to 2
 //! ```
-//! So no directory of the cluster can be opened any more by a release that does not know 2 before the first message or
-//! entry of version 2 exists, whichever binary a node is started with next, and whatever it has missed while it was down.
-//! Connections and joins of such releases are refused with an explanation (`quorate_net::Versions`, [`crate::node::membership`]),
-//! in case they start on another directory.
+//! So before the first message or entry of version 2 exists, no directory of the cluster can be opened by a release
+//! that does not know 2. That holds whichever binary a node is started with next, and whatever it has missed while it
+//! was down. In case such releases start on another directory, their connections and joins are refused with an
+//! explanation (`quorate_net::Versions`, [`crate::node::membership`]).
 //!
 //! A member that is down holds the version back until it has run the new release.
 //!
 //! Invariant: neither number of the version row ever falls.
-//! Invariant: a node takes the version for reached only after its own directory requires it.
+//! Invariant: a node treats a version as reached only after its own directory requires it.
 
 use super::records::{ReleaseRecord, VersionRecord};
 use crate::error::Result;
@@ -31,39 +31,39 @@ use std::time::Duration;
 
 /// The version of a cluster that has no row for it.
 pub(super) const FIRST: VersionRecord = VersionRecord { required: OLDEST, reached: OLDEST };
-/// How often a node looks whether the others are ready.
+/// How often a node checks whether the others are ready.
 const LOOK: Duration = Duration::from_secs(1);
-/// What releases were called that announce nothing.
+/// The name shown for releases that do not announce themselves.
 const UNANNOUNCED: &str = "0.1.0";
 
-/// What a directory says of the cluster's version. Never changed: every later release reads it.
+/// A directory's record of the cluster's version. Its encoding must never change: every later release reads it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(in crate::node) struct Noted {
-    /// What a release must know to open the directory.
+    /// The version that a release must know to open the directory.
     pub(in crate::node) required: u16,
-    /// What the cluster had reached.
+    /// The version that the cluster had reached.
     pub(in crate::node) reached: u16,
     /// The release that has announced itself last.
     pub(in crate::node) release: String,
 }
 
 impl Noted {
-    /// Of a directory that says nothing: a release has used it that knew of no versions, or none at all.
+    /// The record of a directory that has none: it is new, or was used by a release without versions.
     pub(in crate::node) fn nothing() -> Noted {
         Noted { required: OLDEST, reached: OLDEST, release: UNANNOUNCED.to_owned() }
     }
 
-    /// Of the first node of a cluster that begins with a release which knows `known`.
+    /// The record of the first node of a cluster, founded by a release that knows `known`.
     pub(in crate::node) fn founded(known: u16) -> Noted {
         Noted { required: known, reached: known, release: this_release() }
     }
 
-    /// Of a node that has joined a cluster which requires this version.
+    /// The record of a node that has joined a cluster which requires this version.
     pub(in crate::node) fn joined(required: u16) -> Noted {
         Noted { required: required.max(OLDEST), ..Noted::nothing() }
     }
 
-    /// What the node starts with.
+    /// The version with which the node starts.
     pub(in crate::node) fn version(&self, known: u16) -> ClusterVersion {
         ClusterVersion::new(known, self.required, self.reached)
     }
@@ -73,12 +73,12 @@ fn this_release() -> String {
     env!("CARGO_PKG_VERSION").to_owned()
 }
 
-/// What this node says of itself.
+/// The release record that this node announces.
 pub(in crate::node) fn release(version: &ClusterVersion) -> ReleaseRecord {
     ReleaseRecord { known: version.known(), noted: version.required(), release: this_release() }
 }
 
-/// What is true of a member that has said nothing.
+/// The release record assumed for a member that has announced nothing.
 pub(in crate::node) fn unannounced() -> ReleaseRecord {
     ReleaseRecord { known: OLDEST, noted: OLDEST, release: UNANNOUNCED.to_owned() }
 }
@@ -93,7 +93,7 @@ pub(in crate::node) fn next(agreed: VersionRecord, members: &[ReleaseRecord]) ->
     if noted >= agreed.required { VersionRecord { reached: agreed.required, ..agreed } } else { agreed }
 }
 
-/// Announces this node's release, and takes part until the cluster has reached what it knows.
+/// Announces this node's release, and takes part until the cluster has reached the version that it knows.
 pub(in crate::node) async fn rise(node: Weak<Inner>) {
     while let Some(inner) = node.upgrade() {
         let pause = match inner.look_at_version().await {
@@ -114,15 +114,15 @@ pub(in crate::node) async fn rise(node: Weak<Inner>) {
 enum Step {
     /// The cluster has reached all that this release knows, or requires more.
     Done,
-    /// The directory requires more now: the others want to know.
+    /// The directory now requires a newer version, which must be announced to the others.
     Noted,
     /// Others are not ready.
     Waits,
 }
 
 impl Inner {
-    /// Waits until a node that has just joined knows what its cluster has reached: its admission tells only what is required, and
-    /// its first clients would be refused what the cluster can do.
+    /// Waits until a node that has just joined knows the version that its cluster has reached. Its admission names only
+    /// the required version, so its first clients would be refused features that the cluster has.
     pub(in crate::node) async fn learn_version(&self) {
         let version = self.running.store.version();
         let learned = async {

@@ -1,4 +1,4 @@
-//! Which voter leads each range.
+//! Decides which voter leads each range.
 //!
 //! ```text
 //!   on a node that drains or leaves            goes to a live voter
@@ -6,9 +6,10 @@
 //!   busy, with callers on several nodes        balanced by requests per second
 //!   otherwise                                  balanced by count
 //! ```
-//! A leader near its callers spares them messages: it costs a node less to evaluate a request than to send it away. Attracting
-//! a leader takes a clearer majority of the requests than keeping it, and a new leader is given time to be used, so that
-//! leaders do not go back and forth. The catalog and the directory stay where they are led, since few requests need them.
+//! A leader near its callers saves them messages: it costs a node less to evaluate a request than to send it away.
+//! Attracting a leader takes a clearer majority of the requests than keeping it, and a new leader is given time to be
+//! used, so that leaders do not move back and forth. The leaders of the catalog and the directory stay put, since few
+//! requests need them.
 
 use super::survey::{LedRange, NodeState, Order, Survey};
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ORACLE_RANGE};
@@ -17,7 +18,7 @@ use std::time::Duration;
 
 /// With this many votes a caller attracts the leader.
 pub(super) const ATTRACTS: u32 = 1000;
-/// With this many it keeps it.
+/// With this many votes a caller keeps the leader.
 pub(super) const KEEPS: u32 = 50;
 /// A caller that leads in nine of ten used ranges, and in at least this many, needs no votes in each of them.
 const MANY_RANGES: usize = 16;
@@ -32,7 +33,7 @@ struct Load {
     rate: u64,
 }
 
-/// Of user ranges, once the transfers planned so far are done.
+/// Each node's load of user ranges, once the transfers planned so far are done.
 #[derive(Default)]
 struct Loads(BTreeMap<NodeId, Load>);
 

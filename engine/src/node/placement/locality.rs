@@ -1,4 +1,4 @@
-//! Where a node stands, as nested failure domains.
+//! A node's location, as nested failure domains.
 
 use crate::error::{Error, SqlState};
 use bincode::{Decode, Encode};
@@ -19,8 +19,8 @@ const MAX_BYTES: usize = 512;
 pub struct Locality(Vec<String>);
 
 impl Locality {
-    /// The cost of two replicas of one range standing here and there. Sharing a domain outweighs all smaller domains that
-    /// the other replicas could share.
+    /// The cost of placing two replicas of one range in these two localities. Sharing a domain outweighs all smaller
+    /// domains that the other replicas could share.
     pub(super) fn overlap(&self, other: &Locality) -> u64 {
         let shared = self.0.iter().zip(&other.0).take(MAX_TIERS).take_while(|(ours, theirs)| ours == theirs).count();
         (0..shared).map(|tier| 1 << (4 * (MAX_TIERS - tier))).sum()

@@ -1,4 +1,4 @@
-//! Which ranges a node tries to merge into their left neighbours, and the boundaries that users pin against that.
+//! Picks the ranges that a node tries to merge into their left neighbours, and handles the boundaries that users pin.
 //!
 //! Each leader picks among its own ranges, since a node alone has no planner. A range is due when the node has held it for
 //! `merge_after` and served no request in it for as long. The participant decides the rest: size, pin, and whether both sides are
@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 use std::sync::Weak;
 use std::time::Duration;
 
-/// The pause after a round that has merged, after one that met busy ranges, and after any other at most.
+/// The pause after a round that has merged, after one that met busy ranges, and the longest pause after any other.
 const PAUSE: (Duration, Duration, Duration) =
     (Duration::from_millis(100), Duration::from_secs(1), Duration::from_secs(5));
 /// How long a new leader watches for requests. It does not wait for all of `merge_after`, since merges make leaders move.
@@ -34,7 +34,8 @@ struct Watched {
     idle_since: Instant,
     /// The leadership's count of requests at the last round.
     requests: u64,
-    /// The range was too large or pinned at this applied index; it is not tried again before it changes, or until then.
+    /// The range was too large or pinned at this applied index. It is not tried again until it changes or this time has
+    /// come.
     refused: Option<(u64, Instant)>,
 }
 
@@ -51,7 +52,7 @@ pub(crate) async fn run(node: Weak<Inner>) {
 }
 
 impl Inner {
-    /// One round; the pause before the next.
+    /// Runs one round, and returns the pause before the next.
     async fn merge_round(&self, watch: &mut Watch) -> Duration {
         let Some(after) = self.sizes.merge_after().filter(|_| self.running.store.version().has(Feature::Merges)) else {
             watch.0.clear();
@@ -69,7 +70,7 @@ impl Inner {
                 merged => results.push((view, merged)),
             }
         }
-        // A pin ends with its index.
+        // A pin ends when its index is dropped.
         let keys: Vec<&[u8]> = pinned.iter().map(|view| view.descriptor.span.start.as_slice()).collect();
         let dropped = quorate_exec::history::are_of_dropped_indexes(&self.running.client, &keys).await;
         for (view, is_dropped) in pinned.into_iter().zip(dropped.unwrap_or_default()) {

@@ -1,4 +1,4 @@
-//! Where replicas and leaders are, and how large ranges get.
+//! Places replicas and leaders, and keeps ranges at the right size.
 //!
 //! ```text
 //!   planner, on the leader of r1          every node

@@ -10,9 +10,9 @@ use quorate_txn::timing::RAFT_TICK;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Orders that are carried out at a time; they share fsyncs.
+/// Maximum number of orders carried out concurrently; they share fsyncs.
 const CONCURRENT: usize = 64;
-/// Rounds of transfers before a node stops with what it still leads.
+/// Maximum rounds of transfers before a node stops despite the ranges that it still leads.
 const HAND_OVER_ROUNDS: usize = 20;
 
 impl Inner {
@@ -82,7 +82,7 @@ impl Inner {
         if has_many_locks && !self.draining.is_cancelled() {
             return;
         }
-        // The range stands still during a hand-over, so none begins that the store would refuse.
+        // The range is frozen during a hand-over, so begin none that the store would refuse.
         let ready = self.running.store.successors(range).await;
         let Some(to) = choices.iter().copied().find(|node| ready.contains(node)) else { return };
         if self.running.participants.hand_over(range).await {

@@ -13,13 +13,13 @@ use std::time::Duration;
 
 /// The pause after a round without orders, and after one with.
 const PAUSE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_millis(100));
-/// The pause grows by itself for every so many ranges, so that the planner's share of a processor does not.
+/// The pause grows by its base value for every this many ranges, so that the planner's share of CPU stays constant.
 const RANGES_PER_PAUSE: u32 = 1000;
 /// How long a node may take to report.
 const REPORTING: Duration = Duration::from_secs(1);
 /// How long a round waits for a node to carry out its orders.
 const ORDERING: Duration = Duration::from_secs(5);
-/// A learner that is not promoted in this time is given up, and its node is avoided for as long again.
+/// A learner that is not promoted in this time is removed, and its node is avoided for as long again.
 const STALLED: Duration = Duration::from_secs(600);
 
 /// Plans until the node ends.
@@ -46,7 +46,7 @@ struct Learners(BTreeMap<(RangeId, NodeId), Instant>);
 impl Learners {
     fn stalled(&mut self, survey: &Survey, now: Instant) -> BTreeSet<(RangeId, NodeId)> {
         let of = |range: &LedRange| std::iter::repeat(range.descriptor.id).zip(range.nodes_with(ReplicaRole::Learner));
-        // With an even number of copies, one of them is a learner for good.
+        // With an even number of copies, one of them stays a learner permanently.
         let awaited = survey.copies() % 2 == 1;
         let current: BTreeSet<_> = survey.ranges.iter().filter(|_| awaited).flat_map(of).collect();
         self.0.retain(|learner, since| {
@@ -60,7 +60,7 @@ impl Learners {
 }
 
 impl Inner {
-    /// One round, if this node is the planner; the pause before the next.
+    /// Runs one round if this node is the planner, and returns the pause before the next.
     async fn plan_round(self: &Arc<Self>, learners: &mut Learners) -> Option<Duration> {
         let store = &self.running.store;
         let is_central = store.version().has(Feature::Planner);
@@ -127,7 +127,7 @@ impl Inner {
         join_all(self.connected_nodes().into_iter().map(ask)).await.into_iter().flatten().collect()
     }
 
-    /// What comes of the orders shows in the next survey.
+    /// Sends a node its orders. Their results show in the next survey.
     async fn send_orders(self: &Arc<Self>, node: NodeId, orders: Vec<Order>) {
         if node == self.id {
             self.runtime.timeout(ORDERING, self.carry_out(orders)).await;

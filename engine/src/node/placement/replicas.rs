@@ -12,8 +12,8 @@
 //!   nothing of this, and a better node                 add a learner there, which begins a move
 //!   nodes are uneven, and every move would overshoot   halve a range
 //! ```
-//! A replica is placed the worse the more failure domains it shares with the others, and then the fuller its node is. Large
-//! ranges are balanced by bytes and small ones by count, apart from each other, so that neither hides the other.
+//! A replica's placement is worse the more failure domains it shares with the others and, next, the fuller its node is.
+//! Large ranges are balanced by bytes and small ones by count, separately, so that neither hides the other.
 //!
 //! Invariant: a move lowers the overlap of domains, or keeps it and lowers the sum of the squared loads. So moves end.
 
@@ -26,10 +26,10 @@ use std::collections::BTreeMap;
 
 /// From this size on a range is balanced by bytes.
 const LARGE: u64 = 1 << 20;
-/// Bytes that may be on their way to one node before it is given no more moves. Repairs do not wait for this.
+/// With this many bytes in flight to a node, it is given no more moves. Repairs ignore this limit.
 const INCOMING: u64 = 64 << 20;
-/// Bytes of ranges that lack a voter before no more damaged ones are removed, and what a small range counts for. A damaged
-/// replica still votes, so it is better than none.
+/// The bytes of ranges that may lack a voter before no more damaged voters are removed, and the bytes that a small
+/// range counts as. A damaged replica still votes, so it is better than none.
 const REPAIRING: (u64, u64) = (256 << 20, 2 << 20);
 /// A move must gain this fraction (1/n) of the fuller node's load, since sizes are estimates and change all the time.
 const HYSTERESIS: u64 = 20;
@@ -61,7 +61,7 @@ pub(super) fn plan(survey: &Survey) -> Vec<Option<Order>> {
     steps
 }
 
-/// What a node holds once the steps planned so far are done.
+/// A node's load once the steps planned so far are done.
 #[derive(Clone, Copy, Default)]
 struct Load {
     small_ranges: u64,
@@ -81,7 +81,7 @@ impl Load {
     }
 }
 
-/// What a replica adds to [`Load::like`].
+/// The amount that a replica adds to [`Load::like`].
 fn weight(range: &LedRange) -> u64 {
     if range.bytes < LARGE { 1 } else { range.bytes }
 }
@@ -185,8 +185,9 @@ impl<'a> Planner<'a> {
         self.finish_move(range, &staying, *ready.first().filter(|_| has_surplus)?)
     }
 
-    /// A damaged replica is removed, and so deleted, only if sound ones that answer are a majority of the voters. A damaged voter
-    /// stays until its successor has caught up, if there can be one: two voters would not survive the loss of a disk.
+    /// Plans the repair of a damaged replica. It is removed, and so deleted, only if intact ones that answer are a
+    /// majority of the voters. A damaged voter stays until its successor has caught up, if there can be one: two voters
+    /// would not survive the loss of a disk.
     fn repair_damage(&mut self, range: &LedRange, voters: &[NodeId], learner: Option<NodeId>) -> Option<Order> {
         let survey = self.survey;
         let nodes = range.descriptor.replicas.iter().map(|replica| replica.node);
@@ -330,7 +331,7 @@ impl<'a> Planner<'a> {
         ranges().filter(|(_, range)| !range.is_indivisible).min_by_key(|(_, range)| range.rate)
     }
 
-    /// By how much a move lowers the overlap and the difference of the two loads; `None` if it is not worth making.
+    /// How much a move lowers the overlap and the difference of the two loads; `None` if it is not worth making.
     fn gain(&self, range: &LedRange, voters: &[NodeId], from: NodeId, to: NodeId) -> Option<(u64, u64)> {
         let others: Vec<NodeId> = voters.iter().copied().filter(|voter| *voter != from).collect();
         let spread = self.overlap(from, &others).checked_sub(self.overlap(to, &others))?;
@@ -341,7 +342,7 @@ impl<'a> Planner<'a> {
             .then_some((spread, fuller.saturating_sub(emptier)))
     }
 
-    /// Of each locality, the emptiest live node that could take a replica.
+    /// For each locality, the emptiest live node that could take a replica.
     fn candidates(&self, range: &LedRange) -> impl Iterator<Item = NodeId> {
         let is_free = |node: &NodeId| {
             range.descriptor.replica_on(*node).is_none() && !self.survey.stalled.contains(&(range.descriptor.id, *node))

@@ -1,4 +1,4 @@
-//! How large and how busy the ranges are that this node leads, and splitting those that are too large.
+//! Measures the size and load of the ranges that this node leads, and splits those that are too large.
 //!
 //! Sizes and split keys come from the engine's samples, off the Raft and apply threads. A range above the limit is cut into
 //! pieces of about half the limit. It is left alone while a large transaction has rows in it, and where no key divides it,
@@ -51,7 +51,7 @@ impl Sizes {
         Sizes { engine, ranges: Mutex::default(), merge_after: Mutex::new(Some(MERGE_AFTER)) }
     }
 
-    /// How long a small range must be idle before it is merged; `None` if none is.
+    /// How long a small range must be idle before it is merged; `None` if merging is off.
     pub(crate) fn merge_after(&self) -> Option<Duration> {
         *self.merge_after.lock()
     }
@@ -90,7 +90,7 @@ impl Sizes {
         Ok(())
     }
 
-    /// Where to cut `span` now, ascending.
+    /// The keys at which to split `span` now, ascending.
     fn split_keys(&self, span: &Span, limit: u64) -> Result<Vec<Vec<u8>>, Error> {
         let mut weights: BTreeMap<Vec<u8>, u64> = BTreeMap::new();
         for sample in self.engine.sample(Keyspace::Data, span)? {
@@ -189,7 +189,7 @@ impl Inner {
 
     pub(super) async fn halve(&self, range: RangeId, generation: u64) {
         let view = self.running.store.view(range).filter(|view| view.descriptor.generation == generation);
-        // Somewhat below its size, which is an estimate, so that it makes two pieces.
+        // Use a limit somewhat below the range's estimated size, so that it yields two pieces.
         let limit = self.sizes.bytes_and_rate(range).0 / 5 * 4;
         if let Some(view) = view.filter(|_| limit > 0) {
             self.split_below(view, limit).await;

@@ -1,4 +1,4 @@
-//! What the planner looks at, and what it orders.
+//! The planner's input and its orders, as plain data.
 
 use super::{Locality, leaders, replicas};
 use bincode::{Decode, Encode};
@@ -8,7 +8,7 @@ use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaId, ReplicaRole};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// What a node may be given, and what is taken from it.
+/// A node's state, which decides whether it gains or loses replicas and leaderships.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum NodeState {
     /// Takes replicas and leaderships.
@@ -85,7 +85,7 @@ pub(super) struct Survey {
     pub(super) replication_factor: usize,
     /// A larger range is about to be split.
     pub(super) range_size: u64,
-    /// Learners that did not catch up in a long time.
+    /// Learners that have not caught up for a long time.
     pub(super) stalled: BTreeSet<(RangeId, NodeId)>,
     /// The replicas that each node has found damaged.
     pub(super) damaged: BTreeMap<NodeId, BTreeSet<(RangeId, ReplicaId)>>,
@@ -126,7 +126,7 @@ impl Survey {
         self.live(range.nodes_with(ReplicaRole::Voter).into_iter().filter(|node| !self.is_damaged(range, *node)))
     }
 
-    /// How many replicas a range has at rest.
+    /// The number of replicas of a range when no change is in progress.
     pub(super) fn copies(&self) -> usize {
         self.nodes.values().filter(|(state, _)| state.stays()).count().clamp(1, self.replication_factor)
     }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 const MIB: u64 = 1 << 20;
 
-/// What it took to come to rest.
+/// The work that the cluster needed to settle.
 #[derive(Debug, Default)]
 struct Effort {
     time: Duration,

@@ -1,4 +1,4 @@
-//! How a node gets its certificate: from its own new cluster, or by joining one.
+//! Gets a node its certificate: from its own new cluster, or by joining one.
 
 use super::storage::{Cluster, NodeHome};
 use crate::error::{Error, Result, SqlState};
@@ -40,16 +40,17 @@ pub(in crate::node) async fn join(
     let identity = identity.map_err(membership::identity_error)?;
     tracing::info!(node = reply.node, cluster = reply.cluster_name, "joined the cluster");
     let cluster = Cluster { name: Some(reply.cluster_name), listened: Some(network.listen), members: reply.members };
-    // First: what the others send from now on is for releases that know this.
+    // Record the version first: from now on the others send data that only releases with this version understand.
     place.set_noted(&Noted::joined(required))?;
-    // Before the identity: with that the node has joined, and must find the others.
+    // Record the members before the identity: once that is stored the node has joined, and must find the others.
     place.set_cluster(&cluster)?;
     place.set_identity(&identity)?;
     place.set_node(NodeId(reply.node))?;
     Ok((NodeId(reply.node), cluster))
 }
 
-/// The identity of the only node of a cluster, whose name goes to `known`: the authority is made if there is none yet.
+/// Creates the identity of a cluster's only node, and the authority if there is none yet. Stores the cluster's name in
+/// `known`.
 pub(in crate::node) async fn found(
     node: NodeId,
     network: &Network,
@@ -79,8 +80,8 @@ pub(in crate::node) async fn found(
     Ok(identity)
 }
 
-/// Holds the node's name while it runs: a node that ran from a copy of the directory would answer in its name, and the other
-/// nodes would mix two histories.
+/// Reserves the node's name while it runs: a node started from a copy of the directory would answer under the same
+/// name, and the other nodes would mix two histories.
 ///
 /// The name is an abstract socket of Linux: it is free again when its process is gone, and it reaches as far as loopback
 /// addresses do. Other systems have none, and nothing is held there.
@@ -113,7 +114,7 @@ pub(super) fn hold_name(_: &Identity) -> Result<Option<Box<dyn Send>>> {
     Ok(None)
 }
 
-/// What others are told: the advertised addresses, or the one bound.
+/// The addresses announced to other nodes: the advertised ones, or the one bound.
 pub(in crate::node) fn addresses(network: &Network, bound: SocketAddr) -> Vec<SocketAddr> {
     if network.advertise.is_empty() {
         return vec![bound];

@@ -1,4 +1,4 @@
-//! How much memory the process may use, for limits that the options leave open, and what it uses, for metrics.
+//! The memory that the process may use, for default limits, and the resources that it has used, for metrics.
 
 use std::fs::read_to_string;
 use std::path::Path;

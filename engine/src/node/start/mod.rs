@@ -1,4 +1,14 @@
-//! Starting a node, step by step.
+//! Starts a node: opens its storage, builds its layers, and connects it to the others. [`super`] lists the steps.
+//!
+//! | file | job |
+//! |---|---|
+//! | `storage.rs` | opens the data directory or memory, and keeps the node's small files |
+//! | `identity.rs` | gets the node's certificate, by founding or joining a cluster |
+//! | `deferred_transport.rs` | a transport that is bound after the layers above it |
+//! | `threads.rs` | creates the threads of the store, the engine and the network |
+//! | `running.rs` | owns the tasks and threads, and stops them |
+//! | `machine.rs` | the machine's memory, and the resources that the process uses |
+//! | `simulated.rs` | starts the same node in a simulated world |
 
 pub(super) mod deferred_transport;
 mod identity;
@@ -55,11 +65,11 @@ pub(super) const FIRST_NODE: NodeId = NodeId(1);
 pub(super) struct Ground {
     pub(super) opened: storage::Opened,
     pub(super) id: NodeId,
-    /// Whether it creates the cluster, or goes on where an earlier start had stopped.
+    /// Whether the node creates the cluster, or resumes an earlier start that was doing so.
     pub(super) founds: bool,
     /// The newest cluster version that its release knows.
     pub(super) known: u16,
-    /// What it knows of the cluster.
+    /// The node's stored knowledge of the cluster.
     pub(super) cluster: Cluster,
     pub(super) settings: StoreSettings,
     pub(super) runtime: Runtime,
@@ -71,7 +81,7 @@ pub(super) struct Ground {
 }
 
 impl Ground {
-    /// Of a node of this release that starts again, with all defaults.
+    /// The parts for a restart of a node of this release, with all defaults.
     pub(super) fn new(opened: storage::Opened, id: NodeId, runtime: Runtime) -> Ground {
         Ground {
             opened,
@@ -89,7 +99,7 @@ impl Ground {
     }
 }
 
-/// What a node is told about its place in the cluster; see [`NodeOptions`].
+/// The options that describe a node's place in the cluster; see [`NodeOptions`].
 #[derive(Default)]
 pub(super) struct Profile {
     pub(super) settings: ClusterSettings,
@@ -97,7 +107,7 @@ pub(super) struct Profile {
     pub(super) peers: BTreeMap<u64, SocketAddr>,
 }
 
-/// What runs the loops of the store.
+/// The way in which the loops of the store are run.
 pub(super) enum StoreRuns {
     Threads,
     /// Tasks, on a disk that takes this time for the log, for entries and for background jobs.
@@ -112,12 +122,12 @@ pub(super) enum Net {
 
 type Attach = Box<dyn FnOnce(Arc<dyn Handler>) -> Arc<dyn Transport> + Send>;
 
-/// Starts a real node; see the chapter in [`super`].
+/// Starts a real node; see the steps in [`super`].
 pub(super) fn start(options: NodeOptions, runtime: Runtime) -> BoxFuture<'static, Result<Node>> {
     start_release(options, quorate_storage::version::NEWEST, runtime)
 }
 
-/// The same for a release that knows this version of clusters.
+/// Starts a node as a release that knows cluster versions up to `release`.
 #[crate::boxed]
 pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtime: Runtime) -> Result<Node> {
     let retention = options.cluster.retention.or(Some(options.retention).filter(|retention| *retention != RETENTION));
@@ -130,7 +140,7 @@ pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtim
     let opened = storage::open(options.storage.clone(), Purpose::Node, release, options.cache_bytes, &runtime).await?;
     let (mut known, cluster) = (opened.place.node()?, opened.place.cluster()?);
     if known.is_none() {
-        // A join that was cut short may have left an identity; so does the first node, which begins again.
+        // An interrupted join may have left an identity. So may the first node, but that one starts over.
         known = opened.place.identity()?.map(|identity| NodeId(identity.node())).filter(|id| *id != FIRST_NODE);
     }
     if let Some(token) = &options.join {
@@ -146,7 +156,7 @@ pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtim
     options.network = options.network.map(|network| network.settled(cluster.listened));
     let (id, cluster) = match (&options.join, known) {
         (_, Some(id)) => (id, cluster),
-        // Members that are noted here are of a cluster that was not joined.
+        // Any members noted here belong to a cluster that the node failed to join.
         (None, None) => (FIRST_NODE, Cluster { members: Vec::new(), ..cluster }),
         (Some(token), None) => {
             let network = options.network.as_ref().ok_or_else(no_network)?;
@@ -287,7 +297,7 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
     node
 }
 
-/// What a node that runs knows of itself, before others know of it.
+/// A running node's own state, before it is connected to others.
 struct Known {
     id: NodeId,
     founds: bool,
@@ -303,7 +313,7 @@ struct Known {
     gate: Arc<Gate>,
 }
 
-/// Connects a node that runs with others, and with its sessions.
+/// Connects a running node to the others, and to its sessions.
 async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: Lives) -> Result<Node> {
     let Known { id, founds, mut cluster, identity, mut name, place, profile, sizes, engine, monitor, gate } = known;
     let Running { tasks, store, client, .. } = &*running.0.clone();
@@ -402,7 +412,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     inner.dial_members(late, &cluster);
     if founds {
         quorate_exec::catalog::store::bootstrap(client).await?;
-        // Last: a start that did not come so far is done again.
+        // Written last, so that an interrupted start is repeated.
         place.set_node(id)?;
     }
     if !is_announced {
@@ -566,7 +576,7 @@ fn network_error(address: SocketAddr, error: &NetError) -> Error {
         .with_hint(format!("Another process may use {address}; choose another one with --node-addr 127.0.0.1:0"))
 }
 
-/// Tells the store one thing; used where a stopped store needs no answer.
+/// Sends the store an event, ignoring that it may have stopped.
 pub(super) fn tell(store: &StoreHandle, event: quorate_storage::store::Event) {
     if !store.send(event) {
         tracing::debug!("the store has stopped");

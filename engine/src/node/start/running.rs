@@ -1,5 +1,5 @@
-//! The tasks and threads of a node, and how they are stopped: after a shutdown, when a start fails on its way or is given
-//! up, and when the last handle on the node is dropped.
+//! The tasks and threads of a node, and how they are stopped: after a shutdown, when a start fails or is cancelled, and
+//! when the last handle on the node is dropped.
 //!
 //! `start` fills this in; everything else only uses it. It knows nothing of what the tasks and threads do.
 //!
@@ -20,8 +20,8 @@ use std::thread::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 
-/// Spawns tasks that end with the node, and the node with them if one panics: it would look whole, and do a part of its work
-/// no more.
+/// Spawns tasks that end with the node. If one panics, the node stops too: otherwise it would look healthy while a part
+/// of its work is no longer done.
 #[derive(Clone)]
 pub(in crate::node) struct Tasks {
     stop: CancellationToken,
@@ -73,7 +73,7 @@ pub(crate) struct Running {
     pub(super) network_lives: Mutex<Option<DropGuard>>,
     /// Taken by the first stop; held for moments only.
     pub(in crate::node) threads: Mutex<Vec<JoinHandle<()>>>,
-    /// The node's own small facts; gone when the node has ended. Held while one is written.
+    /// The node's small files; `None` once the node has ended. Locked while one is written.
     pub(in crate::node) place: Mutex<Option<Arc<NodeHome>>>,
 }
 

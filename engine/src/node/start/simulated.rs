@@ -27,7 +27,7 @@ const SPILL_FAULTS: u64 = 0x0073_7069_6c6c;
 /// Bytes that the statements of a simulated node may spill.
 const SPILL_QUOTA: u64 = 64 << 20;
 
-/// What a simulated node stands on.
+/// The environment of a simulated node.
 pub struct Simulated {
     /// Its id: node 1, or one that was enrolled ([`Node::enrol`]).
     pub node: u64,
@@ -35,13 +35,13 @@ pub struct Simulated {
     pub founds: bool,
     /// The newest cluster version that its release knows. A cluster begins with that of its nodes.
     pub release: u16,
-    /// Its disk: small files.
+    /// The small files on the node's disk.
     pub files: Arc<MemoryStorage>,
-    /// Its clock, its tasks, its randomness; must be of the simulated kind.
+    /// The node's clock, tasks and randomness; must be of the simulated kind.
     pub runtime: Runtime,
-    /// Its disk: the state.
+    /// The state on the node's disk.
     pub engine: Arc<dyn Engine>,
-    /// Its disk: the log.
+    /// The log on the node's disk.
     pub log: Arc<dyn LogStore>,
     /// The time that the disk takes, for the log, for entries and for background jobs.
     pub pace: [Box<dyn Pace>; 3],
@@ -49,9 +49,9 @@ pub struct Simulated {
     pub attach: Box<dyn FnOnce(Arc<dyn Handler>) -> Arc<dyn Transport> + Send>,
     /// Settings of its store.
     pub settings: StoreSettings,
-    /// Its values for the settings of the cluster, which may be below their usual bounds.
+    /// The node's values for the settings of the cluster, which may be below their usual bounds.
     pub cluster: ClusterSettings,
-    /// Sees all its transactions.
+    /// Observes all transactions of the node.
     pub observer: Option<Arc<dyn Observer>>,
 }
 

@@ -1,4 +1,4 @@
-//! Opens what a node keeps: a data directory, or memory.
+//! Opens a node's storage: a data directory, or memory.
 //!
 //! ```text
 //!   DIR/node       whose directory this is
@@ -40,10 +40,10 @@ const VERSION_FILE: &str = "cluster-version";
 /// How long a node may take to end after its last handle was dropped.
 const ENDING: Duration = Duration::from_secs(2);
 
-/// What a node must know of its cluster before it has found a majority of it.
+/// The facts about its cluster that a node needs before it has found a majority.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(in crate::node) struct Cluster {
-    /// Its display name.
+    /// The cluster's display name.
     pub(in crate::node) name: Option<String>,
     /// Where this node listened last.
     pub(in crate::node) listened: Option<SocketAddr>,
@@ -55,7 +55,7 @@ pub(in crate::node) struct Cluster {
 pub(in crate::node) struct Opened {
     pub(in crate::node) engine: Arc<dyn Engine>,
     pub(in crate::node) log: Arc<dyn LogStore>,
-    /// Puts the files back as they were found, unless it is forgotten.
+    /// Restores the files as they were found when dropped, unless it is forgotten.
     pub(in crate::node) kept: Option<Kept>,
     pub(in crate::node) place: NodeHome,
     /// Why engine and log are empty stand-ins, if opening has found the real ones unusable.
@@ -67,7 +67,7 @@ impl Opened {
         Opened { engine, log, kept: None, place, lost: None }
     }
 
-    /// For a node that has to get its data from the others again.
+    /// Empty storage, for a node that has to get its data from the others again.
     pub(super) fn without_data(place: NodeHome, reason: String) -> Opened {
         let (engine, log) = MemoryStorage::default().parts();
         Opened { lost: Some(reason), ..Opened::new(engine, log, place) }
@@ -85,20 +85,20 @@ impl Opened {
 /// The reason for opening the storage.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::node) enum Purpose {
-    /// A node goes on with its way back, and leaves data alone that it must not use.
+    /// A node starts: it resumes rejoining if need be, and leaves alone data that it must not use.
     Node,
     /// A recovery reads whatever there is.
     Recovery,
 }
 
-/// Where the node's own small facts are kept.
+/// The location of the node's small files.
 pub(in crate::node) enum NodeHome {
     Memory(Arc<MemoryStorage>),
     Directory(DataDir),
 }
 
-/// Opens the storage for a release that knows this version of clusters. A directory that this process has open may belong to a
-/// node whose last handle was dropped: that is waited for a moment.
+/// Opens the storage for a release that knows this cluster version. If this process has the directory open, it may
+/// belong to a node whose last handle was just dropped, so the call waits a moment for it.
 pub(in crate::node) async fn open(
     storage: Storage,
     purpose: Purpose,
@@ -212,7 +212,7 @@ fn can_repair(directory: &DataDir) -> Result<bool, quorate_storage::Error> {
     Ok(has_feature && cluster.is_some_and(|cluster| !cluster.members.is_empty()))
 }
 
-/// What the directory says of the cluster's version, if it says anything.
+/// The directory's record of the cluster's version, if it has one.
 fn noted(directory: &DataDir) -> Result<Option<Noted>, quorate_storage::Error> {
     directory.load(VERSION_FILE)?.map(|bytes| codec::decode(&bytes)).transpose()
 }
@@ -222,7 +222,7 @@ fn load<T: Decode<()>>(directory: &DataDir, name: &str) -> Result<Option<T>> {
 }
 
 impl NodeHome {
-    /// Room for what need not survive the node; memory has none to spare.
+    /// The space for temporary files; a node in memory has none.
     pub(in crate::node) fn scratch(&self) -> Result<Option<Scratch>> {
         match self {
             NodeHome::Memory(_) => Ok(None),
@@ -249,7 +249,7 @@ impl NodeHome {
         Ok(())
     }
 
-    /// What was known of the cluster when the node ran last; nothing if it is new.
+    /// The facts about the cluster as of the node's last run; empty if the node is new.
     pub(in crate::node) fn cluster(&self) -> Result<Cluster> {
         match self {
             NodeHome::Memory(memory) => Ok(memory.facts.lock().cluster.clone()),
@@ -257,7 +257,7 @@ impl NodeHome {
         }
     }
 
-    /// Notes what is known of the cluster.
+    /// Stores the facts about the cluster.
     pub(in crate::node) fn set_cluster(&self, cluster: &Cluster) -> Result<()> {
         match self {
             NodeHome::Memory(memory) => memory.facts.lock().cluster = cluster.clone(),
@@ -268,7 +268,7 @@ impl NodeHome {
         Ok(())
     }
 
-    /// What is noted of the cluster's version, if anything is.
+    /// The stored record of the cluster's version, if there is one.
     pub(in crate::node) fn noted(&self) -> Result<Option<Noted>> {
         match self {
             NodeHome::Memory(memory) => Ok(memory.facts.lock().noted.clone()),
@@ -276,7 +276,8 @@ impl NodeHome {
         }
     }
 
-    /// Notes the cluster's version. A release that does not know what it requires cannot open the directory from then on.
+    /// Stores the cluster's version. From then on, a release that does not know the required version cannot open the
+    /// directory.
     pub(in crate::node) fn set_noted(&self, noted: &Noted) -> Result<()> {
         if self.noted()?.as_ref() == Some(noted) {
             return Ok(());
@@ -310,7 +311,7 @@ impl NodeHome {
         Ok(())
     }
 
-    /// What a recovery has noted. Only directories are recovered.
+    /// The record that a recovery has left. Only directories are recovered.
     pub(in crate::node) fn epoch(&self) -> Result<Option<Epoch>> {
         let NodeHome::Directory(directory) = self else { return Ok(None) };
         load(directory, EPOCH_FILE)
@@ -321,7 +322,7 @@ impl NodeHome {
         directory.store(EPOCH_FILE, &codec::encode(&epoch)).map_err(storage_error)
     }
 
-    /// How far the node has come on its way back, if it had lost data.
+    /// The node's progress in rejoining, if it had lost data.
     pub(in crate::node) fn rejoin(&self) -> Result<Rejoin> {
         match self {
             NodeHome::Memory(memory) => Ok(memory.facts.lock().rejoin.clone()),

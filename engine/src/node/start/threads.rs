@@ -1,10 +1,11 @@
 //! The only place that makes threads: the Raft loop and the apply loop of a store, those that write out its engine, and those
 //! of the node's network.
 //!
-//! What all but the engine's do is short, and others wait for it: a vote, an fsync, an answer. On Linux a thread that wakes up while all
-//! processors are busy waits by default until the running one has used up its slice, 4 ms with the usual clock tick, and a
-//! commit wakes about nine threads. So these threads ask for the shortest slice, for which the scheduler (EEVDF, since Linux
-//! 6.12) interrupts one with a longer slice at once. They get no more of the processor for it, only sooner.
+//! All threads but the engine's do short work that others wait for: a vote, an fsync, an answer. On Linux, a thread
+//! that wakes while all CPUs are busy waits by default until the running one has used up its slice, 4 ms with the usual
+//! clock tick, and a commit wakes about nine threads. So these threads ask for the shortest slice, for which the
+//! scheduler (EEVDF, since Linux 6.12) preempts a thread with a longer slice at once. They get no more CPU time that
+//! way, only sooner.
 
 use std::io;
 use std::num::NonZero;
@@ -13,7 +14,7 @@ use tokio::runtime::{Builder, Handle};
 
 /// The shortest slice that Linux grants, in nanoseconds.
 const SHORT_SLICE: u64 = 100_000;
-/// A sixth of the share of other threads.
+/// A niceness that gives a sixth of the CPU share of other threads.
 const PATIENT_NICENESS: i32 = 8;
 
 /// Starts a named thread of node `node` that others wait for.
@@ -24,8 +25,8 @@ pub(crate) fn spawn(node: u64, role: &str, run: impl FnOnce() + Send + 'static) 
     })
 }
 
-/// Starts a named thread of node `node` for long work. While the processors are busy it gets a smaller share than statements do; if
-/// it falls behind, writers wait for it and so leave them to it.
+/// Starts a named thread of node `node` for long work. While the CPUs are busy it gets a smaller share than statements
+/// do; if it falls behind, writers wait for it, which frees the CPUs for it.
 pub(crate) fn spawn_patient(node: u64, role: &str, run: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
     spawn_named(node, role, || {
         schedule(None, PATIENT_NICENESS);
@@ -39,9 +40,9 @@ fn spawn_named(node: u64, role: &str, run: impl FnOnce() + Send + 'static) -> io
     std::thread::Builder::new().name(format!("n{node}-{role}")).spawn(run)
 }
 
-/// Threads for the network of node `node` until `end`: other nodes do not wait behind its statements, nor behind what else
-/// the program does in which it lives. One for four processors: threads of a runtime wake each other to look for work, and
-/// on a small machine that costs more than it finds.
+/// Starts the network threads of node `node`, which run until `end`. With them, other nodes do not wait behind this
+/// node's statements or the host program's other work. There is one per four CPUs: a runtime's threads wake each other
+/// to look for work, and on a small machine that costs more than it gains.
 pub(crate) fn network(
     node: u64,
     end: impl Future<Output = ()> + Send + 'static,
@@ -61,7 +62,7 @@ fn ask_for_short_slices() {
     schedule(Some(SHORT_SLICE), 0);
 }
 
-/// Sets the slice of the calling thread and adds to its niceness. Whether the system does it or not, everything works.
+/// Sets the slice of the calling thread and adds to its niceness. Everything still works if the system ignores this.
 #[cfg(target_os = "linux")]
 #[expect(unsafe_code, reason = "no library offers these two system calls")]
 fn schedule(slice: Option<u64>, nicer: i32) {

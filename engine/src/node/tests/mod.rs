@@ -1,4 +1,6 @@
-//! Nodes whose disks give back other bytes than were written, and nodes that start again.
+//! Tests of whole nodes. This file has those with corrupt disks and with restarts.
+//!
+//! `aging.rs` tests nodes whose data is older than their process, and `stored_sql.rs` data of earlier cluster versions.
 
 #[cfg(test)]
 mod stored_sql;
@@ -50,7 +52,7 @@ async fn a_directory_that_is_refused_is_left_as_it_was() {
     node.shutdown().await.unwrap();
     drop(node);
 
-    // The engine leaves out what a crash left at the end of its manifest; the log is refused after that.
+    // The engine ignores the torn end of its manifest; the log is refused after that.
     let manifest = dir.path().join("state/manifest");
     let mut torn = std::fs::read(&manifest).unwrap();
     torn.extend([1; 7]);

@@ -33,7 +33,7 @@ async fn texts_of_version_4_get_their_places_before_a_rename() {
     let directory = tempfile::tempdir().unwrap();
     let node = upgraded(directory.path(), 4, script).await;
     let db = node.db();
-    // The body is not yet resolved, and the caller's path has no say all the same.
+    // The body is not yet resolved, but the caller's path still does not affect it.
     let shadowed = "CREATE TEMP TABLE shirt (price int); DO $$ BEGIN ASSERT total() = 5; END $$; DISCARD TEMP";
     db.batch(shadowed).await.unwrap();
     db.batch("CREATE FUNCTION lower(varchar) RETURNS text RETURN 'new'").await.unwrap();

@@ -13,16 +13,16 @@ use std::time::Duration;
 const LAST_COLLECTION: Duration = Duration::from_millis(100);
 /// How long a shutdown waits for the times of the last commits to be written.
 const LAST_TIMES: Duration = Duration::from_secs(1);
-/// Pause after a failure, for want of a majority, say.
+/// The pause after a failure, for example without a majority.
 const AGAIN: Duration = Duration::from_secs(5);
-/// How often the dates of certificates are looked at.
+/// How often the expiry dates of certificates are checked.
 const DATES: Duration = Duration::from_hours(1);
 const DAY_US: u64 = 86_400_000_000;
 
 /// Collects old versions until the participants have run for a retention and do so by themselves.
 pub(in crate::node) async fn collect_earlier(node: Weak<Inner>) {
     let Some(inner) = node.upgrade() else { return };
-    // Other gateways must have told of their old transactions.
+    // Wait until other gateways have reported their old transactions.
     let first = if inner.running.transport.is_some() { GATEWAY_SILENCE } else { HOUSEKEEPING_TICK };
     rest(inner, first).await;
     while let Some(inner) = node.upgrade() {
@@ -65,7 +65,7 @@ impl Inner {
         refreshed.map_or(Ok(()), |identity| place.set_identity(&identity))
     }
 
-    /// Before an orderly end: leaves the times of the last commits to the next process, and takes old versions away.
+    /// Before an orderly shutdown: logs the times of the last commits for the next process, and collects old versions.
     pub(in crate::node) async fn put_in_order(&self) {
         let (client, runtime) = (&self.running.client, &self.runtime);
         if self.running.store.failure().is_some() || self.running.place.lock().is_none() {

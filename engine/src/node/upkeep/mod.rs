@@ -1,4 +1,12 @@
-//! What a node does again and again: ticks, reading the members and settings, keeping the directory up to date.
+//! A node's periodic work. This file ticks the store, reads the members and settings, and keeps the range directory up
+//! to date.
+//!
+//! | file | job |
+//! |---|---|
+//! | `aging.rs` | collects versions beyond the retention, and renews certificates |
+//! | `space.rs` | frees the space of dropped tables and indexes, and of held history |
+//! | `statistics.rs` | keeps the statistics of tables fresh |
+//! | `temporary.rs` | drops temporary schemas that have lost their session |
 
 pub(super) mod aging;
 pub(super) mod space;
@@ -31,7 +39,7 @@ const DESCRIPTORS_PER_ENTRY: usize = 32;
 /// How often a node looks for replicas that were removed without learning of it.
 const ORPHANS: Duration = Duration::from_secs(10);
 
-/// Lets time pass for the store.
+/// Sends the store its ticks.
 pub(super) async fn ticks(store: StoreHandle, runtime: Runtime) {
     loop {
         runtime.sleep(RAFT_TICK).await;
@@ -46,7 +54,7 @@ pub(super) async fn rest(inner: Arc<Inner>, pause: Duration) {
     runtime.sleep(pause).await;
 }
 
-/// Reads the member nodes now and then, tells the transport where they are, and keeps it for the next start: then the
+/// Periodically reads the members' addresses, gives them to the transport, and stores them for the next start, when the
 /// members must find each other before any of them can read.
 pub(super) async fn address_book(node: Weak<Inner>, transport: Arc<dyn Transport>, mut cluster: Cluster) {
     let mut has_offered = false;
@@ -77,9 +85,9 @@ pub(super) async fn directory(node: Weak<Inner>) {
     }
 }
 
-/// Sends the current membership to replicas that stay without a leader or a vote: all members that they knew may be gone.
-/// Those of ranges that were absorbed are destroyed. A range that has lost its leader before the directory heard of it is
-/// noted there, or nodes without a replica would not know that it exists, and that it has stopped.
+/// Sends the current membership to replicas that stay without a leader or a vote, since all members that they knew may
+/// be gone. Replicas of absorbed ranges are destroyed. A range that lost its leader before the directory heard of it is
+/// recorded there; otherwise nodes without a replica would not know that it exists and has stopped.
 pub(super) async fn orphans(node: Weak<Inner>) {
     let mut before = BTreeSet::new();
     while let Some(inner) = node.upgrade() {
@@ -105,7 +113,7 @@ pub(super) async fn orphans(node: Weak<Inner>) {
                 tell(&inner.running.store, Event::Removed { descriptor });
             }
             for ranges in unlisted.chunks(DESCRIPTORS_PER_ENTRY) {
-                // What fails is tried again in the next round.
+                // A failed update is retried in the next round.
                 drop(inner.router.ask_directory(&DirectoryRequest::Update(ranges.to_vec())).await);
             }
         }
@@ -183,7 +191,7 @@ impl Inner {
         }
     }
 
-    /// Writes where this node is reached, and where it stands.
+    /// Writes this node's addresses and locality.
     pub(super) async fn announce(&self) -> Result<()> {
         let sql_address = self.sql_address.lock().clone();
         self.membership.announce(self.id, &self.advertised, sql_address, &self.locality).await

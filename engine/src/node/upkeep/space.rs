@@ -1,4 +1,5 @@
-//! Gives the space of dropped tables and indexes back, four times in each retention, and that of held history before the disk is full.
+//! Frees the space of dropped tables and indexes, four times per retention, and that of held history before the disk is
+//! full.
 
 use super::rest;
 use crate::node::Inner;
@@ -10,26 +11,26 @@ use quorate_txn::timing::{GATEWAY_SILENCE, HOUSEKEEPING_TICK};
 use std::sync::Weak;
 use std::time::Duration;
 
-/// How often the node looks whether a round is due: the retention may change at any time.
+/// How often the node checks whether a round is due: the retention may change at any time.
 const LOOK: Duration = Duration::from_secs(1);
-/// Pause after a failure, for want of a majority, say.
+/// The pause after a failure, for example without a majority.
 const AGAIN: Duration = Duration::from_secs(5);
 /// Pause between two rounds while the disk is almost full.
 const SHORT: Duration = Duration::from_secs(30);
 /// A round that waits for a prepared transaction is given up after this time.
 const MOST_TIME: Duration = Duration::from_secs(300);
-/// Holds give way when less than this part of the disk is left, and less than so many bytes.
+/// Holds are overridden when less than this fraction (1/n) of the disk is free, and less than this many bytes.
 const RESERVE: (u64, u64) = (10, 10 << 30);
 /// A small store on a disk that others have filled needs no more room than its own size, or than this.
 const LEAST_NEED: u64 = 256 << 20;
 
-/// The room on a node's disk.
+/// The free space on a node's disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::node) enum Room {
     Enough,
     /// Less than twice the reserve: the operator is warned of holds.
     Low,
-    /// Less than the reserve: holds give way.
+    /// Less than the reserve: holds are overridden.
     Short,
 }
 
@@ -59,7 +60,7 @@ impl Inner {
 /// Runs as long as the node.
 pub(in crate::node) async fn free_space(node: Weak<Inner>) {
     let Some(inner) = node.upgrade() else { return };
-    // Other gateways must have told of their old transactions.
+    // Wait until other gateways have reported their old transactions.
     let first = if inner.running.transport.is_some() { GATEWAY_SILENCE } else { HOUSEKEEPING_TICK };
     rest(inner, first).await;
     let mut last: Option<(Instant, bool)> = None;
@@ -105,7 +106,7 @@ async fn make_room(client: &Client, room: Room) -> Result<(), quorate_txn::Error
     Ok(())
 }
 
-/// One round; whether it came to its end.
+/// Runs one round. Returns whether it finished.
 pub(in crate::node) async fn round(client: &Client) -> bool {
     let freed = match client.keep_held_times().await {
         Ok(()) => Box::pin(quorate_exec::history::free_space(client)).await,

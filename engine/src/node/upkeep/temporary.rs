@@ -9,7 +9,7 @@ use quorate_planner::catalog::Schema;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-/// The pause between two looks while no session ends.
+/// The pause between two checks while no session ends.
 const PAUSE: Duration = Duration::from_secs(5);
 
 /// Runs as long as the node. It looks at the catalog that sessions have read, so an idle node sends nothing.

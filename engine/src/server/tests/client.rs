@@ -193,7 +193,7 @@ async fn a_transaction_that_is_left_alone_ends_with_its_connection() {
     tokio::time::sleep(std::time::Duration::from_millis(150)).await;
     client.batch_execute("BEGIN; SELECT a FROM t FOR UPDATE").await.unwrap();
     let other = server.connect().await;
-    // The lock goes with the connection.
+    // The lock is released with the connection.
     let locked = other.query("SELECT a FROM t FOR UPDATE", &[]).await.unwrap();
     assert_eq!(locked.len(), 1);
     let error = client.batch_execute("COMMIT").await.unwrap_err();

@@ -3,7 +3,7 @@
 use super::*;
 use tokio::io::BufReader;
 
-/// A connection by hand.
+/// A connection that speaks the protocol by hand.
 pub(super) struct Raw {
     stream: BufReader<TcpStream>,
 }
@@ -244,7 +244,7 @@ async fn the_token_of_a_commit_comes_before_it_is_carried_out() {
     for extended in [false, true] {
         let first = if extended { 2 } else { 1 };
         raw.send(query(&format!("BEGIN; INSERT INTO t VALUES ({first}), ({})", first + 10))).await;
-        // The token of the first one is over when the second begins.
+        // The first transaction's token is cleared when the second begins.
         let told = if extended { "S(txn_token) " } else { "" };
         assert_eq!(raw.until(b'Z').await, format!("{told}C(BEGIN) C(INSERT 0 2) S(txn_token) Z(T)"));
         pause.arm();
@@ -265,7 +265,7 @@ async fn the_token_of_a_commit_comes_before_it_is_carried_out() {
     raw.send(query("SELECT 1")).await;
     assert_eq!(token(&mut raw).await, "", "nothing was asked to commit since");
     assert_eq!(raw.until(b'Z').await, "T D(1) C(SELECT 1) Z(I)");
-    // Nothing is said of transactions that write nothing, and of statements that commit by themselves.
+    // No token is sent for transactions that write nothing, or for statements that commit by themselves.
     for (sql, answers) in [
         ("BEGIN; SELECT a FROM t WHERE a = 1; COMMIT", "C(BEGIN) T D(1) C(SELECT 1) C(COMMIT) Z(I)"),
         ("INSERT INTO t VALUES (3)", "C(INSERT 0 1) Z(I)"),
@@ -288,7 +288,7 @@ async fn who_loses_the_connection_in_a_commit_learns_from_the_token_how_it_ended
     client.batch_execute(table).await.unwrap();
     let gateway = server.node.gateway();
     let pause = gateway.client.coordinator().commit_pause();
-    // Lost while the commit is held between votes and outcome; or at some moment of its own.
+    // The connection is lost while the commit is held between votes and outcome, or at an arbitrary moment.
     for n in 1..=20 {
         let held = n % 4 == 0;
         let mut raw = Raw::connect(&server).await;

@@ -167,7 +167,7 @@ async fn passwords_are_needed_and_bound_to_the_certificate() {
         let message = format!("password authentication failed for user \"{user}\"");
         assert_eq!(told(&refused), pair("28P01", &message));
     }
-    // On this machine TLS is no must.
+    // On this machine TLS is optional.
     let mut plain = config("ann", "secret");
     plain.ssl_mode(SslMode::Disable).channel_binding(ChannelBinding::Disable);
     connect(&plain, tls()).await.unwrap();
@@ -264,7 +264,7 @@ async fn any_node_cancels_what_runs_on_another() {
     let key = raw.bytes_until(b'K').await.split_off(4);
     raw.until(b'Z').await;
     raw.send(query("SELECT pg_sleep(3600)")).await;
-    // What comes before the statement is for nothing.
+    // A cancel request that comes before the statement has no effect.
     let cancelled = async {
         loop {
             let mut request = Raw::open(&second).await;

@@ -63,7 +63,8 @@ impl Session {
         Ok(findings)
     }
 
-    /// Findings show keys whatever the rights and policies say, so they are for the owner.
+    /// A table that the role owns. Findings show keys regardless of rights and policies, so only the owner may see
+    /// them.
     fn owned_table(&self, view: &CatalogView, name: &TableName) -> Result<Arc<Table>> {
         let TableName { database, schema, name } = name;
         if database.as_ref().is_some_and(|database| **database != *self.database) {

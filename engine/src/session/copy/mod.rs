@@ -1,4 +1,4 @@
-//! COPY FROM STDIN: bytes to lines, lines to rows, rows in batches into the table.
+//! COPY FROM STDIN: bytes to lines, lines to rows, rows in batches into the table. `out.rs` has COPY TO STDOUT.
 
 pub(super) mod out;
 
@@ -21,7 +21,7 @@ use quorate_types::interrupt::canceled;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Rows that are written at a time.
+/// The number of rows that are written at a time.
 const BATCH: usize = 1_000;
 
 /// One row of the data.
@@ -31,7 +31,7 @@ enum Input {
     Row(u64, Vec<Value>),
 }
 
-/// A COPY FROM STDIN under way.
+/// A COPY FROM STDIN in progress.
 pub struct CopyIn {
     run: Box<Run>,
     decoder: Decoder,
@@ -40,13 +40,13 @@ pub struct CopyIn {
     pending: Vec<Input>,
     mode: ExecuteMode,
     serial: u64,
-    /// What `statement_timeout` leaves for the work to come; the client's own time does not count.
+    /// The rest of `statement_timeout` for the remaining work; the client's own time does not count.
     left: Option<Duration>,
     /// When `statement_timeout` ends it while the listener waits for data.
     deadline: Option<Instant>,
-    /// Where its writes begin.
+    /// The mark before its first write.
     mark: Option<Mark>,
-    /// Statements of the same text that come after.
+    /// The statements that follow in the same text.
     pub(super) rest: Option<(Arc<str>, Vec<Statement>)>,
 }
 
@@ -67,18 +67,18 @@ fn plan(run: &Run) -> Option<&CopyFrom> {
 }
 
 impl CopyIn {
-    /// Where its writes begin, if its transaction is the open one.
+    /// The mark before its first write, if its transaction is the open one.
     fn mark(&self, serial: u64) -> Option<Mark> {
         self.mark.filter(|_| self.serial == serial)
     }
 
-    /// Its transaction, if that is the open one.
+    /// The COPY's transaction, if that is the open one.
     fn txn<'b>(&self, block: &'b mut Option<Block>, serial: u64) -> Result<&'b mut Transaction, Error> {
         let txn = block.as_mut().filter(|_| self.serial == serial).and_then(|block| block.txn.as_mut());
         txn.ok_or_else(|| Error::internal("the transaction of a COPY has ended"))
     }
 
-    /// Layout of the data wanted.
+    /// The format of the expected data.
     pub fn format(&self) -> CopyFormat {
         match plan(&self.run) {
             Some(copy) if copy.format.csv => CopyFormat::Csv,
@@ -86,17 +86,17 @@ impl CopyIn {
         }
     }
 
-    /// Columns in each line.
+    /// The number of columns in each line.
     pub fn columns(&self) -> usize {
         plan(&self.run).map_or(0, |copy| copy.fields.len())
     }
 
-    /// Whether the data are in binary format, which [`CopyFormat`] cannot say.
+    /// Whether the data are in binary format, which [`CopyFormat`] cannot express.
     pub fn is_binary(&self) -> bool {
         self.binary.is_some()
     }
 
-    /// Cuts data into the rows that are pending; `None`: they are complete.
+    /// Decodes data into pending rows; `None` means that the data are complete.
     fn decode(&mut self, data: Option<&[u8]>) -> Result<(), Error> {
         let mut lines = Vec::new();
         match (&mut self.binary, data) {
@@ -175,7 +175,7 @@ impl Session {
         if copy.pending.len() < BATCH { Ok(()) } else { self.copy_rows(copy, false).await }
     }
 
-    /// Inserts what has come, all of it at the end, unless it is cancelled or takes too long.
+    /// Inserts the pending rows, and at the `end` all of them, unless the COPY is cancelled or takes too long.
     async fn copy_rows(&mut self, copy: &mut CopyIn, end: bool) -> Result<(), Error> {
         let (cancel, runtime, mut left) = (self.cancel.clone(), self.gateway.runtime.clone(), copy.left);
         let inserted = {
@@ -240,7 +240,8 @@ impl Session {
         })
     }
 
-    /// The data are complete. Goes on with the statements after the COPY, if it came from [`Session::simple`].
+    /// Finishes a COPY whose data are complete. Continues with the statements after it, if it came from
+    /// [`Session::simple`].
     #[crate::boxed]
     pub async fn copy_done(&mut self, mut copy: CopyIn, sink: &mut dyn ResultSink) -> Result<Option<CopyIn>, Error> {
         let rest = copy.rest.take();
@@ -283,7 +284,7 @@ impl Session {
         Ok(CommandTag::counted("COPY", copy.inserter.count))
     }
 
-    /// The client gives up: the statement fails with 57014 and this reason.
+    /// Fails a COPY that the client has aborted, with 57014 and this reason.
     #[crate::boxed]
     pub async fn copy_fail(&mut self, copy: CopyIn, reason: &str) -> Error {
         let error = Error::new(SqlState::QUERY_CANCELED, format!("COPY from stdin failed: {reason}"));

@@ -11,7 +11,7 @@ use quorate_types::{Type, Value};
 #[derive(Debug, Default)]
 pub struct CopyRows {
     bytes: Vec<u8>,
-    /// Where each row ends.
+    /// The end offset of each row.
     ends: Vec<usize>,
 }
 
@@ -21,7 +21,7 @@ impl CopyRows {
         &self.bytes
     }
 
-    /// Row by row.
+    /// The rows one by one.
     pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
         let starts = std::iter::once(0).chain(self.ends.iter().copied());
         starts.zip(&self.ends).map(|(start, end)| &self.bytes[start..*end])

@@ -6,6 +6,7 @@
 //!     WITH HOLD            the rest at COMMIT      CLOSE, or a rollback of its DECLARE
 //!   portal       Bind      when they are fetched   as a cursor; outside a block, with Sync
 //! ```
+//! `scroll.rs` keeps a cursor's position, and the rows that it needs to go back.
 
 mod scroll;
 
@@ -23,7 +24,7 @@ use quorate_types::Value;
 use scroll::{Passed, Scroll};
 use std::sync::Arc;
 
-/// How far the statement of a portal or cursor is.
+/// The progress of a portal's or cursor's statement.
 #[derive(Debug)]
 pub(crate) enum Progress {
     /// Bound, not executed.
@@ -36,7 +37,7 @@ pub(crate) enum Progress {
     Taken,
 }
 
-/// The memory of a cursor with its run.
+/// The bytes charged for a cursor with its run.
 const CURSOR_BYTES: usize = 4 << 10;
 
 /// A statement whose rows are fetched by name.
@@ -49,11 +50,11 @@ pub(super) struct SqlCursor {
     declared: Declared,
     /// The tables whose keys follow the columns in each row, with the width of each key.
     keys: Vec<(TableId, usize)>,
-    /// Its place among the streams and savepoints of the session.
+    /// The cursor's serial number among the streams and savepoints of the session.
     number: u64,
     statement: Arc<str>,
     created: i64,
-    /// For the cursor itself and its parameters. Its operators and its plan have charges of their own.
+    /// The charge for the cursor itself and its parameters. Its operators and its plan have their own.
     memory: quorate_exec::MemoryCharge,
 }
 
@@ -87,7 +88,7 @@ impl SqlCursor {
 }
 
 impl Session {
-    /// A cursor without columns that goes forward only, if the name is free.
+    /// Creates a forward-only cursor without columns, if the name is free.
     fn new_cursor(&mut self, name: &str, origin: Origin, statement: Arc<str>) -> Result<SqlCursor, Error> {
         if self.cursors.contains_key(name) {
             return Err(Error::new(SqlState::DUPLICATE_CURSOR, format!("cursor \"{name}\" already exists")));
@@ -164,7 +165,7 @@ impl Session {
         Some(portal.progress.get_mut())
     }
 
-    /// FETCH and MOVE. A cursor that fails is gone.
+    /// Runs FETCH or MOVE. A cursor that fails is closed.
     #[crate::boxed]
     pub(crate) async fn fetch_cursor(
         &mut self,
@@ -195,7 +196,7 @@ impl Session {
         Ok(fetched.charged_to(memory))
     }
 
-    /// The same for a cursor that a routine has opened.
+    /// Runs FETCH or MOVE on a cursor that a routine has opened.
     fn fetch_of_routine(&self, name: &str, direction: Direction, skip: bool) -> Result<Execution, Error> {
         let rows = self.state.fetch(name, direction).ok_or_else(|| no_cursor(name))?;
         if skip {
@@ -207,7 +208,8 @@ impl Session {
         Ok(fetched)
     }
 
-    /// Takes the statement out of a cursor, with the time that the running statement has left. That of a portal may have to begin first.
+    /// Takes the statement out of a cursor, and gives it the running statement's remaining time. A portal's may have to
+    /// be started first.
     async fn source_of(&mut self, name: &str, cursor: &mut SqlCursor) -> Result<Box<Execution>, Error> {
         let source = match (std::mem::replace(cursor.progress.get_mut(), Progress::Taken), &cursor.origin) {
             (Progress::Running(execution), _) => execution,
@@ -285,8 +287,8 @@ impl Session {
         }
     }
 
-    /// The transaction has ended: so do its cursors, but for those that a committed one holds. The listener ends the portals
-    /// of an implicit one, since Parse and Bind run transactions of their own between them.
+    /// Closes the cursors of a transaction that has ended, except those WITH HOLD of a committed one. The listener
+    /// closes the portals of an implicit transaction, since Parse and Bind run transactions of their own in between.
     pub(super) fn end_cursors(&mut self, committed: bool, was_block: bool) {
         self.cursors.retain(|_, cursor| match cursor.origin {
             Origin::ToHold if committed => {

@@ -14,9 +14,9 @@ use crate::session::{Row, Session};
 use quorate_exec::{LockedRows, MemoryCharge};
 use quorate_planner::parser::Direction;
 
-/// Rows that are read at a time.
+/// The number of rows that are read at a time.
 const BATCH: usize = 1024;
-/// The rows that a cursor keeps without being declared SCROLL.
+/// The number of rows that a cursor keeps without being declared SCROLL.
 const FEW: usize = 1_000;
 const PURPOSE: &str = "the rows of a cursor";
 
@@ -27,14 +27,14 @@ pub(super) struct Scroll {
     memory: MemoryCharge,
     /// The number of rows before those that are kept.
     dropped: usize,
-    /// It drops rows once it has read so many.
+    /// The cursor drops rows once it has read this many.
     keeps: usize,
     position: usize,
     is_exhausted: bool,
     locked: Option<LockedRows>,
 }
 
-/// The rows that one FETCH or MOVE has come over.
+/// The rows that one FETCH or MOVE has passed.
 pub(in crate::session) struct Passed {
     pub count: u64,
     /// `None` for MOVE.
@@ -148,7 +148,7 @@ impl Scroll {
         Ok(())
     }
 
-    /// Moves as FETCH and MOVE do. Of the rows that ABSOLUTE and RELATIVE come over, only the last counts.
+    /// Moves as FETCH and MOVE do. Of the rows that ABSOLUTE and RELATIVE pass, only the last counts.
     pub async fn go(
         &mut self,
         (session, source): (&mut Session, &mut Execution),

@@ -1,7 +1,7 @@
 //! Writes to a table that DDL has closed: they wait until it opens, and restart.
 //!
-//! The DDL transaction holds the lock of the table's descriptor meanwhile (`sql::exec::ddl::closing`). If that lock stays
-//! free for a while, the change has failed or its node is gone, and a waiting statement opens the table.
+//! The DDL transaction holds the lock of the table's descriptor meanwhile (`ddl::closing` of `quorate_exec`). If that
+//! lock stays free for a while, the change has failed or its node is gone, and a waiting statement opens the table.
 
 use crate::error::{Error, SqlState};
 use crate::session::Session;
@@ -12,13 +12,14 @@ use quorate_planner::catalog::TableId;
 use quorate_txn::{Error as TxnError, Isolation, LockMode, LockWait};
 use std::time::Duration;
 
-/// Pauses between two looks at the table.
+/// The pauses between two polls of the table.
 const PAUSES: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(50));
 /// How long a statement waits for a closed table before it checks whether the change was abandoned.
 const PATIENCE: Duration = Duration::from_millis(500);
 
 impl Session {
-    /// Returns when the table is open, with what makes the statement begin anew, or with why it cannot.
+    /// Waits until the table is open. Returns the error that restarts the statement, or the reason why it cannot
+    /// restart.
     pub(super) async fn wait_for_table(&mut self, table: TableId) -> Error {
         match self.until_open(table).await {
             Ok(()) => TxnError::RestartStatement.into(),

@@ -1,4 +1,4 @@
-//! Statements of the session itself: which is which, and prepared statements by name.
+//! Dispatches the statements that the session runs itself, without a plan, including PREPARE and EXECUTE.
 
 use super::execution::{ExecuteMode, Execution};
 use super::prepared::describe;
@@ -26,7 +26,7 @@ struct ExecuteCall<'a> {
 }
 
 impl Session {
-    /// Runs a statement of the session.
+    /// Runs a statement that has no plan.
     pub(in crate::session) async fn command(
         &mut self,
         statement: &Statement,
@@ -85,7 +85,7 @@ impl Session {
         Ok(Execution::done(tag))
     }
 
-    /// Columns that a statement of the session returns.
+    /// The columns that a statement without a plan returns.
     pub(super) fn session_columns(&self, kind: &StatementKind) -> Option<Arc<[ColumnDesc]>> {
         match kind {
             StatementKind::Show(name) => Some(show_columns(name.as_deref())),
@@ -169,7 +169,7 @@ impl Session {
         self.execute_planned(&explained, params, mode).await
     }
 
-    /// The arguments of a prepared statement, which must be as many as it wants.
+    /// Evaluates the arguments of a prepared statement, and checks their number.
     async fn arguments_of(&mut self, prepared: &Prepared, call: ExecuteCall<'_>) -> Result<Vec<Value>, Error> {
         let ExecuteCall { name, args, statement: execute, sql } = call;
         if args != prepared.param_types.len() {

@@ -1,9 +1,9 @@
 //! The deadline of a statement: `statement_timeout` from its parsing to its last row sent.
 //!
 //! ```text
-//!   a text          begins before it is parsed, and anew after each of its statements
-//!   Parse, Bind     begin it for the Execute that follows, if that has arrived with them
-//!   Execute, FETCH  of a portal or cursor under way have a deadline of their own
+//!    a text          begins before it is parsed, and again after each of its statements
+//!    Parse, Bind     begin it for the Execute that follows, if that has arrived with them
+//!    Execute, FETCH  of a running portal or cursor have a deadline of their own
 //! ```
 //! The time between the fetches of an embedded program does not count: see `Stream::left`.
 //!
@@ -25,7 +25,7 @@ pub(in crate::session) struct Deadline {
 }
 
 impl Session {
-    /// A statement begins: an older cancel request does not concern it.
+    /// Begins a statement, and clears any older cancel request.
     pub(super) fn begin_statement(&mut self) {
         if !self.deadline.is_held {
             self.cancel.reset();
@@ -39,7 +39,7 @@ impl Session {
         self.deadline.is_held = true;
     }
 
-    /// The next message begins another statement.
+    /// Ends the shared statement, so that the next message begins another.
     pub(crate) fn release_statement(&mut self) {
         self.deadline.is_held = false;
     }

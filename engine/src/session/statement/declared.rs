@@ -13,7 +13,7 @@ use quorate_types::{AsType, Type, Value};
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// The types of a result's columns; `None` if those of its `ColumnDesc`s say all.
+/// The declared types of a result's columns; `None` if its `ColumnDesc`s describe them fully.
 pub(crate) type Declared = Option<Arc<[Type]>>;
 
 /// The declared types of a result. As in PostgreSQL, clients see a domain as its base type.
@@ -73,7 +73,7 @@ impl Session {
         !self.stored_values && prepared.parameters.iter().any(Type::has_named)
     }
 
-    /// Runs a statement with such parameters.
+    /// Runs a statement whose parameters of named types are given as text.
     pub(super) async fn execute_imported(
         &mut self,
         prepared: &Arc<Prepared>,

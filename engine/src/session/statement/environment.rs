@@ -1,7 +1,7 @@
 //! The environment of a statement's expressions, of which a session keeps the parts that seldom change.
 //!
-//! Facts and names refer to much that all sessions of a node share. Counting those references anew for each statement would write
-//! to the same cache lines from all threads.
+//! Facts and names hold many references to state that all sessions of a node share. Updating those reference counts for
+//! each statement would write to the same cache lines from all threads.
 //!
 //! Invariant: a kept part is compared with the session each time that it is used, so nothing has to invalidate it.
 
@@ -31,7 +31,7 @@ fn follow<T: ?Sized>(kept: &mut Arc<T>, current: &Arc<T>) {
 }
 
 impl Session {
-    /// How values are written as text and read from it at the moment.
+    /// The current settings for writing values as text and parsing them.
     pub fn type_context(&self) -> TypeContext {
         let derived = self.settings.derived();
         let names = |view: &Arc<CatalogView>| self.names(view, Some(&self.identity.actor)) as _;
@@ -70,14 +70,14 @@ impl Session {
         Ok(env)
     }
 
-    /// As [`Session::env`], for a statement that reads its first row later, and must see the state of now.
+    /// Like [`Session::env`], for a statement that reads its first row later but must see the current state.
     pub(in crate::session) fn env_with_snapshot(&self, params: Vec<Value>) -> Result<Env, Error> {
         let mut env = self.env(params)?;
         env.snapshot = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(|txn| txn.snapshot());
         Ok(env)
     }
 
-    /// The same for expressions that need no names of the catalog's objects.
+    /// Like [`Session::env`], for expressions that need no names of the catalog's objects.
     pub(super) fn env_without_names(&self, params: Vec<Value>) -> Result<Env, Error> {
         let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;
         let view = block.view.as_ref().ok_or_else(|| Error::internal("the transaction has no catalog"))?;

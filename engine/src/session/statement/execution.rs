@@ -25,7 +25,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Attempts at a statement before its 40001 is shown.
+/// Maximum attempts at a statement before its 40001 is returned.
 const ATTEMPTS: u32 = 100;
 /// Rows that are pulled before the first is shown, so that small results end (and commit) at once.
 const FIRST_ROWS: usize = 256;
@@ -43,7 +43,7 @@ pub enum ExecuteMode {
     Text,
 }
 
-/// A statement under way: a portal. Owned by the caller, driven by [`Session::fetch`].
+/// A running statement: a portal. Owned by the caller, driven by [`Session::fetch`].
 #[derive(Debug)]
 pub struct Execution {
     columns: Option<Arc<[ColumnDesc]>>,
@@ -60,7 +60,7 @@ pub struct Execution {
 }
 
 impl Execution {
-    /// A statement that is over.
+    /// A finished statement.
     pub(in crate::session) fn done(tag: CommandTag) -> Execution {
         Execution {
             columns: None,
@@ -75,17 +75,17 @@ impl Execution {
         }
     }
 
-    /// A statement that is over, with rows.
+    /// A finished statement with rows.
     pub(crate) fn with_rows(tag: CommandTag, columns: Option<Arc<[ColumnDesc]>>, rows: Vec<Row>) -> Execution {
         Execution { columns, ready: rows.into(), ..Execution::done(tag) }
     }
 
-    /// The same, with the memory that its rows take.
+    /// Attaches the charge for the memory that its rows take.
     pub(in crate::session) fn charged_to(self, memory: MemoryCharge) -> Execution {
         Execution { memory: Some(Box::new(memory)), ..self }
     }
 
-    /// A query under way in the open transaction.
+    /// A query that is still running in the open transaction.
     pub(in crate::session) fn of_stream(columns: Option<Arc<[ColumnDesc]>>, stream: u64) -> Execution {
         let execution = Execution::with_rows(CommandTag::counted("SELECT", 0), columns, Vec::new());
         Execution { stream: Some(stream), mode: ExecuteMode::Pipelined, ..execution }
@@ -101,7 +101,7 @@ impl Execution {
         self.columns.as_ref()
     }
 
-    /// What has been done so far; final once [`Fetch::done`] was seen (at once, for statements without rows).
+    /// The tag so far; final once [`Fetch::done`] was seen (at once, for statements without rows).
     pub fn tag(&self) -> &CommandTag {
         &self.tag
     }
@@ -111,18 +111,18 @@ impl Execution {
         self.copy_out.as_ref().map(|copy| copy.format())
     }
 
-    /// Whether the statement is a COPY TO STDOUT in binary format, which [`CopyFormat`] cannot say.
+    /// Whether the statement is a COPY TO STDOUT in binary format, which [`CopyFormat`] cannot express.
     pub fn copies_binary(&self) -> bool {
         self.copy_out.as_ref().is_some_and(|copy| copy.is_binary())
     }
 
-    /// The data wanted, if the statement is COPY FROM STDIN: hand it to [`Session::copy_data`].
+    /// The COPY that awaits data, if the statement is COPY FROM STDIN: pass it to [`Session::copy_data`].
     pub fn take_copy_in(&mut self) -> Option<CopyIn> {
         self.copy_in.take().map(|copy| *copy)
     }
 }
 
-/// What an attempt at a statement gave.
+/// The result of one attempt at a statement.
 pub(in crate::session) enum Attempted {
     /// All rows (or none), and the tag.
     Finished(CommandTag, Vec<Row>),
@@ -144,7 +144,7 @@ impl Session {
         self.execute_begun(prepared, params, mode)
     }
 
-    /// The same for a statement whose deadline is running.
+    /// Like `execute`, for a statement whose deadline is already running.
     pub(super) fn execute_begun<'s>(
         &'s mut self,
         prepared: &'s Arc<Prepared>,
@@ -217,7 +217,7 @@ impl Session {
         loop {
             attempt += 1;
             let now = began.take().unwrap_or_else(|| self.gateway.runtime.now());
-            // The client hears only of the attempt that counts.
+            // The client gets only the notices of the last attempt.
             self.notices.truncate(notices);
             let attempted = self.attempt(prepared, &params, alone, now).await;
             if matches!(attempted, Err(Failed { again: true, .. })) {
@@ -225,7 +225,7 @@ impl Session {
             }
             self.state.keeper.settle().await;
             match attempted {
-                // A procedure has committed on its way.
+                // A procedure has already committed part of its work.
                 _ if is_call && self.state.call_goes_on(attempted.is_ok()) => {
                     (attempt, notices) = (0, self.notices.len())
                 }
@@ -241,7 +241,8 @@ impl Session {
         }
     }
 
-    /// Commits a statement that stands alone and whose rows were left before their end: what follows is no part of it.
+    /// Commits a standalone statement whose rows were abandoned before their end, so that later statements do not join
+    /// it.
     pub(crate) async fn end_left_statement(&mut self) -> Result<(), Error> {
         if self.block.as_ref().is_some_and(|block| block.alone) {
             self.commit_block().await?;
@@ -249,7 +250,7 @@ impl Session {
         Ok(())
     }
 
-    /// The first retry follows at once.
+    /// Pauses before a retry. The first retry follows at once.
     async fn back_off(&mut self, attempt: u32) {
         self.note_retry();
         let pause = BACKOFF.after(attempt).full_jitter(self.gateway.runtime.random_u64());
@@ -269,7 +270,7 @@ impl Session {
         if let Err(error) = self.read_as_of(prepared.statement.as_of) {
             return Err(Box::pin(self.failed_attempt(None, error, false)).await);
         }
-        // What ran before cannot be run again here.
+        // Only a transaction's first statement can be retried here: earlier ones cannot be run again.
         let begins = self.block.as_ref().is_none_or(|block| block.statements == 0);
         let first = match (prepared.statement.kind.is_dml(), alone) {
             (false, _) => First::Read,
@@ -336,7 +337,8 @@ impl Session {
         Ok(self.execution(&planned, attempted, mode))
     }
 
-    /// The error of a statement as its client may see it: another one, if it comes of rows that will never be committed.
+    /// The error to show the client. It is replaced if it may stem from speculatively read rows that will never be
+    /// committed.
     pub(in crate::session) async fn as_told(&mut self, error: Error) -> Error {
         // A cancelled statement must return without further waits.
         let cancelled = error.is(SqlState::QUERY_CANCELED) || error.is(SqlState::ADMIN_SHUTDOWN);
@@ -380,7 +382,7 @@ impl Session {
         Failed { error, again: false }
     }
 
-    /// The next attempt finds the settings that this one did.
+    /// Restores the settings that this attempt began with, for the next one.
     fn restore_found(&mut self) {
         if let Some(found) = self.block.as_mut().and_then(|block| block.found.take()) {
             self.settings = found;
@@ -450,7 +452,7 @@ impl Session {
         Ok(Attempted::Streaming(Box::new(run), rows))
     }
 
-    /// The next rows of a run in the open transaction, with what evaluation left behind.
+    /// Pulls the next rows of a run in the open transaction, and applies the side effects of evaluation.
     pub(in crate::session) async fn pull(&mut self, run: &mut Run) -> Result<Outcome, Error> {
         let block = self.block.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
         let txn = block.txn.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
@@ -548,7 +550,7 @@ impl Session {
         }
     }
 
-    /// Gives up a portal before its end.
+    /// Closes a portal before its end.
     pub async fn close(&mut self, execution: Execution) -> Result<(), Error> {
         match execution.stream {
             Some(number) => {
@@ -566,7 +568,7 @@ impl Session {
     }
 }
 
-/// What all statements but the end of a failed block are told.
+/// The error for every statement in a failed block, except its end.
 pub(crate) fn failed_transaction() -> Error {
     let text = "current transaction is aborted, commands ignored until end of transaction block";
     Error::new(SqlState::IN_FAILED_SQL_TRANSACTION, text)
@@ -578,7 +580,7 @@ struct Failed {
     again: bool,
 }
 
-/// The tag of a run as far as it has come.
+/// The tag of a run, counting its rows so far.
 fn tag_of(run: &Run) -> CommandTag {
     let plan: &Plan = &run.program().plan;
     match &plan.body {

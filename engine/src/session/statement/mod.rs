@@ -1,4 +1,18 @@
-//! One statement.
+//! Takes one statement from its text to its rows: prepares it, finds or makes its plan, runs it, and retries it.
+//!
+//! | file | job |
+//! |---|---|
+//! | `simple.rs` | runs the statements of a text in turn |
+//! | `prepared.rs`, `named.rs` | prepared statements, and their names |
+//! | `plans.rs`, `plan_cache.rs` | chooses the plan that runs; the node's cache of prepared statements |
+//! | `execution.rs`, `stream.rs` | attempts, rows and tags; rows that are not fetched yet |
+//! | `environment.rs`, `effects.rs` | the input of expressions, and their side effects on the session |
+//! | `declared.rs` | parameters and rows of named types |
+//! | `deadline.rs` | `statement_timeout` |
+//! | `closed.rs` | waits for a table that DDL has closed |
+//! | `special.rs` | DDL, and other plans without operators |
+//! | `command.rs` | dispatches the statements that have no plan |
+//! | `standalone.rs` | statements that refuse a transaction block, such as VACUUM |
 
 mod closed;
 mod command;

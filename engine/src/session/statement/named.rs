@@ -7,7 +7,7 @@ use quorate_exec::{ListedStatement, SessionLists, wall_to_pg};
 use quorate_types::budget::UNIT;
 use std::sync::Arc;
 
-/// Small statements of a session that are not charged.
+/// The number of small statements per session whose memory is not charged.
 const FREE_STATEMENTS: usize = 1_000;
 
 /// A statement that has a name.
@@ -53,7 +53,7 @@ impl Session {
         self.prepared.get(name).map(|named| &named.prepared)
     }
 
-    /// Lets go of a statement; whether there was one does not matter.
+    /// Drops a statement, if it exists.
     pub fn forget_statement(&mut self, name: &str) {
         self.prepared.remove(name);
     }

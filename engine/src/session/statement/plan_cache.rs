@@ -13,7 +13,8 @@ const MAX_STATEMENTS: usize = 1_024;
 const MAX_BYTES: usize = 64 << 20;
 const MAX_STATEMENT_BYTES: usize = MAX_BYTES / 2;
 
-/// A statement gets one more plan. If the cache has it, its first plans stand for this one in the count of bytes.
+/// Notes that a statement gets one more plan. If it is cached, its first plans stand in for this one in the count of
+/// bytes.
 pub(super) fn note_plan(prepared: &Prepared, plan: &Footprint) {
     if prepared.is_shared.load(Ordering::Relaxed) && plan.bytes() <= MAX_STATEMENT_BYTES {
         plan.release();
@@ -26,7 +27,7 @@ pub(in crate::session) struct PlanCache {
 }
 
 struct Entries {
-    /// Each with its bytes.
+    /// The statements by key, each with its bytes.
     by_key: LruCache<String, (Arc<Prepared>, usize), ahash::RandomState>,
     bytes: usize,
 }

@@ -7,7 +7,7 @@
 //! ```
 //! A kept plan serves while the catalog, the search path, the options and the statistics of its tables stay the same.
 //!
-//! Invariant: EXPLAIN takes the same way, so it shows the plan that runs.
+//! Invariant: EXPLAIN takes the same path, so it shows the plan that runs.
 
 use super::prepared::{Planned, replanned};
 use crate::error::Error;
@@ -21,7 +21,7 @@ use quorate_types::Value;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Plans of one statement: for eight classes, and those made without values.
+/// Maximum plans of one statement: for eight classes, and those made without values.
 const MOST_PLANS: usize = 10;
 /// The longest wait for stored statistics, after which the statement runs without them.
 const LOAD_TIME: Duration = Duration::from_millis(500);
@@ -30,9 +30,9 @@ const LOAD_TIME: Duration = Duration::from_millis(500);
 #[derive(Clone, Copy)]
 pub(in crate::session) enum Values<'v> {
     Unknown,
-    /// They serve estimates, and the plan is right for any others.
+    /// The values serve only for estimates, and the plan is right for any others.
     Typical(&'v [Value]),
-    /// The plan is right for these alone.
+    /// The plan is right for these values alone.
     Exact(&'v [Value]),
 }
 

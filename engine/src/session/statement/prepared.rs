@@ -8,7 +8,8 @@
 //! The cache belongs to the node: a plan holds no values, and what it depends on besides the catalog (database, search
 //! path, types of parameters) is part of its key.
 //!
-//! Invariant: a plan runs only with a catalog in which its [`Basis`] holds; uncommitted DDL is planned with afresh.
+//! Invariant: a plan runs only with a catalog in which its [`Basis`] holds; after uncommitted DDL, statements are
+//! planned afresh.
 
 use super::declared::{Declared, declared};
 use super::plans::Values;
@@ -28,7 +29,7 @@ use quorate_txn::{Gate, Isolation};
 use quorate_types::{Type, Value, stable};
 use std::sync::{Arc, Weak};
 
-/// Longer texts are planned anew each time.
+/// Longer texts are planned again each time.
 const MAX_KEY: usize = 16 << 10;
 
 /// A parsed and analysed statement.
@@ -38,15 +39,15 @@ pub struct Prepared {
     pub sql: Arc<str>,
     /// Types of `$1`, `$2`, ...
     pub param_types: Vec<stable::Type>,
-    /// The same types as the engine knows them.
+    /// The parameter types as the engine knows them.
     pub(crate) parameters: Vec<Type>,
     /// Columns of the result; `None` if the statement returns no rows.
     pub columns: Option<Arc<[ColumnDesc]>>,
     pub(crate) declared: Declared,
     pub(in crate::session) statement: Statement,
-    /// Its entry in `pg_stat_statements`, from its first execution on.
+    /// The statement's entry in `pg_stat_statements`, from its first execution on.
     pub(in crate::session) shape: std::sync::OnceLock<Arc<quorate_exec::monitor::Shape>>,
-    /// The plan cache has taken it.
+    /// Whether the plan cache holds the statement.
     pub(super) is_shared: std::sync::atomic::AtomicBool,
     /// Types that the client gave.
     given: Vec<Option<Type>>,
@@ -54,13 +55,13 @@ pub struct Prepared {
     pub(in crate::session) literals: bool,
     /// The catalog that types and columns come from, and their basis in it if it was committed.
     analysed: (Weak<CatalogView>, Option<Arc<Basis>>),
-    /// Its plans, the newest last.
+    /// The statement's plans, the newest last.
     pub(in crate::session) plans: Mutex<Vec<Arc<Planned>>>,
-    /// Of an EXPLAIN: the statement whose plans it shows.
+    /// For an EXPLAIN: the statement whose plans it shows.
     pub(super) explains: Option<Arc<Prepared>>,
 }
 
-/// A plan with what it was made for.
+/// A plan with the conditions that it was made for.
 pub(in crate::session) struct Planned {
     pub basis: Arc<Basis>,
     pub path: Arc<SearchPath>,
@@ -72,7 +73,7 @@ pub(in crate::session) struct Planned {
     /// Columns of its result.
     pub columns: Option<Arc<[ColumnDesc]>>,
     pub declared: Declared,
-    /// What of the catalog it was made from.
+    /// The parts of the catalog that the plan depends on.
     pub relied: Arc<[quorate_txn::Relied]>,
     /// The gates of its tables, which LOCK TABLE may close.
     pub gates: Arc<[Gate]>,
@@ -159,7 +160,7 @@ pub(crate) fn describe(columns: &[OutputColumn]) -> Arc<[ColumnDesc]> {
 }
 
 impl Session {
-    /// Parses and analyses one statement. `None` among the types: decide from the use.
+    /// Parses and analyses one statement. A parameter type of `None` is inferred from its use.
     pub fn prepare<'s>(
         &'s mut self,
         sql: &'s str,
@@ -249,7 +250,7 @@ impl Session {
         Arc::new(Prepared { declared, ..Prepared::of_session(sql, statement, columns) })
     }
 
-    /// The same once more for EXECUTE and FETCH, whose names may mean another statement or cursor by now.
+    /// Describes an EXECUTE or FETCH again, since its name may refer to another statement or cursor by now.
     pub(crate) fn described_again(&self, prepared: &Prepared) -> Option<Arc<Prepared>> {
         matches!(prepared.statement.kind, StatementKind::Execute { .. } | StatementKind::Fetch { .. })
             .then(|| self.described(prepared.sql.clone(), prepared.statement.clone()))
@@ -405,7 +406,8 @@ impl Session {
         newest.is_some_and(|planned| !self.holds_in_newest(&planned.basis)) && self.may_replan(prepared)
     }
 
-    /// Not in a failed block, nor for another time than the transaction's; changes of this transaction are seen later.
+    /// Whether it may be planned again: not in a failed block, nor for another time than the transaction's. Changes of
+    /// this transaction are seen later.
     fn may_replan(&self, prepared: &Prepared) -> bool {
         let failed = self.transaction_status() == TransactionStatus::Failed;
         !failed && !self.has_overlay() && prepared.statement.as_of.is_none()
@@ -420,8 +422,8 @@ impl Session {
         self.block.as_ref().is_some_and(|block| block.overlay)
     }
 
-    /// Whether types and columns are those of the catalog that the open transaction keeps to, else of the newest one known here;
-    /// the transaction looks again.
+    /// Whether types and columns match the catalog that the open transaction is bound to, or else the newest one known
+    /// here. The transaction checks again later.
     fn is_fresh(&self, prepared: &Prepared) -> bool {
         let is_past = self.block.as_ref().is_some_and(|block| block.as_of.is_some());
         let keeping = self.block.as_ref().filter(|block| is_past || block.isolation != Isolation::ReadCommitted);
@@ -486,7 +488,7 @@ impl Session {
                 let text = fingerprint.sql();
                 let statement = self.parse(text).ok()?.pop()?;
                 let given = fingerprint.literals.iter().map(|literal| literal.kind.ty()).collect();
-                // What fails is planned again as it was written, which gives errors their places.
+                // A text that fails is planned again as it was written, which gives errors their positions.
                 let prepared = self.analyse(text.into(), statement, given, true).await.ok()?;
                 self.share(key, &prepared);
                 prepared
@@ -500,7 +502,7 @@ impl Session {
     }
 }
 
-/// Drivers know it by its routine, and prepare the statement again.
+/// The error for a changed result type. Drivers recognize it by its routine, and prepare the statement again.
 pub(super) fn replanned() -> Error {
     Error::new(SqlState::FEATURE_NOT_SUPPORTED, "cached plan must not change result type").with_routine(REVALIDATION)
 }
@@ -515,7 +517,7 @@ impl Prepared {
     }
 }
 
-/// Whether clients would take one result for the other: values under other names are another result.
+/// Whether two results look the same to clients. Columns with other names count as another result.
 fn same_columns(left: Option<&[ColumnDesc]>, right: Option<&[ColumnDesc]>) -> bool {
     let same = |(left, right): (&ColumnDesc, &ColumnDesc)| left.ty == right.ty && left.name == right.name;
     match (left, right) {

@@ -44,7 +44,7 @@ impl Session {
             if let Some(token) = self.token_before(&prepared) {
                 sink.token(&token).await?;
             }
-            // A value that does not fit is planned as it was written, so that its error has a place.
+            // A value that does not fit is planned as it was written, so that its error has a position.
             match Box::pin(self.execute_planned(&prepared, values, ExecuteMode::Autocommit)).await {
                 Ok(execution) => return self.send(execution, sink).await,
                 Err(error) if prepared.has_outdated_literals(&error) => {
@@ -112,7 +112,7 @@ impl Session {
         Ok(None)
     }
 
-    /// Between two statements of a text. Many of them may follow that never wait.
+    /// Runs between two statements of a text, of which many may follow that never wait.
     async fn next_statement(&mut self) -> Result<(), Error> {
         tokio::task::coop::consume_budget().await;
         if self.cancel.is_requested() {
@@ -184,7 +184,7 @@ impl Session {
         Ok(None)
     }
 
-    /// Sends what came up beside the results.
+    /// Sends the notices raised besides the results.
     pub(in crate::session) async fn send_notices(&mut self, sink: &mut dyn ResultSink) -> Result<(), Error> {
         for notice in self.notices() {
             sink.notice(&notice).await?;

@@ -1,4 +1,4 @@
-//! Planned statements that are no operator tree: DDL, EXPLAIN, DECLARE, LOCK TABLE, SHOW RANGES and SHOW NODES.
+//! Planned statements without an operator tree: DDL, EXPLAIN, DECLARE, LOCK TABLE, SHOW RANGES and SHOW NODES.
 
 use super::execution::Attempted;
 use super::prepared::Planned;

@@ -1,4 +1,4 @@
-//! Statements that refuse a transaction block: VACUUM, CREATE DATABASE and their like.
+//! Statements that refuse a transaction block: VACUUM, CREATE DATABASE and the like.
 //!
 //! ```text
 //!  alone                            runs
@@ -13,7 +13,7 @@ use quorate_planner::parser::{Definition, Discard, StatementKind};
 use sqlparser::ast::Statement as Tree;
 
 impl Session {
-    /// The mode in which a statement runs: one that must stand alone commits with itself.
+    /// The mode in which a statement runs: one that must stand alone commits by itself.
     pub(super) fn standalone_mode(&self, kind: &StatementKind, mode: ExecuteMode) -> Result<ExecuteMode, Error> {
         let Some(name) = standalone(kind) else { return Ok(mode) };
         let place = match &self.block {
@@ -27,7 +27,7 @@ impl Session {
     }
 }
 
-/// What a statement is called that must stand alone.
+/// The name of a statement that must stand alone; `None` for others.
 fn standalone(kind: &StatementKind) -> Option<&'static str> {
     match kind {
         StatementKind::Vacuum { analyze: false, .. } => Some("VACUUM"),

@@ -1,4 +1,4 @@
-//! Streams: statements whose rows the client has not taken all.
+//! Streams: statements whose rows the client has not all fetched yet.
 //!
 //! ```text
 //!   execute ─► first rows ─► fetch ─► fetch ───────────────────────► done
@@ -6,7 +6,7 @@
 //!                                       └─► all other rows, at once ─► fetch ─► done
 //! ```
 //! A stream has its own snapshot of the transaction's writes. Before DDL, and before the transaction catches up with other
-//! commits, what is left of it is read into memory; a stream that is too large for that ends with an error.
+//! commits, its remaining rows are read into memory; a stream that is too large for that ends with an error.
 //!
 //! Invariant: a stream reads nothing that a later statement has written.
 
@@ -18,19 +18,19 @@ use quorate_exec::{Outcome, Run};
 use quorate_txn::Isolation;
 use std::time::Duration;
 
-/// A statement under way. Its transaction owns it, and ends it.
+/// A running statement. Its transaction owns it, and ends it.
 pub(in crate::session) struct Stream {
     pub(in crate::session) run: Box<Run>,
     /// The remaining `statement_timeout`; the time between an embedded program's fetches does not count.
     left: Option<Duration>,
     /// Rows that were read before they were asked for.
     ahead: Vec<Row>,
-    /// How it ended while it was read ahead.
+    /// The stream's result, if it ended while it was read ahead.
     end: Option<Result<(), Error>>,
 }
 
 impl Session {
-    /// Goes on with a run later; its number.
+    /// Keeps a run to be continued later, and returns its number.
     pub(super) fn keep_stream(&mut self, run: Box<Run>, left: Option<Duration>) -> u64 {
         self.streams += 1;
         self.put_stream(self.streams, Stream { run, left, ahead: Vec::new(), end: None });
@@ -46,8 +46,9 @@ impl Session {
         Ok(self.streams)
     }
 
-    /// At READ COMMITTED a query begins anew when it comes to lock a row that others have changed, which it cannot once its client
-    /// has seen any. So it takes its locks first, as far as the rows fit in memory. Returns whether it has come to its end.
+    /// At READ COMMITTED a query restarts if it has to lock a row that others have changed, which is impossible once
+    /// its client has seen rows. So it takes its locks first, as far as the rows fit in memory. Returns whether it
+    /// reached its end.
     #[crate::boxed]
     pub(super) async fn lock_ahead(&mut self, run: &mut Run, rows: &mut Vec<Row>) -> Result<bool, Error> {
         let begins_anew = self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted);
@@ -77,7 +78,7 @@ impl Session {
         }
     }
 
-    /// The stream of an execution has the time that the running statement has left, however long its rows took to send.
+    /// Gives the stream of an execution the running statement's remaining time, however long its rows took to send.
     pub(crate) fn follow_deadline(&mut self, execution: &Execution) {
         let Some(number) = execution.stream else { return };
         let left = self.time_left();

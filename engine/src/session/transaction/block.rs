@@ -26,7 +26,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A transaction under way.
+/// An open transaction.
 pub struct Block {
     /// BEGIN was given.
     pub explicit: bool,
@@ -34,13 +34,13 @@ pub struct Block {
     pub alone: bool,
     /// A statement failed.
     pub failed: bool,
-    /// Its isolation.
+    /// The isolation level.
     pub isolation: Isolation,
     /// Whether writes are refused.
     pub read_only: bool,
     /// The state of the past that it reads.
     pub as_of: Option<AsOf>,
-    /// The time of its begin, in microseconds since 2000.
+    /// The time at which it began, in microseconds since 2000.
     pub now: i64,
     /// The transaction, from the first statement on.
     pub txn: Option<Transaction>,
@@ -48,7 +48,7 @@ pub struct Block {
     pub view: Option<Arc<CatalogView>>,
     /// The newest catalog, whose rights count, if the transaction sees an older one.
     pub rights: Option<super::rights::NewerRights>,
-    /// When the newest catalog was asked for last.
+    /// When the newest catalog was last read.
     pub(super) rights_read: Option<Instant>,
     /// It changes roles or rights.
     pub(in crate::session) changes_rights: bool,
@@ -66,13 +66,13 @@ pub struct Block {
     pub speculative: bool,
     /// Statements that have run.
     pub statements: u64,
-    /// Age kept from an attempt that was given up.
+    /// The age kept from an aborted attempt.
     pub start: Option<StartId>,
-    /// Statements whose rows are not all taken, by number. The mutex is never locked; it makes the session `Sync`, which
-    /// expressions are not.
+    /// Statements whose rows are not all fetched, by number. The mutex is never locked; it makes the session `Sync`,
+    /// which expressions are not.
     pub(in crate::session) streams: BTreeMap<u64, Mutex<Stream>>,
     pub(super) savepoints: Vec<Savepoint>,
-    /// The settings that the running statement found, if it has changed them: another attempt begins with them.
+    /// The settings before the running statement changed them, if it has: a retry begins with these.
     pub(in crate::session) found: Option<Arc<Settings>>,
 }
 
@@ -95,7 +95,7 @@ pub(in crate::session) fn level_name(isolation: Isolation) -> &'static str {
 }
 
 impl Session {
-    /// Begins a transaction in the place of the open one: a serializable one, or a snapshot that only reads.
+    /// Replaces the open transaction by a new one: a serializable one, or a read-only snapshot.
     pub(crate) async fn begin_own(&mut self, read_only: bool) -> Result<(), Error> {
         self.abandon().await;
         let isolation = Some(if read_only { IsolationLevel::RepeatableRead } else { IsolationLevel::Serializable });
@@ -143,12 +143,12 @@ impl Session {
         });
     }
 
-    /// Makes sure that a transaction has begun; of an explicit block or implicit.
+    /// Begins the transaction of the explicit or implicit block, unless it has begun.
     pub(in crate::session) async fn ensure_transaction(&mut self) -> Result<(), Error> {
         self.ensure_transaction_of(First::Read, self.gateway.runtime.now()).await
     }
 
-    /// The same; `first`: what it does first, if one begins. The caller has just read the clock.
+    /// Like `ensure_transaction`; `first` is the new transaction's first operation. The caller has just read the clock.
     pub(in crate::session) async fn ensure_transaction_of(&mut self, first: First, now: Instant) -> Result<(), Error> {
         if let Some(reason) = self.end_reason() {
             return Err(reason);
@@ -206,7 +206,7 @@ impl Session {
         Ok(())
     }
 
-    /// A statement reads a state of the past: so does its whole transaction.
+    /// Makes the whole transaction read the past state that a statement asks for.
     pub(in crate::session) fn read_as_of(&mut self, as_of: Option<AsOf>) -> Result<(), Error> {
         let Some(as_of) = as_of else { return Ok(()) };
         if self.block.is_none() {
@@ -227,7 +227,7 @@ impl Session {
         Ok(())
     }
 
-    /// Gives up the attempt, keeping its age, so that the next one begins anew.
+    /// Aborts the attempt but keeps its age, so that the next one starts over.
     pub(in crate::session) async fn drop_attempt(&mut self) {
         let Some(block) = &mut self.block else { return };
         if let Some(mut txn) = block.txn.take() {
@@ -243,14 +243,15 @@ impl Session {
         self.state.end_transaction();
     }
 
-    /// Nothing that the open block reads is revealed before it is committed, or [`Session::confirm`] has succeeded.
+    /// Allows speculative reads: the caller reveals nothing before the block has committed or [`Session::confirm`] has
+    /// succeeded.
     pub fn speculate(&mut self) {
         if let Some(block) = &mut self.block {
             block.speculative = true;
         }
     }
 
-    /// Makes sure that what the open transaction has read is committed.
+    /// Confirms that the rows which the open transaction has read are committed.
     #[crate::boxed]
     pub async fn confirm(&mut self) -> Result<(), Error> {
         match self.block.as_mut().and_then(|block| block.txn.as_mut()) {
@@ -259,7 +260,7 @@ impl Session {
         }
     }
 
-    /// What an error before anything was written goes back to.
+    /// The mark to roll back to after an error that precedes any write.
     pub(in crate::session) fn mark(&self) -> Option<Mark> {
         self.block.as_ref().and_then(|block| block.txn.as_ref()).map(Transaction::mark)
     }
@@ -276,7 +277,7 @@ impl Session {
         {
             txn.rollback_to(mark);
             txn.unlock_since(mark).await;
-            // The client is told of what was read, so the transaction cannot begin anew behind its back any more.
+            // The client learns something about the reads, so the transaction can no longer be restarted silently.
             block.statements += 1;
             return;
         }
@@ -309,14 +310,14 @@ impl Session {
         }
     }
 
-    /// Commits what is open, block or not.
+    /// Commits the open transaction, explicit or implicit.
     pub(crate) async fn commit_block(&mut self) -> Result<(), Error> {
         let committed = self.commit_unsettled().await;
         self.state.keeper.settle().await;
         committed
     }
 
-    /// The same for a statement that may be run again: the session's locks are left as they are.
+    /// Like `commit_block`, for a statement that may be run again: the session's locks are left as they are.
     pub(in crate::session) async fn commit_unsettled(&mut self) -> Result<(), Error> {
         if !self.cursors.is_empty() {
             Box::pin(self.hold_cursors()).await?;
@@ -391,7 +392,7 @@ impl Session {
         result
     }
 
-    /// Drops what is open.
+    /// Rolls back the open transaction, if any.
     pub(crate) async fn abandon(&mut self) {
         self.drop_attempt().await;
         if self.block.is_some() {
@@ -400,8 +401,8 @@ impl Session {
         self.state.keeper.settle().await;
     }
 
-    /// The caller's own error (a parameter that cannot be read, an unknown portal) counts as one of a statement: an open
-    /// block becomes Failed, an implicit transaction is dropped at [`Session::sync`]. Nothing changes otherwise.
+    /// Counts the caller's own error (an unreadable parameter, an unknown portal) as that of a statement: an open block
+    /// becomes Failed, an implicit transaction is dropped at [`Session::sync`]. Nothing changes otherwise.
     pub fn fail(&mut self) {
         if let Some(block) = &mut self.block {
             block.failed = true;
@@ -445,7 +446,7 @@ impl Session {
         self.notices.push(Notice::warning(SqlState::NO_ACTIVE_SQL_TRANSACTION, text));
     }
 
-    /// COMMIT; of a failed transaction, ROLLBACK.
+    /// Runs COMMIT, which rolls a failed transaction back.
     pub(in crate::session) async fn commit(&mut self, chain: bool) -> Result<CommandTag, Error> {
         if chain {
             self.in_block("COMMIT AND CHAIN")?;
@@ -492,7 +493,7 @@ impl Session {
         Ok(CommandTag::new("ROLLBACK"))
     }
 
-    /// SET TRANSACTION
+    /// Runs SET TRANSACTION.
     pub(in crate::session) fn set_modes(&mut self, modes: TransactionModes) -> Result<(), Error> {
         let Some(block) = &mut self.block else { return Ok(()) };
         if let Some(level) = modes.isolation {
@@ -563,7 +564,7 @@ fn chained_modes(block: &Block) -> TransactionModes {
     TransactionModes { isolation: Some(isolation), read_only, deferrable: None, as_of: None }
 }
 
-/// The ID of the state that is meant.
+/// The ID of the state that AS OF SYSTEM TIME names.
 async fn as_of_id(gateway: &Gateway, as_of: AsOf) -> Result<TxnId, Error> {
     let now = wall_to_pg(gateway.runtime.wall());
     let time = match as_of {

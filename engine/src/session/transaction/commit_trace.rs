@@ -29,12 +29,12 @@ type KeyText<'a> = &'a dyn Fn(&[u8]) -> String;
 pub(in crate::session) struct LastCommit {
     pub committed: Committed,
     pub read_id: TxnId,
-    /// Names of the tables that it wrote.
+    /// The catalog that names the tables that it wrote.
     pub view: Arc<CatalogView>,
 }
 
 impl LastCommit {
-    /// The commit as `quorate.recent_commits` and `quorate.commit_steps` show it; of a large one, the first steps.
+    /// The commit as `quorate.recent_commits` and `quorate.commit_steps` show it; only the first steps of a large one.
     pub(in crate::session) fn sample(&self, time: i64, pid: i32) -> CommitSample {
         const STEPS: usize = 48;
         let Committed { commit_id, path, trace } = &self.committed;
@@ -119,7 +119,7 @@ impl Session {
         self.last_commit.as_ref().map_or_else(Vec::new, |last| last.lines(&|key| self.viewer(last).key_text(key)))
     }
 
-    /// Triggers and definers write keys that the session's role may not read.
+    /// Shows keys by the rights of the session's role: triggers and definers write keys that it may not read.
     fn viewer<'a>(&'a self, last: &'a LastCommit) -> Viewer<'a> {
         Viewer { actor: &self.identity.actor, catalog: &last.view, rights: &last.view }
     }

@@ -11,7 +11,7 @@ use quorate_types::error::wants_restart;
 type ConstraintName = (Option<String>, String);
 
 impl Session {
-    /// SET CONSTRAINTS; no names stand for ALL.
+    /// Runs SET CONSTRAINTS; an empty list of names means ALL.
     #[crate::boxed]
     pub(in crate::session) async fn set_constraints(
         &mut self,
@@ -49,7 +49,7 @@ impl Session {
         Deferred::settle(&env, constraints)
     }
 
-    /// Runs the checks that wait, of some constraints or of all. At READ COMMITTED they see what is committed by now.
+    /// Runs the deferred checks of some constraints or of all. At READ COMMITTED they see what is committed by now.
     #[crate::boxed]
     pub(super) async fn check_deferred(&mut self, constraints: Option<&[u32]>) -> Result<(), Error> {
         let (cancel, runtime) = (self.cancel.clone(), self.gateway.runtime.clone());

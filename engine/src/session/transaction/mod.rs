@@ -1,4 +1,16 @@
-//! The transaction of a session.
+//! The transaction of a session, from BEGIN to its end.
+//!
+//! | file | job |
+//! |---|---|
+//! | `block.rs` | begins, fails, commits and rolls back the open transaction |
+//! | `savepoint.rs` | SAVEPOINT, RELEASE and ROLLBACK TO |
+//! | `two_phase.rs` | PREPARE TRANSACTION, COMMIT PREPARED and ROLLBACK PREPARED |
+//! | `constraints.rs` | SET CONSTRAINTS, and deferred checks |
+//! | `snapshot.rs` | SET TRANSACTION SNAPSHOT, and a fresh snapshot after a wait for a lock |
+//! | `table_lock.rs` | LOCK TABLE, and the statements that wait for it |
+//! | `rights.rs` | applies the rights of the newest catalog |
+//! | `token.rs` | commit tokens, by which a client finds out how a COMMIT ended |
+//! | `commit_trace.rs` | SHOW COMMIT TRACE |
 
 pub(super) mod block;
 pub(super) mod commit_trace;

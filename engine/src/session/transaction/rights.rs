@@ -3,9 +3,10 @@
 //! ```text
 //!   GRANT, REVOKE, DROP ROLE   commit ─► post the ID to all nodes ─► answer the client
 //!   policies, views, routines  the same
-//!   a statement in a block     a newer ID is posted, or the last look is a second old ─► read the newest catalog
+//!    a statement in a block     a newer ID is posted, or the last read is a second old ─► read the newest catalog
 //! ```
-//! So a statement pays no request for it. The second bounds how long a node that misses the post goes on with the old rights.
+//! So a statement usually needs no request. The second bounds how long a node that misses the post keeps the old
+//! rights.
 //! Changes of roles and rights need more: they commit only if the role that makes them is unchanged.
 
 use super::block::Block;
@@ -44,7 +45,7 @@ impl Block {
         }
     }
 
-    /// Goes on with the catalog that the transaction's DDL has made.
+    /// Switches to the catalog that the transaction's DDL has made.
     pub(in crate::session) fn change_view(&mut self, view: Arc<CatalogView>) {
         self.changes_rights |= self.view.as_ref().is_some_and(|before| before.access_differs_in(&view));
         let before = self.view.replace(view);
@@ -54,7 +55,7 @@ impl Block {
         self.merge_rights();
     }
 
-    /// Goes on with a newer catalog, and makes the transaction's own changes to that.
+    /// Switches to a newer catalog, and reapplies the transaction's own changes to it.
     pub(super) fn follow_catalog(&mut self, newer: Arc<CatalogView>) {
         self.view = Some(match (self.base.as_mut().filter(|_| self.overlay), &self.view) {
             (Some(base), Some(view)) => {
@@ -133,7 +134,7 @@ impl Session {
         }
     }
 
-    /// The open transaction changes roles or rights.
+    /// Notes that the open transaction changes roles or rights.
     pub(crate) fn changes_rights(&mut self) {
         let role = self.identity.actor.role.0;
         let Some(block) = &mut self.block else { return };

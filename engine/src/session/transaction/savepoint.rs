@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 pub(in crate::session) struct Savepoint {
     name: String,
-    /// Streams begun before it.
+    /// The number of streams begun before the savepoint.
     streams: u64,
     mark: Mark,
     deferred: quorate_exec::DeferredMark,
@@ -24,7 +24,7 @@ pub(in crate::session) struct Savepoint {
     /// The catalog to which these changes were made.
     base: Option<Arc<CatalogView>>,
     settings: Arc<Settings>,
-    /// What SET TRANSACTION changes after it lasts until the savepoint is released or gone back to.
+    /// A later SET TRANSACTION lasts only until the savepoint is released or rolled back to.
     read_only: bool,
     _memory: MemoryCharge,
 }
@@ -64,7 +64,8 @@ impl Session {
         })
     }
 
-    /// RELEASE SAVEPOINT. Of a restart savepoint it commits, so that its errors can still be answered by a restart.
+    /// Runs RELEASE SAVEPOINT. Releasing a restart savepoint commits, so that a restart can still answer the commit's
+    /// errors.
     pub(in crate::session) async fn release(&mut self, name: &str) -> Result<CommandTag, Error> {
         self.in_block("RELEASE SAVEPOINT")?;
         let place = self.find_savepoint(name)?;
@@ -75,7 +76,7 @@ impl Session {
         Ok(CommandTag::new("RELEASE"))
     }
 
-    /// ROLLBACK TO SAVEPOINT
+    /// Runs ROLLBACK TO SAVEPOINT.
     pub(in crate::session) async fn rollback_to(&mut self, name: &str) -> Result<CommandTag, Error> {
         self.in_block("ROLLBACK TO SAVEPOINT")?;
         let place = self.find_savepoint(name)?;

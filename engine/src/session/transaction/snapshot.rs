@@ -1,5 +1,5 @@
-//! The state that a transaction sees, where it is not simply that of its begin: SET TRANSACTION SNAPSHOT, and the move to a
-//! fresh one after a table or advisory lock has been granted.
+//! Changes the state that a transaction sees: by SET TRANSACTION SNAPSHOT, or by moving to a fresh snapshot after a
+//! table or advisory lock has been granted.
 
 use super::block::Block;
 use crate::error::{Error, SqlState};
@@ -8,15 +8,15 @@ use quorate_exec::snapshot_id;
 use quorate_txn::{Isolation, TxnOptions};
 
 impl Block {
-    /// A lock has been granted: the next statement shall see what its former holder has committed. REPEATABLE READ keeps the
-    /// state of its first query.
+    /// Notes that a lock has been granted, so that the next statement sees what its former holder has committed.
+    /// REPEATABLE READ keeps the state of its first query.
     pub(in crate::session) fn note_grant(&mut self) {
         self.is_behind |= self.as_of.is_none() && (self.isolation != Isolation::Snapshot || !self.has_queried);
     }
 }
 
 impl Session {
-    /// SET TRANSACTION SNAPSHOT
+    /// Runs SET TRANSACTION SNAPSHOT.
     pub(in crate::session) async fn import_snapshot(&mut self, identifier: &str) -> Result<CommandTag, Error> {
         self.in_block("SET TRANSACTION SNAPSHOT")?;
         let Some(block) = &self.block else { return Ok(CommandTag::new("SET")) };
@@ -32,14 +32,14 @@ impl Session {
             Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid snapshot identifier: \"{identifier}\""))
         })?;
         let options = TxnOptions { isolation: block.isolation, read_only: block.read_only, ..TxnOptions::default() };
-        // Preparing a statement may have begun one.
+        // Preparing a statement may already have begun a transaction.
         self.drop_attempt().await;
         let mut txn = self.gateway.client.begin_at(read_id, options).await?;
         txn.belongs_to(&self.state.keeper);
         let view = self.gateway.catalog.at(&txn).await?;
         if let Some(block) = &mut self.block {
             (block.txn, block.view, block.rights_read) = (Some(txn), Some(view), None);
-            // A retry would begin at another state.
+            // Rule out a retry, which would begin at another state.
             block.statements += 1;
         }
         Ok(CommandTag::new("SET"))

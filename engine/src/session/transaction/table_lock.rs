@@ -19,7 +19,7 @@ impl Session {
             let text = "LOCK TABLE can only be used in transaction blocks";
             return Err(Error::new(SqlState::NO_ACTIVE_SQL_TRANSACTION, text));
         };
-        // A state of the past changes no more.
+        // A past state cannot change, so it needs no lock.
         if block.as_of.is_some() {
             return Ok(());
         }
@@ -39,7 +39,8 @@ impl Block {
         gates.is_empty() || self.as_of.is_some() || self.txn.as_ref().is_none_or(|txn| txn.passes_at_once(gates))
     }
 
-    /// Waits at the gates of a statement's tables. After a wait the statement begins anew, to see what was done meanwhile.
+    /// Waits at the gates of a statement's tables. After a wait the statement restarts, to see the changes made
+    /// meanwhile.
     pub(in crate::session) async fn pass(&mut self, gates: &[Gate]) -> Result<(), Error> {
         let txn = self.txn.as_ref().ok_or(TxnError::Finished)?;
         if txn.pass(gates, LockWait::Wait).await? {

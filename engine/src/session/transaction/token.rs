@@ -1,19 +1,19 @@
 //! Commit tokens, by which a client finds out how a COMMIT ended.
 //!
-//! With `txn_token = on`, the client is told a token along with the answer to what it has written
-//! ([`Session::token_of_writes`]), and before its COMMIT is carried out ([`Session::token_before`]): so it has one wherever it
-//! loses the line. Only in a block with an explicit COMMIT: a statement that commits by itself may be run again as
-//! another transaction, so that "aborted" would be no answer about the statement; and it would pay for a second packet
-//! where it needs one. Off by default: each token costs a packet, and only a client that reads it gains by it; such a
-//! client says so when it connects. The error of an unknown outcome carries the token in any case.
+//! With `txn_token = on`, the client gets a token with the answer to its writes ([`Session::token_of_writes`]), and
+//! before its COMMIT is carried out ([`Session::token_before`]). So it has one whenever it loses the connection. This
+//! applies only to a block with an explicit COMMIT. A statement that commits by itself may be run again as another
+//! transaction, so "aborted" would say nothing about the statement; and it would need two packets instead of one. The
+//! setting is off by default, since each token costs a packet and helps only a client that reads it; such a client
+//! turns it on when it connects. The error of an unknown outcome carries the token in any case.
 
 use crate::session::{Prepared, Session};
 use quorate_planner::parser::StatementKind;
 
 impl Session {
-    /// If this statement is about to commit a block that wrote, and `txn_token` is on: the text that a client must have
-    /// before that, so that it can find out the outcome from another node (`quorate.txn_status`) should it lose this one.
-    /// Empty if the client still has the token of an earlier COMMIT, which it could take for that of the next.
+    /// The token to send before this statement, if it is about to commit a block that wrote and `txn_token` is on. With
+    /// it a client that loses this node can ask another for the outcome (`quorate.txn_status`). Empty to clear the
+    /// token of an earlier COMMIT, which the client could mistake for that of the next.
     pub fn token_before(&mut self, prepared: &Prepared) -> Option<String> {
         self.token_before_kind(&prepared.statement.kind)
     }
@@ -29,7 +29,7 @@ impl Session {
         token.or_else(|| outdated.map(|_| String::new()))
     }
 
-    /// The token of what the open block has written so far, unless the client has it.
+    /// The token of the open block's writes so far, unless the client has it.
     pub fn token_of_writes(&mut self) -> Option<String> {
         let token = self.block_token().filter(|token| self.told_token.as_ref() != Some(token))?;
         self.told_token = Some(token.clone());

@@ -5,12 +5,12 @@
 //!   COMMIT PREPARED 'gid'        from any session of the database, on any node
 //!   ROLLBACK PREPARED 'gid'      the same
 //! ```
-//! What PostgreSQL users know, with two differences. A read of rows that a prepared transaction has written waits until it
-//! is ended, because its place in the order of all transactions is fixed already. And rows that were only locked
-//! (`FOR UPDATE`) are not locked any more once it is prepared; what was read still holds, the order sees to that.
+//! This works as in PostgreSQL, with two differences. A read of rows that a prepared transaction has written waits
+//! until it has ended, because its position in the order of all transactions is already fixed. And rows that were only
+//! locked (`FOR UPDATE`) are unlocked once it is prepared; that order keeps its reads valid.
 //!
-//! A change of the catalog is refused: sessions learn of it by the ID at which it commits, and cannot wait for one that may
-//! come days later below what they have seen.
+//! A change of the catalog is refused: sessions learn of it by its commit ID, and cannot wait for one that may commit
+//! days later at an ID below those that they have seen.
 
 use crate::error::{Error, SqlState};
 use crate::session::{CommandTag, Session};
@@ -20,7 +20,7 @@ use quorate_txn::detached::Stage;
 use quorate_txn::{Detach, Error as TxnError, Finish, Scope};
 
 impl Session {
-    /// PREPARE TRANSACTION; of a failed transaction, ROLLBACK.
+    /// Runs PREPARE TRANSACTION, which rolls a failed transaction back.
     pub(in crate::session) async fn prepare_transaction(&mut self, gid: &str) -> Result<CommandTag, Error> {
         let failed = match &self.block {
             Some(block) if block.explicit => block.failed,
@@ -116,7 +116,7 @@ impl Session {
             return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)
                 .with_hint("Must be superuser or the user that prepared the transaction."));
         }
-        // One whose database was dropped can still be finished, from any.
+        // A transaction whose database was dropped can be finished from any database.
         if *database != *self.database && self.current_catalog().await?.database_named(&database).is_some() {
             return Err(Error::unsupported(
                 "prepared transaction belongs to another database",

@@ -1,4 +1,5 @@
-//! A small HTTP/1 client, which sends a request again while the service is away or busy. Every request of a backup can be repeated.
+//! A small HTTP/1 client that retries while the service is unreachable or busy. Every request of a backup can be
+//! repeated.
 
 use super::tls;
 use crate::backup::store::objects::{MOST_BYTES, Trouble};
@@ -25,11 +26,12 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 const CONNECTING: Duration = Duration::from_secs(10);
-/// The time for one request, with an object of the usual size.
+/// Time limit of one request, with an object of the usual size.
 const REQUEST: Duration = Duration::from_secs(120);
-/// How long a request is sent again once the service has worked. Its signature lasts for 15 minutes.
+/// How long a request is retried once the service has worked. Its signature lasts for 15 minutes.
 const PATIENCE: Duration = Duration::from_secs(300);
-/// The same before that, when the address may be wrong: for a service that is busy, and for one that cannot be reached.
+/// How long a request is retried before that, when the address may be wrong: if the service is busy, and if it is
+/// unreachable.
 const FIRST_PATIENCE: (Duration, Duration) = (Duration::from_secs(20), Duration::from_secs(1));
 const PAUSES: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
 
@@ -38,9 +40,10 @@ const PAUSES: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_
 pub(super) struct Connector {
     runtime: Runtime,
     certificate: Option<String>,
-    /// With their scheme and authority. The lock is held for one look-up.
+    /// Idle connections, with their scheme and authority. The lock is held for one look-up.
     idle: Arc<Mutex<Vec<(String, SendRequest<HttpRequestBody>)>>>,
-    /// Whether the last request that came to an end got an answer. The clean-up after a failure thus does not wait as long again.
+    /// Whether the last finished request got an answer. If not, the clean-up after the failure does not wait as long
+    /// again.
     has_worked: Arc<AtomicBool>,
     trouble: Trouble,
 }
@@ -136,7 +139,7 @@ impl Connector {
     }
 }
 
-/// Host and port as the signature covers them: without the usual port.
+/// Host and port as the signature covers them: without the default port.
 fn authority(uri: &Uri) -> &str {
     let usual = if uri.scheme_str() == Some("http") { ":80" } else { ":443" };
     uri.authority().map_or("", |it| it.as_str().strip_suffix(usual).unwrap_or(it.as_str()))

@@ -22,20 +22,21 @@ use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::OnceCell;
 
-/// Characters of a service's complaint that a message repeats.
+/// Maximum characters of a service's error text that a message repeats.
 const MOST_COMPLAINT: usize = 700;
 
 pub(in crate::backup) struct S3 {
-    /// With the bucket in the path of each request.
+    /// The client that puts the bucket in the path of each request.
     by_path: Bucket,
-    /// Without, if the name of the endpoint begins with that of the bucket. It may do so by chance, so the service is asked.
+    /// A client without the bucket in the path, if the endpoint's name begins with the bucket's. That may be chance, so
+    /// the service is probed.
     by_host: Option<Bucket>,
     is_by_host: OnceCell<bool>,
     prefix: String,
     trouble: Trouble,
 }
 
-/// Object Lock takes no object without a checksum, and some services take none with one.
+/// Two clients for a bucket: Object Lock refuses objects without a checksum, and some services refuse those with one.
 struct Bucket {
     plain: AmazonS3,
     summing: AmazonS3,
@@ -89,7 +90,7 @@ impl S3 {
         }
         builder = match spec.credentials.as_ref().ok_or_else(no_credentials)? {
             Credentials::Keys { user, password, token } => {
-                // They go into headers.
+                // These values are sent in headers.
                 if !token.iter().map(|token| &token.0).chain([user]).all(|it| it.chars().all(|c| c.is_ascii_graphic()))
                 {
                     return Err(invalid("the key id or token of an S3 store has a blank or an unprintable character"));
@@ -115,8 +116,8 @@ impl S3 {
         let is_by_host = self.is_by_host.get_or_try_init(|| async {
             match self.by_path.plain.list_with_delimiter(Some(&self.path("")?)).await {
                 Ok(_) => Ok(false),
-                // To a service that has the bucket in its name, that was a request for an object. Any other error proves nothing:
-                // a service that wants the bucket in the path would take the prefix for one.
+                // A service that has the bucket in its host name took that for a request for an object. Any other error
+                // proves nothing: a service that wants the bucket in the path would mistake the prefix for a bucket.
                 Err(error) if error.to_string().contains("<Code>NoSuchKey<") => Ok(true),
                 Err(error) => Err(error),
             }
@@ -171,7 +172,7 @@ fn complaint(text: &str) -> String {
     said.as_deref().unwrap_or(text).chars().take(MOST_COMPLAINT).collect()
 }
 
-/// An endpoint, once it is known to be a plain HTTP address.
+/// Checks that an endpoint is a plain HTTP address.
 fn address(text: &str) -> Result<&str> {
     let is_plain = |uri: Uri| {
         let has_port = uri.authority().is_some_and(|it| it.as_str() == it.host() || it.port_u16().is_some());

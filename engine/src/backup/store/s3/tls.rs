@@ -39,8 +39,8 @@ fn verifier(pem: Option<&str>, provider: Arc<CryptoProvider>) -> io::Result<Veri
     Ok(Verifier { chains: chains.map_err(io::Error::other)?, trusted })
 }
 
-/// Also takes a trusted certificate as the service's own. `openssl req -x509` marks it as an authority's, which `webpki` refuses
-/// once it has checked the dates.
+/// Also accepts a trusted certificate as the service's own. `openssl req -x509` marks it as an authority's, which
+/// `webpki` refuses once it has checked the dates.
 #[derive(Debug)]
 struct Verifier {
     chains: Arc<WebPkiServerVerifier>,
