@@ -1,4 +1,4 @@
-//! What commits and reads cost on three nodes in this process, on real disks: ratios within one run.
+//! The cost of commits and reads on three nodes in this process, on real disks: ratios within one run.
 //!
 //! ```text
 //!   cargo bench --workspace --bench commits [-- commits reads rows]
@@ -9,8 +9,9 @@
 //!   rows                                     64 clients that increment one row; one writer beside 128 readers, of one row
 //!                                            and of two in two ranges
 //! ```
-//! Not a test: it judges nothing. Latencies are medians of what was measured in turn, a tenth of a second at a time, so that
-//! whatever else the machine does meets all of them; rates are medians of three rounds, taken in turn.
+//! Not a test: it asserts nothing. The cases are measured in turn, a tenth of a second at a time, so that other load on
+//! the machine affects all alike. Latencies are medians of those samples; rates are medians of three rounds, taken in
+//! turn.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a benchmark stops at the first surprise")]
 
@@ -76,8 +77,8 @@ async fn connect(node: &Node) -> Box<dyn Connection> {
     Embedded::new(std::slice::from_ref(node), "a node").connect(0).await.expect("a session")
 }
 
-/// Where transactions begin, and what they find there: the ranges that hold accounts `here` + 1 to 1000 are led on this
-/// node, as reads that cross no network need it, and that of `there` on `other`.
+/// The node on which transactions begin, and the leaders that they find: the ranges of the accounts `here` + 1 to 1000
+/// are led on this node, so that their reads cross no network, and the range of `there` is led on `other`.
 #[derive(Clone)]
 struct CommitSetup {
     node: Node,
@@ -114,7 +115,7 @@ fn median(mut values: Vec<f64>) -> f64 {
     values[values.len() / 2]
 }
 
-/// Adds the latencies of a statement in milliseconds, of a turn.
+/// Measures a statement for one turn, and adds its latencies in milliseconds to `each`.
 async fn latencies(connection: &mut dyn Connection, each: &mut Vec<f64>, sql: impl Fn(usize) -> String) {
     let began = Instant::now();
     while began.elapsed() < TURN {
@@ -205,8 +206,8 @@ async fn reads(alone: &Node, three: &Node) {
     }
 }
 
-/// Increments per second of `clients` that all change these rows, through the closure that retries; and how
-/// many they made.
+/// The increments per second of `clients` that all change these rows through the retrying closure, and their total
+/// number.
 async fn increments(node: &Node, (clients, readers, rows): (usize, usize, &str)) -> (f64, u64) {
     let (stop, done) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
     let mut tasks = tokio::task::JoinSet::new();

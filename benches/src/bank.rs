@@ -7,14 +7,14 @@ static WRITE: Statement = Statement { id: 1, sql: "UPDATE account SET balance = 
 static NOTE: Statement =
     Statement { id: 2, sql: "INSERT INTO transfer (id, source, target, amount) VALUES ($1, $2, $3, $4)" };
 
-/// A transfer between two accounts, under a number of its own so that it can be found again.
+/// A transfer between two accounts, with a unique number so that it can be found again.
 #[derive(Debug, Clone, Copy)]
 pub struct Transfer {
     /// Unique number.
     pub id: i64,
     pub from: i64,
     pub to: i64,
-    /// How much.
+    /// The amount transferred.
     pub amount: i64,
 }
 
@@ -48,7 +48,7 @@ async fn balance(connection: &mut dyn Connection, account: i64) -> Result<i64, T
     Ok(row[0].int())
 }
 
-/// What a check found.
+/// The result of a check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Audit {
     /// Sum of all balances.

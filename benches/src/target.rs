@@ -1,4 +1,4 @@
-//! What a workload needs of a database: connections that run statements one after the other.
+//! A workload's interface to a database: connections that run statements one after the other.
 
 use parking_lot::Mutex;
 use std::fmt;
@@ -20,7 +20,7 @@ pub struct Statement {
     pub sql: &'static str,
 }
 
-/// Why a statement failed, by what the driver does next.
+/// The failure of a statement, classified by what the driver does next.
 #[derive(Debug, Clone)]
 pub struct TargetError {
     /// The SQLSTATE, or `08006` if the connection is gone.
@@ -40,7 +40,7 @@ impl TargetError {
         matches!(self.sqlstate.as_str(), "40001" | "40P01")
     }
 
-    /// Whether a COMMIT that failed so may have taken effect.
+    /// Whether a COMMIT that failed with this error may have taken effect.
     pub fn is_ambiguous(&self) -> bool {
         matches!(self.sqlstate.as_str(), "40003" | "08007" | "08006" | "08000")
     }
@@ -112,7 +112,7 @@ pub trait Target: Send + Sync {
 /// One session.
 #[async_trait::async_trait]
 pub trait Connection: Send {
-    /// Runs a statement with parameters; rows of a query, nothing of others.
+    /// Runs a statement with parameters, and returns its rows if it is a query.
     async fn run(&mut self, statement: &'static Statement, params: &[Param]) -> Result<Vec<Row>, TargetError>;
 
     /// Runs text without parameters (transaction control, DDL, bulk INSERT).
@@ -126,11 +126,11 @@ pub trait Connection: Send {
         Err(TargetError::new("0A000", "this target does not pass notifications on"))
     }
 
-    /// From now on the token of every COMMIT is put there before that is carried out, if the target tells it.
+    /// From now on stores the token of every COMMIT before that is carried out, if the target reports tokens.
     async fn tell_tokens(&mut self, _to: LastToken) -> Result<(), TargetError> {
         Ok(())
     }
 }
 
-/// The token of the COMMIT that was begun last: held for a copy.
+/// The token of the most recent COMMIT. Locked only to copy it.
 pub type LastToken = Arc<Mutex<Option<String>>>;

@@ -1,4 +1,4 @@
-//! Values to bytes and back: the one place of this crate, and of its users' messages, that knows bincode.
+//! Serializes values: the only use of bincode in this crate and in its users' messages.
 //!
 //! The format is bincode's `legacy` configuration: little-endian integers of fixed width, `u64` lengths, `u32` variants.
 //!
@@ -25,7 +25,8 @@ use bytes::{BufMut, BytesMut};
 
 const MOST_RESERVED: usize = 1 << 30;
 
-/// Why bytes are not a value. The bytes are damaged, or their sender speaks another version; asking again does not help.
+/// The reason why bytes cannot be decoded. They are damaged, or their sender speaks another version; retrying does not
+/// help.
 #[derive(Debug, thiserror::Error)]
 pub enum CodecError {
     /// The input is longer than the caller accepts.
@@ -52,7 +53,7 @@ pub fn encode<T: Encode>(value: &T) -> Vec<u8> {
     encoded.unwrap_or_default()
 }
 
-/// Encodes a value behind what `out` holds.
+/// Appends the encoding of a value to `out`.
 pub fn append<T: Encode>(value: &T, out: &mut BytesMut) {
     let written = bincode::encode_into_writer(value, Appender(out), legacy());
     assert!(written.is_ok(), "encoding plain data into memory cannot fail: no message type holds a lock or a cell");
@@ -83,7 +84,7 @@ pub fn decode<T: Decode<()>>(bytes: &[u8], limit: usize) -> Result<T, CodecError
     }
 }
 
-/// Unlike bincode's reader of slices, this one shows what is left.
+/// A reader that, unlike bincode's reader of slices, exposes the unread bytes.
 struct Unread<'a>(&'a [u8]);
 
 impl Reader for Unread<'_> {

@@ -19,11 +19,11 @@ use crate::identity::Identity;
 use crate::runtime::Runtime;
 
 const KEEP_ALIVE: Duration = Duration::from_secs(1);
-/// Six keep-alives: shorter ones break connections when a machine is merely overloaded.
+/// The idle time-out, six keep-alives long: a shorter one breaks connections when a machine is merely overloaded.
 const IDLE_MS: u32 = 6_000;
 const STREAM_WINDOW: u32 = 8 << 20;
 const CONNECTION_WINDOW: u32 = 32 << 20;
-/// Two lanes; the rest are bulk transfers at a time.
+/// Maximum streams per connection: two lanes, and the rest for concurrent bulk transfers.
 const STREAMS: u32 = 66;
 const INITIAL_RTT: Duration = Duration::from_millis(50);
 const INITIAL_CONGESTION_WINDOW: u64 = 256 << 10;
@@ -59,7 +59,7 @@ pub(crate) fn server_config(tls: Arc<dyn quinn::crypto::ServerConfig>) -> quinn:
     config
 }
 
-/// The settings of the socket. Reset tokens follow from the identity, so that they outlive the process.
+/// The settings of the socket. Reset tokens are derived from the identity, so that they outlive the process.
 pub(crate) fn endpoint_config(identity: &Identity, runtime: &Runtime) -> EndpointConfig {
     let mut config = EndpointConfig::new(Arc::new(identity.derived_key("stateless reset")));
     let runtime = runtime.clone();
@@ -67,7 +67,7 @@ pub(crate) fn endpoint_config(identity: &Identity, runtime: &Runtime) -> Endpoin
     config
 }
 
-/// Connection ids of random bytes: an id of a former life of this node is as good as any, and gets its reset.
+/// Generates random connection ids, so that an id from before a restart is still valid and gets a stateless reset.
 struct RandomIds(Runtime);
 
 impl ConnectionIdGenerator for RandomIds {

@@ -1,8 +1,8 @@
-//! Frames: how messages lie on a stream.
+//! Frames: the layout of messages on a stream.
 //!
 //! ```text
 //!   0   4  length of the rest, little-endian, 15 ..= limit
-//!   4   2  kind          what the layer above calls the payload
+//!   4   2  kind          the payload's type, defined by the layer above
 //!   6   8  request id    a reply repeats that of its call; 0 on one-way messages
 //!  14   4  deadline      milliseconds that the caller waits, 0 when there is none
 //!  18   1  flags         REPLY | REFUSED | LAST | HELLO
@@ -39,10 +39,10 @@ pub const HELLO: u8 = 8;
 /// Payloads from this size on are handed over without copying them into the batch.
 const COPY_BELOW: usize = 16 << 10;
 
-/// What precedes a payload.
+/// The header that precedes a payload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub struct FrameHeader {
-    /// What the layer above calls the payload.
+    /// The payload's type, defined by the layer above.
     pub kind: u16,
     /// Ties a reply to its call.
     pub request: u64,
@@ -69,7 +69,7 @@ pub struct Frame {
     pub payload: Bytes,
 }
 
-/// Bytes that are not frames. The stream cannot be read any further.
+/// A framing error. The stream cannot be read any further.
 #[derive(Debug, thiserror::Error)]
 pub enum FrameError {
     /// The announced length is more than the limit.
@@ -137,7 +137,7 @@ pub struct Decoder {
     limit: usize,
     /// The beginning of a frame that the pieces so far did not complete.
     partial: BytesMut,
-    /// What is not yet cut of the newest piece.
+    /// The part of the newest piece that is not decoded yet.
     piece: Bytes,
 }
 
@@ -162,7 +162,7 @@ impl Decoder {
     /// The next complete frame; `None` when more bytes are needed.
     ///
     /// # Errors
-    /// When the bytes are not frames; the decoder is of no use afterwards.
+    /// When the bytes are not frames; the decoder must not be used afterwards.
     pub fn next_frame(&mut self) -> Result<Option<Frame>, FrameError> {
         if self.partial.is_empty()
             && let Some(total) = self.frame_bytes(&self.piece)?
@@ -181,7 +181,7 @@ impl Decoder {
         read_frame(std::mem::take(&mut self.partial).freeze()).map(Some)
     }
 
-    /// The bytes that the frame at the start of `bytes` takes up, once its length field is there.
+    /// The total bytes of the frame at the start of `bytes`, once its length field has arrived.
     fn frame_bytes(&self, bytes: &[u8]) -> Result<Option<usize>, FrameError> {
         let Some(field) = bytes.first_chunk::<LENGTH_BYTES>() else {
             return Ok(None);

@@ -7,9 +7,9 @@
 //!                                                   ◄──  JoinReply: node id, certificate, authority, members
 //! ```
 //!
-//! Both directions are one frame on one stream; then the joiner closes. The kind in the header of the request is the newest
-//! version of messages that the joiner knows ([`crate::Versions`]), that in the header of the answer the one that nodes must
-//! know; releases before these versions ignore it, and say 0.
+//! Each direction is one frame on one stream; then the joiner closes. The request's header has as its kind the newest
+//! message version that the joiner knows ([`crate::Versions`]), and the answer's header the version that nodes must
+//! know. Releases before these versions ignore the kind, and send 0.
 //!
 //! Invariant: the secret is sent only over a connection whose peer has proved to be of the pinned authority.
 //! Invariant: a joiner accepts only a reply whose authority has the pinned key.
@@ -46,7 +46,7 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(5);
 const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 const CLOSE_DONE: u32 = 0;
 
-/// What a joiner sends.
+/// A joiner's request.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
 pub struct JoinRequest {
     /// Names the token.
@@ -66,14 +66,14 @@ impl fmt::Debug for JoinRequest {
     }
 }
 
-/// What a member answers.
+/// A member's answer to a joiner.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct JoinReply {
     /// The id that the joiner has from now on.
     pub node: u64,
     /// The cluster.
     pub cluster: ClusterId,
-    /// Its display name.
+    /// The cluster's display name.
     pub cluster_name: String,
     /// The joiner's certificate.
     pub certificate_pem: String,
@@ -92,17 +92,17 @@ enum JoinAnswer {
 /// The cluster's side of joining.
 #[async_trait]
 pub trait JoinHandler: Send + Sync + 'static {
-    /// Admits a node whose release knows this version of messages at most, or says in one sentence why not; the joiner's user
-    /// reads it.
+    /// Admits a node whose release knows message versions up to `known`, or refuses it with one sentence for the
+    /// joiner's user.
     async fn on_join(&self, request: JoinRequest, known: u16) -> Result<JoinReply, String>;
 
-    /// The version that nodes must know, for one that was admitted.
+    /// The version that nodes must know; it is sent to a joiner that was admitted.
     fn required(&self) -> u16 {
         0
     }
 }
 
-/// Why joining failed, by what the user does next.
+/// The reason why joining failed, classified by what the user does next.
 #[derive(Debug, thiserror::Error)]
 pub enum JoinError {
     /// No member answers: check the addresses and the network.
@@ -117,7 +117,7 @@ pub enum JoinError {
     /// The connection broke after the secret was sent: the token may be used up.
     #[error("the connection was lost while joining; the token may be used up")]
     Lost,
-    /// The reply is not what a member sends.
+    /// The reply is malformed.
     #[error("the cluster's reply is damaged")]
     BadReply,
     /// The local socket does not open.

@@ -6,10 +6,10 @@
 //!   bulk   likewise with on_bulk, which reads the sender's chunks through a channel of one chunk
 //! ```
 //!
-//! The semantics are those of QUIC: one-way messages are dropped when the inbox is full, a call that was cut off on its way
-//! back may have been executed, handlers go on for a while after their caller has gone. There is no delay and no loss
-//! besides what a test asks for with [`Hub::disconnect`]. On a current-thread runtime the order of events is a function of
-//! the program.
+//! The semantics are those of QUIC: one-way messages are dropped when the inbox is full, a call whose reply was cut off
+//! may have been executed, and handlers keep running for a while after their caller has gone. There is no delay and no
+//! loss besides what a test asks for with [`Hub::disconnect`]. On a current-thread runtime the order of events is
+//! deterministic.
 //!
 //! Invariant: no lock is held while a handler runs.
 
@@ -28,7 +28,7 @@ use crate::frame::MAX_PAYLOAD;
 use crate::runtime::Runtime;
 use crate::transport::{ChunkSource, Handler, LINGER, Message, NetError, PeerId, Transport};
 
-/// One-way messages that wait for one receiver.
+/// Maximum one-way messages that wait for one receiver.
 const INBOX_MESSAGES: usize = 4096;
 
 /// Connects the nodes of one process.
@@ -224,7 +224,7 @@ impl Transport for Loopback {
     }
 }
 
-/// Moves chunks to the receiver until the source ends or the receiver has heard enough.
+/// Moves chunks to the receiver until the source ends or the receiver stops reading.
 async fn pump(chunks: &mut dyn ChunkSource, to: mpsc::Sender<Option<Bytes>>) -> Result<(), NetError> {
     while let Some(chunk) = chunks.next().await? {
         check_length(&chunk)?;

@@ -8,7 +8,7 @@
 //! Every task that is spawned through the node's [`crate::Runtime`] is wrapped, so that a pause stops all of them between
 //! two polls, as SIGSTOP stops a process between two instructions.
 //!
-//! Invariant: a killed process runs nothing any more, not even destructors' tasks.
+//! Invariant: a killed process runs nothing any more, not even tasks spawned by destructors.
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -20,7 +20,7 @@ use std::time::Duration;
 use tokio::task::{AbortHandle, JoinHandle};
 use tokio::time::Instant;
 
-/// Ended tasks are forgotten whenever so many were started since.
+/// Finished tasks are pruned whenever this many more have been started.
 const SWEEP: usize = 256;
 
 /// A simulated process. Clones are handles on the same one.
@@ -59,10 +59,10 @@ impl Clock {
 }
 
 impl Process {
-    /// A process that runs, with a clock that is right.
+    /// Starts a process whose clock matches the simulation's.
     ///
     /// # Panics
-    /// Outside a tokio runtime with a paused clock time is not simulated; the caller sees to it.
+    /// Time is simulated only inside a tokio runtime with a paused clock; the caller must provide one.
     #[must_use]
     pub fn start() -> Process {
         let now = Instant::now();
@@ -115,13 +115,13 @@ impl Process {
         clock.at(Instant::now())
     }
 
-    /// How long `duration` of its own clock takes.
+    /// The simulation's time that `duration` on the process's clock takes.
     pub(crate) fn real_duration(&self, duration: Duration) -> Duration {
         let rate = self.state.lock().clock.rate;
         if rate == 1.0 { duration } else { duration.div_f64(rate) }
     }
 
-    /// When its clock shows `deadline`.
+    /// The simulation's time at which the process's clock shows `deadline`.
     pub(crate) fn real_deadline(&self, deadline: Instant) -> Instant {
         self.state.lock().clock.real(deadline)
     }

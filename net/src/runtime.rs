@@ -1,6 +1,7 @@
-//! The seam of time, tasks and randomness.
+//! The source of time, tasks and randomness, which the simulator replaces.
 //!
-//! Every part of Quorate that waits, spawns or draws takes a [`Runtime`]. There are three kinds, with the same code:
+//! Every part of Quorate that waits, spawns or needs randomness takes a [`Runtime`]. There are three kinds, with the
+//! same code:
 //!
 //! ```text
 //!               now(), sleep()       wall()                       random                            blocking work
@@ -45,18 +46,18 @@ pub struct Runtime {
 }
 
 struct Shared {
-    /// What [`Runtime::rng`] derives its generators from.
+    /// The seed from which [`Runtime::rng`] derives its generators.
     root: [u8; 32],
     /// The generator behind `random_*`. Held for a few nanoseconds; no other lock is taken inside.
     source: Mutex<StdRng>,
     wall: Wall,
-    /// Whose tasks and clock these are, in a simulation.
+    /// The simulated process that owns these tasks and this clock, if any.
     process: Option<Process>,
 }
 
 enum Wall {
     System,
-    /// Tokio's time at the first question; asked lazily because a runtime is often made before tokio's clock is paused.
+    /// Tokio's time at the first use. It is read lazily because a runtime is often made before tokio's clock is paused.
     Virtual(OnceLock<Instant>),
 }
 
@@ -67,13 +68,13 @@ impl Runtime {
         Self { home: Handle::try_current().ok(), ..Self::new(rand::make_rng(), Wall::System, None) }
     }
 
-    /// The same time and randomness, with tasks in another tokio runtime.
+    /// A runtime with the same time and randomness, whose tasks run in another tokio runtime.
     #[must_use]
     pub fn on(&self, home: Handle) -> Self {
         Self { shared: self.shared.clone(), home: Some(home) }
     }
 
-    /// Makes this thread one of the runtime until the guard is dropped; what watches a socket is made so.
+    /// Enters the runtime's tokio context until the guard is dropped, as creating a socket requires.
     pub(crate) fn enter(&self) -> Option<EnterGuard<'_>> {
         self.home.as_ref().map(Handle::enter)
     }
@@ -102,7 +103,7 @@ impl Runtime {
         self.shared.process.is_some()
     }
 
-    /// The present on the clock that [`Runtime::sleep`] uses.
+    /// The current time on the clock that [`Runtime::sleep`] uses.
     #[must_use]
     pub fn now(&self) -> Instant {
         self.shared.process.as_ref().map_or_else(Instant::now, Process::now)
@@ -173,7 +174,7 @@ impl Runtime {
         }
     }
 
-    /// Runs work that may block, such as reading a disk, beside the tasks; in place where time is virtual. `None` if it
+    /// Runs work that may block, such as reading a disk, on a blocking thread; inline if time is virtual. `None` if it
     /// panicked.
     pub async fn blocking<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
         match &self.shared.wall {
@@ -224,8 +225,8 @@ impl fmt::Debug for Runtime {
     }
 }
 
-/// The future that `make` returns, on the heap. It is made there: `Box::pin` would make it on the stack and copy it, which is
-/// thousands of bytes for that of a statement.
+/// Builds the future that `make` returns directly on the heap. `Box::pin` would build it on the stack and copy it,
+/// which is thousands of bytes for a statement's future.
 pub fn boxed<F: Future>(make: impl FnOnce() -> F) -> Pin<Box<F>> {
     Box::into_pin(Box::write(Box::new_uninit(), make()))
 }

@@ -7,7 +7,7 @@ use crate::frame::{Decoder, Frame, FrameError};
 /// Why a stream cannot be read any further.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StreamError {
-    /// The peer sent what a node does not send.
+    /// The peer sent bytes that are not a valid frame.
     #[error(transparent)]
     Frame(#[from] FrameError),
     /// The peer's first frame is not the expected HELLO.

@@ -29,14 +29,14 @@ const BYTES: usize = 42;
 const CHECKED_BYTES: usize = 38;
 const CHARACTERS: usize = 68;
 
-/// What a new node needs to join a cluster. `Display` gives the token's text, secret included.
+/// The credentials with which a new node joins a cluster. `Display` gives the token's text, secret included.
 #[derive(Clone, PartialEq, Eq)]
 pub struct JoinToken {
     /// Where members listen for nodes, as `HOST:PORT`.
     pub addresses: Vec<String>,
     /// Names the token in the cluster's table.
     pub id: [u8; 6],
-    /// What only the holder of the token knows.
+    /// The secret that only the holder of the token knows.
     pub secret: [u8; 16],
     /// The pin of the authority's key.
     pub pin: [u8; 16],
@@ -45,7 +45,7 @@ pub struct JoinToken {
 /// Why a text is not a join token. Messages are written for the operator.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
-    /// It does not begin as tokens do.
+    /// The text lacks the prefix of tokens.
     #[error("this is not a join token: it does not begin with \"{PREFIX}\"")]
     Prefix,
     /// Characters are missing at the end.
@@ -72,7 +72,7 @@ impl JoinToken {
         Self { addresses, id: runtime.random_bytes(), secret: runtime.random_bytes(), pin }
     }
 
-    /// What the cluster remembers of the secret.
+    /// The hash of the secret, which is all that the cluster stores of it.
     #[must_use]
     pub fn secret_hash(&self) -> [u8; 32] {
         secret_hash(&self.secret)

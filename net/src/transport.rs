@@ -1,4 +1,4 @@
-//! The seam of the network: what a node may ask of it, and what it asks of a node.
+//! The network's interface: the calls that a node makes on it, and those that it makes on a node.
 //!
 //! ```text
 //!             direction     delivery                      order            flow
@@ -46,14 +46,14 @@ pub enum Class {
 /// A kind, which the layer above defines, and bytes, which only it understands.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Message {
-    /// What the payload is.
+    /// The payload's type, defined by the layer above.
     pub kind: u16,
     /// The payload.
     pub payload: Bytes,
 }
 
-/// How long a call is still worked on when its caller has given up: it asks again, and what took a little too long is done
-/// by then.
+/// How long a call keeps running after its caller has given up. The caller will retry, and work that took slightly too
+/// long is done by then.
 pub const LINGER: Duration = Duration::from_secs(5);
 
 /// Sends to peers.
@@ -113,39 +113,41 @@ pub trait Handler: Send + Sync + 'static {
     /// Takes a bulk transfer and answers it; it may answer before it has read all chunks.
     async fn on_bulk(&self, from: PeerId, kind: u16, header: Bytes, chunks: &mut dyn ChunkStream) -> Bytes;
 
-    /// Which versions of the messages this node knows, and which its peers have to know. Asked for each connection.
+    /// The message versions that this node knows, and that its peers have to know. Called for each connection.
     fn versions(&self) -> Versions {
         Versions::default()
     }
 
-    /// A peer with a valid certificate is of a later [epoch](Versions::epoch) than this node.
+    /// Called when a peer with a valid certificate is of a later [epoch](Versions::epoch) than this node.
     fn on_superseded(&self) {}
 
-    /// A peer with a valid certificate has answered with its [refusal](Handler::refusal).
+    /// Called when a peer with a valid certificate has answered with its [refusal](Handler::refusal).
     fn on_removed(&self) {}
 
-    /// A dialler expects a node of another cluster at this address. It has proved nothing: the two share no authority.
+    /// Called when a dialler expects a node of another cluster at this address. It is not authenticated: the two share
+    /// no authority.
     fn on_other_cluster(&self, _from: SocketAddr) {}
 
-    /// Why no connection of this peer is taken, whatever certificate it shows. Asked for each connection.
+    /// The reason to refuse this peer's connections, whatever certificate it shows. Called for each connection.
     fn refusal(&self, _peer: PeerId) -> Option<String> {
         None
     }
 }
 
-/// Versions of what the layer above sends in messages. This layer only compares them.
+/// The versions of the messages of the layer above. This layer only compares them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Versions {
-    /// The newest that this node knows.
+    /// The newest version that this node knows.
     pub known: u16,
-    /// The one that a peer must know.
+    /// The version that a peer must know.
     pub required: u16,
     /// How often the cluster was recovered from a lost quorum. Nodes of different epochs do not connect.
     pub epoch: u64,
 }
 
 impl Versions {
-    /// Why a peer is refused that knows `known` at most, if it is. Releases that announce none know version 1.
+    /// The reason to refuse a peer that knows versions up to `known`, if there is one. Releases that announce none know
+    /// version 1.
     pub(crate) fn refusal(&self, known: u16) -> Option<String> {
         let (known, required) = (known.max(1), self.required);
         let reason = || {
@@ -158,7 +160,7 @@ impl Versions {
     }
 }
 
-/// The chunks of a bulk transfer: where a sender takes them from, and where a receiver reads them.
+/// The chunks of a bulk transfer, as the sender supplies them and as the receiver reads them.
 #[async_trait]
 pub trait ChunkSource: Send {
     /// The next chunk; `None` after the last one. A sender that fails gives [`NetError::Cancelled`].
@@ -167,7 +169,7 @@ pub trait ChunkSource: Send {
 
 pub use ChunkSource as ChunkStream;
 
-/// Chunks that lie in memory.
+/// Chunks held in memory.
 #[derive(Debug, Clone, Default)]
 pub struct ChunkList(VecDeque<Bytes>);
 
@@ -193,7 +195,7 @@ pub enum NetError {
         /// The peer.
         peer: PeerId,
     },
-    /// A queue on the way is full. Not delivered; try again after a pause.
+    /// A queue to the peer is full. Not delivered; try again after a pause.
     #[error("node {peer} is overloaded")]
     Busy {
         /// The peer.

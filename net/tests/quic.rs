@@ -118,7 +118,7 @@ async fn a_restarted_peer_is_connected_again() {
     again.transport.close().await;
 }
 
-/// A node that dies without a word leaves a connection that its peer believes in; the restarted node must disown it.
+/// A killed node leaves a connection that its peer still considers open; the restarted node must reset it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_and_restarted_peer_resets_old_connections() {
     let authority = authority(1);

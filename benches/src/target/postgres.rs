@@ -11,7 +11,7 @@ use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
 pub enum Protocol {
     /// Text with literals inlined, one simple Query each.
     Simple,
-    /// Parsed anew for every execution.
+    /// Parsed again for every execution.
     Extended,
     /// Prepared once per connection, binary formats.
     #[default]
@@ -56,7 +56,7 @@ impl Target for Postgres {
 
 /// A connection that is ready for the startup message, and the login to send over it.
 pub struct Dialled {
-    /// Inside TLS, for one.
+    /// The connection, possibly inside TLS.
     pub stream: Box<dyn Stream>,
     pub user: String,
     pub database: String,
@@ -75,7 +75,7 @@ pub trait Dial: Send + Sync {
     async fn dial(&self, index: usize) -> Result<Dialled, TargetError>;
 }
 
-/// The same servers over connections that the caller encrypts, by its own rules for certificates.
+/// A target like [`Postgres`], over connections that the caller encrypts by its own rules for certificates.
 pub struct Secured {
     pub servers: Postgres,
     pub dial: Box<dyn Dial>,
@@ -99,7 +99,7 @@ impl Target for Secured {
     }
 }
 
-/// The URL without its login and its options, where a password may stand.
+/// The URL without its login and its options, which may hold a password.
 fn without_secrets(url: &str) -> String {
     let place = url.rsplit_once('@').map_or(url, |(_, place)| place);
     place.split('?').next().unwrap_or_default().to_owned()

@@ -2,12 +2,12 @@
 
 use crate::target::{Target, TargetError};
 
-/// One condition and what was found.
+/// One condition and the result of its check.
 #[derive(Debug, Clone)]
 pub struct Condition {
     /// Clause, `3.3.2.1` to `3.3.2.12`.
     pub clause: &'static str,
-    /// What must hold.
+    /// The rule that must hold.
     pub rule: &'static str,
     /// Rows that break it.
     pub violations: i64,
@@ -107,7 +107,7 @@ const CONDITIONS: [(&str, &str, &str); 12] = [
     ),
 ];
 
-/// What the database itself says was done since the load.
+/// The work done since the load, according to the database itself.
 #[derive(Debug, Clone, Copy)]
 pub struct Counted {
     /// New orders: growth of `d_next_o_id` over all districts.

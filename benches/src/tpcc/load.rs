@@ -109,7 +109,7 @@ impl Loader<'_> {
         }
     }
 
-    /// Adds one row to the statement under way.
+    /// Adds one row to the current statement.
     fn add(&mut self, table: &str, row: std::fmt::Arguments<'_>) {
         if self.text.is_empty() {
             write!(self.text, "INSERT INTO {table} VALUES ").unwrap_or_default();

@@ -39,7 +39,7 @@ pub enum Pace {
     Factor(f64),
 }
 
-/// What to load, run and check.
+/// The options of a load, a run and a check.
 #[derive(Debug, Clone)]
 pub struct Options {
     /// Scale; one warehouse is about 100 MB of rows.
@@ -53,7 +53,7 @@ pub struct Options {
     /// Isolation level of every transaction.
     pub isolation: Isolation,
     pub pace: Pace,
-    /// Repeats inputs, not interleavings.
+    /// The seed, which repeats inputs but not interleavings.
     pub seed: u64,
     /// Connections that load.
     pub load_threads: usize,

@@ -13,7 +13,7 @@ use std::fmt;
 pub struct Report {
     /// Version of this structure.
     pub schema: u32,
-    /// What was measured.
+    /// A description of the database that was measured.
     pub target: String,
     pub warehouses: i64,
     pub clients: usize,
@@ -37,11 +37,11 @@ pub struct Report {
     pub conditions: Vec<(String, i64)>,
     /// New orders that the driver saw commit, and that the database holds (without a check: none).
     pub new_orders: (u64, Option<i64>),
-    /// Text of the first error given up.
+    /// The text of the first error that was not retried.
     pub first_error: Option<String>,
-    /// Whether everything that was looked at holds.
+    /// Whether all checks passed.
     pub pass: bool,
-    /// Why not.
+    /// The reasons why the run did not pass.
     pub failures: Vec<String>,
 }
 
@@ -52,7 +52,7 @@ pub struct TypeReport {
     pub name: &'static str,
     /// Transactions that committed.
     pub count: u64,
-    /// Share of all.
+    /// This type's share of all transactions.
     pub mix: f64,
     /// 50th percentile.
     pub p50: f64,
@@ -69,14 +69,14 @@ pub struct TypeReport {
     pub rollback: f64,
     /// Retries per commit.
     pub retries: f64,
-    /// Given up.
+    /// Transactions that failed and were not retried further.
     pub errors: u64,
-    /// The same by SQLSTATE.
+    /// Those failures by SQLSTATE.
     pub errors_by_state: BTreeMap<String, u64>,
 }
 
 impl Report {
-    /// Puts together what `results` and (if a check was made) `checked` say.
+    /// Builds the report from `results` and, if a check was made, from `checked`.
     pub fn new(
         target: String,
         options: &Options,

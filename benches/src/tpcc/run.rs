@@ -14,13 +14,13 @@ use tokio::time::Instant;
 /// Microseconds between 1970-01-01 and 2000-01-01.
 const EPOCH_2000: u64 = 946_684_800_000_000;
 
-/// What terminals did with one type of transaction.
+/// The results of one type of transaction.
 #[derive(Debug, Clone)]
 pub struct TypeResults {
     /// Latencies of committed and rolled back executions, microseconds.
     pub latency: Histogram<u64>,
     pub committed: u64,
-    /// Rolled back as the specification wants it.
+    /// Rolled back as the specification requires.
     pub rolled_back: u64,
     /// Attempts that failed and ran again.
     pub retries: u64,
@@ -28,7 +28,7 @@ pub struct TypeResults {
     pub errors: BTreeMap<String, u64>,
 }
 
-/// What a run did.
+/// The results of a run.
 #[derive(Debug, Clone)]
 pub struct Results {
     /// By type, in the order of [`Kind::ALL`].
@@ -43,11 +43,11 @@ pub struct Results {
     pub all_new_orders: u64,
     /// Orders delivered from the first statement on, ramp included.
     pub all_deliveries: u64,
-    /// Text of the first error that was given up, if any.
+    /// The text of the first error that was not retried, if any.
     pub first_error: Option<String>,
 }
 
-/// Counters of a run under way, for a display.
+/// Counters of a run in progress, for a display.
 #[derive(Debug, Default)]
 pub struct Live {
     types: [LiveType; 5],
@@ -145,7 +145,7 @@ pub async fn run(
     run_terminals(target, options, wall, live, false).await
 }
 
-/// The same with each transaction as one call of a stored procedure. It creates the procedures first.
+/// Like [`run`], with each transaction as one call of a stored procedure. It creates the procedures first.
 pub async fn run_procedures(
     target: Arc<dyn Target>,
     options: &Options,
@@ -225,14 +225,14 @@ struct Terminal<'a> {
     results: Results,
     live: &'a Live,
     deck: Vec<Kind>,
-    /// It calls procedures.
+    /// Whether the terminal calls stored procedures.
     calls: bool,
     wall_base: i64,
     start: Instant,
     measure: Instant,
 }
 
-/// Sleeps, but not for no time: a timer of zero fires only with the next millisecond.
+/// Sleeps unless the time is zero: a timer of zero fires only with the next millisecond.
 async fn pause(time: Duration) {
     if !time.is_zero() {
         tokio::time::sleep(time).await;
@@ -272,7 +272,7 @@ impl Terminal<'_> {
         (Duration::from_secs_f64(keying * factor), Duration::from_secs_f64(think * factor))
     }
 
-    /// Runs one transaction until it commits, rolls back as it should, or fails for good.
+    /// Runs one transaction until it commits, rolls back as specified, or fails permanently.
     async fn execute(&mut self, kind: Kind, input: &Input) -> Result<(), TargetError> {
         let began = Instant::now();
         let at = kind as usize;
@@ -347,7 +347,7 @@ impl Terminal<'_> {
         }
     }
 
-    /// Connects anew, to another node if there are several; gives up after half a minute.
+    /// Reconnects, to another node if there are several; gives up after half a minute.
     async fn reconnect(&mut self) -> Result<(), TargetError> {
         for tries in 0..120u64 {
             self.index += 1;

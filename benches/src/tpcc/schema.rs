@@ -56,7 +56,7 @@ const FOREIGN_KEYS: [&str; 10] = [
     "ALTER TABLE stock ADD CONSTRAINT s_i FOREIGN KEY (s_i_id) REFERENCES item (i_id)",
 ];
 
-/// Drops the tables if they are there and makes them anew, with their indexes.
+/// Drops the tables if they exist and recreates them, with their indexes.
 pub async fn create(connection: &mut dyn Connection) -> Result<(), TargetError> {
     for table in TABLES.iter().rev() {
         connection.batch(&format!("DROP TABLE IF EXISTS {table} CASCADE")).await?;

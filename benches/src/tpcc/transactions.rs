@@ -7,7 +7,7 @@ use crate::target::{Cell, Connection, Decimal, Isolation, Param, Row, Statement,
 /// A number that no item has.
 pub const UNUSED_ITEM: i64 = 100_001;
 
-/// Which transaction.
+/// The type of a transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {
     /// Clause 2.4.
@@ -61,7 +61,7 @@ pub enum Done {
         /// Orders delivered.
         delivered: u32,
     },
-    /// Rolled back as clause 2.4.1.4 wants it.
+    /// Rolled back as clause 2.4.1.4 requires.
     RolledBack,
 }
 
@@ -202,7 +202,7 @@ impl Run<'_> {
         Ok(Done::Committed { delivered: 0 })
     }
 
-    /// One line: stock taken, line written. Returns its amount.
+    /// Processes one line of an order: takes the stock and writes the line. Returns its amount.
     async fn order_line(
         &mut self,
         w: i64,
@@ -234,7 +234,7 @@ impl Run<'_> {
         Ok(cents as f64 / 100.0)
     }
 
-    /// The customer's number; of several with the name the middle one by first name (clause 2.5.2.2).
+    /// The customer's number; among several with the same last name, the middle one by first name (clause 2.5.2.2).
     async fn customer(&mut self, w: i64, d: i64, customer: &Customer) -> Result<i64, TargetError> {
         let name = match customer {
             Customer::Id(id) => return Ok(*id),

@@ -4,8 +4,8 @@
 //!   joiner   NodeKey::generate -> csr_der  ──────►  member   ClusterAuthority::sign(csr, node, wall) -> certificate
 //! ```
 //!
-//! The wall time comes in as a parameter. It decides only when a certificate ends: all begin in 1970, so that a wrong clock
-//! on either side locks no node out.
+//! The wall time comes in as a parameter. It decides only when a certificate expires: all begin in 1970, so that a
+//! wrong clock on either side locks no node out.
 //!
 //! At half its life a certificate is signed again with the same key and name. So pins, tokens and all other certificates stay
 //! valid, and a directory may hold any mix of old and new files.
@@ -43,7 +43,7 @@ impl ClusterAuthority {
         Self::with_key(cluster, KeyPair::generate()?, wall)
     }
 
-    /// The same authority with a certificate that ends later, if half the life of its present one is over.
+    /// This authority with a certificate that expires later, if half the life of its present one is over.
     ///
     /// # Errors
     /// When the certificate is damaged, or the clock is absurd.
@@ -73,7 +73,7 @@ impl ClusterAuthority {
         Identity::from_pem(&certificate, &identity.key_pem, &self.certificate_pem).map(Some)
     }
 
-    /// When the certificate ends, in microseconds since 1970.
+    /// When the certificate expires, in microseconds since 1970.
     ///
     /// # Errors
     /// When the certificate is damaged.
@@ -205,7 +205,8 @@ impl std::fmt::Debug for NodeKey {
     }
 }
 
-/// Whether less than half of `validity` is left. A certificate signed then ends later, so an end never moves back.
+/// Whether less than half of `validity` is left. A certificate signed then expires later, so an expiry never moves
+/// back.
 fn is_half_over(not_after: u64, validity: Duration, wall: u64) -> bool {
     Duration::from_micros(not_after.saturating_sub(wall)) < validity / 2
 }

@@ -67,7 +67,7 @@ impl FromStr for ClusterId {
     }
 }
 
-/// Why an identity cannot be made, read or used.
+/// The reason why an identity cannot be made, read or used.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     /// A certificate or key could not be made or signed.
@@ -79,7 +79,7 @@ pub enum IdentityError {
     /// The text is not PEM of the expected kind.
     #[error("{what} is not in PEM format")]
     Pem {
-        /// Which one.
+        /// The part that is not valid PEM.
         what: &'static str,
         source: rustls::pki_types::pem::Error,
     },
@@ -89,7 +89,7 @@ pub enum IdentityError {
     /// The certificate does not name a node of a Quorate cluster.
     #[error("the certificate names \"{0}\", which is no Quorate node")]
     Name(String),
-    /// No certificate for clients can bear the name.
+    /// The name is not valid in a certificate for clients.
     #[error("\"{0}\" is no name or address of a server")]
     ServerName(String),
     /// The parts do not belong together.
@@ -107,7 +107,7 @@ pub enum IdentityError {
     },
 }
 
-/// What proves that this process is a certain node of a certain cluster.
+/// The certificate and key that prove that this process is a certain node of a certain cluster.
 pub struct Identity {
     cluster: ClusterId,
     node: u64,
@@ -278,7 +278,7 @@ pub(crate) fn cluster_in(dns_name: &str) -> Option<ClusterId> {
     dns_name.strip_prefix("node-")?.strip_suffix(".quorate")?.split_once('.')?.1.parse().ok()
 }
 
-/// When a certificate ends, in microseconds since 1970.
+/// When a certificate expires, in microseconds since 1970.
 fn end_of(certificate: &X509Certificate<'_>) -> u64 {
     u64::try_from(certificate.validity().not_after.timestamp()).unwrap_or(0).saturating_mul(1_000_000)
 }
@@ -304,7 +304,8 @@ fn certificate_from_pem(pem: &str, what: &'static str) -> Result<CertificateDer<
     CertificateDer::from_pem_slice(pem.as_bytes()).map_err(|source| IdentityError::Pem { what, source })
 }
 
-/// Writes a file as a whole and durably: a reader sees the old content or the new. A renewal leaves the key's file untouched.
+/// Writes a file atomically and durably: a reader sees the old content or the new. A renewal leaves the key's file
+/// untouched.
 fn write_file(directory: &Path, name: &str, content: &str, mode: u32) -> Result<(), IdentityError> {
     let path = directory.join(name);
     if fs::read(&path).is_ok_and(|present| present == content.as_bytes()) {

@@ -1,7 +1,8 @@
-//! Certificates for what is no node traffic: servers on a node that clients of other kinds talk to.
+//! Certificates for a node's servers that clients talk to, as opposed to traffic between nodes.
 //!
-//! Such a certificate is for servers only and names no node: a stolen key cannot be used to join the cluster. It bears the
-//! host names and addresses by which clients come, so that they can check that they have reached the right server.
+//! Such a certificate is for servers only and names no node: a stolen key cannot be used to join the cluster. It lists
+//! the host names and addresses by which clients connect, so that they can check that they have reached the right
+//! server.
 
 use super::authority::{ClusterAuthority, params};
 use super::{DAY, IdentityError};
@@ -10,7 +11,7 @@ use rustls::pki_types::DnsName;
 use std::net::IpAddr;
 use std::time::Duration;
 
-/// How long it is valid; it is made again long before.
+/// How long a server certificate is valid; it is replaced long before.
 pub const SERVER_VALIDITY: Duration = DAY.saturating_mul(90);
 
 /// A certificate of the cluster's authority with its private key. Debug output shows no key.
@@ -18,7 +19,7 @@ pub const SERVER_VALIDITY: Duration = DAY.saturating_mul(90);
 pub struct ServerCertificate {
     /// The certificate.
     pub certificate_pem: String,
-    /// Its key (ECDSA, P-256).
+    /// The certificate's private key (ECDSA, P-256).
     pub key_pem: String,
 }
 
@@ -33,11 +34,11 @@ impl ClusterAuthority {
     /// them, and addresses.
     ///
     /// # Errors
-    /// [`IdentityError::ServerName`] for what is no such name; when no key can be made, or the clock is absurd.
+    /// [`IdentityError::ServerName`] for an invalid name; when no key can be made, or the clock is absurd.
     pub fn issue_server(&self, node: u64, names: &[String], wall: u64) -> Result<ServerCertificate, IdentityError> {
         let key = KeyPair::generate()?;
         let issuer = Issuer::from_ca_cert_pem(self.certificate_pem(), &self.key)?;
-        // The highest bit tells the serial number from that of the node's own certificate.
+        // The highest bit distinguishes the serial number from that of the node's own certificate.
         let mut params = params("Quorate SQL", wall, SERVER_VALIDITY, node | 1 << 63)?;
         params.is_ca = IsCa::ExplicitNoCa;
         params.use_authority_key_identifier_extension = true;
@@ -48,10 +49,10 @@ impl ClusterAuthority {
     }
 }
 
-/// Checks that a certificate for clients can bear the name.
+/// Checks that the name is valid in a certificate for clients.
 ///
 /// # Errors
-/// [`IdentityError::ServerName`] if it cannot.
+/// [`IdentityError::ServerName`] if it is not.
 pub fn check_server_name(name: &str) -> Result<(), IdentityError> {
     server_name(name).map(|_| ())
 }
@@ -63,7 +64,7 @@ fn server_name(name: &str) -> Result<SanType, IdentityError> {
     let refused = || IdentityError::ServerName(name.to_owned());
     let lower = name.trim_end_matches('.').to_ascii_lowercase();
     let host = lower.strip_prefix("*.").unwrap_or(&lower);
-    // Below this name are those by which nodes know each other.
+    // The names under this domain are reserved for nodes.
     let of_nodes = host == "quorate" || host.ends_with(".quorate");
     if of_nodes || DnsName::try_from(host).is_err() {
         return Err(refused());

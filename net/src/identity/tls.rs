@@ -7,11 +7,12 @@
 //!   joiner   nothing          servers whose chain holds an authority with the pinned key
 //! ```
 //!
-//! The server learns the protocol (ALPN) and the client's certificate at once; that a certificate is there on every protocol
-//! but the joining one is checked right after the handshake.
+//! The server learns the protocol (ALPN) and the client's certificate at once. Right after the handshake it checks that
+//! every protocol but the joining one came with a certificate.
 //!
-//! Nodes check each other's certificates as of their first day (`undated`). A certificate may end while its cluster is off, and renewing it
-//! needs the catalog, which needs connections. The roster decides which nodes are members, not a date.
+//! Nodes check each other's certificates as of their first day (`undated`). A certificate may expire while its cluster
+//! is off, and renewing it needs the catalog, which needs connections. The roster decides which nodes are members, not
+//! a date.
 
 use std::sync::Arc;
 
@@ -27,7 +28,7 @@ use super::undated::{Undated, first_day};
 use super::{Identity, IdentityError, pin_of};
 
 impl Identity {
-    /// How this node accepts connections for the given protocols.
+    /// The configuration with which this node accepts connections for the given protocols.
     ///
     /// # Errors
     /// When TLS does not accept the certificate or key.
@@ -47,7 +48,7 @@ impl Identity {
         Ok(config)
     }
 
-    /// How this node dials other nodes with the given protocol.
+    /// The configuration with which this node dials other nodes with the given protocol.
     ///
     /// # Errors
     /// When TLS does not accept the certificate or key.
@@ -71,13 +72,13 @@ impl Identity {
         Ok(roots)
     }
 
-    /// The authority's certificate goes along, because a joiner finds the pinned key in it.
+    /// The chain includes the authority's certificate, because a joiner finds the pinned key in it.
     fn chain(&self) -> Vec<CertificateDer<'static>> {
         vec![self.certificate.clone(), self.ca.clone()]
     }
 }
 
-/// How a joiner dials a member of the cluster whose authority has the pinned key.
+/// The configuration with which a joiner dials a member of the cluster whose authority has the pinned key.
 pub(crate) fn join_client_config(protocol: &[u8], pin: [u8; 16]) -> Result<ClientConfig, IdentityError> {
     let verifier = Arc::new(PinVerifier { pin, provider: provider() });
     let mut config = ClientConfig::builder_with_provider(provider())

@@ -13,7 +13,7 @@ use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, 
 
 use super::parse;
 
-/// A verifier that is asked with [`first_day`] for the time.
+/// A verifier that is given [`first_day`] as the current time.
 #[derive(Debug)]
 pub(super) struct Undated<V: ?Sized>(pub(super) Arc<V>);
 

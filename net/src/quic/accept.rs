@@ -51,7 +51,8 @@ async fn admit(core: Arc<Core>, incoming: Incoming) {
     }
 }
 
-/// A dialler names the node that it expects before it sees a certificate; the handler is told of a name in another cluster.
+/// Runs the handshake. A dialler names the node that it expects before it sees a certificate; a name in another cluster
+/// is reported to the handler.
 async fn shake_hands(
     core: &Core,
     mut connecting: Connecting,
@@ -126,7 +127,7 @@ impl From<ConnectionError> for Refusal {
 async fn welcome(core: &Core, connection: &Connection) -> Result<(Arc<Link>, Lane, Lane), Refusal> {
     let peer = core.peer_of(connection).map_err(|reason| Refusal::Reason(CloseCode::Identity, reason))?;
     let versions = core.handler.versions();
-    // The epoch comes first: a node that missed a recovery has been removed too, and must learn that it has to stop.
+    // Check the epoch first: a node that missed a recovery has been removed too, and must learn that it has to stop.
     let (mut raft, incarnation) = accept_lane(connection, Class::Raft, versions).await?;
     if let Some(reason) = core.handler.refusal(peer) {
         return Err(Refusal::Reason(CloseCode::Removed, reason));

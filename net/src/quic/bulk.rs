@@ -5,9 +5,9 @@
 //!   receiver                                                         answer frame (end of stream)
 //! ```
 //!
-//! A chunk is a frame, so it arrives as it was sent. Flow control is the stream's: the sender asks its source for the next
-//! chunk only when the previous one has been taken. A receiver that has heard enough answers early and stops the stream. A
-//! source that fails resets the stream, and the receiver's next chunk is an error.
+//! A chunk is a frame, so it arrives as it was sent. Flow control is the stream's: the sender asks its source for the
+//! next chunk only when the previous one has been taken. A receiver that needs no more answers early and stops the
+//! stream. A source that fails resets the stream, and the receiver's next chunk is an error.
 //!
 //! Invariant: a transfer whose LAST frame is missing never looks complete to the receiver.
 
@@ -127,7 +127,7 @@ struct Incoming {
     reader: FrameReader,
     peer: PeerId,
     ended: bool,
-    /// What the peer sent that is no frame.
+    /// The framing error, if the peer sent bytes that are not a frame.
     broken: Option<StreamError>,
 }
 

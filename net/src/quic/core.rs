@@ -1,4 +1,4 @@
-//! What all tasks of one transport share: identity, socket, peers, and the count of tasks.
+//! The state that all tasks of one transport share: identity, socket, peers, and the count of tasks.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -24,7 +24,7 @@ use crate::join::{JOIN_PROTOCOL, JoinHandler};
 use crate::runtime::Runtime;
 use crate::transport::{Handler, Message, NetError, PeerId};
 
-/// How long a surplus connection still carries what was sent on it.
+/// How long a surplus connection stays open to deliver what was already sent on it.
 const RETIREMENT: Duration = Duration::from_secs(10);
 /// How long closing waits for the peers to hear of it, and for the tasks.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -87,7 +87,7 @@ impl Core {
         self.runtime.spawn(self.tasks.track_future(future));
     }
 
-    /// `future`, cut short when the transport closes.
+    /// Wraps `future` so that it is cancelled when the transport closes.
     pub(super) fn until_closed<F>(&self, future: F) -> impl Future<Output = ()> + Send + 'static
     where
         F: Future<Output = ()> + Send + 'static,
@@ -206,7 +206,7 @@ impl Core {
         }
     }
 
-    /// Begins to close: no new work, all connections told.
+    /// Begins to close: accepts no new work, and closes all connections.
     pub(super) fn shut(&self) {
         self.closed.cancel();
         for link in self.peers().iter().filter_map(|peer| peer.link()) {
@@ -233,7 +233,7 @@ impl Core {
     }
 }
 
-/// Lets a surplus connection run dry.
+/// Closes a surplus connection after it has had time to drain.
 async fn retire(runtime: Runtime, link: Arc<Link>) {
     if runtime.timeout(RETIREMENT, link.connection.closed()).await.is_none() {
         link.close(CloseCode::Retired, "another connection took over");

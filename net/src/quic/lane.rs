@@ -4,8 +4,8 @@
 //!   dialler   opens Raft lane:     HELLO {version, 0, incarnation}       opens Request lane:  HELLO {version, 1, incarnation}
 //!   acceptor  on the Raft lane:    HELLO {version, 0, incarnation}
 //! ```
-//! The kind in the header of a HELLO is the newest version of messages that its sender knows ([`Versions`]): releases before these
-//! versions ignore it, and say 0. In the same way its request id is the sender's epoch.
+//! The kind in the header of a HELLO is the newest message version that its sender knows ([`Versions`]), and the
+//! request id is the sender's epoch. Releases from before these fields ignore them, and send 0.
 
 use bincode::{Decode, Encode};
 use bytes::Bytes;

@@ -29,11 +29,11 @@ use crate::runtime::Runtime;
 use crate::stream::{FrameReader, StreamError};
 use crate::transport::{Class, LINGER, Message, NetError, PeerId};
 
-/// Raft messages that wait for one peer; consensus repeats what is dropped.
+/// Maximum bytes of Raft messages queued for one peer; consensus repeats what is dropped.
 const RAFT_BYTES: usize = 32 << 20;
-/// Calls that wait to be written to one peer.
+/// Maximum bytes of calls queued for one peer.
 const REQUEST_BYTES: usize = 32 << 20;
-/// Calls of one peer that run at a time.
+/// Maximum number of one peer's calls that run at a time.
 const MAX_SERVING: usize = 8192;
 /// The kind of a refusal that means "later", not "never".
 const REFUSAL_BUSY: u16 = 1;
@@ -44,7 +44,7 @@ const REFUSAL_BUSY: u16 = 1;
 pub(super) enum CloseCode {
     /// The node stops.
     Shut = 0,
-    /// The peer sent what a node does not send.
+    /// The peer violated the protocol.
     Protocol = 1,
     /// The peer has an unexpected identity.
     Identity = 2,
@@ -247,7 +247,8 @@ fn serve(core: &Arc<Core>, link: &Arc<Link>, frame: Frame) {
     }
 }
 
-/// Finishes a call whose handler has to wait; the reply is spared when the caller no longer listens, and the work soon after.
+/// Finishes a call whose handler has to wait. Once the caller's deadline has passed no reply is sent, and the work is
+/// dropped soon after.
 async fn serve_later(
     runtime: Runtime,
     slot: Slot,

@@ -8,12 +8,13 @@
 //!                  └── bulk           a stream per transfer     its own task, lower priority
 //! ```
 //!
-//! **Connecting.** Every node dials every peer of which it knows an address, so two connections may come up at once; both ends
-//! then keep the one that the node with the lower id dialled and let the other one run dry. The dialler opens both lanes with
-//! a HELLO frame (version, class, incarnation); the acceptor answers on the Raft lane, which also tells the dialler that its
-//! certificate was accepted. The incarnation is a random number per process: when it differs, the peer has restarted, and the
-//! newer connection wins at once. A node that was killed recognises, by keys derived from its identity, packets of its former
-//! life and resets those connections, so that peers need not wait for the idle timeout.
+//! **Connecting.** Every node dials every peer whose address it knows, so two connections may come up at once; both
+//! ends then keep the one that the node with the lower id dialled and let the other one drain. The dialler opens both
+//! lanes with a HELLO frame (version, class, incarnation); the acceptor answers on the Raft lane, which also tells the
+//! dialler that its certificate was accepted. The incarnation is a random number per process: when it differs, the peer
+//! has restarted, and the newer connection wins at once. A node that was killed recognises packets of its earlier
+//! connections by keys derived from its identity, and resets those connections, so that peers need not wait for the
+//! idle timeout.
 //!
 //! **Reconnecting** is the dial task's work: at once after a loss, then with back-off and jitter. A call to a peer without a
 //! connection wakes the dial task, waits for the next attempt and fails with it.
@@ -21,7 +22,7 @@
 //! **Batching.** Senders encode into an outbox; its writer takes all that has gathered and writes it in one go.
 //!
 //! Invariant: a connection serves nothing before the peer's certificate named a node of this cluster.
-//! Invariant: bytes that are no frames close the connection, with one warning, and nothing else.
+//! Invariant: bytes that are not frames close the connection, with one warning, and nothing else.
 //! Invariant: after [`Transport::close`] no task and no socket is left.
 
 mod accept;

@@ -1,7 +1,7 @@
 //! The queue between the senders and the one task that writes a stream.
 //!
 //! Senders encode into a shared batch; the writer takes the whole batch when the stream accepts bytes again. So under load
-//! many frames go out in one write, and without load a frame goes out at once: nothing waits for company.
+//! many frames go out in one write, and without load a frame goes out at once: it never waits for others.
 
 use std::task::{Poll, Waker};
 
@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 
 use crate::frame::{FrameBatch, FrameHeader};
 
-/// Why a frame was not taken.
+/// The reason why a frame was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Rejected {
     /// More bytes wait than the limit allows.
@@ -83,7 +83,7 @@ impl Outbox {
         .await
     }
 
-    /// Drops what waits and ends the writer.
+    /// Drops the queued frames and ends the writer.
     pub(super) fn close(&self) {
         let writer = {
             let mut state = self.state.lock();

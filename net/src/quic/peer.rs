@@ -1,4 +1,4 @@
-//! What a node knows of one peer, and the task that keeps a connection to it.
+//! A node's state for one peer, and the task that keeps a connection to it.
 //!
 //! ```text
 //!             link lost, or none yet                             attempt failed
@@ -7,7 +7,7 @@
 //!      └─────────────────────────────────────┘                          └────────────────────────┘
 //! ```
 //!
-//! The node with the higher id holds back a little, so that one of two connections is made in the common case.
+//! The node with the higher id waits a little, so that usually only one connection is made.
 
 use crate::Backoff;
 use std::net::SocketAddr;
@@ -31,18 +31,18 @@ use crate::transport::{Class, NetError, PeerId, Versions};
 
 const DIAL_TIMEOUT: Duration = Duration::from_millis(1500);
 const REDIAL: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
-/// Between two attempts, however many calls ask.
+/// The shortest pause between two attempts, however many calls ask.
 const BACKOFF_LEAST: Duration = Duration::from_millis(20);
 /// How long the higher id lets the lower one dial first.
 const COURTESY: Duration = Duration::from_millis(20);
 
-/// A peer.
+/// The addresses of a peer, and the connection to it.
 pub(super) struct Peer {
     pub(super) id: PeerId,
     /// Where it listens; empty for a peer that we know only because it has dialled. Held for a copy only.
     pub(super) addresses: Mutex<Vec<SocketAddr>>,
     state: watch::Sender<State>,
-    /// Rung by calls that wait for a connection.
+    /// Notified by calls that wait for a connection.
     hurry: Notify,
     dialling: AtomicBool,
     pub(super) gone: CancellationToken,
@@ -56,13 +56,13 @@ struct State {
     refusal: Option<String>,
 }
 
-/// What became of a link that was offered to a peer.
+/// The result of offering a new link to a peer.
 pub(super) enum Installed {
-    /// It is used, and there was no other one.
+    /// The link is used, and there was no other one.
     First,
-    /// It is used, because the peer has restarted; the former link is of no use.
+    /// The link is used because the peer has restarted; this former link is dead.
     Restarted(Arc<Link>),
-    /// One of two connections is to run dry.
+    /// There were two connections, and this one is to be drained.
     Surplus(Arc<Link>),
 }
 
@@ -106,7 +106,7 @@ impl Peer {
         installed
     }
 
-    /// Notes that a link has closed; whether it was the one in use.
+    /// Notes that a link has closed. Returns whether it was the one in use.
     pub(super) fn uninstall(&self, link: &Arc<Link>) -> bool {
         self.state.send_if_modified(|state| {
             let current = state.link.as_ref().is_some_and(|current| Arc::ptr_eq(current, link));

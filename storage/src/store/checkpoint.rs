@@ -35,7 +35,7 @@ const TIDYING: u8 = 4;
 pub(super) struct Schedule {
     /// Bytes appended to the log since the store was opened.
     pub(super) logged: u64,
-    /// What `logged` was at the last checkpoint, at the last check for quiet, and when tidying last began.
+    /// The value of `logged` at the last checkpoint, at the last check for quiet, and when tidying last began.
     at_checkpoint: u64,
     at_check: u64,
     at_tidying: u64,

@@ -54,7 +54,7 @@ pub(super) struct Used {
     intents: [u64; 2],
     /// Checksums of the locked keys, so that a row counts once however often it is locked.
     locked: BTreeSet<u32>,
-    /// The same checksums, ordered by the request that first locked each key.
+    /// The checksums of `locked`, ordered by the request that first locked each key.
     lock_order: Vec<(u32, u32)>,
     /// The limit that the last write exceeded.
     broke: Option<u64>,
