@@ -216,8 +216,8 @@ fn arbiter_keys(store: Store<'_>, clause: &OnConflict, row: &Row) -> Vec<(Option
     arbiters.filter_map(|index| Some((index, layout.index(index).unique_key(row)?))).collect()
 }
 
-/// The value of each key that exists. At most the free keys are locked: a transaction that holds a row must be able to
-/// change its key while this statement skips the row or waits for it.
+/// The value of each key that exists. Keys that are taken are not locked: a transaction that holds a row must be able
+/// to change its key while this statement skips the row or waits for it.
 async fn entries_of(context: &mut Context<'_>, keys: &[UniqueKey]) -> Result<Vec<Option<Bytes>>> {
     if !waits(context.txn) {
         return read_keys(context.txn, keys).await;

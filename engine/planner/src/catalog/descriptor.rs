@@ -214,7 +214,8 @@ impl Column {
         self.default = default;
     }
 
-    /// The default that PostgreSQL's catalog shows. That of an identity column is implicit, and so may be a NULL.
+    /// The default that PostgreSQL's catalog shows. It omits that of an identity column, and a NULL that counts as no
+    /// default.
     pub fn shown_default(&self) -> Option<&Stored> {
         self.default
             .as_ref()

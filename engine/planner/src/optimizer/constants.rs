@@ -10,7 +10,7 @@ use quorate_types::named::base::search::REGCONFIG;
 use quorate_types::stack::descend;
 use std::borrow::Cow;
 
-/// Below this many rows, constants are computed for each row.
+/// Up to this many rows, constants are computed for each row.
 const MANY_ROWS: f64 = 64.0;
 /// Each init plan costs an execution a little, so a long list keeps its expressions.
 const MOST_INIT_PLANS: usize = 64;

@@ -92,7 +92,7 @@ impl Expr {
         }
     }
 
-    /// Whether no row can make it fail, so that it may meet rows which the text keeps from it.
+    /// Whether no row can make it fail, so that it may run on rows that the query as written would filter out first.
     pub(crate) fn cannot_fail(&self) -> bool {
         match class(self) <= Class::Infallible {
             true => self.all_children(Expr::cannot_fail),
