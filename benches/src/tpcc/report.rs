@@ -37,7 +37,7 @@ pub struct Report {
     pub conditions: Vec<(String, i64)>,
     /// New orders that the driver saw commit, and that the database holds (without a check: none).
     pub new_orders: (u64, Option<i64>),
-    /// The text of the first error that was not retried.
+    /// The text of the first error for which a transaction was given up.
     pub first_error: Option<String>,
     /// Whether all checks passed.
     pub pass: bool,

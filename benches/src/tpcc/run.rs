@@ -43,7 +43,7 @@ pub struct Results {
     pub all_new_orders: u64,
     /// Orders delivered from the first statement on, ramp included.
     pub all_deliveries: u64,
-    /// The text of the first error that was not retried, if any.
+    /// The text of the first error for which a transaction was given up, if any.
     pub first_error: Option<String>,
 }
 

@@ -154,7 +154,7 @@ pub struct NodeOptions {
     /// Bytes of memory for caching data read from the disk.
     pub cache_bytes: u64,
     /// How long rows are kept after they were changed or deleted, for reads in the past and long transactions.
-    /// than the default is shorthand for the one in [`NodeOptions::cluster`].
+    /// A value other than the default is shorthand for the one in [`NodeOptions::cluster`].
     pub retention: Duration,
     /// Bytes of memory for the writes of open transactions; a million small rows take about 200 MB, and without a
     /// directory 600 MB.

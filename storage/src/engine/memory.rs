@@ -99,8 +99,8 @@ impl MemoryEngine {
         MemoryEngine::holding(Maps::default(), Rot::default())
     }
 
-    /// Makes the engine remember only its newest unpersisted state, so that its memory does not grow with the batches.
-    /// For crashes that keep no batch after the last persist.
+    /// Makes the engine drop intermediate unpersisted states, so that its memory does not grow with the batches. For
+    /// crashes that keep no batch after the last persist.
     #[must_use]
     pub fn coarse(mut self) -> MemoryEngine {
         self.state.get_mut().is_coarse = true;

@@ -16,8 +16,8 @@ impl Coordinator {
             return true;
         }
         match self.drive(attempt, members, Some(word)).await {
-            // A committed attempt's record may already be deleted when a paused leader looks for it, or a participant
-            // that was rolled back by recovery from a lost quorum. A missing record reads as a rollback, so the
+            // A committed attempt's record may already be deleted when it is looked up: by a paused leader, or by a
+            // participant that recovery from a lost quorum has set back. A missing record reads as a rollback, so the
             // registers take precedence.
             Some((value, participants)) if value == word || word == Value::Abort => {
                 self.tell_all(attempt, participants, commit_id_of(value)).await

@@ -18,7 +18,7 @@ pub struct Wait {
     pub holder: Attempt,
 }
 
-/// One victim per cycle, with the cycle: the victim first, each transaction followed by the one that it waits for. Without
+/// One victim per cycle, with the cycle: the victim first, each transaction followed by the one that it waits for.
 /// Removing the victims leaves no cycle.
 pub(super) fn victims(waits: &[Wait]) -> Vec<Vec<Owner>> {
     let mut graph = Graph::new(waits);

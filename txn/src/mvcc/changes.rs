@@ -55,8 +55,8 @@ impl<'a> ChangePage<'a> {
         self.found
     }
 
-    /// Adds the changes of `span`, but none above `first_upto` for its first key. `named` ascends and holds every changed key, if
-    /// if these are known. Returns where to resume if the page is full.
+    /// Adds the changes of `span`, but none above `first_upto` for its first key. `named` ascends and holds every
+    /// changed key, if these are known. Returns where to resume if the page is full.
     pub fn add(
         &mut self,
         span: &Span,

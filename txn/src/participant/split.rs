@@ -28,8 +28,8 @@ const STANDSTILL: Duration = Duration::from_millis(500);
 const LARGE: usize = 1000;
 
 impl Participant {
-    /// Whether a large transaction has rows here that are locked, undecided or unresolved. A split would have to wait for it, or make
-    /// make it start over.
+    /// Whether a large transaction has rows here that are locked, undecided or unresolved. A split would have to wait
+    /// for it, or make it start over.
     pub fn has_large_transaction(&self) -> bool {
         if self.has_many_locks() {
             return true;

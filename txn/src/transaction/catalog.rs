@@ -10,8 +10,8 @@
 //! a definition was used. A transaction that changes the catalog always checks, as other changes may have come first. A
 //! vote of three-phase commit lists the spans among its reads, so that recovery makes the same check.
 //!
-//! At READ COMMITTED, a finished statement no longer relies on definitions that it only read by, and an undone
-//! statement relies on none.
+//! At READ COMMITTED, a finished statement no longer relies on the definitions of tables that it only read, and an
+//! undone statement relies on none.
 
 use super::handle::Transaction;
 use super::options::Isolation;

@@ -264,8 +264,9 @@ impl Client {
         }
     }
 
-    /// Cleans up abandoned records in `span` while this node leads their range. A record counts as abandoned only if it
-    /// is unchanged between two sweeps; its stage then decides the outcome. Never returns. The node runs it as a task.
+    /// Cleans up abandoned records in `span` while this node leads their range. A record counts as abandoned if it is
+    /// not `Prepared` and is unchanged between two sweeps; its stage then decides the outcome. Never returns. The node
+    /// runs it as a task.
     #[crate::boxed]
     pub async fn look_after_detached(&self, span: Span) {
         let mut before: BTreeMap<Vec<u8>, (Attempt, Stage)> = BTreeMap::new();

@@ -24,8 +24,8 @@ use std::sync::{Arc, Weak};
 
 /// Size at which a block is full: a lookup on disk reads a whole one.
 const BLOCK_BYTES: usize = 32 << 10;
-/// A block with at least this many keys ends before a wide gap; and by how many leading bytes that gap must be wider
-/// than the block.
+/// The number of keys from which a block ends before a wide gap, and the number of leading bytes by which that gap must
+/// be wider than the block.
 const KEYS_BEFORE_GAP: usize = 64;
 const GAP_BYTES: usize = 3;
 /// The number of runs of one tier that are merged, and the factor between the sizes of two tiers.

@@ -137,7 +137,7 @@ impl World {
         World::form(seed, 1, 3).await
     }
 
-    /// With all ranges apart: a transaction that writes `name` and more in all user ranges, so much that it is laid in chunks.
+    /// With all ranges apart: a transaction that writes `name` and more in all user ranges, so much that it is sent in
     /// chunks. The first range is free at once; the others cannot be reached for a while, the last for 17 seconds.
     pub async fn writing_slowly(&self, name: &str) -> Transaction {
         let announcing = self.clients[0].clone();
