@@ -5,7 +5,8 @@
 //!                        │                             │
 //!                     catalog (descriptors)        statistics
 //! ```
-//! Each arrow is a function over plain data; [`compile`] joins the binder and the optimizer.
+//! Each arrow is a function over plain data; [`compile`] joins the binder and the optimizer. The parser is the crate
+//! `quorate-syntax`.
 //!
 //! Invariant: nothing in here waits, or knows of nodes, ranges or the network.
 //! Invariant: valid SQL that is not implemented is refused with 0A000; nothing is ignored silently.
@@ -15,6 +16,7 @@ pub mod binder;
 pub mod catalog;
 pub mod compile;
 pub mod optimizer;
-pub mod parser;
 pub mod plan;
 pub mod statistics;
+
+pub use quorate_syntax as parser;

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 const SHAPES: &str = include_str!("shapes.txt");
-const GRAMMAR: &str = include_str!("../../../planner/src/parser/grammar/postgres.ebnf");
+const GRAMMAR: &str = include_str!("../../../syntax/src/grammar/postgres.ebnf");
 
 /// That of a thread of tokio.
 const STACK: usize = 2 << 20;

@@ -1,0 +1,406 @@
+//! sqlparser's dialect of PostgreSQL, with the expressions that it lacks or misreads.
+//!
+//! ```text
+//!  a ISNULL                            IsNull
+//!  a LIKE SOME (b)                     Like, as for ANY
+//!  a OPERATOR(s.=) ANY (b)             AnyOp, with the operator as between two values
+//!  interval(0) '1 day'                 Interval, with the field SECOND(0)
+//!  substring(a SIMILAR b ESCAPE c)     Substring FROM b FOR c
+//!  BETWEEN SYMMETRIC a AND b           Between, with the lower bound Prefixed { SYMMETRIC, a }
+//!  f(VARIADIC a)                       the argument Prefixed { VARIADIC, a }
+//!  WHERE CURRENT OF c                  the condition Prefixed { CURRENT, c }
+//!  interval > 7, trim - 1              Identifier
+//!  (VALUES (1)), ((a) UNION (b))       Subquery
+//! ```
+//! The hooks are called where an operand or an operator may stand, so a word in any other place stays a name.
+
+use crate::error::is_significant;
+use crate::lex::place::{Extents, bytes_of};
+use crate::lex::token_cursor::is_word;
+use sqlparser::ast::{BinaryOperator, DateTimeField, Expr, Interval, Spanned, UnaryOperator};
+use sqlparser::dialect::{Dialect, PostgreSqlDialect, Precedence};
+use sqlparser::keywords::Keyword as K;
+use sqlparser::parser::{Parser, ParserError};
+use sqlparser::tokenizer::Token;
+use std::any::TypeId;
+use std::cell::{Cell, RefCell};
+
+type Parsed<T> = Result<T, ParserError>;
+
+const BASE: PostgreSqlDialect = PostgreSqlDialect {};
+
+/// The dialect for every use of sqlparser's parser.
+#[derive(Debug)]
+pub(crate) struct Postgres {
+    /// Set if extents are recorded and no expression is being read: the precedence at which the next one begins.
+    outermost: Cell<Option<u8>>,
+    pub(crate) extents: RefCell<Extents>,
+}
+
+impl Postgres {
+    pub(crate) fn new(outermost: Option<u8>) -> Postgres {
+        Postgres { outermost: Cell::new(outermost), extents: RefCell::default() }
+    }
+
+    /// Reads a whole expression where its first operand is asked for, and notes its bytes.
+    fn recorded(&self, parser: &mut Parser<'_>, precedence: u8) -> Parsed<Expr> {
+        let first = parser.peek_token_ref().span;
+        let parsed = parser.parse_subexpr(precedence);
+        self.outermost.set(Some(precedence));
+        let tree = parsed?;
+        let last = (0..parser.index()).rev().map(|at| parser.token_at(at)).find(|token| is_significant(token));
+        let bytes = last.and_then(|last| bytes_of(first.union(&last.span)));
+        self.extents.borrow_mut().extend(bytes.map(|bytes| (tree.span(), bytes)));
+        Ok(tree)
+    }
+}
+
+macro_rules! as_in_base {
+    ($($flag:ident,)+) => {
+        $(fn $flag(&self) -> bool {
+            BASE.$flag()
+        })+
+    };
+}
+
+impl Dialect for Postgres {
+    as_in_base! {
+        supports_cte_materialization,
+        supports_filter_during_aggregation,
+        supports_group_by_expr,
+        supports_drop_group,
+        supports_alter_user_as_alter_role,
+        supports_create_group,
+        supports_create_role_if_not_exists,
+        allow_extract_custom,
+        allow_extract_single_quotes,
+        supports_create_index_with_clause,
+        supports_sql_option_without_value,
+        supports_explain_with_utility_options,
+        supports_listen_notify,
+        supports_exclude_constraint,
+        supports_factorial_operator,
+        supports_bitwise_shift_operators,
+        supports_tilde_like_match_operator,
+        supports_comparison_in_between_low_bound,
+        supports_comment_on,
+        supports_load_extension,
+        supports_named_fn_args_with_colon_operator,
+        supports_named_fn_args_with_expr_name,
+        supports_named_fn_args_with_assignment_operator,
+        supports_empty_projections,
+        supports_copy_from_stdin_data,
+        supports_array_typedef_with_brackets,
+        supports_geometric_types,
+        supports_order_by_using_operator,
+        supports_set_names,
+        supports_alter_column_type_using,
+        supports_left_associative_joins_without_parens,
+        supports_notnull_operator,
+        supports_interval_options,
+        supports_insert_table_alias,
+        supports_create_table_like_parenthesized,
+        supports_select_wildcard_with_alias,
+        supports_comma_separated_trim,
+        supports_xml_expressions,
+        supports_aliased_function_args,
+        supports_add_column_if_not_exists,
+        supports_attach_partition_of,
+        supports_detach_partition_of,
+        supports_table_inheritance_markers,
+        supports_column_generic_options,
+    }
+
+    fn dialect(&self) -> TypeId {
+        BASE.dialect()
+    }
+
+    fn is_identifier_start(&self, c: char) -> bool {
+        BASE.is_identifier_start(c)
+    }
+
+    fn is_identifier_part(&self, c: char) -> bool {
+        BASE.is_identifier_part(c)
+    }
+
+    fn is_reserved_for_identifier(&self, word: K) -> bool {
+        BASE.is_reserved_for_identifier(word)
+    }
+
+    fn is_table_alias(&self, word: &K, parser: &mut Parser) -> bool {
+        BASE.is_table_alias(word, parser)
+    }
+
+    fn is_interval_qualifier(&self, word: K) -> bool {
+        BASE.is_interval_qualifier(word)
+    }
+
+    fn is_custom_type_typed_string(&self, first: K, qualified: bool) -> bool {
+        BASE.is_custom_type_typed_string(first, qualified)
+    }
+
+    fn supports_string_literal_column_alias(&self, explicit: bool) -> bool {
+        BASE.supports_string_literal_column_alias(explicit)
+    }
+
+    fn supports_string_literal_table_alias(&self, explicit: bool) -> bool {
+        BASE.supports_string_literal_table_alias(explicit)
+    }
+
+    fn prec_value(&self, precedence: Precedence) -> u8 {
+        BASE.prec_value(precedence)
+    }
+
+    fn get_next_precedence(&self, parser: &Parser) -> Option<Parsed<u8>> {
+        quorate_types::meter::step(8);
+        // `OPERATOR(schema.=) ANY` is stored as `= ANY`, so both must have the same precedence.
+        let named = quantified_symbol(parser);
+        let next = token(parser, named.unwrap_or(0));
+        let precedence = match keyword(next) {
+            K::SIMILAR if keyword(token(parser, 1)) != K::TO => self.prec_unknown(),
+            _ if is_word(next, "isnull") => self.prec_value(Precedence::Is),
+            // Above LIKE and comparisons, as in PostgreSQL; below `||`, so that `a ~ '^' || b` needs no parentheses.
+            _ if is_pattern_operator(next) => self.prec_value(Precedence::Like) + 1,
+            _ if named.is_some() => self.prec_value(Precedence::Eq),
+            _ => return BASE.get_next_precedence(parser),
+        };
+        Some(Ok(precedence))
+    }
+
+    fn parse_prefix(&self, parser: &mut Parser) -> Option<Parsed<Expr>> {
+        if let Some(precedence) = self.outermost.take() {
+            return Some(self.recorded(parser, precedence));
+        }
+        let (last, next) = (&parser.get_current_token().token, token(parser, 0));
+        let rule: fn(&mut Parser<'_>) -> Parsed<Expr> = match (next, keyword(next)) {
+            // sqlparser would first try to read the constant as the name of a type, which is slow.
+            (Token::Number(..) | Token::SingleQuotedString(_) | Token::Placeholder(_), _) => constant,
+            // The parentheses belong to ANY or ALL.
+            _ if *last == Token::LParen && begins_unusual_query(parser, 0) => bare_subquery,
+            (Token::LParen, _) if begins_unusual_query(parser, 1) => subquery,
+            (Token::Tilde | Token::AtSign | Token::PGSquareRoot | Token::PGCubeRoot, _) => prefix_operator,
+            (_, K::SYMMETRIC | K::ASYMMETRIC) if keyword(last) == K::BETWEEN => lower_bound,
+            (_, K::CURRENT) if keyword(last) == K::WHERE && keyword(token(parser, 1)) == K::OF => current_of,
+            (_, K::VARIADIC) if is_argument(parser) => variadic,
+            (_, K::SUBSTRING) if *token(parser, 1) == Token::LParen => substring,
+            (_, K::INTERVAL) if has_precision(parser) => rounded_interval,
+            (_, K::INTERVAL) if !begins_interval(token(parser, 1)) => column,
+            (_, K::EXISTS | K::STRUCT | K::TRIM) if *token(parser, 1) != Token::LParen => column,
+            _ => return None,
+        };
+        Some(rule(parser))
+    }
+
+    fn parse_statement(&self, parser: &mut Parser) -> Option<Parsed<sqlparser::ast::Statement>> {
+        (keyword(token(parser, 0)) == K::MERGE).then(|| crate::statement::merge::merge(parser))
+    }
+
+    fn parse_infix(&self, parser: &mut Parser, left: &Expr, precedence: u8) -> Option<Parsed<Expr>> {
+        if is_word(token(parser, 0), "isnull") {
+            parser.advance_token();
+            return Some(Ok(Expr::IsNull(Box::new(left.clone()))));
+        }
+        if let Some(symbol) = quantified_symbol(parser) {
+            return Some(named_quantified(parser, left, symbol));
+        }
+        let at = usize::from(keyword(token(parser, 0)) == K::NOT);
+        let is_like = matches!(keyword(token(parser, at)), K::LIKE | K::ILIKE);
+        (is_like && keyword(token(parser, at + 1)) == K::SOME).then(|| like_some(parser, left, precedence))
+    }
+}
+
+fn token<'p>(parser: &'p Parser<'_>, ahead: usize) -> &'p Token {
+    &parser.peek_nth_token_ref(ahead).token
+}
+
+/// The keyword that a token is.
+pub(crate) fn keyword(token: &Token) -> K {
+    match token {
+        Token::Word(word) => word.keyword,
+        _ => K::NoKeyword,
+    }
+}
+
+fn is_pattern_operator(token: &Token) -> bool {
+    matches!(
+        token,
+        Token::Tilde
+            | Token::TildeAsterisk
+            | Token::ExclamationMarkTilde
+            | Token::ExclamationMarkTildeAsterisk
+            | Token::DoubleTilde
+            | Token::DoubleTildeAsterisk
+            | Token::ExclamationMarkDoubleTilde
+            | Token::ExclamationMarkDoubleTildeAsterisk
+    )
+}
+
+fn constant(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    parser.parse_value().map(Expr::Value)
+}
+
+/// A keyword that is the name of a column, because its own syntax does not follow.
+fn column(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    parser.parse_identifier().map(Expr::Identifier)
+}
+
+fn begins_interval(token: &Token) -> bool {
+    use Token as T;
+    let is_string = matches!(token, T::SingleQuotedString(_) | T::EscapedStringLiteral(_) | T::DollarQuotedString(_));
+    is_string || matches!(token, T::Placeholder(_) | T::LParen | T::Number(..))
+}
+
+/// Whether a query begins `ahead` tokens on that sqlparser would take for an expression: all but SELECT and WITH.
+fn begins_unusual_query(parser: &Parser<'_>, ahead: usize) -> bool {
+    let begins_rows = |at: usize| match keyword(token(parser, at)) {
+        // `values` may be the name of a column.
+        K::VALUES => *token(parser, at + 1) == Token::LParen,
+        word => word == K::TABLE,
+    };
+    if *token(parser, ahead) != Token::LParen {
+        return begins_rows(ahead);
+    }
+    let all = (parser.index()..).map(|at| parser.token_at(at)).take_while(|found| found.token != Token::EOF);
+    let mut rest = all.filter(|found| is_significant(found)).map(|found| &found.token).skip(ahead).peekable();
+    let mut depth = 0;
+    while rest.next_if_eq(&&Token::LParen).is_some() {
+        depth += 1;
+    }
+    if !rest.peek().is_some_and(|first| matches!(keyword(first), K::SELECT | K::WITH | K::VALUES | K::TABLE)) {
+        return false;
+    }
+    while depth > 0 {
+        match rest.next() {
+            Some(Token::LParen) => depth += 1,
+            Some(Token::RParen) => depth -= 1,
+            Some(_) => {}
+            None => return false,
+        }
+    }
+    let goes_on =
+        |word| matches!(word, K::UNION | K::INTERSECT | K::EXCEPT | K::ORDER | K::LIMIT | K::OFFSET | K::FETCH);
+    rest.next().map(keyword).is_some_and(goes_on)
+}
+
+fn subquery(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    parser.advance_token();
+    let query = bare_subquery(parser)?;
+    parser.expect_token(&Token::RParen).map(|_| query)
+}
+
+fn bare_subquery(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    parser.parse_query().map(Expr::Subquery)
+}
+
+/// These bind less than arithmetic: `~1 + 1` is `~(1 + 1)`.
+fn prefix_operator(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    let op = match parser.next_token().token {
+        Token::Tilde => UnaryOperator::BitwiseNot,
+        Token::AtSign => UnaryOperator::PGAbs,
+        Token::PGSquareRoot => UnaryOperator::PGSquareRoot,
+        _ => UnaryOperator::PGCubeRoot,
+    };
+    Ok(Expr::UnaryOp { op, expr: Box::new(parser.parse_subexpr(BASE.prec_value(Precedence::PgOther))?) })
+}
+
+fn lower_bound(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    let is_symmetric = parser.peek_keyword(K::SYMMETRIC);
+    let prefix = parser.parse_identifier()?;
+    let bound = parser.parse_subexpr(BASE.prec_value(Precedence::Between))?;
+    Ok(if is_symmetric { Expr::Prefixed { prefix, value: Box::new(bound) } } else { bound })
+}
+
+/// Earlier releases took `variadic` for a name, and it stays one where no operand follows.
+fn is_argument(parser: &Parser<'_>) -> bool {
+    matches!(parser.get_current_token().token, Token::LParen | Token::Comma)
+        && !matches!(token(parser, 1), Token::Comma | Token::RParen | Token::EOF)
+        && keyword(token(parser, 1)) != K::FROM
+}
+
+fn variadic(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    Ok(Expr::Prefixed { prefix: parser.parse_identifier()?, value: Box::new(parser.parse_expr()?) })
+}
+
+fn current_of(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    let prefix = parser.parse_identifier()?;
+    parser.advance_token();
+    Ok(Expr::Prefixed { prefix, value: Box::new(Expr::Identifier(parser.parse_identifier()?)) })
+}
+
+fn substring(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    let operand =
+        |parser: &mut Parser<'_>, follows: bool| follows.then(|| parser.parse_expr().map(Box::new)).transpose();
+    parser.advance_token();
+    parser.advance_token();
+    let expr = Box::new(parser.parse_expr()?);
+    let special = parser.consume_token(&Token::Comma);
+    let is_similar = !special && parser.parse_keyword(K::SIMILAR);
+    let has_start = special || is_similar || parser.parse_keyword(K::FROM);
+    let mut substring_from = operand(parser, has_start)?;
+    let has_length = match is_similar {
+        true => parser.expect_keyword_is(K::ESCAPE).map(|()| true)?,
+        false => parser.parse_keyword(K::FOR) || parser.consume_token(&Token::Comma),
+    };
+    let substring_for = operand(parser, has_length)?;
+    if !has_start && parser.parse_keyword(K::FROM) {
+        substring_from = operand(parser, true)?;
+    }
+    parser.expect_token(&Token::RParen)?;
+    Ok(Expr::Substring { expr, substring_from, substring_for, special, shorthand: false })
+}
+
+fn has_precision(parser: &Parser<'_>) -> bool {
+    matches!(
+        [1, 2, 3, 4].map(|ahead| token(parser, ahead)),
+        [Token::LParen, Token::Number(..), Token::RParen, Token::SingleQuotedString(_)]
+    )
+}
+
+fn rounded_interval(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    parser.advance_token();
+    let leading_precision = parser.parse_optional_precision()?;
+    Ok(Expr::Interval(Interval {
+        value: Box::new(constant(parser)?),
+        leading_field: Some(DateTimeField::Second),
+        leading_precision,
+        last_field: None,
+        fractional_seconds_precision: None,
+    }))
+}
+
+/// How many tokens ahead the symbol is, if `OPERATOR(schema.symbol)` follows, and then ANY, SOME or ALL.
+fn quantified_symbol(parser: &Parser<'_>) -> Option<usize> {
+    if keyword(token(parser, 0)) != K::OPERATOR || *token(parser, 1) != Token::LParen {
+        return None;
+    }
+    let symbol = if *token(parser, 3) == Token::Period { 4 } else { 2 };
+    let is_quantified = matches!(keyword(token(parser, symbol + 2)), K::ANY | K::SOME | K::ALL);
+    (*token(parser, symbol + 1) == Token::RParen && is_quantified).then_some(symbol)
+}
+
+/// sqlparser takes only bare operators before ANY, SOME and ALL.
+fn named_quantified(parser: &mut Parser<'_>, left: &Expr, symbol: usize) -> Parsed<Expr> {
+    let name = (2..=symbol).step_by(2).map(|at| token(parser, at).to_string()).collect();
+    let word = keyword(token(parser, symbol + 2));
+    (0..symbol + 3).for_each(|_| parser.advance_token());
+    parser.expect_token(&Token::LParen)?;
+    let is_query = matches!(keyword(token(parser, 0)), K::SELECT | K::WITH);
+    let right = Box::new(if is_query { bare_subquery(parser) } else { parser.parse_expr() }?);
+    parser.expect_token(&Token::RParen)?;
+    let (left, compare_op) = (Box::new(left.clone()), BinaryOperator::PGCustomBinaryOperator(name));
+    Ok(match word {
+        K::ALL => Expr::AllOp { left, compare_op, right },
+        _ => Expr::AnyOp { left, compare_op, right, is_some: word == K::SOME },
+    })
+}
+
+fn like_some(parser: &mut Parser<'_>, left: &Expr, precedence: u8) -> Parsed<Expr> {
+    let negated = parser.parse_keyword(K::NOT);
+    let ignores_case = keyword(&parser.next_token().token) == K::ILIKE;
+    parser.advance_token();
+    let (expr, pattern) = (Box::new(left.clone()), Box::new(parser.parse_subexpr(precedence)?));
+    Ok(match ignores_case {
+        true => Expr::ILike { negated, any: true, expr, pattern, escape_char: None },
+        false => Expr::Like { negated, any: true, expr, pattern, escape_char: None },
+    })
+}

@@ -1,0 +1,155 @@
+//! The lists inside CREATE that sqlparser does not read: `LIKE t INCLUDING ...` among the columns of a table, and the
+//! statements after CREATE SCHEMA. Each element is read by itself; sqlparser gets the others.
+
+use crate::error::is_significant;
+use crate::lex::token_cursor::{Cursor, is_word};
+use crate::statement::StatementKind;
+use crate::statement::definition::Definition;
+use quorate_types::error::Result;
+use sqlparser::ast;
+use sqlparser::tokenizer::{Token, TokenWithSpan};
+
+/// `LIKE source INCLUDING ...`
+#[derive(Clone, Debug)]
+pub struct Like {
+    pub source: ast::ObjectName,
+    /// The words of [`Like::PARTS`] that are included.
+    including: Vec<&'static str>,
+}
+
+impl Like {
+    const PARTS: [&str; 9] = [
+        "comments",
+        "compression",
+        "constraints",
+        "defaults",
+        "generated",
+        "identity",
+        "indexes",
+        "statistics",
+        "storage",
+    ];
+
+    /// The columns of a new partition.
+    pub(crate) fn of_parent(source: ast::ObjectName) -> Like {
+        Like { source, including: vec!["defaults", "generated"] }
+    }
+
+    /// Whether a part of the source is copied, such as `defaults`.
+    pub fn includes(&self, part: &str) -> bool {
+        self.including.contains(&part)
+    }
+
+    fn read(cursor: &mut Cursor<'_>) -> Result<Like> {
+        cursor.expect("like")?;
+        let mut like = Like { source: cursor.object_name()?, including: Vec::new() };
+        while !cursor.at_end() {
+            let includes = cursor.eat("including");
+            if !includes {
+                cursor.expect("excluding")?;
+            }
+            let parts: Vec<&str> =
+                Like::PARTS.into_iter().filter(|part| cursor.is_word(0, part) || cursor.is_word(0, "all")).collect();
+            if parts.is_empty() {
+                return Err(cursor.unexpected());
+            }
+            cursor.take();
+            like.including.retain(|part| !parts.contains(part));
+            like.including.extend(parts.into_iter().filter(|_| includes));
+        }
+        Ok(like)
+    }
+}
+
+/// The places of the significant tokens, each with the number of parentheses and brackets around it.
+pub(crate) fn with_depths(tokens: &[TokenWithSpan]) -> impl Iterator<Item = (usize, usize)> {
+    let mut depth = 0usize;
+    (0..tokens.len()).filter(|at| is_significant(&tokens[*at])).map(move |at| {
+        depth = depth.saturating_sub(usize::from(matches!(tokens[at].token, Token::RParen | Token::RBracket)));
+        let own = depth;
+        depth += usize::from(matches!(tokens[at].token, Token::LParen | Token::LBracket));
+        (at, own)
+    })
+}
+
+/// The commas and parentheses around the elements of a CREATE TABLE.
+pub(crate) fn separators(tokens: &[TokenWithSpan]) -> Option<Vec<usize>> {
+    let mut separators = Vec::new();
+    for (at, depth) in with_depths(tokens) {
+        match (&tokens[at].token, depth) {
+            (Token::LParen, 0) | (Token::Comma, 1) => separators.push(at),
+            (Token::RParen, 0) => return Some([separators, vec![at]].concat()),
+            (token, 0) if is_word(token, "as") => return None,
+            _ => {}
+        }
+    }
+    None
+}
+
+/// A CREATE with such a list; `None`, with nothing taken, for all others.
+pub(crate) fn create(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
+    let definition = match cursor.is_word(1, "schema") {
+        true => schema_with_elements(cursor)?,
+        false if (1..4).any(|ahead| cursor.is_word(ahead, "table")) => table_with_like(cursor)?,
+        false => None,
+    };
+    while definition.is_some() && cursor.take().is_some() {}
+    Ok(definition.map(|definition| StatementKind::Definition(Box::new(definition))))
+}
+
+pub(crate) fn statement(cursor: &Cursor<'_>, tokens: &[TokenWithSpan]) -> Result<ast::Statement> {
+    let mut cursor = cursor.over(tokens);
+    let statement = cursor.parse(|parser| parser.parse_statement())?;
+    cursor.expect_end().map(|()| statement)
+}
+
+pub(crate) fn table_with_like(cursor: &Cursor<'_>) -> Result<Option<Definition>> {
+    let tokens = cursor.rest();
+    let Some(separators) = separators(tokens) else { return Ok(None) };
+    let (mut likes, mut others) = (Vec::new(), Vec::new());
+    for pair in separators.windows(2) {
+        let mut element = cursor.over(&tokens[pair[0] + 1..pair[1]]);
+        match element.is_word(0, "like") {
+            true => likes.push(Like::read(&mut element)?),
+            // The first has no comma before it.
+            false => others.push(&tokens[pair[0] + usize::from(others.is_empty())..pair[1]]),
+        }
+    }
+    let ([open, .., close], false) = (separators.as_slice(), likes.is_empty()) else { return Ok(None) };
+    let rest = [&tokens[..=*open], &others.concat(), &tokens[*close..]].concat();
+    let ast::Statement::CreateTable(create) = statement(cursor, &rest)? else { return Ok(None) };
+    Ok(Some(Definition::CreateTable { create: Box::new(create), likes }))
+}
+
+fn schema_with_elements(cursor: &Cursor<'_>) -> Result<Option<Definition>> {
+    let tokens = cursor.rest();
+    let words: Vec<usize> = with_depths(tokens).filter(|(_, depth)| *depth == 0).map(|(at, _)| at).collect();
+    // CREATE is also a right, and GRANT OPTION is a clause.
+    let begins = |pair: &&[usize]| {
+        let (before, token) = (&tokens[pair[0]].token, &tokens[pair[1]].token);
+        let is_inside = matches!(before, Token::Comma | Token::Period)
+            || ["grant", "with", "as"].iter().any(|word| is_word(before, word));
+        !is_inside && (is_word(token, "create") || is_word(token, "grant"))
+    };
+    let starts: Vec<usize> = words.windows(2).filter(begins).map(|pair| pair[1]).chain([tokens.len()]).collect();
+    let mut elements = Vec::new();
+    for pair in starts.windows(2) {
+        let mut element = cursor.over(&tokens[pair[0]..pair[1]]);
+        // PostgreSQL makes them in this order, wherever they stand.
+        let is = |kind: &&str| (0..5).any(|ahead| element.is_word(ahead, kind));
+        let Some(order) = ["grant", "index", "view", "table", "sequence"].iter().position(is) else {
+            return Err(element.unexpected());
+        };
+        let ((), sql) = element.with_text(|element| {
+            while element.take().is_some() {}
+            Ok(())
+        })?;
+        elements.push((std::cmp::Reverse(order), sql.to_owned()));
+    }
+    if elements.is_empty() {
+        return Ok(None);
+    }
+    elements.sort_by_key(|(order, _)| *order);
+    let schema = Box::new(statement(cursor, &tokens[..starts[0]])?);
+    Ok(Some(Definition::CreateSchema { schema, elements: elements.into_iter().map(|(_, sql)| sql).collect() }))
+}

@@ -1,0 +1,81 @@
+//! The text of an expression in a definition, as the user wrote it. sqlparser's spans leave out keywords, parentheses and types,
+//! and its `Display` loses quotes, so the statement is parsed again by a dialect that notes where each expression ends.
+
+use crate::front::{parse_expr, parse_tokens};
+use crate::lex::outline::Outline;
+use crate::lex::place::{Extents, Places, bytes_of};
+use crate::lex::tokens::tokenize_at;
+use quorate_types::error::{Error, Result};
+use sqlparser::ast::{Expr, Spanned};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// The outermost expressions of one statement.
+#[derive(Debug)]
+pub struct ExpressionTexts<'a> {
+    /// By the first byte of their spans.
+    placed: BTreeMap<usize, &'a str>,
+    /// Those without any name or constant, which have no span.
+    others: Vec<&'a str>,
+}
+
+impl<'a> ExpressionTexts<'a> {
+    /// Reads the statement at `bytes` of a text.
+    pub fn of(sql: &'a str, bytes: Range<usize>) -> Result<ExpressionTexts<'a>> {
+        let (extents, text) = (RefCell::<Extents>::default(), sql.get(bytes.clone()).unwrap_or_default());
+        parse_tokens(Places::recording(sql, &extents), &|| tokenize_at(text, bytes.start))?;
+        let mut texts = ExpressionTexts { placed: BTreeMap::new(), others: Vec::new() };
+        for (span, bytes) in extents.take() {
+            let text = sql.get(bytes).unwrap_or_default();
+            match bytes_of(span) {
+                Some(known) => drop(texts.placed.insert(known.start, text)),
+                None => texts.others.push(text),
+            }
+        }
+        Ok(texts)
+    }
+
+    /// The text of an expression of the statement, which may have lost its parentheses and its COLLATE.
+    pub fn text(&self, tree: &Expr) -> Result<&'a str> {
+        let found = match bytes_of(tree.span()) {
+            Some(known) => self.placed.get(&known.start).and_then(|text| peeled(text, tree)),
+            None => {
+                let all = self.others.iter().chain(self.placed.values());
+                all.filter_map(|text| peeled(text, tree)).find(|text| parse_expr(text).is_ok_and(|it| it == *tree))
+            }
+        };
+        found.ok_or_else(|| Error::internal("an expression is not found in its statement"))
+    }
+}
+
+/// The text without the parentheses and collations that `tree` lacks.
+fn peeled<'t>(text: &'t str, tree: &Expr) -> Option<&'t str> {
+    if matches!(tree, Expr::Nested(_) | Expr::Collate { .. }) {
+        return Some(text);
+    }
+    let (outline, parsed) = (Outline::of(text), parse_expr(text).ok()?);
+    let (mut pieces, mut rest) = (0..outline.pieces.len(), &parsed);
+    loop {
+        (pieces, rest) = match rest {
+            Expr::Nested(inner) => (pieces.start + 1..pieces.end - 1, inner),
+            Expr::Collate { expr, .. } => (pieces.start..pieces.rfind(|at| outline.is_keyword(*at, "collate"))?, expr),
+            _ => return text.get(outline.bytes(pieces)),
+        };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn expressions_are_found_as_they_were_written() {
+        let sql = "SELECT 'é'; CREATE TABLE t (a text DEFAULT cast('x''''y' AS text) NOT NULL CHECK (NOT (a) /* c */ IS NULL),
+            b int[] DEFAULT ARRAY[]::int[])";
+        let texts = ExpressionTexts::of(sql, sql.find("CREATE").unwrap()..sql.len()).unwrap();
+        assert_eq!(Vec::from_iter(texts.placed.into_values()), ["cast('x''''y' AS text)", "NOT (a) /* c */ IS NULL"]);
+        assert_eq!(texts.others, ["ARRAY[]::int[]"]);
+        assert_eq!(peeled("((a || (b)) COLLATE \"C\")", &parse_expr("a || b").unwrap()), Some("a || (b)"));
+    }
+}

@@ -1,0 +1,187 @@
+//! Forms of PostgreSQL's grammar that sqlparser does not read, put into forms that it does, where its dialect has no hook.
+//!
+//! ```text
+//!  SELECT (row).*                     SELECT (row)."*"                        see `binder::select`
+//!  SELECT t.*::text                   SELECT (t.*)::text
+//!  UPDATE t SET a[2] = 9              UPDATE t SET a = target[2] = 9          see `binder::subscript`
+//!  INSERT INTO t (a[2])               INSERT INTO t (a."target[2]")           likewise
+//!  ROWS FROM (f(), g())               "rows from"(f(), g())                   see `binder::rows_from`
+//!  FROM f() AS (a int)                FROM f() f (a int)
+//!  FOR NO KEY UPDATE OF t             FOR UPDATE OF weak.t                    see `binder::query`
+//!  FOR KEY SHARE                      FOR SHARE OF weak                       likewise
+//! ```
+//! Tokens that are added take the place of their neighbours, so that errors still point into the text.
+
+use crate::error::is_significant;
+use crate::lex::token_cursor::is_word;
+use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Whitespace};
+
+/// The name in front of the subscripts of an assignment. No text can hold it, because of its first character.
+pub const TARGET: &str = "\u{0}target";
+
+/// What stands before the table of a lock that leaves keys alone, or in its place. No text can hold it either.
+pub const WEAK: &str = "\u{0}weak";
+
+/// The function that stands for ROWS FROM. No text can hold its name either.
+pub const ROWS_FROM: &str = "\u{0}rows from";
+
+/// Most functions of one ROWS FROM, for which the stack is reserved.
+pub const MAX_ROWS_FROM: usize = 100;
+
+/// Changes the tokens of a text.
+pub(crate) fn respell(tokens: &mut Vec<TokenWithSpan>) {
+    for window in places(tokens).windows(3) {
+        if let [Token::RParen, Token::Period, Token::Mul] = [0, 1, 2].map(|at| &tokens[window[at]].token) {
+            tokens[window[2]].token = Token::make_word("*", Some('"'));
+        }
+    }
+    enclose_rows(tokens);
+    weak_locks(tokens);
+    super::targets::respell(tokens);
+    rows_from(tokens);
+    nameless_aliases(tokens);
+}
+
+/// The columns of a function in FROM without a name before them: that of the function stands in.
+fn nameless_aliases(tokens: &mut [TokenWithSpan]) {
+    const VERBS: [&str; 8] = ["select", "values", "with", "table", "insert", "update", "delete", "merge"];
+    let mut callers: Vec<usize> = Vec::new();
+    let places = places(tokens);
+    for at in 1..places.len() {
+        let token = |at: usize| places.get(at).map(|place| &tokens[*place].token);
+        let caller = match token(at) {
+            Some(Token::LParen) => {
+                callers.push(at - 1);
+                continue;
+            }
+            Some(Token::RParen) => callers.pop().and_then(token),
+            _ => continue,
+        };
+        let is_column = |word: &Token| matches!(word, Token::Word(_)) && !VERBS.iter().any(|verb| is_word(word, verb));
+        if token(at + 1).is_some_and(|word| is_word(word, "as"))
+            && token(at + 2) == Some(&Token::LParen)
+            && token(at + 3).is_some_and(is_column)
+            && let Some(name @ Token::Word(_)) = caller.cloned()
+        {
+            tokens[places[at + 1]].token = name;
+        }
+    }
+}
+
+/// A whole row before `::`, IS or a comparison, in parentheses.
+fn enclose_rows(tokens: &mut Vec<TokenWithSpan>) {
+    use Token::{DoubleColon, Eq, Gt, GtEq, Lt, LtEq, Neq};
+    let goes_on = |next: &Token| matches!(next, DoubleColon | Eq | Neq | Lt | LtEq | Gt | GtEq) || is_word(next, "is");
+    let places = places(tokens);
+    let token = |at: usize| places.get(at).map(|place| &tokens[*place].token);
+    let mut enclosed = Vec::new();
+    for star in (0..places.len()).filter(|at| token(*at) == Some(&Token::Mul)) {
+        let mut first = star;
+        while first >= 2 && token(first - 1) == Some(&Token::Period) && matches!(token(first - 2), Some(Token::Word(_)))
+        {
+            first -= 2;
+        }
+        if first < star && token(star + 1).is_some_and(goes_on) {
+            enclosed.push((places[first], places[star]));
+        }
+    }
+    let around = |(first, last): (usize, usize)| {
+        let start = tokens[first].span.start;
+        let opening = TokenWithSpan::new(Token::LParen, Span::new(start, start));
+        [(first, opening), (last + 1, at_end_of(&tokens[last], Token::RParen))]
+    };
+    let added = enclosed.into_iter().flat_map(around).collect();
+    insert_all(tokens, added);
+}
+
+/// Puts each new token before the one at its place; places ascend.
+pub(super) fn insert_all(tokens: &mut Vec<TokenWithSpan>, added: Vec<(usize, TokenWithSpan)>) {
+    if added.is_empty() {
+        return;
+    }
+    let (mut old, mut copied) = (std::mem::take(tokens).into_iter(), 0);
+    for (place, token) in added {
+        tokens.extend(old.by_ref().take(place.saturating_sub(copied)).chain([token]));
+        copied = copied.max(place);
+    }
+    tokens.extend(old);
+}
+
+/// The locks `FOR NO KEY UPDATE` and `FOR KEY SHARE`.
+fn weak_locks(tokens: &mut Vec<TokenWithSpan>) {
+    let words = places(tokens);
+    let is = |at: usize, word: &str| words.get(at).is_some_and(|token| is_word(&tokens[*token].token, word));
+    // Where FOR is, how many words behind it go, and whether OF follows.
+    let mut found = Vec::new();
+    for at in (0..words.len()).filter(|at| is(*at, "for")) {
+        let spare = match () {
+            () if is(at + 1, "no") && is(at + 2, "key") && is(at + 3, "update") => 2,
+            () if is(at + 1, "key") && is(at + 2, "share") => 1,
+            () => continue,
+        };
+        found.push((at, spare, is(at + spare + 2, "of")));
+    }
+    let mut added = Vec::new();
+    for (at, spare, names) in found {
+        let last = words[at + spare + 1 + usize::from(names)];
+        let weak = Token::make_word(WEAK, Some('"'));
+        let new = if names { [weak, Token::Period] } else { [Token::make_keyword("OF"), weak] };
+        added.extend(new.map(|token| (last + 1, at_end_of(&tokens[last], token))));
+        for word in &words[at + 1..=at + spare] {
+            tokens[*word].token = Token::Whitespace(Whitespace::Space);
+        }
+    }
+    insert_all(tokens, added);
+}
+
+/// The significant tokens' places.
+pub(crate) fn places(tokens: &[TokenWithSpan]) -> Vec<usize> {
+    (0..tokens.len()).filter(|at| is_significant(&tokens[*at])).collect()
+}
+
+pub(super) fn at_end_of(token: &TokenWithSpan, new: Token) -> TokenWithSpan {
+    TokenWithSpan { token: new, span: Span::new(token.span.end, token.span.end) }
+}
+
+/// `ROWS FROM` before a list of calls in parentheses. After a column named `rows`, FROM is never followed by one.
+fn rows_from(tokens: &mut [TokenWithSpan]) {
+    if !tokens.iter().any(|token| is_word(&token.token, "rows")) {
+        return;
+    }
+    let places = places(tokens);
+    for at in 1..places.len() {
+        let token = |at: usize| places.get(at).map(|place| &tokens[*place].token);
+        let is =
+            |at: usize, words: &[&str]| token(at).is_some_and(|token| words.iter().any(|word| is_word(token, word)));
+        let begins_item = || is(at - 1, &["from", "join", "lateral", "using"]) || token(at - 1) == Some(&Token::Comma);
+        if !is(at, &["rows"]) || !is(at + 1, &["from"]) || token(at + 2) != Some(&Token::LParen) || !begins_item() {
+            continue;
+        }
+        let open = if token(at + 4) == Some(&Token::Period) { at + 6 } else { at + 4 };
+        let is_call = matches!(token(at + 3), Some(Token::Word(_)))
+            && !is(at + 3, &["select", "values", "lateral", "only"])
+            && token(open) == Some(&Token::LParen);
+        // A join in parentheses may begin with a call, too.
+        if is_call && matches!(behind(&token, open).and_then(token), Some(Token::Comma | Token::RParen)) {
+            tokens[places[at]].token = Token::make_word(ROWS_FROM, Some('"'));
+            tokens[places[at + 1]].token = Token::Whitespace(Whitespace::Space);
+        }
+    }
+}
+
+/// The place behind the parenthesis or bracket that closes the one at `open`.
+pub(crate) fn behind<'t>(token: &impl Fn(usize) -> Option<&'t Token>, open: usize) -> Option<usize> {
+    let (mut at, mut depth) = (open, 0);
+    loop {
+        match token(at)? {
+            Token::LParen | Token::LBracket => depth += 1,
+            Token::RParen | Token::RBracket => depth -= 1,
+            _ => {}
+        }
+        at += 1;
+        // Deeper nesting is refused anyway, and would make the search quadratic.
+        if depth == 0 || depth > 2_000 {
+            return (depth == 0).then_some(at);
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! CREATE and ALTER TABLE before sqlparser reads them: what it does not know is taken out of the tokens, and what it would
+//! swallow is refused.
+//!
+//! ```text
+//!   ON DELETE SET NULL (a)            the list goes into `Statement::delete_sets`
+//!   CREATE TABLE t (a, b) AS          names get a type, which is not looked at
+//!   a int AUTOINCREMENT               a syntax error: sqlparser reads the word, and drops it
+//! ```
+
+use super::spellings::{at_end_of, insert_all};
+use crate::error;
+use crate::lex::depth::Depth;
+use crate::lex::place::Places;
+use crate::lex::token_cursor::{Cursor, is_word};
+use quorate_types::error::{Error, Result};
+use sqlparser::ast;
+use sqlparser::tokenizer::{Location, Token, TokenWithSpan, Whitespace};
+
+/// The columns that ON DELETE SET NULL or SET DEFAULT changes.
+#[derive(Clone, Debug)]
+pub struct DeleteSets {
+    /// Where the name of the referenced table begins: tells the foreign key.
+    pub parent: Location,
+    /// Which columns.
+    pub columns: Vec<ast::Ident>,
+}
+
+/// The tokens for sqlparser, and what was taken out of them; `None`: they stay as they are.
+pub(crate) fn take(
+    places: Places<'_>,
+    tokens: &[TokenWithSpan],
+    depth: Depth,
+) -> Result<Option<(Vec<DeleteSets>, Vec<TokenWithSpan>)>> {
+    let words: Vec<usize> = (0..tokens.len()).filter(|at| error::is_significant(&tokens[*at])).collect();
+    let is = |at: usize, word: &str| words.get(at).is_some_and(|token| is_word(&tokens[*token].token, word));
+    if !(is(0, "create") || is(0, "alter")) {
+        return Ok(None);
+    }
+    refuse_swallowed(&places, tokens, &words)?;
+    if let Some(typed) = with_types(tokens, &words) {
+        return Ok(Some((Vec::new(), typed)));
+    }
+    let (mut lists, mut rest, mut parent) = (Vec::new(), None, None);
+    for at in 0..words.len() {
+        if is(at, "references") {
+            parent = words.get(at + 1).map(|token| tokens[*token].span.start);
+        }
+        let begins = is(at, "on")
+            && is(at + 2, "set")
+            && (is(at + 3, "null") || is(at + 3, "default"))
+            && words.get(at + 4).is_some_and(|token| tokens[*token].token == Token::LParen);
+        let Some(parent) = parent.filter(|_| begins && (is(at + 1, "delete") || is(at + 1, "update"))) else {
+            continue;
+        };
+        if is(at + 1, "update") {
+            let hint = "Leave the columns out.";
+            let action = if is(at + 3, "null") { "SET NULL" } else { "SET DEFAULT" };
+            let message = format!("a column list with {action} is only supported for ON DELETE actions");
+            return Err(Error::unsupported(message, hint));
+        }
+        let mut cursor = Cursor::new(places, &tokens[words[at + 4]..], depth);
+        let before = cursor.left();
+        let columns = cursor.idents()?;
+        let taken = words[at + 4]..words[at + 4] + (before - cursor.left());
+        for token in &mut rest.get_or_insert_with(|| tokens.to_vec())[taken] {
+            token.token = Token::Whitespace(Whitespace::Space);
+        }
+        lists.push(DeleteSets { parent, columns });
+    }
+    Ok(rest.map(|rest| (lists, rest)))
+}
+
+/// Words that sqlparser takes for options of columns in other dialects only after it has read them.
+const SWALLOWED: [&str; 7] = ["autoincrement", "auto_increment", "asc", "desc", "as", "srid", "identity"];
+
+fn refuse_swallowed(places: &Places<'_>, tokens: &[TokenWithSpan], words: &[usize]) -> Result<()> {
+    let token = |at: usize| words.get(at).map(|place| &tokens[*place].token);
+    let is = |at: usize, word: &str| token(at).is_some_and(|token| is_word(token, word));
+    let is_create = is(0, "create") && (1..4).any(|at| is(at, "table"));
+    let is_alter = is(0, "alter") && is(1, "table");
+    if !is_create && !is_alter {
+        return Ok(());
+    }
+    // Options of columns stand between the parentheses of CREATE TABLE, and outside of any in ALTER TABLE.
+    let (mut depth, level) = (0, i32::from(is_create));
+    for at in 1..words.len() {
+        match token(at) {
+            Some(Token::LParen) => depth += 1,
+            Some(Token::RParen) => depth -= 1,
+            _ => {}
+        }
+        let ends = matches!(token(at + 1), None | Some(Token::Comma | Token::RParen));
+        if depth != level || !ends || !SWALLOWED.iter().any(|word| is(at, word)) {
+            continue;
+        }
+        let names =
+            ["as", "drop", "column", "rename", "to", "exists", "alter", "add", "constraint", "including", "excluding"];
+        let is_name = !matches!(token(at - 1), Some(Token::Word(_))) || names.iter().any(|word| is(at - 1, word));
+        if !is_name {
+            return Err(error::at_token(places, &tokens[words[at]], false));
+        }
+    }
+    Ok(())
+}
+
+/// `CREATE TABLE t (a, b) AS ...` with a type behind each name.
+fn with_types(tokens: &[TokenWithSpan], words: &[usize]) -> Option<Vec<TokenWithSpan>> {
+    let token = |at: usize| words.get(at).map(|place| &tokens[*place].token);
+    if !(1..4).any(|at| token(at).is_some_and(|token| is_word(token, "table"))) {
+        return None;
+    }
+    let open = (2..words.len()).find(|at| token(*at) == Some(&Token::LParen))?;
+    let close = (open..words.len()).find(|at| token(*at) == Some(&Token::RParen))?;
+    let is_list = (open + 1..close).all(|at| match (at - open) % 2 {
+        1 => matches!(token(at), Some(Token::Word(_))),
+        _ => token(at) == Some(&Token::Comma),
+    });
+    if !is_list || !token(close + 1).is_some_and(|token| is_word(token, "as")) {
+        return None;
+    }
+    let (mut typed, text) = (tokens.to_vec(), Token::make_keyword("TEXT"));
+    let behind = |at: usize| (words[at] + 1, at_end_of(&tokens[words[at]], text.clone()));
+    insert_all(&mut typed, (open + 1..close).step_by(2).map(behind).collect());
+    Some(typed)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{StatementKind, parse};
+
+    #[test]
+    fn words_are_not_swallowed() {
+        for sql in [
+            "create table t (a int autoincrement)",
+            "create table t (a int identity, b int)",
+            "alter table t add a int auto_increment",
+        ] {
+            assert!(parse(sql).is_err(), "{sql}");
+        }
+        for sql in [
+            "create table t (a int generated always as identity, primary key (a desc))",
+            "alter table t alter a drop identity",
+            "alter table t drop identity, drop column srid",
+        ] {
+            parse(sql).unwrap();
+        }
+    }
+
+    #[test]
+    fn lists_of_columns_are_taken_out() {
+        let sql =
+            "create table t (a int, b int, foreign key (a, b) references s.p on delete set null (b) on update cascade)";
+        let statement = parse(sql).unwrap().remove(0);
+        assert!(matches!(statement.kind, StatementKind::Sql(_)));
+        assert_eq!(statement.delete_sets[0].columns[0].value, "b");
+        assert!(parse("alter table t add foreign key (a) references p on update set null (a)").is_err());
+        assert!(parse("create table t (a, \"B\") as select 1, 2").is_ok());
+        assert!(parse("create table t (a, b)").is_err());
+    }
+}

@@ -1,0 +1,123 @@
+//! Subscripts in the targets of SET and in the column list of INSERT, where sqlparser reads only names. See [`TARGET`].
+
+use super::spellings::{TARGET, at_end_of, behind, insert_all, places};
+use crate::lex::place::{Places, bytes_of};
+use crate::lex::token_cursor::is_word;
+use quorate_types::error::Result;
+use sqlparser::ast::{Expr, Ident};
+use sqlparser::tokenizer::{Token, TokenWithSpan, Whitespace};
+use std::ops::Range;
+
+/// Most tokens that are put into a name: the stack that is reserved for a statement does not count them.
+const MOST_HIDDEN: usize = 48;
+
+pub(crate) fn respell(tokens: &mut Vec<TokenWithSpan>) {
+    if !tokens.iter().any(|token| token.token == Token::LBracket) {
+        return;
+    }
+    let places = places(tokens);
+    let token = |at: usize| places.get(at).map(|place| &tokens[*place].token);
+    let (assigned, listed) = find(&token, places.len());
+    for steps in listed.into_iter().filter(|steps| (1..=MOST_HIDDEN).contains(&steps.len())) {
+        let own = &places[steps];
+        // Each token stays at its distance from the first, so that `parse_steps` gives it its own span again.
+        let (span, mut text) = (tokens[own[0]].span.union(&tokens[own[own.len() - 1]].span), String::new());
+        for token in own.iter().map(|place| &tokens[*place]) {
+            let offset = token.span.start.column.saturating_sub(span.start.column) as usize;
+            text.extend(std::iter::repeat_n(' ', offset.saturating_sub(text.len())));
+            text.push_str(&spelled(&token.token));
+        }
+        own.iter().for_each(|place| tokens[*place].token = Token::Whitespace(Whitespace::Space));
+        tokens[own[0]].token = Token::Period;
+        tokens[own[1]] = TokenWithSpan::new(Token::make_word(&format!("{TARGET}{text}"), Some('"')), span);
+    }
+    let before = |at: usize| {
+        [Token::Eq, Token::make_word(TARGET, Some('"'))].map(|new| (places[at], at_end_of(&tokens[places[at]], new)))
+    };
+    let added = assigned.into_iter().flat_map(before).collect();
+    insert_all(tokens, added);
+}
+
+/// The subscripts and fields in a part of a target's name, as those of an expression; `None` if the part is a plain name.
+pub fn parse_steps(part: &Ident) -> Result<Option<Expr>> {
+    let Some(steps) = part.value.strip_prefix(TARGET) else { return Ok(None) };
+    let base = bytes_of(part.span).map_or(0, |bytes| bytes.start.saturating_sub(1));
+    crate::front::parse_part(Places::new(""), (&format!("a{steps}"), base), |parser| parser.parse_expr()).map(Some)
+}
+
+/// The first bracket of each target before `=`, and the steps from the first bracket on of each target in a list.
+fn find<'t>(token: &impl Fn(usize) -> Option<&'t Token>, count: usize) -> (Vec<usize>, Vec<Range<usize>>) {
+    let is = |at: usize, word: &str| token(at).is_some_and(|token| is_word(token, word));
+    let (mut assigned, mut listed) = (Vec::new(), Vec::new());
+    // `set` may be the name of a column, too.
+    let (mut depth, mut set_depth, mut in_update) = (0_i32, None, false);
+    for at in 0..count {
+        match token(at) {
+            Some(Token::LParen | Token::LBracket) => depth += 1,
+            Some(Token::RParen | Token::RBracket) => depth -= 1,
+            _ => {}
+        }
+        let ends_list = token(at) == Some(&Token::SemiColon) || is(at, "where") || is(at, "returning");
+        if set_depth.is_some_and(|own| depth < own || depth == own && ends_list) {
+            set_depth = None;
+        }
+        let begins_list = is(at, "set") && std::mem::take(&mut in_update);
+        in_update |= is(at, "update");
+        if begins_list {
+            set_depth = Some(depth);
+        }
+        if begins_list || set_depth == Some(depth) && token(at) == Some(&Token::Comma) {
+            assigned.extend(
+                steps(token, at + 1)
+                    .filter(|it| !it.is_empty() && token(it.end) == Some(&Token::Eq))
+                    .map(|it| it.start),
+            );
+            listed.extend(list(token, at + 1).into_iter().flatten());
+        } else if is(at, "insert") {
+            // INSERT INTO name AS alias, or INSERT alone in MERGE.
+            let behind_name = if is(at + 1, "into") { steps(token, at + 2).map(|it| it.end) } else { Some(at + 1) };
+            let open = behind_name.map(|at| if is(at, "as") { at + 2 } else { at });
+            listed.extend(open.and_then(|open| list(token, open)).into_iter().flatten());
+        }
+    }
+    (assigned, listed)
+}
+
+/// The steps of all targets in parentheses; `None` if anything else stands there.
+fn list<'t>(token: &impl Fn(usize) -> Option<&'t Token>, open: usize) -> Option<Vec<Range<usize>>> {
+    let (mut found, mut at) = (Vec::new(), open);
+    while token(at) == Some(if at == open { &Token::LParen } else { &Token::Comma }) {
+        let own = steps(token, at + 1)?;
+        at = own.end;
+        found.push(own);
+    }
+    (token(at) == Some(&Token::RParen)).then_some(found)
+}
+
+/// Of the target that begins at `at`, the subscripts and fields from its first bracket to its end.
+fn steps<'t>(token: &impl Fn(usize) -> Option<&'t Token>, mut at: usize) -> Option<Range<usize>> {
+    let is_name = |at: usize| matches!(token(at), Some(Token::Word(_)));
+    if !is_name(at) {
+        return None;
+    }
+    let mut first = None;
+    at += 1;
+    loop {
+        at = match token(at) {
+            Some(Token::Period) if is_name(at + 1) => at + 2,
+            Some(Token::LBracket) => {
+                first.get_or_insert(at);
+                behind(token, at)?
+            }
+            _ => return Some(first.unwrap_or(at)..at),
+        };
+    }
+}
+
+fn spelled(token: &Token) -> String {
+    match token {
+        Token::SingleQuotedString(text) => format!("'{}'", text.replace('\'', "''")),
+        Token::Word(word) if word.quote_style.is_some() => format!("\"{}\"", word.value.replace('"', "\"\"")),
+        other => other.to_string(),
+    }
+}

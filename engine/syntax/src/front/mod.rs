@@ -1,0 +1,545 @@
+//! The front parser: cuts the text into statements, reads those of the session itself, hands the others to sqlparser.
+
+use crate::adapter::rows::Bulk;
+use crate::adapter::{spellings, table};
+use crate::error;
+use crate::grammar::{self, Valid};
+use crate::lex::depth::Depth;
+use crate::lex::place::Places;
+use crate::lex::token_cursor::{Cursor, is_word};
+use crate::lex::tokens::{tokenize, tokenize_at};
+use crate::statement::copy::copy;
+use crate::statement::transaction::transaction;
+use crate::statement::{
+    Discard, ExplainOptions, Statement, StatementKind, access, as_of, cursor as cursor_statement, definition, routine,
+    settings,
+};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::meter;
+use quorate_types::stack::Room;
+use sqlparser::ast;
+use sqlparser::ast::helpers::stmt_create_table::CreateTableBuilder;
+use sqlparser::parser::{Parser, ParserError};
+use sqlparser::tokenizer::{Token, TokenWithSpan};
+
+/// Longest text of one request.
+const MAX_BYTES: usize = 64 << 20;
+
+/// The statements of a text; empty ones are left out. Positions of errors are byte offsets of the text.
+pub fn parse(sql: &str) -> Result<Vec<Statement>> {
+    if sql.len() > MAX_BYTES {
+        return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "statement text exceeds 64 MiB"));
+    }
+    meter::run(|| {
+        crate::lex::weight::charge(sql);
+        let bulk = Bulk::read(sql).and_then(|bulk| parse_all(bulk.head).ok().and_then(|head| bulk.complete(head)));
+        let mut statements = bulk.map_or_else(|| parse_all(sql), Ok)?;
+        let footprint = meter::retain()?;
+        statements.iter_mut().for_each(|statement| statement.footprint = footprint.clone());
+        Ok(statements)
+    })
+}
+
+/// The same, with all of the text given to sqlparser.
+pub(crate) fn parse_all(sql: &str) -> Result<Vec<Statement>> {
+    parse_tokens(Places::new(sql), &|| tokenize(sql))
+}
+
+/// The statements in the tokens that `as_written` gives.
+pub(crate) fn parse_tokens(
+    places: Places<'_>,
+    as_written: &dyn Fn() -> Result<Vec<TokenWithSpan>>,
+) -> Result<Vec<Statement>> {
+    let mut tokens = as_written()?;
+    respell(&mut tokens);
+    let (mut statements, mut written) = (Vec::new(), None);
+
+    for (number, part) in
+        routine::split(&tokens).into_iter().enumerate().filter(|(_, part)| part.iter().any(error::is_significant))
+    {
+        statements.push(match statement(places, part) {
+            Err(error) if error::is_unreadable(&error) => {
+                let written = match &mut written {
+                    Some(written) => written,
+                    None => written
+                        .insert(routine::split(&as_written()?).into_iter().map(<[_]>::to_vec).collect::<Vec<_>>()),
+                };
+                read_again(places, &written[number], error)?
+            }
+            read => read?,
+        });
+    }
+    Ok(statements)
+}
+
+/// Asks PostgreSQL's grammar about a statement, as it was written, that met a syntax error.
+fn read_again(places: Places<'_>, tokens: &[TokenWithSpan], error: Error) -> Result<Statement> {
+    match grammar::recognize(tokens).ok_or(error)? {
+        Valid::Absent(kind) => {
+            let hint = "The manual's page on SQL lists the statements that Quorate has.";
+            let error = Error::unsupported(format!("{kind} is not supported"), hint);
+            Err(error.or_span_of(&Cursor::new(places, tokens, Depth::default())))
+        }
+        Valid::Tokens(mut tokens) => {
+            respell(&mut tokens);
+            statement(places, &tokens)
+                .map_err(|error| if error::is_unreadable(&error) { error::lacking(&error) } else { error })
+        }
+    }
+}
+
+/// An expression by itself, read as it is in a statement.
+pub fn parse_expr(text: &str) -> Result<ast::Expr> {
+    let read = |mut tokens: Vec<TokenWithSpan>| {
+        respell(&mut tokens);
+        read_tokens(Places::new(text), &tokens, |cursor| cursor.parse(|parser| parser.parse_expr()))
+    };
+    read(tokenize(text)?).or_else(|error| {
+        let select = TokenWithSpan::wrap(Token::make_keyword("SELECT"));
+        match grammar::recognize(&[vec![select], tokenize(text)?].concat()) {
+            Some(Valid::Tokens(tokens)) if error::is_unreadable(&error) => read(tokens.into_iter().skip(1).collect()),
+            _ => Err(error),
+        }
+    })
+}
+
+/// A part of a statement, which begins at the byte `base`, by one rule of sqlparser's grammar.
+pub(crate) fn parse_part<T>(
+    places: Places<'_>,
+    (part, base): (&str, usize),
+    rule: impl Fn(&mut Parser<'_>) -> Result<T, ParserError>,
+) -> Result<T> {
+    let mut tokens = tokenize_at(part, base)?;
+    respell(&mut tokens);
+    read_tokens(places, &tokens, |cursor| cursor.parse(rule))
+}
+
+/// A whole text by one of our own rules.
+pub(crate) fn read_part<T>(text: &str, rule: impl FnOnce(&mut Cursor<'_>) -> Result<T>) -> Result<T> {
+    read_tokens(Places::new(text), &tokenize(text)?, rule)
+}
+
+fn read_tokens<T>(
+    places: Places<'_>,
+    tokens: &[TokenWithSpan],
+    rule: impl FnOnce(&mut Cursor<'_>) -> Result<T>,
+) -> Result<T> {
+    let depth = Depth::of(tokens)?;
+    depth.room().provide(|| {
+        let mut cursor = Cursor::new(places, tokens, depth);
+        let part = rule(&mut cursor)?;
+        cursor.expect_end().map(|()| part)
+    })
+}
+
+/// The stack that the tree of such an expression may take; what cannot be read takes none.
+pub fn room_of(text: &str) -> Room {
+    let tokens = tokenize(text).unwrap_or_default();
+    Depth::of(&tokens).map_or(Room::default(), Depth::room)
+}
+
+/// The error of a statement with a parameter that comes without values: it blames the first one in `[start, end)`.
+pub fn no_parameter(sql: &str, (start, end): (usize, usize)) -> Error {
+    let error = |name: &str| Error::new(SqlState::UNDEFINED_PARAMETER, format!("there is no parameter {name}"));
+    let places = Places::new(sql.get(start..end).unwrap_or_default());
+    let tokens = tokenize(places.text(0, end - start)).unwrap_or_default();
+    let first = tokens.iter().find_map(|token| match &token.token {
+        Token::Placeholder(name) => Some((name, places.span(token.span)?)),
+        _ => None,
+    });
+    match first {
+        Some((name, (from, until))) => error(name).with_span(start + from, start + until),
+        None => error("$1"),
+    }
+}
+
+/// Spellings that sqlparser does not read, put into words that mean the same here.
+fn respell(tokens: &mut Vec<TokenWithSpan>) {
+    spellings::respell(tokens);
+    let words: Vec<usize> = (0..tokens.len()).filter(|at| error::is_significant(&tokens[*at])).collect();
+    let is = |tokens: &[TokenWithSpan], at: usize, word: &str| {
+        words.get(at).is_some_and(|token| is_word(&tokens[*token].token, word))
+    };
+    let blank = Token::Whitespace(sqlparser::tokenizer::Whitespace::Space);
+    for at in 0..words.len() {
+        if is(tokens, at, "drop") && is(tokens, at + 1, "index") && is(tokens, at + 2, "concurrently") {
+            // An index is dropped without locking rows out in any case.
+            tokens[words[at + 2]].token = blank.clone();
+        }
+    }
+}
+
+fn statement(places: Places<'_>, tokens: &[TokenWithSpan]) -> Result<Statement> {
+    meter::spend(tokens.len())?;
+    let depth = Depth::of(tokens)?;
+    depth.room().provide(|| statement_of(places, tokens, depth))
+}
+
+fn statement_of(places: Places<'_>, tokens: &[TokenWithSpan], depth: Depth) -> Result<Statement> {
+    let significant = || tokens.iter().filter(|token| error::is_significant(token));
+    let first = significant().next().and_then(|token| places.span(token.span));
+    let last = significant().rev().find_map(|token| places.span(token.span));
+    let (start, end) = (first.map_or(0, |(start, _)| start), last.map_or(0, |(_, end)| end));
+    let taken = as_of::take(places, tokens)?;
+    let (as_of, tokens) = taken.as_ref().map_or((None, tokens), |(as_of, rest)| (Some(*as_of), rest.as_slice()));
+    let taken = table::take(places, tokens, depth)?;
+    let (delete_sets, tokens) = taken.as_ref().map_or((&[][..], tokens), |(sets, rest)| (sets, rest.as_slice()));
+    let packed = crate::statement::constraint::pack_conflict_keys(places, tokens);
+    let mut cursor = Cursor::new(places, packed.as_deref().unwrap_or(tokens), depth);
+    let kind = read(&mut cursor)?;
+    cursor.expect_end()?;
+    Ok(Statement {
+        kind,
+        start,
+        end,
+        as_of,
+        delete_sets: delete_sets.to_vec(),
+        room: depth.room(),
+        footprint: Default::default(),
+    })
+}
+
+/// The rest of the cursor as a statement of its own (EXPLAIN, PREPARE).
+pub(crate) fn inner(cursor: &mut Cursor<'_>) -> Result<Box<Statement>> {
+    let span = |token: &TokenWithSpan| cursor.places.span(token.span).unwrap_or((0, 0));
+    let Some(first) = cursor.peek() else { return Err(cursor.unexpected()) };
+    let last = cursor.rest().iter().rfind(|token| error::is_significant(token)).unwrap_or(first);
+    let (start, end) = (span(first).0, span(last).1);
+    let kind = read(cursor)?;
+    let room = cursor.room();
+    Ok(Box::new(Statement {
+        kind,
+        start,
+        end,
+        as_of: None,
+        delete_sets: Vec::new(),
+        room,
+        footprint: Default::default(),
+    }))
+}
+
+fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let word = match cursor.peek().map(|token| &token.token) {
+        Some(Token::Word(word)) if word.quote_style.is_none() => word.value.to_lowercase(),
+        Some(Token::LParen) => return sql(cursor),
+        Some(_) => return sql(cursor),
+        None => return Err(cursor.unexpected()),
+    };
+    match word.as_str() {
+        _ if crate::statement::maintenance::begins(cursor) => crate::statement::maintenance::statement(cursor),
+        "begin" | "start" | "commit" | "end" | "rollback" | "abort" | "savepoint" | "release" => {
+            cursor.take();
+            transaction(cursor, &word)
+        }
+        "set" => after(cursor, settings::set),
+        "reset" => after(cursor, settings::reset),
+        "show" => after(cursor, settings::show),
+        "copy" => after(cursor, copy),
+        "explain" => after(cursor, explain),
+        "prepare" => after(cursor, prepare),
+        "execute" => after(cursor, execute),
+        "deallocate" => after(cursor, deallocate),
+        "discard" => after(cursor, discard),
+        "lock" => after(cursor, lock_table),
+        "vacuum" => after(cursor, |cursor| crate::statement::vacuum::vacuum(cursor, false)),
+        "analyze" | "analyse" => after(cursor, |cursor| crate::statement::vacuum::vacuum(cursor, true)),
+        "table" => {
+            // A query, though sqlparser knows it only inside of others.
+            let query = cursor.parse(|parser| parser.parse_query())?;
+            Ok(StatementKind::Sql(Box::new(ast::Statement::Query(query))))
+        }
+        "declare" => after(cursor, cursor_statement::declare),
+        "fetch" => after(cursor, |cursor| cursor_statement::fetch(cursor, false)),
+        "move" => after(cursor, |cursor| cursor_statement::fetch(cursor, true)),
+        "close" => after(cursor, cursor_statement::close),
+        "listen" => after(cursor, crate::statement::notify::listen),
+        "unlisten" => after(cursor, crate::statement::notify::unlisten),
+        "notify" => after(cursor, crate::statement::notify::notify),
+        "create" | "alter" | "drop" if crate::statement::user_type::is_about_types(cursor) => {
+            crate::statement::user_type::statement(cursor)
+        }
+        "create" | "alter" | "drop" if cursor.is_word(1, "policy") => crate::statement::policy::statement(cursor),
+        "create" if crate::statement::partition::is_create(cursor) => crate::statement::partition::create(cursor),
+        "create" | "alter" | "drop" if cursor.is_word(1, "extension") => crate::statement::extension::statement(cursor),
+        "reindex" => after(cursor, crate::statement::extension::reindex),
+        "alter" if is_split(cursor) => split(cursor),
+        "create" | "alter" | "drop" if routine::is_about_routines(cursor) => routine::statement(cursor),
+        "call" | "do" => routine::statement(cursor),
+        "create" if access::is_about_roles(cursor) => access::create_role(cursor),
+        "alter" if access::is_about_roles(cursor) => access::alter_role(cursor),
+        "alter" if cursor.is_word(1, "default") => access::defaults(cursor),
+        "drop" if access::is_about_roles(cursor) => access::drop_roles(cursor),
+        "drop" if cursor.is_word(1, "owned") => access::drop_owned(cursor),
+        "grant" | "revoke" => access::grant(cursor),
+        "reassign" => access::reassign(cursor),
+        "alter" => match definition::alter(cursor)? {
+            Some(definition) => Ok(definition),
+            None => sql(cursor),
+        },
+        "create" if crate::statement::view::is_create(cursor) => crate::statement::view::create(cursor),
+        "refresh" => after(cursor, crate::statement::view::refresh),
+        "comment" => after(cursor, definition::comment),
+        "undo" => after(cursor, crate::statement::history::undo),
+        "undrop" => after(cursor, crate::statement::history::undrop),
+        "drop" if cursor.is_word(1, "database") => definition::drop_database(cursor),
+        "create" if cursor.is_word(1, "unlogged") && cursor.is_word(2, "sequence") => {
+            cursor.expect("create unlogged sequence")?;
+            Ok(StatementKind::Sql(Box::new(cursor.parse(|parser| parser.parse_create_sequence(false))?)))
+        }
+        "create" if cursor.is_word(1, "database") => definition::create_database(cursor),
+        "create" => crate::adapter::elements::create(cursor)?.map_or_else(|| sql(cursor), Ok),
+        _ => match unsupported(&word) {
+            Some(error) => Err(error.or_span_of(cursor)),
+            None => sql(cursor),
+        },
+    }
+}
+
+fn after(
+    cursor: &mut Cursor<'_>,
+    rule: impl FnOnce(&mut Cursor<'_>) -> Result<StatementKind>,
+) -> Result<StatementKind> {
+    cursor.take();
+    rule(cursor)
+}
+
+trait OrSpanOf {
+    fn or_span_of(self, cursor: &Cursor<'_>) -> Self;
+}
+
+impl OrSpanOf for Error {
+    fn or_span_of(self, cursor: &Cursor<'_>) -> Error {
+        match cursor.peek().and_then(|token| cursor.places.span(token.span)) {
+            Some((start, end)) => self.or_span(start, end),
+            None => self,
+        }
+    }
+}
+
+/// Statements of PostgreSQL's that this release does not have.
+fn unsupported(word: &str) -> Option<Error> {
+    let hint = match word {
+        "security" => "There are no security labels.",
+        "cluster" | "checkpoint" | "load" | "import" => "Storage takes care of itself.",
+
+        _ => return None,
+    };
+    let name = word.to_uppercase();
+    Some(Error::unsupported(format!("{name} is not supported"), hint))
+}
+
+/// Queries, DML and DDL: the rest belongs to sqlparser.
+fn sql(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let statement = cursor.parse_rest(|parser| parser.parse_statement())?;
+    let statement = match statement {
+        ast::Statement::Query(query) => select_into(query),
+        other => other,
+    };
+    Ok(StatementKind::Sql(Box::new(statement)))
+}
+
+/// `SELECT ... INTO t` is CREATE TABLE t AS SELECT. INTO stands in the first SELECT of the query, or is refused later.
+fn select_into(mut query: Box<ast::Query>) -> ast::Statement {
+    let mut body = &mut *query.body;
+    while let ast::SetExpr::SetOperation { left, .. } = body {
+        body = left;
+    }
+    let ast::SetExpr::Select(select) = body else { return ast::Statement::Query(query) };
+    let name = match select.into.as_ref().map(|into| into.targets.as_slice()) {
+        Some([ast::Expr::Identifier(name)]) => vec![name.clone()],
+        Some([ast::Expr::CompoundIdentifier(names)]) => names.clone(),
+        _ => return ast::Statement::Query(query),
+    };
+    let Some(into) = select.into.take() else { return ast::Statement::Query(query) };
+    let table = CreateTableBuilder::new(ast::ObjectName::from(name)).temporary(into.temporary);
+    ast::Statement::CreateTable(table.unlogged(into.unlogged).query(Some(query)).build())
+}
+
+/// After EXPLAIN.
+fn explain(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let mut options = ExplainOptions::default();
+    // A parenthesis begins options, unless it begins a query.
+    let has_options = cursor.peek().is_some_and(|token| token.token == Token::LParen)
+        && !["select", "with", "values", "table"].iter().any(|word| cursor.is_word(1, word))
+        && cursor.peek_nth(1).is_some_and(|token| token.token != Token::LParen);
+    if has_options {
+        cursor.take();
+        loop {
+            explain_option(cursor, &mut options)?;
+            if !cursor.eat_token(&Token::Comma) {
+                break;
+            }
+        }
+        cursor.expect_token(&Token::RParen)?;
+    } else {
+        options.analyze = cursor.eat("analyze") || cursor.eat("analyse");
+        options.verbose = cursor.eat("verbose");
+    }
+    if options.json && options.txn {
+        return Err(Error::unsupported(
+            "EXPLAIN option TXN is not supported with FORMAT JSON",
+            "Leave one of them out.",
+        ));
+    }
+    let statement = inner(cursor)?;
+    match &statement.kind {
+        StatementKind::Sql(_) => Ok(StatementKind::Explain { options, statement }),
+        StatementKind::Execute { name, args } => {
+            Ok(StatementKind::ExplainExecute { options, name: name.clone(), args: args.clone() })
+        }
+        _ => Err(Error::unsupported(
+            "EXPLAIN of this statement is not supported",
+            "EXPLAIN takes SELECT, INSERT, UPDATE, DELETE, VALUES and EXECUTE.",
+        )),
+    }
+}
+
+fn explain_option(cursor: &mut Cursor<'_>, options: &mut ExplainOptions) -> Result<()> {
+    let name = cursor.name()?;
+    if name == "format" {
+        return match cursor.name()?.as_str() {
+            "text" => Ok(()),
+            "json" => {
+                options.json = true;
+                Ok(())
+            }
+            "xml" | "yaml" => {
+                Err(Error::unsupported("EXPLAIN knows the formats TEXT and JSON only", "Use FORMAT JSON."))
+            }
+            other => {
+                let message = format!("unrecognized value for EXPLAIN option \"format\": \"{other}\"");
+                Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
+            }
+        };
+    }
+    let on = match cursor.peek().map(|token| &token.token) {
+        Some(Token::Comma | Token::RParen) | None => true,
+        Some(token) => {
+            let off = is_word(token, "off") || is_word(token, "false") || token == &Token::Number("0".into(), false);
+            cursor.take();
+            !off
+        }
+    };
+    match name.as_str() {
+        "analyze" => options.analyze = on,
+        "verbose" => options.verbose = on,
+        "costs" => options.no_costs = !on,
+        "txn" => options.txn = on,
+        "summary" => options.no_summary = !on,
+        "timing" => options.no_timing = !on,
+        "buffers" | "settings" | "wal" if !on => {}
+        "buffers" | "settings" | "wal" => {
+            return Err(Error::unsupported(
+                format!("EXPLAIN option {} is not supported", name.to_uppercase()),
+                "Supported are ANALYZE, VERBOSE, COSTS, TIMING, SUMMARY and TXN.",
+            ));
+        }
+        _ => {
+            return Err(Error::new(SqlState::SYNTAX_ERROR, format!("unrecognized EXPLAIN option \"{name}\"")));
+        }
+    }
+    Ok(())
+}
+
+/// After PREPARE.
+fn prepare(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    if cursor.is_word(0, "transaction") && !cursor.is_word(1, "as") {
+        cursor.take();
+        return Ok(StatementKind::PrepareTransaction(cursor.string()?));
+    }
+    let name = cursor.name()?;
+    let mut types = Vec::new();
+    if cursor.eat_token(&Token::LParen) {
+        types = cursor.parse(|parser| parser.parse_comma_separated(|parser| parser.parse_data_type()))?;
+        cursor.expect_token(&Token::RParen)?;
+    }
+    cursor.expect("as")?;
+    Ok(StatementKind::Prepare { name, types, statement: inner(cursor)? })
+}
+
+/// After EXECUTE.
+fn execute(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let name = cursor.name()?;
+    let has_args = cursor.peek().is_some_and(|token| token.token == Token::LParen);
+    let args = if has_args { cursor.exprs()? } else { Vec::new() };
+    Ok(StatementKind::Execute { name, args })
+}
+
+/// After DEALLOCATE.
+fn deallocate(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.eat("prepare");
+    if cursor.eat("all") {
+        return Ok(StatementKind::Deallocate(None));
+    }
+    Ok(StatementKind::Deallocate(Some(cursor.name()?)))
+}
+
+/// After DISCARD.
+fn discard(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let what = match cursor.name()?.as_str() {
+        "all" => Discard::All,
+        "plans" => Discard::Plans,
+        "sequences" => Discard::Sequences,
+        "temp" | "temporary" => Discard::Temp,
+        _ => return Err(cursor.unexpected()),
+    };
+    Ok(StatementKind::Discard(what))
+}
+
+/// After LOCK.
+fn lock_table(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.eat("table");
+    let mut tables = Vec::new();
+    loop {
+        cursor.eat("only");
+        tables.push(cursor.object_name()?);
+        cursor.eat_token(&Token::Mul);
+        if !cursor.eat_token(&Token::Comma) {
+            break;
+        }
+    }
+    let mode = if cursor.eat("in") { lock_mode(cursor)? } else { super::TableLock::AccessExclusive };
+    Ok(StatementKind::LockTables { mode, tables, no_wait: cursor.eat("nowait") })
+}
+
+fn lock_mode(cursor: &mut Cursor<'_>) -> Result<super::TableLock> {
+    use super::TableLock as M;
+    let modes = [
+        ("access share mode", M::AccessShare),
+        ("row share mode", M::RowShare),
+        ("row exclusive mode", M::RowExclusive),
+        ("share update exclusive mode", M::ShareUpdateExclusive),
+        ("share mode", M::Share),
+        ("share row exclusive mode", M::ShareRowExclusive),
+        ("exclusive mode", M::Exclusive),
+        ("access exclusive mode", M::AccessExclusive),
+    ];
+    modes.into_iter().find(|(words, _)| cursor.eat(words)).map(|(_, mode)| mode).ok_or_else(|| cursor.unexpected())
+}
+
+/// `ALTER TABLE name SPLIT AT VALUES`: three tokens, then a name of one to five tokens, then SPLIT AT; the same for UNSPLIT.
+fn is_split(cursor: &Cursor<'_>) -> bool {
+    let is_at = |ahead: usize| {
+        let mut forms = [("split", "at"), ("unsplit", "at"), ("unsplit", "all")].into_iter();
+        forms.any(|(first, second)| cursor.is_word(ahead, first) && cursor.is_word(ahead + 1, second))
+    };
+    cursor.is_word(1, "table") && (3..=7).any(is_at)
+}
+
+fn split(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.expect("alter table")?;
+    let table: ast::ObjectName = cursor.object_name()?;
+    if cursor.eat("unsplit all") {
+        return Ok(StatementKind::SplitAt { table, rows: Vec::new(), unpins: true });
+    }
+    let unpins = cursor.eat("unsplit");
+    cursor.expect(if unpins { "at values" } else { "split at values" })?;
+    let mut rows = vec![cursor.exprs()?];
+    while cursor.eat_token(&Token::Comma) {
+        rows.push(cursor.exprs()?);
+    }
+    Ok(StatementKind::SplitAt { table, rows, unpins })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,275 @@
+//! A second opinion on a statement that the parser cannot read: is it valid in PostgreSQL?
+//!
+//! ```text
+//!   not valid                                the syntax error stands
+//!   valid ─► read again, now that the grammar has told names from keywords, and without words that mean nothing here
+//!              └► still not readable: 0A000
+//! ```
+//! `postgres.ebnf` is the grammar and `rules.rs` reads it. The recognizer builds no tree: it follows all alternatives at
+//! once, as sets of positions, and remembers where each rule can end. Statements that are read at once never come here.
+//!
+//! Invariant: the work is bounded; a statement that exceeds the bound counts as not valid.
+
+mod rules;
+
+use crate::error::is_significant;
+use crate::lex::lexer::is_operator;
+use crate::lex::token_cursor::is_word;
+use quorate_types::identifier::is_reserved_word;
+use quorate_types::stack::deeper;
+use rules::{Node, RULES};
+use sqlparser::keywords::Keyword;
+use sqlparser::tokenizer::{self, Token, TokenWithSpan};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Attempts to match a part of a rule; a token takes some hundreds.
+const MAX_STEPS: usize = 4_000_000;
+
+/// Reserved words that may name a function or a type.
+const FUNCTION_NAMES: &str = "authorization binary collation concurrently cross current_schema freeze full ilike inner is \
+    isnull join left like natural notnull outer overlaps right similar tablesample verbose";
+/// Words that may name anything but a function or a type.
+const COLUMN_NAMES: &str = "between bigint bit boolean char character coalesce dec decimal exists extract float greatest \
+    grouping inout int integer interval least national nchar none normalize nullif numeric out overlay position precision \
+    real row setof smallint substring time timestamp treat trim values varchar xmlattributes xmlconcat xmlelement \
+    xmlexists xmlforest xmlnamespaces xmlparse xmlpi xmlroot xmlserialize xmltable";
+/// Words that need AS to be the alias of a result column.
+const NEED_AS: &str = "array as char character create day except fetch filter for from grant group having hour intersect \
+    into isnull limit minute month notnull offset on order over overlaps precision returning second to union varying \
+    where window with within without year";
+/// Operators that the grammar names one by one.
+const NAMED_OPERATORS: [&str; 13] = ["+", "-", "*", "/", "%", "^", "<", ">", "=", "<=", ">=", "<>", "=>"];
+
+/// A statement that PostgreSQL reads.
+pub(crate) enum Valid {
+    /// Its tokens, with no name marked as a keyword and without the words that mean nothing here.
+    Tokens(Vec<TokenWithSpan>),
+    /// It is of a kind that Quorate does not have; the words that name the kind.
+    Absent(String),
+}
+
+/// Recognizes the tokens of one statement; `None` if PostgreSQL would answer with a syntax error too.
+pub(crate) fn recognize(tokens: &[TokenWithSpan]) -> Option<Valid> {
+    let words: Vec<Word<'_>> = tokens
+        .iter()
+        .filter(|token| is_significant(token))
+        .map(|it| Word::new(&it.token))
+        .take(MAX_STEPS / 20)
+        .collect();
+    let (statement, end) = (Node::Rule("statement"), tokens.iter().filter(|token| is_significant(token)).count());
+    let mut recognizer = Recognizer { words, ends: BTreeMap::new(), steps: 0, roles: BTreeMap::new() };
+    if end > recognizer.words.len() || !recognizer.spans(&statement, 0, end) {
+        return None;
+    }
+    recognizer.trace(&statement, 0, end)?;
+    let Recognizer { words, roles, .. } = recognizer;
+    if let Some((at, _)) = roles.iter().find(|(_, role)| **role == Role::Rest) {
+        let head: Vec<String> = words[..*at].iter().map(|word| word.token.to_string().to_uppercase()).collect();
+        return Some(Valid::Absent(head.join(" ").replace(" OR REPLACE", "")));
+    }
+    let mut plain = Vec::with_capacity(end);
+    for (at, TokenWithSpan { token, span }) in tokens.iter().filter(|token| is_significant(token)).enumerate() {
+        let mut put = |token| plain.push(TokenWithSpan::new(token, *span));
+        match (roles.get(&at), token) {
+            (Some(Role::Noise), _) => {}
+            (Some(Role::Name), Token::Word(word)) => {
+                put(Token::Word(tokenizer::Word { keyword: Keyword::NoKeyword, ..word.clone() }));
+            }
+            (Some(Role::Table), _) => {
+                [Token::make_keyword("SELECT"), Token::Mul, Token::make_keyword("FROM")].into_iter().for_each(put);
+            }
+            // At the start of a window's bound, sqlparser takes a plain string for a whole interval.
+            (_, Token::SingleQuotedString(text)) if words.get(at + 1).is_some_and(|next| next.symbol == "::") => {
+                put(Token::EscapedStringLiteral(text.clone()));
+            }
+            _ => put(token.clone()),
+        }
+    }
+    Some(Valid::Tokens(plain))
+}
+
+/// A token, and the classes of the grammar that it belongs to.
+struct Word<'a> {
+    token: &'a Token,
+    /// The text of an operator or a punctuation mark.
+    symbol: String,
+    classes: Vec<&'static str>,
+}
+
+impl<'a> Word<'a> {
+    fn new(token: &'a Token) -> Word<'a> {
+        let mut symbol = String::new();
+        let classes = match token {
+            Token::Word(word) => {
+                let word = if word.quote_style.is_none() { word.value.to_ascii_lowercase() } else { String::new() };
+                let is_in = |list: &str| list.split(' ').any(|listed| listed == word);
+                let (is_name, is_function) = (!is_reserved_word(&word), is_in(FUNCTION_NAMES));
+                let classes = [
+                    ("key", true),
+                    ("table", word == "table"),
+                    ("label", true),
+                    ("bare", !is_in(NEED_AS)),
+                    ("name", is_name),
+                    ("word", is_name || is_function),
+                    ("function", is_name && !is_in(COLUMN_NAMES) || is_function),
+                ];
+                classes.into_iter().filter_map(|(class, belongs)| belongs.then_some(class)).collect()
+            }
+            Token::Number(..) => vec!["number"],
+            Token::Placeholder(_) => vec!["parameter"],
+            Token::SingleQuotedString(_)
+            | Token::EscapedStringLiteral(_)
+            | Token::DollarQuotedString(_)
+            | Token::NationalStringLiteral(_)
+            | Token::SingleQuotedByteStringLiteral(_)
+            | Token::HexStringLiteral(_) => vec!["string"],
+            other => {
+                symbol = other.to_string();
+                let is_other_operator = is_operator(&symbol) && !NAMED_OPERATORS.contains(&symbol.as_str());
+                is_other_operator.then_some("operator").into_iter().collect()
+            }
+        };
+        Word { token, symbol, classes }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Role {
+    Name,
+    Noise,
+    /// TABLE at the start of a query, which sqlparser takes for an alias in INSERT.
+    Table,
+    /// The first token that the grammar does not look at.
+    Rest,
+}
+
+struct Recognizer<'a> {
+    words: Vec<Word<'a>>,
+    /// Where a rule can end, by its start and name.
+    ends: BTreeMap<(usize, &'static str), Vec<usize>>,
+    steps: usize,
+    roles: BTreeMap<usize, Role>,
+}
+
+impl Recognizer<'_> {
+    fn spans(&mut self, node: &Node, start: usize, end: usize) -> bool {
+        self.advance(node, &[start]).binary_search(&end).is_ok()
+    }
+
+    /// All positions, in order, at which `node` can end when it begins at one of `starts`.
+    fn advance(&mut self, node: &Node, starts: &[usize]) -> Vec<usize> {
+        self.steps += starts.len();
+        if starts.is_empty() || self.steps > MAX_STEPS {
+            return Vec::new();
+        }
+        let behind = |fits: &dyn Fn(&Word<'_>) -> bool| -> Vec<usize> {
+            starts.iter().filter(|at| self.words.get(**at).is_some_and(fits)).map(|at| at + 1).collect()
+        };
+        let mut ends: Vec<usize> = match node {
+            Node::Keyword(keyword) => behind(&|word| is_word(word.token, keyword)),
+            Node::Symbol(symbol) => behind(&|word| word.symbol == *symbol),
+            Node::Class("rest") => behind(&|_| true).iter().map(|_| self.words.len()).collect(),
+            Node::Class(class) => behind(&|word| word.classes.contains(class)),
+            Node::Rule(name) => starts.iter().flat_map(|start| self.rule(name, *start)).collect(),
+            Node::Sequence(nodes) => nodes.iter().fold(starts.to_vec(), |starts, node| self.advance(node, &starts)),
+            Node::Choice(nodes) => nodes.iter().flat_map(|node| self.advance(node, starts)).collect(),
+            Node::Noise(node) => self.advance(node, starts),
+            Node::Repeated(node) => {
+                let (mut all, mut new) = (starts.iter().copied().collect::<BTreeSet<_>>(), starts.to_vec());
+                while !new.is_empty() {
+                    new = self.advance(node, &new);
+                    new.retain(|end| all.insert(*end));
+                }
+                all.into_iter().collect()
+            }
+        };
+        ends.sort_unstable();
+        ends.dedup();
+        ends
+    }
+
+    fn rule(&mut self, name: &'static str, start: usize) -> Vec<usize> {
+        let known = self.ends.get(&(start, name)).cloned();
+        let ends = known.unwrap_or_else(|| {
+            let ends = RULES.get(name).map(|node| deeper(|| self.advance(node, &[start]))).unwrap_or_default();
+            self.ends.insert((start, name), ends.clone());
+            ends
+        });
+        self.steps += ends.len();
+        ends
+    }
+
+    /// Notes the roles of the tokens on one way in which `node` spans them. Earlier alternatives win.
+    fn trace(&mut self, node: &Node, start: usize, mut end: usize) -> Option<()> {
+        match node {
+            Node::Class("name" | "label" | "bare") => self.roles.extend([(start, Role::Name)]),
+            Node::Class("table") => self.roles.extend([(start, Role::Table)]),
+            Node::Class("rest") => self.roles.extend([(start, Role::Rest)]),
+            Node::Noise(_) => self.roles.extend((start..end).map(|at| (at, Role::Noise))),
+            Node::Keyword(_) | Node::Symbol(_) | Node::Class(_) => {}
+            Node::Rule(name) => deeper(|| self.trace(RULES.get(name)?, start, end))?,
+            Node::Choice(nodes) => {
+                let taken = nodes.iter().find(|node| self.spans(node, start, end))?;
+                self.trace(taken, start, end)?;
+            }
+            Node::Sequence(nodes) => {
+                let mut starts = vec![vec![start]];
+                for node in nodes {
+                    starts.push(self.advance(node, starts.last()?));
+                }
+                for (node, starts) in nodes.iter().zip(&starts).rev() {
+                    end = self.trace_last(node, &starts[..starts.partition_point(|at| *at <= end)], end)?;
+                }
+            }
+            Node::Repeated(item) => {
+                let starts = self.advance(node, &[start]);
+                while end > start {
+                    end = self.trace_last(item, &starts[..starts.partition_point(|at| *at < end)], end)?;
+                }
+            }
+        }
+        Some(())
+    }
+
+    /// Traces `node` from the last of `starts` that leads to `end`, and returns that start.
+    fn trace_last(&mut self, node: &Node, starts: &[usize], end: usize) -> Option<usize> {
+        let start = *starts.iter().rfind(|start| self.spans(node, **start, end))?;
+        self.trace(node, start, end).map(|()| start)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::parse;
+
+    fn outcome(sql: &str) -> String {
+        parse(sql).map_or_else(|error| format!("{} {}", error.sqlstate().unwrap(), error.message()), |_| "read".into())
+    }
+
+    #[test]
+    fn keywords_that_postgresql_does_not_reserve_are_names() {
+        for sql in [
+            "SELECT 1 top, 2 view, 3 end FROM t format",
+            "SELECT exists, trim, struct FROM t settings JOIN u output ON true",
+            "TABLE ONLY t FOR READ ONLY",
+        ] {
+            assert_eq!(outcome(sql), "read", "{sql}");
+        }
+    }
+
+    #[test]
+    fn valid_statements_that_cannot_be_read_are_not_supported() {
+        assert_eq!(
+            outcome("create or replace transform for int language sql ()"),
+            "0A000 CREATE TRANSFORM is not supported"
+        );
+        assert_eq!(outcome("SELECT xmlelement(name a)"), "0A000 the syntax at or near \"a\" is not supported");
+    }
+
+    #[test]
+    fn invalid_statements_stay_syntax_errors() {
+        for sql in ["SELECT 1 +", "SELECT (1", "CREATE RULE", "INSERT INTO t VALUES 1", "SELECT a FROM t WHERE a b"] {
+            assert!(outcome(sql).starts_with("42601 syntax error at"), "{sql}");
+        }
+    }
+}

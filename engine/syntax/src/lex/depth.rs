@@ -1,0 +1,222 @@
+//! How deep the trees of a statement will be, read off its tokens before any tree is built.
+//!
+//! ```text
+//!   nested   parentheses, brackets and CASE inside each other             f(g((a)))         4
+//!   linked   operators one after the other, joins, queries of a UNION     a + b - c * d     3
+//! ```
+//! Both make levels of a tree: `a + b + c` is `(a + b) + c`, as deep as the chain is long. Parts separated by a comma or a
+//! clause are siblings: their depths do not add up. The counts are bounds, never less than what the tree has; the stack is
+//! provided by them, and sqlparser, which counts its own calls, may nest no deeper than they say.
+
+use super::token_cursor::is_word;
+use crate::adapter::spellings::{MAX_ROWS_FROM, ROWS_FROM};
+use crate::error::too_deep;
+use quorate_types::error::Result;
+use quorate_types::stack::Room;
+use sqlparser::keywords::Keyword;
+use sqlparser::tokenizer::{Token, TokenWithSpan};
+
+/// Parentheses, brackets and CASE inside each other.
+pub(crate) const MAX_NESTED: usize = 1_000;
+/// Operators, joins and queries on the way to the innermost part.
+const MAX_LINKED: usize = 10_000;
+/// Links that take as much stack as one statement inside another.
+const STATEMENT_LINKS: usize = 8;
+/// Calls that sqlparser counts for one level: a query, an item of FROM, an expression and its operand, and one to spare.
+const CALLS: usize = 5;
+
+/// The stack of the deepest statement that is allowed.
+pub fn most_room() -> Room {
+    Room::new(MAX_NESTED, MAX_LINKED)
+}
+
+/// The depth of a statement, or of a part of one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Depth {
+    nested: usize,
+    linked: usize,
+}
+
+impl Depth {
+    /// Measures a statement; one that is too deep is refused.
+    pub(crate) fn of(tokens: &[TokenWithSpan]) -> Result<Depth> {
+        let mut levels = vec![Level::default()];
+        let mut relations = 0;
+        for token in tokens {
+            match &token.token {
+                Token::LParen => levels.push(Level::default()),
+                Token::LBracket => {
+                    // Each pair of `int[][]` is a level of the type.
+                    levels.last_mut().into_iter().for_each(|level| level.links += 1);
+                    levels.push(Level::default());
+                }
+                Token::RParen | Token::RBracket => while close(&mut levels) == Some(true) {},
+                Token::Word(word) if word.keyword == Keyword::CASE => {
+                    levels.push(Level { is_case: true, ..Level::default() });
+                }
+                Token::Word(word) if word.keyword == Keyword::END && levels.last().is_some_and(|it| it.is_case) => {
+                    close(&mut levels);
+                }
+                other => {
+                    if let Some(level) = levels.last_mut() {
+                        relations += level.take(other);
+                    }
+                }
+            }
+            let linked = levels.last().map_or(0, |level| level.links.max(level.conditions));
+            if levels.len() > MAX_NESTED {
+                return Err(too_deep("nesting", MAX_NESTED));
+            }
+            if linked > MAX_LINKED {
+                return Err(too_deep("operators in a row", MAX_LINKED));
+            }
+        }
+        while close(&mut levels).is_some() {}
+        let mut depth = levels.pop().unwrap_or_default().depth();
+        // Any of them may come to stand inside another: joins, and WITH queries where they are used.
+        depth.linked += relations;
+        if depth.linked > MAX_LINKED {
+            return Err(too_deep("operators, joins and queries", MAX_LINKED));
+        }
+        Ok(depth)
+    }
+
+    /// The greater of both counts.
+    fn max(self, other: Depth) -> Depth {
+        Depth { nested: self.nested.max(other.nested), linked: self.linked.max(other.linked) }
+    }
+
+    /// The stack for the statement's trees.
+    pub(crate) fn room(self) -> Room {
+        Room::new(self.nested, self.linked)
+    }
+
+    /// How deep sqlparser may call itself.
+    pub(super) fn calls(self) -> usize {
+        CALLS * (self.nested + 1) + self.linked
+    }
+}
+
+/// What stands within one pair of parentheses, or from CASE to END.
+#[derive(Clone, Copy, Default)]
+struct Level {
+    is_case: bool,
+    /// Operators since the last AND, OR, comma or clause.
+    links: usize,
+    /// The deepest parentheses since then.
+    inner: Depth,
+    /// AND and OR since the last comma or clause, and the deepest operand of them.
+    conditions: usize,
+    operand: Depth,
+    /// The deepest part before.
+    before: Depth,
+    in_from: bool,
+    /// The last word was DISTINCT: the FROM of `IS DISTINCT FROM` begins no clause.
+    is_distinct: bool,
+}
+
+impl Level {
+    /// Takes a token that opens and closes nothing; the number of relations that it adds.
+    fn take(&mut self, token: &Token) -> usize {
+        match token {
+            Token::Comma => {
+                self.end_part();
+                usize::from(self.in_from)
+            }
+            Token::Word(_) if is_word(token, "isnull") => self.word(Keyword::IS),
+            // A join and a projection for each function.
+            Token::Word(word) if word.value == ROWS_FROM => 2 * MAX_ROWS_FROM,
+            Token::Word(word) => self.word(word.keyword),
+            token => {
+                self.links += usize::from(is_operator(token));
+                0
+            }
+        }
+    }
+
+    fn word(&mut self, word: Keyword) -> usize {
+        use Keyword as K;
+        let was_distinct = std::mem::replace(&mut self.is_distinct, word == K::DISTINCT);
+        match word {
+            K::FROM if was_distinct => self.links += 1,
+            K::AND | K::OR => {
+                self.operand = self.operand.max(Depth { linked: self.inner.linked + self.links, ..self.inner });
+                (self.links, self.inner) = (0, Depth::default());
+                self.conditions += 1;
+            }
+            K::NOT | K::IS | K::IN | K::LIKE | K::ILIKE | K::SIMILAR | K::BETWEEN | K::OVERLAPS => self.links += 1,
+            K::AT | K::COLLATE | K::INTERVAL | K::NOTNULL | K::OPERATOR => self.links += 1,
+            K::EXPLAIN | K::PREPARE => self.links += STATEMENT_LINKS,
+            K::SELECT | K::FROM | K::WHERE | K::GROUP | K::HAVING | K::ORDER | K::LIMIT => {
+                self.end_part();
+                self.in_from = word == K::FROM;
+                return usize::from(word == K::SELECT);
+            }
+            K::JOIN | K::VALUES => return 1,
+            // A sort and a window.
+            K::OVER => return 2,
+            K::WHEN | K::THEN | K::ELSE | K::ON => self.end_part(),
+            _ => {}
+        }
+        0
+    }
+
+    fn end_part(&mut self) {
+        self.before = self.depth();
+        (self.links, self.inner, self.conditions, self.operand) = Default::default();
+    }
+
+    fn depth(self) -> Depth {
+        let operand = self.operand.max(Depth { linked: self.inner.linked + self.links, ..self.inner });
+        self.before.max(Depth { linked: operand.linked + self.conditions, ..operand })
+    }
+}
+
+/// Ends the innermost level, which becomes part of the one around it; whether it was a CASE. `None` if there is none around.
+fn close(levels: &mut Vec<Level>) -> Option<bool> {
+    let ended = if levels.len() > 1 { levels.pop()? } else { return None };
+    let (depth, around) = (ended.depth(), levels.last_mut()?);
+    around.inner.nested = around.inner.nested.max(depth.nested + 1);
+    around.inner.linked = around.inner.linked.max(depth.linked);
+    Some(ended.is_case)
+}
+
+fn is_operator(token: &Token) -> bool {
+    !matches!(
+        token,
+        Token::Whitespace(_)
+            | Token::Number(..)
+            | Token::SingleQuotedString(_)
+            | Token::EscapedStringLiteral(_)
+            | Token::Placeholder(_)
+            | Token::SemiColon
+            | Token::Period
+            | Token::EOF
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::lex::tokens::tokenize;
+
+    #[track_caller]
+    fn check(sql: &str, nested: usize, linked: usize) {
+        let tokens = tokenize(sql).unwrap();
+        assert_eq!(Depth::of(&tokens).unwrap(), Depth { nested, linked }, "{sql}");
+    }
+
+    #[test]
+    fn what_stands_inside_counts_and_what_stands_beside_does_not() {
+        check("select f(g((a)))", 3, 1);
+        check("select a + b - c * d", 0, 4);
+        check("select a + 1, b + 1, (c), (d)", 1, 2);
+        check("select (a + b) + c", 1, 3);
+        check("select a + b = c and d = e or f", 0, 5);
+        check("select case when a then (b) when c then (d) end", 2, 1);
+        check("select 1 from a join b on (x = y) join c on (y = z), d", 1, 5);
+        check("select a is distinct from b is distinct from c", 0, 5);
+        check("select (select 1 as end) + (2)", 1, 3);
+        check("insert into t values (1, 2), (3, 4), (5, 6)", 1, 1);
+    }
+}

@@ -1,0 +1,269 @@
+//! PostgreSQL's lexical rules, in one pass over the bytes of a text. The lexer only finds where tokens end; `tokens` decodes
+//! them for the parser, and `fingerprint` and `rows` read them in place.
+
+/// A token with its place in the text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Lexeme {
+    pub(crate) token: Token,
+    pub(crate) start: usize,
+    pub(crate) end: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Token {
+    /// A keyword or unquoted name.
+    Word,
+    /// `"name"`.
+    Quoted,
+    /// An integer.
+    Integer,
+    /// A number with a point or exponent.
+    Decimal,
+    /// `'text'`.
+    Text,
+    /// `$1`.
+    Placeholder,
+    /// An operator or a punctuation mark.
+    Symbol,
+    /// A token that the fast paths leave to the parser.
+    Other(Rare),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Rare {
+    /// A string with a letter in front, such as `E'a'` and `U&'a'`, or one that goes on in another line.
+    String,
+    /// `$tag$text$tag$`.
+    Dollars,
+    /// `U&"name"`.
+    UnicodeName,
+    /// `$name`.
+    NamedPlaceholder,
+    /// A number or parameter that a word follows without a space.
+    Glued,
+    /// A string, name or comment that lasts to the end of the text; its description.
+    Unterminated(&'static str),
+}
+
+/// Operators that end with no plus or minus, unless they also have one of `RARE_IN_OPERATORS`.
+const COMMON_IN_OPERATORS: &[u8] = b"+-*/<>=";
+const RARE_IN_OPERATORS: &[u8] = b"~!@#%^&|`?";
+/// The longest operator, as in PostgreSQL.
+const MAX_OPERATOR: usize = 63;
+
+pub(crate) struct Lexer<'a> {
+    bytes: &'a [u8],
+    at: usize,
+}
+
+impl<'a> Lexer<'a> {
+    pub(crate) fn new(sql: &'a str) -> Lexer<'a> {
+        Lexer { bytes: sql.as_bytes(), at: 0 }
+    }
+
+    fn byte(&self, ahead: usize) -> u8 {
+        self.bytes.get(self.at + ahead).copied().unwrap_or(0)
+    }
+
+    fn skip_while(&mut self, test: impl Fn(u8) -> bool) {
+        self.at += self.bytes[self.at..].iter().take_while(|byte| test(**byte)).count();
+    }
+
+    pub(crate) fn next(&mut self) -> Option<Lexeme> {
+        loop {
+            self.skip_space();
+            let start = self.at;
+            let token = match (self.bytes.get(start)?, self.byte(1)) {
+                (b'/', b'*') if self.skip_block_comment() => continue,
+                (b'/', b'*') => self.unterminated("/* comment"),
+                _ => self.scan(),
+            };
+            return Some(Lexeme { token, start, end: self.at });
+        }
+    }
+
+    /// Passes over space and `--` comments.
+    fn skip_space(&mut self) {
+        loop {
+            match self.byte(0) {
+                b' ' | b'\t'..=b'\r' => self.at += 1,
+                b'-' if self.byte(1) == b'-' => self.skip_while(|byte| !is_newline(byte)),
+                _ => return,
+            }
+        }
+    }
+
+    /// Whether the comment ends. Comments nest.
+    fn skip_block_comment(&mut self) -> bool {
+        let mut depth = 0usize;
+        while self.at < self.bytes.len() {
+            match (self.byte(0), self.byte(1)) {
+                (b'/', b'*') => (depth, self.at) = (depth + 1, self.at + 2),
+                (b'*', b'/') => (depth, self.at) = (depth - 1, self.at + 2),
+                _ => self.at += 1,
+            }
+            if depth == 0 {
+                return true;
+            }
+        }
+        false
+    }
+
+    fn unterminated(&mut self, what: &'static str) -> Token {
+        self.at = self.bytes.len();
+        Token::Other(Rare::Unterminated(what))
+    }
+
+    fn scan(&mut self) -> Token {
+        match (self.byte(0).to_ascii_lowercase(), self.byte(1), self.byte(2)) {
+            (b'\'', ..) | (b'e' | b'b' | b'x' | b'n', b'\'', _) | (b'u', b'&', b'\'') => self.string(|_| ()),
+            (b'"', ..) => self.name(Token::Quoted),
+            (b'u', b'&', b'"') => {
+                self.at += 2;
+                self.name(Token::Other(Rare::UnicodeName))
+            }
+            (b'0'..=b'9', ..) | (b'.', b'0'..=b'9', _) => self.number(),
+            (b'$', b'0'..=b'9', _) => {
+                self.at += 1;
+                self.digits();
+                self.unless_glued(Token::Placeholder)
+            }
+            (b'$', ..) => self.dollars(),
+            (b':', b':' | b'=', _) => {
+                self.at += 2;
+                Token::Symbol
+            }
+            (first, ..) if begins_word(first) => {
+                self.skip_while(|byte| begins_word(byte) || byte.is_ascii_digit() || byte == b'$');
+                Token::Word
+            }
+            _ => {
+                self.at += operator_length(&self.bytes[self.at..]).max(1);
+                Token::Symbol
+            }
+        }
+    }
+
+    /// Passes over one pair of quotes; whether the second is there.
+    fn quotes(&mut self, quote: u8, has_escapes: bool) -> bool {
+        self.at += 1;
+        loop {
+            self.skip_while(|byte| byte != quote && !(has_escapes && byte == b'\\'));
+            if self.byte(0) == quote && self.byte(1) != quote {
+                self.at += 1;
+                return true;
+            }
+            if self.at + 2 > self.bytes.len() {
+                return false;
+            }
+            self.at += 2;
+        }
+    }
+
+    fn name(&mut self, token: Token) -> Token {
+        if self.quotes(b'"', false) { token } else { self.unterminated("quoted identifier") }
+    }
+
+    /// Reads a string of any prefix, and shows `piece` the inside of each pair of quotes: a string goes on if a line ends
+    /// between it and the next.
+    pub(crate) fn string(&mut self, mut piece: impl FnMut(&'a [u8])) -> Token {
+        let has_escapes = self.byte(0).eq_ignore_ascii_case(&b'e');
+        let mut token = if self.byte(0) == b'\'' { Token::Text } else { Token::Other(Rare::String) };
+        self.skip_while(|byte| byte != b'\'');
+        loop {
+            let start = self.at;
+            if !self.quotes(b'\'', has_escapes) {
+                return self.unterminated("quoted string");
+            }
+            let end = self.at;
+            piece(&self.bytes[start + 1..end - 1]);
+            self.skip_space();
+            if self.byte(0) != b'\'' || !self.bytes[end..self.at].iter().copied().any(is_newline) {
+                self.at = end;
+                return token;
+            }
+            token = Token::Other(Rare::String);
+        }
+    }
+
+    fn dollars(&mut self) -> Token {
+        let start = self.at;
+        self.at += 1;
+        self.skip_while(|byte| begins_word(byte) || byte.is_ascii_digit());
+        if self.byte(0) != b'$' {
+            return Token::Other(Rare::NamedPlaceholder);
+        }
+        self.at += 1;
+        let tag = &self.bytes[start..self.at];
+        match self.bytes[self.at..].windows(tag.len()).position(|window| window[0] == b'$' && window == tag) {
+            Some(length) => self.at += length + tag.len(),
+            None => return self.unterminated("dollar-quoted string"),
+        }
+        Token::Other(Rare::Dollars)
+    }
+
+    fn digits(&mut self) {
+        self.skip_while(|byte| byte.is_ascii_digit());
+    }
+
+    fn number(&mut self) -> Token {
+        let mut token = Token::Integer;
+        self.digits();
+        if self.byte(0) == b'.' && self.byte(1) != b'.' {
+            token = Token::Decimal;
+            self.at += 1;
+            self.digits();
+        }
+        if matches!(self.byte(0), b'e' | b'E') {
+            let sign = usize::from(matches!(self.byte(1), b'+' | b'-'));
+            if self.byte(1 + sign).is_ascii_digit() {
+                token = Token::Decimal;
+                self.at += 1 + sign;
+                self.digits();
+            }
+        }
+        self.unless_glued(token)
+    }
+
+    fn unless_glued(&self, token: Token) -> Token {
+        if begins_word(self.byte(0)) { Token::Other(Rare::Glued) } else { token }
+    }
+}
+
+fn begins_word(byte: u8) -> bool {
+    byte.is_ascii_alphabetic() || byte == b'_' || !byte.is_ascii()
+}
+
+fn is_newline(byte: u8) -> bool {
+    matches!(byte, b'\n' | b'\r')
+}
+
+/// Whether a symbol is an operator rather than punctuation.
+pub(crate) fn is_operator(symbol: &str) -> bool {
+    operator_length(symbol.as_bytes()) > 0
+}
+
+/// The length of the operator that `bytes` begin with, or 0.
+fn operator_length(bytes: &[u8]) -> usize {
+    let goes_on = |at: &usize| {
+        let (byte, rest) = (&bytes[*at], &bytes[*at..]);
+        let is_part = COMMON_IN_OPERATORS.contains(byte) || RARE_IN_OPERATORS.contains(byte);
+        is_part && !rest.starts_with(b"--") && !rest.starts_with(b"/*")
+    };
+    let mut run = &bytes[..(0..bytes.len().min(MAX_OPERATOR)).take_while(goes_on).count()];
+    if run.len() <= 1 {
+        return run.len();
+    }
+    if !run.iter().any(|byte| RARE_IN_OPERATORS.contains(byte)) {
+        while let [_, .., b'+' | b'-'] = run {
+            run = &run[..run.len() - 1];
+        }
+        return run.len();
+    }
+    // PostgreSQL reads `a!=-1`, `2^-1` and `a=~b` as operators that do not exist. Earlier releases read two, and so does this.
+    match run {
+        [b'!', b'=', ..] | [b'^', b'@', ..] | [b'@', b'>' | b'?' | b'@', ..] => 2,
+        [b'=' | b'+' | b'*' | b'/' | b'^', ..] | [b'@', b'+', ..] => 1 + usize::from(run.starts_with(b"=>")),
+        _ => run.len(),
+    }
+}

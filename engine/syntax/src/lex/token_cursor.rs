@@ -1,0 +1,244 @@
+//! A cursor over the tokens of one statement, for the parts of the grammar that we read ourselves.
+
+use super::depth::Depth;
+use super::place::Places;
+use crate::adapter::dialect::Postgres;
+use crate::error;
+use quorate_types::error::Result;
+use quorate_types::stack::Room;
+use sqlparser::ast;
+use sqlparser::parser::{Parser, ParserError};
+use sqlparser::tokenizer::{Token, TokenWithSpan};
+
+/// The number of tokens that are copied without looking for the end of an item.
+const SHORT: usize = 256;
+
+/// Where we are in the tokens of a statement. White space and comments are passed over.
+pub(crate) struct Cursor<'a> {
+    pub(crate) places: Places<'a>,
+    tokens: &'a [TokenWithSpan],
+    next: usize,
+    depth: Depth,
+}
+
+impl<'a> Cursor<'a> {
+    /// At the beginning of `tokens`, which are of this depth.
+    pub(crate) fn new(places: Places<'a>, tokens: &'a [TokenWithSpan], depth: Depth) -> Cursor<'a> {
+        let mut cursor = Cursor { places, tokens, next: 0, depth };
+        cursor.skip();
+        cursor
+    }
+
+    fn skip(&mut self) {
+        while self.tokens.get(self.next).is_some_and(|token| !error::is_significant(token)) {
+            self.next += 1;
+        }
+    }
+
+    pub(crate) fn peek(&self) -> Option<&'a TokenWithSpan> {
+        self.tokens.get(self.next)
+    }
+
+    /// The significant token after `ahead` others.
+    pub(crate) fn peek_nth(&self, ahead: usize) -> Option<&'a TokenWithSpan> {
+        self.tokens[self.next.min(self.tokens.len())..].iter().filter(|token| error::is_significant(token)).nth(ahead)
+    }
+
+    pub(crate) fn take(&mut self) -> Option<&'a TokenWithSpan> {
+        let token = self.tokens.get(self.next)?;
+        self.next += 1;
+        self.skip();
+        Some(token)
+    }
+
+    /// Tokens that are left, white space included.
+    pub(crate) fn left(&self) -> usize {
+        self.tokens.len() - self.next
+    }
+
+    pub(crate) fn at_end(&self) -> bool {
+        self.next >= self.tokens.len()
+    }
+
+    /// Whether the next token but `ahead` is this unquoted word (given in lower case).
+    pub(crate) fn is_word(&self, ahead: usize, word: &str) -> bool {
+        self.peek_nth(ahead).is_some_and(|token| is_word(&token.token, word))
+    }
+
+    /// Takes the words if they come next, all of them.
+    pub(crate) fn eat(&mut self, words: &str) -> bool {
+        let count = words.split(' ').count();
+        let matches = words.split(' ').enumerate().all(|(ahead, word)| self.is_word(ahead, word));
+        if matches {
+            for _ in 0..count {
+                self.take();
+            }
+        }
+        matches
+    }
+
+    pub(crate) fn eat_token(&mut self, token: &Token) -> bool {
+        let matches = self.peek().is_some_and(|next| next.token == *token);
+        if matches {
+            self.take();
+        }
+        matches
+    }
+
+    pub(crate) fn expect(&mut self, words: &str) -> Result<()> {
+        if self.eat(words) { Ok(()) } else { Err(self.unexpected()) }
+    }
+
+    pub(crate) fn expect_token(&mut self, token: &Token) -> Result<()> {
+        if self.eat_token(token) { Ok(()) } else { Err(self.unexpected()) }
+    }
+
+    pub(crate) fn expect_end(&self) -> Result<()> {
+        if self.at_end() { Ok(()) } else { Err(self.unexpected()) }
+    }
+
+    /// The error that the next token deserves.
+    pub(crate) fn unexpected(&self) -> quorate_types::error::Error {
+        match self.peek() {
+            Some(token) => error::at_token(&self.places, token, false),
+            None => error::at_end(&self.places),
+        }
+    }
+
+    /// A name: quoted as it is, otherwise in lower case.
+    pub(crate) fn name(&mut self) -> Result<String> {
+        let Some(Token::Word(word)) = self.peek().map(|token| &token.token) else { return Err(self.unexpected()) };
+        let name = if word.quote_style.is_some() { word.value.clone() } else { word.value.to_lowercase() };
+        self.take();
+        Ok(name)
+    }
+
+    /// A string literal.
+    pub(crate) fn string(&mut self) -> Result<String> {
+        let text = match self.peek().map(|token| &token.token) {
+            Some(Token::SingleQuotedString(text) | Token::EscapedStringLiteral(text)) => text.clone(),
+            Some(Token::DollarQuotedString(text)) => text.value.clone(),
+            _ => return Err(self.unexpected()),
+        };
+        self.take();
+        Ok(text)
+    }
+
+    /// Reads on with a rule of sqlparser's grammar. Its parser takes a copy of the tokens, so in a long list it first gets those
+    /// of the next item alone.
+    pub(crate) fn parse<T>(&mut self, rule: impl Fn(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
+        let rest = self.rest();
+        if rest.len() > SHORT
+            && let Some(end) = end_of_item(rest)
+        {
+            let mut item = self.over(&rest[..=end]);
+            if let Ok(value) = item.parse_rest(&rule)
+                && !item.at_end()
+            {
+                self.next += item.next;
+                return Ok(value);
+            }
+        }
+        self.parse_rest(rule)
+    }
+
+    /// As [`Cursor::parse`], for a rule that may well take all tokens.
+    pub(crate) fn parse_rest<T>(&mut self, rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
+        self.parse_above(0, rule)
+    }
+
+    /// As [`Cursor::parse_rest`], if the outermost expressions have no operators of this precedence or a lower one.
+    pub(crate) fn parse_above<T>(
+        &mut self,
+        precedence: u8,
+        rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>,
+    ) -> Result<T> {
+        let (rest, dialect) = (self.rest(), Postgres::new(self.places.extents.map(|_| precedence)));
+        quorate_types::meter::spend(rest.len())?;
+        let parser = Parser::new(&dialect).with_recursion_limit(self.depth.calls());
+        let mut parser = parser.with_tokens_with_locations(rest.to_vec());
+        let parsed = rule(&mut parser);
+        if let Some(extents) = self.places.extents {
+            extents.borrow_mut().extend(dialect.extents.take());
+        }
+        let stopped = parser.peek_token().span;
+        let read = rest.iter().position(|token| token.span == stopped).unwrap_or(rest.len());
+        match parsed {
+            Ok(value) => {
+                self.next += read;
+                self.skip();
+                Ok(value)
+            }
+            Err(error) => Err(error::of_parser(&self.places, error, rest, read)),
+        }
+    }
+
+    /// The tokens that are left.
+    pub(crate) fn rest(&self) -> &'a [TokenWithSpan] {
+        &self.tokens[self.next..]
+    }
+
+    /// A cursor over some tokens of the same statement.
+    pub(crate) fn over<'b>(&self, tokens: &'b [TokenWithSpan]) -> Cursor<'b>
+    where
+        'a: 'b,
+    {
+        Cursor::new(self.places, tokens, self.depth)
+    }
+
+    /// Reads on, and tells the text that was read.
+    pub(crate) fn with_text<T>(&mut self, read: impl FnOnce(&mut Self) -> Result<T>) -> Result<(T, &'a str)> {
+        let first = self.next;
+        let value = read(self)?;
+        let spans =
+            self.tokens[first..self.next].iter().filter(|token| error::is_significant(token)).map(|token| token.span);
+        let (start, end) = self.places.span(sqlparser::tokenizer::Span::union_iter(spans)).unwrap_or_default();
+        Ok((value, self.places.text(start, end)))
+    }
+
+    /// The stack for trees of these tokens.
+    pub(crate) fn room(&self) -> Room {
+        self.depth.room()
+    }
+
+    pub(crate) fn object_name(&mut self) -> Result<ast::ObjectName> {
+        self.parse(|parser| parser.parse_object_name(false))
+    }
+
+    /// `( name, ... )`.
+    pub(crate) fn idents(&mut self) -> Result<Vec<ast::Ident>> {
+        self.list(|parser| parser.parse_identifier())
+    }
+
+    /// `( expression, ... )`.
+    pub(crate) fn exprs(&mut self) -> Result<Vec<ast::Expr>> {
+        self.list(|parser| parser.parse_expr())
+    }
+
+    fn list<T>(&mut self, item: impl Fn(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<Vec<T>> {
+        self.expect_token(&Token::LParen)?;
+        let mut items = vec![self.parse(&item)?];
+        while self.eat_token(&Token::Comma) {
+            items.push(self.parse(&item)?);
+        }
+        self.expect_token(&Token::RParen).map(|()| items)
+    }
+}
+
+/// The place of the comma or closing parenthesis behind the item of a list that the tokens begin in.
+fn end_of_item(tokens: &[TokenWithSpan]) -> Option<usize> {
+    let mut depth = 0usize;
+    tokens.iter().position(|token| {
+        match token.token {
+            Token::Comma | Token::RParen | Token::RBracket if depth == 0 => return true,
+            Token::LParen | Token::LBracket => depth += 1,
+            Token::RParen | Token::RBracket => depth -= 1,
+            _ => {}
+        }
+        false
+    })
+}
+
+pub(crate) fn is_word(token: &Token, word: &str) -> bool {
+    matches!(token, Token::Word(found) if found.quote_style.is_none() && found.value.eq_ignore_ascii_case(word))
+}

@@ -1,0 +1,210 @@
+//! Lexemes as the tokens that sqlparser reads: strings decoded, operators named, places as spans.
+//!
+//! sqlparser's own tokenizer ends operators, numbers and strings elsewhere than PostgreSQL does, so it is not used.
+
+use super::lexer::{self, Lexeme, Lexer, Rare};
+use super::place::span_of;
+use super::strings;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::identifier::is_reserved_word;
+use sqlparser::ast::DollarQuotedString;
+use sqlparser::tokenizer::{Token, TokenWithSpan, Whitespace};
+
+/// The tokens of a text. One blank stands for all space and comments between two of them.
+pub(crate) fn tokenize(sql: &str) -> Result<Vec<TokenWithSpan>> {
+    tokenize_at(sql, 0)
+}
+
+/// The tokens of a part of a text that begins at the byte `base`, with their places in the whole.
+pub(crate) fn tokenize_at(sql: &str, base: usize) -> Result<Vec<TokenWithSpan>> {
+    let (mut lexer, mut tokens, mut done) = (Lexer::new(sql), Vec::new(), 0);
+    while let Some(mut lexeme) = lexer.next() {
+        let start = base + lexeme.start;
+        quorate_types::meter::step(4);
+        if done < lexeme.start {
+            tokens.push(TokenWithSpan::new(Token::Whitespace(Whitespace::Space), span_of(base + done, start)));
+        }
+        let token = token(sql, &mut lexeme, &mut lexer).map_err(|error| error.or_span(start, base + lexeme.end))?;
+        tokens.push(TokenWithSpan::new(token, span_of(start, base + lexeme.end)));
+        done = lexeme.end;
+    }
+    Ok(tokens)
+}
+
+fn token(sql: &str, lexeme: &mut Lexeme, lexer: &mut Lexer<'_>) -> Result<Token> {
+    let text = &sql[lexeme.start..lexeme.end];
+    Ok(match lexeme.token {
+        lexer::Token::Word => Token::make_word(text, None),
+        lexer::Token::Quoted => Token::make_word(&unquoted_name(text), Some('"')),
+        lexer::Token::Integer | lexer::Token::Decimal => Token::Number(text.to_owned(), false),
+        lexer::Token::Text => Token::SingleQuotedString(text[1..text.len() - 1].replace("''", "'")),
+        lexer::Token::Placeholder | lexer::Token::Other(Rare::NamedPlaceholder) => Token::Placeholder(text.to_owned()),
+        lexer::Token::Symbol => symbol(text),
+        lexer::Token::Other(Rare::String) => match text.as_bytes()[0].to_ascii_lowercase() {
+            b'e' => Token::EscapedStringLiteral(strings::escaped(text)?),
+            b'b' => Token::SingleQuotedByteStringLiteral(strings::plain(text)),
+            b'x' => Token::HexStringLiteral(strings::plain(text)),
+            b'n' => Token::NationalStringLiteral(strings::plain(text)),
+            b'u' => Token::SingleQuotedString(strings::unicode(&strings::plain(text), uescape(sql, lexeme, lexer)?)?),
+            _ => Token::SingleQuotedString(strings::plain(text)),
+        },
+        lexer::Token::Other(Rare::UnicodeName) => {
+            Token::make_word(&strings::unicode(&unquoted_name(&text[2..]), uescape(sql, lexeme, lexer)?)?, Some('"'))
+        }
+        lexer::Token::Other(Rare::Dollars) => {
+            let tag = text[1..].split('$').next().unwrap_or_default();
+            let value = text[tag.len() + 2..text.len() - tag.len() - 2].to_owned();
+            Token::DollarQuotedString(DollarQuotedString { value, tag: (!tag.is_empty()).then(|| tag.to_owned()) })
+        }
+        lexer::Token::Other(Rare::Glued) => glued(text, &sql[lexeme.end..])?,
+        lexer::Token::Other(Rare::Unterminated(what)) => {
+            let near: String = text.chars().take(64).collect();
+            return Err(syntax(format!("unterminated {what} at or near \"{near}\"")));
+        }
+    })
+}
+
+fn syntax(message: String) -> Error {
+    Error::new(SqlState::SYNTAX_ERROR, message)
+}
+
+fn unquoted_name(text: &str) -> String {
+    text[1..text.len() - 1].replace("\"\"", "\"")
+}
+
+/// `3days` is an error and no number with an alias. `a=1and b=2` has only one meaning, and earlier releases ran it.
+fn glued(text: &str, rest: &str) -> Result<Token> {
+    let word = Lexer::new(rest).next().map_or("", |next| &rest[..next.end]);
+    let is_parameter = text.starts_with('$');
+    if !is_reserved_word(&word.to_ascii_lowercase()) {
+        let what = if is_parameter { "parameter" } else { "numeric literal" };
+        return Err(syntax(format!("trailing junk after {what} at or near \"{text}{word}\"")));
+    }
+    Ok(if is_parameter { Token::Placeholder(text.to_owned()) } else { Token::Number(text.to_owned(), false) })
+}
+
+/// The escape character of a `U&` token: a backslash, or that of a following `UESCAPE 'c'`, which becomes part of the token.
+fn uescape(sql: &str, lexeme: &mut Lexeme, lexer: &mut Lexer<'_>) -> Result<char> {
+    let rest = &sql[lexeme.end..];
+    if !Lexer::new(rest).next().is_some_and(|next| rest[next.start..next.end].eq_ignore_ascii_case("uescape")) {
+        return Ok('\\');
+    }
+    lexer.next();
+    let Some(given) = lexer.next().filter(|next| next.token == lexer::Token::Text) else {
+        return Err(syntax("UESCAPE must be followed by a simple string literal".to_owned()));
+    };
+    lexeme.end = given.end;
+    match sql.as_bytes()[given.start + 1..given.end - 1] {
+        [escape] if escape.is_ascii_graphic() && !escape.is_ascii_hexdigit() && !b"+\"".contains(&escape) => {
+            Ok(char::from(escape))
+        }
+        _ => Err(syntax("invalid Unicode escape character".to_owned())),
+    }
+}
+
+fn symbol(text: &str) -> Token {
+    match text {
+        "(" => Token::LParen,
+        ")" => Token::RParen,
+        "[" => Token::LBracket,
+        "]" => Token::RBracket,
+        "{" => Token::LBrace,
+        "}" => Token::RBrace,
+        "," => Token::Comma,
+        ";" => Token::SemiColon,
+        "." => Token::Period,
+        ":" => Token::Colon,
+        "::" => Token::DoubleColon,
+        ":=" => Token::Assignment,
+        "=>" => Token::RArrow,
+        "=" => Token::Eq,
+        "==" => Token::DoubleEq,
+        "<>" | "!=" => Token::Neq,
+        "<" => Token::Lt,
+        "<=" => Token::LtEq,
+        ">" => Token::Gt,
+        ">=" => Token::GtEq,
+        "+" => Token::Plus,
+        "-" => Token::Minus,
+        "*" => Token::Mul,
+        "/" => Token::Div,
+        "%" => Token::Mod,
+        "^" => Token::Caret,
+        "^@" => Token::CaretAt,
+        "&" => Token::Ampersand,
+        "&&" => Token::Overlap,
+        "|" => Token::Pipe,
+        "||" => Token::StringConcat,
+        "|/" => Token::PGSquareRoot,
+        "||/" => Token::PGCubeRoot,
+        "#" => Token::Sharp,
+        "#-" => Token::HashMinus,
+        "#>" => Token::HashArrow,
+        "#>>" => Token::HashLongArrow,
+        "->" => Token::Arrow,
+        "->>" => Token::LongArrow,
+        "<<" => Token::ShiftLeft,
+        ">>" => Token::ShiftRight,
+        "<@" => Token::ArrowAt,
+        "@" => Token::AtSign,
+        "@>" => Token::AtArrow,
+        "@?" => Token::AtQuestion,
+        "@@" => Token::AtAt,
+        "?" => Token::Question,
+        "?&" => Token::QuestionAnd,
+        "?|" => Token::QuestionPipe,
+        "!" => Token::ExclamationMark,
+        "!!" => Token::DoubleExclamationMark,
+        "~" => Token::Tilde,
+        "~*" => Token::TildeAsterisk,
+        "~~" => Token::DoubleTilde,
+        "~~*" => Token::DoubleTildeAsterisk,
+        "!~" => Token::ExclamationMarkTilde,
+        "!~*" => Token::ExclamationMarkTildeAsterisk,
+        "!~~" => Token::ExclamationMarkDoubleTilde,
+        "!~~*" => Token::ExclamationMarkDoubleTildeAsterisk,
+        _ if lexer::is_operator(text) => Token::CustomBinaryOperator(text.to_owned()),
+        _ => Token::Char(text.chars().next().unwrap_or_default()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn shown(sql: &str) -> String {
+        let text = |token: TokenWithSpan| match token.token {
+            Token::Whitespace(_) => None,
+            Token::SingleQuotedString(text) | Token::EscapedStringLiteral(text) => Some(format!("[{text}]")),
+            other => Some(other.to_string()),
+        };
+        match tokenize(sql) {
+            Ok(tokens) => tokens.into_iter().filter_map(text).collect::<Vec<_>>().join(" "),
+            Err(error) => error.sqlstate().unwrap().to_string(),
+        }
+    }
+
+    #[test]
+    fn tokens_end_where_postgresql_ends_them() {
+        for (sql, expected) in [
+            ("a>-1<>+-2", "a > - 1 <> + - 2"),
+            ("a>--it's\r1*/* /* */ */2", "a > 1 * 2"),
+            ("a#-b<<=c", "a #- b <<= c"),
+            ("a!=-1^-2", "a <> - 1 ^ - 2"),
+            ("'a' -- ' \n 'b''' 'c'", "[ab'] [c]"),
+            (r"E'\xc3\xa9\ud83d\ude00\101\''", "[é😀A']"),
+            ("E'a'\n'\\''", "[a']"),
+            (r#"U&'d!0061t' UESCAPE '!' U&"\+000061""#, "[dat] \"a\""),
+            ("$a$ $$ $a$$1", "$a$ $$ $a$ $1"),
+            ("1and 1.e2", "1 and 1.e2"),
+            ("3days", "42601"),
+            ("$1x", "42601"),
+            (r"E'\xff'", "22021"),
+            (r"E'\ud83d'", "42601"),
+            (r"E'\", "42601"),
+            ("/* /* */", "42601"),
+        ] {
+            assert_eq!(shown(sql), expected, "{sql}");
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! The memory of a text's tokens and syntax trees, which is charged before they are made.
+
+use super::lexer::{Lexer, Token};
+use quorate_types::meter;
+use sqlparser::ast::{Join, OrderByExpr, Query, Select, SelectItem, SetExpr, Statement, TableWithJoins};
+
+/// The share of one name, constant or operator.
+const WORD_BYTES: usize = 256;
+/// The share of a comma or parenthesis.
+const MARK_BYTES: usize = 16;
+/// Shorter texts are judged by their length.
+const SHORT: usize = 16 << 10;
+/// A vector has room for so many items from its first one on.
+const LEAST_ITEMS: usize = 4;
+const QUERY_BYTES: usize = size_of::<Query>() + size_of::<SetExpr>();
+/// The words that begin large nodes, with their shares.
+const CLAUSES: [(&str, usize); 9] = [
+    ("select", QUERY_BYTES + size_of::<Select>() + LEAST_ITEMS * size_of::<SelectItem>()),
+    ("table", QUERY_BYTES + size_of::<Select>() + LEAST_ITEMS * size_of::<TableWithJoins>()),
+    ("values", QUERY_BYTES),
+    ("from", LEAST_ITEMS * size_of::<TableWithJoins>()),
+    ("join", 2 * size_of::<Join>()),
+    ("order", LEAST_ITEMS * size_of::<OrderByExpr>()),
+    ("insert", size_of::<Statement>()),
+    ("update", size_of::<Statement>()),
+    ("delete", size_of::<Statement>()),
+];
+
+pub(crate) fn charge(sql: &str) {
+    if sql.len() <= SHORT {
+        return meter::keep(sql.len() * WORD_BYTES / 8);
+    }
+    let mut lexer = Lexer::new(sql);
+    while let Some(lexeme) = lexer.next() {
+        let text = &sql.as_bytes()[lexeme.start..lexeme.end];
+        let is_mark = lexeme.token == Token::Symbol && matches!(text, b"," | b"(" | b")");
+        let clause = CLAUSES.iter().find(|(word, _)| text.eq_ignore_ascii_case(word.as_bytes()));
+        meter::keep(text.len() + clause.map_or(if is_mark { MARK_BYTES } else { WORD_BYTES }, |(_, bytes)| *bytes));
+    }
+}

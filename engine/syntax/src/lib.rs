@@ -1,0 +1,56 @@
+//! From text to statements.
+//!
+//! ```text
+//!  text ─► lexer ─┬► tokens ─► cut at semicolons ─► front: session statements, COPY, EXPLAIN, most DDL
+//!                 │                               ├► sqlparser, with our dialect: queries, DML, expressions, types
+//!                 │                               └► grammar, after a syntax error: is it valid in PostgreSQL?
+//!                 ├► rows: the many rows of a bulk INSERT, put into sqlparser's tree
+//!                 └► fingerprint: the token stream with literals lifted out, key of the plan cache
+//! ```
+//! `plpgsql` reads the bodies of routines, and leaves the SQL in them to this parser.
+//!
+//! sqlparser's errors are strings; the place of a syntax error and the word that is to blame come from the tokens.
+//!
+//! Invariant: nothing in here knows a catalog: the meaning of a text's tree never depends on which objects exist.
+//! Invariant: nesting is bounded, and so are chains of operators; every walk of a tree has enough stack.
+//! Invariant: a statement that is read here is carried out or refused; no clause is dropped on the way.
+
+mod adapter;
+mod error;
+mod front;
+mod grammar;
+mod lex;
+pub mod plpgsql;
+mod statement;
+mod words;
+
+pub use adapter::elements::Like;
+pub use adapter::extent::ExpressionTexts;
+pub use adapter::spellings::{MAX_ROWS_FROM, ROWS_FROM, TARGET, WEAK};
+pub use adapter::table::DeleteSets;
+pub use adapter::targets::parse_steps;
+pub use front::room_of;
+pub use front::{no_parameter, parse, parse_expr};
+pub use lex::depth::most_room;
+pub use lex::fingerprint::{Fingerprint, Literal, LiteralKind, fingerprint};
+pub use lex::outline::{Outline, PieceKind};
+pub use lex::place::{Places, bytes_of};
+pub use lex::shape::shape;
+pub use statement::access::{Access, Grant, Granted, GrantedOn, RoleOption, RoleSpec, SettingChange};
+pub use statement::constraint::conflict_key;
+pub use statement::definition::{Change, Commented, Definition, TableAction};
+pub use statement::extension::ExtensionStatement;
+pub use statement::maintenance;
+pub use statement::partition::{BoundSpec, CreatePartitioned, PartitionStatement, PartitionStrategy};
+pub use statement::policy::{PolicyAction, PolicyClauses, PolicyCommand, PolicyStatement};
+pub use statement::routine::{
+    CreateRoutine, ParameterClause, ParameterMode, RoutineName, RoutineStatement, Trait, TypeClause,
+};
+pub use statement::sequence::SequenceClauses;
+pub use statement::trigger::{CreateTrigger, TriggerEvents, TriggerTiming};
+pub use statement::user_type::{Attribute, AttributeAction, DomainClause, TypeAction, TypeStatement};
+pub use statement::view::{CreateView, Options, Refresh};
+pub use statement::{
+    AsOf, Copy, CopyFormat, CopySource, Direction, Discard, ExplainOptions, IsolationLevel, Statement, StatementKind,
+    TableLock, TransactionModes,
+};

@@ -1,0 +1,328 @@
+//! `Code`: the variables of a body, its embedded SQL, and the steps that run it.
+
+use crate::{Direction, TypeClause};
+use quorate_types::Type;
+use quorate_types::error::SqlState;
+
+/// A place in [`Code::sql`].
+pub type SqlId = usize;
+
+/// The names in sight at one place of a body: the newest entry of `Code::names`.
+pub type Scope = Option<usize>;
+
+/// The variables that a trigger function begins with, in the order of their slots.
+pub const TRIGGER_VARIABLES: [&str; 12] = [
+    "new",
+    "old",
+    "tg_name",
+    "tg_when",
+    "tg_level",
+    "tg_op",
+    "tg_relid",
+    "tg_relname",
+    "tg_table_name",
+    "tg_table_schema",
+    "tg_nargs",
+    "tg_argv",
+];
+
+/// The facts of a routine that its body is read with.
+#[derive(Clone, Debug, Default)]
+pub struct Heading<'a> {
+    pub name: &'a str,
+    /// The names of the variables that the call fills; empty for a parameter without one.
+    pub given: Vec<&'a str>,
+    /// So many of them are parameters, and can be written as `$1`, `$2`, ...
+    pub positional: usize,
+    pub is_procedure: bool,
+    pub has_outputs: bool,
+    pub returns_set: bool,
+    pub returns_void: bool,
+}
+
+/// A body.
+#[derive(Debug, Default)]
+pub struct Code {
+    /// By slot. Those that the call fills come first.
+    pub variables: Vec<Variable>,
+    pub sql: Vec<Sql>,
+    pub steps: Vec<Step>,
+    pub conflict: Conflict,
+    /// The number of parameters.
+    pub positional: usize,
+    /// The slot of FOUND.
+    pub found: Option<usize>,
+    /// The number of FOR and FOREACH loops.
+    pub loops: usize,
+    names: Vec<Name>,
+}
+
+/// The meaning of a name that is both a variable and a column.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Conflict {
+    #[default]
+    Error,
+    UseVariable,
+    UseColumn,
+}
+
+/// A variable or alias; without a slot, the label that begins a block.
+#[derive(Debug)]
+struct Name {
+    text: String,
+    slot: Option<usize>,
+    before: Scope,
+}
+
+#[derive(Clone, Debug)]
+pub struct Variable {
+    pub name: String,
+    pub ty: VariableType,
+    pub is_constant: bool,
+    pub not_null: bool,
+    /// It is declared with COLLATE, so it does not take the collation of the arguments.
+    pub has_collation: bool,
+}
+
+#[derive(Clone, Debug)]
+pub enum VariableType {
+    /// The call decides it.
+    Given,
+    /// That of the routine's result.
+    Result,
+    Fixed(Type),
+    Written(Box<TypeClause>),
+    /// That of the variable in a slot, or of its field.
+    Like(usize, Option<String>),
+    /// `record`: that of the last row assigned.
+    Record,
+    /// That of the last value assigned.
+    Any,
+}
+
+/// An embedded statement or expression.
+#[derive(Debug)]
+pub struct Sql {
+    /// A whole statement; an expression has SELECT before it.
+    pub text: String,
+    pub scope: Scope,
+    pub purpose: Purpose,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    Statement,
+    Expression,
+    /// `SELECT a[i], (value)` stands for the variable `a` after `a[i] := value`.
+    Part,
+}
+
+#[derive(Debug)]
+pub struct Step {
+    pub op: Op,
+    /// Its line in the body; in SQL, the number of its statement.
+    pub line: u32,
+    /// The statement as the context of an error calls it, such as `at RAISE`.
+    pub place: &'static str,
+}
+
+/// A variable that is assigned to, or one of its fields.
+#[derive(Clone, Debug)]
+pub struct Target {
+    pub slot: usize,
+    pub field: Option<String>,
+}
+
+/// A statement whose rows are wanted.
+#[derive(Clone, Debug)]
+pub enum Source {
+    Static(SqlId),
+    /// EXECUTE: the expressions of the text and of its parameters.
+    Dynamic(SqlId, Vec<SqlId>),
+}
+
+/// The fate of the rows of a statement.
+#[derive(Debug)]
+pub enum Usage {
+    /// There must be none.
+    Nothing,
+    Discard,
+    /// The first goes to variables; with `strict` it must be the only one.
+    Into {
+        targets: Vec<Target>,
+        strict: bool,
+    },
+    /// A CALL: for each argument, the variable that it is.
+    Outputs(Vec<Option<Target>>),
+    /// RETURN QUERY.
+    Append,
+    /// They are the result of a body in SQL.
+    Result,
+}
+
+#[derive(Debug)]
+pub enum Iteration {
+    Range {
+        from: SqlId,
+        to: SqlId,
+        by: Option<SqlId>,
+        reverse: bool,
+    },
+    Rows(Source),
+    /// FOREACH, with the dimensions of each slice.
+    Elements(SqlId, usize),
+}
+
+#[derive(Debug)]
+pub enum Op {
+    Nothing,
+    /// Gives a variable its first value, or NULL.
+    Declare(usize, Option<SqlId>),
+    Assign(Target, SqlId),
+    Jump(usize),
+    JumpUnless(SqlId, usize),
+    Run(Source, Usage),
+    /// Starts the loop of this number.
+    BeginLoop(usize, Iteration),
+    /// Assigns the next item of a loop, or jumps.
+    Next {
+        number: usize,
+        targets: Vec<Target>,
+        exit: usize,
+    },
+    EndLoop(usize),
+    /// The steps up to the first handler are undone if they fail. `variables` is the slot of SQLSTATE; SQLERRM follows.
+    Try {
+        handlers: Vec<Handler>,
+        variables: usize,
+        end: usize,
+    },
+    Return(Option<SqlId>),
+    ReturnNext(Option<SqlId>),
+    Raise(Box<Raise>),
+    /// RAISE without anything, in a handler.
+    RaiseAgain,
+    Assert(SqlId, Option<SqlId>),
+    CaseNotFound,
+    Diagnostics(Vec<(Target, Diagnostic)>),
+    /// Opens the cursor whose name is in a slot.
+    Open(usize, Source),
+    /// FETCH; MOVE if there are no targets. A count replaces the number in the direction, and takes its sign.
+    Fetch {
+        cursor: usize,
+        direction: Direction,
+        count: Option<SqlId>,
+        targets: Vec<Target>,
+    },
+    Close(usize),
+    /// COMMIT, or else ROLLBACK.
+    EndTransaction(bool),
+}
+
+/// One WHEN of an EXCEPTION clause.
+#[derive(Debug)]
+pub struct Handler {
+    /// `None` is OTHERS.
+    pub conditions: Vec<Option<SqlState>>,
+    /// Its first step.
+    pub start: usize,
+}
+
+#[derive(Debug)]
+pub struct Raise {
+    pub level: Level,
+    /// A condition as it was written, and its code.
+    pub condition: Option<(String, SqlState)>,
+    pub format: Option<String>,
+    pub arguments: Vec<SqlId>,
+    pub options: Vec<(Diagnostic, SqlId)>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Level {
+    /// DEBUG and LOG.
+    Log,
+    Info,
+    Notice,
+    Warning,
+    Exception,
+}
+
+/// An item of GET DIAGNOSTICS, or an option of RAISE.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Diagnostic {
+    RowCount,
+    Context,
+    State,
+    Message,
+    Detail,
+    Hint,
+    ErrorContext,
+    Column,
+    Constraint,
+    Datatype,
+    Table,
+    Schema,
+}
+
+impl Code {
+    /// Code without steps, in whose scope are the variables that the call fills.
+    pub(super) fn begin(heading: &Heading<'_>) -> (Code, Scope) {
+        let mut code = Code { positional: heading.positional, ..Code::default() };
+        let mut scope = None;
+        code.add_name(&mut scope, heading.name, None);
+        for (at, name) in heading.given.iter().enumerate() {
+            let slot = code.add_variable(&mut scope, name, VariableType::Given);
+            if at < heading.positional {
+                code.add_name(&mut scope, &format!("${}", at + 1), Some(slot));
+            }
+        }
+        (code, scope)
+    }
+
+    /// The code of a statement that EXECUTE runs: it sees so many parameters, and no names.
+    pub fn of_parameters(positional: usize) -> Code {
+        Code { positional, ..Code::default() }
+    }
+
+    pub(super) fn add_name(&mut self, scope: &mut Scope, text: &str, slot: Option<usize>) {
+        self.names.push(Name { text: text.to_owned(), slot, before: *scope });
+        *scope = Some(self.names.len() - 1);
+    }
+
+    pub(super) fn add_variable(&mut self, scope: &mut Scope, name: &str, ty: VariableType) -> usize {
+        self.variables.push(Variable {
+            name: name.to_owned(),
+            ty,
+            is_constant: false,
+            not_null: false,
+            has_collation: false,
+        });
+        self.add_name(scope, name, Some(self.variables.len() - 1));
+        self.variables.len() - 1
+    }
+
+    fn in_sight(&self, scope: Scope) -> impl Iterator<Item = &Name> {
+        let name = |scope: Scope| scope.map(|at| &self.names[at]);
+        std::iter::successors(name(scope), move |last| name(last.before)).inspect(|_| quorate_types::meter::step(1))
+    }
+
+    /// Whether the innermost block has a variable of this name.
+    pub(super) fn is_in_block(&self, scope: Scope, text: &str) -> bool {
+        self.in_sight(scope).take_while(|name| name.slot.is_some()).any(|name| name.text == text)
+    }
+
+    /// The slot of the variable that a dotted name begins with, and how many of its parts that takes: two with a label.
+    pub fn find(&self, scope: Scope, parts: &[String]) -> Option<(usize, usize)> {
+        let (first, mut in_block) = (parts.first()?, None);
+        for name in self.in_sight(scope).filter(|_| parts.len() > 1) {
+            match (name.slot, in_block) {
+                (Some(slot), None) if name.text == parts[1] => in_block = Some(slot),
+                (None, Some(slot)) if name.text == *first => return Some((slot, 2)),
+                (None, _) => in_block = None,
+                _ => {}
+            }
+        }
+        self.in_sight(scope).filter(|name| name.text == *first).find_map(|name| Some((name.slot?, 1)))
+    }
+}

@@ -1,0 +1,261 @@
+//! The tokens of a body, and the code that has been made of them so far.
+
+use super::code::{Code, Heading, Op, Purpose, Scope, Sql, SqlId, Step, Target};
+use crate::lex::lexer::{Lexer, Rare, Token};
+use quorate_types::error::{Error, Result, SqlState};
+use std::collections::BTreeMap;
+
+#[derive(Clone, Copy)]
+pub(super) struct Piece {
+    pub token: Token,
+    pub start: usize,
+    pub end: usize,
+    pub line: u32,
+}
+
+/// The tokens of a text. Unlike in SQL, `..` is one.
+pub(super) fn pieces(text: &str) -> Result<Vec<Piece>> {
+    let (mut pieces, mut base, mut lexer) = (Vec::new(), 0, Lexer::new(text));
+    let (mut counted, mut line) = (0, 1);
+    while let Some(lexeme) = lexer.next() {
+        let (start, mut end) = (base + lexeme.start, base + lexeme.end);
+        if let Token::Other(Rare::Unterminated(what)) = lexeme.token {
+            return Err(syntax(format!("unterminated {what}")));
+        }
+        if text[start..].starts_with("..") {
+            (end, base) = (start + 2, start + 2);
+            lexer = Lexer::new(&text[base..]);
+        }
+        line += text[counted..start].matches('\n').count() as u32;
+        counted = start;
+        pieces.push(Piece { token: lexeme.token, start, end, line });
+    }
+    Ok(pieces)
+}
+
+pub(super) fn syntax(message: impl Into<String>) -> Error {
+    Error::new(SqlState::SYNTAX_ERROR, message.into())
+}
+
+/// A block or loop that is being read.
+pub(super) struct Construct {
+    pub label: String,
+    /// Of a loop, the step at which CONTINUE goes on.
+    pub again: Option<usize>,
+    /// The jumps to its end.
+    pub exits: Vec<usize>,
+}
+
+pub(super) struct Reader<'a> {
+    pub heading: &'a Heading<'a>,
+    pub body: &'a str,
+    pub pieces: Vec<Piece>,
+    pub at: usize,
+    pub code: Code,
+    pub scope: Scope,
+    pub open: Vec<Construct>,
+    /// The cursors that were declared with a query, by slot: the query, and the slots of its arguments.
+    pub cursors: BTreeMap<usize, (SqlId, Vec<usize>)>,
+    /// Statements inside each other.
+    pub depth: usize,
+    /// The line and kind of the statement that is being read.
+    pub place: (u32, &'static str),
+}
+
+impl<'a> Reader<'a> {
+    /// The text of the next token but `ahead`; empty at the end.
+    pub fn text(&self, ahead: usize) -> &'a str {
+        self.pieces.get(self.at + ahead).map_or("", |piece| &self.body[piece.start..piece.end])
+    }
+
+    pub fn line(&self) -> u32 {
+        self.pieces.get(self.at).or(self.pieces.last()).map_or(1, |piece| piece.line)
+    }
+
+    /// Whether the next token but `ahead` is this word or symbol.
+    pub fn is(&self, ahead: usize, word: &str) -> bool {
+        self.text(ahead).eq_ignore_ascii_case(word)
+    }
+
+    pub fn is_any(&self, words: &[&str]) -> bool {
+        words.iter().any(|word| self.is(0, word))
+    }
+
+    /// Takes the words if they come next, all of them.
+    pub fn eat(&mut self, words: &str) -> bool {
+        let matches = words.split(' ').enumerate().all(|(ahead, word)| self.is(ahead, word));
+        self.at += if matches { words.split(' ').count() } else { 0 };
+        matches
+    }
+
+    pub fn expect(&mut self, words: &str) -> Result<()> {
+        words.split(' ').try_for_each(|word| if self.eat(word) { Ok(()) } else { Err(self.unexpected()) })
+    }
+
+    pub fn unexpected(&self) -> Error {
+        self.complaint("syntax error")
+    }
+
+    /// An error about the next token.
+    pub fn complaint(&self, message: &str) -> Error {
+        match self.text(0) {
+            "" => syntax(format!("{message} at end of input")),
+            text => syntax(format!("{message} at or near \"{text}\"")),
+        }
+    }
+
+    /// The name that is the next token but `ahead`; `$1` counts as one.
+    pub fn name_at(&self, ahead: usize) -> Option<String> {
+        let text = self.text(ahead);
+        match self.pieces.get(self.at + ahead)?.token {
+            Token::Word | Token::Placeholder => Some(text.to_lowercase()),
+            Token::Quoted => Some(text[1..text.len() - 1].replace("\"\"", "\"")),
+            _ => None,
+        }
+    }
+
+    pub fn name(&mut self) -> Result<String> {
+        let name = self.name_at(0).ok_or_else(|| self.unexpected())?;
+        self.at += 1;
+        Ok(name)
+    }
+
+    /// The parts of the dotted name that comes next, without taking it.
+    pub fn dotted(&self) -> Vec<String> {
+        let mut parts = Vec::from_iter(self.name_at(0));
+        while !parts.is_empty()
+            && self.is(2 * parts.len() - 1, ".")
+            && let Some(part) = self.name_at(2 * parts.len())
+        {
+            parts.push(part);
+        }
+        parts
+    }
+
+    /// Takes a string literal, if one comes next.
+    pub fn string(&mut self) -> Result<Option<String>> {
+        let token = self.pieces.get(self.at).map(|piece| piece.token);
+        if !matches!(token, Some(Token::Text | Token::Other(Rare::String | Rare::Dollars))) {
+            return Ok(None);
+        }
+        let text = crate::front::read_part(self.text(0), |cursor| cursor.string())?;
+        self.at += 1;
+        Ok(Some(text))
+    }
+
+    /// The text of the tokens from `first` up to the next one.
+    pub fn since(&self, first: usize) -> &'a str {
+        if first < self.at { &self.body[self.pieces[first].start..self.pieces[self.at - 1].end] } else { "" }
+    }
+
+    /// Takes the tokens before the first of `ends` that stands outside of parentheses and CASE.
+    pub fn until(&mut self, ends: &[&str]) -> Result<&'a str> {
+        let (first, mut depth, mut cases) = (self.at, 0usize, 0usize);
+        loop {
+            let is_label = self.at > first && matches!(self.since(self.at - 1), "." | "as" | "AS");
+            let text = self.text(0);
+            if depth == 0 && (cases == 0 && !is_label || text == ";") && self.is_any(ends) {
+                return Ok(self.since(first));
+            }
+            match text {
+                "(" | "[" => depth += 1,
+                ")" | "]" if depth > 0 => depth -= 1,
+                "" | ";" | ")" | "]" if depth > 0 || text.starts_with([')', ']']) => {
+                    return Err(self.complaint("mismatched parentheses"));
+                }
+                "" if ends.contains(&";") => return Err(self.unexpected()),
+                "" | ";" => {
+                    return Err(syntax(format!("missing \"{}\" at end of SQL expression", ends[0].to_uppercase())));
+                }
+                _ if is_label => {}
+                _ if self.is(0, "case") => cases += 1,
+                _ if self.is(0, "end") => cases = cases.saturating_sub(1),
+                _ => {}
+            }
+            self.at += 1;
+        }
+    }
+
+    pub fn add_sql(&mut self, text: String, purpose: Purpose) -> SqlId {
+        self.code.sql.push(Sql { text, scope: self.scope, purpose });
+        self.code.sql.len() - 1
+    }
+
+    /// The expression before one of `ends`.
+    pub fn expression(&mut self, ends: &[&str]) -> Result<SqlId> {
+        match self.until(ends)? {
+            "" => Err(self.complaint("missing expression")),
+            text => Ok(self.add_sql(format!("SELECT {text}"), Purpose::Expression)),
+        }
+    }
+
+    /// Expressions with commas between them, before one of `ends`.
+    pub fn expressions(&mut self, ends: &[&str]) -> Result<Vec<SqlId>> {
+        let ends = [ends, &[","]].concat();
+        let mut list = vec![self.expression(&ends)?];
+        while self.eat(",") {
+            list.push(self.expression(&ends)?);
+        }
+        Ok(list)
+    }
+
+    /// The statement before one of `ends`.
+    pub fn statement_until(&mut self, ends: &[&str]) -> Result<SqlId> {
+        match self.until(ends)? {
+            "" => Err(self.complaint("missing SQL statement")),
+            text => Ok(self.add_sql(text.to_owned(), Purpose::Statement)),
+        }
+    }
+
+    /// Takes the variable or field that comes next, if it is one.
+    pub fn variable(&mut self) -> Option<Target> {
+        let parts = self.dotted();
+        let (slot, taken) = self.code.find(self.scope, &parts).filter(|(_, taken)| parts.len() <= taken + 1)?;
+        self.at += 2 * parts.len() - 1;
+        Some(Target { slot, field: parts.get(taken).cloned() })
+    }
+
+    /// A variable or field that may be assigned to.
+    pub fn target(&mut self) -> Result<Target> {
+        let target = self.variable().ok_or_else(|| self.unknown_variable())?;
+        self.assignable(target.slot).map(|()| target)
+    }
+
+    pub fn unknown_variable(&self) -> Error {
+        match self.dotted().join(".") {
+            name if name.is_empty() => self.unexpected(),
+            name => syntax(format!("\"{name}\" is not a known variable")),
+        }
+    }
+
+    pub fn assignable(&self, slot: usize) -> Result<()> {
+        let variable = &self.code.variables[slot];
+        if variable.is_constant {
+            let message = format!("variable \"{}\" is declared CONSTANT", variable.name);
+            return Err(Error::new(SqlState::ERROR_IN_ASSIGNMENT, message));
+        }
+        Ok(())
+    }
+
+    pub fn targets(&mut self) -> Result<Vec<Target>> {
+        let mut targets = vec![self.target()?];
+        while self.eat(",") {
+            targets.push(self.target()?);
+        }
+        Ok(targets)
+    }
+
+    /// Appends a step; returns its place.
+    pub fn emit(&mut self, op: Op) -> usize {
+        self.code.steps.push(Step { op, line: self.place.0, place: self.place.1 });
+        self.code.steps.len() - 1
+    }
+
+    /// Lets an earlier jump lead to the step that comes next.
+    pub fn land(&mut self, jump: usize) {
+        let here = self.code.steps.len();
+        if let Op::Jump(to) | Op::JumpUnless(_, to) | Op::Next { exit: to, .. } = &mut self.code.steps[jump].op {
+            *to = here;
+        }
+    }
+}

@@ -1,0 +1,531 @@
+//! Roles and rights: CREATE, ALTER and DROP ROLE, GRANT and REVOKE, default privileges, REASSIGN and DROP OWNED.
+//!
+//! `USER` and `GROUP` are roles by other names; `CREATE USER` makes one that can log in.
+
+use super::definition::Definition;
+use super::{StatementKind, settings};
+use crate::lex::token_cursor::Cursor;
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast::{self, ObjectName};
+use sqlparser::tokenizer::Token;
+
+/// A role as a statement names it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RoleSpec {
+    /// By its name.
+    Named(String),
+    /// CURRENT_USER, CURRENT_ROLE.
+    CurrentUser,
+    SessionUser,
+    /// All roles.
+    Public,
+}
+
+/// What CREATE and ALTER ROLE say of a role.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RoleOption {
+    Superuser(bool),
+    CreateDb(bool),
+    CreateRole(bool),
+    Inherit(bool),
+    Login(bool),
+    Replication(bool),
+    BypassRls(bool),
+    /// CONNECTION LIMIT.
+    ConnectionLimit(i64),
+    /// PASSWORD; `None` is NULL.
+    Password(Option<String>),
+    /// VALID UNTIL.
+    ValidUntil(String),
+    /// IN ROLE: the roles that it becomes a member of.
+    InRoles(Vec<RoleSpec>),
+    /// ROLE: those that become members of it.
+    Members(Vec<RoleSpec>),
+    /// ADMIN: the same, and may make others members.
+    Admins(Vec<RoleSpec>),
+}
+
+/// What a session of a role or database is to begin with.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SettingChange {
+    /// SET name TO value; `None` is DEFAULT.
+    Set(String, Option<Vec<String>>),
+    /// SET name FROM CURRENT.
+    FromCurrent(String),
+    /// RESET; `None` is ALL.
+    Reset(Option<String>),
+}
+
+/// Rights and roles as GRANT and REVOKE list them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Granted {
+    /// `select`, `all` or the name of a role.
+    pub name: String,
+    /// Of some columns only.
+    pub columns: Vec<String>,
+}
+
+/// What GRANT and REVOKE have in common.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Grant {
+    /// GRANT rather than REVOKE.
+    pub grant: bool,
+    /// What is granted.
+    pub granted: Vec<Granted>,
+    /// The roles after TO or FROM.
+    pub grantees: Vec<RoleSpec>,
+    /// WITH GRANT or ADMIN OPTION; of REVOKE, that option alone.
+    pub option: bool,
+    /// GRANTED BY.
+    pub by: Option<RoleSpec>,
+    pub cascade: bool,
+}
+
+/// What rights are granted on.
+#[derive(Clone, Debug)]
+pub enum GrantedOn {
+    /// ON TABLE, or without a word.
+    Tables(Vec<ObjectName>),
+    /// ON SEQUENCE.
+    Sequences(Vec<ObjectName>),
+    /// ON ALL TABLES, SEQUENCES or FUNCTIONS IN SCHEMA.
+    AllIn(&'static str, Vec<String>),
+    /// ON DATABASE.
+    Databases(Vec<String>),
+    /// ON SCHEMA.
+    Schemas(Vec<String>),
+    /// ON FUNCTION, with the types of its arguments if they are given.
+    Functions(Vec<crate::RoutineName>),
+    /// ON TYPE, ON DOMAIN.
+    Types(Vec<ast::DataType>),
+}
+
+/// A statement about roles or rights.
+#[derive(Clone, Debug)]
+pub enum Access {
+    /// CREATE ROLE, USER, GROUP.
+    CreateRole {
+        /// Its name.
+        name: String,
+        /// IF NOT EXISTS.
+        if_not_exists: bool,
+        /// What it is.
+        options: Vec<RoleOption>,
+    },
+    /// ALTER ROLE, USER with options; ALTER GROUP ADD USER.
+    AlterRole {
+        role: RoleSpec,
+        /// What changes.
+        options: Vec<RoleOption>,
+    },
+    /// ALTER ROLE, USER, GROUP ... RENAME TO.
+    RenameRole {
+        role: RoleSpec,
+        /// The new name.
+        name: String,
+    },
+    /// DROP ROLE, USER, GROUP.
+    DropRoles {
+        roles: Vec<RoleSpec>,
+        /// IF EXISTS.
+        if_exists: bool,
+    },
+    /// ALTER ROLE ... SET and ALTER DATABASE ... SET.
+    Settings {
+        /// Of which role; `None`: of all.
+        role: Option<RoleSpec>,
+        /// In which database; `None`: in all.
+        database: Option<String>,
+        change: SettingChange,
+    },
+    /// GRANT and REVOKE of roles.
+    Membership(Grant),
+    /// GRANT and REVOKE of rights.
+    Rights(Grant, GrantedOn),
+    /// ALTER DEFAULT PRIVILEGES.
+    Defaults {
+        /// FOR ROLE; none: for the current one.
+        roles: Vec<RoleSpec>,
+        /// IN SCHEMA; none: in all.
+        schemas: Vec<String>,
+        grant: Grant,
+        /// `tables`, `sequences`, `functions`, `types` or `schemas`.
+        kind: &'static str,
+    },
+    /// REASSIGN OWNED.
+    ReassignOwned {
+        /// The present owners.
+        from: Vec<RoleSpec>,
+        /// The new owner.
+        to: RoleSpec,
+    },
+    /// DROP OWNED.
+    DropOwned {
+        /// The present owners.
+        roles: Vec<RoleSpec>,
+        cascade: bool,
+    },
+}
+
+fn access(access: Access) -> Result<StatementKind> {
+    Ok(StatementKind::Definition(Box::new(Definition::Access(access))))
+}
+
+/// Whether the word after the first is one for a role; USER MAPPING is something else.
+pub(crate) fn is_about_roles(cursor: &Cursor<'_>) -> bool {
+    let is_role = ["role", "user", "group"].iter().any(|word| cursor.is_word(1, word));
+    is_role && !cursor.is_word(2, "mapping")
+}
+
+fn reserved(name: &str) -> Error {
+    Error::new(SqlState::RESERVED_NAME, format!("role name \"{name}\" is reserved"))
+}
+
+fn role_spec(cursor: &mut Cursor<'_>) -> Result<RoleSpec> {
+    if cursor.eat("current_user") || cursor.eat("current_role") {
+        return Ok(RoleSpec::CurrentUser);
+    }
+    if cursor.eat("session_user") {
+        return Ok(RoleSpec::SessionUser);
+    }
+    match cursor.name()?.as_str() {
+        "public" => Ok(RoleSpec::Public),
+        "none" => Err(reserved("none")),
+        name => Ok(RoleSpec::Named(name.to_owned())),
+    }
+}
+
+/// The name of a role to be made.
+fn role_name(cursor: &mut Cursor<'_>) -> Result<String> {
+    match role_spec(cursor)? {
+        RoleSpec::Named(name) => Ok(name),
+        RoleSpec::Public => Err(reserved("public")),
+        other => {
+            let word = if other == RoleSpec::CurrentUser { "CURRENT_USER" } else { "SESSION_USER" };
+            let message = format!("{word} cannot be used as a role name here");
+            Err(Error::new(SqlState::RESERVED_NAME, message))
+        }
+    }
+}
+
+/// Things with commas between them.
+fn list<T>(cursor: &mut Cursor<'_>, mut item: impl FnMut(&mut Cursor<'_>) -> Result<T>) -> Result<Vec<T>> {
+    let mut items = vec![item(cursor)?];
+    while cursor.eat_token(&Token::Comma) {
+        items.push(item(cursor)?);
+    }
+    Ok(items)
+}
+
+pub(super) fn role_specs(cursor: &mut Cursor<'_>) -> Result<Vec<RoleSpec>> {
+    list(cursor, role_spec)
+}
+
+fn names(cursor: &mut Cursor<'_>) -> Result<Vec<String>> {
+    list(cursor, |cursor| cursor.name())
+}
+
+/// The options of CREATE or ALTER ROLE, up to the end.
+fn role_options(cursor: &mut Cursor<'_>) -> Result<Vec<RoleOption>> {
+    cursor.eat("with");
+    let mut options: Vec<RoleOption> = Vec::new();
+    while !cursor.at_end() {
+        let option = role_option(cursor)?;
+        let same = |known: &RoleOption| std::mem::discriminant(known) == std::mem::discriminant(&option);
+        if options.iter().any(same) {
+            return Err(Error::new(SqlState::SYNTAX_ERROR, "conflicting or redundant options"));
+        }
+        options.push(option);
+    }
+    Ok(options)
+}
+
+fn role_option(cursor: &mut Cursor<'_>) -> Result<RoleOption> {
+    use RoleOption as O;
+    if cursor.eat("connection limit") {
+        return integer(cursor).map(O::ConnectionLimit);
+    }
+    if cursor.eat("valid until") {
+        return cursor.string().map(O::ValidUntil);
+    }
+    if cursor.eat("in role") || cursor.eat("in group") {
+        return role_specs(cursor).map(O::InRoles);
+    }
+    if cursor.eat("role") || cursor.eat("user") {
+        return role_specs(cursor).map(O::Members);
+    }
+    if cursor.eat("admin") {
+        return role_specs(cursor).map(O::Admins);
+    }
+    if cursor.eat("unencrypted password") {
+        let hint = "Remove UNENCRYPTED to store the password in encrypted form instead.";
+        return Err(Error::unsupported("UNENCRYPTED PASSWORD is no longer supported", hint));
+    }
+    if cursor.eat("encrypted password") || cursor.eat("password") {
+        return Ok(O::Password(if cursor.eat("null") { None } else { Some(cursor.string()?) }));
+    }
+    let unexpected = cursor.unexpected();
+    let Ok(word) = cursor.name() else { return Err(unexpected) };
+    let (name, on) = match word.strip_prefix("no") {
+        Some(name) => (name, false),
+        None => (word.as_str(), true),
+    };
+    Ok(match name {
+        "superuser" => O::Superuser(on),
+        "createdb" => O::CreateDb(on),
+        "createrole" => O::CreateRole(on),
+        "inherit" => O::Inherit(on),
+        "login" => O::Login(on),
+        "replication" => O::Replication(on),
+        "bypassrls" => O::BypassRls(on),
+        _ => return Err(Error::new(SqlState::SYNTAX_ERROR, format!("unrecognized role option \"{word}\""))),
+    })
+}
+
+fn integer(cursor: &mut Cursor<'_>) -> Result<i64> {
+    let sign = if cursor.eat_token(&Token::Minus) { -1 } else { 1 };
+    let digits = match cursor.peek().map(|token| &token.token) {
+        Some(Token::Number(digits, _)) => digits.parse::<i64>().ok(),
+        _ => None,
+    };
+    let Some(number) = digits else { return Err(cursor.unexpected()) };
+    cursor.take();
+    Ok(sign * number)
+}
+
+/// CREATE ROLE, USER or GROUP.
+pub(crate) fn create_role(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.take();
+    let can_log_in = cursor.is_word(0, "user");
+    cursor.take();
+    let if_not_exists = cursor.eat("if not exists");
+    let name = role_name(cursor)?;
+    let mut options = role_options(cursor)?;
+    if can_log_in && !options.iter().any(|option| matches!(option, RoleOption::Login(_))) {
+        options.push(RoleOption::Login(true));
+    }
+    access(Access::CreateRole { name, if_not_exists, options })
+}
+
+/// ALTER ROLE, USER or GROUP.
+pub(crate) fn alter_role(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.take();
+    let is_group = cursor.eat("group");
+    if !is_group {
+        cursor.take();
+    }
+    let all = cursor.eat("all");
+    let role = if all { RoleSpec::Public } else { role_spec(cursor)? };
+    if !all && cursor.eat("rename to") {
+        return access(Access::RenameRole { role, name: role_name(cursor)? });
+    }
+    if is_group {
+        let is_added = cursor.eat("add user");
+        if !is_added {
+            cursor.expect("drop user")?;
+        }
+        let grantees = role_specs(cursor)?;
+        let RoleSpec::Named(name) = role else { return Err(cursor.unexpected()) };
+        let granted = vec![Granted { name, columns: Vec::new() }];
+        return access(Access::Membership(Grant {
+            grant: is_added,
+            granted,
+            grantees,
+            option: false,
+            by: None,
+            cascade: false,
+        }));
+    }
+    let database = if cursor.eat("in database") { Some(cursor.name()?) } else { None };
+    match setting_change(cursor)? {
+        Some(change) => {
+            let role = Some(role).filter(|_| !all);
+            access(Access::Settings { role, database, change })
+        }
+        None if all || database.is_some() => Err(cursor.unexpected()),
+        None => access(Access::AlterRole { role, options: role_options(cursor)? }),
+    }
+}
+
+/// ALTER DATABASE name SET or RESET, if that comes next.
+pub(super) fn database_setting(cursor: &mut Cursor<'_>, database: &ast::Ident) -> Result<Option<StatementKind>> {
+    let Some(change) = setting_change(cursor)? else { return Ok(None) };
+    let quoted = database.quote_style.is_some();
+    let database = Some(if quoted { database.value.clone() } else { database.value.to_lowercase() });
+    access(Access::Settings { role: None, database, change }).map(Some)
+}
+
+/// SET or RESET of what sessions begin with.
+fn setting_change(cursor: &mut Cursor<'_>) -> Result<Option<SettingChange>> {
+    if cursor.eat("reset") {
+        return match settings::reset(cursor)? {
+            StatementKind::Reset(name) => Ok(Some(SettingChange::Reset(name))),
+            _ => Err(cursor.unexpected()),
+        };
+    }
+    if !cursor.eat("set") {
+        return Ok(None);
+    }
+    if cursor.is_word(1, "from") && cursor.is_word(2, "current") {
+        let name = cursor.name()?;
+        cursor.expect("from current")?;
+        return Ok(Some(SettingChange::FromCurrent(name)));
+    }
+    match settings::set(cursor)? {
+        StatementKind::Set { name, value, local: false } => Ok(Some(SettingChange::Set(name, value))),
+        _ => Err(cursor.unexpected()),
+    }
+}
+
+/// DROP ROLE, USER or GROUP.
+pub(crate) fn drop_roles(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.take();
+    cursor.take();
+    let if_exists = cursor.eat("if exists");
+    access(Access::DropRoles { roles: role_specs(cursor)?, if_exists })
+}
+
+/// After DROP OWNED.
+pub(crate) fn drop_owned(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.expect("drop owned by")?;
+    let roles = role_specs(cursor)?;
+    access(Access::DropOwned { roles, cascade: cascade(cursor) })
+}
+
+/// REASSIGN OWNED.
+pub(crate) fn reassign(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.expect("reassign owned by")?;
+    let from = role_specs(cursor)?;
+    cursor.expect("to")?;
+    access(Access::ReassignOwned { from, to: role_spec(cursor)? })
+}
+
+fn cascade(cursor: &mut Cursor<'_>) -> bool {
+    cursor.eat("cascade") || {
+        cursor.eat("restrict");
+        false
+    }
+}
+
+/// GRANT and REVOKE.
+pub(crate) fn grant(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let (mut grant, mut of_role) = begin(cursor)?;
+    let on = if cursor.eat("on") { Some(granted_on(cursor)?) } else { None };
+    of_role |= on.is_none();
+    finish(cursor, &mut grant, if of_role { "admin" } else { "grant" })?;
+    match on {
+        Some(on) => access(Access::Rights(grant, on)),
+        None => access(Access::Membership(grant)),
+    }
+}
+
+/// The verb and what is granted; whether ADMIN OPTION FOR says that it is roles.
+fn begin(cursor: &mut Cursor<'_>) -> Result<(Grant, bool)> {
+    let is_grant = cursor.eat("grant");
+    let mut option = false;
+    let mut of_role = false;
+    if !is_grant {
+        cursor.expect("revoke")?;
+        of_role = cursor.eat("admin option for");
+        option = of_role || cursor.eat("grant option for");
+    }
+    let granted = list(cursor, |cursor| {
+        let name = if cursor.eat("all") {
+            cursor.eat("privileges");
+            "all".to_owned()
+        } else if cursor.eat("alter system") {
+            "alter system".to_owned()
+        } else {
+            cursor.name()?
+        };
+        let mut columns = Vec::new();
+        if cursor.eat_token(&Token::LParen) {
+            columns = names(cursor)?;
+            cursor.expect_token(&Token::RParen)?;
+        }
+        Ok(Granted { name, columns })
+    })?;
+    Ok((Grant { grant: is_grant, granted, grantees: Vec::new(), option, by: None, cascade: false }, of_role))
+}
+
+/// Parses the grantees and the options after them.
+fn finish(cursor: &mut Cursor<'_>, grant: &mut Grant, option: &str) -> Result<()> {
+    cursor.expect(if grant.grant { "to" } else { "from" })?;
+    grant.grantees = list(cursor, |cursor| {
+        cursor.eat("group");
+        role_spec(cursor)
+    })?;
+    if grant.grant && cursor.eat(&format!("with {option} option")) {
+        grant.option = true;
+    }
+    if cursor.eat("granted by") {
+        grant.by = Some(role_spec(cursor)?);
+    }
+    if !grant.grant {
+        grant.cascade = cascade(cursor);
+    }
+    Ok(())
+}
+
+fn granted_on(cursor: &mut Cursor<'_>) -> Result<GrantedOn> {
+    for kind in ["tables", "sequences", "functions", "procedures", "routines"] {
+        if cursor.eat(&format!("all {kind} in schema")) {
+            return Ok(GrantedOn::AllIn(kind, names(cursor)?));
+        }
+    }
+    if cursor.eat("sequence") {
+        return list(cursor, |cursor| cursor.object_name()).map(GrantedOn::Sequences);
+    }
+    if cursor.eat("database") {
+        return names(cursor).map(GrantedOn::Databases);
+    }
+    if cursor.eat("schema") {
+        return names(cursor).map(GrantedOn::Schemas);
+    }
+    if let Some(kind) = super::routine::kind(cursor) {
+        return list(cursor, |cursor| super::routine::name(cursor, kind)).map(GrantedOn::Functions);
+    }
+    if cursor.eat("type") || cursor.eat("domain") {
+        return list(cursor, |cursor| cursor.parse(|parser| parser.parse_data_type())).map(GrantedOn::Types);
+    }
+    for word in ["language", "tablespace", "parameter", "large object", "foreign data wrapper", "foreign server"] {
+        // A table may be called like the first word of these.
+        let is_table = cursor.is_word(1, "to") || cursor.is_word(1, "from");
+        if !is_table && cursor.eat(word) {
+            let message = format!("rights on a {word} are not supported");
+            return Err(Error::unsupported(
+                message,
+                "There are rights on databases, schemas, tables, columns, sequences, functions and types.",
+            ));
+        }
+    }
+    cursor.eat("table");
+    list(cursor, |cursor| cursor.object_name()).map(GrantedOn::Tables)
+}
+
+/// ALTER DEFAULT PRIVILEGES.
+pub(crate) fn defaults(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.expect("alter default privileges")?;
+    let (mut roles, mut schemas) = (Vec::new(), Vec::new());
+    loop {
+        if cursor.eat("for role") || cursor.eat("for user") {
+            roles = role_specs(cursor)?;
+        } else if cursor.eat("in schema") {
+            schemas = names(cursor)?;
+        } else {
+            break;
+        }
+    }
+    let (mut grant, _) = begin(cursor)?;
+    cursor.expect("on")?;
+    let kinds = ["tables", "sequences", "functions", "types", "schemas"];
+    let kind = match kinds.into_iter().find(|kind| cursor.eat(kind)) {
+        Some(kind) => kind,
+        None => {
+            cursor.expect("routines")?;
+            "functions"
+        }
+    };
+    finish(cursor, &mut grant, "grant")?;
+    access(Access::Defaults { roles, schemas, grant, kind })
+}

@@ -1,0 +1,84 @@
+//! DECLARE, FETCH, MOVE and CLOSE.
+
+use super::{Direction, StatementKind};
+use crate::front::inner;
+use crate::lex::token_cursor::Cursor;
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::tokenizer::Token;
+
+/// After DECLARE.
+pub(crate) fn declare(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let name = cursor.name()?;
+    let mut scroll = None;
+    loop {
+        let scrolls = cursor.eat("scroll");
+        if scrolls || cursor.eat("no scroll") {
+            if scroll.replace(scrolls) == Some(!scrolls) {
+                return Err(Error::new(
+                    SqlState::INVALID_CURSOR_DEFINITION,
+                    "cannot specify both SCROLL and NO SCROLL",
+                ));
+            }
+        } else if cursor.is_word(0, "binary") {
+            let hint = "Leave BINARY out, and ask for binary results when FETCH is bound.";
+            return Err(Error::unsupported("BINARY cursors are not supported", hint));
+        } else if !cursor.eat("insensitive") && !cursor.eat("asensitive") {
+            break;
+        }
+    }
+    cursor.expect("cursor")?;
+    let hold = cursor.eat("with hold");
+    cursor.eat("without hold");
+    cursor.expect("for")?;
+    Ok(StatementKind::Declare { name, hold, scroll, statement: inner(cursor)? })
+}
+
+/// After FETCH and MOVE: `[direction] [FROM | IN] name`.
+pub(crate) fn fetch(cursor: &mut Cursor<'_>, skip: bool) -> Result<StatementKind> {
+    // A single word is a cursor, whatever it says.
+    let mut direction = Direction::Rows(1);
+    if cursor.peek_nth(1).is_some() {
+        direction = self::direction(cursor)?;
+        if !cursor.eat("from") {
+            cursor.eat("in");
+        }
+    }
+    Ok(StatementKind::Fetch { name: cursor.name()?, direction, skip })
+}
+
+fn direction(cursor: &mut Cursor<'_>) -> Result<Direction> {
+    use Direction::{Absolute, Relative, Rows};
+    let words = [("next", Rows(1)), ("prior", Rows(-1)), ("first", Absolute(1)), ("last", Absolute(-1))];
+    if let Some((_, direction)) = words.into_iter().find(|(word, _)| cursor.eat(word)) {
+        return Ok(direction);
+    }
+    let is_absolute = cursor.eat("absolute");
+    if is_absolute || cursor.eat("relative") {
+        let count = count(cursor)?.ok_or_else(|| cursor.unexpected())?;
+        return Ok(if is_absolute { Absolute(count) } else { Relative(count) });
+    }
+    let is_backward = !cursor.eat("forward") && cursor.eat("backward");
+    let count = if cursor.eat("all") { i64::MAX } else { count(cursor)?.unwrap_or(1) };
+    Ok(Rows(if is_backward { -count } else { count }))
+}
+
+/// A whole number with or without a sign, if one comes next.
+fn count(cursor: &mut Cursor<'_>) -> Result<Option<i64>> {
+    let is_negative = cursor.eat_token(&Token::Minus);
+    let is_signed = is_negative || cursor.eat_token(&Token::Plus);
+    let Some(Token::Number(digits, _)) = cursor.peek().map(|token| &token.token) else {
+        return if is_signed { Err(cursor.unexpected()) } else { Ok(None) };
+    };
+    let count: u64 = digits.parse().map_err(|_| cursor.unexpected())?;
+    cursor.take();
+    let count = i64::try_from(count).unwrap_or(i64::MAX);
+    Ok(Some(if is_negative { -count } else { count }))
+}
+
+/// After CLOSE.
+pub(crate) fn close(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    if cursor.eat("all") {
+        return Ok(StatementKind::CloseCursor(None));
+    }
+    Ok(StatementKind::CloseCursor(Some(cursor.name()?)))
+}

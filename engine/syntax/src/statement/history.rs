@@ -1,0 +1,26 @@
+//! UNDO TRANSACTION and UNDROP TABLE.
+
+use super::StatementKind;
+use super::definition::Definition;
+use crate::lex::token_cursor::Cursor;
+use quorate_types::error::Result;
+
+/// `UNDO { TRANSACTION id | LAST TRANSACTION } [SKIP CHANGED]`, behind its first word.
+pub(crate) fn undo(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let id = if cursor.eat("last transaction") {
+        None
+    } else {
+        cursor.expect("transaction")?;
+        Some(Box::new(cursor.parse(|parser| parser.parse_expr())?))
+    };
+    let skip_changed = cursor.eat("skip changed");
+    Ok(StatementKind::Definition(Box::new(Definition::Undo { id, skip_changed })))
+}
+
+/// `UNDROP TABLE name [AS name]`, behind its first word.
+pub(crate) fn undrop(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.expect("table")?;
+    let name = cursor.object_name()?;
+    let new_name = cursor.eat("as").then(|| cursor.parse(|parser| parser.parse_identifier())).transpose()?;
+    Ok(StatementKind::Definition(Box::new(Definition::Undrop { name, new_name })))
+}

@@ -1,0 +1,95 @@
+//! MERGE, with the forms that sqlparser lacks:
+//!
+//! ```text
+//!  USING a JOIN b ON ...              the source NestedJoin
+//!  INSERT DEFAULT VALUES              VALUES with one empty row
+//!  INSERT OVERRIDING SYSTEM VALUE     the predicate of the INSERT is the identifier SYSTEM, or USER
+//! ```
+
+use sqlparser::ast::helpers::attached_token::AttachedToken;
+use sqlparser::ast::{self, MergeAction, MergeClauseKind};
+use sqlparser::keywords::Keyword as K;
+use sqlparser::parser::{IsOptional, Parser, ParserError};
+
+type Parsed<T> = Result<T, ParserError>;
+
+pub(crate) fn merge(parser: &mut Parser<'_>) -> Parsed<ast::Statement> {
+    let merge_token = AttachedToken(parser.expect_keyword(K::MERGE)?);
+    parser.expect_keyword(K::INTO)?;
+    let table = parser.parse_table_factor()?;
+    parser.expect_keyword(K::USING)?;
+    let source = match parser.parse_table_and_joins()? {
+        source if source.joins.is_empty() => source.relation,
+        source => ast::TableFactor::NestedJoin { table_with_joins: Box::new(source), alias: None },
+    };
+    parser.expect_keyword(K::ON)?;
+    let on = Box::new(parser.parse_expr()?);
+    let mut clauses = vec![clause(parser)?];
+    while parser.peek_keyword(K::WHEN) {
+        clauses.push(clause(parser)?);
+    }
+    let optimizer_hints = Vec::new();
+    Ok(ast::Statement::Merge(ast::Merge {
+        merge_token,
+        optimizer_hints,
+        into: true,
+        table,
+        source,
+        on,
+        clauses,
+        output: None,
+    }))
+}
+
+fn clause(parser: &mut Parser<'_>) -> Parsed<ast::MergeClause> {
+    let when_token = AttachedToken(parser.expect_keyword(K::WHEN)?);
+    let is_matched = !parser.parse_keyword(K::NOT);
+    parser.expect_keyword(K::MATCHED)?;
+    let predicate = parser.parse_keyword(K::AND).then(|| parser.parse_expr()).transpose()?;
+    parser.expect_keyword(K::THEN)?;
+    let first = AttachedToken(parser.peek_token());
+    let action = if parser.parse_keyword(K::DO) {
+        MergeAction::DoNothing { do_token: first, nothing_token: AttachedToken(parser.expect_keyword(K::NOTHING)?) }
+    } else if !is_matched {
+        insert(parser)?
+    } else if parser.parse_keyword(K::DELETE) {
+        MergeAction::Delete { delete_token: first }
+    } else {
+        parser.expect_keywords(&[K::UPDATE, K::SET])?;
+        let kind = ast::MergeUpdateKind::Set(parser.parse_comma_separated(Parser::parse_assignment)?);
+        MergeAction::Update(ast::MergeUpdateExpr {
+            update_token: first,
+            kind,
+            update_predicate: None,
+            delete_predicate: None,
+        })
+    };
+    let clause_kind = if is_matched { MergeClauseKind::Matched } else { MergeClauseKind::NotMatched };
+    Ok(ast::MergeClause { when_token, clause_kind, predicate, action })
+}
+
+fn insert(parser: &mut Parser<'_>) -> Parsed<MergeAction> {
+    let insert_token = AttachedToken(parser.expect_keyword(K::INSERT)?);
+    let is_default = parser.parse_keyword(K::DEFAULT);
+    let (mut columns, mut insert_predicate) = (Vec::new(), None);
+    if !is_default {
+        columns = parser.parse_parenthesized_qualified_column_list(IsOptional::Optional, false)?;
+        if parser.parse_keyword(K::OVERRIDING) {
+            let whose = parser.expect_one_of_keywords(&[K::SYSTEM, K::USER])?;
+            parser.expect_keyword(K::VALUE)?;
+            insert_predicate =
+                Some(ast::Expr::Identifier(ast::Ident::new(if whose == K::USER { "USER" } else { "SYSTEM" })));
+        }
+    }
+    let kind_token = AttachedToken(parser.expect_keyword(K::VALUES)?);
+    let values = match is_default {
+        true => ast::Values {
+            explicit_row: false,
+            value_keyword: false,
+            rows: vec![ast::Parens::with_empty_span(Vec::new())],
+        },
+        false => parser.parse_values(false, false)?,
+    };
+    let kind = ast::MergeInsertKind::Values(values);
+    Ok(MergeAction::Insert(ast::MergeInsertExpr { insert_token, columns, kind_token, kind, insert_predicate }))
+}

@@ -1,0 +1,446 @@
+//! `Statement`: what one SQL statement asks for, before names are looked up.
+//!
+//! Queries, changes of rows and of the catalog keep sqlparser's tree and go to the binder. Everything about the
+//! session (transactions, settings, prepared statements, COPY, EXPLAIN) is taken out of its tokens by our own front
+//! parser into plain data.
+
+pub(crate) mod access;
+pub(crate) mod as_of;
+pub(crate) mod constraint;
+pub(crate) mod copy;
+pub(crate) mod cursor;
+pub(crate) mod definition;
+pub(crate) mod extension;
+pub(crate) mod history;
+mod listings;
+pub mod maintenance;
+pub(crate) mod merge;
+pub(crate) mod notify;
+pub(crate) mod partition;
+pub(crate) mod policy;
+pub(crate) mod routine;
+pub(crate) mod sequence;
+pub(crate) mod settings;
+pub(crate) mod transaction;
+pub(crate) mod trigger;
+pub(crate) mod user_type;
+pub(crate) mod vacuum;
+pub(crate) mod view;
+
+use crate::adapter::table::DeleteSets;
+use definition::Definition;
+use quorate_types::Encoding;
+use quorate_types::stack::Room;
+use sqlparser::ast;
+
+/// One statement and where it stands in the text it came with.
+#[derive(quorate_derive::SendSync)]
+pub struct Statement {
+    /// What it asks for.
+    pub kind: StatementKind,
+    /// Byte offset of its first token.
+    pub start: usize,
+    /// Byte offset after its last token (before the semicolon).
+    pub end: usize,
+    /// AS OF SYSTEM TIME, if it is a query that has it.
+    pub as_of: Option<AsOf>,
+    /// Columns of ON DELETE SET NULL and SET DEFAULT, of foreign keys that have such a list.
+    pub delete_sets: Vec<DeleteSets>,
+    /// The stack that its trees may take.
+    pub room: Room,
+    /// The memory of the statements of its text.
+    pub footprint: quorate_types::meter::Footprint,
+}
+
+impl Statement {
+    /// The statement of an empty text.
+    pub fn nothing() -> Statement {
+        let kind = StatementKind::Nothing("");
+        Statement {
+            kind,
+            start: 0,
+            end: 0,
+            as_of: None,
+            delete_sets: Vec::new(),
+            room: Room::default(),
+            footprint: Default::default(),
+        }
+    }
+}
+
+impl Clone for Statement {
+    fn clone(&self) -> Statement {
+        let Statement { kind, start, end, as_of, delete_sets, room, footprint } = self;
+        let kind = room.provide(|| kind.clone());
+        Statement {
+            kind,
+            start: *start,
+            end: *end,
+            as_of: *as_of,
+            delete_sets: delete_sets.clone(),
+            room: *room,
+            footprint: footprint.clone(),
+        }
+    }
+}
+
+impl std::fmt::Debug for Statement {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Statement { kind, start, end, as_of, delete_sets, room, footprint: _ } = self;
+        let mut shown = f.debug_struct("Statement");
+        shown.field("place", &(start..end)).field("as_of", as_of).field("delete_sets", delete_sets);
+        room.provide(|| shown.field("kind", kind).finish())
+    }
+}
+
+impl Drop for Statement {
+    fn drop(&mut self) {
+        let kind = std::mem::replace(&mut self.kind, StatementKind::Nothing(""));
+        self.room.provide(|| drop(kind));
+    }
+}
+
+/// A state of the past.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AsOf {
+    /// As of a transaction ID.
+    Id(u64),
+    /// As of so many microseconds ago.
+    Ago(i64),
+    /// As of a time, in microseconds since 2000-01-01 UTC.
+    Time(i64),
+}
+
+/// What a statement asks for.
+#[derive(Clone, Debug)]
+pub enum StatementKind {
+    /// Queries, DML and DDL: bound against the catalog.
+    Sql(Box<ast::Statement>),
+    /// DDL that sqlparser does not know.
+    Definition(Box<Definition>),
+    Copy(Box<Copy>),
+    Explain {
+        options: ExplainOptions,
+        statement: Box<Statement>,
+    },
+    /// EXPLAIN EXECUTE: of a prepared statement.
+    ExplainExecute {
+        options: ExplainOptions,
+        name: String,
+        /// Its arguments.
+        args: Vec<ast::Expr>,
+    },
+    LockTables {
+        mode: TableLock,
+        /// The tables.
+        tables: Vec<ast::ObjectName>,
+        /// Fail instead of waiting.
+        no_wait: bool,
+    },
+    /// DECLARE: a query whose rows are fetched later.
+    Declare {
+        /// The cursor.
+        name: String,
+        /// WITH HOLD: it outlives its transaction.
+        hold: bool,
+        /// SCROLL or NO SCROLL, if either is given.
+        scroll: Option<bool>,
+        /// The query.
+        statement: Box<Statement>,
+    },
+    /// FETCH and MOVE.
+    Fetch {
+        /// The cursor.
+        name: String,
+        direction: Direction,
+        /// MOVE: the rows are passed over.
+        skip: bool,
+    },
+    /// CLOSE; `None` is ALL.
+    CloseCursor(Option<String>),
+    /// ALTER TABLE ... SPLIT AT VALUES.
+    SplitAt {
+        /// The table.
+        table: ast::ObjectName,
+        /// One row of key values per split; none for UNSPLIT ALL.
+        rows: Vec<Vec<ast::Expr>>,
+        /// Whether the statement is UNSPLIT, which lets merges remove the boundaries.
+        unpins: bool,
+    },
+    /// SHOW RANGES [FROM TABLE t].
+    ShowRanges {
+        /// The table.
+        table: Option<ast::ObjectName>,
+    },
+    /// BACKUP, RESTORE, CHECK and their kin.
+    Maintenance(Box<maintenance::Maintenance>),
+    /// SHOW NODES.
+    ShowNodes,
+    /// SHOW COMMIT TRACE [FOR LAST TRANSACTION].
+    ShowCommitTrace,
+    /// VACUUM and ANALYZE; the tables must exist.
+    Vacuum {
+        /// The tables named.
+        tables: Vec<ast::ObjectName>,
+        /// ANALYZE rather than VACUUM.
+        analyze: bool,
+        /// ANALYZE, or VACUUM with that option: statistics are collected.
+        collects: bool,
+    },
+    /// BEGIN, START TRANSACTION.
+    Begin {
+        modes: TransactionModes,
+        /// The command tag, which follows the spelling.
+        tag: &'static str,
+    },
+    /// COMMIT, END.
+    Commit {
+        /// AND CHAIN.
+        chain: bool,
+    },
+    /// ROLLBACK, ABORT.
+    Rollback {
+        /// AND CHAIN.
+        chain: bool,
+    },
+    /// PREPARE TRANSACTION.
+    PrepareTransaction(String),
+    /// COMMIT PREPARED.
+    CommitPrepared(String),
+    /// ROLLBACK PREPARED.
+    RollbackPrepared(String),
+    Savepoint(String),
+    /// RELEASE SAVEPOINT.
+    Release(String),
+    /// ROLLBACK TO SAVEPOINT.
+    RollbackTo(String),
+    /// SET CONSTRAINTS.
+    SetConstraints {
+        /// Each with its schema, if that is given; none for ALL.
+        names: Vec<(Option<String>, String)>,
+        deferred: bool,
+    },
+    /// SET TRANSACTION, SET SESSION CHARACTERISTICS AS TRANSACTION.
+    SetTransaction {
+        modes: TransactionModes,
+        /// For the transactions to come rather than this one.
+        session: bool,
+    },
+    /// SET TRANSACTION SNAPSHOT, with its identifier.
+    SetSnapshot(String),
+    Set {
+        /// The setting, lower case.
+        name: String,
+        /// Its value; several are joined with commas; `None` is DEFAULT.
+        value: Option<Vec<String>>,
+        /// SET LOCAL: until the transaction ends.
+        local: bool,
+    },
+    /// RESET; `None` is ALL.
+    Reset(Option<String>),
+    /// SHOW; `None` is ALL.
+    Show(Option<String>),
+    Prepare {
+        /// Its name.
+        name: String,
+        /// Types of the first parameters, as far as given.
+        types: Vec<ast::DataType>,
+        statement: Box<Statement>,
+    },
+    Execute {
+        name: String,
+        /// Arguments, bound by `optimizer::plan_arguments`.
+        args: Vec<ast::Expr>,
+    },
+    /// DEALLOCATE; `None` is ALL.
+    Deallocate(Option<String>),
+    Discard(Discard),
+    /// CLOSE ALL and UNLISTEN: there is nothing to close; the tag to answer with.
+    Nothing(&'static str),
+    Listen(String),
+    /// `None`: all channels.
+    Unlisten(Option<String>),
+    Notify {
+        channel: String,
+        payload: String,
+    },
+}
+
+impl StatementKind {
+    /// Whether it is INSERT, UPDATE, DELETE or CALL.
+    pub fn is_dml(&self) -> bool {
+        use ast::Statement::{Delete, Insert, Update};
+        matches!(self, StatementKind::Sql(statement) if matches!(**statement, Insert(..) | Update { .. } | Delete(..)))
+            || matches!(self, StatementKind::Definition(it) if matches!(**it, Definition::Routine(super::RoutineStatement::Call(_))))
+    }
+
+    /// Whether it is CALL or DO.
+    pub fn is_call(&self) -> bool {
+        use super::RoutineStatement::{Call, Do};
+        matches!(self, StatementKind::Definition(it) if matches!(**it, Definition::Routine(Call(_) | Do { .. })))
+    }
+}
+
+/// Where FETCH and MOVE take a cursor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Direction {
+    /// Over so many rows, backward if it is negative. ALL is the largest number.
+    Rows(i64),
+    /// To the row of this number, counted from the end if it is negative.
+    Absolute(i64),
+    /// To the row at this distance.
+    Relative(i64),
+}
+
+/// The modes of LOCK TABLE, in PostgreSQL's order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum TableLock {
+    AccessShare,
+    RowShare,
+    RowExclusive,
+    ShareUpdateExclusive,
+    Share,
+    ShareRowExclusive,
+    Exclusive,
+    AccessExclusive,
+}
+
+/// What DISCARD throws away.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Discard {
+    All,
+    /// Cached plans.
+    Plans,
+    /// What currval and lastval remember.
+    Sequences,
+    /// Temporary tables.
+    Temp,
+}
+
+/// Isolation levels by their SQL names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum IsolationLevel {
+    /// As READ COMMITTED.
+    ReadUncommitted,
+    /// Each statement sees what was committed before it began.
+    ReadCommitted,
+    /// One snapshot.
+    RepeatableRead,
+    /// As if one after the other, in the order of real time.
+    Serializable,
+}
+
+impl IsolationLevel {
+    /// As SHOW shows it.
+    pub fn name(self) -> &'static str {
+        match self {
+            IsolationLevel::ReadUncommitted => "read uncommitted",
+            IsolationLevel::ReadCommitted => "read committed",
+            IsolationLevel::RepeatableRead => "repeatable read",
+            IsolationLevel::Serializable => "serializable",
+        }
+    }
+}
+
+/// What a transaction is to be.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct TransactionModes {
+    /// ISOLATION LEVEL, if given.
+    pub isolation: Option<IsolationLevel>,
+    /// READ ONLY or READ WRITE, if given.
+    pub read_only: Option<bool>,
+    /// DEFERRABLE or NOT DEFERRABLE, if given.
+    pub deferrable: Option<bool>,
+    /// AS OF SYSTEM TIME, if given.
+    pub as_of: Option<AsOf>,
+}
+
+/// How EXPLAIN shows a plan.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ExplainOptions {
+    /// Run it and show what happened.
+    pub analyze: bool,
+    /// Show output columns.
+    pub verbose: bool,
+    /// Leave out row estimates (`COSTS OFF`).
+    pub no_costs: bool,
+    /// Leave out the times of operators (`TIMING OFF`).
+    pub no_timing: bool,
+    /// Leave out the totals below the plan (`SUMMARY OFF`).
+    pub no_summary: bool,
+    /// Show how the transaction would commit.
+    pub txn: bool,
+    /// JSON rather than lines.
+    pub json: bool,
+}
+
+#[derive(Clone, Debug)]
+pub struct Copy {
+    /// What is copied.
+    pub source: CopySource,
+    /// TO STDOUT rather than FROM STDIN.
+    pub to: bool,
+    /// WHERE: which lines are taken.
+    pub filter: Option<Box<ast::Expr>>,
+    /// How lines are written.
+    pub format: CopyFormat,
+}
+
+/// What COPY copies.
+#[derive(Clone, Debug)]
+pub enum CopySource {
+    /// A table; no columns means all.
+    Table {
+        /// Its name.
+        name: ast::ObjectName,
+        /// The columns in the order of the fields.
+        columns: Vec<ast::Ident>,
+    },
+    /// A query.
+    Query(Box<ast::Query>),
+}
+
+/// How lines of COPY are written.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct CopyFormat {
+    /// CSV rather than text.
+    pub csv: bool,
+    /// Binary rather than text or CSV.
+    pub binary: bool,
+    /// Between fields.
+    pub delimiter: u8,
+    /// What stands for NULL.
+    pub null: String,
+    /// The first line holds the names of the columns.
+    pub header: bool,
+    /// That line must have the names that the table has (HEADER MATCH).
+    pub header_must_match: bool,
+    /// Around CSV fields.
+    pub quote: u8,
+    /// Before a quote inside a quoted CSV field.
+    pub escape: u8,
+    /// What the bytes of the data mean.
+    pub encoding: Encoding,
+    /// The statement names the encoding; otherwise that of the client counts.
+    pub has_encoding: bool,
+    /// Columns whose values are always quoted.
+    pub force_quote: Vec<String>,
+    /// All columns are (FORCE_QUOTE *).
+    pub force_quote_all: bool,
+    /// Columns in which the NULL string is that string.
+    pub force_not_null: Vec<String>,
+    /// Columns in which the NULL string is NULL even if it is quoted.
+    pub force_null: Vec<String>,
+}
+
+impl CopyFormat {
+    /// The text format's defaults.
+    pub fn text() -> CopyFormat {
+        CopyFormat { delimiter: b'\t', null: "\\N".into(), quote: b'"', escape: b'"', ..CopyFormat::default() }
+    }
+
+    /// The CSV format's defaults.
+    pub fn csv() -> CopyFormat {
+        CopyFormat { csv: true, delimiter: b',', quote: b'"', escape: b'"', ..CopyFormat::default() }
+    }
+}

@@ -1,0 +1,24 @@
+//! LISTEN, UNLISTEN and NOTIFY.
+
+use super::StatementKind;
+use crate::lex::token_cursor::Cursor;
+use quorate_types::error::Result;
+use sqlparser::tokenizer::Token;
+
+/// After LISTEN.
+pub(crate) fn listen(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.name().map(StatementKind::Listen)
+}
+
+/// After UNLISTEN.
+pub(crate) fn unlisten(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let all = cursor.eat_token(&Token::Mul);
+    (!all).then(|| cursor.name()).transpose().map(StatementKind::Unlisten)
+}
+
+/// After NOTIFY.
+pub(crate) fn notify(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let channel = cursor.name()?;
+    let payload = if cursor.eat_token(&Token::Comma) { cursor.string()? } else { String::new() };
+    Ok(StatementKind::Notify { channel, payload })
+}

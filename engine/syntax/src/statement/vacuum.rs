@@ -1,0 +1,62 @@
+//! VACUUM and ANALYZE.
+
+use super::StatementKind;
+use crate::lex::token_cursor::Cursor;
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::tokenizer::Token;
+
+/// After VACUUM or ANALYZE: options, then tables with column lists.
+pub(crate) fn vacuum(cursor: &mut Cursor<'_>, analyze: bool) -> Result<StatementKind> {
+    let mut collects = analyze;
+    if cursor.eat_token(&Token::LParen) {
+        loop {
+            collects |= vacuum_option(cursor, analyze)?;
+            if !cursor.eat_token(&Token::Comma) {
+                break;
+            }
+        }
+        cursor.expect_token(&Token::RParen)?;
+    } else {
+        while let Some(word) =
+            ["full", "freeze", "verbose", "analyze", "analyse"].into_iter().find(|word| cursor.eat(word))
+        {
+            collects |= word.starts_with("analy");
+        }
+    }
+    let mut tables = Vec::new();
+    while !cursor.at_end() {
+        tables.push(cursor.object_name()?);
+        if cursor.peek().is_some_and(|token| token.token == Token::LParen) {
+            cursor.idents()?;
+        }
+        if !cursor.eat_token(&Token::Comma) {
+            break;
+        }
+    }
+    Ok(StatementKind::Vacuum { tables, analyze, collects })
+}
+
+/// Whether the option asks for statistics. Storage takes care of itself, whatever the others say; but each must be one.
+fn vacuum_option(cursor: &mut Cursor<'_>, analyze: bool) -> Result<bool> {
+    const OF_BOTH: [&str; 2] = ["verbose", "skip_locked"];
+    const OF_VACUUM: [&str; 8] = [
+        "full",
+        "freeze",
+        "analyze",
+        "disable_page_skipping",
+        "index_cleanup",
+        "process_toast",
+        "truncate",
+        "parallel",
+    ];
+    let name = cursor.name()?;
+    if !OF_BOTH.contains(&name.as_str()) && (analyze || !OF_VACUUM.contains(&name.as_str())) {
+        let statement = if analyze { "ANALYZE" } else { "VACUUM" };
+        return Err(Error::new(SqlState::SYNTAX_ERROR, format!("unrecognized {statement} option \"{name}\"")));
+    }
+    let is_off = cursor.is_word(0, "false") || cursor.is_word(0, "off");
+    if let Some(Token::Word(_) | Token::Number(..) | Token::SingleQuotedString(_)) = cursor.peek().map(|it| &it.token) {
+        cursor.take();
+    }
+    Ok(name == "analyze" && !is_off)
+}

@@ -1,0 +1,103 @@
+//! The keyword that a misspelt word was meant to be.
+
+use quorate_types::identifier::{closest, is_reserved_word};
+
+/// Words that begin a statement.
+const STATEMENTS: &[&str] = &[
+    "abort",
+    "alter",
+    "analyze",
+    "begin",
+    "close",
+    "commit",
+    "copy",
+    "create",
+    "deallocate",
+    "declare",
+    "delete",
+    "discard",
+    "drop",
+    "end",
+    "execute",
+    "explain",
+    "fetch",
+    "grant",
+    "insert",
+    "listen",
+    "lock",
+    "prepare",
+    "release",
+    "reset",
+    "revoke",
+    "rollback",
+    "savepoint",
+    "select",
+    "set",
+    "show",
+    "start",
+    "table",
+    "truncate",
+    "unlisten",
+    "update",
+    "vacuum",
+    "values",
+    "with",
+];
+
+/// Words that begin a clause.
+const CLAUSES: &[&str] = &[
+    "between",
+    "cascade",
+    "conflict",
+    "constraint",
+    "database",
+    "default",
+    "distinct",
+    "exists",
+    "foreign",
+    "from",
+    "group",
+    "having",
+    "index",
+    "inner",
+    "intersect",
+    "into",
+    "join",
+    "limit",
+    "offset",
+    "order",
+    "primary",
+    "references",
+    "returning",
+    "schema",
+    "sequence",
+    "table",
+    "union",
+    "unique",
+    "update",
+    "using",
+    "values",
+    "where",
+];
+
+/// The keyword, in capitals, that an unexpected word was probably meant to be.
+pub(crate) fn meant(word: &str, begins_statement: bool) -> Option<String> {
+    let word = word.to_lowercase();
+    if STATEMENTS.contains(&word.as_str()) || CLAUSES.contains(&word.as_str()) || is_reserved_word(&word) {
+        return None;
+    }
+    let known = if begins_statement { STATEMENTS } else { CLAUSES };
+    closest(&word, known.iter().copied()).map(str::to_uppercase)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn slips_are_found() {
+        assert_eq!(meant("selct", true).as_deref(), Some("SELECT"));
+        assert_eq!(meant("FORM", false).as_deref(), Some("FROM"));
+        assert_eq!(meant("select", true), None);
+    }
+}
