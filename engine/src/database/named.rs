@@ -9,9 +9,7 @@ use super::into_value::IntoValue;
 use super::params::Params;
 use crate::error::{Error, ErrorKind, Result};
 use crate::sql::types::Value;
-use quorate_planner::parser::parse;
-use sqlparser::dialect::PostgreSqlDialect;
-use sqlparser::tokenizer::{Location, Token, Tokenizer};
+use quorate_planner::parser::{Lexeme, LexemeKind, Lexer, Rare, parse};
 use std::borrow::Cow;
 
 /// Parameters by name, for a statement that calls them `:name`. A variable alone is short for `name: name`.
@@ -72,36 +70,29 @@ pub(super) struct Numbered {
 impl Numbered {
     /// Numbers the names in the order of their first use. A text that cannot be tokenized is left to the parser.
     pub(super) fn of(sql: &str) -> Numbered {
-        let tokens = Tokenizer::new(&PostgreSqlDialect {}, sql).tokenize_with_location().unwrap_or_default();
+        let mut tokens: Vec<Lexeme> = Lexer::new(sql).collect();
+        if tokens.last().is_some_and(|last| matches!(last.token, LexemeKind::Other(Rare::Unterminated(_)))) {
+            tokens.clear();
+        }
         let (mut numbered, mut copied) = (Numbered::default(), 0);
         // For each open bracket, whether it is a subscript. A colon directly inside one belongs to a slice.
         let mut subscripts = Vec::new();
         let mut after_array = false;
-        let mut offsets = sql.char_indices().scan(Location::new(1, 1), |next, (offset, letter)| {
-            let (line, column) = if letter == '\n' { (next.line + 1, 1) } else { (next.line, next.column + 1) };
-            Some((std::mem::replace(next, Location::new(line, column)), offset))
-        });
         for (at, token) in tokens.iter().enumerate() {
-            match (&token.token, tokens.get(at + 1).map(|next| &next.token)) {
-                (Token::Whitespace(_), _) => continue,
-                (Token::Placeholder(_), _) => numbered.had_numbers = true,
-                (Token::LParen, _) => subscripts.push(false),
-                (Token::LBracket, _) => subscripts.push(!after_array),
-                (Token::RParen | Token::RBracket, _) => drop(subscripts.pop()),
-                (Token::Colon, Some(Token::Word(word)))
-                    if word.quote_style.is_none() && subscripts.last() != Some(&true) =>
-                {
-                    let start = offsets.find(|(at, _)| *at == token.span.start).map_or(copied, |(_, offset)| offset);
-                    numbered.sql.push_str(&sql[copied..start]);
-                    numbered.push_parameter(&word.value);
-                    copied = start + 1 + word.value.len();
+            let text = &sql[token.start..token.end];
+            let name = tokens.get(at + 1).filter(|next| next.token == LexemeKind::Word && next.start == token.end);
+            match (text, name) {
+                ("(", _) => subscripts.push(false),
+                ("[", _) => subscripts.push(!after_array),
+                (")" | "]", _) => drop(subscripts.pop()),
+                (":", Some(name)) if subscripts.last() != Some(&true) => {
+                    numbered.sql.push_str(&sql[copied..token.start]);
+                    numbered.push_parameter(&sql[name.start..name.end]);
+                    copied = name.end;
                 }
-                _ => {}
+                _ => numbered.had_numbers |= text.starts_with('$') && token.token != LexemeKind::Other(Rare::Dollars),
             }
-            after_array = match &token.token {
-                Token::Word(word) => word.value.eq_ignore_ascii_case("array"),
-                other => matches!(other, Token::LBracket | Token::Comma),
-            };
+            after_array = text.eq_ignore_ascii_case("array") || matches!(text, "[" | ",");
         }
         numbered.sql.push_str(&sql[copied..]);
         numbered

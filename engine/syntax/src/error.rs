@@ -38,7 +38,7 @@ pub(crate) fn is_unreadable(error: &Error) -> bool {
     error.sqlstate() == Some(SqlState::SYNTAX_ERROR) && error.message().starts_with(UNREADABLE)
 }
 
-/// The refusal of a valid statement in place of its syntax error.
+/// Turns the syntax error of a statement that is valid in PostgreSQL into 0A000.
 pub(crate) fn lacking(error: &Error) -> Error {
     let place = error.message().trim_start_matches(UNREADABLE);
     let hint = "The statement is valid in PostgreSQL, but Quorate lacks this form of it.";
@@ -49,7 +49,7 @@ pub(crate) fn lacking(error: &Error) -> Error {
     }
 }
 
-/// The error of sqlparser's parser over `tokens`, which stopped before `next`.
+/// Converts an error of sqlparser, which stopped before the token at index `next`.
 pub(crate) fn of_parser(places: &Places<'_>, error: ParserError, tokens: &[TokenWithSpan], next: usize) -> Error {
     let message = match error {
         ParserError::RecursionLimitExceeded => return too_deep("nesting", crate::lex::depth::MAX_NESTED),

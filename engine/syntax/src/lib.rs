@@ -1,17 +1,18 @@
-//! From text to statements.
+//! SQL text to statements.
 //!
 //! ```text
-//!  text ─► lexer ─┬► tokens ─► cut at semicolons ─► front: session statements, COPY, EXPLAIN, most DDL
-//!                 │                               ├► sqlparser, with our dialect: queries, DML, expressions, types
-//!                 │                               └► grammar, after a syntax error: is it valid in PostgreSQL?
-//!                 ├► rows: the many rows of a bulk INSERT, put into sqlparser's tree
-//!                 └► fingerprint: the token stream with literals lifted out, key of the plan cache
+//!  text ─► lex ─┬► tokens ─► front: split at semicolons ─┬► statement/: our parsers, for session statements and most DDL
+//!               │                                        ├► adapter/ and sqlparser: queries, DML, expressions, types
+//!               │                                        └► grammar/, after a syntax error: is it valid in PostgreSQL?
+//!               ├► adapter/rows: the many rows of a bulk INSERT, put into sqlparser's tree
+//!               └► lex/fingerprint: the tokens with literals lifted out, the key of the plan cache
 //! ```
 //! `plpgsql` reads the bodies of routines, and leaves the SQL in them to this parser.
 //!
-//! sqlparser's errors are strings; the place of a syntax error and the word that is to blame come from the tokens.
+//! sqlparser's errors are strings, so `error` takes the position of a syntax error from the tokens. `words` suggests
+//! keywords.
 //!
-//! Invariant: nothing in here knows a catalog: the meaning of a text's tree never depends on which objects exist.
+//! Invariant: nothing in here knows a catalog, and no other crate calls sqlparser's parser or tokenizer.
 //! Invariant: nesting is bounded, and so are chains of operators; every walk of a tree has enough stack.
 //! Invariant: a statement that is read here is carried out or refused; no clause is dropped on the way.
 
@@ -24,6 +25,7 @@ pub mod plpgsql;
 mod statement;
 mod words;
 
+pub use adapter::conflict::conflict_key;
 pub use adapter::elements::Like;
 pub use adapter::extent::ExpressionTexts;
 pub use adapter::spellings::{MAX_ROWS_FROM, ROWS_FROM, TARGET, WEAK};
@@ -33,11 +35,11 @@ pub use front::room_of;
 pub use front::{no_parameter, parse, parse_expr};
 pub use lex::depth::most_room;
 pub use lex::fingerprint::{Fingerprint, Literal, LiteralKind, fingerprint};
+pub use lex::lexer::{Lexeme, Lexer, Rare, Token as LexemeKind};
 pub use lex::outline::{Outline, PieceKind};
 pub use lex::place::{Places, bytes_of};
 pub use lex::shape::shape;
 pub use statement::access::{Access, Grant, Granted, GrantedOn, RoleOption, RoleSpec, SettingChange};
-pub use statement::constraint::conflict_key;
 pub use statement::definition::{Change, Commented, Definition, TableAction};
 pub use statement::extension::ExtensionStatement;
 pub use statement::maintenance;

@@ -1,15 +1,18 @@
 //! SQL text as coloured pieces: enough to find where a statement ends, which words it has, and what is left open.
 //!
-//! Pieces cover the text without gaps, so that the highlighter can paint them one after the other.
+//! The server's lexer decides where tokens end. This adds backslash commands, and pieces for space and comments: the pieces
+//! cover the text without gaps, so that the highlighter can paint them one after the other.
 //!
 //! Invariant: any text gives pieces, in order, and each boundary is a character boundary.
 
-/// What a piece is.
+use quorate::sql::parser::{Lexeme, LexemeKind, Lexer, Rare};
+
+/// The kind of a piece.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Token {
     /// Space and newlines.
     Space,
-    /// `-- ...` or `/* ... */`.
+    /// One or more comments in a row: `-- ...` or `/* ... */`.
     Comment,
     /// A keyword or a name.
     Word,
@@ -31,7 +34,7 @@ pub enum Token {
 /// A piece of the text: bytes `[start, end)`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Piece {
-    /// What it is.
+    /// The kind of the piece.
     pub token: Token,
     /// Its first byte.
     pub start: usize,
@@ -82,79 +85,35 @@ pub fn literal(text: &str) -> String {
     format!("'{}'", text.replace('\'', "''"))
 }
 
-/// The first piece of a text that is not empty: what it is, and its bytes.
+/// The kind and length of the first piece of a text that is not empty.
 fn first(rest: &str) -> (Token, usize) {
     let bytes = rest.as_bytes();
-    let next = bytes.get(1).copied().unwrap_or(0);
-    match bytes[0] {
-        b' ' | b'\t' | b'\n' | b'\r' | 0x0b | 0x0c => {
-            (Token::Space, run(rest, |b| b.is_ascii_whitespace() || b == 0x0b))
+    let run = |from: usize, is_inside: fn(&u8) -> bool| bytes[from..].iter().take_while(|byte| is_inside(byte)).count();
+    match bytes {
+        [b' ' | b'\t'..=b'\r', ..] => return (Token::Space, run(0, |byte| matches!(byte, b' ' | b'\t'..=b'\r'))),
+        [b'\\', b'!' | b'?', ..] => return (Token::Backslash, 2),
+        [b'\\', letter, ..] if letter.is_ascii_alphabetic() => {
+            return (Token::Backslash, 1 + run(1, u8::is_ascii_alphabetic));
         }
-        b'-' if next == b'-' => (Token::Comment, rest.find(['\n', '\r']).unwrap_or(rest.len())),
-        b'/' if next == b'*' => comment(bytes),
-        b'\'' => string(bytes, 0, b'\'', false, Token::Text),
-        b'"' => string(bytes, 0, b'"', false, Token::Quoted),
-        b'e' | b'E' if next == b'\'' => string(bytes, 1, b'\'', true, Token::Text),
-        b'$' => dollar(rest),
-        b'0'..=b'9' => (Token::Number, run(rest, |b| b.is_ascii_alphanumeric() || b == b'.' || b == b'_')),
-        b';' => (Token::Semicolon, 1),
-        b'\\' if next.is_ascii_alphabetic() => (Token::Backslash, 1 + run(&rest[1..], |b| b.is_ascii_alphabetic())),
-        b'\\' if matches!(next, b'!' | b'?') => (Token::Backslash, 2),
-        first if is_word(first) => (Token::Word, run(rest, |b| is_word(b) || b.is_ascii_digit() || b == b'$')),
-        _ => (Token::Symbol, 1),
+        _ => {}
     }
-}
-
-fn is_word(byte: u8) -> bool {
-    byte.is_ascii_alphabetic() || byte == b'_' || byte >= 0x80
-}
-
-fn run(rest: &str, inside: impl Fn(u8) -> bool) -> usize {
-    rest.bytes().position(|byte| !inside(byte)).unwrap_or(rest.len())
-}
-
-/// Comments nest.
-fn comment(bytes: &[u8]) -> (Token, usize) {
-    let (mut at, mut depth) = (2, 1);
-    while depth > 0 {
-        match bytes.get(at..at + 2) {
-            Some(b"/*") => (at, depth) = (at + 2, depth + 1),
-            Some(b"*/") => (at, depth) = (at + 2, depth - 1),
-            Some(_) => at += 1,
-            None => return (Token::Open, bytes.len()),
+    let Lexeme { token, end, .. } = match Lexer::new(rest).next() {
+        Some(lexeme) if lexeme.start == 0 => lexeme,
+        // The lexer has skipped comments.
+        next => return (Token::Comment, rest[..next.map_or(rest.len(), |next| next.start)].trim_ascii_end().len()),
+    };
+    match token {
+        LexemeKind::Word => (Token::Word, end),
+        // Only `E` changes where a string ends. Other prefixes are words, since `:x'...'` refers to the variable `x`.
+        _ if matches!(bytes[0].to_ascii_lowercase(), b'b' | b'n' | b'u' | b'x') => (Token::Word, 1),
+        LexemeKind::Quoted | LexemeKind::Other(Rare::UnicodeName) => (Token::Quoted, end),
+        LexemeKind::Text | LexemeKind::Other(Rare::String | Rare::Dollars) => (Token::Text, end),
+        LexemeKind::Integer | LexemeKind::Decimal | LexemeKind::Placeholder | LexemeKind::Other(Rare::Glued) => {
+            (Token::Number, end)
         }
-    }
-    (Token::Comment, at)
-}
-
-/// A string whose quote is at `open`; a doubled quote, and with `escapes` one after a backslash, is part of it.
-fn string(bytes: &[u8], open: usize, quote: u8, escapes: bool, token: Token) -> (Token, usize) {
-    let mut at = open + 1;
-    while let Some(byte) = bytes.get(at) {
-        match byte {
-            b'\\' if escapes => at += 2,
-            byte if *byte == quote && bytes.get(at + 1) == Some(&quote) => at += 2,
-            byte if *byte == quote => return (token, at + 1),
-            _ => at += 1,
-        }
-    }
-    (Token::Open, bytes.len())
-}
-
-/// `$tag$ ... $tag$`, or the parameter `$1`.
-fn dollar(rest: &str) -> (Token, usize) {
-    let digits = run(&rest[1..], |b| b.is_ascii_digit());
-    if digits > 0 {
-        return (Token::Number, 1 + digits);
-    }
-    let tag = 1 + run(&rest[1..], |b| is_word(b) || b.is_ascii_digit());
-    if rest.as_bytes().get(tag) != Some(&b'$') {
-        return (Token::Symbol, 1);
-    }
-    let mark = &rest[..=tag];
-    match rest[tag + 1..].find(mark) {
-        Some(at) => (Token::Text, tag + 1 + at + mark.len()),
-        None => (Token::Open, rest.len()),
+        LexemeKind::Other(Rare::Unterminated(_)) => (Token::Open, end),
+        LexemeKind::Symbol if bytes[0] == b';' => (Token::Semicolon, 1),
+        LexemeKind::Symbol | LexemeKind::Other(Rare::NamedPlaceholder) => (Token::Symbol, 1),
     }
 }
 
@@ -178,8 +137,7 @@ mod tests {
                 (Text, "E'\\';'"),
                 (Text, "$$;$$"),
                 (Text, "$x$ $$ ; $x$"),
-                (Comment, "/* ; /* */ ; */"),
-                (Comment, "-- ;"),
+                (Comment, "/* ; /* */ ; */ -- ;"),
                 (Semicolon, ";"),
             ]
         );

@@ -32,7 +32,8 @@ const BASE: PostgreSqlDialect = PostgreSqlDialect {};
 /// The dialect for every use of sqlparser's parser.
 #[derive(Debug)]
 pub(crate) struct Postgres {
-    /// Set if extents are recorded and no expression is being read: the precedence at which the next one begins.
+    /// The precedence at which the next outermost expression begins. Set only while extents are recorded, between
+    /// expressions.
     outermost: Cell<Option<u8>>,
     pub(crate) extents: RefCell<Extents>,
 }
@@ -42,7 +43,7 @@ impl Postgres {
         Postgres { outermost: Cell::new(outermost), extents: RefCell::default() }
     }
 
-    /// Reads a whole expression where its first operand is asked for, and notes its bytes.
+    /// Parses a whole expression when sqlparser asks for its first operand, and records its byte range.
     fn recorded(&self, parser: &mut Parser<'_>, precedence: u8) -> Parsed<Expr> {
         let first = parser.peek_token_ref().span;
         let parsed = parser.parse_subexpr(precedence);
@@ -213,7 +214,7 @@ fn token<'p>(parser: &'p Parser<'_>, ahead: usize) -> &'p Token {
     &parser.peek_nth_token_ref(ahead).token
 }
 
-/// The keyword that a token is.
+/// The token's keyword, if it is one.
 pub(crate) fn keyword(token: &Token) -> K {
     match token {
         Token::Word(word) => word.keyword,
@@ -239,7 +240,7 @@ fn constant(parser: &mut Parser<'_>) -> Parsed<Expr> {
     parser.parse_value().map(Expr::Value)
 }
 
-/// A keyword that is the name of a column, because its own syntax does not follow.
+/// Parses a keyword as a column name; used when the keyword's own syntax does not follow.
 fn column(parser: &mut Parser<'_>) -> Parsed<Expr> {
     parser.parse_identifier().map(Expr::Identifier)
 }
@@ -250,7 +251,8 @@ fn begins_interval(token: &Token) -> bool {
     is_string || matches!(token, T::Placeholder(_) | T::LParen | T::Number(..))
 }
 
-/// Whether a query begins `ahead` tokens on that sqlparser would take for an expression: all but SELECT and WITH.
+/// Whether a query that sqlparser would take for an expression begins `ahead` tokens from here. It recognizes only
+/// SELECT and WITH.
 fn begins_unusual_query(parser: &Parser<'_>, ahead: usize) -> bool {
     let begins_rows = |at: usize| match keyword(token(parser, at)) {
         // `values` may be the name of a column.
@@ -292,7 +294,7 @@ fn bare_subquery(parser: &mut Parser<'_>) -> Parsed<Expr> {
     parser.parse_query().map(Expr::Subquery)
 }
 
-/// These bind less than arithmetic: `~1 + 1` is `~(1 + 1)`.
+/// Parses a prefix operator that binds less tightly than arithmetic: `~1 + 1` is `~(1 + 1)`.
 fn prefix_operator(parser: &mut Parser<'_>) -> Parsed<Expr> {
     let op = match parser.next_token().token {
         Token::Tilde => UnaryOperator::BitwiseNot,

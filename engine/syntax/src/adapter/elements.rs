@@ -30,7 +30,7 @@ impl Like {
         "storage",
     ];
 
-    /// The columns of a new partition.
+    /// The LIKE that gives a new partition the columns of its parent.
     pub(crate) fn of_parent(source: ast::ObjectName) -> Like {
         Like { source, including: vec!["defaults", "generated"] }
     }
@@ -61,7 +61,7 @@ impl Like {
     }
 }
 
-/// The places of the significant tokens, each with the number of parentheses and brackets around it.
+/// The indexes of the significant tokens, each with its depth in parentheses and brackets.
 pub(crate) fn with_depths(tokens: &[TokenWithSpan]) -> impl Iterator<Item = (usize, usize)> {
     let mut depth = 0usize;
     (0..tokens.len()).filter(|at| is_significant(&tokens[*at])).map(move |at| {
@@ -86,7 +86,8 @@ pub(crate) fn separators(tokens: &[TokenWithSpan]) -> Option<Vec<usize>> {
     None
 }
 
-/// A CREATE with such a list; `None`, with nothing taken, for all others.
+/// Parses a CREATE TABLE with LIKE, or a CREATE SCHEMA with statements. For any other statement it consumes nothing and
+/// returns `None`.
 pub(crate) fn create(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
     let definition = match cursor.is_word(1, "schema") {
         true => schema_with_elements(cursor)?,
@@ -111,7 +112,7 @@ pub(crate) fn table_with_like(cursor: &Cursor<'_>) -> Result<Option<Definition>>
         let mut element = cursor.over(&tokens[pair[0] + 1..pair[1]]);
         match element.is_word(0, "like") {
             true => likes.push(Like::read(&mut element)?),
-            // The first has no comma before it.
+            // The first element has no comma before it.
             false => others.push(&tokens[pair[0] + usize::from(others.is_empty())..pair[1]]),
         }
     }
@@ -124,7 +125,7 @@ pub(crate) fn table_with_like(cursor: &Cursor<'_>) -> Result<Option<Definition>>
 fn schema_with_elements(cursor: &Cursor<'_>) -> Result<Option<Definition>> {
     let tokens = cursor.rest();
     let words: Vec<usize> = with_depths(tokens).filter(|(_, depth)| *depth == 0).map(|(at, _)| at).collect();
-    // CREATE is also a right, and GRANT OPTION is a clause.
+    // CREATE and GRANT do not always begin an element: CREATE is also a privilege, and GRANT OPTION a clause.
     let begins = |pair: &&[usize]| {
         let (before, token) = (&tokens[pair[0]].token, &tokens[pair[1]].token);
         let is_inside = matches!(before, Token::Comma | Token::Period)
@@ -135,7 +136,7 @@ fn schema_with_elements(cursor: &Cursor<'_>) -> Result<Option<Definition>> {
     let mut elements = Vec::new();
     for pair in starts.windows(2) {
         let mut element = cursor.over(&tokens[pair[0]..pair[1]]);
-        // PostgreSQL makes them in this order, wherever they stand.
+        // PostgreSQL creates the elements in this order, whatever their order in the text.
         let is = |kind: &&str| (0..5).any(|ahead| element.is_word(ahead, kind));
         let Some(order) = ["grant", "index", "view", "table", "sequence"].iter().position(is) else {
             return Err(element.unexpected());

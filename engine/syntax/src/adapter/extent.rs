@@ -14,9 +14,9 @@ use std::ops::Range;
 /// The outermost expressions of one statement.
 #[derive(Debug)]
 pub struct ExpressionTexts<'a> {
-    /// By the first byte of their spans.
+    /// The texts of the expressions, by the first byte of their spans.
     placed: BTreeMap<usize, &'a str>,
-    /// Those without any name or constant, which have no span.
+    /// The texts of expressions without any name or constant, to which sqlparser gives no span.
     others: Vec<&'a str>,
 }
 
@@ -36,7 +36,8 @@ impl<'a> ExpressionTexts<'a> {
         Ok(texts)
     }
 
-    /// The text of an expression of the statement, which may have lost its parentheses and its COLLATE.
+    /// The source text of one of the statement's expressions. The caller may have stripped parentheses and COLLATE from
+    /// `tree`.
     pub fn text(&self, tree: &Expr) -> Result<&'a str> {
         let found = match bytes_of(tree.span()) {
             Some(known) => self.placed.get(&known.start).and_then(|text| peeled(text, tree)),

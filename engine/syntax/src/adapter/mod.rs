@@ -1,5 +1,16 @@
-//! Everything that works around sqlparser.
+//! Makes sqlparser accept the valid PostgreSQL that it lacks or misreads. A gap is closed by the first of these that can:
+//!
+//! | Means | Files |
+//! |---|---|
+//! | a hook of the dialect builds the tree | `dialect` |
+//! | [`respell`] replaces tokens by a form that sqlparser knows, in any text | `spellings`, `targets` |
+//! | [`rewrite`] takes a clause out of one statement, and the binder gets it beside the tree | `table`, `conflict` |
+//! | the elements of a list are parsed one by one | `elements` |
+//!
+//! A statement that sqlparser lacks altogether gets a parser of our own in `statement/`. Two more files make up for other limits of
+//! sqlparser: `extent` finds where an expression ends, which its spans do not say, and `rows` reads a bulk INSERT faster.
 
+pub(crate) mod conflict;
 pub(crate) mod dialect;
 pub(crate) mod elements;
 pub(crate) mod extent;
@@ -7,3 +18,25 @@ pub(crate) mod rows;
 pub(crate) mod spellings;
 pub(crate) mod table;
 pub(crate) mod targets;
+
+pub(crate) use spellings::respell;
+
+use crate::lex::depth::Depth;
+use crate::lex::place::Places;
+use quorate_types::error::Result;
+use sqlparser::tokenizer::TokenWithSpan;
+use std::borrow::Cow;
+use table::DeleteSets;
+
+/// Returns the tokens of one statement as sqlparser can parse them, and the column lists that were taken out of its foreign keys.
+pub(crate) fn rewrite<'t>(
+    places: Places<'_>,
+    tokens: &'t [TokenWithSpan],
+    depth: Depth,
+) -> Result<(Cow<'t, [TokenWithSpan]>, Vec<DeleteSets>)> {
+    let (delete_sets, tokens) = match table::take(places, tokens, depth)? {
+        Some((sets, rest)) => (sets, Cow::Owned(rest)),
+        None => (Vec::new(), Cow::Borrowed(tokens)),
+    };
+    Ok((conflict::pack_conflict_keys(places, &tokens).map_or(tokens, Cow::Owned), delete_sets))
+}

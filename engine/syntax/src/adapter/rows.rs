@@ -7,8 +7,8 @@
 //! sqlparser spends most of its time on the question whether a literal begins the name of a type, once per value. For
 //! thousands of rows that costs more than everything else that the node does for them.
 //!
-//! Invariant: the tree is the one that sqlparser would have made, places included; anything else than literals up to
-//! the end of the text is left to it.
+//! Invariant: the tree is the one that sqlparser would have built, spans included. Unless only rows of literals follow
+//! up to the end of the text, sqlparser parses all of it.
 
 use crate::lex::lexer::{Lexeme, Lexer, Token};
 use crate::lex::place::span_of;
@@ -17,10 +17,10 @@ use sqlparser::ast::helpers::attached_token::AttachedToken;
 use sqlparser::ast::{Expr, Insert, Parens, SetExpr, Statement as Tree, UnaryOperator, Value, ValueWithSpan};
 use sqlparser::tokenizer::{Token as SqlToken, TokenWithSpan};
 
-/// Shorter texts are not worth a second look.
+/// Shorter texts go straight to sqlparser: the fast path would save nothing.
 const MIN_BYTES: usize = 1 << 10;
 
-/// A bulk INSERT, cut behind its first row.
+/// A bulk INSERT, split after its first row.
 pub(crate) struct Bulk<'a> {
     /// The statement with its first row only.
     pub(crate) head: &'a str,

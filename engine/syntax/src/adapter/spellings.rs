@@ -1,16 +1,17 @@
 //! Forms of PostgreSQL's grammar that sqlparser does not read, put into forms that it does, where its dialect has no hook.
 //!
 //! ```text
-//!  SELECT (row).*                     SELECT (row)."*"                        see `binder::select`
+//!  SELECT (row).*                     SELECT (row)."*"                    see `binder::query::select`
 //!  SELECT t.*::text                   SELECT (t.*)::text
-//!  UPDATE t SET a[2] = 9              UPDATE t SET a = target[2] = 9          see `binder::subscript`
-//!  INSERT INTO t (a[2])               INSERT INTO t (a."target[2]")           likewise
-//!  ROWS FROM (f(), g())               "rows from"(f(), g())                   see `binder::rows_from`
+//!  UPDATE t SET a[2] = 9              UPDATE t SET a = target[2] = 9      see `binder::expr::subscript`
+//!  INSERT INTO t (a[2])               INSERT INTO t (a."target[2]")       likewise
+//!  ROWS FROM (f(), g())               "rows from"(f(), g())               see `binder::query::rows_from`
 //!  FROM f() AS (a int)                FROM f() f (a int)
-//!  FOR NO KEY UPDATE OF t             FOR UPDATE OF weak.t                    see `binder::query`
-//!  FOR KEY SHARE                      FOR SHARE OF weak                       likewise
+//!  FOR NO KEY UPDATE OF t             FOR UPDATE OF weak.t                see `binder::query`
+//!  FOR KEY SHARE                      FOR SHARE OF weak                   likewise
+//!  DROP INDEX CONCURRENTLY i          DROP INDEX i
 //! ```
-//! Tokens that are added take the place of their neighbours, so that errors still point into the text.
+//! Added tokens get the span of a neighbour, so that errors still point into the text.
 
 use crate::error::is_significant;
 use crate::lex::token_cursor::is_word;
@@ -19,16 +20,16 @@ use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Whitespace};
 /// The name in front of the subscripts of an assignment. No text can hold it, because of its first character.
 pub const TARGET: &str = "\u{0}target";
 
-/// What stands before the table of a lock that leaves keys alone, or in its place. No text can hold it either.
+/// Marks FOR NO KEY UPDATE and FOR KEY SHARE: it qualifies or replaces the table after OF. No SQL text can contain it.
 pub const WEAK: &str = "\u{0}weak";
 
-/// The function that stands for ROWS FROM. No text can hold its name either.
+/// The name of the pseudo-function that stands for ROWS FROM. No SQL text can contain it.
 pub const ROWS_FROM: &str = "\u{0}rows from";
 
-/// Most functions of one ROWS FROM, for which the stack is reserved.
+/// The most functions in one ROWS FROM. Stack is reserved for this many.
 pub const MAX_ROWS_FROM: usize = 100;
 
-/// Changes the tokens of a text.
+/// Applies all replacements of this file and of `targets` to the tokens of a text.
 pub(crate) fn respell(tokens: &mut Vec<TokenWithSpan>) {
     for window in places(tokens).windows(3) {
         if let [Token::RParen, Token::Period, Token::Mul] = [0, 1, 2].map(|at| &tokens[window[at]].token) {
@@ -40,9 +41,19 @@ pub(crate) fn respell(tokens: &mut Vec<TokenWithSpan>) {
     super::targets::respell(tokens);
     rows_from(tokens);
     nameless_aliases(tokens);
+    plain_drop_index(tokens);
 }
 
-/// The columns of a function in FROM without a name before them: that of the function stands in.
+/// Removes CONCURRENTLY from DROP INDEX, which never blocks writes.
+fn plain_drop_index(tokens: &mut [TokenWithSpan]) {
+    for window in places(tokens).windows(3) {
+        if window.iter().zip(["drop", "index", "concurrently"]).all(|(at, word)| is_word(&tokens[*at].token, word)) {
+            tokens[window[2]].token = Token::Whitespace(Whitespace::Space);
+        }
+    }
+}
+
+/// In `FROM f() AS (a int)`, puts the function's name in front of the column list as its alias.
 fn nameless_aliases(tokens: &mut [TokenWithSpan]) {
     const VERBS: [&str; 8] = ["select", "values", "with", "table", "insert", "update", "delete", "merge"];
     let mut callers: Vec<usize> = Vec::new();
@@ -68,7 +79,7 @@ fn nameless_aliases(tokens: &mut [TokenWithSpan]) {
     }
 }
 
-/// A whole row before `::`, IS or a comparison, in parentheses.
+/// Puts parentheses around a `t.*` that stands before `::`, IS or a comparison.
 fn enclose_rows(tokens: &mut Vec<TokenWithSpan>) {
     use Token::{DoubleColon, Eq, Gt, GtEq, Lt, LtEq, Neq};
     let goes_on = |next: &Token| matches!(next, DoubleColon | Eq | Neq | Lt | LtEq | Gt | GtEq) || is_word(next, "is");
@@ -94,7 +105,7 @@ fn enclose_rows(tokens: &mut Vec<TokenWithSpan>) {
     insert_all(tokens, added);
 }
 
-/// Puts each new token before the one at its place; places ascend.
+/// Inserts each new token before the token at its index. The indexes must ascend.
 pub(super) fn insert_all(tokens: &mut Vec<TokenWithSpan>, added: Vec<(usize, TokenWithSpan)>) {
     if added.is_empty() {
         return;
@@ -111,7 +122,7 @@ pub(super) fn insert_all(tokens: &mut Vec<TokenWithSpan>, added: Vec<(usize, Tok
 fn weak_locks(tokens: &mut Vec<TokenWithSpan>) {
     let words = places(tokens);
     let is = |at: usize, word: &str| words.get(at).is_some_and(|token| is_word(&tokens[*token].token, word));
-    // Where FOR is, how many words behind it go, and whether OF follows.
+    // For each clause: the index of FOR, the number of words after it to remove, and whether OF follows.
     let mut found = Vec::new();
     for at in (0..words.len()).filter(|at| is(*at, "for")) {
         let spare = match () {
@@ -134,7 +145,7 @@ fn weak_locks(tokens: &mut Vec<TokenWithSpan>) {
     insert_all(tokens, added);
 }
 
-/// The significant tokens' places.
+/// The indexes of the significant tokens.
 pub(crate) fn places(tokens: &[TokenWithSpan]) -> Vec<usize> {
     (0..tokens.len()).filter(|at| is_significant(&tokens[*at])).collect()
 }
@@ -169,7 +180,7 @@ fn rows_from(tokens: &mut [TokenWithSpan]) {
     }
 }
 
-/// The place behind the parenthesis or bracket that closes the one at `open`.
+/// The index after the parenthesis or bracket that closes the one at `open`.
 pub(crate) fn behind<'t>(token: &impl Fn(usize) -> Option<&'t Token>, open: usize) -> Option<usize> {
     let (mut at, mut depth) = (open, 0);
     loop {

@@ -1,5 +1,5 @@
-//! CREATE and ALTER TABLE before sqlparser reads them: what it does not know is taken out of the tokens, and what it would
-//! swallow is refused.
+//! Prepares CREATE TABLE and ALTER TABLE for sqlparser: removes clauses that it does not know, and refuses words that
+//! it would silently drop.
 //!
 //! ```text
 //!   ON DELETE SET NULL (a)            the list goes into `Statement::delete_sets`
@@ -19,14 +19,14 @@ use sqlparser::tokenizer::{Location, Token, TokenWithSpan, Whitespace};
 /// The columns that ON DELETE SET NULL or SET DEFAULT changes.
 #[derive(Clone, Debug)]
 pub struct DeleteSets {
-    /// Where the name of the referenced table begins: tells the foreign key.
+    /// The start of the referenced table's name, which identifies the foreign key.
     pub parent: Location,
-    /// Which columns.
+    /// The columns to set.
     pub columns: Vec<ast::Ident>,
 }
 
-/// The tokens for sqlparser, and what was taken out of them; `None`: they stay as they are.
-pub(crate) fn take(
+/// Returns the column lists that were removed and the remaining tokens; `None` if nothing needs to change.
+pub(super) fn take(
     places: Places<'_>,
     tokens: &[TokenWithSpan],
     depth: Depth,
@@ -70,7 +70,7 @@ pub(crate) fn take(
     Ok(rest.map(|rest| (lists, rest)))
 }
 
-/// Words that sqlparser takes for options of columns in other dialects only after it has read them.
+/// Column options of other dialects, which sqlparser consumes and then drops without an error.
 const SWALLOWED: [&str; 7] = ["autoincrement", "auto_increment", "asc", "desc", "as", "srid", "identity"];
 
 fn refuse_swallowed(places: &Places<'_>, tokens: &[TokenWithSpan], words: &[usize]) -> Result<()> {

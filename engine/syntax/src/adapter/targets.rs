@@ -8,7 +8,7 @@ use sqlparser::ast::{Expr, Ident};
 use sqlparser::tokenizer::{Token, TokenWithSpan, Whitespace};
 use std::ops::Range;
 
-/// Most tokens that are put into a name: the stack that is reserved for a statement does not count them.
+/// The most tokens that are packed into one name. The stack that is reserved for a statement does not account for them.
 const MOST_HIDDEN: usize = 48;
 
 pub(crate) fn respell(tokens: &mut Vec<TokenWithSpan>) {
@@ -45,7 +45,8 @@ pub fn parse_steps(part: &Ident) -> Result<Option<Expr>> {
     crate::front::parse_part(Places::new(""), (&format!("a{steps}"), base), |parser| parser.parse_expr()).map(Some)
 }
 
-/// The first bracket of each target before `=`, and the steps from the first bracket on of each target in a list.
+/// Finds the targets with subscripts: the first bracket of each target before `=`, and the tokens from the first
+/// bracket on of each target in a column list.
 fn find<'t>(token: &impl Fn(usize) -> Option<&'t Token>, count: usize) -> (Vec<usize>, Vec<Range<usize>>) {
     let is = |at: usize, word: &str| token(at).is_some_and(|token| is_word(token, word));
     let (mut assigned, mut listed) = (Vec::new(), Vec::new());
@@ -83,7 +84,7 @@ fn find<'t>(token: &impl Fn(usize) -> Option<&'t Token>, count: usize) -> (Vec<u
     (assigned, listed)
 }
 
-/// The steps of all targets in parentheses; `None` if anything else stands there.
+/// The subscripts and fields of each target in a parenthesized list; `None` if the list holds anything but targets.
 fn list<'t>(token: &impl Fn(usize) -> Option<&'t Token>, open: usize) -> Option<Vec<Range<usize>>> {
     let (mut found, mut at) = (Vec::new(), open);
     while token(at) == Some(if at == open { &Token::LParen } else { &Token::Comma }) {

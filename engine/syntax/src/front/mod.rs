@@ -1,7 +1,8 @@
-//! The front parser: cuts the text into statements, reads those of the session itself, hands the others to sqlparser.
+//! The entry of the parser. It splits a text into statements, and passes each to a parser in `statement/` or to
+//! sqlparser.
 
 use crate::adapter::rows::Bulk;
-use crate::adapter::{spellings, table};
+use crate::adapter::{self, respell};
 use crate::error;
 use crate::grammar::{self, Valid};
 use crate::lex::depth::Depth;
@@ -40,12 +41,13 @@ pub fn parse(sql: &str) -> Result<Vec<Statement>> {
     })
 }
 
-/// The same, with all of the text given to sqlparser.
+/// Parses a text without the fast path for bulk rows.
 pub(crate) fn parse_all(sql: &str) -> Result<Vec<Statement>> {
     parse_tokens(Places::new(sql), &|| tokenize(sql))
 }
 
-/// The statements in the tokens that `as_written` gives.
+/// Parses the statements in the tokens that `as_written` returns. It is called again if a statement needs a second
+/// attempt.
 pub(crate) fn parse_tokens(
     places: Places<'_>,
     as_written: &dyn Fn() -> Result<Vec<TokenWithSpan>>,
@@ -72,7 +74,8 @@ pub(crate) fn parse_tokens(
     Ok(statements)
 }
 
-/// Asks PostgreSQL's grammar about a statement, as it was written, that met a syntax error.
+/// Second attempt after a syntax error: checks the original tokens against PostgreSQL's grammar, and parses them as it
+/// classified them.
 fn read_again(places: Places<'_>, tokens: &[TokenWithSpan], error: Error) -> Result<Statement> {
     match grammar::recognize(tokens).ok_or(error)? {
         Valid::Absent(kind) => {
@@ -88,33 +91,32 @@ fn read_again(places: Places<'_>, tokens: &[TokenWithSpan], error: Error) -> Res
     }
 }
 
-/// An expression by itself, read as it is in a statement.
+/// Parses an expression on its own, exactly as inside a statement.
 pub fn parse_expr(text: &str) -> Result<ast::Expr> {
+    parse_part(Places::new(text), (text, 0), |parser| parser.parse_expr())
+}
+
+/// Parses the part of a statement that begins at the byte `base` with one rule of sqlparser's grammar. Like a statement, it
+/// is respelled, and parsed again after a syntax error if PostgreSQL accepts it in a select list.
+pub(crate) fn parse_part<T>(
+    places: Places<'_>,
+    (part, base): (&str, usize),
+    rule: impl Fn(&mut Parser<'_>) -> Result<T, ParserError>,
+) -> Result<T> {
     let read = |mut tokens: Vec<TokenWithSpan>| {
         respell(&mut tokens);
-        read_tokens(Places::new(text), &tokens, |cursor| cursor.parse(|parser| parser.parse_expr()))
+        read_tokens(places, &tokens, |cursor| cursor.parse(&rule))
     };
-    read(tokenize(text)?).or_else(|error| {
+    read(tokenize_at(part, base)?).or_else(|error| {
         let select = TokenWithSpan::wrap(Token::make_keyword("SELECT"));
-        match grammar::recognize(&[vec![select], tokenize(text)?].concat()) {
+        match grammar::recognize(&[vec![select], tokenize_at(part, base)?].concat()) {
             Some(Valid::Tokens(tokens)) if error::is_unreadable(&error) => read(tokens.into_iter().skip(1).collect()),
             _ => Err(error),
         }
     })
 }
 
-/// A part of a statement, which begins at the byte `base`, by one rule of sqlparser's grammar.
-pub(crate) fn parse_part<T>(
-    places: Places<'_>,
-    (part, base): (&str, usize),
-    rule: impl Fn(&mut Parser<'_>) -> Result<T, ParserError>,
-) -> Result<T> {
-    let mut tokens = tokenize_at(part, base)?;
-    respell(&mut tokens);
-    read_tokens(places, &tokens, |cursor| cursor.parse(rule))
-}
-
-/// A whole text by one of our own rules.
+/// Parses a whole text with one of our own rules.
 pub(crate) fn read_part<T>(text: &str, rule: impl FnOnce(&mut Cursor<'_>) -> Result<T>) -> Result<T> {
     read_tokens(Places::new(text), &tokenize(text)?, rule)
 }
@@ -132,13 +134,13 @@ fn read_tokens<T>(
     })
 }
 
-/// The stack that the tree of such an expression may take; what cannot be read takes none.
+/// The stack that the tree of an expression may need; none if the text does not tokenize or is too deep.
 pub fn room_of(text: &str) -> Room {
     let tokens = tokenize(text).unwrap_or_default();
     Depth::of(&tokens).map_or(Room::default(), Depth::room)
 }
 
-/// The error of a statement with a parameter that comes without values: it blames the first one in `[start, end)`.
+/// The error for a statement that has parameters but no values. It points at the first parameter in `[start, end)`.
 pub fn no_parameter(sql: &str, (start, end): (usize, usize)) -> Error {
     let error = |name: &str| Error::new(SqlState::UNDEFINED_PARAMETER, format!("there is no parameter {name}"));
     let places = Places::new(sql.get(start..end).unwrap_or_default());
@@ -150,22 +152,6 @@ pub fn no_parameter(sql: &str, (start, end): (usize, usize)) -> Error {
     match first {
         Some((name, (from, until))) => error(name).with_span(start + from, start + until),
         None => error("$1"),
-    }
-}
-
-/// Spellings that sqlparser does not read, put into words that mean the same here.
-fn respell(tokens: &mut Vec<TokenWithSpan>) {
-    spellings::respell(tokens);
-    let words: Vec<usize> = (0..tokens.len()).filter(|at| error::is_significant(&tokens[*at])).collect();
-    let is = |tokens: &[TokenWithSpan], at: usize, word: &str| {
-        words.get(at).is_some_and(|token| is_word(&tokens[*token].token, word))
-    };
-    let blank = Token::Whitespace(sqlparser::tokenizer::Whitespace::Space);
-    for at in 0..words.len() {
-        if is(tokens, at, "drop") && is(tokens, at + 1, "index") && is(tokens, at + 2, "concurrently") {
-            // An index is dropped without locking rows out in any case.
-            tokens[words[at + 2]].token = blank.clone();
-        }
     }
 }
 
@@ -182,21 +168,11 @@ fn statement_of(places: Places<'_>, tokens: &[TokenWithSpan], depth: Depth) -> R
     let (start, end) = (first.map_or(0, |(start, _)| start), last.map_or(0, |(_, end)| end));
     let taken = as_of::take(places, tokens)?;
     let (as_of, tokens) = taken.as_ref().map_or((None, tokens), |(as_of, rest)| (Some(*as_of), rest.as_slice()));
-    let taken = table::take(places, tokens, depth)?;
-    let (delete_sets, tokens) = taken.as_ref().map_or((&[][..], tokens), |(sets, rest)| (sets, rest.as_slice()));
-    let packed = crate::statement::constraint::pack_conflict_keys(places, tokens);
-    let mut cursor = Cursor::new(places, packed.as_deref().unwrap_or(tokens), depth);
+    let (tokens, delete_sets) = adapter::rewrite(places, tokens, depth)?;
+    let mut cursor = Cursor::new(places, &tokens, depth);
     let kind = read(&mut cursor)?;
     cursor.expect_end()?;
-    Ok(Statement {
-        kind,
-        start,
-        end,
-        as_of,
-        delete_sets: delete_sets.to_vec(),
-        room: depth.room(),
-        footprint: Default::default(),
-    })
+    Ok(Statement { kind, start, end, as_of, delete_sets, room: depth.room(), footprint: Default::default() })
 }
 
 /// The rest of the cursor as a statement of its own (EXPLAIN, PREPARE).
@@ -355,7 +331,7 @@ fn select_into(mut query: Box<ast::Query>) -> ast::Statement {
     ast::Statement::CreateTable(table.unlogged(into.unlogged).query(Some(query)).build())
 }
 
-/// After EXPLAIN.
+/// Parses the rest of an EXPLAIN.
 fn explain(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let mut options = ExplainOptions::default();
     // A parenthesis begins options, unless it begins a query.
@@ -441,7 +417,7 @@ fn explain_option(cursor: &mut Cursor<'_>, options: &mut ExplainOptions) -> Resu
     Ok(())
 }
 
-/// After PREPARE.
+/// Parses what follows PREPARE.
 fn prepare(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     if cursor.is_word(0, "transaction") && !cursor.is_word(1, "as") {
         cursor.take();
@@ -457,7 +433,7 @@ fn prepare(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     Ok(StatementKind::Prepare { name, types, statement: inner(cursor)? })
 }
 
-/// After EXECUTE.
+/// Parses what follows EXECUTE.
 fn execute(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let name = cursor.name()?;
     let has_args = cursor.peek().is_some_and(|token| token.token == Token::LParen);
@@ -465,7 +441,7 @@ fn execute(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     Ok(StatementKind::Execute { name, args })
 }
 
-/// After DEALLOCATE.
+/// Parses what follows DEALLOCATE.
 fn deallocate(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     cursor.eat("prepare");
     if cursor.eat("all") {
@@ -474,7 +450,7 @@ fn deallocate(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     Ok(StatementKind::Deallocate(Some(cursor.name()?)))
 }
 
-/// After DISCARD.
+/// Parses what follows DISCARD.
 fn discard(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let what = match cursor.name()?.as_str() {
         "all" => Discard::All,
@@ -486,7 +462,7 @@ fn discard(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     Ok(StatementKind::Discard(what))
 }
 
-/// After LOCK.
+/// Parses what follows LOCK.
 fn lock_table(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     cursor.eat("table");
     let mut tables = Vec::new();

@@ -1,4 +1,4 @@
-//! Statements that the front parser takes before the grammar does.
+//! Tests of the statements that our own parsers read, and of arbitrary input.
 
 use super::*;
 use crate::{CopyFormat, IsolationLevel, TransactionModes};

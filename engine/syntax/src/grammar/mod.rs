@@ -22,7 +22,7 @@ use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{self, Token, TokenWithSpan};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Attempts to match a part of a rule; a token takes some hundreds.
+/// Limit on attempts to match a part of a rule. One token takes a few hundred.
 const MAX_STEPS: usize = 4_000_000;
 
 /// Reserved words that may name a function or a type.
@@ -42,9 +42,9 @@ const NAMED_OPERATORS: [&str; 13] = ["+", "-", "*", "/", "%", "^", "<", ">", "="
 
 /// A statement that PostgreSQL reads.
 pub(crate) enum Valid {
-    /// Its tokens, with no name marked as a keyword and without the words that mean nothing here.
+    /// The statement's tokens, with keywords that serve as names unmarked, and without words that have no effect here.
     Tokens(Vec<TokenWithSpan>),
-    /// It is of a kind that Quorate does not have; the words that name the kind.
+    /// Quorate lacks this kind of statement; the words that name the kind.
     Absent(String),
 }
 

@@ -16,7 +16,7 @@ pub(super) enum Node {
     Choice(Vec<Node>),
     /// Any number of times, or never.
     Repeated(Box<Node>),
-    /// Tokens without meaning here.
+    /// Tokens that have no effect in Quorate, and are dropped before the second attempt.
     Noise(Box<Node>),
 }
 

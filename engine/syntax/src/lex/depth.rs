@@ -1,12 +1,12 @@
-//! How deep the trees of a statement will be, read off its tokens before any tree is built.
+//! Estimates the depth of a statement's trees from its tokens, before any tree is built.
 //!
 //! ```text
 //!   nested   parentheses, brackets and CASE inside each other             f(g((a)))         4
 //!   linked   operators one after the other, joins, queries of a UNION     a + b - c * d     3
 //! ```
-//! Both make levels of a tree: `a + b + c` is `(a + b) + c`, as deep as the chain is long. Parts separated by a comma or a
-//! clause are siblings: their depths do not add up. The counts are bounds, never less than what the tree has; the stack is
-//! provided by them, and sqlparser, which counts its own calls, may nest no deeper than they say.
+//! Both add levels to a tree: `a + b + c` is `(a + b) + c`, as deep as the chain is long. Parts separated by a comma or
+//! a clause are siblings, so their depths do not add up. The counts are upper bounds. They size the stack, and limit
+//! the recursion of sqlparser.
 
 use super::token_cursor::is_word;
 use crate::adapter::spellings::{MAX_ROWS_FROM, ROWS_FROM};
@@ -16,11 +16,11 @@ use quorate_types::stack::Room;
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
-/// Parentheses, brackets and CASE inside each other.
+/// Limit on the nesting of parentheses, brackets and CASE.
 pub(crate) const MAX_NESTED: usize = 1_000;
-/// Operators, joins and queries on the way to the innermost part.
+/// Limit on the operators, joins and queries on a path from the root to a leaf.
 const MAX_LINKED: usize = 10_000;
-/// Links that take as much stack as one statement inside another.
+/// A statement inside another counts as this many links, for the stack that it needs.
 const STATEMENT_LINKS: usize = 8;
 /// Calls that sqlparser counts for one level: a query, an item of FROM, an expression and its operand, and one to spare.
 const CALLS: usize = 5;
@@ -73,7 +73,7 @@ impl Depth {
         }
         while close(&mut levels).is_some() {}
         let mut depth = levels.pop().unwrap_or_default().depth();
-        // Any of them may come to stand inside another: joins, and WITH queries where they are used.
+        // Joins and WITH queries may end up nested in any order, so all of them count.
         depth.linked += relations;
         if depth.linked > MAX_LINKED {
             return Err(too_deep("operators, joins and queries", MAX_LINKED));
@@ -91,24 +91,24 @@ impl Depth {
         Room::new(self.nested, self.linked)
     }
 
-    /// How deep sqlparser may call itself.
+    /// The recursion limit for sqlparser.
     pub(super) fn calls(self) -> usize {
         CALLS * (self.nested + 1) + self.linked
     }
 }
 
-/// What stands within one pair of parentheses, or from CASE to END.
+/// The counts within one pair of parentheses, or from CASE to END.
 #[derive(Clone, Copy, Default)]
 struct Level {
     is_case: bool,
     /// Operators since the last AND, OR, comma or clause.
     links: usize,
-    /// The deepest parentheses since then.
+    /// The depth of the deepest parentheses in the current operand.
     inner: Depth,
     /// AND and OR since the last comma or clause, and the deepest operand of them.
     conditions: usize,
     operand: Depth,
-    /// The deepest part before.
+    /// The depth of the deepest part that has ended.
     before: Depth,
     in_from: bool,
     /// The last word was DISTINCT: the FROM of `IS DISTINCT FROM` begins no clause.
@@ -116,7 +116,7 @@ struct Level {
 }
 
 impl Level {
-    /// Takes a token that opens and closes nothing; the number of relations that it adds.
+    /// Counts a token that opens and closes nothing. Returns the number of relations that it adds.
     fn take(&mut self, token: &Token) -> usize {
         match token {
             Token::Comma => {
@@ -172,7 +172,8 @@ impl Level {
     }
 }
 
-/// Ends the innermost level, which becomes part of the one around it; whether it was a CASE. `None` if there is none around.
+/// Merges the innermost level into the enclosing one. Returns whether it was a CASE, or `None` if it is the outermost
+/// level.
 fn close(levels: &mut Vec<Level>) -> Option<bool> {
     let ended = if levels.len() > 1 { levels.pop()? } else { return None };
     let (depth, around) = (ended.depth(), levels.last_mut()?);

@@ -5,10 +5,10 @@
 //!                                                           literals: [(Int4, 42), (Text, Ann)]
 //! ```
 //! The fingerprint is itself SQL: on a miss of the plan cache it is parsed and planned with parameters of the
-//! literals' types; the next statement of the same form only supplies values. What must be constant for the meaning or
-//! for the plan stays: ordinals and expressions in ORDER BY and GROUP BY, LIMIT, modifiers of types, `DATE '...'`.
-//! If planning the fingerprint fails, the statement is planned as it was written, which also gives errors their
-//! places; so a fingerprint may be refused (`None`) whenever that is simpler.
+//! literals' types; the next statement of the same form only supplies values. Literals that decide the meaning or the
+//! plan stay in the text: ordinals and expressions in ORDER BY and GROUP BY, LIMIT, type modifiers, `DATE '...'`. If
+//! planning the fingerprint fails, the statement is planned as it was written, which also gives errors their positions.
+//! So it is always safe to return no fingerprint.
 //!
 //! Invariant: two texts with one key mean the same statement but for the values of their literals.
 
@@ -35,9 +35,9 @@ pub struct Fingerprint {
 pub struct Literal {
     /// Its kind.
     pub kind: LiteralKind,
-    /// Where its text is: the digits of a number, the inside of the quotes of a string.
+    /// The first byte of the number's digits, or of the string inside its quotes.
     pub start: usize,
-    /// Where its text ends.
+    /// The byte after the literal's text.
     pub end: usize,
 }
 
@@ -50,7 +50,7 @@ pub enum LiteralKind {
     Int8,
     /// Any other number.
     Numeric,
-    /// A string: of the type that its place asks for.
+    /// A string, whose type is inferred from its context.
     Text,
 }
 
@@ -126,7 +126,7 @@ pub fn fingerprint(sql: &str) -> Option<Fingerprint> {
     Some(writer.finish())
 }
 
-/// What the tokens before say about the next one.
+/// Writes the fingerprint, and keeps the context that decides whether the next literal becomes a parameter.
 struct Writer<'a> {
     sql: &'a str,
     key: String,
@@ -164,7 +164,7 @@ impl<'a> Writer<'a> {
         Some(())
     }
 
-    /// A space where the text had one or where two words would run together.
+    /// Writes a space where the text had one, or where two words would run together.
     fn space(&mut self, lexeme: Lexeme) {
         if self.last.is_some_and(|last| last.end < lexeme.start || ![last.token, lexeme.token].contains(&Token::Symbol))
         {

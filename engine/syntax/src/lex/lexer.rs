@@ -1,16 +1,17 @@
 //! PostgreSQL's lexical rules, in one pass over the bytes of a text. The lexer only finds where tokens end; `tokens` decodes
-//! them for the parser, and `fingerprint` and `rows` read them in place.
+//! them for the parser. Everything else that scans PostgreSQL text uses it too: fingerprints, bulk rows, outlines, named
+//! parameters and the shell.
 
-/// A token with its place in the text.
+/// A token with its byte range in the text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Lexeme {
-    pub(crate) token: Token,
-    pub(crate) start: usize,
-    pub(crate) end: usize,
+pub struct Lexeme {
+    pub token: Token,
+    pub start: usize,
+    pub end: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Token {
+pub enum Token {
     /// A keyword or unquoted name.
     Word,
     /// `"name"`.
@@ -30,7 +31,7 @@ pub(crate) enum Token {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Rare {
+pub enum Rare {
     /// A string with a letter in front, such as `E'a'` and `U&'a'`, or one that goes on in another line.
     String,
     /// `$tag$text$tag$`.
@@ -45,31 +46,23 @@ pub(crate) enum Rare {
     Unterminated(&'static str),
 }
 
-/// Operators that end with no plus or minus, unless they also have one of `RARE_IN_OPERATORS`.
+/// An operator made only of these characters cannot end in `+` or `-`; one of `RARE_IN_OPERATORS` lifts that rule.
 const COMMON_IN_OPERATORS: &[u8] = b"+-*/<>=";
 const RARE_IN_OPERATORS: &[u8] = b"~!@#%^&|`?";
 /// The longest operator, as in PostgreSQL.
 const MAX_OPERATOR: usize = 63;
 
-pub(crate) struct Lexer<'a> {
+/// An iterator over the tokens of a text, without white space and comments. It never fails: a string, name or comment
+/// that does not end is the token [`Rare::Unterminated`].
+pub struct Lexer<'a> {
     bytes: &'a [u8],
     at: usize,
 }
 
-impl<'a> Lexer<'a> {
-    pub(crate) fn new(sql: &'a str) -> Lexer<'a> {
-        Lexer { bytes: sql.as_bytes(), at: 0 }
-    }
+impl Iterator for Lexer<'_> {
+    type Item = Lexeme;
 
-    fn byte(&self, ahead: usize) -> u8 {
-        self.bytes.get(self.at + ahead).copied().unwrap_or(0)
-    }
-
-    fn skip_while(&mut self, test: impl Fn(u8) -> bool) {
-        self.at += self.bytes[self.at..].iter().take_while(|byte| test(**byte)).count();
-    }
-
-    pub(crate) fn next(&mut self) -> Option<Lexeme> {
+    fn next(&mut self) -> Option<Lexeme> {
         loop {
             self.skip_space();
             let start = self.at;
@@ -80,6 +73,20 @@ impl<'a> Lexer<'a> {
             };
             return Some(Lexeme { token, start, end: self.at });
         }
+    }
+}
+
+impl<'a> Lexer<'a> {
+    pub fn new(sql: &'a str) -> Lexer<'a> {
+        Lexer { bytes: sql.as_bytes(), at: 0 }
+    }
+
+    fn byte(&self, ahead: usize) -> u8 {
+        self.bytes.get(self.at + ahead).copied().unwrap_or(0)
+    }
+
+    fn skip_while(&mut self, test: impl Fn(u8) -> bool) {
+        self.at += self.bytes[self.at..].iter().take_while(|byte| test(**byte)).count();
     }
 
     /// Passes over space and `--` comments.
@@ -93,7 +100,7 @@ impl<'a> Lexer<'a> {
         }
     }
 
-    /// Whether the comment ends. Comments nest.
+    /// Skips a block comment, with the comments nested in it. Returns whether it ends.
     fn skip_block_comment(&mut self) -> bool {
         let mut depth = 0usize;
         while self.at < self.bytes.len() {
@@ -144,7 +151,7 @@ impl<'a> Lexer<'a> {
         }
     }
 
-    /// Passes over one pair of quotes; whether the second is there.
+    /// Skips one quoted run. Returns whether the closing quote was found.
     fn quotes(&mut self, quote: u8, has_escapes: bool) -> bool {
         self.at += 1;
         loop {
@@ -164,8 +171,8 @@ impl<'a> Lexer<'a> {
         if self.quotes(b'"', false) { token } else { self.unterminated("quoted identifier") }
     }
 
-    /// Reads a string of any prefix, and shows `piece` the inside of each pair of quotes: a string goes on if a line ends
-    /// between it and the next.
+    /// Scans a string with any prefix, and calls `piece` with the inside of each pair of quotes. Two quoted runs form
+    /// one string if a line break separates them.
     pub(crate) fn string(&mut self, mut piece: impl FnMut(&'a [u8])) -> Token {
         let has_escapes = self.byte(0).eq_ignore_ascii_case(&b'e');
         let mut token = if self.byte(0) == b'\'' { Token::Text } else { Token::Other(Rare::String) };

@@ -1,4 +1,12 @@
-//! Tokens.
+//! The lexer, and everything that works on tokens without a grammar.
+//!
+//! ```text
+//!   lexer         finds the bounds of tokens        tokens, strings   decode them for sqlparser
+//!   place         spans as byte offsets             token_cursor      the reader that our own parsers use
+//!   depth         bounds the nesting of trees       weight            charges their memory in advance
+//!   fingerprint   the key of the plan cache         shape             the key of statement statistics
+//!   outline       tokens of stored SQL, for edits that keep the rest of the text
+//! ```
 
 pub(crate) mod depth;
 pub(crate) mod fingerprint;

@@ -1,7 +1,8 @@
-//! The pieces of a text that was parsed before, with their bytes: for edits that keep all else as it was written.
+//! The tokens of stored SQL with their byte ranges, for edits that leave the rest of the text as it was written.
 //!
 //! sqlparser's tree tells where a name stands, but not where an expression ends.
 
+use super::lexer::{Lexeme, Lexer, Rare, Token};
 use std::ops::Range;
 
 /// A word, string or symbol.
@@ -9,20 +10,20 @@ use std::ops::Range;
 pub struct Piece {
     pub bytes: Range<usize>,
     pub kind: PieceKind,
-    /// The parentheses and brackets around it.
+    /// The number of parentheses and brackets that enclose the piece.
     pub depth: usize,
 }
 
 /// The kind of a piece.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PieceKind {
-    /// A keyword, a name without quotes, or digits.
+    /// A keyword, a name without quotes, or a number.
     Word,
     /// `"name"`
     Quoted,
     /// `'text'`
     String,
-    /// A symbol of one byte, or a string in another notation.
+    /// One byte of a symbol, a parameter, or a string in another notation.
     Other,
 }
 
@@ -54,13 +55,24 @@ const AFTER_ITEMS: [&str; 14] = [
 impl<'t> Outline<'t> {
     /// Cuts a text into its pieces.
     pub fn of(text: &'t str) -> Outline<'t> {
-        let (bytes, mut pieces, mut at, mut depth) = (text.as_bytes(), Vec::new(), 0, 0usize);
-        while at < bytes.len() {
-            let (kind, length) = scan(&bytes[at..]);
-            depth = depth.saturating_sub(usize::from(matches!(bytes[at], b')' | b']')));
-            let end = (at + length).min(bytes.len());
-            pieces.extend(kind.map(|kind| Piece { bytes: at..end, kind, depth }));
-            depth += usize::from(matches!(bytes[at], b'(' | b'['));
+        let (mut pieces, mut at, mut depth) = (Vec::new(), 0, 0usize);
+        while let Some(Lexeme { token, start, end }) = Lexer::new(&text[at..]).next() {
+            let (start, first) = (at + start, text.as_bytes()[at + start]);
+            let (kind, end) = match token {
+                Token::Word | Token::Integer | Token::Decimal => (PieceKind::Word, at + end),
+                Token::Quoted => (PieceKind::Quoted, at + end),
+                Token::Text => (PieceKind::String, at + end),
+                Token::Symbol => (PieceKind::Other, start + 1),
+                // The name or string after `U&` is a piece of its own.
+                Token::Other(Rare::UnicodeName | Rare::String) if first.eq_ignore_ascii_case(&b'u') => {
+                    (PieceKind::Word, start + 1)
+                }
+                Token::Other(Rare::Glued) if first != b'$' => (PieceKind::Word, at + end),
+                Token::Placeholder | Token::Other(_) => (PieceKind::Other, at + end),
+            };
+            depth = depth.saturating_sub(usize::from(matches!(first, b')' | b']')));
+            pieces.push(Piece { bytes: start..end, kind, depth });
+            depth += usize::from(matches!(first, b'(' | b'['));
             at = end;
         }
         Outline { text, pieces }
@@ -101,7 +113,7 @@ impl<'t> Outline<'t> {
         self.pieces.partition_point(|piece| piece.bytes.start < byte)
     }
 
-    /// The bytes of the last piece within these: of `t.a`, those of `a`.
+    /// The byte range of the last piece within `bytes`: for `t.a`, that of `a`.
     pub fn last_in(&self, bytes: &Range<usize>) -> Option<Range<usize>> {
         Some(self.pieces.get(self.at_byte(bytes.end).checked_sub(1)?)?.bytes.clone())
     }
@@ -149,56 +161,6 @@ impl<'t> Outline<'t> {
         items.extend((start < at).then_some(start..at));
         items
     }
-}
-
-/// The kind and length of the piece that `rest` begins with; no kind for white space and comments.
-fn scan(rest: &[u8]) -> (Option<PieceKind>, usize) {
-    let is_word = |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b'_' || !byte.is_ascii();
-    match rest {
-        [b'-', b'-', ..] => (None, rest.iter().position(|byte| matches!(byte, b'\n' | b'\r')).unwrap_or(rest.len())),
-        [b'/', b'*', ..] => (None, comment(rest)),
-        [b'\'', ..] => (Some(PieceKind::String), quoted(rest, false)),
-        [b'"', ..] => (Some(PieceKind::Quoted), quoted(rest, false)),
-        [letter, b'\'', ..] if letter.is_ascii_alphabetic() => {
-            (Some(PieceKind::Other), 1 + quoted(&rest[1..], letter.eq_ignore_ascii_case(&b'e')))
-        }
-        [b'$', tag @ ..] => {
-            let opening = tag.iter().position(|byte| !is_word(byte)).filter(|at| tag[*at] == b'$').map(|at| at + 2);
-            let closed = |length: usize| {
-                let end = rest[length..].windows(length).position(|part| part == &rest[..length]);
-                end.map_or(rest.len(), |end| end + 2 * length)
-            };
-            (Some(PieceKind::Other), opening.map_or(1, closed))
-        }
-        [first, ..] if is_word(first) => {
-            let length = rest.iter().position(|byte| !is_word(byte) && *byte != b'$');
-            (Some(PieceKind::Word), length.unwrap_or(rest.len()))
-        }
-        [first, ..] if first.is_ascii_whitespace() => (None, 1),
-        _ => (Some(PieceKind::Other), 1),
-    }
-}
-
-/// The length of a string or name in quotes.
-fn quoted(rest: &[u8], has_escapes: bool) -> usize {
-    let (quote, mut at) = (rest[0], 1);
-    while at < rest.len() && (rest[at] != quote || rest.get(at + 1) == Some(&quote)) {
-        at += if rest[at] == quote || has_escapes && rest[at] == b'\\' { 2 } else { 1 };
-    }
-    at + 1
-}
-
-/// The length of a comment with the comments inside it.
-fn comment(rest: &[u8]) -> usize {
-    let (mut at, mut open) = (2, 1);
-    while open > 0 && at < rest.len() {
-        (at, open) = match rest[at..] {
-            [b'/', b'*', ..] => (at + 2, open + 1),
-            [b'*', b'/', ..] => (at + 2, open - 1),
-            _ => (at + 1, open),
-        };
-    }
-    at
 }
 
 #[cfg(test)]

@@ -1,4 +1,5 @@
-//! The places of tokens. sqlparser wants a line and a column: ours are all in line 1, and the column is the byte offset plus one.
+//! Positions of tokens. sqlparser wants a line and a column: ours are all in line 1, and the column is the byte offset
+//! plus one.
 
 use sqlparser::tokenizer::{Location, Span};
 use std::cell::RefCell;
@@ -9,7 +10,7 @@ pub(crate) fn span_of(start: usize, end: usize) -> Span {
     Span::new(Location::new(1, start as u64 + 1), Location::new(1, end as u64 + 1))
 }
 
-/// The bytes of a span; `None` for a node without place.
+/// The byte range of a span; `None` for a node without a position.
 pub fn bytes_of(span: Span) -> Option<Range<usize>> {
     let offset = |location: Location| location.column.saturating_sub(1) as usize;
     (span != Span::empty()).then(|| offset(span.start)..offset(span.end))
@@ -22,12 +23,11 @@ pub(crate) type Extents = Vec<(Span, Range<usize>)>;
 #[derive(Clone, Copy, Debug)]
 pub struct Places<'a> {
     sql: &'a str,
-    /// Takes the extents of the expressions that are parsed, if they are asked for.
+    /// Collects the byte ranges of the outermost expressions, if the caller wants them.
     pub(crate) extents: Option<&'a RefCell<Extents>>,
 }
 
 impl<'a> Places<'a> {
-    /// Places in this text.
     pub fn new(sql: &'a str) -> Places<'a> {
         Places { sql, extents: None }
     }
@@ -41,7 +41,7 @@ impl<'a> Places<'a> {
         self.sql.len()
     }
 
-    /// Byte offsets `[start, end)` of a span, within the text; `None` for a node without place.
+    /// Byte offsets `[start, end)` of a span, clamped to the text; `None` for a node without a position.
     pub fn span(&self, span: Span) -> Option<(usize, usize)> {
         bytes_of(span).map(|bytes| (self.sql.floor_char_boundary(bytes.start), self.sql.floor_char_boundary(bytes.end)))
     }

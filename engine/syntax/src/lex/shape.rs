@@ -10,7 +10,7 @@
 use super::lexer::{Lexer, Rare, Token};
 use std::fmt::Write as _;
 
-/// The rest of a longer text, a bulk INSERT for one, is not looked at.
+/// Only this many bytes of a text count for its shape, so that a bulk INSERT stays cheap.
 const MAX_BYTES: usize = 16 << 10;
 
 /// The shape of one statement.

@@ -13,7 +13,7 @@ use sqlparser::tokenizer::{Token, TokenWithSpan};
 /// The number of tokens that are copied without looking for the end of an item.
 const SHORT: usize = 256;
 
-/// Where we are in the tokens of a statement. White space and comments are passed over.
+/// A position in the tokens of a statement. White space and comments are skipped.
 pub(crate) struct Cursor<'a> {
     pub(crate) places: Places<'a>,
     tokens: &'a [TokenWithSpan],
@@ -22,7 +22,7 @@ pub(crate) struct Cursor<'a> {
 }
 
 impl<'a> Cursor<'a> {
-    /// At the beginning of `tokens`, which are of this depth.
+    /// A cursor at the first token. `depth` is that of the whole statement.
     pub(crate) fn new(places: Places<'a>, tokens: &'a [TokenWithSpan], depth: Depth) -> Cursor<'a> {
         let mut cursor = Cursor { places, tokens, next: 0, depth };
         cursor.skip();
@@ -60,12 +60,12 @@ impl<'a> Cursor<'a> {
         self.next >= self.tokens.len()
     }
 
-    /// Whether the next token but `ahead` is this unquoted word (given in lower case).
+    /// Whether the token `ahead` tokens after the next one is this unquoted word (given in lower case).
     pub(crate) fn is_word(&self, ahead: usize, word: &str) -> bool {
         self.peek_nth(ahead).is_some_and(|token| is_word(&token.token, word))
     }
 
-    /// Takes the words if they come next, all of them.
+    /// Consumes the space-separated words if all of them come next.
     pub(crate) fn eat(&mut self, words: &str) -> bool {
         let count = words.split(' ').count();
         let matches = words.split(' ').enumerate().all(|(ahead, word)| self.is_word(ahead, word));
@@ -97,7 +97,7 @@ impl<'a> Cursor<'a> {
         if self.at_end() { Ok(()) } else { Err(self.unexpected()) }
     }
 
-    /// The error that the next token deserves.
+    /// The syntax error at the next token.
     pub(crate) fn unexpected(&self) -> quorate_types::error::Error {
         match self.peek() {
             Some(token) => error::at_token(&self.places, token, false),
@@ -124,8 +124,8 @@ impl<'a> Cursor<'a> {
         Ok(text)
     }
 
-    /// Reads on with a rule of sqlparser's grammar. Its parser takes a copy of the tokens, so in a long list it first gets those
-    /// of the next item alone.
+    /// Parses with a rule of sqlparser's grammar. sqlparser copies the tokens that it is given, so in a long list it is
+    /// first tried on the tokens of the next item alone.
     pub(crate) fn parse<T>(&mut self, rule: impl Fn(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
         let rest = self.rest();
         if rest.len() > SHORT
@@ -147,7 +147,8 @@ impl<'a> Cursor<'a> {
         self.parse_above(0, rule)
     }
 
-    /// As [`Cursor::parse_rest`], if the outermost expressions have no operators of this precedence or a lower one.
+    /// Like [`Cursor::parse_rest`], but an outermost expression ends before any operator of this precedence or a lower
+    /// one.
     pub(crate) fn parse_above<T>(
         &mut self,
         precedence: u8,
@@ -186,7 +187,7 @@ impl<'a> Cursor<'a> {
         Cursor::new(self.places, tokens, self.depth)
     }
 
-    /// Reads on, and tells the text that was read.
+    /// Runs `read`, and also returns the source text that it consumed.
     pub(crate) fn with_text<T>(&mut self, read: impl FnOnce(&mut Self) -> Result<T>) -> Result<(T, &'a str)> {
         let first = self.next;
         let value = read(self)?;
@@ -225,7 +226,7 @@ impl<'a> Cursor<'a> {
     }
 }
 
-/// The place of the comma or closing parenthesis behind the item of a list that the tokens begin in.
+/// The index of the comma or closing parenthesis that ends the list item in which the tokens begin.
 fn end_of_item(tokens: &[TokenWithSpan]) -> Option<usize> {
     let mut depth = 0usize;
     tokens.iter().position(|token| {

@@ -4,16 +4,16 @@ use super::lexer::{Lexer, Token};
 use quorate_types::meter;
 use sqlparser::ast::{Join, OrderByExpr, Query, Select, SelectItem, SetExpr, Statement, TableWithJoins};
 
-/// The share of one name, constant or operator.
+/// Bytes charged for one name, constant or operator.
 const WORD_BYTES: usize = 256;
-/// The share of a comma or parenthesis.
+/// Bytes charged for a comma or parenthesis.
 const MARK_BYTES: usize = 16;
-/// Shorter texts are judged by their length.
+/// Shorter texts are charged by their length, without being scanned.
 const SHORT: usize = 16 << 10;
-/// A vector has room for so many items from its first one on.
+/// The capacity of a `Vec` after its first push.
 const LEAST_ITEMS: usize = 4;
 const QUERY_BYTES: usize = size_of::<Query>() + size_of::<SetExpr>();
-/// The words that begin large nodes, with their shares.
+/// Keywords that begin large nodes of the tree, with the bytes charged for each.
 const CLAUSES: [(&str, usize); 9] = [
     ("select", QUERY_BYTES + size_of::<Select>() + LEAST_ITEMS * size_of::<SelectItem>()),
     ("table", QUERY_BYTES + size_of::<Select>() + LEAST_ITEMS * size_of::<TableWithJoins>()),
@@ -30,8 +30,7 @@ pub(crate) fn charge(sql: &str) {
     if sql.len() <= SHORT {
         return meter::keep(sql.len() * WORD_BYTES / 8);
     }
-    let mut lexer = Lexer::new(sql);
-    while let Some(lexeme) = lexer.next() {
+    for lexeme in Lexer::new(sql) {
         let text = &sql.as_bytes()[lexeme.start..lexeme.end];
         let is_mark = lexeme.token == Token::Symbol && matches!(text, b"," | b"(" | b")");
         let clause = CLAUSES.iter().find(|(word, _)| text.eq_ignore_ascii_case(word.as_bytes()));

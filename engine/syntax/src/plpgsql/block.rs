@@ -8,7 +8,7 @@ use crate::statement::routine;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, interrupt, stack};
 
-/// Statements inside each other.
+/// Limit on the nesting of statements.
 const MAX_DEPTH: usize = 1_000;
 
 /// Reads a body in PL/pgSQL.
@@ -80,7 +80,7 @@ impl Reader<'_> {
         self.open.push(Construct { label, again: None, exits: Vec::new() });
     }
 
-    /// Ends it after its END, where its label may be repeated.
+    /// Ends a block or loop after its END, where its label may be repeated.
     pub(super) fn leave(&mut self) -> Result<()> {
         let Some(Construct { label, exits, .. }) = self.open.pop() else { return Ok(()) };
         exits.into_iter().for_each(|exit| self.land(exit));
@@ -194,7 +194,7 @@ impl Reader<'_> {
         })
     }
 
-    /// After CURSOR. The variable holds the name of the cursor, which is its own.
+    /// Parses a declaration after CURSOR. The variable's value is the cursor's name, which is that of the variable.
     fn cursor_declaration(&mut self, name: &str) -> Result<()> {
         let (outer, mut arguments) = (self.scope, Vec::new());
         self.code.add_name(&mut self.scope, name, None);

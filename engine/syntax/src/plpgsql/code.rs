@@ -4,10 +4,10 @@ use crate::{Direction, TypeClause};
 use quorate_types::Type;
 use quorate_types::error::SqlState;
 
-/// A place in [`Code::sql`].
+/// An index into [`Code::sql`].
 pub type SqlId = usize;
 
-/// The names in sight at one place of a body: the newest entry of `Code::names`.
+/// The names that are visible at one point of a body, as the index of the newest of them in `Code::names`.
 pub type Scope = Option<usize>;
 
 /// The variables that a trigger function begins with, in the order of their slots.
@@ -26,13 +26,13 @@ pub const TRIGGER_VARIABLES: [&str; 12] = [
     "tg_argv",
 ];
 
-/// The facts of a routine that its body is read with.
+/// The parts of a routine's signature that are needed to parse its body.
 #[derive(Clone, Debug, Default)]
 pub struct Heading<'a> {
     pub name: &'a str,
     /// The names of the variables that the call fills; empty for a parameter without one.
     pub given: Vec<&'a str>,
-    /// So many of them are parameters, and can be written as `$1`, `$2`, ...
+    /// The number of those variables that are parameters, and can be written as `$1`, `$2`, ...
     pub positional: usize,
     pub is_procedure: bool,
     pub has_outputs: bool,
@@ -40,10 +40,10 @@ pub struct Heading<'a> {
     pub returns_void: bool,
 }
 
-/// A body.
+/// The compiled body of a routine.
 #[derive(Debug, Default)]
 pub struct Code {
-    /// By slot. Those that the call fills come first.
+    /// The variables, by slot. Those that the call fills come first.
     pub variables: Vec<Variable>,
     pub sql: Vec<Sql>,
     pub steps: Vec<Step>,
@@ -86,17 +86,17 @@ pub struct Variable {
 
 #[derive(Clone, Debug)]
 pub enum VariableType {
-    /// The call decides it.
+    /// The type of the value that the call passes.
     Given,
-    /// That of the routine's result.
+    /// The routine's result type.
     Result,
     Fixed(Type),
     Written(Box<TypeClause>),
-    /// That of the variable in a slot, or of its field.
+    /// The type of the variable in a slot, or of one of its fields.
     Like(usize, Option<String>),
-    /// `record`: that of the last row assigned.
+    /// `record`: the type of the last row assigned.
     Record,
-    /// That of the last value assigned.
+    /// The type of the last value assigned.
     Any,
 }
 
@@ -122,7 +122,7 @@ pub struct Step {
     pub op: Op,
     /// Its line in the body; in SQL, the number of its statement.
     pub line: u32,
-    /// The statement as the context of an error calls it, such as `at RAISE`.
+    /// The statement's name in the CONTEXT of an error, such as `at RAISE`.
     pub place: &'static str,
 }
 
@@ -141,22 +141,22 @@ pub enum Source {
     Dynamic(SqlId, Vec<SqlId>),
 }
 
-/// The fate of the rows of a statement.
+/// The use that is made of a statement's rows.
 #[derive(Debug)]
 pub enum Usage {
-    /// There must be none.
+    /// The statement must return no rows.
     Nothing,
     Discard,
-    /// The first goes to variables; with `strict` it must be the only one.
+    /// The first row is assigned to variables; with `strict` it must be the only one.
     Into {
         targets: Vec<Target>,
         strict: bool,
     },
-    /// A CALL: for each argument, the variable that it is.
+    /// A CALL: for each argument, the variable that receives its output.
     Outputs(Vec<Option<Target>>),
     /// RETURN QUERY.
     Append,
-    /// They are the result of a body in SQL.
+    /// The rows are the result of a body in SQL.
     Result,
 }
 
@@ -266,7 +266,7 @@ pub enum Diagnostic {
 }
 
 impl Code {
-    /// Code without steps, in whose scope are the variables that the call fills.
+    /// Returns empty code, and the scope of the variables that the call fills.
     pub(super) fn begin(heading: &Heading<'_>) -> (Code, Scope) {
         let mut code = Code { positional: heading.positional, ..Code::default() };
         let mut scope = None;
@@ -280,7 +280,7 @@ impl Code {
         (code, scope)
     }
 
-    /// The code of a statement that EXECUTE runs: it sees so many parameters, and no names.
+    /// Code for a statement that EXECUTE runs: it sees `positional` parameters, and no names.
     pub fn of_parameters(positional: usize) -> Code {
         Code { positional, ..Code::default() }
     }

@@ -40,7 +40,7 @@ pub(super) fn syntax(message: impl Into<String>) -> Error {
 /// A block or loop that is being read.
 pub(super) struct Construct {
     pub label: String,
-    /// Of a loop, the step at which CONTINUE goes on.
+    /// For a loop, the step that CONTINUE jumps to.
     pub again: Option<usize>,
     /// The jumps to its end.
     pub exits: Vec<usize>,
@@ -56,14 +56,14 @@ pub(super) struct Reader<'a> {
     pub open: Vec<Construct>,
     /// The cursors that were declared with a query, by slot: the query, and the slots of its arguments.
     pub cursors: BTreeMap<usize, (SqlId, Vec<usize>)>,
-    /// Statements inside each other.
+    /// The current nesting of statements.
     pub depth: usize,
     /// The line and kind of the statement that is being read.
     pub place: (u32, &'static str),
 }
 
 impl<'a> Reader<'a> {
-    /// The text of the next token but `ahead`; empty at the end.
+    /// The text of the token `ahead` tokens after the next one; empty at the end.
     pub fn text(&self, ahead: usize) -> &'a str {
         self.pieces.get(self.at + ahead).map_or("", |piece| &self.body[piece.start..piece.end])
     }
@@ -72,7 +72,7 @@ impl<'a> Reader<'a> {
         self.pieces.get(self.at).or(self.pieces.last()).map_or(1, |piece| piece.line)
     }
 
-    /// Whether the next token but `ahead` is this word or symbol.
+    /// Whether the token `ahead` tokens after the next one is this word or symbol.
     pub fn is(&self, ahead: usize, word: &str) -> bool {
         self.text(ahead).eq_ignore_ascii_case(word)
     }
@@ -81,7 +81,7 @@ impl<'a> Reader<'a> {
         words.iter().any(|word| self.is(0, word))
     }
 
-    /// Takes the words if they come next, all of them.
+    /// Consumes the space-separated words if all of them come next.
     pub fn eat(&mut self, words: &str) -> bool {
         let matches = words.split(' ').enumerate().all(|(ahead, word)| self.is(ahead, word));
         self.at += if matches { words.split(' ').count() } else { 0 };
@@ -104,7 +104,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The name that is the next token but `ahead`; `$1` counts as one.
+    /// The token `ahead` tokens after the next one, if it is a name; `$1` counts as one.
     pub fn name_at(&self, ahead: usize) -> Option<String> {
         let text = self.text(ahead);
         match self.pieces.get(self.at + ahead)?.token {
@@ -245,13 +245,13 @@ impl<'a> Reader<'a> {
         Ok(targets)
     }
 
-    /// Appends a step; returns its place.
+    /// Appends a step and returns its index.
     pub fn emit(&mut self, op: Op) -> usize {
         self.code.steps.push(Step { op, line: self.place.0, place: self.place.1 });
         self.code.steps.len() - 1
     }
 
-    /// Lets an earlier jump lead to the step that comes next.
+    /// Sets the target of an earlier jump to the next step.
     pub fn land(&mut self, jump: usize) {
         let here = self.code.steps.len();
         if let Op::Jump(to) | Op::JumpUnless(_, to) | Op::Next { exit: to, .. } = &mut self.code.steps[jump].op {

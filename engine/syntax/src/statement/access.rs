@@ -21,7 +21,7 @@ pub enum RoleSpec {
     Public,
 }
 
-/// What CREATE and ALTER ROLE say of a role.
+/// An option of CREATE ROLE or ALTER ROLE.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RoleOption {
     Superuser(bool),
@@ -39,13 +39,13 @@ pub enum RoleOption {
     ValidUntil(String),
     /// IN ROLE: the roles that it becomes a member of.
     InRoles(Vec<RoleSpec>),
-    /// ROLE: those that become members of it.
+    /// ROLE: the roles that become its members.
     Members(Vec<RoleSpec>),
-    /// ADMIN: the same, and may make others members.
+    /// ADMIN: the roles that become its members WITH ADMIN OPTION.
     Admins(Vec<RoleSpec>),
 }
 
-/// What a session of a role or database is to begin with.
+/// A change of the settings that new sessions of a role or database start with.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SettingChange {
     /// SET name TO value; `None` is DEFAULT.
@@ -61,16 +61,16 @@ pub enum SettingChange {
 pub struct Granted {
     /// `select`, `all` or the name of a role.
     pub name: String,
-    /// Of some columns only.
+    /// The columns, for a privilege on columns.
     pub columns: Vec<String>,
 }
 
-/// What GRANT and REVOKE have in common.
+/// The clauses that GRANT and REVOKE share.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Grant {
     /// GRANT rather than REVOKE.
     pub grant: bool,
-    /// What is granted.
+    /// The privileges or roles that are granted.
     pub granted: Vec<Granted>,
     /// The roles after TO or FROM.
     pub grantees: Vec<RoleSpec>,
@@ -81,7 +81,7 @@ pub struct Grant {
     pub cascade: bool,
 }
 
-/// What rights are granted on.
+/// The objects after ON.
 #[derive(Clone, Debug)]
 pub enum GrantedOn {
     /// ON TABLE, or without a word.
@@ -105,17 +105,17 @@ pub enum GrantedOn {
 pub enum Access {
     /// CREATE ROLE, USER, GROUP.
     CreateRole {
-        /// Its name.
+        /// The name.
         name: String,
         /// IF NOT EXISTS.
         if_not_exists: bool,
-        /// What it is.
+        /// The role's attributes and memberships.
         options: Vec<RoleOption>,
     },
     /// ALTER ROLE, USER with options; ALTER GROUP ADD USER.
     AlterRole {
         role: RoleSpec,
-        /// What changes.
+        /// The attributes and memberships that change.
         options: Vec<RoleOption>,
     },
     /// ALTER ROLE, USER, GROUP ... RENAME TO.
@@ -132,9 +132,9 @@ pub enum Access {
     },
     /// ALTER ROLE ... SET and ALTER DATABASE ... SET.
     Settings {
-        /// Of which role; `None`: of all.
+        /// The role; `None` for all roles.
         role: Option<RoleSpec>,
-        /// In which database; `None`: in all.
+        /// The database; `None` for all databases.
         database: Option<String>,
         change: SettingChange,
     },
@@ -144,9 +144,9 @@ pub enum Access {
     Rights(Grant, GrantedOn),
     /// ALTER DEFAULT PRIVILEGES.
     Defaults {
-        /// FOR ROLE; none: for the current one.
+        /// FOR ROLE; empty for the current role.
         roles: Vec<RoleSpec>,
-        /// IN SCHEMA; none: in all.
+        /// IN SCHEMA; empty for all schemas.
         schemas: Vec<String>,
         grant: Grant,
         /// `tables`, `sequences`, `functions`, `types` or `schemas`.
@@ -171,7 +171,7 @@ fn access(access: Access) -> Result<StatementKind> {
     Ok(StatementKind::Definition(Box::new(Definition::Access(access))))
 }
 
-/// Whether the word after the first is one for a role; USER MAPPING is something else.
+/// Whether the second word is ROLE, USER or GROUP. USER MAPPING does not count.
 pub(crate) fn is_about_roles(cursor: &Cursor<'_>) -> bool {
     let is_role = ["role", "user", "group"].iter().any(|word| cursor.is_word(1, word));
     is_role && !cursor.is_word(2, "mapping")
@@ -208,7 +208,7 @@ fn role_name(cursor: &mut Cursor<'_>) -> Result<String> {
     }
 }
 
-/// Things with commas between them.
+/// Parses a comma-separated list.
 fn list<T>(cursor: &mut Cursor<'_>, mut item: impl FnMut(&mut Cursor<'_>) -> Result<T>) -> Result<Vec<T>> {
     let mut items = vec![item(cursor)?];
     while cursor.eat_token(&Token::Comma) {
@@ -355,7 +355,7 @@ pub(super) fn database_setting(cursor: &mut Cursor<'_>, database: &ast::Ident) -
     access(Access::Settings { role: None, database, change }).map(Some)
 }
 
-/// SET or RESET of what sessions begin with.
+/// Parses the SET or RESET clause of ALTER ROLE and ALTER DATABASE, if one comes next.
 fn setting_change(cursor: &mut Cursor<'_>) -> Result<Option<SettingChange>> {
     if cursor.eat("reset") {
         return match settings::reset(cursor)? {
@@ -385,7 +385,7 @@ pub(crate) fn drop_roles(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     access(Access::DropRoles { roles: role_specs(cursor)?, if_exists })
 }
 
-/// After DROP OWNED.
+/// Parses what follows DROP OWNED.
 pub(crate) fn drop_owned(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     cursor.expect("drop owned by")?;
     let roles = role_specs(cursor)?;
@@ -419,7 +419,7 @@ pub(crate) fn grant(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     }
 }
 
-/// The verb and what is granted; whether ADMIN OPTION FOR says that it is roles.
+/// Parses the verb and the privileges or roles. Also returns whether ADMIN OPTION FOR shows that they are roles.
 fn begin(cursor: &mut Cursor<'_>) -> Result<(Grant, bool)> {
     let is_grant = cursor.eat("grant");
     let mut option = false;
@@ -489,7 +489,7 @@ fn granted_on(cursor: &mut Cursor<'_>) -> Result<GrantedOn> {
         return list(cursor, |cursor| cursor.parse(|parser| parser.parse_data_type())).map(GrantedOn::Types);
     }
     for word in ["language", "tablespace", "parameter", "large object", "foreign data wrapper", "foreign server"] {
-        // A table may be called like the first word of these.
+        // A table may be named like the first word of these clauses.
         let is_table = cursor.is_word(1, "to") || cursor.is_word(1, "from");
         if !is_table && cursor.eat(word) {
             let message = format!("rights on a {word} are not supported");

@@ -16,7 +16,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::tokenizer::{Token, TokenWithSpan, Whitespace};
 
 const WORDS: [&str; 4] = ["as", "of", "system", "time"];
-/// Microseconds of a day and a month, as ages count them.
+/// The microseconds of a day; a month of an interval counts as 30 days.
 const DAY: i64 = 86_400_000_000;
 const MONTH: i64 = 30 * DAY;
 
@@ -60,7 +60,7 @@ pub(crate) fn take(
     Ok(Some((as_of, rest)))
 }
 
-/// What follows the words.
+/// Parses the value after AS OF SYSTEM TIME.
 pub(crate) fn value(cursor: &mut Cursor<'_>) -> Result<AsOf> {
     let Some(token) = cursor.peek() else { return Err(cursor.unexpected()) };
     let span = cursor.places.span(token.span);

@@ -41,7 +41,7 @@ enum Columns {
     These(Vec<String>),
 }
 
-/// After COPY.
+/// Parses what follows COPY.
 pub(crate) fn copy(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let is_binary = cursor.eat("binary");
     let source = source(cursor)?;
@@ -254,7 +254,7 @@ fn encoding(name: &str) -> Result<Encoding> {
     }
 }
 
-/// Puts the options together; refuses what PostgreSQL refuses, with its words.
+/// Builds the format from the options. Invalid combinations fail with PostgreSQL's messages.
 fn format(options: Options, to: bool) -> Result<CopyFormat> {
     let is_csv = options.layout == Some(Layout::Csv);
     let mut format = if is_csv { CopyFormat::csv() } else { CopyFormat::text() };
@@ -325,7 +325,7 @@ fn only_in(fits: bool, message: &str) -> Result<()> {
     if fits { Ok(()) } else { Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, format!("COPY {message}"))) }
 }
 
-/// The marks of a format must not be taken for one another.
+/// Checks that delimiter, quote and NULL string cannot be confused with each other.
 fn check_marks(format: &CopyFormat) -> Result<()> {
     let invalid = |message: String| Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
     if matches!(format.delimiter, b'\r' | b'\n') {
@@ -334,7 +334,7 @@ fn check_marks(format: &CopyFormat) -> Result<()> {
     if format.null.contains(['\r', '\n']) {
         return invalid("COPY null representation cannot use newline or carriage return".into());
     }
-    // What has a meaning after a backslash, or might be the digits of one.
+    // These characters can follow a backslash in the text format, so they cannot be delimiters.
     if !format.csv && b"\\.abcdefghijklmnopqrstuvwxyz0123456789".contains(&format.delimiter) {
         return invalid(format!("COPY delimiter cannot be \"{}\"", char::from(format.delimiter)));
     }

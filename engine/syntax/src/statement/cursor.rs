@@ -6,7 +6,7 @@ use crate::lex::token_cursor::Cursor;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::tokenizer::Token;
 
-/// After DECLARE.
+/// Parses what follows DECLARE.
 pub(crate) fn declare(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let name = cursor.name()?;
     let mut scroll = None;
@@ -35,7 +35,7 @@ pub(crate) fn declare(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
 
 /// After FETCH and MOVE: `[direction] [FROM | IN] name`.
 pub(crate) fn fetch(cursor: &mut Cursor<'_>, skip: bool) -> Result<StatementKind> {
-    // A single word is a cursor, whatever it says.
+    // A single word is the cursor's name, even if it is also a direction.
     let mut direction = Direction::Rows(1);
     if cursor.peek_nth(1).is_some() {
         direction = self::direction(cursor)?;
@@ -75,7 +75,7 @@ fn count(cursor: &mut Cursor<'_>) -> Result<Option<i64>> {
     Ok(Some(if is_negative { -count } else { count }))
 }
 
-/// After CLOSE.
+/// Parses what follows CLOSE.
 pub(crate) fn close(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     if cursor.eat("all") {
         return Ok(StatementKind::CloseCursor(None));

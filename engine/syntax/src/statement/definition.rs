@@ -1,7 +1,7 @@
-//! DDL that sqlparser does not read, or not all of: ALTER TABLE, SEQUENCE, INDEX and DATABASE, CREATE DATABASE, COMMENT;
-//! what is about roles and rights is in `access`.
+//! DDL that sqlparser lacks in whole or in part: ALTER TABLE, SEQUENCE, INDEX and DATABASE, CREATE DATABASE, COMMENT.
+//! Roles and rights are in `access`.
 //!
-//! Actions of ALTER TABLE that it knows are left to it, one by one.
+//! The actions of ALTER TABLE that sqlparser knows are passed to it one by one.
 
 use super::StatementKind;
 use super::access::{self, Access};
@@ -49,7 +49,7 @@ pub enum Definition {
     },
     /// CREATE DATABASE.
     CreateDatabase {
-        /// Its name.
+        /// The name.
         name: ast::Ident,
         /// IF NOT EXISTS.
         if_not_exists: bool,
@@ -106,7 +106,7 @@ pub enum Definition {
     },
 }
 
-/// What may change of any named object.
+/// The changes that apply to any named object.
 #[derive(Clone, Debug)]
 pub enum Change {
     /// RENAME TO.
@@ -117,7 +117,7 @@ pub enum Change {
     Owner(ast::Owner),
 }
 
-/// What COMMENT is about.
+/// The object of a COMMENT.
 #[derive(Clone, Debug)]
 pub enum Commented {
     /// A table, index or sequence, and the word for it.
@@ -147,13 +147,13 @@ pub enum Commented {
 /// One action of ALTER TABLE.
 #[derive(Clone, Debug)]
 pub enum TableAction {
-    /// One that sqlparser reads.
+    /// An action that sqlparser parses.
     Sql(Box<ast::AlterTableOperation>),
     /// ALTER CONSTRAINT.
     AlterConstraint { name: ast::Ident, characteristics: Option<ast::ConstraintCharacteristics> },
     /// ALTER COLUMN ... ADD GENERATED ... AS IDENTITY.
     AddIdentity {
-        /// Which column.
+        /// The column.
         column: ast::Ident,
         /// ALWAYS rather than BY DEFAULT.
         always: bool,
@@ -162,7 +162,7 @@ pub enum TableAction {
     },
     /// ALTER COLUMN ... SET GENERATED, SET sequence option, RESTART.
     SetIdentity {
-        /// Which column.
+        /// The column.
         column: ast::Ident,
         /// ALWAYS rather than BY DEFAULT, if given.
         always: Option<bool>,
@@ -171,7 +171,7 @@ pub enum TableAction {
     },
     /// ALTER COLUMN ... DROP IDENTITY.
     DropIdentity {
-        /// Which column.
+        /// The column.
         column: ast::Ident,
         /// IF EXISTS.
         if_exists: bool,
@@ -180,8 +180,8 @@ pub enum TableAction {
     DropExpression { column: ast::Ident, if_exists: bool },
     /// SET (...), or RESET (...).
     Options { options: crate::Options, resets: bool },
-    /// Where and how PostgreSQL stores a column or table, or what it notes about it: means nothing here.
-    /// The column, if it is about one.
+    /// An action that only tunes PostgreSQL's storage or statistics, and has no effect here. It holds the column, if it
+    /// names one.
     StorageHint(Option<ast::Ident>),
 }
 
@@ -193,7 +193,7 @@ fn ident(cursor: &mut Cursor<'_>) -> Result<ast::Ident> {
     cursor.parse(|parser| parser.parse_identifier())
 }
 
-/// An ALTER that is read here; `None`, with nothing taken, for all others.
+/// Parses the forms of ALTER that sqlparser lacks. For any other it consumes nothing and returns `None`.
 pub(crate) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
     let Some(kind) = [
         ("table", "TABLE"),
@@ -326,7 +326,8 @@ fn table_action(cursor: &mut Cursor<'_>) -> Result<TableAction> {
     if is_hint { column_hint(cursor, column) } else { identity_action(cursor, column) }
 }
 
-/// ALTER COLUMN ... TYPE. A COLLATE goes around the value of USING, or else around the column.
+/// Parses ALTER COLUMN ... TYPE. A COLLATE clause is wrapped around the USING expression, or around the column if there
+/// is none.
 fn new_type(cursor: &mut Cursor<'_>) -> Result<TableAction> {
     cursor.take();
     cursor.eat("column");
@@ -452,7 +453,7 @@ pub(crate) fn drop_database(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     definition(Definition::DropDatabase { name, if_exists, force })
 }
 
-/// After COMMENT.
+/// Parses what follows COMMENT.
 pub(crate) fn comment(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     cursor.expect("on")?;
     let kind = cursor.name()?;
@@ -493,7 +494,7 @@ pub(crate) fn comment(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     };
     cursor.expect("is")?;
     let text = if cursor.eat("null") { None } else { Some(cursor.string()?) };
-    // An empty comment is none.
+    // An empty string removes the comment.
     definition(Definition::Comment { object, text: text.filter(|text| !text.is_empty()) })
 }
 

@@ -61,7 +61,7 @@ fn create(cursor: &mut Cursor<'_>) -> Result<ExtensionStatement> {
     }
 }
 
-/// After REINDEX.
+/// Parses what follows REINDEX.
 pub(crate) fn reindex(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let of_table = cursor.eat("table");
     if !of_table && !cursor.eat("index") || cursor.is_word(0, "concurrently") {

@@ -11,7 +11,7 @@
 //!   option   ENDPOINT 'url' | REGION 'name' | CERTIFICATE 'pem' | KEY PASSWORD 'text' | SHARED
 //!            | USER 'id' PASSWORD 'secret' [TOKEN PASSWORD 'token'] | INSTANCE CREDENTIALS ['url']
 //! ```
-//! Every secret follows the word PASSWORD, where the texts that other sessions see are cut off.
+//! Every secret follows the word PASSWORD, because statement texts that other sessions can see are cut off there.
 //!
 //! The types that derive `Encode` are stored in the rows of stores and jobs: variants are appended, and fields never change.
 
@@ -49,7 +49,7 @@ pub enum Credentials {
     Instance(Option<String>),
 }
 
-/// The place of a backup store, and the means to open it.
+/// The location of a backup store, and the credentials to open it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct StoreSpec {
     /// A directory, or `s3://bucket/prefix`.
@@ -133,7 +133,7 @@ pub enum Maintenance {
     ShowBackups(StoreName),
     Verify(StoreName),
     Expire(StoreName, Duration),
-    /// Of these tables; of the cluster if there is none.
+    /// CHECK TABLE of these tables; CHECK CLUSTER if the list is empty.
     Check(Vec<TableName>),
     CancelJob(u64),
     /// `BACKUP RELAY 'token' [outcome 'data']`: a client that keeps the store answers the last request and asks for the next.

@@ -1,8 +1,9 @@
-//! `Statement`: what one SQL statement asks for, before names are looked up.
+//! [`Statement`], a parsed statement whose names are not yet looked up, and our own parsers, one file for each family
+//! of statements.
 //!
-//! Queries, changes of rows and of the catalog keep sqlparser's tree and go to the binder. Everything about the
-//! session (transactions, settings, prepared statements, COPY, EXPLAIN) is taken out of its tokens by our own front
-//! parser into plain data.
+//! Queries, DML and the DDL that sqlparser knows keep its tree, and go to the binder. Other DDL (`definition` and its
+//! neighbours) and the statements of the session (transactions, settings, cursors, COPY) are parsed here into plain
+//! data.
 
 pub(crate) mod access;
 pub(crate) mod as_of;
@@ -33,10 +34,10 @@ use quorate_types::Encoding;
 use quorate_types::stack::Room;
 use sqlparser::ast;
 
-/// One statement and where it stands in the text it came with.
+/// One statement and its position in the source text.
 #[derive(quorate_derive::SendSync)]
 pub struct Statement {
-    /// What it asks for.
+    /// The statement's kind and content.
     pub kind: StatementKind,
     /// Byte offset of its first token.
     pub start: usize,
@@ -46,9 +47,9 @@ pub struct Statement {
     pub as_of: Option<AsOf>,
     /// Columns of ON DELETE SET NULL and SET DEFAULT, of foreign keys that have such a list.
     pub delete_sets: Vec<DeleteSets>,
-    /// The stack that its trees may take.
+    /// The stack that walks of its trees may need.
     pub room: Room,
-    /// The memory of the statements of its text.
+    /// The memory charged for all statements of the same text.
     pub footprint: quorate_types::meter::Footprint,
 }
 
@@ -111,7 +112,7 @@ pub enum AsOf {
     Time(i64),
 }
 
-/// What a statement asks for.
+/// The kinds of statements.
 #[derive(Clone, Debug)]
 pub enum StatementKind {
     /// Queries, DML and DDL: bound against the catalog.
@@ -223,7 +224,7 @@ pub enum StatementKind {
     /// SET TRANSACTION, SET SESSION CHARACTERISTICS AS TRANSACTION.
     SetTransaction {
         modes: TransactionModes,
-        /// For the transactions to come rather than this one.
+        /// Sets the default for later transactions instead of the current one.
         session: bool,
     },
     /// SET TRANSACTION SNAPSHOT, with its identifier.
@@ -241,7 +242,7 @@ pub enum StatementKind {
     /// SHOW; `None` is ALL.
     Show(Option<String>),
     Prepare {
-        /// Its name.
+        /// The name.
         name: String,
         /// Types of the first parameters, as far as given.
         types: Vec<ast::DataType>,
@@ -249,13 +250,13 @@ pub enum StatementKind {
     },
     Execute {
         name: String,
-        /// Arguments, bound by `optimizer::plan_arguments`.
+        /// Arguments, bound by `binder::bind_arguments`.
         args: Vec<ast::Expr>,
     },
     /// DEALLOCATE; `None` is ALL.
     Deallocate(Option<String>),
     Discard(Discard),
-    /// CLOSE ALL and UNLISTEN: there is nothing to close; the tag to answer with.
+    /// The statement of an empty text, with its command tag.
     Nothing(&'static str),
     Listen(String),
     /// `None`: all channels.
@@ -305,13 +306,13 @@ pub enum TableLock {
     AccessExclusive,
 }
 
-/// What DISCARD throws away.
+/// The state that DISCARD resets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Discard {
     All,
     /// Cached plans.
     Plans,
-    /// What currval and lastval remember.
+    /// The values that `currval` and `lastval` remember.
     Sequences,
     /// Temporary tables.
     Temp,
@@ -342,7 +343,7 @@ impl IsolationLevel {
     }
 }
 
-/// What a transaction is to be.
+/// The modes of BEGIN and SET TRANSACTION.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TransactionModes {
     /// ISOLATION LEVEL, if given.
@@ -376,22 +377,22 @@ pub struct ExplainOptions {
 
 #[derive(Clone, Debug)]
 pub struct Copy {
-    /// What is copied.
+    /// The table or query.
     pub source: CopySource,
     /// TO STDOUT rather than FROM STDIN.
     pub to: bool,
-    /// WHERE: which lines are taken.
+    /// WHERE: the condition that rows must meet to be loaded.
     pub filter: Option<Box<ast::Expr>>,
     /// How lines are written.
     pub format: CopyFormat,
 }
 
-/// What COPY copies.
+/// The table or query of a COPY.
 #[derive(Clone, Debug)]
 pub enum CopySource {
     /// A table; no columns means all.
     Table {
-        /// Its name.
+        /// The name.
         name: ast::ObjectName,
         /// The columns in the order of the fields.
         columns: Vec<ast::Ident>,
@@ -407,27 +408,27 @@ pub struct CopyFormat {
     pub csv: bool,
     /// Binary rather than text or CSV.
     pub binary: bool,
-    /// Between fields.
+    /// The byte between fields.
     pub delimiter: u8,
-    /// What stands for NULL.
+    /// The text that stands for NULL.
     pub null: String,
     /// The first line holds the names of the columns.
     pub header: bool,
     /// That line must have the names that the table has (HEADER MATCH).
     pub header_must_match: bool,
-    /// Around CSV fields.
+    /// The byte around quoted CSV fields.
     pub quote: u8,
-    /// Before a quote inside a quoted CSV field.
+    /// The byte that escapes a quote inside a quoted CSV field.
     pub escape: u8,
-    /// What the bytes of the data mean.
+    /// The encoding of the data.
     pub encoding: Encoding,
     /// The statement names the encoding; otherwise that of the client counts.
     pub has_encoding: bool,
     /// Columns whose values are always quoted.
     pub force_quote: Vec<String>,
-    /// All columns are (FORCE_QUOTE *).
+    /// FORCE_QUOTE *: all values are quoted.
     pub force_quote_all: bool,
-    /// Columns in which the NULL string is that string.
+    /// Columns in which the NULL string is read as text, not as NULL.
     pub force_not_null: Vec<String>,
     /// Columns in which the NULL string is NULL even if it is quoted.
     pub force_null: Vec<String>,

@@ -5,18 +5,18 @@ use crate::lex::token_cursor::Cursor;
 use quorate_types::error::Result;
 use sqlparser::tokenizer::Token;
 
-/// After LISTEN.
+/// Parses what follows LISTEN.
 pub(crate) fn listen(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     cursor.name().map(StatementKind::Listen)
 }
 
-/// After UNLISTEN.
+/// Parses what follows UNLISTEN.
 pub(crate) fn unlisten(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let all = cursor.eat_token(&Token::Mul);
     (!all).then(|| cursor.name()).transpose().map(StatementKind::Unlisten)
 }
 
-/// After NOTIFY.
+/// Parses what follows NOTIFY.
 pub(crate) fn notify(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let channel = cursor.name()?;
     let payload = if cursor.eat_token(&Token::Comma) { cursor.string()? } else { String::new() };

@@ -11,7 +11,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, ObjectName};
 use sqlparser::tokenizer::{Span, Token, TokenWithSpan};
 
-/// The way in which keys are shared out.
+/// The method that assigns keys to partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PartitionStrategy {
     Range,
@@ -77,7 +77,7 @@ fn definition(statement: PartitionStatement) -> StatementKind {
     StatementKind::Definition(Box::new(Definition::Partition(statement)))
 }
 
-/// The places of the first two such words in a row, outside of parentheses and before any AS.
+/// The indexes of the first occurrence of two words in a row, outside of parentheses and before any AS.
 fn find(tokens: &[TokenWithSpan], first: &str, second: &str) -> Option<(usize, usize)> {
     let outer = with_depths(tokens).filter(|(_, depth)| *depth == 0).map(|(at, _)| at);
     let outer: Vec<usize> = outer.take_while(|at| !is_word(&tokens[*at].token, "as")).collect();
@@ -181,14 +181,14 @@ fn partition_by(cursor: &mut Cursor<'_>) -> Result<(PartitionStrategy, Vec<ast::
     }
 }
 
-/// The list after PARTITION OF. Options of columns go to `options`; returns the constraints of the table, in parentheses
-/// at `place`.
+/// Parses the list after PARTITION OF. Column options are added to `options`. Returns the tokens of the table
+/// constraints, in parentheses that get the span `place`.
 fn elements(
     cursor: &mut Cursor<'_>,
     place: Span,
     options: &mut Vec<(ast::Ident, Vec<ast::ColumnOptionDef>)>,
 ) -> Result<Vec<TokenWithSpan>> {
-    // The cursor tells tokens apart by their places.
+    // The cursor distinguishes tokens by their spans.
     let plain = |token, at| TokenWithSpan { token, span: Span::new(at, at) };
     let (tokens, mut kept) = (cursor.rest(), vec![plain(Token::LParen, place.start)]);
     let opens = cursor.peek().is_some_and(|next| next.token == Token::LParen);
@@ -201,7 +201,7 @@ fn elements(
         }
         let name = element.take().ok_or_else(|| cursor.unexpected())?.clone();
         element.eat("with options");
-        // sqlparser reads options only behind a type, which is not looked at.
+        // sqlparser parses column options only after a type, so a dummy type is inserted.
         let ty = plain(Token::make_keyword("TEXT"), name.span.end);
         let typed = [&[name, ty][..], element.rest()].concat();
         let mut element = cursor.over(&typed);
@@ -257,7 +257,7 @@ pub(crate) fn alter(
         }
         "TABLE" if cursor.eat("detach partition") => {
             let child = cursor.object_name()?;
-            // It keeps no reader or writer waiting in any case.
+            // CONCURRENTLY changes nothing: DETACH never blocks readers or writers.
             cursor.eat("concurrently");
             PartitionStatement::Detach { parent, if_exists, child }
         }

@@ -56,7 +56,7 @@ pub struct CreateRoutine {
     pub traits: Vec<Trait>,
 }
 
-/// A routine that exists.
+/// A reference to an existing routine.
 #[derive(Clone, Debug)]
 pub struct RoutineName {
     /// `function`, `procedure` or `routine`.
@@ -226,7 +226,7 @@ fn redundant() -> Error {
     Error::new(SqlState::SYNTAX_ERROR, "conflicting or redundant options")
 }
 
-/// After RETURNS.
+/// Parses what follows RETURNS.
 fn result(cursor: &mut Cursor<'_>, create: &mut CreateRoutine) -> Result<()> {
     if !cursor.eat("table") {
         create.returns_set = cursor.eat("setof");
@@ -406,7 +406,7 @@ fn setting(cursor: &mut Cursor<'_>) -> Result<Trait> {
     }
 }
 
-/// The tokens of each statement of a text. Semicolons between BEGIN ATOMIC and its END separate none.
+/// Splits the tokens of a text into statements. Semicolons between BEGIN ATOMIC and its END do not split.
 pub(crate) fn split(tokens: &[TokenWithSpan]) -> Vec<&[TokenWithSpan]> {
     let (mut parts, mut start, mut depth) = (Vec::new(), 0, 0usize);
     let (mut creates, mut after_begin) = (None, false);

@@ -8,7 +8,7 @@ use sqlparser::tokenizer::Token;
 /// Options of a sequence.
 #[derive(Clone, Debug, Default)]
 pub struct SequenceClauses {
-    /// Those of CREATE SEQUENCE.
+    /// The options that CREATE SEQUENCE has too.
     pub options: Vec<ast::SequenceOptions>,
     /// RESTART, and the value after WITH.
     pub restart: Option<Option<ast::Expr>>,

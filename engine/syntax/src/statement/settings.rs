@@ -7,7 +7,7 @@ use crate::lex::token_cursor::Cursor;
 use quorate_types::error::Result;
 use sqlparser::tokenizer::Token;
 
-/// After SET.
+/// Parses what follows SET.
 pub(crate) fn set(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     if cursor.eat("session characteristics as transaction") {
         return Ok(StatementKind::SetTransaction { modes: transaction_modes(cursor)?, session: true });
@@ -103,12 +103,12 @@ fn time_zone(cursor: &mut Cursor<'_>) -> Result<Option<Vec<String>>> {
     values(cursor)
 }
 
-/// After RESET.
+/// Parses what follows RESET.
 pub(crate) fn reset(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     Ok(StatementKind::Reset(named(cursor)?))
 }
 
-/// After SHOW.
+/// Parses what follows SHOW.
 pub(crate) fn show(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     if cursor.eat("ranges") {
         let table = if cursor.eat("from") {

@@ -36,7 +36,7 @@ pub(crate) fn vacuum(cursor: &mut Cursor<'_>, analyze: bool) -> Result<Statement
     Ok(StatementKind::Vacuum { tables, analyze, collects })
 }
 
-/// Whether the option asks for statistics. Storage takes care of itself, whatever the others say; but each must be one.
+/// Parses one option, and returns whether it asks for statistics. The others are validated and have no effect.
 fn vacuum_option(cursor: &mut Cursor<'_>, analyze: bool) -> Result<bool> {
     const OF_BOTH: [&str; 2] = ["verbose", "skip_locked"];
     const OF_VACUUM: [&str; 8] = [

@@ -22,9 +22,9 @@ pub struct CreateView {
     pub materialized: bool,
     /// Names for the first columns.
     pub columns: Vec<ast::Ident>,
-    /// WITH CHECK OPTION is among them.
+    /// The options of the view, including WITH CHECK OPTION.
     pub options: Options,
-    /// The query as it stands in the statement; `None` for that of a recursive view, which `sql` alone completes.
+    /// The parsed query; `None` for a recursive view, whose complete query exists only as the text in `sql`.
     pub query: Option<Box<ast::Query>>,
     /// The text of the query.
     pub sql: String,
@@ -67,7 +67,7 @@ pub(crate) fn create(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let name = cursor.object_name()?;
     let has_columns = recursive || cursor.peek().is_some_and(|token| token.token == Token::LParen);
     let columns = if has_columns { cursor.idents()? } else { Vec::new() };
-    // Where and how rows are stored means nothing here.
+    // The access method has no effect here.
     let _ = materialized && cursor.eat("using heap");
     let mut options = if cursor.eat("with") { self::options(cursor)? } else { Vec::new() };
     let _ = materialized && cursor.eat("tablespace pg_default");
@@ -158,7 +158,7 @@ fn option_value(cursor: &mut Cursor<'_>) -> Result<String> {
     }
 }
 
-/// After REFRESH.
+/// Parses what follows REFRESH.
 pub(crate) fn refresh(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     cursor.expect("materialized view")?;
     let concurrently = cursor.eat("concurrently");
