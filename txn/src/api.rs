@@ -13,8 +13,9 @@ mod locks;
 mod merge;
 pub use blob::Blob;
 pub use changes::{ChangedVersion, ChangesResume, ReadChanges};
-pub use locks::{Holding, LockMode, LockWait};
+pub use locks::Holding;
 pub use merge::{MergeOffer, MergeProposal};
+pub use quorate_base::{LockMode, LockWait};
 
 use crate::lock::{Grant, Own};
 use crate::oracle::CommitIds;

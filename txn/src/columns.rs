@@ -7,10 +7,9 @@
 //! Invariant: a read with columns promises its keys like any other read: afterwards no transaction writes them at or
 //! below the commit ID, whatever the column.
 
-use crate::TxnId;
+use crate::{Compare, TxnId};
 use bincode::{Decode, Encode};
 use quorate_storage::Span;
-use std::fmt;
 use std::sync::Arc;
 
 /// The numbers of the columns that a read used, ascending. `None` for all; empty if it relied only on the key's
@@ -24,12 +23,6 @@ pub const DEFINITION: u32 = 0;
 pub const LOCKED: u32 = 1;
 /// As [`LOCKED`], for a transaction that has written rows.
 pub const WRITTEN: u32 = 2;
-
-/// Compares values that the map does not understand.
-pub trait Compare: Send + Sync {
-    /// Whether these columns are the same in both values. False if either cannot be read.
-    fn same(&self, one: &[u8], other: &[u8], columns: &[u32]) -> bool;
-}
 
 /// A read that must still be valid when its transaction commits.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
@@ -66,11 +59,5 @@ pub(crate) struct Whole;
 impl Compare for Whole {
     fn same(&self, one: &[u8], other: &[u8], _: &[u32]) -> bool {
         one == other
-    }
-}
-
-impl fmt::Debug for dyn Compare {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Compare")
     }
 }

@@ -26,10 +26,8 @@ pub mod commit;
 pub mod coordinator;
 pub mod deadlock;
 pub mod detached;
-mod error;
 pub mod heat;
 pub mod history;
-mod ids;
 pub mod inspect;
 pub mod jobs;
 pub mod lock;
@@ -53,9 +51,10 @@ use async_recursion::async_recursion as boxed;
 
 pub use api::{LockMode, LockWait};
 pub use bulletin::Listener;
-pub use columns::{Columns, Compare, DEFINITION, LOCKED, ReadSpan, WRITTEN};
+pub use columns::{Columns, DEFINITION, LOCKED, ReadSpan, WRITTEN};
 pub use error::{Error, RetryReason};
 pub use ids::{Attempt, Ballot, StartId, TxnId};
+pub use quorate_base::Compare;
 pub use token::{CommitToken, TokenError, TxnStatus};
 pub use trace::{CommitPath, CommitTrace, Reason};
 pub use transaction::{Claim, Gate, Keeper, Reliance, Relied, Scope, Sharing};
@@ -64,3 +63,5 @@ pub use transaction::{
     Snapshot, Transaction, TxnOptions, WriteBatch,
 };
 pub use usage::Usage;
+
+use quorate_base::{error, ids};

@@ -16,7 +16,7 @@ use super::logical::ColId;
 use super::node::{CteId, Node};
 use super::rules::WriteRules;
 use crate::catalog::{IndexId, Table};
-use quorate_txn::LockMode;
+use quorate_base::LockMode;
 use std::sync::Arc;
 
 #[derive(Clone, Debug)]

@@ -10,7 +10,7 @@ use super::expr::{AggregateCall, Expr, SortKey};
 use super::function::TableFunction;
 use super::window::Window;
 use crate::catalog::{IndexId, Table, VirtualTable};
-use quorate_txn::{LockMode, LockWait};
+use quorate_base::{LockMode, LockWait};
 use quorate_types::Type;
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! Converts errors of the transactional map to SQL errors.
 
 use crate::error::{Error, SqlState};
-use quorate_txn::{Attempt, Error as TxnError, RetryReason};
+use quorate_base::{Attempt, Error as TxnError, RetryReason};
 
 const RETRY_HINT: &str = "The transaction might succeed if retried. An application that cannot retry may wait for locks instead: \
                           ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.";

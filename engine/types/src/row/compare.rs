@@ -1,7 +1,7 @@
 //! Row comparison for the transaction layer: whether a change touched the columns that a transaction used.
 
 use super::codec::same_columns;
-use quorate_txn::Compare;
+use quorate_base::Compare;
 
 /// Compares rows column by column. Index entries are compared only for existence.
 #[derive(Clone, Copy, Debug)]

@@ -9,7 +9,7 @@ use crate::catalog::acl::Rights;
 use crate::plan::dml::{ConflictUpdate, OnConflict};
 use crate::plan::logical::{Col, ColId, Query, Rel};
 use crate::plan::{CteId, Expr};
-use quorate_txn::LockMode;
+use quorate_base::LockMode;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;

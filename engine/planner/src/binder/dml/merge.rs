@@ -15,7 +15,7 @@ use crate::catalog::Table;
 use crate::catalog::acl::Rights;
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{self, CompareOp, Expr, JoinKind, Lock, MergeAction};
-use quorate_txn::{LockMode, LockWait};
+use quorate_base::{LockMode, LockWait};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use sqlparser::ast::{self, Spanned};

@@ -10,7 +10,7 @@ use crate::catalog::acl::Rights;
 use crate::catalog::{PolicyCommand, Table};
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{self, Expr, JoinKind, Lock};
-use quorate_txn::{LockMode, LockWait};
+use quorate_base::{LockMode, LockWait};
 use quorate_types::error::{Error, Result};
 use sqlparser::ast::{self, Spanned};
 use std::collections::BTreeMap;

@@ -27,7 +27,7 @@ use crate::parser::WEAK;
 use crate::plan::collation::Derivation;
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{Expr, Lock, SetOperation, SortKey};
-use quorate_txn::{LockMode, LockWait};
+use quorate_base::{LockMode, LockWait};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, Value, meter, stack};
 use refuse::{Limit, QueryClauses, SortBy};

@@ -25,7 +25,7 @@ use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, columns_of};
 use crate::plan::{Bound, Expr, IndexSpan, JoinKind, Lock, Node, NodeKind, Scan, SortKey};
 use access::{Order, Path, Wish};
-use quorate_txn::LockWait;
+use quorate_base::LockWait;
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
 use std::sync::Arc;

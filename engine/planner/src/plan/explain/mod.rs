@@ -20,7 +20,7 @@ use super::{Ddl, Delete, Expr, Insert, Node, NodeKind, Plan, PlanBody, Scan, Sor
 use crate::parser::ExplainOptions;
 use actual::{Actual, Actuals};
 use json as explain_json;
-use quorate_txn::{LockMode, LockWait};
+use quorate_base::{LockMode, LockWait};
 use quorate_types::meter;
 use quorate_types::stack::descend;
 use show::{Names, show, show_index_condition};

@@ -28,7 +28,7 @@ pub enum Error {
     #[error("could not serialize access: {0}")]
     Retry(RetryReason),
     /// READ COMMITTED met a newer version under a lock that it now holds: undo the statement's writes, call
-    /// [`crate::Transaction::restart_statement`], run the statement again. Never leaves the session.
+    /// `Transaction::restart_statement`, run the statement again. Never leaves the session.
     #[error("the statement must run again")]
     RestartStatement,
     /// A lock is held by another transaction, and the caller does not wait (SQLSTATE 55P03).
@@ -144,5 +144,5 @@ impl From<quorate_storage::Error> for Error {
     }
 }
 
-/// Result of this crate.
+/// The result of an operation on the map.
 pub type Result<T, E = Error> = std::result::Result<T, E>;

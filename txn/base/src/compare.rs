@@ -1,0 +1,15 @@
+//! The comparison of values by columns, which SQL implements for the transaction layer.
+
+use std::fmt;
+
+/// Compares values that the map does not understand.
+pub trait Compare: Send + Sync {
+    /// Whether these columns are the same in both values. False if either cannot be read.
+    fn same(&self, one: &[u8], other: &[u8], columns: &[u32]) -> bool;
+}
+
+impl fmt::Debug for dyn Compare {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Compare")
+    }
+}
