@@ -219,8 +219,7 @@ fn is_repeatable(tree: &Tree) -> bool {
         Step::Memoize(_) | Step::OuterValues => {}
         _ => return false,
     }
-    !exprs.into_iter().any(|expr| expr.is_volatile() || expr.calls_routine())
-        && tree.inputs.iter().all(|input| stack::deeper(|| is_repeatable(input)))
+    exprs.into_iter().all(Expr::is_repeatable) && tree.inputs.iter().all(|input| stack::deeper(|| is_repeatable(input)))
 }
 
 fn of_scan(scan: &Scan) -> impl Iterator<Item = &Expr> {

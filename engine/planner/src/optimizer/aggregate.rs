@@ -3,10 +3,11 @@
 //! A condition on keys that are plain columns holds for whole groups, and is pushed below the aggregation. A lone MIN
 //! or MAX of a column reads one row, if an index gives the rows in its order.
 
-use super::build::{Built, Planner, Want, has_subquery};
+use super::build::{Built, Planner, Want};
 use super::scan::access::{self, Order};
 use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
+use crate::plan::safety::has_subquery;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, Node, NodeKind};
 use quorate_types::error::Result;
 use quorate_types::{Type, Value};

@@ -16,6 +16,7 @@ use super::{Options, cost};
 use crate::plan::choices::{Rule, RuleSet};
 use crate::plan::logical::{Col, ColId, Query, Rel, collect_columns, columns_of};
 use crate::plan::node::SetOperation;
+use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, InitPlan, JoinKind, Node, NodeKind, SortKey, TableFunction};
 use quorate_types::error::{Error, Result};
 use quorate_types::stack::Room;
@@ -481,8 +482,4 @@ pub(super) fn leaf(kind: NodeKind, columns: &[Col], rows: f64) -> Built {
 /// One row without columns, for expressions that see none.
 pub(super) fn no_row() -> Built {
     leaf(NodeKind::Values { rows: vec![Vec::new()] }, &[], 1.0)
-}
-
-pub(super) fn has_subquery(expr: &Expr) -> bool {
-    expr.any(&mut |part| matches!(part, Expr::Subquery(_)))
 }

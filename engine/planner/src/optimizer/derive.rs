@@ -5,9 +5,9 @@
 //!   (a, b) IN ((1, 2), (3, 4))          ... AND a IN (1, 3) AND b IN (2, 4)
 //! ```
 
-use super::build::has_subquery;
 use super::rewrite::conjuncts_of;
 use super::scan::access::MAX_SPANS;
+use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr};
 
 /// Alternatives with more terms are left alone: comparing the terms takes quadratic time.

@@ -1,10 +1,11 @@
 //! Several MIN and MAX of one table become one aggregate each, if each can then read a single row of an index.
 
-use super::build::{Planner, has_subquery};
+use super::build::Planner;
 use super::derive::fixed;
 use super::rewrite::conjuncts_of;
 use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of, renumber};
+use crate::plan::safety::has_subquery;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, JoinKind};
 use std::collections::{BTreeMap, BTreeSet};
 

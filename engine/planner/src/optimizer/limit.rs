@@ -77,16 +77,11 @@ impl Planner {
     /// A count that only the limit itself could compute becomes an init plan, so that scans and sorts below can use it too. In a
     /// subquery that runs for each row it stays.
     fn count_once(&mut self, count: Expr) -> Expr {
-        if is_repeatable(&count) || !self.outer.is_empty() {
+        if count.is_repeatable() || !self.outer.is_empty() {
             return count;
         }
         self.init_value(count)
     }
-}
-
-/// Whether any operator may compute a count for itself.
-fn is_repeatable(count: &Expr) -> bool {
-    !count.is_volatile() && !count.calls_routine()
 }
 
 /// Puts LIMIT and OFFSET between the index that `node` reads and the fetch of its rows, if only projections are in
@@ -152,12 +147,12 @@ pub(super) fn first_rows(mut built: Built, want: &Want, rows: Option<f64>) -> Bu
 
 /// The rows that LIMIT and OFFSET together read at most.
 fn most(limit: &Option<Expr>, offset: &Option<Expr>) -> Option<Expr> {
-    let limit = limit.clone().filter(is_repeatable)?;
+    let limit = limit.clone().filter(Expr::is_repeatable)?;
     let Some(offset) = offset.clone() else { return Some(limit) };
     let number = |number: i64| Expr::literal(Value::Int8(number), Type::Int8);
     match (limit.as_literal().and_then(Value::as_i64), offset.as_literal().and_then(Value::as_i64)) {
         (Some(limit), Some(offset)) => Some(number(limit.saturating_add(offset.max(0)))),
-        _ if !is_repeatable(&offset) => None,
+        _ if !offset.is_repeatable() => None,
         // Their sum, or the greatest bigint if that is less; LEAST leaves out a limit that is NULL.
         _ => {
             let binary =

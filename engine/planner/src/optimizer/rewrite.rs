@@ -12,6 +12,7 @@ use crate::plan::bound::Bound;
 use crate::plan::choices::Rule;
 use crate::plan::implication::keeps_values;
 use crate::plan::logical::{Col, ColId, Query, Rel, Subquery, SubqueryKind, columns_of};
+use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr, JoinKind, Operator};
 use quorate_types::Type;
 use std::collections::{BTreeMap, BTreeSet};
@@ -350,11 +351,7 @@ fn join_of(query: Query, mut on: Vec<Expr>, kind: JoinKind) -> Result<SemiJoin, 
     // A join would read all rows of an EXISTS that is the same for every outer row; the first decides it.
     let is_correlated = !query.free().is_empty();
     let has_effects = on.iter().any(Expr::has_effects) || is_correlated && query.rel.has_effects();
-    if on.is_empty() && !is_correlated
-        || has_effects
-        || !is_joinable(&query)
-        || on.iter().any(super::build::has_subquery)
-    {
+    if on.is_empty() && !is_correlated || has_effects || !is_joinable(&query) || on.iter().any(has_subquery) {
         return Err(query);
     }
     let (rel, pulled) = pull_conditions(query.rel);
@@ -367,7 +364,7 @@ fn is_joinable(query: &Query) -> bool {
     let mut rel = &query.rel;
     // Computed columns and orders above the conditions are harmless; limits and groups are not.
     while let Rel::Extend { input, columns } = rel {
-        if columns.iter().any(|(_, expr)| !columns_of(expr).is_disjoint(&free) || super::build::has_subquery(expr)) {
+        if columns.iter().any(|(_, expr)| !columns_of(expr).is_disjoint(&free) || has_subquery(expr)) {
             return false;
         }
         rel = input;
@@ -378,7 +375,7 @@ fn is_joinable(query: &Query) -> bool {
     if query.columns.iter().any(|col| free.contains(&col.id)) {
         return false;
     }
-    let refers = |expr: &Expr| !columns_of(expr).is_disjoint(&free) && super::build::has_subquery(expr);
+    let refers = |expr: &Expr| !columns_of(expr).is_disjoint(&free) && has_subquery(expr);
     let nested = conjuncts_of(predicate.clone()).iter().any(refers);
     !nested && input.free().is_disjoint(&free)
 }

@@ -1,9 +1,10 @@
 //! DISTINCT and the set operations.
 
-use super::build::{Built, Planner, Want, has_subquery, leaf};
+use super::build::{Built, Planner, Want, leaf};
 use super::scan::access::Order;
 use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of, renumber};
+use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, Node, NodeKind, SetOperation};
 use quorate_types::error::Result;
 use std::collections::BTreeSet;

@@ -3,10 +3,11 @@
 //!
 //! `row_number() <= n` stays above as well, but the rows below need only be the first n of each partition.
 
-use super::build::{Built, Planner, Want, has_subquery};
+use super::build::{Built, Planner, Want};
 use super::limit::first_rows;
 use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
+use crate::plan::safety::has_subquery;
 use crate::plan::window::WindowFunction;
 use crate::plan::{CompareOp, Expr, Node, NodeKind, Window};
 use quorate_function::syntax;

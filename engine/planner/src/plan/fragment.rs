@@ -250,8 +250,7 @@ pub fn is_simple(ty: &Type) -> bool {
 }
 
 fn is_constant(expr: &Expr) -> bool {
-    !expr.is_volatile()
-        && !expr.any(&mut |part| matches!(part, Expr::Column { .. } | Expr::Shared { .. } | Expr::Routine { .. }))
+    expr.is_same_for_all_rows() && !expr.any(&mut |part| matches!(part, Expr::Routine { .. }))
 }
 
 /// Makes the code of the expressions of one program.

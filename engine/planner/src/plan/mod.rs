@@ -47,7 +47,7 @@ mod operator;
 pub mod partition;
 mod routine;
 pub mod rules;
-mod safety;
+pub(crate) mod safety;
 pub mod search;
 pub mod security;
 mod set_function;

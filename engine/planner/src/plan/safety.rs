@@ -78,7 +78,27 @@ fn class(expr: &Expr) -> Class {
     }
 }
 
+/// Whether the expression contains a subquery that has not been turned into an operator yet.
+pub(crate) fn has_subquery(expr: &Expr) -> bool {
+    expr.any(&mut |part| matches!(part, Expr::Subquery(_)))
+}
+
 impl Expr {
+    /// Whether it may be evaluated more or less often than the text says. Subqueries are not entered.
+    pub fn is_repeatable(&self) -> bool {
+        !self.is_volatile() && !self.calls_routine()
+    }
+
+    /// Whether it has one value for all rows of an operator's input.
+    pub(crate) fn is_same_for_all_rows(&self) -> bool {
+        !self.is_volatile() && !self.any(&mut |part| matches!(part, Expr::Column { .. } | Expr::Shared { .. }))
+    }
+
+    /// Whether the planner may compute its value for an estimate.
+    pub(crate) fn is_known_when_planned(&self) -> bool {
+        self.is_harmless() && !self.any(&mut |part| matches!(part, Expr::Column { .. }))
+    }
+
     /// Whether it can neither fail nor have an effect, whatever the row holds.
     pub(crate) fn is_leakproof(&self) -> bool {
         match self {

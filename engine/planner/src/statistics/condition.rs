@@ -39,7 +39,7 @@ pub(crate) struct ColumnTests {
 impl Test {
     /// The form in which a test keeps a value.
     pub(crate) fn value(expr: &Expr) -> Option<Expr> {
-        is_constant(expr).then(|| expr.clone())
+        expr.is_known_when_planned().then(|| expr.clone())
     }
 
     pub(crate) fn one_of(values: &[Expr]) -> Test {
@@ -117,11 +117,7 @@ impl ColumnTests {
 pub(crate) fn constant(expr: &Expr, evaluator: Option<&dyn Evaluate>) -> Option<Value> {
     match expr {
         Expr::Literal { value, .. } => Some(value.clone()),
-        other if is_constant(other) => evaluator?.value(other),
+        other if other.is_known_when_planned() => evaluator?.value(other),
         _ => None,
     }
-}
-
-fn is_constant(expr: &Expr) -> bool {
-    expr.is_harmless() && !expr.any(&mut |part| matches!(part, Expr::Column { .. }))
 }

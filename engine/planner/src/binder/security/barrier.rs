@@ -12,6 +12,7 @@
 
 use crate::plan::bound::Bound;
 use crate::plan::logical::{ColId, Query, Rel, columns_of};
+use crate::plan::safety::has_subquery;
 use crate::plan::walk::{queries_mut, rels_mut};
 use crate::plan::{Expr, JoinKind};
 use quorate_types::error::Result;
@@ -97,11 +98,7 @@ fn behind_fence<'r>(rel: &'r Rel, guarded: &BTreeSet<ColId>) -> Option<(BTreeSet
 
 /// Whether the optimizer evaluates a condition on a table in its scan, before any join.
 fn runs_in_scan(policy: &Expr) -> bool {
-    !policy.is_volatile() && !policy.calls_routine() && !has_subquery(policy)
-}
-
-fn has_subquery(expr: &Expr) -> bool {
-    expr.any(&mut |part| matches!(part, Expr::Subquery(_)))
+    policy.is_repeatable() && !has_subquery(policy)
 }
 
 /// Copies the leakproof conditions of a filter or join behind the fences of the tables that they are about.

@@ -17,6 +17,7 @@ use crate::catalog::acl::Rights;
 use crate::catalog::{CatalogView, CheckOption, ColumnId, SearchPath, Table};
 use crate::plan::logical::{Col, ColId, Query, Rel, renumber};
 use crate::plan::rules::{ViewCheck, ViewCondition};
+use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, Needs};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::stack::Room;
@@ -75,10 +76,6 @@ fn spine(rel: &Rel) -> impl Iterator<Item = &Rel> {
 /// The number of conditions between a relation and its table.
 pub(super) fn filters(rel: &Rel) -> usize {
     spine(rel).filter(|rel| matches!(rel, Rel::Filter { .. })).count()
-}
-
-fn has_subquery(expr: &Expr) -> bool {
-    expr.any(&mut |part| matches!(part, Expr::Subquery(_)))
 }
 
 fn inline(expr: &mut Expr, computed: &BTreeMap<ColId, Expr>) {

@@ -4,13 +4,14 @@
 //! also names the leaves which that side needs, so that it sees the rows without partner.
 
 use super::{derived, drops_lonely_rows, shares};
-use crate::optimizer::build::{Built, Planner, Want, has_subquery};
+use crate::optimizer::build::{Built, Planner, Want};
 use crate::optimizer::cost::{self, Cost};
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::optimizer::scan::TableSource;
 use crate::optimizer::scan::access::{self, Order};
 use crate::plan::choices::{Rule, RuleSet};
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
+use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr, JoinKind, Node, NodeKind, SortKey};
 use quorate_types::error::Result;
 use quorate_types::meter;

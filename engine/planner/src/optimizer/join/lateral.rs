@@ -11,9 +11,9 @@
 //! Invariant: a column is computed only for rows that pass the conditions below it, which may keep it from failing.
 //! Invariant: a side that locks, is volatile or calls a routine stays as it is.
 
-use crate::optimizer::build::has_subquery;
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::plan::logical::{ColId, Rel, columns_of};
+use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr, JoinKind};
 use std::collections::BTreeSet;
 

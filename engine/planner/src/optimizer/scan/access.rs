@@ -14,6 +14,7 @@ use crate::optimizer::estimate::{Estimator, Profile};
 use crate::plan::choices::{Rule, RuleSet};
 use crate::plan::implication::keeps_values;
 use crate::plan::logical::{Col, ColId, columns_of};
+use crate::plan::safety::has_subquery;
 use crate::plan::{Bound, CompareOp, Expr, IndexSpan};
 use quorate_types::{Type, Value};
 use std::borrow::Cow;
@@ -248,7 +249,7 @@ pub(super) fn plain_column(columns: &[Col], expr: &Expr) -> Option<usize> {
 
 /// Whether the value is known before the scan starts.
 pub(in crate::optimizer) fn is_known(wish: &Wish<'_>, expr: &Expr) -> bool {
-    !expr.is_volatile() && !crate::optimizer::build::has_subquery(expr) && columns_of(expr).is_disjoint(wish.local)
+    !expr.is_volatile() && !has_subquery(expr) && columns_of(expr).is_disjoint(wish.local)
 }
 
 fn path(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usize, Serves)>]) -> Path {

@@ -2,9 +2,10 @@
 
 use super::access::Order;
 use crate::catalog::VirtualTable;
-use crate::optimizer::build::{Built, Planner, Want, has_subquery};
+use crate::optimizer::build::{Built, Planner, Want};
 use crate::optimizer::cost;
 use crate::plan::logical::{Col, ColId, columns_of};
+use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr, Node, NodeKind};
 use quorate_types::error::Result;
 use quorate_types::{Type, Value, is_binary_coercible};

@@ -8,12 +8,13 @@
 //! stays where the subquery was, behind its guards. Unlike the general method (`memoize`), it reads no outer rows
 //! ahead.
 
-use crate::optimizer::build::{Built, Planner, Want, has_subquery, no_row};
+use crate::optimizer::build::{Built, Planner, Want, no_row};
 use crate::optimizer::cost;
 use crate::optimizer::join::equal_sides;
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
+use crate::plan::safety::has_subquery;
 use crate::plan::{AggregateCall, AggregateFunction, ApplyKind, CompareOp, Expr, JoinKind, Node};
 use quorate_types::error::Result;
 use quorate_types::{Type, Value};

@@ -15,8 +15,9 @@
 //! Invariant: the rows with one number are those of the subquery for its values, in the same order. That relies on sorts being
 //! stable, and on joins keeping the order of a row's partners.
 
-use crate::optimizer::build::{Planner, has_subquery};
+use crate::optimizer::build::Planner;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of, renumber};
+use crate::plan::safety::has_subquery;
 use crate::plan::walk::parts_mut;
 use crate::plan::window::{Frame, WindowCall, WindowFunction};
 use crate::plan::{AggregateFunction, CompareOp, Expr, JoinKind, Operator, SortKey, Window};

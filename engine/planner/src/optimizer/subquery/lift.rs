@@ -9,8 +9,9 @@
 //! it. An init plan obeys the part of the guard that reads no row; an error of its data is raised where its value is read.
 
 use super::memoize::Shareable;
-use crate::optimizer::build::{Built, Planner, has_subquery, no_row, nothing};
+use crate::optimizer::build::{Built, Planner, no_row, nothing};
 use crate::plan::logical::{Subquery, SubqueryKind, subqueries_of};
+use crate::plan::safety::has_subquery;
 use crate::plan::{ApplyKind, Expr, InitPlan, Node, NodeKind};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Type, Value, meter};
@@ -172,7 +173,7 @@ impl Planner {
         let limit = matches!(kind, ApplyKind::Exists).then(|| Expr::literal(Value::Int8(1), Type::Int8));
         let per_row = correlated || matches!(kind, ApplyKind::Quantified { .. });
         // Inside another subquery, an Apply would run again for each outer row.
-        let is_lazy = self.outer.is_empty() && !guard.iter().all(is_constant);
+        let is_lazy = self.outer.is_empty() && !guard.iter().all(Expr::is_same_for_all_rows);
         let Some(built) = rows.filter(|_| per_row || is_lazy) else {
             if per_row {
                 return Err(Error::unsupported("a correlated subquery is not supported here", "Join instead."));
@@ -266,16 +267,12 @@ fn append(built: &mut Built, id: usize, ty: Type, kind: impl FnOnce(Box<Node>) -
 /// The rows of an init plan, or none if the conditions of the guard fail that are known before the first row.
 fn gated(node: Node, guard: &[Expr]) -> Node {
     // A later condition may rely on an earlier one to keep it from failing.
-    let known: Vec<Expr> = guard.iter().take_while(|condition| is_constant(condition)).cloned().collect();
+    let known: Vec<Expr> = guard.iter().take_while(|condition| condition.is_same_for_all_rows()).cloned().collect();
     if known.is_empty() {
         return node;
     }
     let (types, rows) = (node.types.clone(), node.rows);
     Node { kind: NodeKind::Filter { input: Box::new(node), predicate: Expr::and(known) }, types, rows }
-}
-
-fn is_constant(expr: &Expr) -> bool {
-    !expr.is_volatile() && !expr.any(&mut |part| matches!(part, Expr::Column { .. } | Expr::Shared { .. }))
 }
 
 fn alone(tests: &mut [Expr]) -> Vec<(&mut Expr, Option<&mut Expr>)> {

@@ -66,7 +66,7 @@ impl Planner {
                 Rel::Virtual { .. } | Rel::Function { function: TableFunction::Changes, .. } => false,
                 _ => true,
             };
-            rel.own_exprs(&mut |expr| fits &= is_repeatable(expr));
+            rel.own_exprs(&mut |expr| fits &= is_repeatable_with_operands(expr));
         });
         fits
     }
@@ -178,11 +178,11 @@ fn requests(node: &Node) -> f64 {
 }
 
 /// Whether an expression may be evaluated more or less often than the text says. The relations of subqueries are not entered.
-fn is_repeatable(expr: &Expr) -> bool {
-    let mut all = !expr.is_volatile() && !expr.calls_routine();
+fn is_repeatable_with_operands(expr: &Expr) -> bool {
+    let mut all = expr.is_repeatable();
     subqueries_of(expr, &mut |subquery| {
         if let SubqueryKind::Quantified { left, .. } = &subquery.kind {
-            all &= !left.iter().any(|left| left.is_volatile() || left.calls_routine());
+            all &= left.iter().all(Expr::is_repeatable);
         }
     });
     all
