@@ -1,20 +1,30 @@
-//! Execution: plans to rows and effects.
+//! Runs plans, and gives their rows and effects.
 //!
 //! ```text
-//!   Plan ──compile──► Program (steps, shared by executions)          Env: parameters, outer rows, session facts
-//!                        │                                             ▲ sync: eval, function, aggregate
-//!                        ▼                                             │
-//!                     Operator tree ──next() once per batch──► Context { txn, env } ──► txn::Transaction
-//!                        │
-//!                        ├─► dml    rows to keys and values, constraints, foreign keys
-//!                        ├─► ddl    descriptors, index builds, verifiers of passwords (password.rs)
-//!                        ├─► routine  functions and procedures, whose statements are runs of their own
-//!                        └─► copy   bytes to rows and back
+//!   Plan ──compile──► Program (shared by executions) ──► Run ──► tree of operators ──► Context { txn, env } ──► Transaction
 //! ```
-//! Operators are pulled: `next` gives a batch of rows or the end. A batch is what one page of a scan gives, so that the
-//! cost of an asynchronous call is paid once for many rows. Long scans leave filters and aggregates to the leaseholders
-//! (`pushdown`), and run in column batches with the operators above them (`column`). Rows that an operator keeps are charged to the node (`memory`), and go to disk when they are too many
-//! (`spill`). `profile` measures operators for EXPLAIN ANALYZE.
+//! Operators are pulled: `next` returns a batch of rows or the end. A batch is one page of a scan, so that the cost of an
+//! asynchronous call is paid once for many rows.
+//!
+//! The modules form layers. Each uses only modules that stand before it in this table:
+//!
+//! | Layer | Module | Job |
+//! |---|---|---|
+//! | base | `broadcast`, `change`, `retry` | messages to all nodes; the change of one row; small transactions |
+//! | | `memory` | the accounts that rows are charged to |
+//! | evaluation | `eval` | `Env` and `Context`, the state of a running statement, and the values of expressions |
+//! | | `keys`, `spill` | rows as keys and values; rows that do not fit in memory |
+//! | | `settings`, `catalog`, `sequence` | settings of a session; the stored catalog and its cache; sequences |
+//! | | `notify`, `monitor`, `cluster`, `statistics`, `session_call` | services of a node that expressions and system tables use |
+//! | | `function`, `system` | functions that need the session or the catalog; rows of system tables |
+//! | operators | `column`, `pushdown` | column batches and their kernels; filters and aggregates at the leaseholder |
+//! | | `program`, `operator` | the compiled plan; scans, joins, sorts and the other operators |
+//! | DML | `dml`, `copy`, `history` | writes with their constraints; the formats of COPY; changes and UNDO |
+//! | DDL | `ddl`, `check`, `backup` | schema changes; CHECK TABLE; RESTORE and the records of backups |
+//! | routines | `run`, `locked_rows`, `routine` | one execution; cursors that lock; functions and procedures |
+//!
+//! SQL is recursive, so some arrows must point up: an expression or a trigger calls a routine, and `Env` carries state for all
+//! layers. `tests/src/tidy/layers.rs` lists each such arrow with its reason, and refuses any other.
 //!
 //! Invariant: nothing in here knows a client or its protocol.
 //! Invariant: `Env::eval` never waits and never reads the map; `Context::evaluate` calls the routines of an expression first.
@@ -51,6 +61,9 @@ pub mod settings;
 pub mod spill;
 pub mod statistics;
 mod system;
+
+/// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
+use async_recursion::async_recursion as boxed;
 
 pub use backup::restore::{IndexKey, Restoration, RowSource};
 pub use broadcast::Broadcast;

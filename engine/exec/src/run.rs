@@ -106,7 +106,7 @@ impl Run {
             if let (PlanBody::Query(_) | PlanBody::CopyTo(_), Some(source)) = (&program.plan.body, &program.source) {
                 *operator = Some(Operator::new(source));
             } else {
-                let (count, rows) = boxed(|| dml::run(&mut context)).await?;
+                let (count, rows) = dml::run(&mut context).await?;
                 *changed = count;
                 return Ok(rows.map_or(Outcome::Done, Outcome::Rows));
             }

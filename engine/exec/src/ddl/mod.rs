@@ -100,6 +100,7 @@ pub struct CatalogChange {
 }
 
 /// Runs a DDL statement.
+#[crate::boxed]
 pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
     let facts = ddl_context.context.env.facts.clone();
     let with_triggers = routine::truncated_with_triggers(&facts.catalog, ddl);

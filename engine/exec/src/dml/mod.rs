@@ -59,6 +59,7 @@ use quorate_planner::plan::{Expr, PlanBody};
 use quorate_types::error::{Error, Result};
 
 /// Runs the statement. Returns the number of rows changed, and the rows of RETURNING.
+#[crate::boxed]
 pub async fn run(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>)> {
     let program = context.program;
     let done = match &program.plan.body {
