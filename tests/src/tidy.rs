@@ -1,5 +1,6 @@
-//! The rules of the house as data: which module may use which, and what every file must have.
+//! The rules of the house as data: which module may use which, and the parts that every file must have.
 
+mod layers;
 mod patterns;
 mod planted;
 mod prose;
@@ -91,6 +92,8 @@ pub fn findings(root: &Path) -> std::io::Result<Vec<Finding>> {
             }
             check_crates(&name, &text, allowed, &mut found);
             check_patterns(&name, &text, &mut found);
+            check_parser(&name, &text, &mut found);
+            layers::check_layers(&name, &text, &mut found);
             check_modules(folder, &name, &text, &mut found);
         }
         check_invariants(root, folder, &mut found)?;
@@ -165,6 +168,19 @@ fn check_modules(folder: &str, file: &Path, text: &str, found: &mut Vec<Finding>
                 found.push(Finding { file: file.to_path_buf(), line, message });
             }
         }
+    }
+}
+
+/// SQL text has one way in.
+fn check_parser(file: &Path, text: &str, found: &mut Vec<Finding>) {
+    if !file.starts_with("engine") || file.starts_with("engine/syntax") {
+        return;
+    }
+    let is_parser =
+        |code: &str| code.contains("sqlparser::") && words(code).any(|it| matches!(it, "Parser" | "Tokenizer"));
+    for (line, _) in code(text).filter(|(_, code)| is_parser(code)) {
+        let message = "calls sqlparser: use `parse` or `Lexer` of quorate-syntax".to_owned();
+        found.push(Finding { file: file.to_path_buf(), line, message });
     }
 }
 

@@ -39,8 +39,21 @@ fn a_broken_rule_is_found() {
     let found = findings(root.path()).unwrap();
     let places: Vec<(PathBuf, usize)> = found.iter().map(|finding| (finding.file.clone(), finding.line)).collect();
     let keys = PathBuf::from("storage/src/keys.rs");
-    let insert = PathBuf::from("engine/planner/src/binder/dml/insert.rs");
+    let insert = PathBuf::from("engine/planner/src/binder/insert.rs");
     assert_eq!(places, [(insert, 3), (keys.clone(), 1), (keys, 1), (PathBuf::from("txn/src/mvcc.rs"), 2)]);
+}
+
+#[test]
+fn an_arrow_against_the_layers_is_found() {
+    let root = tidy_workspace();
+    let write = |file: &str, text: &str| std::fs::write(root.path().join("engine/exec/src").join(file), text).unwrap();
+    write("keys.rs", "//! Head.\nuse crate::memory::Hold;\nuse crate::dml::Store;\nuse super::ddl;\nuse crate::Run;\n");
+    write("program.rs", "//! Head.\nuse crate::dml::TableLayout;\n");
+    write("run.rs", "//! Head.\nuse sqlparser::parser::Parser;\n");
+    write("unknown.rs", "//! Head.\n");
+    let found = findings(root.path()).unwrap();
+    let places: Vec<_> = found.iter().map(|it| (it.file.file_stem().unwrap().to_str().unwrap(), it.line)).collect();
+    assert_eq!(places, [("keys", 3), ("keys", 4), ("keys", 5), ("program", 1), ("run", 2), ("unknown", 1)]);
 }
 
 #[test]
