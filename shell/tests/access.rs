@@ -22,7 +22,7 @@ const NAME: &str = "db.example.com";
 fn clients_from_elsewhere_need_tls_and_a_password() {
     let possible = Command::new("unshare").args(["--net", "ip", "link", "set", "lo", "up"]).output();
     if !possible.is_ok_and(|ran| ran.status.success()) {
-        eprintln!("skipped: no network namespace can be made");
+        quorate_tests::skip("no network namespace can be made");
         return;
     }
     let script = format!("ip link set lo up && ip address add {ELSEWHERE}/32 dev lo && exec \"$0\" \"$@\"");
@@ -66,7 +66,7 @@ impl Drop for Server {
 #[ignore = "started by the test above"]
 fn access_in_a_namespace() {
     if std::env::var_os(INSIDE).is_none() {
-        eprintln!("skipped: it needs a network namespace with an address of its own");
+        quorate_tests::skip("it needs a network namespace with an address of its own");
         return;
     }
     let directory = tempfile::tempdir().unwrap();
@@ -122,7 +122,7 @@ fn with_psql(port: &str, password: &str, ca: &Path, other: &Path) {
         command.args(["-X", "-At", "-c", "SELECT 1", &target]).env("PGPASSWORD", password);
         command.stdin(Stdio::null()).output().map(Ran::from)
     };
-    let Ok(ran) = psql(NAME, "verify-full", ca) else { return eprintln!("skipped: psql is not installed") };
+    let Ok(ran) = psql(NAME, "verify-full", ca) else { return quorate_tests::skip("psql is not installed") };
     assert_eq!(ran.out, "1\n", "{}", ran.err);
     for (host, mode, root, why) in [
         ("other.example.com", "verify-full", ca, "does not match host name"),
@@ -138,7 +138,7 @@ fn with_psql(port: &str, password: &str, ca: &Path, other: &Path) {
 /// PgBouncer in transaction mode, where it is installed: it asks the server for verifiers, and logs in with them.
 fn with_pgbouncer(port: &str, password: &str, directory: &Path) {
     if !Command::new("pgbouncer").arg("--version").output().is_ok_and(|ran| ran.status.success()) {
-        return eprintln!("skipped: PgBouncer is not installed");
+        return quorate_tests::skip("PgBouncer is not installed");
     }
     let roles = "CREATE ROLE pgbouncer LOGIN SUPERUSER PASSWORD 'bounce'; CREATE ROLE app LOGIN PASSWORD 'secret'";
     let target = |port: &str, user: &str| format!("host=127.0.0.1 port={port} user={user} dbname=postgres");

@@ -2,6 +2,8 @@
 //!
 //! ```text
 //!   tests/tidy.rs       the rules of the house: arrows between modules, heads, banned words
+//!   tests/golden.rs     the scripts of sql/, on Quorate and on PostgreSQL
+//!     golden            reads, runs and compares them; `postgres` starts the server, and `wire` is the client
 //!   tests/bank.rs       nodes in one process, real time: a bank under crashes and restarts
 //!   tests/models.rs     the commit protocol, every state of it
 //!     models            what a coordinator, a recoverer, a leader may do, over the product's registers
@@ -23,12 +25,18 @@
 pub mod checker;
 pub mod cluster;
 pub mod differ;
+pub mod golden;
 #[cfg(feature = "mutations")]
 pub mod models;
 pub mod pitfalls;
+pub mod postgres;
+mod prerequisite;
 pub mod simulation;
 pub mod tidy;
+mod wire;
 pub mod workload;
+
+pub use prerequisite::skip;
 
 /// Runs the examples of the manual as doc tests.
 #[cfg(doctest)]

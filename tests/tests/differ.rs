@@ -1,7 +1,7 @@
-//! Random statements get the same answer in every way that Quorate can find it, and a way that is wrong is found.
+//! Random statements get the same answer in every way that Quorate can find it, and from PostgreSQL 15; a way that is wrong is found.
 //! Stories with changes of the schema, roles and two sessions go as in PostgreSQL 15, which the test starts if it is installed.
 //!
-//! More seeds, and PostgreSQL: `target/release/differ --help`.
+//! More seeds: `target/release/differ --help`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
@@ -12,12 +12,12 @@ use quorate_tests::differ::planning::{Planning, Statistics};
 use quorate_tests::differ::run::{Limits, Report};
 use quorate_tests::differ::scenario::coverage;
 use quorate_tests::differ::scenario::run::Run;
-use quorate_tests::differ::scenario::servers::{self, Addresses, Servers};
+use quorate_tests::differ::scenario::servers::{Addresses, Servers};
 use quorate_tests::differ::scene::Layout;
 use quorate_tests::differ::side::{Own, Side, WAYS};
 use quorate_tests::differ::stage::Stage;
 use quorate_tests::differ::tree::Text;
-use std::io::Write;
+use quorate_tests::postgres::{Postgres, programs_or_skip};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_way_gives_the_same_answer() {
@@ -34,6 +34,20 @@ async fn every_way_gives_the_same_answer() {
     let scripts: Vec<&str> = report.differences.values().map(|(_, script)| script.as_str()).collect();
     assert!(scripts.is_empty(), "{}", scripts.join("\n"));
     assert!(report.checked >= 600);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn postgresql_gives_the_same_answer() {
+    let Some(programs) = programs_or_skip() else { return };
+    let postgres = Postgres::start(&programs, "C.UTF-8", &[]).unwrap();
+    let mut stage = Stage::open(Some(&postgres.address())).await.unwrap();
+    let mut report = Report::default();
+    for seed in 12..22 {
+        report.run(&mut stage, seed, Limits { statements: 50, shrinks: 5 }).await.unwrap();
+    }
+    let scripts: Vec<&str> = report.differences.values().map(|(_, script)| script.as_str()).collect();
+    assert!(scripts.is_empty(), "{}", scripts.join("\n"));
+    assert!(report.checked >= 500);
 }
 
 /// A session with a wrong rule: it takes some words for others.
@@ -90,10 +104,7 @@ const STORIES: std::ops::Range<u64> = 0..11;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn stories_go_as_in_postgresql() {
-    if servers::programs().is_none() {
-        assert!(std::env::var_os("DIFFER_NEEDS_POSTGRES").is_none(), "PostgreSQL 15 is not installed");
-        // The harness would swallow `eprintln!` in a test that passes.
-        writeln!(std::io::stderr(), "SKIPPED stories_go_as_in_postgresql: PostgreSQL 15 is not installed").unwrap();
+    if programs_or_skip().is_none() {
         return;
     }
     let addresses = Addresses { postgres: std::env::var("DIFFER_POSTGRES").ok(), ..Addresses::default() };

@@ -56,7 +56,7 @@ fn nothing_is_violated_second_half() {
 }
 
 #[test]
-#[ignore = "slow: .ci/nightly runs it"]
+#[ignore = "slow: .ci/run runs it"]
 fn nothing_is_violated_with_further_seeds() {
     check_all(100..200);
 }

@@ -4,7 +4,6 @@ use crate::clock::fakes;
 use crate::guards::{quorate, said, status, token, until};
 use crate::runs;
 use crate::servers::{Cluster, LOOPBACK, Server, three};
-use std::path::PathBuf;
 
 fn years_ahead(years: u32) -> Vec<String> {
     ["faketime", "-m", "--exclude-monotonic", "-f", &format!("+{years}y")].map(str::to_owned).to_vec()
@@ -90,12 +89,10 @@ async fn a_cluster_that_was_off_for_thirty_years_renews_its_certificates() {
     assert!(ran.status.success(), "{ran:?}");
 }
 
-/// Needs the program of 0.2.0, as [`crate::upgrade`] does. That release checks dates and renews nothing.
+/// The older release is 0.2.0, which checks dates and renews nothing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn renewal_arrives_node_by_node_in_a_cluster_of_an_older_release() {
-    let Some(old) = std::env::var_os("QUORATE_OLD_BINARY").map(PathBuf::from).filter(|_| fakes()) else {
-        return eprintln!("skipped: QUORATE_OLD_BINARY names no program");
-    };
+    let Some(old) = crate::program_of("a69c219").filter(|_| fakes()) else { return };
     let root = tempfile::tempdir().unwrap();
     let mut servers = three(root.path(), [LOOPBACK; 3]);
     let new = servers[0].binary.clone();

@@ -175,7 +175,7 @@ impl Mount {
         if ran.is_ok_and(|status| status.success()) {
             return Some(Mount { at });
         }
-        eprintln!("skipped: mount {arguments:?} does not work here");
+        quorate_tests::skip(&format!("mount {arguments:?} does not work here"));
         None
     }
 }

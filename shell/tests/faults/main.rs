@@ -17,10 +17,10 @@
 //!   upgrade    servers of an older release replaced one by one, likewise
 //!   released   directories that an older release wrote
 //! ```
-//! What a machine cannot do (no root, a tool that is not installed) is skipped, with a message.
+//! What a machine cannot do (no root, a tool that is not installed) is skipped with a message, and fails in CI.
 //!
 //! Every test prints a line per workload: what was committed, what was done to it, what came of it. They are shown by
-//! `cargo test -p quorate-cli --test faults -- --nocapture`.
+//! `cargo test --workspace --test faults -- --nocapture`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 #![allow(clippy::disallowed_methods, reason = "real processes live by the real clock")]
@@ -42,6 +42,7 @@ mod spill;
 mod upgrade;
 mod workloads;
 
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 /// Whether a program with these arguments succeeds here; a message if not.
@@ -49,7 +50,18 @@ fn runs(program: &str, arguments: &[&str]) -> bool {
     let ran = Command::new(program).args(arguments).stdout(Stdio::null()).stderr(Stdio::null()).status();
     let runs = ran.is_ok_and(|status| status.success());
     if !runs {
-        eprintln!("skipped: `{program} {}` does not work here", arguments.join(" "));
+        quorate_tests::skip(&format!("`{program} {}` does not work here", arguments.join(" ")));
     }
     runs
+}
+
+/// The program of the release with this commit, in the folder that `QUORATE_RELEASES` names; a message if there is none.
+fn program_of(commit: &str) -> Option<PathBuf> {
+    let program =
+        std::env::var_os("QUORATE_RELEASES").map(|folder| PathBuf::from(folder).join(format!("quorate-{commit}")));
+    let program = program.filter(|program| program.exists());
+    if program.is_none() {
+        quorate_tests::skip(&format!("QUORATE_RELEASES has no program of {commit}; see tests/released/binaries.sh"));
+    }
+    program
 }

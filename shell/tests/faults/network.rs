@@ -35,7 +35,7 @@ fn workloads_hold_while_the_network_is_cut() {
 #[ignore = "started by the test above"]
 async fn cuts_in_a_namespace() {
     if std::env::var_os(INSIDE).is_none() {
-        eprintln!("skipped: it changes the firewall of its network namespace, which must be its own");
+        quorate_tests::skip("it changes the firewall of its network namespace, which must be its own");
         return;
     }
     let mut cluster = Cluster::start(ADDRESSES).await;

@@ -1,19 +1,17 @@
-//! A cluster of an older release, upgraded server by server while clients work.
-//!
-//! The test needs the program of that release, which is no part of this repository, and is skipped without it. To run it, name the
-//! program's path in `QUORATE_OLD_BINARY`:
+//! A cluster of the last release, upgraded server by server while clients work.
 //!
 //! ```text
-//!   QUORATE_OLD_BINARY=/path/to/quorate-0.1.0 cargo test -p quorate-cli --test faults upgrade -- --nocapture
+//!   tests/released/binaries.sh target/releases
+//!   QUORATE_RELEASES=$PWD/target/releases cargo test --workspace --test faults upgrade -- --nocapture
 //! ```
 
 use crate::servers::{Cluster, LOOPBACK, Server, postgres, three};
 use crate::workloads::play;
 use quorate_bench::target::Target;
-use std::path::PathBuf;
 use std::time::Duration;
 
-const OLD_BINARY: &str = "QUORATE_OLD_BINARY";
+/// The commit of 0.3.0.
+const LAST_RELEASE: &str = "bb6cd4dd";
 
 /// What the server says of the cluster's version; 1 if it does not know that there is one.
 async fn version(server: &Server) -> u16 {
@@ -37,10 +35,8 @@ async fn rises(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_of_an_older_release_is_upgraded_under_load() {
-    let Some(old) = std::env::var_os(OLD_BINARY).map(PathBuf::from) else {
-        return eprintln!("skipped: {OLD_BINARY} names no program");
-    };
+async fn a_cluster_of_the_last_release_is_upgraded_under_load() {
+    let Some(old) = crate::program_of(LAST_RELEASE) else { return };
     let root = tempfile::tempdir().unwrap();
     let mut servers = three(root.path(), [LOOPBACK; 3]);
     let new = servers[0].binary.clone();

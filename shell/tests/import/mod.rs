@@ -12,7 +12,7 @@ fn has_sqlite3() -> bool {
     Command::new("sqlite3")
         .arg("-version")
         .output()
-        .inspect_err(|_| eprintln!("skipped: sqlite3 is not installed"))
+        .inspect_err(|_| quorate_tests::skip("sqlite3 is not installed"))
         .is_ok()
 }
 

@@ -101,7 +101,7 @@ fn a_hangup_stops_no_node() {
 #[test]
 fn nodes_join_over_ipv6() {
     if std::net::UdpSocket::bind("[::1]:0").is_err() {
-        return eprintln!("skipped: there is no IPv6");
+        return quorate_tests::skip("there is no IPv6");
     }
     let root = tempfile::tempdir().unwrap();
     let mut first = Server::with(&root.path().join("n1"), &["--advertise", "::1"]);

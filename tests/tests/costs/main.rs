@@ -80,7 +80,7 @@ fn has_callgrind() -> bool {
         cfg!(all(debug_assertions, target_arch = "x86_64", target_os = "linux", target_env = "gnu"));
     let has_callgrind = is_recorded_build && Command::new("valgrind").arg("--version").output().is_ok();
     if !has_callgrind {
-        eprintln!("skipped: instructions are counted by valgrind, in the debug build for Linux on x86-64");
+        quorate_tests::skip("instructions are counted by valgrind, in the debug build for Linux on x86-64");
     }
     has_callgrind
 }

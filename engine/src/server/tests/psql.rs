@@ -11,6 +11,7 @@ async fn psql_works() {
     let script = "CREATE TABLE t (a int PRIMARY KEY, b text);\n\\copy t from stdin\n1\tone\n2\ttwo\n\\.\n\
                   SELECT * FROM t ORDER BY a;\nSELECT 1 \\gdesc\nBEGIN;\nUPDATE t SET b = 'x';\nROLLBACK;\n";
     match tokio::task::spawn_blocking(move || psql(&port, script)).await.unwrap() {
+        None if std::env::var_os("QUORATE_SKIP_NOTHING").is_some() => panic!("psql is not installed"),
         None => eprintln!("skipped: psql is not installed"),
         Some(output) => {
             let expected = "CREATE TABLE\nCOPY 2\n1|one\n2|two\n?column?|integer\nBEGIN\nUPDATE 2\nROLLBACK\n";

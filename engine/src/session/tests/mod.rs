@@ -1,15 +1,4 @@
-//! Golden scripts: SQL and what a session answers, run against a node in memory.
-//!
-//! ```text
-//!   -- A comment says what the block is about.
-//!   a:                        the session that speaks from here on; the first use of a name connects
-//!   SELECT 1, 'x'             statements up to the line of dashes
-//!   ----
-//!   ?column? | ?column?       then what came back, up to an empty line
-//!   1 | x
-//!   SELECT 1
-//! ```
-//! `UPDATE_GOLDEN=1` writes the answers into the scripts; review is reading the difference.
+//! Tests of sessions on a node in memory that need more than a script of `tests/sql/`: threads, time, or a look inside.
 
 mod backup;
 mod beside;
@@ -19,7 +8,6 @@ mod columns;
 mod deadlock;
 mod deep;
 mod expressions;
-mod golden;
 mod index_builds;
 mod jobs;
 mod large;

@@ -1,20 +1,12 @@
 //! A session on either server, and its replies.
-//!
-//! It speaks the simple protocol by itself: `tokio_postgres` hides command tags and the state of the transaction, and
-//! loses its connection when a COPY is refused.
 
 use crate::differ::answer::{Answer, Column, Row};
-use bytes::{Bytes, BytesMut};
+use crate::wire::{Socket, field};
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
-use postgres_protocol::authentication::sasl::{ChannelBinding, SCRAM_SHA_256, ScramSha256};
-use postgres_protocol::message::backend::{DataRowBody, ErrorFields, Message};
-use postgres_protocol::message::frontend;
+use postgres_protocol::message::backend::{DataRowBody, Message};
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::sync::Mutex;
 use tokio_postgres::Config;
 use tokio_postgres::config::Host;
@@ -25,9 +17,6 @@ const SERIAL: &str = "serial_number";
 
 /// Types from this OID on are made by users or extensions, and have other OIDs on each side.
 const FIRST_USER_OID: u32 = 10_000;
-
-/// Longest wait for a message. A COMMIT has no `statement_timeout`.
-const SILENCE: Duration = Duration::from_secs(120);
 
 /// The complete reply of a server to a statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -99,7 +88,8 @@ impl Connection {
 
     async fn reply(&self, sql: &str) -> Reply {
         let mut reply = Reply { answer: Answer::Done(0), tag: String::new(), log: Vec::new(), is_nested: false };
-        if let Err(error) = self.socket.lock().await.query(&sql.replace("role_", &self.roles), &mut reply).await {
+        if let Err(error) = query(&mut *self.socket.lock().await, &sql.replace("role_", &self.roles), &mut reply).await
+        {
             reply.answer = Answer::Failed { state: "-".to_owned(), message: error.to_string() };
         }
         match &mut reply.answer {
@@ -119,101 +109,44 @@ impl Connection {
     }
 }
 
-struct Socket {
-    stream: TcpStream,
-    input: BytesMut,
-    output: BytesMut,
-}
-
-impl Socket {
-    async fn open(place: (&str, u16), config: &Config) -> io::Result<Socket> {
-        let stream = TcpStream::connect(place).await?;
-        stream.set_nodelay(true)?;
-        let mut socket = Socket { stream, input: BytesMut::new(), output: BytesMut::new() };
-        let names = [("user", config.get_user()), ("database", config.get_dbname())];
-        frontend::startup_message(names.map(|(key, name)| (key, name.unwrap_or("postgres"))), &mut socket.output)?;
-        let mut scram = ScramSha256::new(config.get_password().unwrap_or_default(), ChannelBinding::unsupported());
-        loop {
-            match socket.next().await? {
-                Message::AuthenticationSasl(_) => {
-                    frontend::sasl_initial_response(SCRAM_SHA_256, scram.message(), &mut socket.output)?;
-                }
-                Message::AuthenticationSaslContinue(body) => {
-                    scram.update(body.data())?;
-                    frontend::sasl_response(scram.message(), &mut socket.output)?;
-                }
-                Message::AuthenticationSaslFinal(body) => scram.finish(body.data())?,
-                Message::AuthenticationOk | Message::ParameterStatus(_) | Message::BackendKeyData(_) => {}
-                Message::NoticeResponse(_) => {}
-                Message::ReadyForQuery(_) => return Ok(socket),
-                Message::ErrorResponse(body) => return Err(io::Error::other(field(body.fields(), b'M')?)),
-                _ => return Err(io::Error::other("the server asks for another login than trust or SCRAM")),
+async fn query(socket: &mut Socket, text: &str, reply: &mut Reply) -> io::Result<()> {
+    let (sql, data) = text.split_once('\n').filter(|_| text.starts_with("COPY")).unwrap_or((text, ""));
+    socket.send_query(sql)?;
+    loop {
+        match (socket.next().await?, &mut reply.answer) {
+            (Message::RowDescription(body), answer) => {
+                let ty = |oid| if oid < FIRST_USER_OID { oid } else { 0 };
+                let columns = body.fields().map(|it| Ok(Column { name: it.name().to_owned(), ty: ty(it.type_oid()) }));
+                *answer = Answer::Rows { columns: columns.collect()?, rows: Vec::new() };
             }
-        }
-    }
-
-    /// Flushes the outgoing messages, and reads one message.
-    async fn next(&mut self) -> io::Result<Message> {
-        self.stream.write_all_buf(&mut self.output).await?;
-        loop {
-            if let Some(message) = Message::parse(&mut self.input)? {
-                return Ok(message);
+            (Message::DataRow(body), Answer::Rows { columns, rows }) => rows.push(row(&body, columns)?),
+            (Message::CopyOutResponse(_), answer) => *answer = Answer::lines([]),
+            (Message::CopyData(body), Answer::Rows { rows, .. }) => {
+                rows.extend(String::from_utf8_lossy(body.data()).lines().map(|line| vec![Some(line.to_owned())]));
             }
-            self.input.reserve(8 << 10);
-            let Ok(read) = tokio::time::timeout(SILENCE, self.stream.read_buf(&mut self.input)).await else {
-                // A late reply must not be taken for that of the next statement.
-                self.stream.shutdown().await?;
-                return Err(io::ErrorKind::TimedOut.into());
-            };
-            if read? == 0 {
-                return Err(io::ErrorKind::UnexpectedEof.into());
+            (Message::CopyInResponse(_), _) => socket.send_copy_data(&format!("{data}\n"))?,
+            (Message::CommandComplete(body), answer) => {
+                body.tag()?.clone_into(&mut reply.tag);
+                if let Answer::Done(count) = answer {
+                    *count = reply.tag.rsplit(' ').next().and_then(|last| last.parse().ok()).unwrap_or(0);
+                }
             }
-        }
-    }
-
-    async fn query(&mut self, text: &str, reply: &mut Reply) -> io::Result<()> {
-        let (sql, data) = text.split_once('\n').filter(|_| text.starts_with("COPY")).unwrap_or((text, ""));
-        frontend::query(sql, &mut self.output)?;
-        loop {
-            match (self.next().await?, &mut reply.answer) {
-                (Message::RowDescription(body), answer) => {
-                    let ty = |oid| if oid < FIRST_USER_OID { oid } else { 0 };
-                    let columns =
-                        body.fields().map(|it| Ok(Column { name: it.name().to_owned(), ty: ty(it.type_oid()) }));
-                    *answer = Answer::Rows { columns: columns.collect()?, rows: Vec::new() };
-                }
-                (Message::DataRow(body), Answer::Rows { columns, rows }) => rows.push(row(&body, columns)?),
-                (Message::CopyOutResponse(_), answer) => *answer = Answer::lines([]),
-                (Message::CopyData(body), Answer::Rows { rows, .. }) => {
-                    rows.extend(String::from_utf8_lossy(body.data()).lines().map(|line| vec![Some(line.to_owned())]));
-                }
-                (Message::CopyInResponse(_), _) => {
-                    frontend::CopyData::new(Bytes::from(format!("{data}\n")))?.write(&mut self.output);
-                    frontend::copy_done(&mut self.output);
-                }
-                (Message::CommandComplete(body), answer) => {
-                    body.tag()?.clone_into(&mut reply.tag);
-                    if let Answer::Done(count) = answer {
-                        *count = reply.tag.rsplit(' ').next().and_then(|last| last.parse().ok()).unwrap_or(0);
-                    }
-                }
-                (Message::NoticeResponse(body), _) => {
-                    reply.log.extend(field(body.fields(), b'M')?.strip_prefix("log ").map(str::to_owned));
-                }
-                (Message::ErrorResponse(body), answer) => {
-                    let (mut message, context) = (field(body.fields(), b'M')?, field(body.fields(), b'W')?);
-                    let query = field(body.fields(), b'q')?;
-                    message.extend(query.lines().chain(context.lines()).map(|line| format!("; in {line}")));
-                    *answer = Answer::Failed { state: field(body.fields(), b'C')?, message };
-                    reply.is_nested = context.contains("function");
-                    reply.tag.clear();
-                }
-                (Message::ReadyForQuery(body), _) => {
-                    reply.tag = format!("{}, then state {}", reply.tag, char::from(body.status()));
-                    return Ok(());
-                }
-                _ => {}
+            (Message::NoticeResponse(body), _) => {
+                reply.log.extend(field(body.fields(), b'M')?.strip_prefix("log ").map(str::to_owned));
             }
+            (Message::ErrorResponse(body), answer) => {
+                let (mut message, context) = (field(body.fields(), b'M')?, field(body.fields(), b'W')?);
+                let query = field(body.fields(), b'q')?;
+                message.extend(query.lines().chain(context.lines()).map(|line| format!("; in {line}")));
+                *answer = Answer::Failed { state: field(body.fields(), b'C')?, message };
+                reply.is_nested = context.contains("function");
+                reply.tag.clear();
+            }
+            (Message::ReadyForQuery(body), _) => {
+                reply.tag = format!("{}, then state {}", reply.tag, char::from(body.status()));
+                return Ok(());
+            }
+            _ => {}
         }
     }
 }
@@ -225,10 +158,4 @@ fn row(body: &DataRowBody, columns: &[Column]) -> io::Result<Row> {
         false => String::from_utf8_lossy(&body.buffer()[place]).into_owned(),
     };
     Ok(columns.iter().zip(places).map(|(column, place)| place.map(|place| text(column, place))).collect())
-}
-
-/// One field of an error or a notice; empty if it is missing.
-fn field(mut fields: ErrorFields<'_>, tag: u8) -> io::Result<String> {
-    let found = fields.find(|field| Ok(field.type_() == tag))?;
-    Ok(found.map(|field| String::from_utf8_lossy(field.value_bytes()).into_owned()).unwrap_or_default())
 }

@@ -2,15 +2,10 @@
 
 use super::connection::Connection;
 use crate::cluster::Cluster;
+use crate::postgres::{Postgres, RELEASE, programs};
 use quorate::server::{Listener, ServerOptions};
-use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
-use std::process::Command;
-use tempfile::TempDir;
+use std::path::PathBuf;
 use tokio_postgres::Config;
-
-/// The release of PostgreSQL whose answers count.
-const RELEASE: &str = "15";
 
 /// Where the servers are. Addresses are as libpq takes them, and name a superuser.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -38,7 +33,7 @@ pub struct Servers {
     /// The folder of `pg_dump` and `psql`.
     pub(super) programs: PathBuf,
     pub(super) backups: Option<PathBuf>,
-    _scratch: Option<Scratch>,
+    _scratch: Option<Postgres>,
     own: Option<(Cluster, Vec<Listener>)>,
 }
 
@@ -49,9 +44,9 @@ impl Servers {
     /// PostgreSQL 15 is not installed, an address is malformed, or a server does not start.
     pub async fn open(addresses: &Addresses) -> Result<Servers, String> {
         let programs = programs().ok_or(format!("PostgreSQL {RELEASE} is not installed"))?;
-        let scratch = if addresses.postgres.is_none() { Some(Scratch::start(&programs)?) } else { None };
-        let postgres = addresses.postgres.as_ref().or(scratch.as_ref().map(|it| &it.address));
-        let postgres = config(postgres.map_or("", String::as_str))?;
+        let scratch = if addresses.postgres.is_none() { Some(Postgres::start(&programs, "C", &[])?) } else { None };
+        let postgres = addresses.postgres.clone().or(scratch.as_ref().map(Postgres::address));
+        let postgres = config(&postgres.unwrap_or_default())?;
         let version = Connection::open(&postgres, "").await?.column("SHOW server_version").await?.concat();
         if !version.starts_with(RELEASE) {
             return Err(format!("PostgreSQL {RELEASE} is needed, and the server has {version}"));
@@ -91,68 +86,4 @@ fn config(address: &str) -> Result<Config, String> {
         config.dbname("postgres");
     }
     Ok(config)
-}
-
-/// The folder with the programs of PostgreSQL 15: where Debian and Red Hat put it, or on the path.
-pub fn programs() -> Option<PathBuf> {
-    let usual = [format!("/usr/lib/postgresql/{RELEASE}/bin"), format!("/usr/pgsql-{RELEASE}/bin")].map(PathBuf::from);
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    usual.into_iter().chain(std::env::split_paths(&path)).find(|folder| {
-        let version = output(Command::new(folder.join("initdb")).arg("--version"));
-        version.is_ok_and(|text| text.contains(&format!(") {RELEASE}.")))
-    })
-}
-
-/// The standard output of a program that must succeed.
-pub(super) fn output(command: &mut Command) -> Result<String, String> {
-    let name = Path::new(command.get_program()).file_name().unwrap_or_default().display().to_string();
-    let output = command.output().map_err(|error| format!("{name}: {error}"))?;
-    if !output.status.success() {
-        return Err(format!("{name}: {}", String::from_utf8_lossy(&output.stderr).trim()));
-    }
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
-}
-
-/// A PostgreSQL server in a temporary directory. It stops when this is dropped.
-struct Scratch {
-    address: String,
-    folder: TempDir,
-    programs: PathBuf,
-    /// The user that runs the server if this process runs as root, which PostgreSQL refuses.
-    user: Option<u32>,
-}
-
-impl Scratch {
-    fn start(programs: &Path) -> Result<Scratch, String> {
-        let failed = |error: std::io::Error| format!("starting PostgreSQL: {error}");
-        let id = |user: &[&str]| output(Command::new("id").arg("-u").args(user)).ok()?.trim().parse::<u32>().ok();
-        let user = if id(&[]) == Some(0) { id(&["postgres"]).or_else(|| id(&["nobody"])) } else { None };
-        let folder = tempfile::tempdir().map_err(failed)?;
-        std::os::unix::fs::chown(folder.path(), user, None).map_err(failed)?;
-        let port = std::net::TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr()).map_err(failed)?.port();
-        let address = format!("host=127.0.0.1 port={port} user=postgres");
-        let scratch = Scratch { address, folder, programs: programs.to_owned(), user };
-        scratch
-            .run("initdb", &["--username=postgres", "--auth=trust", "--no-locale", "--encoding=UTF8", "--no-sync"])?;
-        let options = format!("-p {port} -h 127.0.0.1 -k '' -F -c autovacuum=off -c jit=off");
-        scratch.run("pg_ctl", &["start", "--wait", "--log=log", "-o", &options])?;
-        Ok(scratch)
-    }
-
-    fn run(&self, program: &str, arguments: &[&str]) -> Result<String, String> {
-        let mut command = Command::new(self.programs.join(program));
-        command.args(arguments).current_dir(self.folder.path()).env("PGDATA", self.folder.path().join("data"));
-        if let Some(user) = self.user {
-            command.uid(user);
-        }
-        output(&mut command)
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        if let Err(message) = self.run("pg_ctl", &["stop", "--mode=immediate"]) {
-            eprintln!("{message}");
-        }
-    }
 }

@@ -1,0 +1,105 @@
+SELECT similarity('a', 'b')
+----
+ERROR 42883: function similarity does not exist
+POSITION: 8
+HINT: It comes with CREATE EXTENSION pg_trgm.
+
+CREATE EXTENSION postgis
+----
+ERROR 0A000: extension "postgis" is not supported
+POSITION: 18
+HINT: These extensions are built in: btree_gin, citext, pg_stat_statements, pg_trgm, pgcrypto, plpgsql, unaccent, uuid-ossp.
+
+CREATE SCHEMA tools; CREATE EXTENSION pg_trgm SCHEMA tools; CREATE EXTENSION citext; CREATE EXTENSION "uuid-ossp"; CREATE EXTENSION unaccent; CREATE EXTENSION pgcrypto; CREATE EXTENSION IF NOT EXISTS plpgsql
+----
+CREATE SCHEMA
+CREATE EXTENSION
+CREATE EXTENSION
+CREATE EXTENSION
+CREATE EXTENSION
+CREATE EXTENSION
+NOTICE: extension "plpgsql" already exists, skipping
+CREATE EXTENSION
+
+CREATE EXTENSION citext
+----
+ERROR 42710: extension "citext" already exists
+POSITION: 18
+
+SELECT extname, extversion, extnamespace::regnamespace FROM pg_extension ORDER BY 1
+----
+extname | extversion | extnamespace
+citext | 1.6 | public
+pg_trgm | 1.6 | tools
+pgcrypto | 1.3 | public
+plpgsql | 1.0 | pg_catalog
+unaccent | 1.1 | public
+uuid-ossp | 1.1 | public
+SELECT 6
+
+-- differs: PostgreSQL has more extensions.
+SELECT name FROM pg_available_extensions WHERE installed_version IS NULL
+----
+name
+btree_gin
+pg_stat_statements
+SELECT 2
+
+SELECT tools.similarity('word', 'two words'), tools.word_similarity('word', 'two words'), 'word' OPERATOR(tools.%) 'words', tools.show_trgm('Cat')
+----
+similarity | word_similarity | ?column? | show_trgm
+0.36363637 | 0.8 | t | {"  c"," ca","at ",cat}
+SELECT 1
+
+SELECT unaccent('Hôtel Æß'), digest('a', 'sha1'), hmac('a', 'k', 'md5'), length(gen_random_bytes(5)), uuid_generate_v5(uuid_ns_url(), 'x')
+----
+unaccent | digest | hmac | length | uuid_generate_v5
+Hotel AEss | \x86f7e437faa5a7fce15d1ddcb9eaeaea377667b8 | \xddcf3d210049e7135f61affae73731cd | 5 | 4cd605e7-afa2-5360-b5b9-c5e9fb5c76f4
+SELECT 1
+
+-- differs: Quorate converts the numeric argument to real; PostgreSQL finds no such function.
+SELECT set_limit(0.9); SELECT show_limit(), 'word' % 'words'
+----
+set_limit
+0.9
+SELECT 1
+show_limit | ?column?
+0.9 | f
+SELECT 1
+
+-- differs: Quorate does not have this, and refuses it with 0A000.
+SELECT gen_salt('bf')
+----
+ERROR 0A000: function gen_salt is not supported
+POSITION: 8
+HINT: pgcrypto has digest, hmac and gen_random_bytes here. Hash passwords and encrypt in the application.
+
+CREATE TABLE person (mail citext PRIMARY KEY); INSERT INTO person VALUES ('Ann@X.org'), ('bob@x.org'), ('Zed')
+----
+CREATE TABLE
+INSERT 0 3
+
+INSERT INTO person VALUES ('ANN@x.ORG')
+----
+ERROR 23505: duplicate key value violates unique constraint "person_pkey"
+DETAIL: Key (mail)=(ANN@x.ORG) already exists.
+
+SELECT mail, mail = 'ann@x.org', mail LIKE '%@X%', replace(mail, 'x', 'y'), length(mail), to_json(mail) FROM person ORDER BY mail
+----
+mail | ?column? | ?column? | replace | length | to_json
+Ann@X.org | t | t | Ann@y.org | 9 | "Ann@X.org"
+bob@x.org | f | t | bob@y.org | 9 | "bob@x.org"
+Zed | f | f | Zed | 3 | "Zed"
+SELECT 3
+
+DROP EXTENSION citext
+----
+ERROR 2BP01: cannot drop extension citext because other objects depend on it
+DETAIL: column mail of table person depends on extension citext
+HINT: Use DROP ... CASCADE to drop the dependent objects too.
+
+CREATE ROLE guest; SET ROLE guest; CREATE EXTENSION btree_gin
+----
+CREATE ROLE
+SET
+ERROR 42501: permission denied for database postgres

@@ -1,0 +1,93 @@
+-- An owner's trigger and check name a function and a table without their schemas. The tenant has decoys of both.
+CREATE ROLE tenant; CREATE SCHEMA mine AUTHORIZATION tenant; CREATE SCHEMA app;
+CREATE TABLE app.audit (line text);
+CREATE TABLE parent (id int PRIMARY KEY); INSERT INTO parent VALUES (1), (2), (3); GRANT ALL ON parent TO tenant;
+CREATE TABLE child (id int REFERENCES parent ON DELETE CASCADE, note varchar); INSERT INTO child VALUES (1, 'A'), (2, 'B'), (3, 'C');
+CREATE FUNCTION noted() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO audit VALUES (lower(OLD.note) || ' as ' || current_user); RETURN OLD; END $$;
+CREATE TRIGGER noted BEFORE DELETE ON child FOR EACH ROW EXECUTE FUNCTION noted();
+CREATE FUNCTION fits(note varchar) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN RETURN lower(note) <> ''; END $$;
+CREATE TABLE memo (note varchar CHECK (fits(note))); INSERT INTO memo VALUES ('A'); GRANT ALL ON memo TO tenant;
+CREATE TABLE later (note varchar); INSERT INTO later VALUES ('D');
+CREATE CONSTRAINT TRIGGER noted AFTER DELETE ON later INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION noted();
+CREATE FUNCTION clear() RETURNS void LANGUAGE sql SECURITY DEFINER SET search_path = public AS 'DELETE FROM later';
+SET SESSION AUTHORIZATION tenant;
+CREATE FUNCTION mine.lower(varchar) RETURNS text LANGUAGE plpgsql AS $$ BEGIN RAISE 'decoy ran as %', current_user; END $$;
+SET search_path = mine, app, public
+----
+CREATE ROLE
+CREATE SCHEMA
+CREATE SCHEMA
+CREATE TABLE
+CREATE TABLE
+INSERT 0 3
+GRANT
+CREATE TABLE
+INSERT 0 3
+CREATE FUNCTION
+CREATE TRIGGER
+CREATE FUNCTION
+CREATE TABLE
+INSERT 0 1
+GRANT
+CREATE TABLE
+INSERT 0 1
+CREATE TRIGGER
+CREATE FUNCTION
+SET
+CREATE FUNCTION
+SET
+
+-- A referential action
+-- differs: PostgreSQL 15 runs the owner's trigger with the tenant's search path, and so runs the decoy.
+DELETE FROM parent WHERE id = 1 RETURNING current_setting('search_path'); SHOW search_path
+----
+current_setting
+mine, app, public
+DELETE 1
+search_path
+mine, app, public
+SHOW
+
+-- UNDO
+DELETE FROM memo
+----
+DELETE 1
+
+-- Quorate only from here on: The rest needs UNDO, or would run the decoys again.
+SELECT quorate.last_commit_id() \gset
+----
+
+UNDO TRANSACTION :id
+----
+UNDO 1
+
+-- A deferred trigger that a definer has left behind
+SELECT clear()
+----
+clear
+NULL
+SELECT 1
+
+-- A temporary table hides nothing from the owner, and takes the place of no missing table.
+CREATE TEMP TABLE audit (line text); DELETE FROM parent WHERE id = 2; TABLE audit
+----
+CREATE TABLE
+DELETE 1
+line
+SELECT 0
+
+SET search_path = pg_temp, public; DELETE FROM parent WHERE id = 3
+----
+SET
+ERROR 42P01: relation "audit" does not exist
+CONTEXT: SQL statement "INSERT INTO audit VALUES (lower(OLD.note) || ' as ' || current_user)"
+PL/pgSQL function noted() line 1 at SQL statement
+
+RESET SESSION AUTHORIZATION; SELECT * FROM app.audit ORDER BY 1
+----
+RESET
+line
+a as postgres
+b as postgres
+d as postgres
+SELECT 3

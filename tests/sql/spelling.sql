@@ -1,0 +1,85 @@
+-- Operators, numbers and strings end where they do in PostgreSQL.
+SELECT 1>-1, 2<>-2, 3>=-3, 2*/* between */3, 3>/**/1
+----
+?column? | ?column? | ?column? | ?column? | ?column?
+t | t | t | 6 | t
+SELECT 1
+
+SELECT 3days
+----
+ERROR 42601: trailing junk after numeric literal at or near "3days"
+POSITION: 8
+
+-- differs: Quorate accepts these tokens without spaces, as its earlier releases did.
+SELECT 1 WHERE 1=1and 2!=-2
+----
+?column?
+1
+SELECT 1
+
+SELECT 'one '
+  'text', E'\xc3\xa9', U&'d!0061t' UESCAPE '!'
+----
+?column? | ?column? | ?column?
+one text | é | dat
+SELECT 1
+
+SELECT pg_typeof(N'x'), N'a ' = N'a', length(N'ab '::varchar)
+----
+pg_typeof | ?column? | length
+character | t | 2
+SELECT 1
+
+SELECT 'a'like'b', 'a' NOT LIKE SOME (ARRAY['b'])
+----
+?column? | ?column?
+f | t
+SELECT 1
+
+SELECT 1 ISNULL, NULL ISNULL, ~1 + 1, true = 'a' ~ 'a'
+----
+?column? | ?column? | ?column? | ?column?
+f | t | -3 | t
+SELECT 1
+
+SELECT substring('abc' SIMILAR '#"a#"%' ESCAPE '#'), substring('abc' FOR 1 FROM 2)
+----
+substring | substring
+a | b
+SELECT 1
+
+-- A word is a keyword only where the grammar has it.
+SELECT x.similar, set, a[1] = 2, top FROM (SELECT 1 AS similar, 2 AS set, ARRAY[2] a, 3 top) x, (SELECT) format
+----
+similar | set | ?column? | top
+1 | 2 | t | 3
+SELECT 1
+
+-- differs: Quorate names the first column after the type, as its earlier releases did.
+SELECT t.*::text, 1 = ANY ((VALUES (1)) UNION (VALUES (2)) ORDER BY 1 LIMIT 1) FROM (VALUES (1, 2)) t
+----
+text | ?column?
+(1,2) | t
+SELECT 1
+
+CREATE TABLE t (a int); INSERT INTO t (VALUES (1)); INSERT INTO t TABLE t; INSERT INTO t (TABLE ONLY t)
+----
+CREATE TABLE
+INSERT 0 1
+INSERT 0 1
+INSERT 0 2
+
+-- Valid statements that cannot be read are refused as not supported.
+-- differs: Quorate does not have this, and refuses it with 0A000.
+SELECT xmlelement(name a)
+----
+ERROR 0A000: the syntax at or near "a" is not supported
+POSITION: 24
+HINT: The statement is valid in PostgreSQL, but Quorate lacks this form of it.
+
+SELECT a, count(*) FROM (VALUES (1)) v (a) GROUP BY GROUPING SETS (a, GROUPING SETS (())) ORDER BY a
+----
+a | count
+1 | 1
+NULL | 1
+SELECT 2
