@@ -340,7 +340,7 @@ ERROR 22023: AS OF SYSTEM TIME lies in the future
 SELECT * FROM past AS OF SYSTEM TIME '1999-01-01'
 ----
 ERROR 72000: no state of that time is kept
-HINT: Read a newer state, or start the nodes with a longer --retention.
+HINT: Read a newer state, or raise the cluster setting retention.
 
 -- Quorate only: PostgreSQL has no AS OF SYSTEM TIME.
 SELECT * FROM past AS OF SYSTEM TIME '0'

@@ -577,6 +577,6 @@ async fn as_of_id(gateway: &Gateway, as_of: AsOf) -> Result<TxnId, Error> {
     }
     gateway.client.oracle().read_id_at(pg_to_wall(time)).await?.ok_or_else(|| {
         Error::new(SqlState::SNAPSHOT_TOO_OLD, "no state of that time is kept")
-            .with_hint("Read a newer state, or start the nodes with a longer --retention.")
+            .with_hint("Read a newer state, or raise the cluster setting retention.")
     })
 }

@@ -29,7 +29,7 @@ impl From<TxnError> for Error {
             }
             TxnError::TooOld { .. } => Error::new(SqlState::SNAPSHOT_TOO_OLD, "snapshot too old")
                 .with_detail(error.to_string())
-                .with_hint("Read a newer state, or start the nodes with a longer --retention."),
+                .with_hint("Read a newer state, or raise the cluster setting retention."),
             TxnError::NotYet { .. } => Error::new(SqlState::INVALID_PARAMETER_VALUE, error.to_string()),
             TxnError::TooLarge { .. } => Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, error.to_string()),
             TxnError::TooManyRanges { .. } => Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, error.to_string())
