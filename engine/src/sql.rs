@@ -2,7 +2,8 @@
 //!
 //! ```text
 //!   quorate-exec       operators, writes, schema changes, system tables, settings
-//!   quorate-planner    parser, catalog, binder, optimizer
+//!   quorate-planner    catalog, binder, optimizer
+//!   quorate-syntax     lexer and parser
 //!   quorate-function   built-in functions, aggregates, regular expressions
 //!   quorate-types      errors, types, values, keys and rows
 //! ```

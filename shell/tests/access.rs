@@ -13,7 +13,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use support::{Ran, pipe, quorate, run};
 
-/// Set in the namespace.
+/// The variable that tells the test that it runs inside the namespace.
 const INSIDE: &str = "QUORATE_TEST_NAMESPACE";
 const ELSEWHERE: &str = "10.77.0.1";
 const NAME: &str = "db.example.com";
@@ -38,7 +38,7 @@ fn clients_from_elsewhere_need_tls_and_a_password() {
 struct Server {
     child: Child,
     port: String,
-    /// What it said of a password.
+    /// The password that the server printed, if any.
     password: Option<String>,
 }
 

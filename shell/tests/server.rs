@@ -15,7 +15,7 @@ use support::{pipe, quorate, run};
 struct Server {
     child: Child,
     out: BufReader<ChildStdout>,
-    /// What it said first.
+    /// The lines that the server printed at its start.
     said: Vec<String>,
 }
 
@@ -29,7 +29,7 @@ impl Server {
         Server::telling(Stdio::null(), directory, options)
     }
 
-    /// One whose messages go to `messages`.
+    /// Starts a server whose log goes to `messages`.
     fn telling(messages: Stdio, directory: &Path, options: &[&str]) -> Server {
         let mut command = quorate();
         command.arg("start").arg(directory).args(["--sql-addr", "127.0.0.1:0", "--node-addr", "127.0.0.1:0"]);
@@ -63,7 +63,7 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // Fails if it has ended, which is what is wanted.
+        // `kill` fails if the process has already ended, which is fine.
         drop(self.child.kill());
         drop(self.child.wait());
     }

@@ -18,7 +18,7 @@ pub struct Finding {
     pub file: PathBuf,
     /// Line, from 1.
     pub line: usize,
-    /// What is wrong and what to do.
+    /// The broken rule and its remedy.
     pub message: String,
 }
 
@@ -66,7 +66,7 @@ const FORBIDDEN: &[(&str, &str, &[&str], &str)] = &[
     ("net", "transport", &["quic", "loopback"], "the seam does not know its implementations"),
 ];
 
-/// Crates that the pure modules must not name.
+/// The modules that must not use the network or wait: (folder, module).
 const PURE: [(&str, &str); 4] = [("txn", "commit"), ("txn", "lock"), ("txn", "mvcc"), ("txn", "record")];
 
 /// The folders of the crates that are checked.
@@ -117,7 +117,7 @@ fn sources(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// Tests beside the code may assemble what they need.
+/// Whether a file holds unit tests, which are exempt from the rules about arrows.
 fn is_test(file: &Path) -> bool {
     file.iter().any(|part| part == "tests" || part == "tests.rs") && !file.starts_with("tests")
 }
@@ -171,7 +171,7 @@ fn check_modules(folder: &str, file: &Path, text: &str, found: &mut Vec<Finding>
     }
 }
 
-/// SQL text has one way in.
+/// Only the syntax crate may call sqlparser's parser or tokenizer.
 fn check_parser(file: &Path, text: &str, found: &mut Vec<Finding>) {
     if !file.starts_with("engine") || file.starts_with("engine/syntax") {
         return;
@@ -184,7 +184,7 @@ fn check_parser(file: &Path, text: &str, found: &mut Vec<Finding>) {
     }
 }
 
-/// The binder decides about every field of a statement.
+/// The binder must name every field of sqlparser's nodes, so that no clause is ignored.
 fn check_patterns(file: &Path, text: &str, found: &mut Vec<Finding>) {
     if !file.starts_with("engine/planner/src/binder") {
         return;

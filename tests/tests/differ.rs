@@ -1,5 +1,6 @@
-//! Random statements get the same answer in every way that Quorate can find it, and from PostgreSQL 15; a way that is wrong is found.
-//! Stories with changes of the schema, roles and two sessions go as in PostgreSQL 15, which the test starts if it is installed.
+//! Random statements get the same answer from every plan and layout of Quorate, and from PostgreSQL 15; a planted error
+//! is found. Stories with schema changes, roles and two sessions behave as in PostgreSQL 15, which the tests start if
+//! it is installed.
 //!
 //! More seeds: `target/release/differ --help`.
 
@@ -50,7 +51,7 @@ async fn postgresql_gives_the_same_answer() {
     assert!(report.checked >= 500);
 }
 
-/// A session with a wrong rule: it takes some words for others.
+/// A session with a planted error: it replaces one piece of SQL by another.
 struct Wrong {
     inner: Own,
     rule: (&'static str, &'static str),

@@ -1,4 +1,5 @@
-//! The models of the commit protocol hold in every state within their bounds, and a rule left out is missed.
+//! The models of the commit protocol hold in every state within their bounds, and each fails if one of its rules is
+//! left out.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
@@ -13,7 +14,7 @@ use std::hash::Hash;
 /// Cores of a small machine.
 const THREADS: usize = 2;
 
-/// Visits every state: nothing is violated, and what should be possible is.
+/// Visits every state. No invariant may be violated, and each state that should be reachable must be reached.
 fn holds<M>(name: &str, model: M)
 where
     M: Model<State: Clone + Debug + Hash + PartialEq + Send + Sync, Action: Clone + Debug + PartialEq>,

@@ -101,7 +101,7 @@ fn damaged_replicas_are_replaced_beside_other_faults() {
     }
 }
 
-/// A request for locks that arrived twice locked for a transaction that was over, for ever.
+/// Regression: a duplicated lock request took locks for a transaction that had ended, and they were never released.
 #[test]
 fn a_late_lock_request_locks_nothing_for_ever() {
     check(&Plan::of(2, "counter", 5, 300, &Kind::FIRST));
@@ -119,28 +119,29 @@ fn a_failed_applier_stops_its_node() {
     check(&Plan::of(19, "tpcc", 5, 300, &Kind::FIRST));
 }
 
-/// A crash undid a split, and an image of the left side took the place of the log that would have split again.
+/// Regression: a crash undid a split, and an image of the left half replaced the log that would have repeated the
+/// split.
 #[test]
 fn a_split_is_not_undone_under_an_image() {
     check(&Plan::of(184, "skew", 5, 300, &Kind::FIRST));
 }
 
-/// A split whose answer was lost found, at its second try, that its key already began a range, and tried for ever.
+/// Regression: a split whose reply was lost found that its key already began a range, and retried for ever.
 #[test]
 fn a_split_that_was_made_is_not_tried_for_ever() {
     check(&Plan::of(35, "sequential", 5, 300, &Kind::FIRST));
 }
 
-/// A replica voted before the split that gave it its data; the leader took it for empty, and heard nothing of its images.
-/// Then two nodes passed a leader back and forth, each believing the other to lead nothing.
+/// Regression: a replica voted before the split that gave it its data, so the leader took it for empty and got no reply
+/// to its images. Then two nodes passed leadership back and forth, each believing that the other led nothing.
 #[test]
 fn a_replica_that_voted_before_its_split_is_found_out() {
     check(&Plan::of(1761, "set", 5, 300, &Kind::FIRST));
     check(&Plan::of(1120, "bank", 5, 300, &Kind::FIRST));
 }
 
-/// Node 1 leads and is cut off while it commits `b = 1`; the others set `b = 5`. What does `waits` end with, which wants the
-/// same row and is the next to get it from node 1?
+/// Node 1 leads, and is cut off while it commits `b = 1`; the others set `b = 5`. Returns the result of `waits`, which
+/// is next in line for the same row on node 1.
 fn beside_a_commit_that_never_is<W>(waits: impl FnOnce(Database) -> W) -> Result<String>
 where
     W: Future<Output = Result<String>> + Send + 'static,
@@ -366,7 +367,7 @@ fn a_lock_outlives_hand_overs_and_splits_and_who_loses_it_cannot_commit() {
             assert!(error.contains("40001: could not serialize access because a lock was lost"), "{error}");
         }
 
-        // What was locked since a savepoint is given back, and a lock of the key lets others change the rest.
+        // Locks taken since a savepoint are released, and a KEY SHARE lock lets others change the other columns.
         let tx = db(1).begin().await.unwrap();
         tx.query_one::<i32>("SELECT b FROM t WHERE a = 5 FOR KEY SHARE", ()).await.unwrap();
         tx.execute("SAVEPOINT s", ()).await.unwrap();
@@ -381,7 +382,7 @@ fn a_lock_outlives_hand_overs_and_splits_and_who_loses_it_cannot_commit() {
     });
 }
 
-/// Until a query over the cluster gives 0, while a client writes.
+/// Waits until a query over the cluster returns 0, while a client writes.
 async fn until_none(db: &Database, sql: &str) {
     for _ in 0..300 {
         db.execute("UPDATE t SET b = b + 1", ()).await.unwrap();

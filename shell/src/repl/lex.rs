@@ -66,7 +66,7 @@ pub fn pieces(sql: &str) -> impl Iterator<Item = Piece> + '_ {
     })
 }
 
-/// The pieces outside of parentheses, without space and comments. What is in parentheses leaves its `(`.
+/// The pieces outside of parentheses, without space and comments. Of a parenthesized part only the `(` is returned.
 pub fn outermost(sql: &str) -> impl Iterator<Item = Piece> + '_ {
     let mut depth = 0_usize;
     pieces(sql).filter(move |piece| {

@@ -25,7 +25,7 @@ fn the_commands_of_the_manual_work_in_their_order() {
     let program = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().unwrap();
     let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap());
     let lines = include_str!("../../../docs/backup.md").lines().filter_map(|line| line.strip_prefix("    "));
-    // The lines that choose a service of their own would leave this machine.
+    // Examples that name an S3 service are left out: they would contact another machine.
     let lines: Vec<&str> = lines.filter(|line| !line.contains("--region") && !line.contains("--endpoint")).collect();
     let lines: Vec<&str> =
         lines.into_iter().filter(|line| line.starts_with("quorate") || line.starts_with("echo")).collect();

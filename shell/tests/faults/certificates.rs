@@ -58,7 +58,8 @@ async fn a_cluster_that_was_off_for_thirty_years_renews_its_certificates() {
     renews(first, &before[0]).await;
     renews(second, &before[1]).await;
 
-    // Each start comes to its write only by reading the catalog through the others, with the files that the last kill has left.
+    // Each start must read the catalog from the other nodes before it writes, which shows that the files of the last
+    // kill still work.
     third.under = years_ahead(30);
     for file in ["identity/ca.crt.new", "identity/node.crt.new"] {
         for call in ["openat", "write", "fsync", "/^rename"] {

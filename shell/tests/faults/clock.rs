@@ -19,7 +19,7 @@ const HOUR: f64 = 3_600.0;
 /// How far a clock may be from where it was put, in seconds: faketime looks at its file every second.
 const NEAR: f64 = 20.0;
 
-/// Whether there is faketime; a message if not.
+/// Whether faketime works here; reports a skip if not.
 pub fn fakes() -> bool {
     sweep();
     runs("faketime", &["-m", "-f", "+10s", "true"])
@@ -37,7 +37,7 @@ fn sweep() {
     }
 }
 
-/// Where the library of faketime is, which stands between a program and its clocks.
+/// The path of the faketime library, which is preloaded to intercept a program's clocks.
 fn library() -> String {
     let listed = Command::new("faketime").args(["-m", "-f", "+0", "env"]).output().unwrap();
     let text = String::from_utf8(listed.stdout).unwrap();
@@ -45,14 +45,14 @@ fn library() -> String {
     found.unwrap_or_else(|| panic!("faketime preloads nothing: {text}")).to_owned()
 }
 
-/// What the clock of a server says, in seconds after what it should say.
+/// The number of seconds by which a server's wall clock is ahead.
 async fn ahead(server: &Server) -> f64 {
     let mut connection = postgres(vec![server.url()]).connect(0).await.unwrap();
     let rows = connection.query("SELECT extract(epoch FROM now())::float8").await.unwrap();
     rows[0][0].float() - SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs_f64()
 }
 
-/// How many seconds of its timers pass in one.
+/// The number of seconds that pass on a server's timers in one real second.
 async fn rate(server: &Server) -> f64 {
     let mut connection = postgres(vec![server.url()]).connect(0).await.unwrap();
     let began = Instant::now();

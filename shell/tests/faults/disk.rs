@@ -1,4 +1,4 @@
-//! One server and its disk: what was acknowledged is there after every failure, and nothing that was refused.
+//! One server with disk faults: every acknowledged row survives, and no refused row appears.
 
 use crate::runs;
 use crate::servers::{LOOPBACK, Server, postgres};
@@ -15,7 +15,7 @@ const NOWHERE: &str = "/dev/null";
 #[derive(Debug, Default)]
 struct Rows {
     acknowledged: BTreeSet<i64>,
-    /// Told neither yes nor no.
+    /// Rows whose insert got no answer.
     unknown: BTreeSet<i64>,
 }
 
@@ -50,7 +50,7 @@ async fn connect(server: &mut Server) -> Option<Box<dyn Connection>> {
     panic!("it neither answers nor ends:\n{}", server.log());
 }
 
-/// The server, started again, holds what it must.
+/// Checks that the restarted server has the acknowledged rows, and none that were refused.
 async fn check(server: &Server, rows: &Rows) {
     server.answers().await;
     let mut connection = postgres(vec![server.url()]).connect(0).await.unwrap();
@@ -71,7 +71,7 @@ fn tell(acknowledged: usize, unknown: usize, faults: &str) {
     println!("rows: {acknowledged} committed, {unknown} unknown; {faults}; holds");
 }
 
-/// The words of a strace that does something to every sync, and tells `output` of it.
+/// The strace command that injects a fault into every sync, and logs to `output`.
 pub fn strace(output: &Path, inject: &str) -> Vec<String> {
     let (syncs, output) = ("fsync,fdatasync", output.display().to_string());
     let words = ["strace", "-f", "-qq", "-o", &output, "-e", &format!("trace={syncs}"), "-e"].map(str::to_owned);
@@ -88,8 +88,8 @@ async fn a_crash_at_any_sync_point_loses_nothing() {
     if !runs("strace", &["-V"]) {
         return;
     }
-    // strace counts the syncs of each thread by itself. In the first life of a server the thread that founds the cluster
-    // has most of them, and every crash comes before the first row; in a later life the thread of the log has.
+    // strace counts the syncs of each thread separately. On a server's first start, the thread that creates the cluster
+    // makes most syncs, so every crash comes before the first row. On a later start, the thread of the log makes most.
     let founding = crash_at_every_sync(false).await;
     let writing = crash_at_every_sync(true).await;
     assert!(founding.crashes >= 5 && writing.crashes >= 5, "{founding:?}, {writing:?}");
@@ -98,7 +98,7 @@ async fn a_crash_at_any_sync_point_loses_nothing() {
     tell(founding.acknowledged + writing.acknowledged, founding.unknown + writing.unknown, &crashes);
 }
 
-/// Servers that crashed, and the rows that they had told of until then.
+/// The number of servers that crashed, and of the rows that they had acknowledged.
 #[derive(Debug, Default)]
 struct Crashes {
     crashes: usize,
@@ -158,7 +158,7 @@ pub struct Mount {
 }
 
 impl Mount {
-    /// A file system in memory that holds so much.
+    /// Mounts a tmpfs of this size.
     pub fn tmpfs(at: PathBuf, size: &str) -> Option<Mount> {
         Mount::new(at, &["-t", "tmpfs", "-o", &format!("size={size}"), "tmpfs"])
     }
@@ -168,7 +168,7 @@ impl Mount {
         Mount::new(at, &["-o", "loop", &image.display().to_string()])
     }
 
-    /// Mounts; a message if that cannot be done here.
+    /// Mounts a file system; reports a skip if that is not possible here.
     fn new(at: PathBuf, arguments: &[&str]) -> Option<Mount> {
         std::fs::create_dir_all(&at).unwrap();
         let ran = Command::new("mount").args(arguments).arg(&at).stderr(Stdio::null()).status();
@@ -204,7 +204,7 @@ pub fn make_xfs(root: &Path) -> Option<PathBuf> {
     Some(image)
 }
 
-/// From now on nothing reaches the disk that is mounted there; what was not synced is lost.
+/// Shuts the file system down without a flush, so that unsynced writes are lost.
 pub fn lose_power(at: &Path) {
     assert!(Command::new("xfs_io").args(["-x", "-c", "shutdown"]).arg(at).status().unwrap().success());
 }

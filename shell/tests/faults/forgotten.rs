@@ -63,8 +63,8 @@ async fn filled() -> Cluster {
     cluster
 }
 
-/// The first two servers acknowledge 100 more rows while the third is down. Then the second is put back to before them, and only
-/// the first runs.
+/// The first two servers acknowledge 100 more rows while the third is down. Then the second one's directory is replaced
+/// by a copy from before those rows, and only the first runs.
 async fn put_back() -> Cluster {
     let mut cluster = filled().await;
     let [first, second, third] = &mut cluster.servers[..] else { panic!("three servers") };
@@ -80,7 +80,7 @@ async fn put_back() -> Cluster {
     cluster
 }
 
-/// The second server becomes node 4 in the same process, deletes its old data, and makes up for the first.
+/// The second server rejoins as node 4 in the same process, deletes its old data, and can then stand in for the first.
 async fn second_rejoins(cluster: &mut Cluster, expected: i64) {
     let [first, second, third] = &mut cluster.servers[..] else { panic!("three servers") };
     log_says(second, "node 2 had lost data, and is replaced by node 4").await;

@@ -69,13 +69,14 @@ async fn a_member_whose_volume_is_not_mounted_serves_no_new_cluster() {
         if is_touched {
             said(&["sql", server.directory.to_str().unwrap(), "-e", "SELECT 1"]);
         }
-        // A supervisor starts it again, and only the note of the first start tells that the directory is no member's.
+        // A supervisor restarts it. Only the marker file of the first start then shows that the directory belongs to no
+        // member.
         for starts in 1..=2 {
             server.start(None);
             assert_eq!(server.ends().await.code(), DIRECTORY, "{}", server.log());
             assert_eq!(server.log().matches("expects a member of its own cluster").count(), starts);
         }
-        // So it would be had the other members been down at first.
+        // The marker would also be missing if the other members had been down at the first start.
         std::fs::remove_file(server.directory.join("quorate.doubt")).unwrap();
         server.start(None);
         server.answers().await;
@@ -120,7 +121,7 @@ async fn a_node_that_joins_without_the_flag_opens_no_cluster_that_requires_passw
     assert_eq!(refusal(&second).await, WRONG_PASSWORD, "the setting holds on every node at once");
     assert!(admits(&second) && !status(&url).contains("Warning"));
 
-    // A client knocks all the time while a node joins, and while it starts again.
+    // A client tries to log in all the time while a node joins, and while it restarts.
     for join in [Some(token(&url)), None] {
         third.start(join.as_deref());
         let knock = async {

@@ -35,7 +35,7 @@ async fn leader(cluster: &Cluster) -> usize {
 struct Ledger {
     acknowledged: BTreeSet<i64>,
     unknown: BTreeSet<i64>,
-    /// When it was answered.
+    /// The times at which the client got answers.
     answers: Vec<Instant>,
 }
 
@@ -43,7 +43,7 @@ struct Ledger {
 fn pauses(clients: &[Vec<Instant>], kills: &[Instant]) -> (Duration, Duration) {
     let pause = |answers: &Vec<Instant>, kill: &Instant| {
         let since = answers.partition_point(|answer| answer < kill).saturating_sub(1);
-        // What was on its way is still answered.
+        // Replies that were already in flight still arrive after the kill.
         let soon = answers[since..].windows(2).take_while(|two| two[0] < *kill + Duration::from_secs(1));
         soon.map(|two| two[1] - two[0]).max().unwrap_or_default()
     };
@@ -149,7 +149,7 @@ async fn a_cluster_whose_servers_have_all_died_serves_again() {
     assert_eq!(bank::audit(&cluster.target(), OPENING).await.unwrap().total, ACCOUNTS * OPENING);
 }
 
-/// What they get is more than one piece of an image.
+/// The rows are large enough for an image to take several pieces.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn servers_that_join_late_get_the_rows_that_are_there() {
     let root = tempfile::tempdir().unwrap();
@@ -170,7 +170,8 @@ async fn servers_that_join_late_get_the_rows_that_are_there() {
 async fn leaders_go_to_the_server_that_is_asked() {
     let cluster = Cluster::start([LOOPBACK; 3]).await;
     bank::load(&cluster.target(), ACCOUNTS, OPENING).await.unwrap();
-    // The third leads after the second was asked, so neither by chance alone. Range 2 is the oracle, 4 holds the accounts.
+    // Two servers are asked in turn, so neither can come to lead by chance. Range 2 is the oracle, 4 holds the
+    // accounts.
     for asked in [1, 2] {
         let mut connection = postgres(vec![cluster.servers[asked].url()]).connect(0).await.unwrap();
         let led =

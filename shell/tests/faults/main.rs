@@ -45,7 +45,7 @@ mod workloads;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-/// Whether a program with these arguments succeeds here; a message if not.
+/// Whether a program with these arguments succeeds here; reports a skip if not.
 fn runs(program: &str, arguments: &[&str]) -> bool {
     let ran = Command::new(program).args(arguments).stdout(Stdio::null()).stderr(Stdio::null()).status();
     let runs = ran.is_ok_and(|status| status.success());
@@ -55,7 +55,8 @@ fn runs(program: &str, arguments: &[&str]) -> bool {
     runs
 }
 
-/// The program of the release with this commit, in the folder that `QUORATE_RELEASES` names; a message if there is none.
+/// The program of the release with this commit, in the folder that `QUORATE_RELEASES` names; reports a skip if there is
+/// none.
 fn program_of(commit: &str) -> Option<PathBuf> {
     let program =
         std::env::var_os("QUORATE_RELEASES").map(|folder| PathBuf::from(folder).join(format!("quorate-{commit}")));

@@ -37,7 +37,7 @@ async fn slow_down(server: &Server) {
     let words = strace(&output, "delay_enter=100000");
     let mut strace = Command::new(&words[0]).args(&words[1..]).args(["-p", &server.pid().to_string()]).spawn().unwrap();
     tokio::time::sleep(Duration::from_secs(3)).await;
-    // Told so, it lets the server go on alone.
+    // On SIGINT, strace detaches and leaves the server running.
     assert!(Command::new("kill").args(["-s", "INT", &strace.id().to_string()]).status().unwrap().success());
     strace.wait().unwrap();
     let delayed = std::fs::read_to_string(output).unwrap().matches("(DELAYED)").count();
@@ -61,7 +61,8 @@ async fn workloads_hold_while_a_disk_is_full() {
             let server = &mut cluster.servers[0];
             let filler = disk.at.join("filler");
             fill(&filler);
-            // It may go on while its log has room in files of its own, but it must serve then; else it ends itself.
+            // The server may keep running while its log has preallocated room, but then it must serve. Otherwise it
+            // exits.
             server.may_end(20).await;
             std::fs::remove_file(filler).unwrap();
             // A write may have failed at the last moment.
@@ -91,7 +92,7 @@ async fn workloads_hold_while_a_disk_loses_power() {
             let unsynced = at.join("unsynced");
             std::fs::write(&unsynced, "words that nobody has synced").unwrap();
             lose_power(&at);
-            // What it was about to acknowledge it must not acknowledge any more.
+            // Writes that were in flight must not be acknowledged after the loss of power.
             tokio::time::sleep(Duration::from_millis(500)).await;
             server.kill();
             drop(disk.take());

@@ -11,7 +11,7 @@ use rand::rngs::StdRng;
 use std::process::Command;
 use std::time::Duration;
 
-/// Set in the namespace.
+/// The variable that tells the test that it runs inside the namespace.
 const INSIDE: &str = "QUORATE_TEST_NAMESPACE";
 const ADDRESSES: [&str; 3] = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
 
@@ -76,12 +76,12 @@ fn drop_datagrams(from: &str, to: &str, when: &[&str]) {
     iptables(&[&rule, when, &["-j", "DROP"]].concat());
 }
 
-/// The datagrams that a rule of a listing has met.
+/// The number of datagrams that a rule has matched, from its line in a listing.
 fn dropped_by(rule: &str) -> Option<u64> {
     rule.contains("DROP").then(|| rule.split_whitespace().next()?.parse().ok())?
 }
 
-/// Runs iptables; what it says.
+/// Runs iptables, and returns its output.
 fn iptables(arguments: &[&str]) -> String {
     let ran = Command::new("iptables").args(arguments).output().unwrap();
     assert!(ran.status.success(), "iptables {arguments:?}: {}", String::from_utf8_lossy(&ran.stderr));

@@ -21,14 +21,14 @@ use tokio::net::UdpSocket;
 /// The longest datagram.
 const LONGEST: usize = 65_536;
 
-/// What happens to datagrams on their way.
+/// The faults that the proxy applies to datagrams.
 #[derive(Clone, Copy, Debug)]
 struct Weather {
-    /// How long each takes at least.
+    /// The minimum delay of a datagram.
     delay: Duration,
-    /// How much longer it takes at most: with jitter, later ones overtake earlier ones.
+    /// The most extra delay. With jitter, later datagrams overtake earlier ones.
     jitter: Duration,
-    /// How probably it arrives twice.
+    /// The probability that a datagram arrives twice.
     duplicates: f64,
 }
 
@@ -51,18 +51,18 @@ struct Counts {
     passed: AtomicU64,
     delayed: AtomicU64,
     duplicated: AtomicU64,
-    /// Those that arrived after a later one.
+    /// Datagrams that arrived after a later one.
     overtaken: AtomicU64,
 }
 
-/// From one socket to one address.
+/// One direction of a link: from a socket to an address.
 struct Way {
     network: Arc<Network>,
     from: Arc<UdpSocket>,
     to: SocketAddr,
     /// The number of the last datagram that came in.
     came: AtomicU64,
-    /// The highest number of those that went out.
+    /// The highest number of a datagram that has been forwarded.
     went: AtomicU64,
 }
 
@@ -80,7 +80,7 @@ impl Network {
         (0..copies).map(|_| weather.delay + weather.jitter.mul_f64(rng.random_range(0.0..1.0))).collect()
     }
 
-    /// Some weather for a while; what it did to datagrams.
+    /// Applies faults for a while. Returns the numbers of delayed, duplicated and overtaken datagrams.
     async fn blow(&self, weather: Weather, time: Duration) -> [u64; 3] {
         let before = self.counts.of_faults();
         *self.weather.lock().unwrap() = weather;
@@ -193,7 +193,7 @@ async fn workloads_hold_while_datagrams_are_late_and_doubled() {
     println!("datagrams: {:?}", network.counts);
 }
 
-/// The weather did what it does, and nothing else.
+/// Checks that exactly the configured kinds of faults occurred.
 fn check(weather: Weather, [delayed, duplicated, overtaken]: [u64; 3]) {
     assert_eq!(delayed > 0, !(weather.delay + weather.jitter).is_zero(), "{weather:?}: {delayed} delayed");
     assert_eq!(duplicated > 0, weather.duplicates > 0.0, "{weather:?}: {duplicated} duplicated");

@@ -17,7 +17,7 @@ pub struct Server {
     pub directory: PathBuf,
     /// Its IP address.
     pub ip: String,
-    /// Where others are told that it is, if not where it listens.
+    /// The address that it advertises, if that differs from the one it listens on.
     pub advertise: Option<SocketAddr>,
     /// The program that starts it, with arguments, if it is not started directly.
     pub under: Vec<String>,
@@ -82,7 +82,7 @@ impl Server {
         self.directory.with_extension("log")
     }
 
-    /// What it has said on standard error, in all its lives.
+    /// The server's standard error, over all its starts.
     pub fn log(&self) -> String {
         std::fs::read_to_string(self.log_file()).unwrap_or_default()
     }
@@ -91,17 +91,17 @@ impl Server {
     pub fn signal(&self, name: &str) {
         if let Some(process) = &self.process {
             let group = format!("-{}", process.id());
-            // It tells so if the process is gone, which is no failure here.
+            // `kill` complains if the process is gone, which is no failure here.
             Command::new("kill").args(["-s", name, "--", &group]).stderr(Stdio::null()).status().unwrap();
         }
     }
 
-    /// Kills it as nothing else does, and waits for its end.
+    /// Sends SIGKILL, and waits until the process is gone.
     pub fn kill(&mut self) {
         self.signal("KILL");
         if let Some(mut process) = self.process.take() {
             process.wait().unwrap();
-            // Under another program it is no child of ours.
+            // Under a wrapper program the server is not our child, so it cannot be waited for.
             while runs_in_group(process.id()) {
                 std::thread::sleep(Duration::from_millis(1));
             }
@@ -113,13 +113,13 @@ impl Server {
         self.process.as_ref().unwrap().id()
     }
 
-    /// Waits until it ends itself.
+    /// Waits until the server exits by itself.
     pub async fn ends(&mut self) -> ExitStatus {
         let Some(ended) = self.may_end(20).await else { panic!("it must end itself:\n{}", self.log()) };
         ended
     }
 
-    /// Waits so many seconds whether it ends itself.
+    /// Waits up to `seconds` for the server to exit by itself.
     pub async fn may_end(&mut self, seconds: u32) -> Option<ExitStatus> {
         for _ in 0..10 * seconds {
             if let Some(ended) = self.ended() {
@@ -234,7 +234,7 @@ impl Cluster {
         cluster
     }
 
-    /// All of them.
+    /// A workload target that uses all servers.
     pub fn target(&self) -> Postgres {
         postgres(self.servers.iter().map(Server::url).collect())
     }

@@ -13,7 +13,7 @@ use std::time::Duration;
 /// The commit of 0.3.0.
 const LAST_RELEASE: &str = "bb6cd4dd";
 
-/// What the server says of the cluster's version; 1 if it does not know that there is one.
+/// The cluster version that the server reports; 1 if its release has none.
 async fn version(server: &Server) -> u16 {
     let mut connection = postgres(vec![server.url()]).connect(0).await.unwrap();
     let shown = connection.query("SHOW cluster_version").await;

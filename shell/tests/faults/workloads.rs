@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const CLIENTS: usize = 5;
-/// What a client waits at most between two transactions.
+/// The longest pause of a client between two transactions.
 const THINK: Duration = Duration::from_millis(60);
 const HURTS: usize = 4;
 
@@ -34,7 +34,7 @@ pub async fn play(
         tokio::time::sleep(Duration::from_millis(rng.random_range(200..1_500))).await;
         hurt(cluster, &mut rng).await;
     }
-    // Whatever was hurt has healed, and the clients go on.
+    // The faults have been repaired, so the clients must make progress.
     committed_more(&clients, 50).await;
     clients.stop();
     while let Some(ended) = playing.join_next().await {

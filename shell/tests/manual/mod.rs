@@ -1,4 +1,4 @@
-//! The examples of the manual: what a page says that the shell answers is what it answers.
+//! Runs the examples of the manual, and checks the answers that its pages show.
 //!
 //! ````text
 //!   ```sql       statements, run in one session per page
@@ -23,7 +23,7 @@ fn pages() -> Vec<PathBuf> {
     pages
 }
 
-/// What the shell prints for each block, errors included, where they came.
+/// The shell's output for each block, with errors in their place.
 fn answers(blocks: &[&str]) -> Vec<String> {
     let script = blocks.join(&format!("\\echo {BORDER}\n"));
     let input = tempfile::NamedTempFile::new().unwrap();
@@ -36,7 +36,7 @@ fn answers(blocks: &[&str]) -> Vec<String> {
     command.current_dir(place.path());
     command.stdout(both.try_clone().unwrap()).stderr(both);
     let mut shell = command.spawn().unwrap();
-    // Until it is dropped it holds the pipe open.
+    // The command holds the pipe open until it is dropped.
     drop(command);
     let text = std::io::read_to_string(&mut output).unwrap();
     shell.wait().unwrap();

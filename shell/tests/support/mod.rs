@@ -15,7 +15,7 @@ pub fn quorate() -> Command {
     command
 }
 
-/// What came of one run.
+/// The exit code and output of one run.
 #[derive(Debug)]
 pub struct Ran {
     /// The exit code.

@@ -26,7 +26,7 @@ pub fn open_patterns(text: &str) -> Vec<usize> {
     lines
 }
 
-/// The place of the bracket that is open at `at`.
+/// The offset of the bracket that is open at `at`.
 fn opening(bytes: &[u8], at: usize) -> Option<usize> {
     let mut depth = 0;
     (0..at).rev().find(|place| {

@@ -91,7 +91,7 @@ impl Clients {
         Clients { db, wire: Wire::connect(cluster.listener.local_addr()).await, text: String::new(), parameters: 0 }
     }
 
-    /// Does what a case needs once.
+    /// Runs the setup of a case.
     pub async fn prepare(&mut self, case: &Case) {
         match case.work {
             Work::Prepared(sql, ..) => {

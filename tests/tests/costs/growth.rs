@@ -250,7 +250,7 @@ const DEFINITIONS: &[Workload] = &[
     workload("roles", 20, &[], &["<<CREATE ROLE r{n}_{i};>>"]),
 ];
 
-/// Each with the measure that must see it.
+/// Workloads that are quadratic on purpose, each with the measure that must detect it.
 const CONTROLS: &[(Workload, &str)] = &[
     (in_loop!("append to a copy", "m := a; a := a || k"), "bytes"),
     (in_loop!("search", "a[k] := k; x := (0 = ANY (a))::int"), "steps"),

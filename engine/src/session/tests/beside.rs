@@ -16,7 +16,7 @@ async fn done(session: &mut Session, sql: &str) -> String {
     run(session, sql).await.unwrap_or_else(|error| panic!("{sql}: {error:?}"))
 }
 
-/// Writes until it is told to stop; how many statements were run.
+/// Writes until `stop` is set. Returns the number of statements that it ran.
 async fn write(gateway: Arc<Gateway>, number: usize, stop: Arc<AtomicBool>) -> usize {
     let mut session = connect(gateway, "postgres").await.unwrap();
     let mut count = 0;
@@ -34,7 +34,7 @@ async fn write(gateway: Arc<Gateway>, number: usize, stop: Arc<AtomicBool>) -> u
     count
 }
 
-/// Each with what must be empty afterwards.
+/// Schema changes, each with a query that must return no rows afterwards.
 const CHANGES: &[(&str, &str)] = &[
     (
         "CREATE INDEX thing_colour ON thing (colour)",
@@ -158,7 +158,7 @@ async fn a_large_statement_commits_beside_writers_of_other_rows() {
     node.shutdown().await.unwrap();
 }
 
-/// Below SERIALIZABLE nothing but the write stands for the look at its key.
+/// Below SERIALIZABLE reads are not validated, so only a write conflict can protect a key that was found free.
 #[tokio::test]
 async fn a_key_that_was_found_free_is_not_written_over() {
     let node = node().await;
@@ -198,7 +198,7 @@ async fn a_foreign_key_of_many_rows_is_checked_while_its_parent_grows() {
         "VALIDATE CONSTRAINT later",
     ] {
         done(&mut session, &format!("ALTER TABLE child {action}")).await;
-        // Less than a writer waits before it opens a table itself.
+        // The time-out is shorter than the wait after which a writer reopens a closed table itself.
         done(&mut session, "SET lock_timeout = 400; DELETE FROM parent WHERE id = 0; RESET lock_timeout").await;
     }
     stop.store(true, Ordering::Relaxed);
@@ -246,7 +246,7 @@ async fn a_change_that_begins_anew_does_not_wait_for_its_own_lock() {
     node.shutdown().await.unwrap();
 }
 
-/// Moving S up must not hide what was written to the keys of a load since they were found free.
+/// When a load advances its read ID, it must still notice writes to the keys that it had found free.
 #[tokio::test]
 async fn a_load_that_goes_on_at_a_later_moment_sees_who_took_its_keys() {
     let node = node().await;
@@ -260,7 +260,7 @@ async fn a_load_that_goes_on_at_a_later_moment_sees_who_took_its_keys() {
     node.shutdown().await.unwrap();
 }
 
-/// Inserts and deletes few keys over and over; what failed, by its code.
+/// Inserts and deletes a few keys over and over. Returns the errors, each beginning with its SQLSTATE.
 async fn contend(gateway: Arc<Gateway>, level: &'static str, number: usize) -> Vec<String> {
     let mut session = connect(gateway, "postgres").await.unwrap();
     let mut failed = Vec::new();
@@ -292,7 +292,7 @@ async fn read_committed_is_never_asked_to_retry_by_writers_of_the_same_keys() {
     let strict = [start("SERIALIZABLE", 0), start("REPEATABLE READ", 1), start("SERIALIZABLE", 2)];
     for relaxed in [start("READ COMMITTED", 0), start("READ COMMITTED", 1)] {
         let mut failed = relaxed.await.unwrap();
-        // Two that wait for each other's keys are a deadlock at every level.
+        // Two transactions that wait for each other's keys deadlock at every isolation level.
         failed.retain(|error| !error.starts_with("23505") && !error.starts_with("40P01"));
         assert!(failed.is_empty(), "{failed:#?}");
     }

@@ -24,7 +24,7 @@ async fn the_younger_of_two_is_told_who_waited_for_whom_and_the_other_goes_on() 
     for level in ["SERIALIZABLE", "READ COMMITTED"] {
         for session in [&mut older, &mut younger] {
             done(session, &format!("BEGIN ISOLATION LEVEL {level}")).await;
-            // A transaction is as old as its first look at the data.
+            // A transaction's age counts from its first read.
             done(session, "SELECT * FROM account WHERE id = 3").await;
         }
         done(&mut older, "UPDATE account SET balance = balance - 10 WHERE id = 1").await;

@@ -15,10 +15,10 @@ use std::future::Future;
 
 /// Stack of the thread that the session runs on.
 const STACK: usize = 1 << 20;
-/// What tools nest.
+/// A depth that generated SQL may reach, and that must work.
 const LEVELS: usize = 300;
 
-/// Expressions of the value 1 around `@`, one.
+/// Expressions that have the value 1 if their operand `@` has.
 const SCALARS: &[&str] = &[
     "(@)",
     "- (- @)",
@@ -53,7 +53,7 @@ const SCALARS: &[&str] = &[
     "(@ || '')::int",
 ];
 
-/// Queries of one row 1 around `@`, one.
+/// Queries that return one row with 1 if their input `@` does.
 const QUERIES: &[&str] = &[
     "(@)",
     "select * from (@) q",
@@ -169,7 +169,7 @@ fn long_chains_are_answered() {
     });
 }
 
-/// Towers of everything, higher than is allowed now and then. What surrounds them must not matter, either.
+/// Nests random constructs, sometimes deeper than the limit, inside various statements.
 #[test]
 fn random_towers_are_answered_or_refused() {
     on_small_stack(|| async {
@@ -199,7 +199,7 @@ fn random_towers_are_answered_or_refused() {
                 format!("drop table if exists t{seed}"),
                 format!("select {scalar} from t oops oops"),
             ] {
-                // Types may not fit; what must not come is an error of ours.
+                // A type error is acceptable; an internal error is not.
                 if let Err(error) = ask(&mut session, &sql).await
                     && (error.is(SqlState::INTERNAL_ERROR) || error.sqlstate().is_none())
                 {

@@ -1,4 +1,4 @@
-//! Expressions and PostgreSQL 15's answers, in `expressions.tsv`: what needs a session, because functions do.
+//! Expressions with PostgreSQL 15's answers, in `expressions.tsv`. They run in a session, which some functions need.
 //!
 //! ```text
 //!  @datestyle='German'                              a setting for the lines that follow

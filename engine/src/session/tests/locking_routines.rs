@@ -1,4 +1,4 @@
-//! At READ COMMITTED, a volatile routine that has waited for a row sees the work of its holder.
+//! At READ COMMITTED, a volatile routine that has waited for a row lock sees what the lock's holder committed.
 
 use super::{answer, connect, node, run_all};
 use crate::node::Node;

@@ -48,7 +48,7 @@ pub(super) async fn connect(gateway: Arc<Gateway>, database: &str) -> Result<Ses
     Ok(session)
 }
 
-/// What comes back for `sql`, or its error.
+/// The answer to `sql` as lines, or its error.
 async fn answer(session: &mut Session, sql: &str) -> String {
     let mut lines = Lines::default();
     match session.simple(sql, &mut lines).await {
@@ -64,7 +64,7 @@ async fn run_all(session: &mut Session, statements: &[&str]) {
     }
 }
 
-/// Writes what comes back as lines.
+/// A sink that writes results as lines of text.
 #[derive(Default)]
 pub(super) struct Lines {
     pub(super) text: String,

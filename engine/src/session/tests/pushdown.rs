@@ -10,7 +10,7 @@ const TABLE: &[&str] = &[
      nullif('name ' || i % 13, 'name 5'), i % 11, date '2020-01-01' + i % 40 from generate_series(1, 2400) i",
 ];
 
-/// Each with what EXPLAIN leaves to the leaseholders.
+/// Queries, each with the work that EXPLAIN shows as pushed down to the leaseholders.
 const QUERIES: &[(&str, &str)] = &[
     ("select count(*) from t", "aggregate"),
     ("select n % 10, sum(n), count(d) from t group by 1", "aggregate"),

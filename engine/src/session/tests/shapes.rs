@@ -20,10 +20,10 @@ use std::time::Duration;
 const SHAPES: &str = include_str!("shapes.txt");
 const GRAMMAR: &str = include_str!("../../../syntax/src/grammar/postgres.ebnf");
 
-/// That of a thread of tokio.
+/// The stack size of a tokio worker thread.
 const STACK: usize = 2 << 20;
 const MEMORY: u64 = 64 << 20;
-/// A statement that outlasts its time-out by this much does not look at it.
+/// A statement that outlasts its time-out by this much is taken to ignore it.
 const WATCHDOG: Duration = Duration::from_secs(60);
 /// Shapes that each seed draws.
 const DRAWN: usize = 20;
@@ -34,7 +34,7 @@ const LIMITS: &[SqlState] = &[
     SqlState::STATEMENT_TOO_COMPLEX,
 ];
 
-/// Queries of one row with `a = 1` over another such, `@`.
+/// Queries that return one row with `a = 1` if their input `@` does.
 const LINKS: &[&str] = &[
     "select * from @ x",
     "select a * 1 as a from @ x where a > 0",
@@ -56,7 +56,7 @@ const LINKS: &[&str] = &[
 #[derive(Clone, Copy)]
 struct Shape {
     text: &'static str,
-    /// The SQLSTATE of one that is not valid.
+    /// The expected SQLSTATE, if the shape is not valid SQL.
     error: Option<&'static str>,
 }
 

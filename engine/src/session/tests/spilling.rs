@@ -152,7 +152,7 @@ async fn a_dependent_join_makes_do_with_less_memory_and_survives_its_pass() {
     run_all(&mut session, &["create table t (id int primary key, x int)", rows, "analyze t"]).await;
     let last =
         "select sum(s.id::int8 * t.id) from t, lateral (select id from t u where u.x = t.x order by id desc limit 1) s";
-    // The pass does not know the guard, which calls a function of the session.
+    // The dependent join cannot apply the guard in advance, because it calls a function of the session.
     let guarded = "select count(case when current_user <> '' and x <> 0 then \
                    (select max(u.id / t.x) from t u where u.x = t.x) end) from t";
     for (memory, sql, result, shown, absent) in [

@@ -29,7 +29,7 @@ async fn a_timeout_covers_all_rows_of_a_statement() {
     node.shutdown().await.unwrap();
 }
 
-/// Work without end or sense. `n` has 3000 rows.
+/// Statements that would run for minutes or for ever. `n` has 3000 rows.
 const LONG: &[&str] = &[
     "select count(*) from generate_series(1, 1000000000000)",
     "select count(*) from n a, n b, n c",
@@ -67,7 +67,7 @@ async fn batch(session: &mut Session, sql: &str) -> Result<(), Error> {
     session.simple(sql, &mut Lines::default()).await.map(drop)
 }
 
-/// One thread for everything: a statement that keeps it would be late, and so would all others.
+/// Everything runs on one thread, so a statement that never yields would delay its own time-out and all other sessions.
 #[tokio::test]
 async fn whatever_computes_ends_in_time_and_gives_way() {
     let node = node().await;
@@ -88,7 +88,7 @@ async fn whatever_computes_ends_in_time_and_gives_way() {
         let timed_out = runtime.now() - begin;
         let is_ended = ended.as_ref().is_err_and(|error| error.is(SqlState::QUERY_CANCELED));
         batch(&mut session, "set statement_timeout = 0").await.unwrap();
-        // An embedder's way to give up: the future is dropped by its own thread, which must get there.
+        // An embedding program cancels by dropping the future, which it can do only if the statement yields.
         let begin = runtime.now();
         let dropped = runtime.timeout(Duration::from_millis(30), batch(&mut session, sql)).await;
         let given_up = runtime.now() - begin;

@@ -100,7 +100,7 @@ async fn every_kind_of_object_comes_back() {
     assert_eq!(all(&*new.catalog().await), all(&before));
     new.assert_usable("postgres").await;
 
-    // The copy has other ids. Any that still leads to the original is dangling now.
+    // The copy has new ids. After the original is dropped, a reference that was not renumbered would dangle.
     new.run(&format!("RESTORE DATABASE postgres FROM '{store}' AS copy")).await;
     new.run("DROP SCHEMA shop CASCADE; DROP EXTENSION citext; DROP EXTENSION pg_trgm").await;
     let after = new.catalog().await;
@@ -277,7 +277,7 @@ async fn a_backup_ends_before_a_forgotten_prepared_transaction_or_names_it() {
     let first = site.ask(&format!("BACKUP INTO '{store}/first'")).await;
     assert!(first.contains("before the prepared transaction 'forgotten'") && !first.contains("ERROR"), "{first}");
 
-    // As when a disk is almost full.
+    // Simulates an almost full disk.
     let later = client.oracle().read_id().await.unwrap().read_id;
     while client.pass_holds().await.is_err() || !client.advance_horizon().await.is_ok_and(|id| id >= later) {
         tokio::time::sleep(std::time::Duration::from_millis(20)).await;

@@ -1,4 +1,4 @@
-//! What tools ask of the catalogs, answered as PostgreSQL 15 answers.
+//! The catalog queries of tools get the same answers as from PostgreSQL 15.
 //!
 //! `schema.sql` is run on both servers; the other scripts hold queries of the kinds that tools send, with PostgreSQL's
 //! answers. Where Quorate's answer is another one, the reason stands above it:
@@ -16,8 +16,8 @@
 //! ```
 //!
 //! ```text
-//!   UPDATE_POSTGRES='host=127.0.0.1 port=5432 user=postgres' cargo test -p quorate --lib catalogs    asks PostgreSQL anew
-//!   UPDATE_GOLDEN=1 cargo test -p quorate --lib catalogs    writes Quorate's answers where there is a reason already
+//!   UPDATE_POSTGRES='host=127.0.0.1 port=5432 user=postgres' cargo test --workspace --lib catalogs    asks PostgreSQL anew
+//!   UPDATE_GOLDEN=1 cargo test --workspace --lib catalogs    writes Quorate's answers where there is a reason already
 //! ```
 //! With `COMPAT_QUERIES=FILE` as well as `UPDATE_POSTGRES`, the statements of that file are run on both servers and their
 //! differences are printed.
@@ -30,7 +30,7 @@ pub use postgres::Postgres;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
-/// What a script says of one query.
+/// One query of a script, with its recorded answers.
 pub struct Block {
     before: String,
     /// The query.
@@ -106,7 +106,7 @@ fn normalized(answer: &str, sql: &str) -> String {
     lines.iter().map(|line| format!("{line}\n")).collect()
 }
 
-/// What a session answers, without command tags.
+/// A session's answer, without command tags.
 async fn ask(session: &mut Session, sql: &str) -> String {
     let mut out = Lines::default();
     let answer = match session.simple(sql, &mut out).await {

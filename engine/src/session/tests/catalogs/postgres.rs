@@ -10,9 +10,9 @@ pub struct Postgres {
     process: RefCell<(Child, ChildStdin, BufReader<ChildStdout>)>,
 }
 
-/// The name of the one that tools are compared with.
+/// The database in which the queries of tools run.
 pub const DATABASE: &str = "quorate_catalogs";
-/// What psql prints after each answer.
+/// The marker that psql prints after each answer.
 const END: &str = "<end of answer>";
 
 impl Postgres {
@@ -37,7 +37,7 @@ impl Postgres {
         postgres
     }
 
-    /// What the server answers to this very text.
+    /// The server's answer to the text, without replacing placeholders.
     pub fn ask_plainly(&self, sql: &str) -> String {
         self.send(sql)
     }
@@ -57,7 +57,7 @@ impl Postgres {
         }
     }
 
-    /// What the server answers; `{name}` stands for the OID of a relation.
+    /// The server's answer; `{name}` stands for the OID of a relation.
     pub fn ask(&self, sql: &str) -> String {
         let mut text = sql.to_owned();
         while let Some((bytes, query)) = placeholder(&text) {

@@ -14,7 +14,7 @@
 //! `roles.sql` is a script that one session runs on both servers, in the form of `catalogs`; a difference has its reason there.
 //!
 //! ```text
-//!   UPDATE_POSTGRES='host=127.0.0.1 port=5432 user=postgres' cargo test -p quorate --lib rights    asks PostgreSQL anew
+//!   UPDATE_POSTGRES='host=127.0.0.1 port=5432 user=postgres' cargo test --workspace --lib rights    asks PostgreSQL anew
 //! ```
 //! Roles belong to the whole server: those made here begin with `q_`.
 
@@ -145,7 +145,7 @@ async fn each_right_is_needed_and_enough() {
     assert_eq!(ours.lines().count(), expected.lines().count());
 }
 
-/// What a session answers, with its errors in the form of psql.
+/// A session's answer, with errors formatted as psql does.
 async fn ask(session: &mut Session, sql: &str) -> String {
     let mut out = Lines::default();
     let error = session.simple(sql, &mut out).await.err();
@@ -159,7 +159,7 @@ async fn ask(session: &mut Session, sql: &str) -> String {
     lines.iter().map(|line| format!("{line}\n")).collect()
 }
 
-/// psql's answer in the same form.
+/// Converts psql's answer to the format of [`ask`].
 fn as_here(answer: &str) -> String {
     let drops = ["LOCATION:", "LINE ", "SCHEMA NAME:", "TABLE NAME:", "COLUMN NAME:", "CONSTRAINT NAME:"];
     let (mut out, mut of_notice) = (String::new(), false);
@@ -234,7 +234,8 @@ async fn a_revoke_counts_from_the_next_statement_on() {
     let schema =
         "CREATE TABLE t (a int PRIMARY KEY); INSERT INTO t VALUES (1); CREATE ROLE app LOGIN; GRANT ALL ON t TO app";
     owner.simple(schema, &mut Lines::default()).await.unwrap();
-    // A time is known as well as the oracle noted it: this far back, the table is there.
+    // Times map to IDs only as finely as the oracle samples them, so the table must be somewhat older than the time
+    // that is read.
     node.gateway().runtime.sleep(std::time::Duration::from_millis(50)).await;
     let mut app = connect_as(&node, "app").await.unwrap();
     let prepared = app.prepare("SELECT a FROM t", &[]).await.unwrap();

@@ -8,7 +8,7 @@
 //!   oid  castsource  casttarget  castfunc=0  castcontext=i  castmethod=f        (columns are separated by tabs)
 //!   10000  20  21  3=714  4=a
 //! ```
-//! Values have the text form of COPY. `UPDATE_FACTS='host=... port=...' cargo test -p quorate --lib facts` asks a
+//! Values have the text form of COPY. `UPDATE_FACTS='host=... port=...' cargo test --workspace --lib facts` asks a
 //! PostgreSQL 15 server for them and rewrites the files (see `tests`): do that when a type, function, operator or cast
 //! is added. No line is written by hand.
 //!
