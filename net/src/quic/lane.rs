@@ -52,7 +52,7 @@ pub(super) async fn write_hello(
     send.write_all_chunks(&mut batch.take()).await
 }
 
-/// Reads the HELLO that must come first, from a peer that knows the version that is required.
+/// Reads the stream's first frame, which must be a HELLO. Refuses a peer whose version is not compatible.
 pub(super) async fn read_hello(reader: &mut FrameReader, versions: Versions) -> Result<Hello, StreamError> {
     let frame = reader.next_frame().await?.ok_or(StreamError::Ended)?;
     if !frame.header.has(HELLO) {

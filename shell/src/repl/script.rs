@@ -107,8 +107,8 @@ impl Script {
         Ok(())
     }
 
-    /// Makes the interrupted statement fail after a command inside it has failed. It must not run as if `\r` or `\if`
-    /// were not there.
+    /// Called when a backslash command in the middle of a statement fails. Keeps the statement from running as if `\r`
+    /// or `\if` were not there.
     pub(super) fn spoil(&mut self) {
         if self.is_typed {
             // The rest of what was typed is dropped, so the start alone must not return to the prompt.

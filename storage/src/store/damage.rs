@@ -1,10 +1,10 @@
 //! Replicas whose data lies in a damaged table.
 //!
 //! ```text
-//!    the engine marks a table ─► sweep: which replicas it overlaps ─► the node tells the planner
-//!   a read of the leader fails            it hands the range over
-//!   an entry's guards cannot be read      the replica is stalled: it applies nothing more, and hands over whenever it leads
-//!   the planner has removed the replica   it is deleted like any other, and the table loses its span
+//!   the engine marks a table as damaged:   a sweep finds the replicas that it overlaps; the node reports them to placement
+//!   a read of the leader fails:            the leader hands the range over
+//!   an entry's guards cannot be read:      the replica stalls: it applies nothing more, and hands over whenever it leads
+//!   placement has removed the replica:     it is deleted like any other, and the table loses its span
 //! ```
 //! The log of a damaged replica is intact. So the replica votes and acknowledges until it is removed, and to Raft it
 //! merely applies slowly. That keeps a range available whose third node is down. It also means that the data is deleted

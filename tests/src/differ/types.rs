@@ -71,7 +71,7 @@ pub fn constant(ty: &Type, rng: &mut StdRng) -> Option<&'static str> {
     if rng.random_ratio(1, 12) { None } else { Some(pick(rng, values)) }
 }
 
-/// One of several. There must be one.
+/// Picks a random element. Panics if `of` is empty.
 pub fn pick<T: Copy>(rng: &mut StdRng, of: &[T]) -> T {
     of[rng.random_range(0..of.len())]
 }

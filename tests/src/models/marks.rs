@@ -44,7 +44,7 @@ struct Peer {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 enum Phase {
-    /// The first batch of the life is not durable yet.
+    /// The node has started, but its first batch of the log is not durable yet.
     Starting,
     Held,
     #[default]

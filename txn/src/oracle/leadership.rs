@@ -32,8 +32,8 @@ const HEDGE: Duration = Duration::from_millis(20);
 /// How long all of them may take.
 const CALL: Duration = Duration::from_secs(1);
 
-/// A replica of r2 and a term. An answer from that term's leader is valid if the replica is still in the term
-/// afterwards.
+/// A replica of the oracle's range, and a term. If the replica is still in that term after the term's leader has
+/// answered, the answer is current.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Witness {
     /// The replica.

@@ -291,8 +291,8 @@ impl Transaction {
                     *in_doubt = true;
                     return Err(unexpected(&other));
                 }
-                // As for votes: a copy may have been accepted before, or may still be if only the range's members have
-                // changed.
+                // The outcome is unknown: an earlier copy of the request may have been accepted, or may still be if
+                // only the range's members have changed.
                 Answer::Moved => {
                     *in_doubt |= !planted("moved-unasked");
                     return Ok(Decision::Aborted(Abort::Moved));

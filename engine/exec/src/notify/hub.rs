@@ -112,7 +112,7 @@ impl Hub {
         })
     }
 
-    /// Releases a slot, in which up to `stored` keys may exist.
+    /// Frees a slot that holds up to `stored` keys. If that exceeds `slot::KEPT`, the slot is trimmed first.
     pub(super) fn give_slot(self: &Arc<Self>, slot: u32, stored: u64) {
         if stored <= slot::KEPT {
             return self.state.lock().free_slots.push(slot);

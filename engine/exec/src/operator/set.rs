@@ -18,7 +18,7 @@ use quorate_types::interrupt;
 use std::sync::Arc;
 
 const PURPOSE: &str = "distinct rows";
-/// The lowest bit of the number of a spilled record: set for a count, clear for the position of a row.
+/// Tags the number that is stored with a spilled row: with this bit it is a count, without it the row's position.
 const COUNT: u64 = 1;
 
 /// State of a set operator.

@@ -58,8 +58,9 @@ struct State {
     /// Tables whose stored statistics are wanted in memory.
     missing: BTreeSet<TableId>,
     due: BTreeMap<TableId, Due>,
-    /// A counter of possible changes of the stored headers, and its value when they were last read.
+    /// Incremented whenever the stored headers may have changed.
     changes: u64,
+    /// The value of `changes` when the headers were last read.
     polled: Option<u64>,
 }
 

@@ -41,7 +41,7 @@ struct Replay<'a> {
     done: BTreeSet<RangeId>,
 }
 
-/// The descriptor after the absorption before which the applier has parked a replica, if it has.
+/// If the applier has stopped a replica before it absorbs a neighbour, returns the descriptor of the merged range.
 fn absorbing(mut results: Vec<ApplyResult>) -> Option<Arc<RangeDescriptor>> {
     let ApplyResult::Entries { mut changes, .. } = results.pop()? else { return None };
     let RangeChange::Absorbing { merged, .. } = changes.pop()? else { return None };

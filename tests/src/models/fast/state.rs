@@ -21,7 +21,7 @@ pub struct Column {
     pub registers: [Cell; ATTEMPTS],
     /// Its last answer to gateway and recoverer of each attempt.
     pub answers: [[Cell; 2]; ATTEMPTS],
-    /// Whether gateway and recoverer know that it has forgotten each attempt.
+    /// For each attempt, whether the gateway and the recoverer know that this member has forgotten it.
     pub forgotten: [[Forgotten; 2]; ATTEMPTS],
     /// Whether a prepare of attempt 1 is about to be refused for a promise, where that takes two steps.
     pub refusing: bool,

@@ -182,7 +182,7 @@ async fn the_next_attempt_takes_the_place_of_one_that_was_refused() {
     let between = world.start(LEFT, get(world.begin(2), 0x20)).await;
     assert!(!between.is_finished(), "it might see the refused attempt");
     let mut taken = next(&world, &refused);
-    // It may have read the keys that it writes.
+    // The next attempt may have read the keys that it writes.
     taken.reads = vec![quorate_storage::Span::new([0x20], [0x21]).into()];
     assert_eq!(state(vote(&world, &taken).await), RegisterState::Prepared);
     assert_eq!(between.await.unwrap(), rows(Some("old"), None), "below the ID of the next attempt");
