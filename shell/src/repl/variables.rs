@@ -32,7 +32,11 @@ impl Variables {
     /// replaces.
     pub(super) fn reference(&self, text: &str) -> Option<(String, usize)> {
         let rest = text.strip_prefix(':')?;
-        let piece = pieces(rest).next()?;
+        let mut piece = pieces(rest).next()?;
+        // A string on the next line continues the value, not the name.
+        if let Some((first_line, _)) = piece.text(rest).split_once(['\n', '\r']) {
+            piece = pieces(first_line).next()?;
+        }
         let name = piece.text(rest);
         let value = match piece.token {
             Token::Word => self.0.get(name)?.clone(),
@@ -53,6 +57,7 @@ mod tests {
     fn values_go_where_psql_puts_them() {
         let variables = Variables([("a".to_owned(), "x'\":a".to_owned())].into());
         assert_eq!(variables.interpolate(":a::a, :'a', :\"a\""), "x'\":a::a, 'x''\":a', \"x'\"\":a\"");
+        assert_eq!(variables.interpolate(":'a' -- and\n'b'"), "'x''\":a' -- and\n'b'");
         let untouched = "':a', \":a\", $$:a$$, :b, :ab, t[1:2], :'b' /* :a */ :";
         assert_eq!(variables.interpolate(untouched), untouched);
     }
