@@ -132,6 +132,10 @@ impl Script {
             self.line += std::mem::take(&mut self.data_lines);
             let (line, fresh) = (self.source.text_line(encoding)?, is_blank(&self.pending));
             self.ended = line.is_empty();
+            if fresh {
+                // Otherwise each line of a long run of comments would scan all those before it.
+                self.advance(self.pending.len());
+            }
             if self.line == 1 && self.pending.is_empty() && self.name.is_some() {
                 self.dumped_by = self.dumped_by.or(dumped_by(&line));
             }
