@@ -16,6 +16,17 @@ m | t
 tags | t
 r | f
 SELECT 4
+---- PostgreSQL
+CREATE TYPE
+CREATE TABLE
+INSERT 0 3
+ALTER TABLE
+attname | atthasmissing  [19, 16]
+n | f
+m | f
+tags | f
+r | f
+SELECT 4
 
 UPDATE t SET n = NULL WHERE id = 1;
 UPDATE t SET a = 'y' WHERE id = 2;

@@ -102,6 +102,8 @@ PREPARE TRANSACTION 'locked'
 ----
 ERROR 0A000: cannot PREPARE a transaction that holds advisory locks or has locked a table against others
 HINT: COMMIT it instead, or lock rows.
+---- PostgreSQL
+PREPARE TRANSACTION
 
 b:
 SELECT pg_try_advisory_xact_lock(2)
@@ -162,6 +164,14 @@ pg_advisory_xact_lock
 SELECT 1
 max
 6
+SELECT 1
+COMMIT
+---- PostgreSQL
+pg_advisory_xact_lock  [2278]
+(blank)
+SELECT 1
+max  [23]
+5
 SELECT 1
 COMMIT
 

@@ -114,6 +114,12 @@ append
 NULL
 SELECT 1
 NOTICE: deferred as tenant
+---- PostgreSQL
+NOTICE: deferred as guest
+SET
+append  [2278]
+\N
+SELECT 1
 
 -- differs: PostgreSQL 15 runs a deferred trigger as the role that fires it.
 INSERT INTO t.log VALUES (3); SELECT t.settle(); RESET ROLE
@@ -122,6 +128,13 @@ INSERT 0 1
 settle
 (blank)
 NOTICE: deferred as guest
+SELECT 1
+RESET
+---- PostgreSQL
+NOTICE: deferred as tenant
+INSERT 0 1
+settle  [2278]
+(blank)
 SELECT 1
 RESET
 
@@ -230,6 +243,16 @@ NOTICE: key as guest
 NOTICE: key as guest
 INSERT 0 1
 RESET
+---- PostgreSQL
+NOTICE: key as guest
+SET
+CREATE TABLE
+CREATE TABLE
+SELECT 1
+SET
+SET
+INSERT 0 1
+RESET
 
 SET probe.at = 'index'; CREATE INDEX ON t.split (t.probe('index', id))
 ----
@@ -244,6 +267,12 @@ SET
 NOTICE: key as tenant
 NOTICE: index as tenant
 ALTER TABLE
+---- PostgreSQL
+NOTICE: index as tenant
+NOTICE: key as postgres
+NOTICE: key as postgres
+SET
+ALTER TABLE
 
 -- ALTER TABLE. USING and the default of a new column are the statement's own; PostgreSQL 15 has its role for checks, keys and
 -- generated columns too.
@@ -254,6 +283,11 @@ SET
 NOTICE: using as postgres
 NOTICE: check as tenant
 NOTICE: index as tenant
+ALTER TABLE
+---- PostgreSQL
+NOTICE: using as postgres
+NOTICE: index as tenant
+SET
 ALTER TABLE
 
 SET probe.at = 'new'; ALTER TABLE t.item ADD e int DEFAULT t.probe('new', 1)
@@ -267,11 +301,17 @@ ALTER TABLE t.item ADD h int GENERATED ALWAYS AS (t.probe('new', id)) STORED
 ----
 NOTICE: new as tenant
 ALTER TABLE
+---- PostgreSQL
+NOTICE: new as postgres
+ALTER TABLE
 
 -- differs: Quorate runs this as the owner; PostgreSQL 15 as the role that alters the table.
 ALTER TABLE t.item ADD CHECK (t.probe('new', id) > 0)
 ----
 NOTICE: new as tenant
+ALTER TABLE
+---- PostgreSQL
+NOTICE: new as postgres
 ALTER TABLE
 
 -- differs: Quorate runs this as the owner; PostgreSQL 15 as the role that alters the table.
@@ -279,6 +319,10 @@ ALTER TABLE t.item ADD CONSTRAINT later CHECK (t.probe('new', id) > 0) NOT VALID
 ----
 ALTER TABLE
 NOTICE: new as tenant
+ALTER TABLE
+---- PostgreSQL
+NOTICE: new as postgres
+ALTER TABLE
 ALTER TABLE
 
 -- A new constraint of a domain runs as the domain's owner, also over the tables of others.
@@ -291,6 +335,13 @@ SELECT 1
 RESET
 NOTICE: new as tenant
 NOTICE: new as tenant
+ALTER DOMAIN
+---- PostgreSQL
+NOTICE: new as postgres
+NOTICE: new as postgres
+SET
+SELECT 1
+RESET
 ALTER DOMAIN
 
 -- Materialized views: functions, subqueries, and the policies below views that are security_invoker.
@@ -428,6 +479,12 @@ SHOW
 -- differs: Quorate collects no statistics of index expressions.
 SET probe.at = 'default,domain,generated,check,index,key'; ANALYZE t.item, t.split
 ----
+SET
+ANALYZE
+---- PostgreSQL
+NOTICE: index as tenant
+NOTICE: index as tenant
+NOTICE: index as tenant
 SET
 ANALYZE
 

@@ -122,3 +122,7 @@ SELECT '1'::money
 ERROR 0A000: type money is not supported
 POSITION: 13
 HINT: Supported are smallint, integer, bigint, numeric, real, double precision, boolean, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, tsvector, tsquery, enums, domains, composite types, and arrays of these.
+---- PostgreSQL
+money  [790]
+$1.00
+SELECT 1

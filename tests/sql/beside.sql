@@ -141,6 +141,11 @@ id | balance
 1 | 70
 SELECT 1
 UPDATE 1
+---- PostgreSQL
+id | balance | owner  [23, 23, 25]
+1 | 70 | \N
+SELECT 1
+UPDATE 1
 
 b:
 SET LOCAL lock_timeout = '300ms'; ALTER TABLE account ADD CONSTRAINT low CHECK (balance < 1000);

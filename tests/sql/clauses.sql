@@ -166,6 +166,9 @@ SELECT name FROM fish TABLESAMPLE SYSTEM (10)
 ERROR 0A000: TABLESAMPLE is not supported
 POSITION: 18
 HINT: Use WHERE random() < fraction.
+---- PostgreSQL
+name  [25]
+SELECT 0
 
 SELECT rank() OVER (ORDER BY size) FROM fish
 ----

@@ -4,6 +4,8 @@ CREATE TABLE word (id serial PRIMARY KEY, de text COLLATE "de-x-icu", sv varchar
 ----
 CREATE TABLE
 INSERT 0 4
+---- PostgreSQL
+ERROR 42704
 
 SELECT array_agg(de ORDER BY de), array_agg(sv ORDER BY sv), array_agg(plain ORDER BY plain), array_agg(plain ORDER BY plain COLLATE "en-x-icu" DESC), max(de), max(sv) FROM word
 ----
@@ -71,6 +73,13 @@ id | NULL
 de | C
 sv | sv_SE.utf8
 plain | NULL
+SELECT 4
+---- PostgreSQL
+column_name | collation_name  [19, 19]
+de | C
+id | \N
+plain | \N
+sv | sv-x-icu
 SELECT 4
 
 -- Quorate only: PostgreSQL's answer depends on the locales that are installed.

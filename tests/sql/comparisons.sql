@@ -42,6 +42,12 @@ CHECK ((((c >= 3) AND (c <= 1)) OR ((c >= 1) AND (c <= 3))))
 CHECK ((((c < 7) OR (c > 5)) AND ((c < 5) OR (c > 7))))
 CHECK ((a, b) OVERLAPS (a, interval '1 day'))
 SELECT 3
+---- PostgreSQL
+pg_get_constraintdef  [25]
+CHECK ((((c >= 3) AND (c <= 1)) OR ((c >= 1) AND (c <= 3))))
+CHECK ((((c < 7) OR (c > 5)) AND ((c < 5) OR (c > 7))))
+CHECK (((a, b) OVERLAPS (a, '1 day'::interval)))
+SELECT 3
 
 INSERT INTO spans VALUES ('2024-02-29', '2024-03-01', 2)
 ----

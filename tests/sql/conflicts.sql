@@ -50,6 +50,13 @@ id | n | z
 2 | 2 | 7
 SELECT 2
 COMMIT
+---- PostgreSQL
+INSERT 0 1
+id | n  [23, 23]
+1 | 1
+2 | 2
+SELECT 2
+COMMIT
 
 -- READ COMMITTED waits for another writer of the same unique key.
 a:
@@ -257,6 +264,8 @@ UPDATE task SET state = 'done' WHERE id = 8; COMMIT
 ----
 UPDATE 1
 COMMIT
+---- PostgreSQL
+ERROR 40001
 
 CREATE INDEX ON task (state, due)
 ----

@@ -207,3 +207,8 @@ CREATE TABLE
 pg_get_constraintdef
 CHECK (("Idle" IS NOT NULL))
 SELECT 1
+---- PostgreSQL
+CREATE TABLE
+pg_get_constraintdef  [25]
+CHECK (("Idle".* IS NOT NULL))
+SELECT 1

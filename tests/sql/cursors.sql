@@ -113,8 +113,12 @@ DECLARE c BINARY CURSOR FOR SELECT 1
 ----
 ERROR 0A000: BINARY cursors are not supported
 HINT: Leave BINARY out, and ask for binary results when FETCH is bound.
+---- PostgreSQL
+ERROR 25P01
 
 -- differs: Quorate's error says that the statement is no query; PostgreSQL's is a syntax error.
 DECLARE c CURSOR WITH HOLD FOR DELETE FROM t
 ----
 ERROR 42P11: DECLARE CURSOR takes a query
+---- PostgreSQL
+ERROR 42601

@@ -194,6 +194,8 @@ CREATE TABLE no (a int) WITHOUT ROWID
 ERROR 0A000: STRICT or WITHOUT ROWID in CREATE TABLE is not supported
 POSITION: 14
 HINT: PostgreSQL has no such clause either.
+---- PostgreSQL
+ERROR 42601
 
 -- differs: Quorate refuses the clause with 0A000; PostgreSQL has another error.
 CREATE TABLE no (a int) TABLESPACE fast
@@ -201,6 +203,8 @@ CREATE TABLE no (a int) TABLESPACE fast
 ERROR 0A000: tablespace "fast" is not supported
 POSITION: 14
 HINT: There is one place for data: leave TABLESPACE out.
+---- PostgreSQL
+ERROR 42704
 
 CREATE TABLE no (a text COLLATE "xx_YY")
 ----
@@ -213,6 +217,8 @@ CREATE INDEX ON made USING spgist (x)
 ERROR 0A000: USING spgist is not supported
 POSITION: 17
 HINT: Use btree, hash, brin, gin or gist.
+---- PostgreSQL
+ERROR 42704
 
 ALTER TABLE made OWNER TO nobody
 ----
@@ -224,6 +230,8 @@ CREATE DATABASE no ENCODING 'LATIN1'
 ERROR 0A000: ENCODING LATIN1 of a database is not supported
 POSITION: 17
 HINT: Use UTF8.
+---- PostgreSQL
+ERROR 22023
 
 -- Storage hints mean nothing here, and are accepted.
 CREATE UNLOGGED TABLE fast (a int) WITH (fillfactor = 70); ALTER TABLE fast ALTER a SET STATISTICS 100, SET (fillfactor = 80)

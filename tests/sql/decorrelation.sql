@@ -348,6 +348,17 @@ SELECT 1
 joined
 per row: (0,4)*60 (1,3)*60
 SELECT 1
+---- PostgreSQL
+CREATE SEQUENCE
+count  [20]
+120
+SELECT 1
+joined  [25]
+(0,10)*60 (1,20)*60
+SELECT 1
+joined  [25]
+(0,4)*60 (1,3)*60
+SELECT 1
 
 SET optimizer_rules_off = 'dependent_join';
 EXPLAIN SELECT (SELECT count(*) FROM b WHERE b.x < a.x) FROM a;

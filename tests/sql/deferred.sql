@@ -477,12 +477,16 @@ a:
 SET CONSTRAINTS book_author_fkey IMMEDIATE
 ----
 SET CONSTRAINTS
+---- PostgreSQL
+ERROR 23503
 
 -- differs: Follows from the difference above.
 COMMIT
 ----
 ERROR 23505: duplicate key value violates unique constraint "seat_guest_key"
 DETAIL: Key (guest)=(late) already exists.
+---- PostgreSQL
+ROLLBACK
 
 -- PREPARE TRANSACTION checks too.
 BEGIN; SET CONSTRAINTS ALL DEFERRED; INSERT INTO book VALUES (30, 30); PREPARE TRANSACTION 'orphan'

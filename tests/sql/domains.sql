@@ -6,6 +6,7 @@ CREATE DOMAIN
 CREATE DOMAIN
 CREATE TABLE
 
+-- differs: Quorate describes the aggregated array by the domain's base type.
 INSERT INTO t (id, s) VALUES (1, '{1,2}'), (2, ARRAY[3]); SELECT id + 1, upper(c), s[1] * 2, pg_typeof(id), pg_typeof(id + 1), pg_typeof(s), -1 = ANY (s), to_json(t) FROM t WHERE id > -5 ORDER BY id; SELECT sum(id), max(c), array_agg(id ORDER BY id) FROM t
 ----
 INSERT 0 2
@@ -14,6 +15,15 @@ INSERT 0 2
 3 | ABC | 6 | positive | integer | small[] | f | {"id":2,"c":"abc","s":[3]}
 SELECT 2
 sum | max | array_agg
+3 | abc | {1,2}
+SELECT 1
+---- PostgreSQL
+INSERT 0 2
+?column? | upper | ?column? | pg_typeof | pg_typeof | pg_typeof | ?column? | to_json  [23, 25, 23, 2206, 2206, 2206, 16, 114]
+2 | ABC | 2 | positive | integer | small[] | f | {"id":1,"c":"abc","s":[1,2]}
+3 | ABC | 6 | positive | integer | small[] | f | {"id":2,"c":"abc","s":[3]}
+SELECT 2
+sum | max | array_agg  [20, 25, 0]
 3 | abc | {1,2}
 SELECT 1
 
@@ -69,6 +79,8 @@ ERROR 23514: value for domain positive violates check constraint "positive_check
 ALTER DOMAIN positive ADD CONSTRAINT odd CHECK (VALUE % 2 = 1)
 ----
 ERROR 23514: column "id" of table "t" contains values that violate the new constraint
+---- PostgreSQL
+ERROR 0A000
 
 ALTER DOMAIN positive ADD CONSTRAINT odd CHECK (VALUE % 2 = 1) NOT VALID; ALTER DOMAIN positive RENAME CONSTRAINT odd TO uneven
 ----
@@ -83,6 +95,8 @@ ERROR 23514: value for domain positive violates check constraint "uneven"
 ALTER DOMAIN positive VALIDATE CONSTRAINT uneven
 ----
 ERROR 23514: column "id" of table "t" contains values that violate the new constraint
+---- PostgreSQL
+ERROR 0A000
 
 -- differs: Quorate prints the definition in another form with the same meaning.
 SELECT conname, pg_get_constraintdef(oid), contypid::regtype FROM pg_constraint WHERE contypid IN ('positive'::regtype, 'code'::regtype, 'small'::regtype) ORDER BY conname COLLATE "C"
@@ -91,6 +105,13 @@ conname | pg_get_constraintdef | contypid
 lower | CHECK (((VALUE)::text = lower((VALUE)::text))) | code
 positive_check | CHECK ((VALUE > 0)) | positive
 small_check | CHECK (((VALUE >= 1) AND (VALUE <= 9))) | small
+uneven | CHECK (((VALUE % 2) = 1)) NOT VALID | positive
+SELECT 4
+---- PostgreSQL
+conname | pg_get_constraintdef | contypid  [19, 25, 2206]
+lower | CHECK (((VALUE)::text = lower((VALUE)::text))) | code
+positive_check | CHECK ((VALUE > 0)) | positive
+small_check | CHECK ((((VALUE)::integer >= 1) AND ((VALUE)::integer <= 9))) | small
 uneven | CHECK (((VALUE % 2) = 1)) NOT VALID | positive
 SELECT 4
 
@@ -110,6 +131,8 @@ SELECT 3
 ALTER DOMAIN positive SET NOT NULL
 ----
 ERROR 23502: column "n" of table "t" contains null values
+---- PostgreSQL
+ERROR 0A000
 
 ALTER DOMAIN code DROP DEFAULT; ALTER TABLE t ADD e code
 ----

@@ -235,11 +235,18 @@ DROP TYPE size
 ----
 ERROR 42501: must be owner of type size
 
+-- differs: Quorate has no type aclitem, and describes its arrays as text[].
 RESET ROLE; ALTER TYPE size OWNER TO types_ann; SELECT typowner::regrole, typacl, obj_description(oid, 'pg_type'), has_type_privilege('types_ann', 'size', 'USAGE') FROM pg_type WHERE typname = 'size'
 ----
 RESET
 ALTER TYPE
 typowner | typacl | obj_description | has_type_privilege
+types_ann | {types_ann=U/types_ann} | Of shirts | t
+SELECT 1
+---- PostgreSQL
+RESET
+ALTER TYPE
+typowner | typacl | obj_description | has_type_privilege  [4096, 1034, 25, 16]
 types_ann | {types_ann=U/types_ann} | Of shirts | t
 SELECT 1
 

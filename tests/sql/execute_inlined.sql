@@ -85,21 +85,30 @@ SET ROLE keeper; UPDATE parent SET id = 18 WHERE id = 8
 ----
 SET
 UPDATE 1
+---- PostgreSQL
+SET
+ERROR 42501
 
 -- differs: PostgreSQL does not check EXECUTE for a function in a partition key.
 UPDATE split SET id = 9
 ----
 ERROR 42501: permission denied for function inlined
+---- PostgreSQL
+UPDATE 1
 
 -- differs: PostgreSQL does not check EXECUTE for a function in a partition key.
 UPDATE rest SET id = 9
 ----
 ERROR 42501: permission denied for function inlined
+---- PostgreSQL
+UPDATE 1
 
 -- differs: PostgreSQL does not check EXECUTE for a function in a partition key.
 MERGE INTO split USING parent ON split.id = parent.id WHEN MATCHED THEN UPDATE SET id = 9
 ----
 ERROR 42501: permission denied for function inlined
+---- PostgreSQL
+MERGE 1
 
 TRUNCATE watched
 ----
@@ -116,6 +125,11 @@ SELECT tableoid::regclass, * FROM split; DELETE FROM parent WHERE id IN (4, 7)
 ----
 tableoid | id
 rest | 7
+SELECT 1
+DELETE 2
+---- PostgreSQL
+tableoid | id  [2205, 23]
+rest | 9
 SELECT 1
 DELETE 2
 

@@ -37,7 +37,7 @@ unaccent | 1.1 | public
 uuid-ossp | 1.1 | public
 SELECT 6
 
--- differs: PostgreSQL has more extensions.
+-- Quorate only: PostgreSQL has more extensions.
 SELECT name FROM pg_available_extensions WHERE installed_version IS NULL
 ----
 name
@@ -57,7 +57,7 @@ unaccent | digest | hmac | length | uuid_generate_v5
 Hotel AEss | \x86f7e437faa5a7fce15d1ddcb9eaeaea377667b8 | \xddcf3d210049e7135f61affae73731cd | 5 | 4cd605e7-afa2-5360-b5b9-c5e9fb5c76f4
 SELECT 1
 
--- differs: Quorate converts the numeric argument to real; PostgreSQL finds no such function.
+-- differs: Quorate finds the names of an extension even if its schema is not on the search path.
 SELECT set_limit(0.9); SELECT show_limit(), 'word' % 'words'
 ----
 set_limit
@@ -66,8 +66,10 @@ SELECT 1
 show_limit | ?column?
 0.9 | f
 SELECT 1
+---- PostgreSQL
+ERROR 42883
 
--- differs: Quorate does not have this, and refuses it with 0A000.
+-- Quorate only: PostgreSQL has this function, and its answer is random.
 SELECT gen_salt('bf')
 ----
 ERROR 0A000: function gen_salt is not supported

@@ -294,6 +294,13 @@ timestamptz
 2020-01-01 03:00:00+03
 SELECT 1
 ERROR 22023: invalid value for parameter "TimeZone": "99"
+---- PostgreSQL
+SET
+timestamptz  [1184]
+2020-01-01 03:00:00+03
+SELECT 1
+SET
+RESET
 
 SELECT lcm(2000000000, 1999999999)
 ----

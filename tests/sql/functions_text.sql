@@ -184,6 +184,10 @@ SELECT xpath('/a', '<a/>')
 ERROR 0A000: function xpath is not supported
 POSITION: 8
 HINT: The page "Functions" of the manual lists the functions that exist.
+---- PostgreSQL
+xpath  [143]
+{<a/>}
+SELECT 1
 
 SELECT lowr('A')
 ----

@@ -6,6 +6,8 @@ CREATE TABLE t (a int, b int, c text, d numeric(8,2), PRIMARY KEY (a, b DESC)); 
 CREATE TABLE
 CREATE INDEX
 CREATE INDEX
+---- PostgreSQL
+ERROR 42601
 
 INSERT INTO t SELECT i / 10, i % 10, CASE WHEN i % 4 = 0 THEN NULL ELSE 'c' || i % 3 END, CASE WHEN i % 5 = 0 THEN NULL ELSE i * 1.5 END FROM generate_series(0, 99) AS i
 ----

@@ -234,6 +234,10 @@ SELECT * FROM locking() LIMIT 1
 ERROR 0A000: SELECT FOR UPDATE is not allowed in a non-volatile function
 HINT: Declare it VOLATILE.
 CONTEXT: SQL function "locking" statement 1
+---- PostgreSQL
+locking  [23]
+1
+SELECT 1
 
 -- A view depends on the function alone, and a kept plan follows a new body.
 CREATE VIEW over_shown AS SELECT id FROM shown() WHERE id < 8;

@@ -160,6 +160,8 @@ CREATE INDEX ON d USING gist (j)
 ERROR 0A000: USING gist is not supported for type jsonb
 POSITION: 31
 HINT: It takes tsvector, and text with gist_trgm_ops. Use gin or btree.
+---- PostgreSQL
+ERROR 42704
 
 DROP EXTENSION pg_trgm
 ----

@@ -101,3 +101,11 @@ SELECT d.id, v.load FROM depot d FULL JOIN van v ON d.id = v.depot AND EXISTS (S
 ----
 ERROR 0A000: FULL JOIN with a subquery that reads both sides is not supported
 HINT: Compare columns of both sides, and put the subquery on one side.
+---- PostgreSQL
+id | load  [23, 23]
+1 | 10
+1 | 20
+2 | \N
+3 | 30
+\N | 90
+SELECT 5

@@ -47,6 +47,8 @@ DELETE 1
 search_path
 mine, app, public
 SHOW
+---- PostgreSQL
+ERROR P0001
 
 -- UNDO
 DELETE FROM memo

@@ -103,6 +103,18 @@ TRUNCATE TABLE
 k | a
 SELECT 0
 ROLLBACK
+---- PostgreSQL
+NOTICE: truncate cascades to table "p"
+NOTICE: truncate cascades to table "p1"
+NOTICE: truncate cascades to table "p11"
+NOTICE: a11 BEFORE TRUNCATE
+NOTICE: p BEFORE TRUNCATE
+NOTICE: p11 BEFORE TRUNCATE
+BEGIN
+TRUNCATE TABLE
+k | a  [23, 23]
+SELECT 0
+ROLLBACK
 
 -- differs: Quorate announces the cascade after the BEFORE triggers, PostgreSQL before them.
 BEGIN; TRUNCATE a CASCADE; TABLE p; ROLLBACK
@@ -116,6 +128,18 @@ NOTICE: truncate cascades to table "p1"
 NOTICE: truncate cascades to table "p11"
 TRUNCATE TABLE
 k | a
+SELECT 0
+ROLLBACK
+---- PostgreSQL
+NOTICE: truncate cascades to table "p"
+NOTICE: truncate cascades to table "p1"
+NOTICE: truncate cascades to table "p11"
+NOTICE: a11 BEFORE TRUNCATE
+NOTICE: p BEFORE TRUNCATE
+NOTICE: p11 BEFORE TRUNCATE
+BEGIN
+TRUNCATE TABLE
+k | a  [23, 23]
 SELECT 0
 ROLLBACK
 
@@ -432,3 +456,5 @@ inhrelid | inhparent
 again1_k_idx | again_k
 again2_k_idx | again1_k_idx
 SELECT 2
+---- PostgreSQL
+ERROR 25001

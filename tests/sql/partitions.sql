@@ -603,11 +603,15 @@ ERROR 42710: trigger "above" for relation "tour_1" already exists
 CREATE OR REPLACE TRIGGER below AFTER INSERT ON tour FOR EACH ROW EXECUTE FUNCTION tell()
 ----
 ERROR 42710: trigger "below" for relation "tour_1" already exists
+---- PostgreSQL
+CREATE TRIGGER
 
 -- differs: Follows from the difference above.
 ALTER TRIGGER below ON tour_1 RENAME TO above
 ----
 ERROR 42710: trigger "above" for relation "tour_1" already exists
+---- PostgreSQL
+ERROR XX000
 
 ALTER TABLE tour ATTACH PARTITION tour_2 FOR VALUES IN (2)
 ----

@@ -11,6 +11,11 @@ ann | t
 postgres | NULL
 root | NULL
 SELECT 3
+---- PostgreSQL
+usename | verifier  [19, 16]
+ann | t
+postgres | \N
+SELECT 2
 
 SELECT rolpassword = passwd AS same FROM pg_authid JOIN pg_shadow ON usename = rolname WHERE rolname = 'ann'
 ----
@@ -34,12 +39,16 @@ ALTER ROLE ann PASSWORD 'md5a3556571e93b0d20722ba62be61e8c2d'
 ----
 ERROR 0A000: passwords that were hashed with MD5 are not supported
 HINT: Give the password itself, or a verifier that begins with SCRAM-SHA-256$.
+---- PostgreSQL
+ALTER ROLE
 
 -- differs: Quorate does not have this, and refuses it with 0A000.
 SET password_encryption = 'md5'
 ----
 ERROR 0A000: value "md5" of parameter "password_encryption" is not supported
 HINT: Supported: scram-sha-256.
+---- PostgreSQL
+SET
 
 ALTER ROLE ann PASSWORD ''
 ----

@@ -49,11 +49,17 @@ ROLLBACK
 reltuples
 -1
 SELECT 1
+---- PostgreSQL
+ROLLBACK
+reltuples  [700]
+10
+SELECT 1
 
 ANALYZE
 ----
 ANALYZE
 
+-- differs: Quorate describes a column of type anyarray as text.
 SELECT relname, reltuples FROM pg_class WHERE relname IN ('countries', 'orders', 'users') ORDER BY 1;
 SELECT attname, null_frac, n_distinct, correlation > 0.999 AS ordered FROM pg_stats WHERE tablename = 'users' ORDER BY 1;
 SELECT most_common_vals, most_common_freqs FROM pg_stats WHERE attname = 'status'
@@ -71,6 +77,22 @@ joined | 0 | -1 | t
 phone | 0.25 | -0.75 | f
 SELECT 5
 most_common_vals | most_common_freqs
+{done,new} | {0.995,0.005}
+SELECT 1
+---- PostgreSQL
+relname | reltuples  [19, 700]
+countries | 50
+orders | 1000
+users | 200
+SELECT 3
+attname | null_frac | n_distinct | ordered  [19, 700, 700, 16]
+country | 0 | -0.25 | f
+email | 0 | -1 | f
+id | 0 | -1 | t
+joined | 0 | -1 | t
+phone | 0.25 | -0.75 | f
+SELECT 5
+most_common_vals | most_common_freqs  [2277, 1021]
 {done,new} | {0.995,0.005}
 SELECT 1
 
@@ -428,7 +450,8 @@ GRANT
 ALTER TABLE
 CREATE POLICY
 
--- differs: PostgreSQL has statistics of its catalogs too.
+-- Quorate only: PostgreSQL has statistics of its catalogs too.
+-- then on PostgreSQL: SET ROLE clerk
 SET ROLE clerk; SELECT tablename, attname FROM pg_stats
 ----
 SET
@@ -471,6 +494,10 @@ SELECT count(*) FROM pg_stats WHERE tablename = 'users'
 ----
 count
 0
+SELECT 1
+---- PostgreSQL
+count  [20]
+5
 SELECT 1
 
 -- EXPLAIN names the tables whose size it has guessed. A unique key needs no guess.

@@ -194,6 +194,11 @@ CREATE FUNCTION
 geta | geta | getf | getf
 1 | 3 | a | 1.5
 SELECT 1
+---- PostgreSQL
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
+ERROR 42601
 
 SELECT geta(x) FROM (VALUES ('u', 1), (NULL, 2)) x(a, b)
 ----
@@ -233,6 +238,8 @@ SELECT rea((1,2)::pair)
 rea
 x11{"a":1,"b":2}
 SELECT 1
+---- PostgreSQL
+ERROR 42883
 
 SELECT outr(4)
 ----
@@ -253,6 +260,8 @@ CALL pr((1,2)::pair)
 r
 (2,2)
 CALL
+---- PostgreSQL
+ERROR 42804
 
 -- differs: PostgreSQL names the fields of this record after the columns of the query.
 CREATE FUNCTION mk() RETURNS record LANGUAGE sql AS 'SELECT 1, 2';
@@ -262,3 +271,6 @@ CREATE FUNCTION
 getf
 1
 SELECT 1
+---- PostgreSQL
+CREATE FUNCTION
+ERROR 42703

@@ -38,6 +38,9 @@ id | up
 20 | 1
 30 | 4
 SELECT 2
+---- PostgreSQL
+INSERT 0 1
+ERROR 23505
 
 -- differs: Follows from the difference above.
 DELETE FROM firm; UPDATE up SET id = id - 1; SELECT * FROM down ORDER BY id
@@ -47,6 +50,13 @@ UPDATE 3
 id | up
 20 | 0
 30 | 3
+SELECT 2
+---- PostgreSQL
+DELETE 1
+UPDATE 2
+id | up  [23, 23]
+20 | 0
+30 | 1
 SELECT 2
 
 -- Rows that follow must satisfy the constraints of their table.
@@ -136,6 +146,8 @@ tenant | id | author
 2 | 100 | 10
 3 | 100 | 10
 SELECT 2
+---- PostgreSQL
+ERROR 23505
 
 -- differs: Follows from the difference above.
 DELETE FROM tenant WHERE id = 3; SELECT * FROM post; SELECT * FROM author
@@ -147,6 +159,16 @@ SELECT 1
 tenant | id
 2 | 10
 SELECT 1
+---- PostgreSQL
+DELETE 0
+tenant | id | author  [23, 23, 23]
+1 | 100 | 10
+2 | 100 | 10
+SELECT 2
+tenant | id  [23, 23]
+1 | 10
+2 | 10
+SELECT 2
 
 -- A value that the child's type cannot hold has no children, and no parent.
 CREATE TABLE big (id bigint PRIMARY KEY); CREATE TABLE small (id int PRIMARY KEY, big int REFERENCES big ON UPDATE CASCADE); INSERT INTO big VALUES (3000000000), (1); INSERT INTO small VALUES (1, 1)
@@ -244,6 +266,8 @@ DELETE FROM host
 ----
 ERROR 23503: update or delete on table "host" violates foreign key constraint "lodger_k_fkey" on table "lodger"
 DETAIL: Key (k)=(7) is still referenced from table "lodger".
+---- PostgreSQL
+DELETE 1
 
 -- Nor can rounding.
 CREATE TABLE gauge (k numeric PRIMARY KEY); CREATE TABLE reading (k numeric(5, 1) REFERENCES gauge ON UPDATE CASCADE DEFERRABLE);
@@ -259,6 +283,8 @@ UPDATE gauge SET k = 1.01
 ----
 ERROR 23503: update or delete on table "gauge" violates foreign key constraint "reading_k_fkey" on table "reading"
 DETAIL: Key (k)=(1) is still referenced from table "reading".
+---- PostgreSQL
+UPDATE 1
 
 -- A key that changes only its form leaves no check behind, which would be in the way of DDL.
 BEGIN; SET CONSTRAINTS ALL DEFERRED; UPDATE gauge SET k = 1.00; ALTER TABLE gauge ADD unit text; COMMIT

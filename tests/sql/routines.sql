@@ -81,6 +81,16 @@ name
 pad
 NOTICE: called
 SELECT 1
+---- PostgreSQL
+NOTICE: called
+NOTICE: called
+CREATE FUNCTION
+CREATE FUNCTION
+QUERY PLAN  [25]
+EXPLAIN
+name  [25]
+pad
+SELECT 1
 
 -- PL/pgSQL.
 CREATE FUNCTION steps(n int) RETURNS TABLE (step int, value int) LANGUAGE plpgsql AS $$
@@ -396,6 +406,7 @@ RESET statement_timeout
 RESET
 
 -- Statements of the session inside a body, and a cursor for the client.
+-- differs: Quorate describes a refcursor as text.
 CREATE FUNCTION opened() RETURNS refcursor LANGUAGE plpgsql AS $$
 DECLARE names refcursor := 'names'; zone text; plan json;
 BEGIN
@@ -417,6 +428,23 @@ ink | UTC | array
 pad | UTC | array
 FETCH 2
 name | zone | json_typeof
+ink | UTC | array
+pen | UTC | array
+FETCH 2
+CLOSE CURSOR
+COMMIT
+---- PostgreSQL
+CREATE FUNCTION
+BEGIN
+opened  [1790]
+names
+SELECT 1
+MOVE 1
+name | zone | json_typeof  [25, 25, 25]
+ink | UTC | array
+pad | UTC | array
+FETCH 2
+name | zone | json_typeof  [25, 25, 25]
 ink | UTC | array
 pen | UTC | array
 FETCH 2

@@ -56,21 +56,29 @@ ERROR 55P03: canceling statement due to lock timeout
 DROP INDEX CONCURRENTLY visit_note
 ----
 DROP INDEX
+---- PostgreSQL
+ERROR 55P03
 
 -- differs: Quorate need not wait for the open transaction.
 REFRESH MATERIALIZED VIEW people
 ----
 REFRESH MATERIALIZED VIEW
+---- PostgreSQL
+ERROR 55P03
 
 -- differs: Quorate need not wait for the open transaction.
 ALTER TABLE visit RENAME note TO remark
 ----
 ALTER TABLE
+---- PostgreSQL
+ERROR 55P03
 
 -- differs: Follows from the difference above.
 CREATE VIEW remarks AS SELECT remark FROM visit
 ----
 CREATE VIEW
+---- PostgreSQL
+ERROR 42703
 
 -- differs: Follows from the difference above.
 b:
@@ -82,6 +90,10 @@ remark
 0
 1
 SELECT 2
+---- PostgreSQL
+INSERT 0 1
+COMMIT
+ERROR 42P01
 
 -- An open change holds new writers off, and what they have written elsewhere is not lost by the wait.
 a:
@@ -145,6 +157,10 @@ TRUNCATE click_1; CREATE INDEX ON click_1 (person); ALTER TABLE click DETACH PAR
 TRUNCATE TABLE
 CREATE INDEX
 ALTER TABLE
+---- PostgreSQL
+TRUNCATE TABLE
+CREATE INDEX
+ERROR 55P03
 
 ALTER TABLE click DETACH PARTITION click_2
 ----
@@ -244,6 +260,8 @@ ERROR 55P03: canceling statement due to lock timeout
 ALTER DOMAIN score ADD CHECK (VALUE > 0) NOT VALID
 ----
 ERROR 55P03: canceling statement due to lock timeout
+---- PostgreSQL
+ALTER DOMAIN
 
 CREATE INDEX ON late (n)
 ----
@@ -276,6 +294,9 @@ CREATE INDEX
 ERROR 40001: could not serialize access due to read/write dependencies among transactions
 DETAIL: Reason: a value read by this transaction was changed by another one.
 HINT: The transaction might succeed if retried. An application that cannot retry may wait for locks instead: ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.
+---- PostgreSQL
+CREATE INDEX
+COMMIT
 
 -- differs: Follows from the difference above.
 SELECT indexname FROM pg_indexes WHERE tablename = 'person' ORDER BY 1
@@ -285,6 +306,13 @@ by_age
 person_name_key
 person_pkey
 SELECT 3
+---- PostgreSQL
+indexname  [19]
+by_age
+person_name_key
+person_pkey
+person_town_idx
+SELECT 4
 
 -- Only a key that does change waits for the writers of children, and a missing row is not locked.
 b:

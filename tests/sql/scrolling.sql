@@ -75,6 +75,12 @@ n
 FETCH 1
 ERROR 55000: cursor can only scan forward
 HINT: Declare it with SCROLL option to enable backward scan.
+---- PostgreSQL
+ROLLBACK
+BEGIN
+DECLARE CURSOR
+MOVE 10
+ERROR 55000
 
 -- Rows are computed when they are fetched.
 ROLLBACK; CREATE SEQUENCE s

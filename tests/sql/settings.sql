@@ -78,6 +78,8 @@ SET transform_null_equals = on
 ----
 ERROR 0A000: value "on" of parameter "transform_null_equals" is not supported
 HINT: Supported: off.
+---- PostgreSQL
+SET
 
 SET session_replication_role = replica; RESET session_replication_role
 ----
@@ -163,6 +165,8 @@ ERROR 22023: role "nobody" does not exist
 SET ROLE root
 ----
 SET
+---- PostgreSQL
+ERROR 22023
 
 SET SESSION AUTHORIZATION DEFAULT
 ----
@@ -265,6 +269,10 @@ SELECT current_setting('app.x', true)
 ----
 current_setting
 NULL
+SELECT 1
+---- PostgreSQL
+current_setting  [25]
+(blank)
 SELECT 1
 
 COMMIT; SHOW statement_timeout

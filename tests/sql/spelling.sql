@@ -16,6 +16,8 @@ SELECT 1 WHERE 1=1and 2!=-2
 ?column?
 1
 SELECT 1
+---- PostgreSQL
+ERROR 42601
 
 SELECT 'one '
   'text', E'\xc3\xa9', U&'d!0061t' UESCAPE '!'
@@ -61,6 +63,10 @@ SELECT t.*::text, 1 = ANY ((VALUES (1)) UNION (VALUES (2)) ORDER BY 1 LIMIT 1) F
 text | ?column?
 (1,2) | t
 SELECT 1
+---- PostgreSQL
+t | ?column?  [25, 16]
+(1,2) | t
+SELECT 1
 
 CREATE TABLE t (a int); INSERT INTO t (VALUES (1)); INSERT INTO t TABLE t; INSERT INTO t (TABLE ONLY t)
 ----
@@ -76,6 +82,10 @@ SELECT xmlelement(name a)
 ERROR 0A000: the syntax at or near "a" is not supported
 POSITION: 24
 HINT: The statement is valid in PostgreSQL, but Quorate lacks this form of it.
+---- PostgreSQL
+xmlelement  [142]
+<a/>
+SELECT 1
 
 SELECT a, count(*) FROM (VALUES (1)) v (a) GROUP BY GROUPING SETS (a, GROUPING SETS (())) ORDER BY a
 ----

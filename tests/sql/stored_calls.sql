@@ -288,6 +288,23 @@ BEGIN ATOMIC
  UPDATE public.task AS job SET state = 'over', count = job.count + ($2) WHERE job.key = wanted RETURNING job.count;
 END
 SELECT 1
+---- PostgreSQL
+SET
+pg_get_function_sqlbody  [25]
+BEGIN ATOMIC
+ INSERT INTO public.task (key, state, count)
+   VALUES (end_it.wanted, 'new'::public.state, 0) ON CONFLICT(key) DO UPDATE SET count = ((task.count + excluded.count) + 1);
+ INSERT INTO public.log (key, note)  SELECT task.key AS id,
+             'seen'
+            FROM public.task
+           WHERE (task.state = 'new'::public.state);
+ DELETE FROM public.log
+   WHERE (log.key < end_it.wanted);
+ UPDATE public.task SET state = 'over'::public.state, count = (task.count + end_it.extra)
+   WHERE (task.key = end_it.wanted)
+   RETURNING task.count AS n;
+END
+SELECT 1
 
 DO $$ BEGIN EXECUTE pg_get_functiondef('public.end_it'::regproc); END $$; SELECT public.end_it(1, 5); RESET search_path
 ----
@@ -484,6 +501,8 @@ CREATE VIEW row_cases AS SELECT (p, 1) OPERATOR(pg_catalog.=) ('a', 1) FROM patt
 ----
 ERROR 0A000: an operator of pg_catalog between rows with a citext in a definition is not supported
 HINT: Cast the field to text.
+---- PostgreSQL
+CREATE VIEW
 
 -- Patterns see the padding of a char(n), also before ANY and ALL, in stored texts, and after these are shown and read again.
 CREATE TABLE padded (c char(3) CHECK (c NOT LIKE ALL (ARRAY['ab']))); INSERT INTO padded VALUES ('ab');
@@ -531,6 +550,9 @@ ALTER TABLE
 unkept
 t
 SELECT 1
+---- PostgreSQL
+SET
+ERROR 42P01
 
 -- ON CONFLICT finds an index whose strings have the type of the column, as those of earlier releases do.
 -- differs: PostgreSQL does not see that the two predicates are the same.
@@ -544,6 +566,11 @@ INSERT 0 1
 INSERT 0 0
 CREATE PROCEDURE
 CALL
+---- PostgreSQL
+CREATE TABLE
+CREATE INDEX
+INSERT 0 1
+ERROR 42P10
 
 -- The types of a routine are named with the schema of their extension.
 CREATE FUNCTION mails(e citext) RETURNS citext[] RETURN ARRAY[e]; SET search_path = '';

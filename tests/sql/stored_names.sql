@@ -87,6 +87,15 @@ ROW('medium', 'm')
 'm'::text
 'medium'::size
 SELECT 6
+---- PostgreSQL
+pg_get_expr  [25]
+'medium'::size
+'(medium,m)'::pack
+ROW('medium'::size, 'm'::text)
+'{"(medium,m)"}'::pack[]
+'m'::text
+'medium'::size
+SELECT 6
 
 CREATE TABLE sale (size size, pack pack) PARTITION BY LIST (size); CREATE TABLE sale_s PARTITION OF sale FOR VALUES IN ('s') PARTITION BY LIST (((pack).size)); ALTER TYPE size RENAME VALUE 's' TO 'small'
 ----
@@ -161,6 +170,11 @@ pg_get_expr
 ROW('Bern', 3000, NULL)
 '(Thun,3600,)'::place
 SELECT 2
+---- PostgreSQL
+pg_get_expr  [25]
+ROW('Bern'::text, 3000, NULL)
+'(Thun,3600,)'::place
+SELECT 2
 
 DO $$ BEGIN EXECUTE 'CREATE VIEW homes2 AS ' || pg_get_viewdef('homes'); EXECUTE 'CREATE VIEW zips2 AS ' || pg_get_viewdef('zips'); EXECUTE 'CREATE TABLE guest2 (home place DEFAULT ' || (SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = 'guest'::regclass AND adnum = 2) || ')'; END $$; SELECT * FROM homes2, zips2 ORDER BY 1, 3
 ----
@@ -228,6 +242,11 @@ SELECT pg_get_viewdef('prices')
 pg_get_viewdef
  SELECT items.cost AS price
    FROM items() items(cost, price);
+SELECT 1
+---- PostgreSQL
+pg_get_viewdef  [25]
+ SELECT items.price
+   FROM items() items(price, spare);
 SELECT 1
 
 ALTER TABLE item DROP cost

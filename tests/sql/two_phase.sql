@@ -54,6 +54,10 @@ SET
 SELECT * FROM t WHERE id = 1
 ----
 ERROR 57014: canceling statement due to statement timeout
+---- PostgreSQL
+id | v  [23, 23]
+1 | 1
+SELECT 1
 
 UPDATE t SET v = 3 WHERE id = 101
 ----
@@ -237,6 +241,10 @@ BEGIN
 CREATE TABLE
 ERROR 0A000: cannot PREPARE a transaction that has changed the catalog
 HINT: COMMIT it instead, and prepare a transaction that changes rows only.
+---- PostgreSQL
+BEGIN
+CREATE TABLE
+PREPARE TRANSACTION
 
 SELECT * FROM u
 ----

@@ -160,6 +160,9 @@ EXPLAIN (FORMAT XML) SELECT 1
 ----
 ERROR 0A000: EXPLAIN knows the formats TEXT and JSON only
 HINT: Use FORMAT JSON.
+---- PostgreSQL
+QUERY PLAN  [142]
+EXPLAIN
 
 EXPLAIN (FORMAT nix) SELECT 1
 ----
@@ -188,6 +191,8 @@ a
 SELECT 1
 a
 SELECT 0
+---- PostgreSQL
+ERROR 42P08
 
 -- Locks of tables.
 LOCK TABLE made IN ACCESS SHARE MODE

@@ -55,6 +55,23 @@ SELECT 1
 pg_get_viewdef
  SELECT shop.town AS place, sum(item.price) AS worth FROM item NATURAL JOIN shop GROUP BY shop.town ORDER BY 2;
 SELECT 1
+---- PostgreSQL
+pg_get_viewdef  [25]
+ SELECT item.id,
+    item.name,
+    item.price,
+    item.shop
+   FROM item
+  WHERE (item.price < (10)::numeric);
+SELECT 1
+pg_get_viewdef  [25]
+ SELECT shop.town AS place,
+    sum(item.price) AS worth
+   FROM item
+     JOIN shop USING (shop)
+  GROUP BY shop.town
+  ORDER BY (sum(item.price));
+SELECT 1
 
 -- New and renamed columns, and a new name or schema of a table, change nothing.
 ALTER TABLE item ADD town text; ALTER TABLE item RENAME price TO cost; CREATE SCHEMA back; ALTER TABLE item RENAME TO article; ALTER TABLE article SET SCHEMA back
@@ -87,6 +104,21 @@ cheap |  SELECT item.id,
    FROM back.article item
   WHERE (item.cost < (10)::numeric);
 stock |  SELECT shop.town AS place, sum(item.price) AS worth FROM back.article item(id, name, price, shop, town_1) NATURAL JOIN shop GROUP BY shop.town ORDER BY 2;
+SELECT 2
+---- PostgreSQL
+viewname | definition  [19, 25]
+cheap |  SELECT article.id,
+    article.name,
+    article.cost AS price,
+    article.shop
+   FROM back.article
+  WHERE (article.cost < (10)::numeric);
+stock |  SELECT shop.town AS place,
+    sum(article.cost) AS worth
+   FROM (back.article
+     JOIN shop USING (shop))
+  GROUP BY shop.town
+  ORDER BY (sum(article.cost));
 SELECT 2
 
 ALTER TABLE back.article SET SCHEMA public; ALTER TABLE article RENAME TO item; ALTER TABLE item RENAME cost TO price; ALTER TABLE item DROP town
@@ -176,6 +208,19 @@ pg_get_viewdef
  SELECT pair.a,
     pair.b
    FROM ( VALUES (1,'x'::text)) pair(a, b);
+SELECT 1
+---- PostgreSQL
+CREATE VIEW
+CREATE VIEW
+n | a | b  [23, 23, 25]
+1 | 1 | x
+2 | 1 | x
+3 | 1 | x
+SELECT 3
+pg_get_viewdef  [25]
+ SELECT "*VALUES*".column1 AS a,
+    "*VALUES*".column2 AS b
+   FROM (VALUES (1,'x'::text)) "*VALUES*";
 SELECT 1
 
 -- Rows are changed through a view of one table.
@@ -473,6 +518,9 @@ SELECT refobjid = (SELECT oid FROM pg_constraint WHERE conname = 'a_pkey') AS on
 on_key
 t
 SELECT 1
+---- PostgreSQL
+on_key  [16]
+SELECT 0
 
 -- Queries are laid out as PostgreSQL lays them out.
 CREATE VIEW s1 AS SELECT DISTINCT name, count(*), max(name) AS top, string_agg(DISTINCT name, ',' ORDER BY name DESC) FILTER (WHERE b.n > 0), CASE WHEN sum(b.n) > 1 THEN 'NULL' END AS word FROM a JOIN b USING (id) LEFT JOIN b c ON c.a = a.id AND at > '2020-01-02', generate_series(1, 3) g WHERE name LIKE 'x%' GROUP BY 1 HAVING count(*) > 1 ORDER BY 2 DESC, name LIMIT 5 OFFSET 1

@@ -249,6 +249,21 @@ pg_get_viewdef
            FROM generate_series(3, 3) g(n)) q,
     jsonb_array_elements('[2]') e(value);
 SELECT 1
+---- PostgreSQL
+CREATE VIEW
+g | nearest | starred  [23, 3802, 3802]
+3 | 1 | 3
+SELECT 1
+pg_get_viewdef  [25]
+ SELECT q.g,
+    ( SELECT to_jsonb(e_1.value) AS to_jsonb
+           FROM jsonb_array_elements('[1]'::jsonb) e_1(value)) AS nearest,
+    q.starred
+   FROM ( SELECT g.n AS g,
+            to_jsonb(g.n) AS starred
+           FROM generate_series(3, 3) g(n)) q,
+    jsonb_array_elements('[2]'::jsonb) e(value);
+SELECT 1
 
 -- A function in FROM takes a whole row. It is shown as LATERAL if it was written so, or reads a relation beside it.
 CREATE VIEW beside_rows AS SELECT j, one, (SELECT max(h) FROM generate_series(1, x.a) h) FROM noted x, to_jsonb(x.*) j, LATERAL abs(1) one;
@@ -347,7 +362,7 @@ a | b
 SELECT 1
 
 -- A view or join does not take the row type of what is inside it.
--- differs: In Quorate a list of column aliases renames the fields of a function's row, as in its earlier releases.
+-- differs: In Quorate column aliases turn a function's row into a record with those names; stored texts of 0.3.0 rely on it.
 CREATE VIEW duo_named AS SELECT renamed AS x, b AS y FROM duos() r; SELECT to_json(r) FROM duo_named r; SELECT to_json(duo) FROM (duo CROSS JOIN (SELECT) q) duo(x); SELECT to_json(r), pg_typeof(r), (r).x FROM duos() r(x)
 ----
 CREATE VIEW
@@ -359,6 +374,17 @@ to_json
 SELECT 1
 to_json | pg_typeof | x
 {"x":1,"b":2} | record | 1
+SELECT 1
+---- PostgreSQL
+CREATE VIEW
+to_json  [114]
+{"x":1,"y":2}
+SELECT 1
+to_json  [114]
+{"x":1,"b":2}
+SELECT 1
+to_json | pg_typeof | x  [114, 2206, 23]
+{"renamed":1,"b":2} | duo | 1
 SELECT 1
 
 SELECT (d.*).b, ((d)).b FROM duo d(b, renamed)

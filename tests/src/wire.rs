@@ -13,6 +13,9 @@ use tokio::net::TcpStream;
 use tokio_postgres::Config;
 use tokio_postgres::fallible_iterator::FallibleIterator;
 
+/// Types from this OID on are made by users or extensions, and have other OIDs on each side.
+pub const FIRST_USER_OID: u32 = 10_000;
+
 /// Longest wait for a message. A COMMIT has no `statement_timeout`.
 const SILENCE: Duration = Duration::from_secs(120);
 

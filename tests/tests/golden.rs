@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   cargo test --workspace --test golden windows                    the scripts with this in their name
-//!   UPDATE_GOLDEN=1 cargo test --workspace --test golden windows    writes Quorate's answers into them
+//!   UPDATE_GOLDEN=1 cargo test --workspace --test golden windows    writes the answers into them
 //! ```
 
 use libtest_mimic::{Arguments, Trial};

@@ -16,7 +16,7 @@
 //!
 //! | Mark | Effect on PostgreSQL |
 //! |---|---|
-//! | `-- differs: reason` | the block runs, and its answer must differ, so that no mark outlives its reason |
+//! | `-- differs: reason` | the block runs, and must give the other answer that is recorded after `---- PostgreSQL` |
 //! | `-- Quorate only: reason` | the block is not sent: it would wait for ever, cannot be parsed, or its answer varies |
 //! | `-- Quorate only from here on: reason` | neither this block nor a later one is sent |
 //! | `-- then on PostgreSQL: SQL` | runs after the block and must succeed, to bring both servers to the same state again |
@@ -42,7 +42,7 @@ const OWN_SETTINGS: [&str; 4] = ["column_batch_rows", "operator_memory", "optimi
 const POSTGRES_SETTINGS: [&str; 3] =
     ["default_transaction_isolation=serializable", "max_prepared_transactions=10", "timezone=UTC"];
 
-/// Runs a script on Quorate, and on PostgreSQL if the folder of its `programs` is given. With `update`, Quorate's answers are
+/// Runs a script on Quorate, and on PostgreSQL if the folder of its `programs` is given. With `update`, the answers are
 /// written into the file instead of being checked against it.
 ///
 /// # Errors
@@ -59,11 +59,11 @@ pub async fn check(path: &Path, programs: Option<&Path>, update: bool) -> Result
             faults.push(format!("{}expected:\n{}actual:\n{actual}", block.heading(), block.expected));
         }
     }
+    if let Some(programs) = programs {
+        faults.extend(on_postgres(&mut script, &replies, programs, update).await?);
+    }
     if update {
         std::fs::write(path, script.to_string()).map_err(|error| error.to_string())?;
-    }
-    if let Some(programs) = programs {
-        faults.extend(on_postgres(&script, &replies, programs).await?);
     }
     if faults.is_empty() { Ok(()) } else { Err(faults.join("\n")) }
 }
@@ -84,20 +84,32 @@ async fn on_quorate(script: &Script) -> Result<Vec<Reply>, String> {
     Ok(replies)
 }
 
-/// Returns a report for each block whose mark, or lack of one, is wrong. `ours` are Quorate's replies.
-async fn on_postgres(script: &Script, ours: &[Reply], programs: &Path) -> Result<Vec<String>, String> {
+/// Returns a report for each block where PostgreSQL does not answer as the script says. `ours` are Quorate's replies.
+async fn on_postgres(
+    script: &mut Script,
+    ours: &[Reply],
+    programs: &Path,
+    update: bool,
+) -> Result<Vec<String>, String> {
     let postgres = Postgres::start(programs, "C.UTF-8", &POSTGRES_SETTINGS)?;
     let (mut sessions, mut faults) = (Sessions::on(postgres.port()), Vec::new());
-    let is_shared = |block: &&Block| block.mark("Quorate only from here on").is_none();
-    for (block, ours) in script.blocks.iter().take_while(is_shared).zip(ours) {
+    let is_shared = |block: &&mut Block| block.mark("Quorate only from here on").is_none();
+    for (block, ours) in script.blocks.iter_mut().take_while(is_shared).zip(ours) {
         if block.mark("Quorate only").is_none() {
             let sql =
                 OWN_SETTINGS.iter().fold(block.sql.clone(), |sql, name| sql.replace(name, &format!("quorate.{name}")));
             let theirs = sessions.run(block, &sql).await?;
-            match (theirs.comparable(&sql) == ours.comparable(&sql), block.mark("differs")) {
-                (false, None) => faults.push(format!("{}Quorate:\n{ours}PostgreSQL:\n{theirs}", block.heading())),
-                (true, Some(_)) => faults.push(format!("{}agrees with PostgreSQL: remove its mark\n", block.heading())),
-                _ => {}
+            let (our_parts, their_parts) = (ours.comparable(&sql), theirs.comparable(&sql));
+            let other = if their_parts == our_parts { "" } else { &their_parts };
+            let fault = match (block.mark("differs").is_some(), other) {
+                (true, "") => Some("agrees with PostgreSQL: remove its mark\n".to_owned()),
+                (false, _) if !other.is_empty() => Some(format!("Quorate:\n{our_parts}PostgreSQL:\n{their_parts}")),
+                _ if update || other == block.postgres => None,
+                _ => Some(format!("expected of PostgreSQL:\n{}actual:\n{other}", block.postgres)),
+            };
+            match fault {
+                Some(fault) => faults.push(block.heading() + &fault),
+                None => other.clone_into(&mut block.postgres),
             }
         }
         if let Some(sql) = block.mark("then on PostgreSQL") {

@@ -2,6 +2,9 @@
 
 use std::fmt;
 
+/// The line between Quorate's answer and PostgreSQL's.
+const POSTGRES: &str = "---- PostgreSQL\n";
+
 pub(super) struct Script {
     pub blocks: Vec<Block>,
     /// The text after the last block.
@@ -17,6 +20,8 @@ pub(super) struct Block {
     pub session: String,
     pub sql: String,
     pub expected: String,
+    /// The parts of PostgreSQL's answer that are compared, if they differ from Quorate's.
+    pub postgres: String,
 }
 
 impl Script {
@@ -28,12 +33,15 @@ impl Script {
             let label = line.strip_suffix(':').filter(|name| name.chars().all(char::is_alphanumeric));
             if line == "----" {
                 let answer = lines.by_ref().map(|(_, line)| line).take_while(|line| !line.is_empty());
+                let answer: String = answer.flat_map(|line| [line, "\n"]).collect();
+                let (expected, postgres) = answer.split_once(POSTGRES).unwrap_or((&answer, ""));
                 blocks.push(Block {
                     preamble: std::mem::take(&mut preamble),
                     line: at + 1 - sql.lines().count(),
                     session: session.to_owned(),
                     sql: std::mem::take(&mut sql),
-                    expected: answer.flat_map(|line| [line, "\n"]).collect(),
+                    expected: expected.to_owned(),
+                    postgres: postgres.to_owned(),
                 });
             } else if sql.is_empty() && (line.is_empty() || line.starts_with("--") || label.is_some()) {
                 session = label.unwrap_or(session);
@@ -48,7 +56,10 @@ impl Script {
 
 impl fmt::Display for Script {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let blocks = self.blocks.iter().map(|it| format!("{}{}----\n{}\n", it.preamble, it.sql, it.expected));
+        let blocks = self.blocks.iter().map(|Block { preamble, sql, expected, postgres, .. }| {
+            let border = if postgres.is_empty() { "" } else { POSTGRES };
+            format!("{preamble}{sql}----\n{expected}{border}{postgres}\n")
+        });
         writeln!(f, "{}", (blocks.collect::<String>() + &self.tail).trim_end())
     }
 }

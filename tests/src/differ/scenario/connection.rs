@@ -1,7 +1,7 @@
 //! A session on either server, and its replies.
 
 use crate::differ::answer::{Answer, Column, Row};
-use crate::wire::{Socket, field};
+use crate::wire::{FIRST_USER_OID, Socket, field};
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
 use postgres_protocol::message::backend::{DataRowBody, Message};
@@ -14,9 +14,6 @@ use tokio_postgres::fallible_iterator::FallibleIterator;
 
 /// The column that sequences fill. Their values have other gaps on each side, so only its NULLs are compared.
 const SERIAL: &str = "serial_number";
-
-/// Types from this OID on are made by users or extensions, and have other OIDs on each side.
-const FIRST_USER_OID: u32 = 10_000;
 
 /// The complete reply of a server to a statement.
 #[derive(Clone, Debug, PartialEq, Eq)]

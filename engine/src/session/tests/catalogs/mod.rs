@@ -19,7 +19,7 @@
 //!   UPDATE_POSTGRES='host=127.0.0.1 port=5432 user=postgres' cargo test --workspace --lib catalogs    asks PostgreSQL anew
 //!   UPDATE_GOLDEN=1 cargo test --workspace --lib catalogs    writes Quorate's answers where there is a reason already
 //! ```
-//! With `COMPAT_QUERIES=FILE` as well as `UPDATE_POSTGRES`, the statements of that file are run on both servers and their
+//! With `COMPAT_QUERIES=FILE` as well as `UPDATE_POSTGRES` and `-- --ignored`, the statements of that file are run on both servers and their
 //! differences are printed.
 
 mod postgres;
@@ -252,8 +252,9 @@ const RECORDED: [(&str, &str); 9] = [
 ];
 
 #[tokio::test]
+#[ignore = "a tool: it compares the statements of the file that COMPAT_QUERIES names"]
 async fn recorded_statements_are_answered_as_by_postgres() {
-    let (Ok(path), Ok(server)) = (std::env::var("COMPAT_QUERIES"), std::env::var("UPDATE_POSTGRES")) else { return };
+    let [path, server] = ["COMPAT_QUERIES", "UPDATE_POSTGRES"].map(|name| std::env::var(name).expect(name));
     let schema = std::fs::read_to_string(folder().join("recorded.ddl")).unwrap();
     let postgres = Postgres::new(&server, postgres::DATABASE, "sqlstate", &schema);
     let node = node().await;
