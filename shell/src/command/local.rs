@@ -99,9 +99,9 @@ struct Running {
 /// The state of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeState {
-    /// Its number, from 1.
+    /// The node's number, from 1.
     pub number: usize,
-    /// Its id in the cluster, once it has run. Nodes join concurrently, so this may differ from `number`.
+    /// The node's id in the cluster, once it has run. Nodes join concurrently, so this may differ from `number`.
     pub id: Option<u64>,
     /// Whether it runs.
     pub running: bool,

@@ -17,7 +17,7 @@
 //!   upgrade    servers of an older release replaced one by one, likewise
 //!   released   directories that an older release wrote
 //! ```
-//! What a machine cannot do (no root, a tool that is not installed) is skipped with a message, and fails in CI.
+//! A test that lacks root or a tool is skipped with a message, and fails in CI.
 //!
 //! Every test prints a line per workload: what was committed, what was done to it, what came of it. They are shown by
 //! `cargo test --workspace --test faults -- --nocapture`.

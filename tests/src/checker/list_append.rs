@@ -54,7 +54,7 @@ pub struct Txn {
     pub end: u64,
     /// The outcome that its client was told.
     pub outcome: Outcome,
-    /// Its operations, in order.
+    /// The transaction's operations, in order.
     pub steps: Vec<Step>,
 }
 

@@ -28,7 +28,7 @@ pub(super) enum Execute {
     /// It checks at each evaluation, for the role that is current then. So it can be bound anywhere.
     #[default]
     Guarded,
-    /// Its statement checks beforehand. The optimizer sees the expression without a guard.
+    /// The statement checks EXECUTE before it runs. The optimizer sees the expression without a guard.
     Needed,
     /// No check: it is not evaluated, or only over existing rows.
     Skipped,

@@ -3,7 +3,7 @@
 //! A routine keeps the OIDs of its types and the text of its body. Both are looked up when it is called, so it follows changes
 //! of the types, and a body in a string sees the tables of that moment. The statements of a standard body are stored SQL.
 //!
-//! Its entry among the names of its schema is `name`, a NUL and the OIDs of its inputs, so overloads are adjacent.
+//! A routine is listed in its schema as `name`, a NUL and the OIDs of its inputs, so overloads are adjacent.
 
 use super::acl::ObjectClass;
 use super::codec::tagged;

@@ -41,11 +41,11 @@ const MOST_DEPTH: usize = 16;
 
 /// A meta-command.
 pub(super) struct Meta {
-    /// Its name with the backslash.
+    /// The command's name with the backslash.
     pub(super) name: &'static str,
-    /// Its arguments, as the help shows them.
+    /// The command's arguments, as the help shows them.
     pub(super) args: &'static str,
-    /// Its description in the help.
+    /// The command's description in the help.
     pub(super) help: &'static str,
 }
 
