@@ -161,7 +161,7 @@ ERROR 42803: arguments to GROUPING must be grouping expressions of the associate
 -- What is not there says so.
 
 -- differs: Quorate does not have this, and refuses it with 0A000.
-SELECT name FROM fish TABLESAMPLE SYSTEM (10)
+SELECT name FROM fish TABLESAMPLE SYSTEM (0)
 ----
 ERROR 0A000: TABLESAMPLE is not supported
 POSITION: 18
