@@ -22,9 +22,14 @@ const KEEP_ALIVE: Duration = Duration::from_secs(1);
 /// The idle time-out, six keep-alives long: a shorter one breaks connections when a machine is merely overloaded.
 const IDLE_MS: u32 = 6_000;
 const STREAM_WINDOW: u32 = 8 << 20;
-const CONNECTION_WINDOW: u32 = 32 << 20;
+/// More than the lanes, two images and the large frames can take together: QUIC gives this credit out regardless of priority, so
+/// control messages would wait if the others could use it up.
+const CONNECTION_WINDOW: u32 = 96 << 20;
 /// Maximum streams per connection: two lanes, and the rest for concurrent bulk transfers.
 const STREAMS: u32 = 66;
+/// Maximum one-way streams per connection: two lanes and the large frames in flight, with room for ended ones whose credit has not
+/// come back yet.
+const ONE_WAY_STREAMS: u32 = 64;
 const INITIAL_RTT: Duration = Duration::from_millis(50);
 const INITIAL_CONGESTION_WINDOW: u64 = 256 << 10;
 const SOCKET_BUFFER: usize = 4 << 20;
@@ -41,7 +46,7 @@ pub(crate) fn transport_config() -> TransportConfig {
         .keep_alive_interval(Some(KEEP_ALIVE))
         .max_idle_timeout(Some(VarInt::from_u32(IDLE_MS).into()))
         .max_concurrent_bidi_streams(VarInt::from_u32(STREAMS))
-        .max_concurrent_uni_streams(VarInt::from_u32(0))
+        .max_concurrent_uni_streams(VarInt::from_u32(ONE_WAY_STREAMS))
         .datagram_receive_buffer_size(None)
         .stream_receive_window(VarInt::from_u32(STREAM_WINDOW))
         .receive_window(VarInt::from_u32(CONNECTION_WINDOW))
@@ -49,6 +54,11 @@ pub(crate) fn transport_config() -> TransportConfig {
         .initial_rtt(INITIAL_RTT)
         .ack_frequency_config(Some(acknowledgements))
         .congestion_controller_factory(Arc::new(congestion));
+    if std::env::var_os("TRY_BBR").is_some() {
+        let mut bbr = quinn::congestion::BbrConfig::default();
+        bbr.initial_window(INITIAL_CONGESTION_WINDOW);
+        config.congestion_controller_factory(Arc::new(bbr));
+    }
     config
 }
 

@@ -5,7 +5,7 @@
 //!   4   2  kind          the payload's type, defined by the layer above
 //!   6   8  request id    a reply repeats that of its call; 0 on one-way messages
 //!  14   4  deadline      milliseconds that the caller waits, 0 when there is none
-//!  18   1  flags         REPLY | REFUSED | LAST | HELLO
+//!  18   1  flags         REPLY | REFUSED | LAST | HELLO | CONTROL | FOLLOWS
 //!  19   -  payload       opaque
 //! ```
 //!
@@ -35,6 +35,10 @@ pub const REFUSED: u8 = 2;
 pub const LAST: u8 = 4;
 /// The first frame of a long-lived stream.
 pub const HELLO: u8 = 8;
+/// The call has the highest priority, and so has its reply.
+pub const CONTROL: u8 = 16;
+/// Announces a large reply, which is on its way on another stream.
+pub const FOLLOWS: u8 = 32;
 
 /// Payloads from this size on are handed over without copying them into the batch.
 const COPY_BELOW: usize = 16 << 10;
@@ -48,7 +52,7 @@ pub struct FrameHeader {
     pub request: u64,
     /// Milliseconds that the caller waits; 0 when there is no deadline.
     pub deadline_ms: u32,
-    /// A sum of [`REPLY`], [`REFUSED`], [`LAST`], [`HELLO`].
+    /// A sum of [`REPLY`], [`REFUSED`], [`LAST`], [`HELLO`], [`CONTROL`], [`FOLLOWS`].
     pub flags: u8,
 }
 

@@ -8,9 +8,9 @@
 //!          backoff (pauses between retries)
 //! ```
 //!
-//! A node binds one UDP socket. Between two nodes there is one connection, used in both directions. It carries two
-//! long-lived streams, one for Raft messages and one for calls, and a fresh stream for every bulk transfer, so that an image
-//! of a range never delays a heartbeat. A message is a kind, which the layer above defines, and opaque bytes.
+//! A node binds one UDP socket. Between two nodes there is one connection, used in both directions. Its streams have
+//! [priorities](Priority), so that neither an image of a range nor a large write delays a heartbeat. A message is a kind, which
+//! the layer above defines, and opaque bytes.
 //!
 //! A lost connection says nothing about what the peer did: [`NetError::maybe_delivered`] tells whether a call may have been
 //! executed, and requests must be safe under duplication, delay and reordering by their content.
@@ -45,5 +45,5 @@ pub use quic::QuicTransport;
 pub use runtime::Runtime;
 pub use token::{JoinToken, TokenError};
 pub use transport::{
-    ChunkList, ChunkSource, ChunkStream, Class, Handler, Message, NetError, PeerId, Transport, Versions,
+    ChunkList, ChunkSource, ChunkStream, Class, Handler, Message, NetError, PeerId, Priority, Transport, Versions,
 };

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!             direction     delivery                      order            flow
-//!   Raft      one way       best effort, may be dropped   per peer         bounded queue, drops when full
+//!   Raft      one way       best effort, may be dropped   per priority     bounded queue, drops when full
 //!   Request   and reply     at most once per call         none             bounded queue, fails when full
 //!   Bulk      and answer    at most once per transfer     of its chunks    its own stream, waits for the receiver
 //! ```
@@ -43,6 +43,23 @@ pub enum Class {
     Bulk,
 }
 
+/// The urgency of a message. A link sends nothing while something more urgent waits, and a reply is as urgent as its call.
+/// One-way messages stay in order only among those of one priority.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Priority {
+    /// Small messages whose delay would be taken for a failure, such as heartbeats.
+    Control,
+    /// Requests and replication.
+    Ordinary,
+    /// Large messages. Ordinary calls and replies of at least [`LARGE`] bytes count as such.
+    Bulk,
+}
+
+/// From this many bytes on, a call or a reply has a stream of its own, and its time on the wire does not count against the deadline.
+pub const LARGE: usize = 64 << 10;
+/// How long a large call or reply may be on the wire before it is given up.
+pub const LONGEST_TRANSFER: Duration = Duration::from_secs(60);
+
 /// A kind, which the layer above defines, and bytes, which only it understands.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Message {
@@ -62,7 +79,7 @@ pub trait Transport: Send + Sync + 'static {
     /// Sends one way, best effort: dropped when there is no connection or the peer's queue is full. Never waits.
     fn send(&self, to: PeerId, message: Message);
 
-    /// Asks and waits for the reply, at most for `deadline`.
+    /// Asks and waits for the reply, at most for `deadline` and the transfer of [`LARGE`] payloads.
     async fn call(&self, to: PeerId, message: Message, deadline: Duration) -> Result<Bytes, NetError>;
 
     /// Sends chunks over a stream of their own and returns the receiver's answer. They arrive as they are sent, each of at
@@ -112,6 +129,11 @@ pub trait Handler: Send + Sync + 'static {
 
     /// Takes a bulk transfer and answers it; it may answer before it has read all chunks.
     async fn on_bulk(&self, from: PeerId, kind: u16, header: Bytes, chunks: &mut dyn ChunkStream) -> Bytes;
+
+    /// The priority of this node's messages of a kind; `None` while a peer may be of a release without priorities.
+    fn priority(&self, _kind: u16) -> Option<Priority> {
+        None
+    }
 
     /// The message versions that this node knows, and that its peers have to know. Called for each connection.
     fn versions(&self) -> Versions {

@@ -11,7 +11,8 @@
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
 //!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
-//!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex
+//!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex,
+//!                                   Priorities
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -84,6 +85,8 @@ pub enum Feature {
     Bursts,
     /// Digests of replicas that name the entry at which they were taken.
     DigestIndex,
+    /// Streams for control messages, for large entries and for large calls.
+    Priorities,
 }
 
 impl Feature {
@@ -111,7 +114,8 @@ impl Feature {
             | Feature::Reliance
             | Feature::ExactKeys
             | Feature::Bursts
-            | Feature::DigestIndex => 5,
+            | Feature::DigestIndex
+            | Feature::Priorities => 5,
         }
     }
 }

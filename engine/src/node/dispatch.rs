@@ -2,7 +2,7 @@
 
 use super::health::lagging::LAGGING;
 use super::health::warnings::Stranger;
-use super::membership::gate::{GREET, Gate};
+use super::membership::gate::{BULK_RAFT, CONTROL_RAFT, GREET, Gate};
 use super::membership::members::Members;
 use super::placement::Order;
 use super::{Inner, images};
@@ -10,9 +10,10 @@ use crate::session::Backends;
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_net::runtime::Runtime;
-use quorate_net::{ChunkStream, Handler, Message, PeerId, Versions};
-use quorate_storage::{FIRST_USER_RANGE, NodeId, StoreHandle, codec};
+use quorate_net::{ChunkStream, Handler, Message, PeerId, Priority, Versions};
+use quorate_storage::{FIRST_USER_RANGE, Feature, NodeId, StoreHandle, codec};
 use quorate_txn::router::Server;
+use quorate_txn::service::kind;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
@@ -111,6 +112,14 @@ impl Handler for Dispatch {
     fn versions(&self) -> Versions {
         let version = self.store.version();
         Versions { known: version.known(), required: version.required(), epoch: self.epoch }
+    }
+
+    fn priority(&self, kind: u16) -> Option<Priority> {
+        self.store.version().has(Feature::Priorities).then_some(match kind {
+            CONTROL_RAFT | GREET | kind::ORACLE | kind::TERM | kind::ALIVE => Priority::Control,
+            BULK_RAFT => Priority::Bulk,
+            _ => Priority::Ordinary,
+        })
     }
 
     fn on_superseded(&self) {

@@ -9,7 +9,7 @@ use super::start::deferred_transport::LateTransport;
 use super::start::running::Tasks;
 use quorate_net::runtime::Runtime;
 use quorate_net::{PeerId, Transport};
-use quorate_storage::store::{EffectSink, Marks, Notice, RaftMessage};
+use quorate_storage::store::{EffectSink, Marks, Notice, RaftMessage, Urgency};
 use quorate_storage::{ClusterVersion, Engine, NodeId, StoreHandle};
 use quorate_txn::participant::Participants;
 use std::collections::BTreeMap;
@@ -33,8 +33,8 @@ impl Sink {
 }
 
 impl EffectSink for Sink {
-    fn send(&mut self, to: NodeId, messages: Vec<RaftMessage>) {
-        self.transport.send(PeerId(to.0), gate::envelope(to, &messages, &self.marks, &self.version));
+    fn send(&mut self, to: NodeId, urgency: Urgency, messages: Vec<RaftMessage>) {
+        self.transport.send(PeerId(to.0), gate::envelope(to, urgency, &messages, &self.marks, &self.version));
     }
 
     fn notice(&mut self, notice: Notice) {

@@ -1,4 +1,4 @@
-//! Bulk transfers: each on a stream of its own, below the priority of the lanes.
+//! Bulk transfers: each on a stream of its own, at the lowest priority.
 //!
 //! ```text
 //!   sender     header frame {kind}   chunk frame ...   chunk frame   LAST frame   (end of stream)
@@ -18,12 +18,12 @@ use bytes::Bytes;
 use quinn::{RecvStream, SendStream, WriteError};
 
 use super::core::Core;
+use super::lane::rank;
 use super::link::Link;
 use crate::frame::{FrameBatch, FrameHeader, LAST, MAX_FRAME, MAX_PAYLOAD, REFUSED};
 use crate::stream::{FrameReader, StreamError};
 use crate::transport::{ChunkSource, NetError, PeerId};
 
-const PRIORITY: i32 = -1;
 const RESET_CANCELLED: u32 = 1;
 
 /// Sends a transfer and returns the receiver's answer.
@@ -35,7 +35,7 @@ pub(super) async fn send(
 ) -> Result<Bytes, NetError> {
     let peer = link.ends.peer;
     let (mut stream, recv) = link.connection.open_bi().await.map_err(|_| NetError::Unreachable { peer })?;
-    if stream.set_priority(PRIORITY).is_err() {
+    if stream.set_priority(rank::TRANSFER).is_err() {
         return Err(NetError::Unreachable { peer });
     }
     match write_all(&mut stream, kind, header, chunks).await {

@@ -1,6 +1,6 @@
 //! The calls of one link that wait for their replies.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -22,6 +22,8 @@ pub(super) struct Calls {
 struct State {
     last: u64,
     waiting: BTreeMap<u64, oneshot::Sender<Answer>>,
+    /// The waiting calls whose large reply is on its way.
+    announced: BTreeSet<u64>,
     closed: bool,
 }
 
@@ -56,6 +58,14 @@ impl Calls {
         }
     }
 
+    /// Notes that the reply to a call is large and on its way.
+    pub(super) fn announce(&self, id: u64) {
+        let mut state = self.state.lock();
+        if state.waiting.contains_key(&id) {
+            state.announced.insert(id);
+        }
+    }
+
     /// Ends all calls: the connection to `peer` is lost.
     pub(super) fn close(&self, peer: PeerId) {
         let waiting = {
@@ -71,8 +81,17 @@ impl Calls {
     }
 }
 
+impl Waiting<'_> {
+    /// Whether the peer has said that the reply is on its way.
+    pub(super) fn is_announced(&self) -> bool {
+        self.calls.state.lock().announced.contains(&self.id)
+    }
+}
+
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
-        self.calls.state.lock().waiting.remove(&self.id);
+        let mut state = self.calls.state.lock();
+        state.waiting.remove(&self.id);
+        state.announced.remove(&self.id);
     }
 }

@@ -154,7 +154,7 @@ impl Core {
         let link = self.runtime.timeout(deadline, self.connected(peer)).await;
         let link = link.unwrap_or(Err(NetError::Unreachable { peer: peer.id }))?;
         let left = end.saturating_duration_since(self.runtime.now());
-        link.call(message, left, &self.runtime).await
+        link.call(self, message, left).await
     }
 
     /// Dials an address at which `peer` should listen.

@@ -20,6 +20,21 @@ use crate::transport::{Class, Versions};
 pub(super) const VERSION: u16 = 1;
 const MAX_HELLO: usize = 64;
 
+/// QUIC's priorities of the streams: the greatest one with something to send is served.
+pub(super) mod rank {
+    pub const CONTROL: i32 = 2;
+    pub const RAFT: i32 = 1;
+    pub const REQUEST: i32 = 0;
+    /// Above large calls, since it completes the work that earlier ones have begun.
+    pub const BULK: i32 = -1;
+    pub const TRANSFER: i32 = i32::MIN;
+
+    /// Falls with the frame's number, and starts over after a billion frames.
+    pub fn large_frame(number: u32) -> i32 {
+        BULK - 1 - (number % (1 << 30)).cast_signed()
+    }
+}
+
 /// One of the two long-lived streams.
 pub(super) struct Lane {
     pub(super) send: SendStream,

@@ -1,9 +1,9 @@
 //! One connection to one peer, after both ends have authenticated.
 //!
 //! ```text
-//!   send, call, reply ──► Outbox ──► write task ──► stream        (two of each: Raft, Request)
+//!   send, call, reply ──► Outbox ──► write task ──► stream        (one of each for every lane)
 //!   on_message, on_call, waiting calls ◄── read task ◄── stream
-//!   supervisor: takes streams of bulk transfers, and ends everything when the connection ends
+//!   supervisor: takes the streams that the peer opens, and ends everything when the connection ends
 //! ```
 //!
 //! A call that arrives is polled once on the read task; only if it is not ready then does it become a task. More than
@@ -11,30 +11,33 @@
 //!
 //! Invariant: a link closes once, and then every waiting call has ended with `Lost`.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::{Either, select};
 use quinn::{Connection, SendStream};
 
 use super::bulk;
-use super::calls::Calls;
+use super::calls::{Answer, Calls, Waiting};
 use super::core::Core;
-use super::lane::Lane;
+use super::lane::{Lane, rank};
+use super::large::LargeFrames;
 use super::outbox::{Outbox, Rejected};
-use crate::frame::{Frame, FrameHeader, MAX_PAYLOAD, REFUSED, REPLY};
+use crate::frame::{CONTROL, FOLLOWS, Frame, FrameHeader, MAX_FRAME, MAX_PAYLOAD, REFUSED, REPLY};
 use crate::runtime::Runtime;
 use crate::stream::{FrameReader, StreamError};
-use crate::transport::{Class, LINGER, Message, NetError, PeerId};
+use crate::transport::{LARGE, LINGER, LONGEST_TRANSFER, Message, NetError, PeerId, Priority};
 
-/// Maximum bytes of Raft messages queued for one peer; consensus repeats what is dropped.
-const RAFT_BYTES: usize = 32 << 20;
-/// Maximum bytes of calls queued for one peer.
-const REQUEST_BYTES: usize = 32 << 20;
+/// Maximum bytes queued in one lane. Further calls fail, and consensus repeats the messages that are dropped.
+const LANE_BYTES: usize = 32 << 20;
 /// Maximum number of one peer's calls that run at a time.
 const MAX_SERVING: usize = 8192;
+/// Further control calls that may run: calls that wait for locks must not keep out the heartbeats of their holders.
+const CONTROL_RESERVE: usize = 256;
 /// The kind of a refusal that means "later", not "never".
 const REFUSAL_BUSY: u16 = 1;
 
@@ -77,8 +80,11 @@ pub(super) struct Ends {
 pub(super) struct Link {
     pub(super) ends: Ends,
     pub(super) connection: Connection,
+    control: Outbox,
     raft: Outbox,
     request: Outbox,
+    bulk: Outbox,
+    large: LargeFrames,
     calls: Calls,
     open: AtomicBool,
     serving: AtomicUsize,
@@ -90,8 +96,11 @@ impl Link {
         Arc::new(Self {
             ends,
             connection,
-            raft: Outbox::new(RAFT_BYTES),
-            request: Outbox::new(REQUEST_BYTES),
+            control: Outbox::new(LANE_BYTES),
+            raft: Outbox::new(LANE_BYTES),
+            request: Outbox::new(LANE_BYTES),
+            bulk: Outbox::new(LANE_BYTES),
+            large: LargeFrames::new(),
             calls: Calls::default(),
             open: AtomicBool::new(true),
             serving: AtomicUsize::new(0),
@@ -103,39 +112,68 @@ impl Link {
         self.open.load(Ordering::Acquire)
     }
 
-    /// Puts a one-way message into the Raft lane.
-    pub(super) fn send(&self, message: Message) -> Result<(), Rejected> {
-        self.raft.push(&FrameHeader { kind: message.kind, ..FrameHeader::default() }, message.payload)
+    /// Puts a one-way message into the lane of its priority.
+    pub(super) fn send(&self, core: &Core, message: Message) -> Result<(), Rejected> {
+        let lane = match core.handler.priority(message.kind) {
+            Some(Priority::Control) => &self.control,
+            Some(Priority::Ordinary) | None => &self.raft,
+            Some(Priority::Bulk) => &self.bulk,
+        };
+        lane.push(&FrameHeader { kind: message.kind, ..FrameHeader::default() }, message.payload)
     }
 
     /// Sends a call and waits for its reply.
-    pub(super) async fn call(
-        &self,
-        message: Message,
-        deadline: Duration,
-        runtime: &Runtime,
-    ) -> Result<Bytes, NetError> {
-        let peer = self.ends.peer;
+    pub(super) async fn call(&self, core: &Core, message: Message, deadline: Duration) -> Answer {
+        let (peer, runtime, priority) = (self.ends.peer, &core.runtime, core.handler.priority(message.kind));
         let mut waiting = self.calls.begin().ok_or(NetError::Unreachable { peer })?;
         let deadline_ms = u32::try_from(deadline.as_millis()).unwrap_or(u32::MAX).max(1);
-        let header = FrameHeader { kind: message.kind, request: waiting.id, deadline_ms, flags: 0 };
-        self.request.push(&header, message.payload).map_err(|rejected| match rejected {
-            Rejected::Full => NetError::Busy { peer },
-            Rejected::Closed => NetError::Unreachable { peer },
-        })?;
-        match runtime.timeout(deadline, &mut waiting.answer).await {
-            Some(Ok(answer)) => answer,
-            Some(Err(_)) => Err(NetError::Lost { peer }),
-            None => Err(NetError::Deadline),
+        let flags = if priority == Some(Priority::Control) { CONTROL } else { 0 };
+        let header = FrameHeader { kind: message.kind, request: waiting.id, deadline_ms, flags };
+        if priority.is_some() && flags == 0 && message.payload.len() >= LARGE {
+            if let Some(answer) = Box::pin(self.send_large_call(runtime, header, message.payload, &mut waiting)).await {
+                return answer;
+            }
+        } else {
+            self.lane_of(&header).push(&header, message.payload).map_err(|rejected| match rejected {
+                Rejected::Full => NetError::Busy { peer },
+                Rejected::Closed => NetError::Unreachable { peer },
+            })?;
         }
+        let mut answer = runtime.timeout(deadline, &mut waiting.answer).await;
+        if answer.is_none() && waiting.is_announced() {
+            answer = runtime.timeout(LONGEST_TRANSFER, &mut waiting.answer).await;
+        }
+        answer.ok_or(NetError::Deadline)?.unwrap_or(Err(NetError::Lost { peer }))
+    }
+
+    /// Waits until a large call has arrived. Returns its outcome if that is known by then.
+    async fn send_large_call(
+        &self,
+        runtime: &Runtime,
+        header: FrameHeader,
+        payload: Bytes,
+        waiting: &mut Waiting<'_>,
+    ) -> Option<Answer> {
+        let lost = Err(NetError::Lost { peer: self.ends.peer });
+        let sending = pin!(self.large.send(&self.connection, header, payload));
+        match runtime.timeout(LONGEST_TRANSFER, select(&mut waiting.answer, sending)).await {
+            Some(Either::Left((answer, _))) => Some(answer.unwrap_or(lost)),
+            Some(Either::Right((Some(()), _))) => None,
+            Some(Either::Right((None, _))) => Some(lost),
+            None => Some(Err(NetError::Deadline)),
+        }
+    }
+
+    /// The lane of a call and of its reply.
+    fn lane_of(&self, call: &FrameHeader) -> &Outbox {
+        if call.has(CONTROL) { &self.control } else { &self.request }
     }
 
     /// Closes the connection and ends every waiting call. Only the first close has an effect.
     pub(super) fn close(&self, code: CloseCode, reason: &str) {
         if self.open.swap(false, Ordering::AcqRel) {
             self.connection.close((code as u32).into(), reason.as_bytes());
-            self.raft.close();
-            self.request.close();
+            [&self.control, &self.raft, &self.request, &self.bulk].into_iter().for_each(Outbox::close);
             self.calls.close(self.ends.peer);
         }
     }
@@ -148,29 +186,42 @@ impl Link {
         }
     }
 
-    fn reply(&self, request: u64, payload: Bytes) {
+    fn reply(self: &Arc<Self>, core: &Core, call: &FrameHeader, payload: Bytes) {
+        let header = |flags| FrameHeader { request: call.request, flags: REPLY | flags, ..FrameHeader::default() };
         if payload.len() > MAX_PAYLOAD {
             let reason = format!("the answer of {} bytes exceeds the limit of {MAX_PAYLOAD}", payload.len());
-            return self
-                .answer(FrameHeader { request, flags: REPLY | REFUSED, ..FrameHeader::default() }, reason.into());
+            return self.answer(call, header(REFUSED), reason.into());
         }
-        self.answer(FrameHeader { request, flags: REPLY, ..FrameHeader::default() }, payload);
+        if payload.len() < LARGE || call.has(CONTROL) || core.handler.priority(call.kind).is_none() {
+            return self.answer(call, header(0), payload);
+        }
+        // A caller that gave up would ask again, and the second reply would queue behind the first.
+        self.answer(call, header(FOLLOWS), Bytes::new());
+        let (link, header) = (self.clone(), header(0));
+        let sending = async move { link.large.send(&link.connection, header, payload).await };
+        let sending = core.runtime.timeout(LONGEST_TRANSFER, sending);
+        core.spawn(core.until_closed(async move {
+            if sending.await.flatten().is_none() {
+                tracing::debug!("a large reply was not delivered");
+            }
+        }));
     }
 
-    fn refuse_call(&self, request: u64) {
-        self.answer(
-            FrameHeader { kind: REFUSAL_BUSY, request, flags: REPLY | REFUSED, ..FrameHeader::default() },
-            Bytes::new(),
-        );
+    fn refuse_call(&self, call: &FrameHeader) {
+        let header = FrameHeader { kind: REFUSAL_BUSY, request: call.request, flags: REPLY | REFUSED, deadline_ms: 0 };
+        self.answer(call, header, Bytes::new());
     }
 
-    fn answer(&self, header: FrameHeader, payload: Bytes) {
-        if self.request.push_always(&header, payload).is_err() {
+    fn answer(&self, call: &FrameHeader, header: FrameHeader, payload: Bytes) {
+        if self.lane_of(call).push_always(&header, payload).is_err() {
             tracing::trace!(peer = %self.ends.peer, "the connection ended before the reply");
         }
     }
 
     fn take_reply(&self, frame: Frame) {
+        if frame.header.has(FOLLOWS) {
+            return self.calls.announce(frame.header.request);
+        }
         let peer = self.ends.peer;
         let answer = match (frame.header.has(REFUSED), frame.header.kind) {
             (false, _) => Ok(frame.payload),
@@ -183,36 +234,52 @@ impl Link {
 
 /// Starts the tasks of a link.
 pub(super) fn run(core: &Arc<Core>, link: &Arc<Link>, raft: Lane, request: Lane) {
-    core.spawn(write(link.clone(), Class::Raft, raft.send));
-    core.spawn(write(link.clone(), Class::Request, request.send));
-    core.spawn(read(core.clone(), link.clone(), Class::Raft, raft.reader));
-    core.spawn(read(core.clone(), link.clone(), Class::Request, request.reader));
+    core.spawn(write(link.clone(), |link| &link.control, rank::CONTROL, None));
+    core.spawn(write(link.clone(), |link| &link.raft, rank::RAFT, Some(raft.send)));
+    core.spawn(write(link.clone(), |link| &link.request, rank::REQUEST, Some(request.send)));
+    core.spawn(write(link.clone(), |link| &link.bulk, rank::BULK, None));
+    for reader in [raft.reader, request.reader] {
+        let (core, link) = (core.clone(), link.clone());
+        core.clone().spawn(async move {
+            read(core, link.clone(), reader).await;
+            link.close(CloseCode::Shut, "the stream ended");
+        });
+    }
     core.spawn(supervise(core.clone(), link.clone()));
 }
 
-async fn write(link: Arc<Link>, class: Class, mut stream: SendStream) {
-    let outbox = match class {
-        Class::Raft => &link.raft,
-        Class::Request | Class::Bulk => &link.request,
-    };
-    while let Some(mut batch) = outbox.take().await {
-        if let Err(error) = stream.write_all_chunks(&mut batch).await {
-            tracing::debug!(peer = %link.ends.peer, ?class, %error, "cannot write to a node");
-            return link.close(CloseCode::Shut, "cannot write");
+/// Writes a lane until the link closes. Without a `stream`, the first frame opens a one-way stream.
+async fn write(link: Arc<Link>, lane: fn(&Link) -> &Outbox, rank: i32, stream: Option<SendStream>) {
+    let writing = async {
+        let Some(mut batch) = lane(&link).take().await else { return Ok(()) };
+        let mut stream = match stream {
+            Some(stream) => stream,
+            None => link.connection.open_uni().await?,
+        };
+        stream.set_priority(rank)?;
+        loop {
+            stream.write_all_chunks(&mut batch).await?;
+            let Some(next) = lane(&link).take().await else { return Ok::<(), quinn::WriteError>(()) };
+            batch = next;
         }
+    };
+    if let Err(error) = writing.await {
+        tracing::debug!(peer = %link.ends.peer, rank, %error, "cannot write to a node");
+        link.close(CloseCode::Shut, "cannot write");
     }
 }
 
-async fn read(core: Arc<Core>, link: Arc<Link>, class: Class, mut reader: FrameReader) {
+/// Takes the frames of a stream until it ends.
+async fn read(core: Arc<Core>, link: Arc<Link>, mut reader: FrameReader) {
     loop {
         match reader.next_frame().await {
-            Ok(Some(frame)) if class == Class::Raft => {
+            Ok(Some(frame)) if frame.header.has(REPLY) => link.take_reply(frame),
+            Ok(Some(frame)) if frame.header.request == 0 => {
                 let message = Message { kind: frame.header.kind, payload: frame.payload };
                 core.handler.on_message(link.ends.peer, message);
             }
-            Ok(Some(frame)) if frame.header.has(REPLY) => link.take_reply(frame),
             Ok(Some(frame)) => serve(&core, &link, frame),
-            Ok(None) | Err(StreamError::Gone(_)) => return link.close(CloseCode::Shut, "the stream ended"),
+            Ok(None) | Err(StreamError::Gone(_)) => return,
             Err(error) => return link.refuse(&error),
         }
     }
@@ -228,46 +295,42 @@ impl Drop for Slot {
 }
 
 /// Answers a call: at once if the handler can, in a task otherwise.
-fn serve(core: &Arc<Core>, link: &Arc<Link>, frame: Frame) {
-    let FrameHeader { kind, request, deadline_ms, .. } = frame.header;
+fn serve(core: &Arc<Core>, link: &Arc<Link>, Frame { header: call, payload }: Frame) {
     let serving = link.serving.fetch_add(1, Ordering::Relaxed);
     let slot = Slot(link.clone());
-    if serving >= MAX_SERVING {
-        return link.refuse_call(request);
+    if serving >= MAX_SERVING && !(call.has(CONTROL) && serving < MAX_SERVING + CONTROL_RESERVE) {
+        return link.refuse_call(&call);
     }
     let (handler, from) = (core.handler.clone(), link.ends.peer);
-    let mut work = Box::pin(async move { handler.on_call(from, Message { kind, payload: frame.payload }).await });
+    let mut work = Box::pin(async move { handler.on_call(from, Message { kind: call.kind, payload }).await });
     // A future that is pending now is polled again by its task, with that task's waker, before it may rely on a wake-up.
     match work.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
-        Poll::Ready(answer) => link.reply(request, answer),
-        Poll::Pending => {
-            let deadline = Duration::from_millis(deadline_ms.into());
-            core.spawn(core.until_closed(serve_later(core.runtime.clone(), slot, request, deadline, work)));
-        }
+        Poll::Ready(answer) => link.reply(core, &call, answer),
+        Poll::Pending => core.spawn(core.until_closed(serve_later(core.clone(), slot, call, work))),
     }
 }
 
 /// Finishes a call whose handler has to wait. Once the caller's deadline has passed no reply is sent, and the work is
 /// dropped soon after.
-async fn serve_later(
-    runtime: Runtime,
-    slot: Slot,
-    request: u64,
-    deadline: Duration,
-    work: impl Future<Output = Bytes>,
-) {
+async fn serve_later(core: Arc<Core>, slot: Slot, call: FrameHeader, work: impl Future<Output = Bytes>) {
+    let (runtime, deadline) = (&core.runtime, Duration::from_millis(call.deadline_ms.into()));
     let end = runtime.now() + deadline;
     let answer = runtime.timeout(deadline + LINGER, work).await;
     if let Some(answer) = answer.filter(|_| runtime.now() <= end) {
-        slot.0.reply(request, answer);
+        slot.0.reply(&core, &call, answer);
     }
 }
 
 async fn supervise(core: Arc<Core>, link: Arc<Link>) {
     let error = loop {
-        match link.connection.accept_bi().await {
-            Ok((send, recv)) => core.spawn(core.until_closed(bulk::receive(core.clone(), link.clone(), send, recv))),
-            Err(error) => break error,
+        match select(pin!(link.connection.accept_uni()), pin!(link.connection.accept_bi())).await {
+            Either::Left((Ok(stream), _)) => {
+                core.spawn(read(core.clone(), link.clone(), FrameReader::new(stream, MAX_FRAME)));
+            }
+            Either::Right((Ok((send, recv)), _)) => {
+                core.spawn(core.until_closed(bulk::receive(core.clone(), link.clone(), send, recv)));
+            }
+            Either::Left((Err(error), _)) | Either::Right((Err(error), _)) => break error,
         }
     };
     link.close(CloseCode::Shut, "the connection ended");

@@ -2,11 +2,16 @@
 //!
 //! ```text
 //!   Core ─── Peer (per known node: addresses, dial task, the current link)
-//!             └── Link (per connection: two lanes, calls that wait, the tasks that read and write)
-//!                  ├── lane Raft      bidirectional stream 1    Outbox ─► writer task        reader task ─► on_message
-//!                  ├── lane Request   bidirectional stream 2    Outbox ─► writer task        reader task ─► on_call, replies
-//!                  └── bulk           a stream per transfer     its own task, lower priority
+//!             └── Link (per connection: lanes, calls that wait, the tasks that read and write)
+//!                  ├── lane Control   a one-way stream          Outbox ─► writer task        reader task ─► any frame
+//!                  ├── lane Raft      bidirectional stream 1    likewise                     reader task ─► on_message
+//!                  ├── lane Request   bidirectional stream 2    likewise                     reader task ─► on_call, replies
+//!                  ├── lane Bulk      a one-way stream          likewise                     reader task ─► on_message
+//!                  ├── large frames   a one-way stream each     the caller's task
+//!                  └── transfers      a stream each             the caller's task
 //! ```
+//! The streams are listed by priority. One-way streams are opened on demand, and only once the handler gives priorities:
+//! earlier releases accept none.
 //!
 //! **Connecting.** Every node dials every peer whose address it knows, so two connections may come up at once; both
 //! ends then keep the one that the node with the lower id dialled and let the other one drain. The dialler opens both
@@ -30,6 +35,7 @@ mod bulk;
 mod calls;
 mod core;
 mod lane;
+mod large;
 mod link;
 mod outbox;
 mod peer;
@@ -90,7 +96,8 @@ impl Transport for QuicTransport {
             return tracing::warn!(%to, kind = message.kind, %error, "dropped a message");
         }
         let kind = message.kind;
-        let sent = self.core.peer(to).and_then(|peer| peer.link()).is_some_and(|link| link.send(message).is_ok());
+        let sent =
+            self.core.peer(to).and_then(|peer| peer.link()).is_some_and(|link| link.send(&self.core, message).is_ok());
         if !sent {
             tracing::trace!(%to, kind, "dropped a message");
         }
@@ -102,7 +109,7 @@ impl Transport for QuicTransport {
         let Some(link) = peer.link() else {
             return self.core.call_after_connecting(&peer, message, deadline).await;
         };
-        link.call(message, deadline, &self.core.runtime).await
+        link.call(&self.core, message, deadline).await
     }
 
     async fn send_bulk(

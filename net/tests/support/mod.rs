@@ -9,8 +9,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_net::{
-    ChunkStream, ClusterAuthority, ClusterId, Handler, Identity, JoinHandler, Message, NetError, PeerId, QuicTransport,
-    Runtime, Transport, Versions,
+    ChunkStream, ClusterAuthority, ClusterId, Handler, Identity, JoinHandler, Message, NetError, PeerId, Priority,
+    QuicTransport, Runtime, Transport, Versions,
 };
 use tokio::sync::mpsc;
 
@@ -25,6 +25,11 @@ pub const ECHO_LATER: u16 = 2;
 pub const SILENCE: u16 = 3;
 /// A bulk transfer that is answered before its end.
 pub const EARLY: u16 = 4;
+
+/// Like [`ECHO`], at the highest priority.
+pub const URGENT: u16 = 500;
+/// A one-way message at the lowest priority.
+pub const HEAVY: u16 = 501;
 
 pub fn any_port() -> SocketAddr {
     (Ipv4Addr::LOCALHOST, 0).into()
@@ -50,13 +55,21 @@ impl Handler for Echo {
         self.messages.send((from, message)).expect("the test keeps the receiver");
     }
 
+    fn priority(&self, kind: u16) -> Option<Priority> {
+        Some(match kind {
+            URGENT => Priority::Control,
+            HEAVY => Priority::Bulk,
+            _ => Priority::Ordinary,
+        })
+    }
+
     fn versions(&self) -> Versions {
         self.versions
     }
 
     async fn on_call(&self, _: PeerId, message: Message) -> Bytes {
         match message.kind {
-            ECHO => {}
+            ECHO | URGENT => {}
             ECHO_LATER => tokio::task::yield_now().await,
             _ => futures::future::pending().await,
         }

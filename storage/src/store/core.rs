@@ -6,8 +6,9 @@
 use super::checkpoint::Schedule;
 use super::event::{ApplyResult, ApplyTask, EffectSink, Event, Notice, Proposal, RangeChange, Results, RoleChange};
 use super::lease::Said;
-use super::message::{RaftBody, RaftMessage, from_wire, in_envelopes};
+use super::message::{RaftBody, RaftMessage, from_wire};
 use super::neighbours::Neighbours;
+use super::outbox::Outbox;
 use super::peer::Peer;
 use super::process::Pass;
 use super::siblings::Gathering;
@@ -54,8 +55,7 @@ pub struct Store {
     pub(super) gathering: Gathering,
     /// The log has appended since this flag was last read.
     pub(super) appended: bool,
-    /// Messages by destination.
-    pub(super) outbox: BTreeMap<NodeId, Vec<RaftMessage>>,
+    pub(super) outbox: Outbox,
     pub(super) notices: Vec<Notice>,
     /// A log was reset outside of any pass; the next pass tells the sink that there was an append.
     pub(super) reset: bool,
@@ -89,6 +89,7 @@ impl Store {
     ) -> Store {
         let checkpoints = Schedule::new(engine.size());
         Store {
+            outbox: Outbox::new(settings.version.clone()),
             node,
             engine,
             log,
@@ -106,7 +107,6 @@ impl Store {
             gathered: None,
             gathering: Gathering::default(),
             appended: false,
-            outbox: BTreeMap::new(),
             notices: Vec::new(),
             reset: false,
             stopped: false,
@@ -324,6 +324,7 @@ impl Store {
                 *commit = 0;
             }
         }
+        peer.note_refusal(&message);
         let (term, said) = (message.term, Said::by(message.from, &message.body));
         let (range, sender) = (message.range, message.from);
         let Some(raft) = from_wire(message) else { return };
@@ -358,7 +359,7 @@ impl Store {
             _ => return,
         };
         let reply = RaftMessage { range: message.range, to, from, term: peer.term(), body };
-        self.outbox.entry(node).or_default().push(reply);
+        self.outbox.push(node, reply);
     }
 
     /// Handles a message for a range that this store does not hold: the applier decides whether a replica may be
@@ -534,9 +535,7 @@ impl Store {
 
     /// Emits the messages and notices that passes have gathered.
     pub(super) fn flush<S: EffectSink>(&mut self, sink: &mut S) {
-        for (to, messages) in std::mem::take(&mut self.outbox) {
-            in_envelopes(messages, |envelope| sink.send(to, envelope));
-        }
+        self.outbox.flush(sink);
         for notice in self.notices.drain(..) {
             sink.notice(notice);
         }
@@ -544,10 +543,10 @@ impl Store {
 }
 
 /// Asks all known members whether a replica without a vote still belongs to the range.
-pub(super) fn ask_membership(outbox: &mut BTreeMap<NodeId, Vec<RaftMessage>>, peer: &Peer, node: NodeId) {
+pub(super) fn ask_membership(outbox: &mut Outbox, peer: &Peer, node: NodeId) {
     for (to, at) in peer.addresses.iter().filter(|(to, _)| **to != peer.replica) {
         let (range, from, term) = (peer.range, peer.replica, peer.term().max(1));
         let message = RaftMessage { range, to: *to, from, term, body: RaftBody::AskMembership { node } };
-        outbox.entry(*at).or_default().push(message);
+        outbox.push(*at, message);
     }
 }

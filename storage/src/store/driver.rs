@@ -18,6 +18,7 @@
 use super::apply_queue::{ApplyReceiver, ApplySender};
 use super::event::{ApplyTask, EffectSink, Effects, Event, Notice};
 use super::message::RaftMessage;
+use super::outbox::Urgency;
 use super::{Applier, Background, Job, Store, StoreHandle};
 use crate::{Error, NodeId};
 use async_trait::async_trait;
@@ -204,7 +205,7 @@ struct Deferred {
 }
 
 enum DeferredEffect {
-    Send(NodeId, Vec<RaftMessage>),
+    Send(NodeId, Urgency, Vec<RaftMessage>),
     Notice(Notice),
 }
 
@@ -215,11 +216,11 @@ struct DeferringSink<'a, S> {
 }
 
 impl<S: EffectSink> EffectSink for DeferringSink<'_, S> {
-    fn send(&mut self, to: NodeId, messages: Vec<RaftMessage>) {
+    fn send(&mut self, to: NodeId, urgency: Urgency, messages: Vec<RaftMessage>) {
         if self.deferred.waits {
-            self.deferred.effects.push(DeferredEffect::Send(to, messages));
+            self.deferred.effects.push(DeferredEffect::Send(to, urgency, messages));
         } else {
-            self.sink.send(to, messages);
+            self.sink.send(to, urgency, messages);
         }
     }
 
@@ -257,7 +258,7 @@ pub async fn raft_task<S: EffectSink>(
         }
         for effect in deferred.effects {
             match effect {
-                DeferredEffect::Send(to, messages) => sink.send(to, messages),
+                DeferredEffect::Send(to, urgency, messages) => sink.send(to, urgency, messages),
                 DeferredEffect::Notice(notice) => sink.notice(notice),
             }
         }

@@ -1,6 +1,7 @@
 //! Everything that goes into a store and comes out of it, as data.
 
 use super::message::RaftMessage;
+use super::outbox::Urgency;
 use super::{ReplicaView, Role, Siblings};
 use crate::range::image::{Image, ImageHeader};
 use crate::range::local::Position;
@@ -162,7 +163,7 @@ pub enum ChangeOutcome {
 /// Receives a store's effects, in the order in which they must happen.
 pub trait EffectSink {
     /// Send these messages to `to`, as one envelope.
-    fn send(&mut self, to: NodeId, messages: Vec<RaftMessage>);
+    fn send(&mut self, to: NodeId, urgency: Urgency, messages: Vec<RaftMessage>);
     /// Reports an event to the node.
     fn notice(&mut self, notice: Notice);
     /// Marks an append to the log: the effects that follow depend on its durability.
@@ -224,7 +225,7 @@ pub struct Effects {
 }
 
 impl EffectSink for Effects {
-    fn send(&mut self, to: NodeId, messages: Vec<RaftMessage>) {
+    fn send(&mut self, to: NodeId, _: Urgency, messages: Vec<RaftMessage>) {
         self.messages.push((to, messages));
     }
 

@@ -197,7 +197,7 @@ pub(super) fn in_envelopes(messages: Vec<RaftMessage>, mut send: impl FnMut(Vec<
 
 impl RaftMessage {
     /// The approximate size in bytes, rarely an underestimate.
-    fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         let RaftBody::Append { entries, .. } = &self.body else { return OVERHEAD };
         entries.iter().map(RaftEntry::bytes).sum::<usize>() + OVERHEAD
     }

@@ -1,7 +1,7 @@
 //! Many Raft groups driven by one loop: events in, effects out.
 //!
 //! ```text
-//!   StoreHandle ─┐                    ┌─► EffectSink::send      one envelope per destination node
+//!   StoreHandle ─┐                    ┌─► EffectSink::send      one envelope per node and urgency
 //!   network ─────┼─ Event ─► Store ───┼─► EffectSink::notice    role changes, images wanted, replicas gone
 //!   ticks ───────┤   handle  process  └─► ApplyTask ─► Applier ─► one engine batch ─► wake the proposers
 //!   Applier ─────┘                                        └──── Results: an Event signals those that are awaited
@@ -13,7 +13,7 @@
 //!               atomic.rs (proposals for several ranges, all or none)   apply_queue.rs (to the applier)
 //!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   images.rs   splits.rs   merges.rs
 //!   idleness    sleep.rs (of ranges)   neighbours.rs (heartbeats of nodes)
-//!   messages    message.rs   validate.rs
+//!   messages    message.rs   validate.rs   outbox.rs (priorities)
 //!   applying    applier.rs   batch.rs   lifecycle.rs (create, install, destroy)   checkpoint.rs (log truncation)
 //!               background.rs (the slow parts of lifecycle)   checksum.rs (views for comparing replicas)
 //!    old copies  lives.rs (the history of a log)   marks.rs (kept in the log, sent to peers)
@@ -74,6 +74,7 @@ mod merges;
 mod message;
 mod neighbours;
 mod open;
+mod outbox;
 mod peer;
 mod process;
 mod replica_log;
@@ -103,6 +104,7 @@ pub use marks::{Marks, has_lost_state};
 pub use membership::Lag;
 pub use message::{RaftBody, RaftEntry, RaftMessage};
 pub use open::Opened;
+pub use outbox::Urgency;
 pub use settings::StoreSettings;
 pub use siblings::Siblings;
 pub use views::Views;

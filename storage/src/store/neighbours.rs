@@ -89,7 +89,7 @@ impl Store {
         let Some(neighbour) = self.neighbours.nodes.get(&node) else { return };
         let body = RaftBody::Pulse { incarnation: neighbour.ours };
         let message = RaftMessage { range: RangeId(0), to: ReplicaId(0), from: ReplicaId(0), term: 0, body };
-        self.outbox.entry(node).or_default().push(message);
+        self.outbox.push(node, message);
     }
 
     pub(super) fn on_pulse(&mut self, from: NodeId, incarnation: u64) {

@@ -14,6 +14,7 @@ use super::event::{ApplyEntry, ApplyTask, Waiting, answer};
 use super::handle::Role;
 use super::lease::Grants;
 use super::message::{round_from, round_to};
+use super::outbox::InBulk;
 use super::replica_log::ReplicaLog;
 use super::settings::StoreSettings;
 use super::siblings::Siblings;
@@ -88,6 +89,8 @@ pub(super) struct Peer {
     /// The term in which this replica led when the last pass ended: its messages may leave before the next fsync.
     pub(super) led: Option<u64>,
     pub(super) images: BTreeMap<ReplicaId, Pin>,
+    /// The followers to which large entries are on their way.
+    pub(super) in_bulk: BTreeMap<ReplicaId, InBulk>,
     pub(super) incoming: Option<Incoming>,
     /// Index of the newest membership change that this instance of the replica has applied.
     pub(super) conf_index: u64,
@@ -133,6 +136,7 @@ impl Peer {
             published: Peer::UNPUBLISHED,
             led: None,
             images: BTreeMap::new(),
+            in_bulk: BTreeMap::new(),
             incoming: None,
             conf_index: 0,
             replay_to,
@@ -229,6 +233,7 @@ impl Peer {
         self.lead = None;
         self.grants.end();
         self.images.clear();
+        self.in_bulk.clear();
         for (_, waiting) in self.waiting.drain(..) {
             waiting.ambiguous();
         }

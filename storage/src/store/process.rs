@@ -2,14 +2,14 @@
 
 use super::Store;
 use super::event::{ApplyTask, EffectSink};
-use super::message::{RaftMessage, to_wire};
+use super::message::to_wire;
+use super::outbox::Outbox;
 use super::peer::{Incoming, Peer};
 use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
-use crate::{Error, NodeId, RangeId, ReplicaId};
+use crate::{Error, RangeId, ReplicaId};
 use raft::Ready;
 use raft::eraftpb::{Entry, EntryType, Message, MessageType};
-use std::collections::BTreeMap;
 
 /// Maximum number of delayed tasks, since an urgent one may have to wait behind them.
 const MOST_PATIENT: usize = 16;
@@ -241,15 +241,15 @@ impl Store {
     }
 }
 
-/// Sorts a group's messages by destination node. Bounds that they acknowledge are durable up to `granted`.
-pub(super) fn post(outbox: &mut BTreeMap<NodeId, Vec<RaftMessage>>, peer: &Peer, messages: Vec<Message>, granted: u64) {
+/// Queues a group's messages. Bounds that they acknowledge are durable up to `granted`.
+pub(super) fn post(outbox: &mut Outbox, peer: &mut Peer, messages: Vec<Message>, granted: u64) {
     for message in messages {
-        let Some(node) = peer.addresses.get(&ReplicaId(message.to)) else {
+        let Some(&node) = peer.addresses.get(&ReplicaId(message.to)) else {
             continue;
         };
         if let Some(mut wire) = to_wire(peer.range, message) {
             peer.speak(wire.term, &mut wire.body, granted);
-            outbox.entry(*node).or_default().push(wire);
+            outbox.push_of(peer, node, wire);
         }
     }
 }

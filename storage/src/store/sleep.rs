@@ -16,6 +16,8 @@
 //! | a request for a range whose leader is lost | the follower that is asked | at once |
 //! | the longest sleep is over | the leader; a follower after twice that time, since it may have been removed | paced |
 //!
+//! Heartbeats may overtake entries, so a follower is told to sleep only once it has acknowledged the whole log.
+//!
 //! A lost or late message leaves one replica awake among sleepers. A leader then goes on with heartbeats and a follower asks
 //! for votes, and either wakes the others. The directory, the oracle and the catalog never sleep.
 //!
@@ -109,7 +111,9 @@ impl Peer {
     /// Turns a drowsy leader's heartbeat into Sleep, and a sleeping follower's reply into Asleep.
     pub(super) fn speak_of_sleep(&self, body: &mut RaftBody) {
         match (&self.rest, &*body) {
-            (Rest::Drowsy(_), &RaftBody::Heartbeat { commit, round: None, .. }) if commit == raft_last(&self.node) => {
+            (Rest::Drowsy(_), &RaftBody::Heartbeat { commit, round: None, .. })
+                if commit == raft_last(&self.node) || planted("sleep-before-entries") =>
+            {
                 *body = RaftBody::Sleep { commit };
             }
             (Rest::Asleep { .. }, &RaftBody::HeartbeatReply { commit, round: None, .. }) => {
@@ -244,7 +248,7 @@ impl Store {
         if cause != Some(to) && !self.neighbours.is_silent(node) {
             let body = RaftBody::HeartbeatReply { commit: peer.node.raft.raft_log.committed, round: None, granted: 0 };
             let message = RaftMessage { range, to, from: peer.replica, term: peer.term(), body };
-            self.outbox.entry(node).or_default().push(message);
+            self.outbox.push(node, message);
         }
     }
 
@@ -256,7 +260,7 @@ impl Store {
         for member in peer.members().filter(|member| member.replica != peer.replica) {
             let body = RaftBody::Heartbeat { commit: 0, round: None, grant: 0 };
             let message = RaftMessage { range, to: member.replica, from: peer.replica, term: peer.term(), body };
-            self.outbox.entry(member.node).or_default().push(message);
+            self.outbox.push(member.node, message);
         }
     }
 

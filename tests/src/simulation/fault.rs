@@ -5,7 +5,7 @@
 
 use super::trip::Side;
 use super::world::World;
-use super::{forgetting, rot, topology};
+use super::{forgetting, geography, rot, topology};
 use quorate_storage::store::Event;
 use quorate_storage::{NodeId, Role};
 use rand::rngs::StdRng;
@@ -87,6 +87,8 @@ pub enum Kind {
     StateLost,
     /// A block of a node's state cannot be read until its replicas are replaced; at times another node is down.
     BitRot,
+    /// The nodes are spread over regions, with long, narrow or lossy links between them, for the rest of the run.
+    UnevenLinks,
 }
 
 impl Kind {
@@ -131,7 +133,8 @@ impl Kind {
 
     /// Kinds that are added on top of a plan, each with its own random stream, so that enabling one does not change the
     /// other faults.
-    pub const ADDED: [Kind; 5] = [Kind::SleeperRestart, Kind::OldCopy, Kind::StateLost, Kind::MergeStorm, Kind::BitRot];
+    pub const ADDED: [Kind; 6] =
+        [Kind::SleeperRestart, Kind::OldCopy, Kind::StateLost, Kind::MergeStorm, Kind::BitRot, Kind::UnevenLinks];
 
     /// [`Kind::LASTING`] and [`Kind::ADDED`].
     #[must_use]
@@ -203,6 +206,7 @@ impl Kind {
             Kind::OldCopy => "old-copy",
             Kind::StateLost => "state-lost",
             Kind::BitRot => "bit-rot",
+            Kind::UnevenLinks => "uneven-links",
         }
     }
 
@@ -412,6 +416,7 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
         Kind::OldCopy => forgetting::old_copy(&world, at, fault.lasts).await,
         Kind::StateLost => forgetting::lose_state(&world, at, fault.lasts).await,
         Kind::BitRot => rot::strike(&world, &mut rng, fault.lasts).await,
+        Kind::UnevenLinks => geography::scatter(world.network(), &mut rng),
         // Carried out by the workload, which knows where its tables can be cut.
         Kind::Split | Kind::SplitStorm | Kind::MergeStorm => {}
         // Carried out by the run, which knows the other faults.

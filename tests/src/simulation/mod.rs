@@ -4,6 +4,7 @@
 //!   run      one plan: world, workload, faults, rest, checkers
 //!     world      complete nodes: how they start, die and come back
 //!       network    every link: delay, loss, duplicates, cuts          behind net::Transport
+//!         geography  distance and bandwidth, which no healing ends
 //!       disk       what a crash leaves, how fsyncs fail               behind storage::{Engine, LogStore}
 //!       trip     steps of the commit protocol on the links, for faults to strike at
 //!       client     SQL sessions inside the nodes' processes
@@ -28,6 +29,7 @@ mod client;
 mod disk;
 pub mod fault;
 mod forgetting;
+mod geography;
 mod majority;
 mod merging;
 mod mutations;
@@ -47,6 +49,7 @@ mod world;
 
 pub use client::Nodes;
 pub use disk::{Disk, Trouble};
+pub use geography::Path;
 pub use mutations::{Finder, Mutation, Pin, mutations};
 pub use network::{Network, Weather};
 pub use observer::{ClusterObserver, MessageObserver};

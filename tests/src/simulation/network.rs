@@ -5,11 +5,14 @@
 //!   call   the same, then on_call, then the same way back; a lost half ends in the caller's deadline
 //!   bulk   likewise, chunk by chunk
 //! ```
-//! A message is in order on its link unless reordering is on. The work of a receiver runs as a task of its process: a
-//! paused node takes messages when it goes on, a killed one never.
+//! A link has a lasting [`Path`] and passing [`Weather`]. Where its bandwidth is limited, a message waits for those of its own and
+//! of higher priority. A message is in order among those of its priority unless reordering is on.
+//!
+//! The work of a receiver runs as a task of its process: a paused node takes messages when it goes on, a killed one never.
 //!
 //! Invariant: every draw comes from the network's own generator, in the order of sending.
 
+use super::geography::{Path, Wire};
 use super::observer::MessageObserver;
 use super::trace::Trace;
 use super::trip::{Side, Trips};
@@ -17,8 +20,8 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime};
-use quorate_net::transport::LINGER;
-use quorate_net::{ChunkSource, Handler, Message, NetError, PeerId, Transport};
+use quorate_net::transport::{LARGE, LINGER, LONGEST_TRANSFER};
+use quorate_net::{ChunkSource, Handler, Message, NetError, PeerId, Priority, Transport};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::{BTreeMap, BTreeSet};
@@ -63,8 +66,9 @@ struct State {
     rng: StdRng,
     nodes: BTreeMap<PeerId, Member>,
     weather: BTreeMap<(PeerId, PeerId), Weather>,
-    /// The arrival time of the newest in-order message on each link.
-    last: BTreeMap<(PeerId, PeerId), Instant>,
+    wires: BTreeMap<(PeerId, PeerId), Wire>,
+    /// The arrival time of the newest in-order message of each link and priority.
+    last: BTreeMap<(PeerId, PeerId, Priority), Instant>,
     sent: u64,
     trips: Trips,
 }
@@ -82,6 +86,19 @@ struct Arrival {
     to: Member,
     at: Instant,
     again: Option<Instant>,
+    /// The time on the wire of a large call or reply, which does not count against the deadline.
+    excused: Duration,
+}
+
+/// The properties of a message that decide how it travels.
+#[derive(Clone, Copy)]
+enum Load {
+    /// A one-way message of this kind and size. Weather may lose it.
+    Message(u16, usize),
+    /// A call or a reply of this kind and size.
+    Call(u16, usize),
+    /// A chunk of a bulk transfer.
+    Chunk(usize),
 }
 
 /// Why nothing arrives.
@@ -100,6 +117,7 @@ impl Network {
             rng: StdRng::seed_from_u64(seed),
             nodes: BTreeMap::new(),
             weather: BTreeMap::new(),
+            wires: BTreeMap::new(),
             last: BTreeMap::new(),
             sent: 0,
             trips: Trips::default(),
@@ -126,7 +144,15 @@ impl Network {
         change(self.shared.state.lock().weather.entry((PeerId(from), PeerId(to))).or_default());
     }
 
-    /// Ends the faults of all links.
+    /// Lays the link between two nodes, in both directions.
+    pub fn lay(&self, one: u64, other: u64, path: Path) {
+        let mut state = self.shared.state.lock();
+        for ends in [(PeerId(one), PeerId(other)), (PeerId(other), PeerId(one))] {
+            state.wires.entry(ends).or_default().path = path;
+        }
+    }
+
+    /// Ends the faults of all links. Their paths stay.
     pub fn heal(&self) {
         self.shared.state.lock().weather.clear();
     }
@@ -148,10 +174,22 @@ impl State {
         self.weather.get(&(from, to)).copied().unwrap_or_default()
     }
 
-    /// Decides the fate of a message that is sent now. If it is `reliable`, the transport repairs a loss at the cost of
+    /// The priority of a load, and whether it is a call or a reply with a stream of its own.
+    fn priority(&self, from: PeerId, load: Load) -> (Priority, bool) {
+        let of = |kind| self.nodes.get(&from).and_then(|member| member.handler.priority(kind));
+        match load {
+            Load::Call(kind, bytes) if bytes >= LARGE && of(kind) == Some(Priority::Ordinary) => (Priority::Bulk, true),
+            Load::Message(kind, _) | Load::Call(kind, _) => (of(kind).unwrap_or(Priority::Ordinary), false),
+            Load::Chunk(_) => (Priority::Bulk, false),
+        }
+    }
+
+    /// Decides the fate of a message that is sent now. Unless it is one-way, the transport repairs a loss at the cost of
     /// time.
-    fn route(&mut self, from: PeerId, to: PeerId, reliable: bool) -> Result<Arrival, Loss> {
+    fn route(&mut self, from: PeerId, to: PeerId, load: Load) -> Result<Arrival, Loss> {
         self.sent += 1;
+        let (Load::Message(_, bytes) | Load::Call(_, bytes) | Load::Chunk(bytes)) = load;
+        let (priority, is_large) = self.priority(from, load);
         let weather = self.weather(from, to);
         let Some(member) = self.nodes.get(&to).cloned() else { return Err(Loss::Unreachable) };
         if weather.cut {
@@ -159,7 +197,7 @@ impl State {
         }
         let mut delay = Duration::from_micros(self.rng.random_range(DELAY_US)) + weather.slow;
         if weather.loss > 0.0 && self.rng.random_bool(weather.loss) {
-            if !reliable {
+            if matches!(load, Load::Message(..)) {
                 return Err(Loss::Silent);
             }
             delay += Duration::from_millis(self.rng.random_range(20..200));
@@ -168,15 +206,17 @@ impl State {
         if overtakes {
             delay += Duration::from_millis(self.rng.random_range(0..500));
         }
-        let mut at = Instant::now() + delay;
-        if !overtakes {
-            let last = self.last.entry((from, to)).or_insert(at);
+        let on_wire = self.wires.entry((from, to)).or_default().carry(bytes, priority, &mut self.rng);
+        let mut at = Instant::now() + delay + on_wire;
+        if !overtakes && !is_large {
+            let last = self.last.entry((from, to, priority)).or_insert(at);
             at = at.max(*last);
             *last = at;
         }
         let twice = weather.duplicates > 0.0 && self.rng.random_bool(weather.duplicates);
         let again = twice.then(|| at + Duration::from_millis(self.rng.random_range(0..300)));
-        Ok(Arrival { to: member, at, again })
+        let excused = if is_large { on_wire.min(LONGEST_TRANSFER) } else { Duration::ZERO };
+        Ok(Arrival { to: member, at, again, excused })
     }
 }
 
@@ -212,11 +252,11 @@ impl Link {
         self.shared.state.lock().nodes.get(&self.id).is_some_and(|member| member.life == self.life)
     }
 
-    fn route(&self, to: PeerId, reliable: bool) -> Result<Arrival, Loss> {
+    fn route(&self, to: PeerId, load: Load) -> Result<Arrival, Loss> {
         if self.removed.lock().contains(&to) || !self.is_open() {
             return Err(Loss::Unreachable);
         }
-        self.shared.state.lock().route(self.id, to, reliable)
+        self.shared.state.lock().route(self.id, to, load)
     }
 
     fn deliver(&self, to: PeerId, message: Message, arrival: &Arrival, at: Instant) {
@@ -240,7 +280,7 @@ impl Link {
         message: Message,
         deadline: Duration,
         (arrival, at): (&Arrival, Instant),
-        reply: oneshot::Sender<Bytes>,
+        Caller { reply, excused }: Caller,
     ) {
         let (from, shared, life) = (self.id, self.shared.clone(), arrival.to.life);
         let (handler, caller) = (arrival.to.handler.clone(), self.runtime.clone());
@@ -257,8 +297,9 @@ impl Link {
             let Some(answer) = answer else { return };
             shared.message_observer.answers(to, &question, &answer);
             shared.passes(to, Side::Answers, &question);
-            let back = shared.state.lock().route(to, from, true);
+            let back = shared.state.lock().route(to, from, Load::Call(question.kind, answer.len()));
             let Ok(back) = back else { return };
+            *excused.lock() = back.excused;
             drop(caller.spawn(async move {
                 until(back.at).await;
                 if shared.arrives(to, from, back.to.life) {
@@ -276,6 +317,13 @@ impl Link {
     }
 }
 
+/// The waiting end of a call.
+struct Caller {
+    reply: oneshot::Sender<Bytes>,
+    /// Set when a large reply is on its way.
+    excused: Arc<Mutex<Duration>>,
+}
+
 fn story(what: &str, from: PeerId, to: PeerId, message: &Message) -> String {
     format!("n{from} ─► n{to}  {what:<8} {}", super::story::describe(what, message))
 }
@@ -284,7 +332,7 @@ fn story(what: &str, from: PeerId, to: PeerId, message: &Message) -> String {
 impl Transport for Link {
     fn send(&self, to: PeerId, message: Message) {
         self.shared.message_observer.says(self.id, &message);
-        let Ok(arrival) = self.route(to, false) else {
+        let Ok(arrival) = self.route(to, Load::Message(message.kind, message.payload.len())) else {
             return self.shared.trace.note(|| format!("n{} ─✕ n{to}  message lost", self.id));
         };
         if let Some(again) = arrival.again {
@@ -295,8 +343,8 @@ impl Transport for Link {
 
     async fn call(&self, to: PeerId, message: Message, deadline: Duration) -> Result<Bytes, NetError> {
         self.shared.passes(self.id, Side::Sends, &message);
-        let (reply, answer) = oneshot::channel();
-        match self.route(to, true) {
+        let ((reply, mut answer), excused) = (oneshot::channel(), Arc::<Mutex<Duration>>::default());
+        let sending = match self.route(to, Load::Call(message.kind, message.payload.len())) {
             Err(Loss::Unreachable) => {
                 // Even this failure takes time, or a retry loop without a pause would stop the virtual clock.
                 self.runtime.sleep(Duration::from_millis(1)).await;
@@ -308,13 +356,19 @@ impl Transport for Link {
             }
             Ok(arrival) => {
                 if let Some(again) = arrival.again {
-                    let (nobody, _) = oneshot::channel();
+                    let nobody = Caller { reply: oneshot::channel().0, excused: Arc::default() };
                     self.ask(to, message.clone(), deadline, (&arrival, again), nobody);
                 }
-                self.ask(to, message, deadline, (&arrival, arrival.at), reply);
+                self.ask(to, message, deadline, (&arrival, arrival.at), Caller { reply, excused: excused.clone() });
+                arrival.excused
             }
+        };
+        let mut answered = self.runtime.timeout(sending + deadline, &mut answer).await;
+        let receiving = *excused.lock();
+        if answered.is_none() && !receiving.is_zero() {
+            answered = self.runtime.timeout(receiving, answer).await;
         }
-        match self.runtime.timeout(deadline, answer).await {
+        match answered {
             Some(Ok(bytes)) => Ok(bytes),
             Some(Err(_)) => Err(NetError::Lost { peer: to }),
             None => Err(NetError::Deadline),
@@ -329,7 +383,7 @@ impl Transport for Link {
         chunks: &mut dyn ChunkSource,
     ) -> Result<Bytes, NetError> {
         let lost = NetError::Lost { peer: to };
-        let Ok(arrival) = self.route(to, true) else { return Err(lost) };
+        let Ok(arrival) = self.route(to, Load::Chunk(header.len())) else { return Err(lost) };
         let (from, shared, life) = (self.id, self.shared.clone(), arrival.to.life);
         let (handler, caller) = (arrival.to.handler.clone(), self.runtime.clone());
         let (sender, receiver) = mpsc::channel(1);
@@ -339,7 +393,7 @@ impl Transport for Link {
             let mut received = Received { chunks: receiver, from };
             shared.trace.event("bulk", [from.0, to.0], &[], || format!("n{from} ─► n{to}  bulk     kind {kind:#06x}"));
             let answer = handler.on_bulk(from, kind, header, &mut received).await;
-            let Ok(back) = shared.state.lock().route(to, from, true) else { return };
+            let Ok(back) = shared.state.lock().route(to, from, Load::Call(kind, answer.len())) else { return };
             drop(caller.spawn(async move {
                 until(back.at).await;
                 if shared.arrives(to, from, back.to.life) {
@@ -349,7 +403,9 @@ impl Transport for Link {
         }));
         loop {
             let chunk = chunks.next().await?;
-            let Ok(arrival) = self.route(to, true) else { return Err(lost) };
+            let Ok(arrival) = self.route(to, Load::Chunk(chunk.as_ref().map_or(0, Bytes::len))) else {
+                return Err(lost);
+            };
             until(arrival.at).await;
             if !self.shared.arrives(from, to, life) {
                 return Err(lost);
@@ -383,7 +439,8 @@ impl Transport for Link {
     fn round_trip(&self, peer: PeerId) -> Option<Duration> {
         let state = self.shared.state.lock();
         let cut = state.weather(self.id, peer).cut || state.weather(peer, self.id).cut;
-        (state.nodes.contains_key(&peer) && !cut).then_some(Duration::from_millis(1))
+        let distance = state.wires.get(&(self.id, peer)).map_or(Duration::ZERO, |wire| wire.path.round_trip);
+        (state.nodes.contains_key(&peer) && !cut).then_some(Duration::from_millis(1) + distance)
     }
 
     fn local_addr(&self) -> SocketAddr {

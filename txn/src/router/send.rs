@@ -24,6 +24,9 @@ use std::time::Duration;
 /// Time limit of a read that may wait for a row lock.
 const LOCKING_CALL: Duration = Duration::from_secs(60);
 
+/// Bytes per second of the slowest link that time limits allow for.
+const SLOWEST_LINK: usize = 64 << 10;
+
 /// Time limit for sending this gateway's heartbeat to a node.
 const ANNOUNCING: Duration = Duration::from_secs(1);
 
@@ -359,7 +362,8 @@ impl Router {
     async fn call(&self, node: NodeId, request: &RangeRequest) -> Result<Reply, NetError> {
         let Some(transport) = &self.peers.transport else { return Ok(Reply::NotReady) };
         let message = Message { kind: kind::RANGE, payload: Bytes::from(codec::encode(request)) };
-        let mut answer = pin!(transport.call(PeerId(node.0), message, call_deadline(&request.request)));
+        let deadline = call_deadline(&request.request) + replication_time(message.payload.len());
+        let mut answer = pin!(transport.call(PeerId(node.0), message, deadline));
         let bytes = loop {
             match self.runtime().timeout(LEADER_CHECK, &mut answer).await {
                 Some(answer) => break answer?,
@@ -476,4 +480,9 @@ fn call_deadline(request: &Request) -> Duration {
         Request::Read { lock: Some(_), .. } | Request::Lock { .. } => LOCKING_CALL,
         _ => RANGE_CALL,
     }
+}
+
+/// The time that a leader may need to pass so many bytes on to its followers. A call that is repeated sooner only adds to the queue.
+pub(super) fn replication_time(bytes: usize) -> Duration {
+    Duration::from_secs((bytes / SLOWEST_LINK) as u64)
 }

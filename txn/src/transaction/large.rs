@@ -13,6 +13,7 @@ use super::client::Client;
 use super::cut::{Part, WRITE_OVERHEAD};
 use super::handle::Transaction;
 use super::overlay::WriteRef;
+use super::window::{LARGEST_BLOCK, Window};
 use crate::api::{Prepare, RecordKey, RegisterState, Reply, Request, Write};
 use crate::commit::is_wide;
 use crate::coordinator::{Abort, Filler, Plan, Shape, unexpected};
@@ -21,7 +22,7 @@ use crate::router::{Answer, Route};
 use crate::trace::{Phase, Recorder};
 use crate::{ReadSpan, TxnId, mvcc};
 use async_trait::async_trait;
-use futures::future::{join, try_join_all};
+use futures::future::{TryFutureExt, join, try_join_all};
 use futures::stream::{FuturesUnordered, StreamExt};
 use quorate_storage::Span;
 use quorate_storage::range::NewVersions;
@@ -29,12 +30,10 @@ use quorate_storage::sorted::{Block, BlockBuilder, KeyBounds};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Size at which a chunk of intents or a block of rows is full.
-const CHUNK_BYTES: usize = 512 << 10;
+/// Size at which a chunk of intents is full.
+const CHUNK_BYTES: usize = LARGEST_BLOCK;
 /// Maximum rows in a block: entries of other ranges wait while it is applied.
 const BLOCK_ROWS: usize = 8192;
-/// Maximum blocks in flight: enough to keep the applier busy while an fsync of the log waits behind a flush.
-const IN_FLIGHT: usize = 6;
 /// Maximum parts that a range is split into, however small the range size: a commit has a limited number of
 /// participants.
 const MOST_PIECES: usize = 2048;
@@ -238,11 +237,11 @@ impl Transaction {
         Ok(())
     }
 
-    /// The rows of `span` that are written in place, in blocks.
-    fn blocks_of(&self, span: &Span) -> impl Iterator<Item = Result<Block>> {
+    /// A source of the rows of `span` that are written in place: each call gives a block of about that many bytes.
+    fn blocks_of(&self, span: &Span) -> impl FnMut(usize) -> Option<Result<Block>> {
         let (mut writes, mut block) = (self.overlay.iter(span, false), BlockBuilder::default());
-        std::iter::from_fn(move || {
-            while block.size() < CHUNK_BYTES && block.count() < BLOCK_ROWS {
+        move |bytes| {
+            while block.size() < bytes && block.count() < BLOCK_ROWS {
                 match writes.advance() {
                     Ok(Some(write)) if self.goes_in_place(write.key) => {
                         mvcc::push_row(&mut block, write.key, self.base_of(write).limit(), write.value);
@@ -253,19 +252,28 @@ impl Transaction {
                 }
             }
             block.finish().map(Ok)
-        })
+        }
     }
 }
 
 #[async_trait]
 impl Filler for Transaction {
     async fn fill(&self, reserved: &[(Vec<u8>, Span)], id: TxnId, recorder: &Recorder) -> Result<()> {
-        let mut sending = FuturesUnordered::new();
+        let router = self.client.router();
+        let (mut sending, mut in_flight) = (FuturesUnordered::new(), 0);
+        let mut window = Window::new(router.transport().is_some());
         for (part_key, span) in reserved {
-            for rows in self.blocks_of(span) {
-                sending.push(self.send_rows(part_key, id, rows?, recorder));
-                if sending.len() >= IN_FLIGHT {
-                    sending.next().await.transpose()?;
+            let mut next_block = self.blocks_of(span);
+            while let Some(rows) = next_block(window.block()).transpose()? {
+                let (bytes, sent) = (rows.bytes().len(), router.runtime().now());
+                in_flight += bytes;
+                let answer = self.send_rows(part_key, id, rows, recorder);
+                sending.push(answer.map_ok(move |()| (bytes, in_flight, sent)));
+                while !window.has_room(sending.len(), in_flight)
+                    && let Some((bytes, together, sent)) = sending.next().await.transpose()?
+                {
+                    in_flight -= bytes;
+                    window.answered(together, router.runtime().now() - sent);
                 }
             }
         }

@@ -8,7 +8,7 @@
 //!               or the transaction gives up (snapshot), or the statement starts again (READ COMMITTED)
 //!    put         into the overlay (`journal`); many at once (`batch`) into sorted blocks (`spilled`), on disk if large
 //!   commit      nothing written: done.   one range: C := oracle, CommitOne.   several: PrepareFast at C, or three-phase
-//!               commit (by ranges: `cut`; which way and why: `path`; much in one range: `large`, `progress`)
+//!               commit (by ranges: `cut`; which way and why: `path`; much in one range: `large`, `window`, `progress`)
 //! ```
 //! The checks at commit:
 //!
@@ -63,6 +63,7 @@ mod snapshot;
 mod speculation;
 mod spilled;
 mod statement;
+mod window;
 
 pub use batch::WriteBatch;
 pub use catalog::{Reliance, Relied};

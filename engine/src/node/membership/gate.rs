@@ -26,7 +26,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate_net::{Message, PeerId, Transport};
 use quorate_storage::mutation::planted;
-use quorate_storage::store::{Chain, Event, Finding, Mark, Marks, RaftMessage};
+use quorate_storage::store::{Chain, Event, Finding, Mark, Marks, RaftMessage, Urgency};
 use quorate_storage::{ClusterVersion, Error, Feature, NodeId, StoreHandle, codec};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -34,6 +34,9 @@ use std::time::Duration;
 
 /// Kind of a one-way message with a [`Greeting`] and Raft messages. Known since `Feature::Marks`.
 pub(super) const MARKED_RAFT: u16 = 0x0107;
+/// Like [`MARKED_RAFT`], at the highest and at the lowest priority. Known since `Feature::Priorities`.
+pub(in crate::node) const CONTROL_RAFT: u16 = 0x0109;
+pub(in crate::node) const BULK_RAFT: u16 = 0x010a;
 /// Kind of a call with a [`Greeting`]; answered by a [`Finding`] and a greeting. Known since `Feature::Marks`.
 pub(in crate::node) const GREET: u16 = 0x0108;
 
@@ -66,13 +69,19 @@ impl Greeting {
 /// The envelope of these messages for a node.
 pub(in crate::node) fn envelope(
     to: NodeId,
+    urgency: Urgency,
     messages: &[RaftMessage],
     marks: &Marks,
     version: &ClusterVersion,
 ) -> Message {
     let greeting = Greeting::to(to, marks);
     if greeting.is_understood(version) {
-        Message { kind: MARKED_RAFT, payload: codec::encode(&(greeting, messages)).into() }
+        let kind = match urgency {
+            Urgency::Control => CONTROL_RAFT,
+            Urgency::Ordinary => MARKED_RAFT,
+            Urgency::Bulk => BULK_RAFT,
+        };
+        Message { kind, payload: codec::encode(&(greeting, messages)).into() }
     } else {
         Message { kind: RAFT, payload: codec::encode(&messages).into() }
     }
@@ -80,7 +89,7 @@ pub(in crate::node) fn envelope(
 
 fn open(envelope: &Message) -> Option<Result<(Greeting, Vec<RaftMessage>), Error>> {
     match envelope.kind {
-        MARKED_RAFT => Some(codec::decode(&envelope.payload)),
+        MARKED_RAFT | CONTROL_RAFT | BULK_RAFT => Some(codec::decode(&envelope.payload)),
         RAFT => Some(codec::decode(&envelope.payload).map(|messages| (Greeting::default(), messages))),
         _ => None,
     }

@@ -3,7 +3,9 @@
 use super::world::*;
 use crate::engine::MemoryEngine;
 use crate::store::event::{EffectSink, Effects, Event, Notice};
-use crate::store::{Chain, Finding, Mark, RaftBody, RaftEntry, RaftMessage, Remembered, StoreSettings, has_lost_state};
+use crate::store::{
+    Chain, Finding, Mark, RaftBody, RaftEntry, RaftMessage, Remembered, StoreSettings, Urgency, has_lost_state,
+};
 use crate::{ClusterVersion, Error, NodeId, ReplicaId};
 
 /// The marks that a store has published, each after an append.
@@ -14,7 +16,7 @@ struct Told {
 }
 
 impl EffectSink for Told {
-    fn send(&mut self, _: NodeId, _: Vec<RaftMessage>) {}
+    fn send(&mut self, _: NodeId, _: Urgency, _: Vec<RaftMessage>) {}
 
     fn notice(&mut self, notice: Notice) {
         if let Notice::Marked(mark) = notice {

@@ -11,6 +11,7 @@ mod leases;
 mod marks;
 mod members;
 mod merges;
+mod narrow;
 mod planted;
 mod siblings;
 mod sleep;

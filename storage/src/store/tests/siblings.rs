@@ -1,6 +1,7 @@
 //! The proposals of one transaction to ranges with different leaders share one append on every node.
 
 use super::world::*;
+use crate::store::Urgency;
 use crate::store::event::{EffectSink, Effects, Event, Notice};
 use crate::store::{RaftMessage, Siblings};
 use crate::{NodeId, Outcome, RangeId};
@@ -16,8 +17,8 @@ struct Counting {
 }
 
 impl EffectSink for Counting {
-    fn send(&mut self, to: NodeId, messages: Vec<RaftMessage>) {
-        self.effects.send(to, messages);
+    fn send(&mut self, to: NodeId, urgency: Urgency, messages: Vec<RaftMessage>) {
+        self.effects.send(to, urgency, messages);
     }
 
     fn notice(&mut self, notice: Notice) {

@@ -13,4 +13,9 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "a follower that wakes takes its silent leader for alive, and refuses its vote",
         finder: Finder::Test("a_follower_that_has_not_counted_the_silence_is_noticed"),
     },
+    Mutation {
+        name: "sleep-before-entries",
+        what: "a follower sleeps although entries are still on their way to it",
+        finder: Finder::Test("a_follower_that_sleeps_without_its_entries_is_noticed"),
+    },
 ];
