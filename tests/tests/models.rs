@@ -295,3 +295,40 @@ fn merges_need_each_of_their_rules() {
         violates(&format!("{mutant:?}"), property, steps, Merges(Some(mutant)));
     }
 }
+
+#[test]
+fn an_s_with_the_first_request_needs_each_of_its_rules() {
+    use quorate_tests::models::witness::{Mutant, Witness};
+    holds("witness", Witness(None));
+    for mutant in [Mutant::AnyTwoReplicas, Mutant::TermReused, Mutant::AnyTerm] {
+        violates(&format!("{mutant:?}"), "S includes what was acknowledged", 6, Witness(Some(mutant)));
+    }
+}
+
+#[test]
+fn an_id_drawn_at_the_leader_needs_each_of_its_rules() {
+    use quorate_tests::models::drawn::{Drawn, Mutant};
+    holds("drawn", Drawn(None));
+    for (mutant, property, steps) in [
+        (Mutant::BelowReadId, "a commit is above its S", 1),
+        (Mutant::RefusalUnlogged, "an abort is final", 5),
+        (Mutant::GivenUpUnsettled, "an abort is final", 3),
+    ] {
+        violates(&format!("{mutant:?}"), property, steps, Drawn(Some(mutant)));
+    }
+}
+
+#[test]
+fn follower_reads_need_each_of_their_rules() {
+    use quorate_tests::models::followers::{Followers, Mutant};
+    holds("followers", Followers(None));
+    for (mutant, steps) in [
+        (Mutant::Unpromised, 7),
+        (Mutant::Unlisted, 7),
+        (Mutant::IndexFirst, 7),
+        (Mutant::ReadEarly, 7),
+        (Mutant::FloorForgotten, 8),
+    ] {
+        violates(&format!("{mutant:?}"), "the read sees every commit up to S", steps, Followers(Some(mutant)));
+    }
+}

@@ -11,6 +11,9 @@
 //!   leases        promises up to a granted ID: leaders, grants, floors, a split, a change of voters
 //!   merges        a merge, a split at the same key and a second merge, beside a slow node with images and crashes
 //!   marks         a node that crashes or is put back from a snapshot, and a peer that remembers its marks
+//!   witness       an S that the oracle's leader chooses when a request arrives, while it is deposed
+//!   drawn         a commit whose ID the range's leader draws, for each copy of the request
+//!   followers     a read of a follower under a promise of the whole range, a write, a new leader
 //! ```
 //! Simulation draws executions; a model visits all of them, within bounds that each chapter names. Nothing is a message
 //! queue: a message that was sent may arrive at any time, any number of times or never, and what has been sent follows
@@ -27,11 +30,14 @@
 
 pub mod atomic;
 pub mod changes;
+pub mod drawn;
 pub mod early;
 pub mod fast;
+pub mod followers;
 pub mod in_place;
 pub mod leases;
 pub mod marks;
 pub mod merges;
 pub mod registers;
 pub mod three_phase;
+pub mod witness;
