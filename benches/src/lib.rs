@@ -1,4 +1,4 @@
-//! Workloads that load, run and check a database: TPC-C, and a small bank.
+//! Workloads that load, run and check a database: TPC-C, a small bank, and the round trips of typical statements.
 //!
 //! ```text
 //!   tpcc ──► target ──► Embedded (quorate::Database in this process)
@@ -14,5 +14,6 @@
 //! Invariant: statements are never pipelined, on any target.
 
 pub mod bank;
+pub mod distance;
 pub mod target;
 pub mod tpcc;

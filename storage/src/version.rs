@@ -12,7 +12,7 @@
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
 //!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
 //!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex,
-//!                                   Priorities
+//!                                   Priorities, Demand, Visits
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -87,6 +87,10 @@ pub enum Feature {
     DigestIndex,
     /// Streams for control messages, for large entries and for large calls.
     Priorities,
+    /// The calls that ask a node which ranges its sessions use and how busy it is, and the preferred locality of leaders.
+    Demand,
+    /// Reads that fetch their S or a promise for followers on the way; commits that leave their ID, or a lock, to the leader.
+    Visits,
 }
 
 impl Feature {
@@ -115,7 +119,9 @@ impl Feature {
             | Feature::ExactKeys
             | Feature::Bursts
             | Feature::DigestIndex
-            | Feature::Priorities => 5,
+            | Feature::Priorities
+            | Feature::Demand
+            | Feature::Visits => 5,
         }
     }
 }

@@ -69,6 +69,14 @@ fn ranges_merge_while_they_are_used() {
     assert!(merges > 0);
 }
 
+/// Reads then come from followers, and S and commit IDs from the leaders of ranges.
+#[test]
+fn nothing_is_violated_between_distant_nodes() {
+    let kinds = [&Kind::ALL[..], &[Kind::UnevenLinks]].concat();
+    let has_distance = |seed: &u64| check(&plan(*seed, &kinds)).faults.contains_key(Kind::UnevenLinks.name());
+    assert!((0..20).filter(has_distance).count() >= 10);
+}
+
 /// Nodes die for good, others take their places, and what they held is gone when they come back after all.
 #[test]
 fn nodes_and_replicas_come_and_go() {

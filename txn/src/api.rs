@@ -263,7 +263,7 @@ pub struct Prepare {
     pub meta: TxnMeta,
     /// The key of this participant's record.
     pub part_key: Vec<u8>,
-    /// The commit ID (paths ONE and FAST); 0 in three-phase commit, which learns it later.
+    /// The commit ID (paths ONE and FAST); 0 in three-phase commit, which learns it later, and if the participant is to draw it.
     pub commit_id: TxnId,
     /// The writes of this range, ascending by key.
     pub writes: Vec<Write>,
@@ -324,13 +324,15 @@ pub enum Base {
     Is(TxnId),
     /// Any version (blind write).
     Any,
+    /// As `NotAfter`, and no other transaction has a lock of any mode on the key. Known since `Feature::Visits`.
+    Unshared(TxnId),
 }
 
 impl Base {
     /// The greatest version ID that this base accepts.
     pub(crate) fn limit(self) -> u64 {
         match self {
-            Base::NotAfter(id) | Base::Is(id) => id.0,
+            Base::NotAfter(id) | Base::Is(id) | Base::Unshared(id) => id.0,
             Base::Any => u64::MAX,
         }
     }
@@ -343,7 +345,7 @@ impl Base {
     /// Whether a write may replace the version `newest`.
     pub fn accepts(self, newest: TxnId) -> bool {
         match self {
-            Base::NotAfter(read) => newest <= read,
+            Base::NotAfter(read) | Base::Unshared(read) => newest <= read,
             Base::Is(read) => newest == read,
             Base::Any => true,
         }
@@ -478,6 +480,28 @@ pub enum Reply {
     /// Answer to a [`Request::MayAbsorb`], or to a [`Request::Split`] soon after a merge: try again later. Known since
     /// `Feature::Merges`.
     Busy,
+}
+
+impl Request {
+    /// The writes and reads that it brings to be committed or prepared.
+    pub(crate) fn prepare(&self) -> Option<&Prepare> {
+        match self {
+            Request::CommitOne(prepare)
+            | Request::CommitOneHolding(prepare, _)
+            | Request::CanCommit(prepare)
+            | Request::PrepareFast(prepare)
+            | Request::PrepareFastHolding(prepare, _)
+            | Request::Spill(prepare) => Some(prepare),
+            _ => None,
+        }
+    }
+}
+
+impl Reply {
+    /// Whether it answers the request, instead of sending it elsewhere or putting it off.
+    pub(crate) fn is_of_leaseholder(&self) -> bool {
+        !matches!(self, Reply::NotLeader { .. } | Reply::NotReady | Reply::EpochMismatch { .. })
+    }
 }
 
 /// The answer to one [`Read`].

@@ -62,13 +62,10 @@ pub(crate) fn sampled(serial: u64, request: &Request) -> Option<Touch> {
             Read::Scan { span, .. } => (&span.start, false),
         },
         Request::Reduce { span, .. } => (&span.start, false),
-        Request::CommitOne(prepare)
-        | Request::CommitOneHolding(prepare, _)
-        | Request::CanCommit(prepare)
-        | Request::PrepareFast(prepare)
-        | Request::PrepareFastHolding(prepare, _)
-        | Request::Spill(prepare) => (&prepare.writes[any(prepare.writes.len())?].key, true),
-        _ => return None,
+        other => {
+            let writes = &other.prepare()?.writes;
+            (&writes[any(writes.len())?].key, true)
+        }
     };
     Some(Touch { key: key[..key.len().min(KEY_BYTES)].to_vec(), is_write })
 }

@@ -26,6 +26,7 @@ pub mod commit;
 pub mod coordinator;
 pub mod deadlock;
 pub mod detached;
+pub mod footprint;
 pub mod heat;
 pub mod history;
 pub mod inspect;

@@ -48,6 +48,8 @@ pub mod kind {
     pub const MARKS: u16 = 0x0220;
     /// Asks a node to make its replica durable if that has reached a generation; answered by a `bool`. Known since `Feature::Merges`.
     pub const FLUSH: u16 = 0x0228;
+    /// A [`crate::router::Visit`]; answered by a [`crate::router::Visited`]. Known since `Feature::Visits`.
+    pub const VISIT: u16 = 0x0230;
 }
 
 /// Largest payload of a request or a reply that is decoded.
@@ -167,7 +169,13 @@ impl<S: Service> Caller<S> {
         loop {
             let answer = match self.target(tries) {
                 Target::Here => self.service.serve(request).await,
-                Target::Node(node) => self.call(node, request).await?,
+                Target::Node(node) => {
+                    let answer = self.call(node, request).await?;
+                    if matches!(answer, Answer::Done(_)) && self.hint.load(Ordering::Relaxed) != node.0 {
+                        self.hint.store(node.0, Ordering::Relaxed);
+                    }
+                    answer
+                }
                 Target::Unknown => Answer::NotReady,
             };
             tries += 1;
@@ -184,6 +192,15 @@ impl<S: Service> Caller<S> {
                 return Err(Error::Unavailable(Some(S::RANGE)));
             }
             backoff.wait(runtime).await;
+        }
+    }
+
+    /// The other node that seems to lead the service's range.
+    pub(crate) fn led_elsewhere(&self) -> Option<NodeId> {
+        match self.peers.store.view(S::RANGE).map(|view| view.role) {
+            Some(Role::Follower(leader)) => leader,
+            Some(Role::Leader | Role::Candidate) => None,
+            None => Some(NodeId(self.hint.load(Ordering::Relaxed))).filter(|hint| hint.0 != 0),
         }
     }
 

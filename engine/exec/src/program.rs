@@ -212,6 +212,16 @@ impl Program {
         Err(Error::new(SqlState::READ_ONLY_SQL_TRANSACTION, message))
     }
 
+    /// Whether it is a query that locks no rows and calls no routine that may write.
+    pub fn only_reads(&self) -> bool {
+        matches!(self.plan.body, PlanBody::Query(_)) && !self.calls.may_write() && self.refuse_writes().is_ok()
+    }
+
+    /// Whether it is a query or a CALL that runs a routine which may write.
+    pub fn calls_writer(&self) -> bool {
+        matches!(self.plan.body, PlanBody::Query(_)) && self.calls.may_write()
+    }
+
     /// The locking clause of the statement as errors name it; `None` if it locks no rows.
     pub(crate) fn locking_clause(&self) -> Option<&'static str> {
         Some(match self.lock()? {

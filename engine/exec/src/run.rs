@@ -6,11 +6,12 @@ use crate::eval::kept::Kept;
 use crate::eval::{Calls, Context, Env, abandon};
 use crate::operator::{Operator, Spool, run_init};
 use crate::program::Program;
+use crate::sequence;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::PlanBody;
 use quorate_txn::{Client, Transaction};
 use quorate_types::Value;
-use quorate_types::error::Result;
+use quorate_types::error::{Error, Result};
 use std::sync::Arc;
 
 /// How far a statement has come.
@@ -84,6 +85,26 @@ impl Run {
 
     /// The next rows. INSERT, UPDATE and DELETE run to their end in the first call, and give all rows of RETURNING.
     pub async fn next(&mut self, txn: &mut Transaction, client: &Client) -> Result<Outcome> {
+        if txn.is_deferred() { boxed(|| self.step_deferred(txn, client)).await } else { self.step(txn, client).await }
+    }
+
+    /// Takes a step before S is chosen. Its outcome counts only if the catalog at that S is the one of the plan.
+    async fn step_deferred(&mut self, txn: &mut Transaction, client: &Client) -> Result<Outcome> {
+        if self.env.snapshot.is_some() {
+            // This run belongs to an earlier statement.
+            txn.fix_start().await?;
+        }
+        self.env.effects.get_mut().revocable = Some(Vec::new());
+        let outcome = self.step(txn, client).await;
+        let (fixed, drawn) = (txn.fix_start().await, self.env.effects.get_mut().revocable.take());
+        if fixed.is_err() {
+            sequence::give_back(&self.env.facts, drawn.unwrap_or_default());
+        }
+        self.env.snapshot = self.env.snapshot.map(|snapshot| txn.resolved(snapshot));
+        fixed.map_err(Error::from).and(outcome)
+    }
+
+    async fn step(&mut self, txn: &mut Transaction, client: &Client) -> Result<Outcome> {
         self.env.profile.iter_mut().for_each(|profile| profile.count_requests(txn));
         let mut outcome = self.advance(txn, client).await;
         if self.env.nesting.has_called() {

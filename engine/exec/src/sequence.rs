@@ -2,22 +2,31 @@
 //!
 //! ```text
 //!   catalog range    store::sequence_key  ─► last value taken by any node, and whether it has been given out
-//!   node             block: next value, values left                        lost when the node stops: gaps, as in PostgreSQL
+//!   node             blocks: next value, values left                       lost when the node stops: gaps, as in PostgreSQL
 //! ```
+//! A node runs one refill at a time for each sequence, as a task of its own. Where nodes are far apart a refill takes long, so
+//! a sequence in heavy use gets blocks for about a second, each before the last one has run out.
+//!
 //! Invariant: a value is given out once, unless the sequence cycles or was set back.
 //! Invariant: a rolled back transaction does not give its values back.
+//! Invariant: a block that was asked for before `setval` is not used after it.
 
+use crate::catalog::ids::ObjectIds;
 use crate::catalog::store;
-use crate::eval::Facts;
+use crate::eval::{Drawn, Facts};
 use crate::retry::retry;
+use futures::FutureExt;
+use futures::future::Shared;
 use parking_lot::Mutex;
-use quorate_net::runtime::Runtime;
+use quorate_net::runtime::{Instant, Runtime};
 use quorate_planner::catalog::{Sequence, SequenceId, SequenceOptions};
-use quorate_txn::{Client, Transaction};
+use quorate_txn::{Client, LockMode, LockWait, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
-use std::collections::BTreeMap;
-use std::sync::OnceLock;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+use tokio::sync::oneshot;
 
 /// Values that a node takes at a time, unless the sequence's CACHE is larger.
 const BLOCK: i64 = 64;
@@ -25,14 +34,35 @@ const BLOCK: i64 = 64;
 /// The values lost when the node stops stay few compared with those that the statement used.
 const DOUBLING_AFTER: u32 = 16;
 const MOST_DOUBLINGS: u32 = 7;
+/// The time that a block should last where nodes are far apart, the most that it grows in one step, and its greatest size.
+const LASTING: Duration = Duration::from_secs(1);
+const MOST_GROWTH: i64 = 8;
+const LARGEST_BLOCK: i64 = 1 << 20;
+/// A block beyond the usual size takes at most one in so many of the values that are left, since other nodes need some too.
+const SHARE: i128 = 64;
+
 /// Blocks of values on this node. The lock is held for one look-up, inside no other.
 #[derive(Debug, Default)]
 pub struct Sequences {
-    blocks: Mutex<BTreeMap<SequenceId, Block>>,
+    supplies: Mutex<BTreeMap<SequenceId, Supply>>,
     /// The next id of a row without a primary key. It starts at a random 63-bit number, so that nodes do not collide.
     rowids: OnceLock<AtomicU64>,
-    /// Counts `setval`s, by the lowest bits of the id: a block that was taken before one must not be used after it.
-    sets: [AtomicU64; 32],
+    pub(crate) objects: ObjectIds,
+}
+
+/// The end of a refill, for all who wait for it.
+type Refill = Shared<oneshot::Receiver<Result<(), Arc<Error>>>>;
+
+/// A node's values of one sequence.
+#[derive(Debug, Default)]
+struct Supply {
+    /// The first one is in use. It stays when it has run out, so that values can be given back.
+    blocks: VecDeque<Block>,
+    refill: Option<Refill>,
+    /// When the last refill began, and the size that it asked for.
+    last: Option<(Instant, i64)>,
+    /// The next refill begins when fewer values are left.
+    low: i64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -40,13 +70,34 @@ struct Block {
     next: i64,
     increment: i64,
     left: i64,
+    size: i64,
 }
 
 impl Block {
-    /// Whether `other` begins right after this block.
-    fn goes_on_in(self, other: Block) -> bool {
-        let end = i128::from(self.next) + i128::from(self.left) * i128::from(self.increment);
-        self.increment == other.increment && end == i128::from(other.next)
+    /// The value `steps` after the next one.
+    fn after(self, steps: i64) -> i64 {
+        self.next.wrapping_add(self.increment.wrapping_mul(steps))
+    }
+}
+
+impl Supply {
+    fn left(&self) -> i64 {
+        self.blocks.iter().fold(0, |sum, block| sum.saturating_add(block.left))
+    }
+
+    fn take(&mut self) -> Option<i64> {
+        while self.blocks.len() > 1 && self.blocks.pop_front_if(|block| block.left == 0).is_some() {}
+        let block = self.blocks.front_mut().filter(|block| block.left > 0)?;
+        let value = block.next;
+        (block.next, block.left) = (block.after(1), block.left - 1);
+        Some(value)
+    }
+
+    /// The size of a block that would last for [`LASTING`] if the last one was used up by `now`.
+    fn size_at(&self, now: Instant) -> i64 {
+        let Some((began, size)) = self.last else { return BLOCK };
+        let lasted = now.saturating_duration_since(began).as_secs_f64();
+        ((size as f64 * LASTING.as_secs_f64() / lasted) as i64).clamp(BLOCK, (size * MOST_GROWTH).min(LARGEST_BLOCK))
     }
 }
 
@@ -96,38 +147,15 @@ impl SequenceState {
 }
 
 impl Sequences {
-    /// The next value, if the node has one cached.
-    pub fn take(&self, id: SequenceId) -> Option<i64> {
-        let mut blocks = self.blocks.lock();
-        let block = blocks.get_mut(&id)?;
-        let value = block.next;
-        block.left -= 1;
-        block.next = value.wrapping_add(block.increment);
-        if block.left <= 0 {
-            blocks.remove(&id);
-        }
-        Some(value)
-    }
-
     /// An id for a row of a table without primary key.
     pub fn rowid(&self, runtime: &Runtime) -> i64 {
         let next = self.rowids.get_or_init(|| AtomicU64::new(runtime.random_u64()));
         (next.fetch_add(1, Ordering::Relaxed) & (u64::MAX >> 1)) as i64
     }
 
-    fn sets(&self, id: SequenceId) -> &AtomicU64 {
-        &self.sets[id.0 as usize % self.sets.len()]
-    }
-
-    /// A session of any node has called `setval`.
-    pub fn was_set(&self, id: SequenceId) {
-        self.sets(id).fetch_add(1, Ordering::Relaxed);
-        self.forget(id);
-    }
-
-    /// Discards the cached values of a sequence that was changed or dropped.
+    /// Discards the cached values of a sequence that was set, changed or dropped, and those of a refill that is under way.
     pub fn forget(&self, id: SequenceId) {
-        self.blocks.lock().remove(&id);
+        self.supplies.lock().remove(&id);
     }
 }
 
@@ -136,25 +164,84 @@ pub fn counter_of(facts: &Facts, id: SequenceId) -> SequenceId {
     facts.catalog.sequence(id).map_or(id, |sequence| sequence.counter())
 }
 
-/// Takes a block for this node, for a statement that has taken `earlier` ones.
-pub async fn refill(client: &Client, facts: &Facts, id: SequenceId, earlier: u32) -> Result<()> {
-    let sequence = facts.catalog.sequence(id).cloned().ok_or_else(|| gone(id))?;
-    let id = sequence.counter();
-    let size = BLOCK << (earlier / DOUBLING_AFTER).min(MOST_DOUBLINGS);
-    let sets = facts.sequences.sets(id).load(Ordering::Relaxed);
-    let block = retry(client, |txn| {
-        let sequence = sequence.clone();
-        Box::pin(async move { take_block(txn, &sequence, size).await })
-    })
-    .await?;
-    let mut blocks = facts.sequences.blocks.lock();
-    match blocks.get_mut(&id) {
-        _ if facts.sequences.sets(id).load(Ordering::Relaxed) != sets => {}
-        // Another session has run out at the same time.
-        Some(rest) if rest.goes_on_in(block) => rest.left = rest.left.saturating_add(block.left),
-        _ => drop(blocks.insert(id, block)),
+/// The next value, if the node has one cached.
+pub(crate) fn take(facts: &Facts, id: SequenceId) -> Option<i64> {
+    let mut supplies = facts.sequences.supplies.lock();
+    let supply = supplies.get_mut(&counter_of(facts, id))?;
+    let value = supply.take()?;
+    if supply.low > 0
+        && supply.left() < supply.low
+        && let Some(sequence) = facts.catalog.sequence(id)
+    {
+        drop(begin_refill(&facts.state.client, facts, sequence, supply, BLOCK));
     }
-    Ok(())
+    Some(value)
+}
+
+/// Takes back the values of a statement that turned out to have an outdated plan, so that its next try leaves no gap. A value
+/// stays taken if a later one is.
+pub(crate) fn give_back(facts: &Facts, drawn: Vec<Drawn>) {
+    for Drawn { sequence, value, before } in drawn.into_iter().rev() {
+        let mut supplies = facts.sequences.supplies.lock();
+        let block = supplies.get_mut(&counter_of(facts, sequence)).and_then(|supply| supply.blocks.front_mut());
+        if let Some(block) = block.filter(|block| block.left < block.size && block.after(-1) == value) {
+            (block.next, block.left) = (value, block.left + 1);
+        }
+        drop(supplies);
+        let mut last = facts.session_sequences.values.lock();
+        last.0.remove(&sequence);
+        last.0.extend(before.0.map(|value| (sequence, value)));
+        last.1 = before.1;
+    }
+}
+
+/// Waits for a block for this node, for a statement that has waited for `earlier` ones. Other sessions may use it up first.
+pub async fn refill(client: &Client, facts: &Facts, id: SequenceId, earlier: u32) -> Result<()> {
+    let sequence = facts.catalog.sequence(id).ok_or_else(|| gone(id))?;
+    let refill = {
+        let mut supplies = facts.sequences.supplies.lock();
+        let supply = supplies.entry(sequence.counter()).or_default();
+        if supply.left() > 0 {
+            return Ok(());
+        }
+        begin_refill(client, facts, sequence, supply, BLOCK << (earlier / DOUBLING_AFTER).min(MOST_DOUBLINGS))
+    };
+    match refill.await {
+        Ok(ended) => ended.map_err(|error| {
+            let state = error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR);
+            Error::new(state, error.message().to_owned()).with_kind(error.kind()).with_source(error)
+        }),
+        Err(_) => Err(quorate_txn::Error::Unavailable(None).into()),
+    }
+}
+
+/// The refill of a supply that is under way; begins one of at least `least` values if there is none.
+fn begin_refill(client: &Client, facts: &Facts, sequence: &Arc<Sequence>, supply: &mut Supply, least: i64) -> Refill {
+    if let Some(refill) = &supply.refill {
+        return refill.clone();
+    }
+    let now = facts.runtime.now();
+    let paced = if client.is_spread() { supply.size_at(now) } else { BLOCK };
+    let (ended, refill) = oneshot::channel();
+    let refill = refill.shared();
+    (supply.refill, supply.last, supply.low) = (Some(refill.clone()), Some((now, paced)), 0);
+    let (own, sequences, sequence, taker) = (refill.clone(), facts.sequences.clone(), sequence.clone(), client.clone());
+    client.spawn(async move {
+        let taken = retry(&taker, |txn| {
+            let sequence = sequence.clone();
+            Box::pin(async move { take_block(txn, &sequence, least, paced).await })
+        });
+        let taken = taken.await;
+        if let Some(supply) = sequences.supplies.lock().get_mut(&sequence.counter())
+            && supply.refill.take_if(|refill| refill.ptr_eq(&own)).is_some()
+            && let Ok(block) = taken
+        {
+            supply.blocks.push_back(block);
+            supply.low = if paced > BLOCK { block.size / 2 } else { 0 };
+        }
+        drop(ended.send(taken.map(drop).map_err(Arc::new)));
+    });
+    refill
 }
 
 /// The last values handed out, as far as this node knows. The unused rest of its own blocks does not count.
@@ -177,12 +264,14 @@ pub async fn last_states(
         })
     })
     .await?;
-    let blocks = facts.sequences.blocks.lock();
-    let given = |(id, state): (SequenceId, SequenceState)| match blocks.get(&counter_of(facts, id)) {
-        Some(block) if block.next.wrapping_add(block.increment.wrapping_mul(block.left - 1)) == state.last => {
-            (id, SequenceState { last: block.next.wrapping_sub(block.increment), ..state })
+    let supplies = facts.sequences.supplies.lock();
+    let given = |(id, mut state): (SequenceId, SequenceState)| {
+        for block in supplies.get(&counter_of(facts, id)).into_iter().flat_map(|supply| supply.blocks.iter().rev()) {
+            if block.after(block.left - 1) == state.last {
+                state.last = block.after(-1);
+            }
         }
-        _ => (id, state),
+        (id, state)
     };
     Ok(stored.into_iter().map(given).collect())
 }
@@ -213,15 +302,20 @@ pub async fn state(txn: &mut Transaction, sequence: &Sequence) -> Result<Sequenc
     }
 }
 
-async fn take_block(txn: &mut Transaction, sequence: &Sequence, size: i64) -> Result<Block> {
+async fn take_block(txn: &mut Transaction, sequence: &Sequence, least: i64, paced: i64) -> Result<Block> {
+    if txn.is_again() {
+        // Without a lock, a far node would lose every race with a near one.
+        txn.get(&store::sequence_key(sequence.counter()), Some((LockMode::Update, LockWait::Wait))).await?;
+    }
     let options = &sequence.options;
     let next = state(txn, sequence).await?.next(sequence)?;
     let end = if options.increment > 0 { options.max } else { options.min };
     let room = (i128::from(end) - i128::from(next)) / i128::from(options.increment);
-    let left = i128::from(options.cache.max(size)).min(room + 1).max(1) as i64;
+    let size = i128::from(options.cache.max(least)).max(i128::from(paced).min(room / SHARE));
+    let left = size.min(room + 1).max(1) as i64;
     let last = next + (left - 1) * options.increment;
     txn.put(store::sequence_key(sequence.counter()), SequenceState { last, called: true }.to_bytes());
-    Ok(Block { next, increment: options.increment, left })
+    Ok(Block { next, increment: options.increment, left, size: left })
 }
 
 fn exhausted(sequence: &Sequence) -> Error {

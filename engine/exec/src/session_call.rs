@@ -72,6 +72,7 @@ impl SessionState {
     /// Notes a commit of the session that wrote.
     pub fn committed(&self, id: TxnId) {
         self.last_commit.store(id.0, Ordering::Relaxed);
+        self.keeper.saw(id);
     }
 
     /// The ID of the session's last commit that wrote.

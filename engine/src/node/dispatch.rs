@@ -30,6 +30,11 @@ pub(crate) const ORDERS: u16 = 0x0105;
 /// Kind of a call that asks the node to drain; answered by `true`.
 pub(crate) const DRAIN: u16 = 0x0106;
 
+/// Kind of a call that asks for the gateway's [`quorate_txn::router::Demand`]. Known since `Feature::Demand`.
+pub(crate) const DEMAND: u16 = 0x010b;
+/// Kind of a call that asks how busy the node is; answered by a `u8`, in percent. Known since `Feature::Demand`.
+pub(crate) const LOAD: u16 = 0x010c;
+
 /// Kind of a call that forwards a client's cancel request: process id and secret, two `i32`. The answer is empty. Only
 /// nodes that know this call give out process ids that lead to them, so older nodes never receive it.
 pub(crate) const CANCEL: u16 = 0x0110;
@@ -77,6 +82,8 @@ impl Dispatch {
         let node = self.whole.get()?.0.upgrade()?;
         Some(match message.kind {
             SURVEY => codec::encode(&node.report().await?),
+            DEMAND => codec::encode(&node.router.demand()),
+            LOAD => codec::encode(&node.busy()),
             ORDERS => {
                 node.carry_out(codec::decode::<Vec<Order>>(&message.payload).ok()?).await;
                 Vec::new()
@@ -154,7 +161,10 @@ impl Handler for Dispatch {
         if self.refusal(from).is_some() {
             return Bytes::new();
         }
-        if matches!(message.kind, LAGGING | LEADS | SURVEY | ORDERS | DRAIN | CHECKSUM | DAMAGED | MONITOR) {
+        if matches!(
+            message.kind,
+            LAGGING | LEADS | SURVEY | DEMAND | LOAD | ORDERS | DRAIN | CHECKSUM | DAMAGED | MONITOR
+        ) {
             return Box::pin(self.serve_placement(NodeId(from.0), message)).await.unwrap_or_default().into();
         }
         if message.kind == GREET {

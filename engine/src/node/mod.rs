@@ -99,6 +99,8 @@ pub(crate) struct Inner {
     pub(crate) membership: Membership,
     /// `HOST:PORT` of this node, as announced to other nodes.
     pub(crate) advertised: Vec<String>,
+    /// See [`Node::known_as`]. Held for a copy.
+    own_name: Mutex<Option<String>>,
     /// Where clients reach this node, as far as it was announced. Held for moments only.
     sql_address: Mutex<Option<String>>,
     cluster_name: Option<String>,
@@ -195,6 +197,12 @@ impl Node {
     pub async fn announce(&self, sql_address: Option<String>) -> Result<()> {
         *self.inner.sql_address.lock() = sql_address;
         self.inner.announce().await
+    }
+
+    /// Sets the `HOST:PORT` that other nodes look up while they cannot reach this one, so that its address may change. It is kept
+    /// over restarts.
+    pub fn known_as(&self, name: Option<String>) {
+        *self.inner.own_name.lock() = name;
     }
 
     /// Makes a token with which one more node can join (valid one hour, one use).

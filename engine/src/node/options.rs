@@ -48,6 +48,7 @@ pub(super) struct Facts {
     pub(super) cluster: Cluster,
     pub(super) noted: Option<Noted>,
     pub(super) settings: Values,
+    pub(super) names: super::start::storage::Names,
     pub(super) rejoin: Rejoin,
 }
 

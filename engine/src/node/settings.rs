@@ -120,7 +120,11 @@ pub(super) fn parse(name: &str, text: &str) -> Result<Option<u64>> {
     let Some(definition) = all().find(|definition| definition.name == name) else {
         let names = all().map(|definition| definition.name).collect::<Vec<_>>().join(", ");
         return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("unrecognized cluster setting \"{name}\""))
-            .with_hint(format!("The settings are: {names}, {}.", super::passwords::NAME)));
+            .with_hint(format!(
+                "The settings are: {names}, {}, {}.",
+                super::placement::preference::NAME,
+                super::passwords::NAME
+            )));
     };
     if text.eq_ignore_ascii_case("default") || text == definition.show(definition.default) {
         return Ok(definition.default);

@@ -59,7 +59,7 @@ struct Words {
 impl Listener for Words {
     fn hear(&self, broadcast: &[u8]) {
         match Broadcast::from_bytes(broadcast) {
-            Some(Broadcast::SequenceSet(id)) => self.sequences.was_set(id),
+            Some(Broadcast::SequenceSet(id)) => self.sequences.forget(id),
             Some(Broadcast::Jobs) => self.jobs.wake.notify_one(),
             Some(Broadcast::EndSessions(database)) => self.backends.expel(database),
             Some(Broadcast::Cancel(pid)) => self.backends.handle(pid).into_iter().for_each(|session| session.cancel()),

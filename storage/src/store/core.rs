@@ -147,6 +147,7 @@ impl Store {
             Event::Messages { from, messages } => {
                 messages.into_iter().for_each(|message| self.on_message(from, message));
             }
+            Event::Committed { range, position } => self.on_committed(range, position),
             Event::Tick => {
                 self.on_tick();
                 self.tend_damage();
@@ -201,6 +202,17 @@ impl Store {
         {
             self.gathering.came(siblings);
         }
+    }
+
+    /// Commits up to a position if the log matches it there. Leaders leave that news to their next message.
+    fn on_committed(&mut self, range: RangeId, Position { index, term }: Position) {
+        let follows = |peer: &&mut Peer| peer.lead.is_none() && peer.term() == term && !peer.is_installing();
+        if let Some(peer) = self.peers.get_mut(&range).filter(follows)
+            && peer.node.raft.raft_log.maybe_commit(index, term)
+        {
+            self.dirty.insert(range);
+        }
+        self.catch_up();
     }
 
     /// The peer of a range, woken and marked as dirty; `None` if there is none, or while it installs an image.

@@ -36,6 +36,8 @@ pub enum Event {
         /// The messages, in order.
         messages: Vec<RaftMessage>,
     },
+    /// The range's leader has applied the entry at this position, and a reader waits for this replica to do the same.
+    Committed { range: RangeId, position: Position },
     /// One unit of time passed.
     Tick,
     /// Change the replicas of the range.

@@ -51,6 +51,8 @@ pub struct Plan {
     pub faults: Vec<Fault>,
     /// Whether leaders serve reads under leases, instead of confirming each with a quorum.
     pub leases: bool,
+    /// The localities of the first nodes.
+    pub localities: &'static [&'static str],
     /// Whether to keep a story.
     pub tells: bool,
     /// The bug that is planted; none if empty.
@@ -65,7 +67,19 @@ impl Plan {
         let protocols: &[&str] = if kinds == Kind::FIRST { &["three_phase"] } else { &PROTOCOLS };
         let think = Duration::from_millis(300);
         let leases = kinds != Kind::FIRST;
-        Plan { seed, workload, nodes, steps, think, protocols, faults, leases, tells: false, mutation: "" }
+        Plan {
+            seed,
+            workload,
+            nodes,
+            steps,
+            think,
+            protocols,
+            faults,
+            leases,
+            localities: &[],
+            tells: false,
+            mutation: "",
+        }
     }
 }
 

@@ -19,6 +19,7 @@ pub fn describe(what: &str, message: &Message) -> String {
 
 fn words(what: &str, message: &Message) -> Option<String> {
     use quorate_txn::oracle::{Allocation, Ask, Witness};
+    use quorate_txn::router::{Visit, Visited};
     use quorate_txn::service::{Answer, kind};
     let bytes = &message.payload;
     let most = bytes.len() + 1;
@@ -34,6 +35,8 @@ fn words(what: &str, message: &Message) -> Option<String> {
             let reply: quorate_txn::api::Reply = quorate_net::codec::decode(bytes, most).ok()?;
             format!("{reply:?}")
         }
+        (kind::VISIT, "call") => format!("{:?}", quorate_net::codec::decode::<Visit>(bytes, most).ok()?),
+        (kind::VISIT, _) => format!("{:?}", quorate_net::codec::decode::<Visited>(bytes, most).ok()?),
         (kind::ORACLE, "call") => format!("{:?}", quorate_net::codec::decode::<Ask>(bytes, most).ok()?),
         (kind::ORACLE, _) => format!("{:?}", quorate_net::codec::decode::<Answer<Allocation>>(bytes, most).ok()?),
         (kind::DIRECTORY, _) => format!("directory {} bytes", bytes.len()),

@@ -51,6 +51,7 @@ pub struct World {
     /// The dead-node timeout, if a fault has set one.
     dead_after: Mutex<Option<Duration>>,
     cluster: ClusterSettings,
+    localities: &'static [&'static str],
     /// The place that is lost for good.
     given_up: OnceLock<usize>,
     /// The place that loses its data.
@@ -125,6 +126,7 @@ impl World {
             places: Mutex::default(),
             dead_after: Mutex::default(),
             cluster: ClusterSettings { range_size: storms.then_some(SMALL_RANGES), ..ClusterSettings::default() },
+            localities: plan.localities,
             given_up: OnceLock::new(),
             doomed: OnceLock::new(),
             rotted: OnceLock::new(),
@@ -260,7 +262,8 @@ impl World {
         };
         self.trace.event("start", [id, lives], &[], || format!("n{id}        starts"));
         self.message_observer.lives(id, None);
-        let started = runtime.spawn(Node::start_simulated(simulated)).await;
+        let locality = self.localities.get(at).and_then(|text| text.parse().ok()).unwrap_or_default();
+        let started = runtime.spawn(Node::start_simulated_in(simulated, locality)).await;
         let node = match started {
             Ok(Ok(node)) => node,
             Ok(Err(error)) => {

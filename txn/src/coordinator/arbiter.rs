@@ -15,7 +15,7 @@
 use super::outcome::{Coordinator, Heard};
 use crate::api::{Prepare, RecordKey, Request, TxnMeta};
 use crate::commit::wants_arbiter;
-use crate::router::{Route, Suspicion};
+use crate::router::Route;
 use crate::trace::{Phase, Recorder};
 use crate::{Attempt, StartId, TxnId};
 use quorate_storage::keys::ARBITER_PREFIX;
@@ -64,7 +64,7 @@ impl Coordinator {
         let part_key = arbiter_key(attempt);
         let route = self.router.locate(&part_key).await.ok()?;
         let taken = prepares.iter().any(|(other, _)| other.descriptor.id == route.descriptor.id);
-        let troubled = self.router.suspicion(&route) == Some(Suspicion::LeaderChanged);
+        let troubled = self.router.has_changed_leader(&route);
         (!taken && !troubled).then_some(part_key)
     }
 

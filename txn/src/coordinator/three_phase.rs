@@ -27,7 +27,7 @@ use std::time::Duration;
 /// The coordinator's ballot; its holder proposes one value.
 const OWN: Ballot = Ballot { round: 0, terminator: (0, 0) };
 
-/// How long participants may take to accept before the arbiter is asked.
+/// How long participants may take to accept before the arbiter is asked, beyond the round trips to them and to their followers.
 const RESERVE: Duration = Duration::from_millis(25);
 
 /// The coordinator's input for one attempt.
@@ -320,7 +320,11 @@ impl Coordinator {
         loop {
             let heard = match reserve {
                 None => waiting.next().await,
-                Some(_) => self.runtime().timeout(RESERVE, waiting.next()).await.flatten(),
+                Some(_) => self
+                    .runtime()
+                    .timeout(RESERVE + 2 * self.router().longest_round_trip(), waiting.next())
+                    .await
+                    .flatten(),
             };
             let Some((part_key, register)) = heard else {
                 let Some(enlisting) = reserve.take() else { break };

@@ -4,7 +4,7 @@ use super::outcome::{Abort, Coordinator};
 use super::patience::Patience;
 use crate::api::{Prepare, RegisterState, Reply, Request};
 use crate::error::RetryReason;
-use crate::router::{Answer, Delivery, Route, Suspicion};
+use crate::router::{Answer, Delivery, Route};
 use crate::trace::{Phase, Recorder};
 use crate::{Attempt, TxnId};
 use futures::future::try_join_all;
@@ -115,8 +115,7 @@ impl Coordinator {
 
     fn timed_out(&self, prepares: &[(Arc<Route>, Prepare)], patience: Patience) -> Abort {
         // Waiting longer for a range without a leader would only keep the keys of the others locked.
-        let is_away = |route: &Route| self.router.suspicion(route) == Some(Suspicion::LeaderChanged);
-        if !patience.can_grow() || prepares.iter().any(|(route, _)| is_away(route)) {
+        if !patience.can_grow() || prepares.iter().any(|(route, _)| self.router.has_changed_leader(route)) {
             return Abort::Conflict(RetryReason::TimedOut);
         }
         self.misses.missed(patience);

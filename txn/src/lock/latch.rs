@@ -13,6 +13,7 @@ use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_storage::Span;
 use quorate_storage::sorted::Block;
+use quorate_storage::sorted::KeyBounds;
 use std::collections::BTreeMap;
 
 /// A write in flight.
@@ -133,6 +134,14 @@ impl Latches {
         let mut proposed = self.proposed.range::<[u8], _>(super::bounds(span));
         let found = found.map(|(key, _)| key);
         found.or_else(|| Some(proposed.find(|(_, versions)| versions.iter().any(foreign))?.0)).map(Vec::as_slice)
+    }
+
+    /// The keys of `span` with a write in flight, each with the least ID that it may get. A block is given by its extent.
+    pub fn in_flight(&self, span: &Span) -> impl Iterator<Item = (Span, TxnId)> {
+        let held = self.held.range::<[u8], _>(super::bounds(span)).map(|(key, (latch, _))| (key, latch.at));
+        let proposed = self.proposed.iter().map(|(key, versions)| (key, versions[0].version.id));
+        let blocks = self.blocks.iter().map(|(_, keys, latch)| (keys.span(), latch.at));
+        held.chain(proposed).map(|(key, at)| (Span::point(key), at)).chain(blocks)
     }
 
     /// Latches `key`, which the caller has seen free, or claimed for it.

@@ -24,17 +24,25 @@ use crate::service::{Caller, Peers};
 use async_trait::async_trait;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
+use quorate_net::runtime::Instant;
 use quorate_storage::{NodeId, ORACLE_RANGE};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
 /// An S, with the catalog ID as of it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Reading {
     /// The largest ID handed out.
     pub read_id: TxnId,
     /// The newest change of the catalog at or below it.
     pub catalog_id: TxnId,
+}
+
+/// An S, and a time of this node's clock at which it was not yet chosen: it includes every commit acknowledged before then.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Dated {
+    pub reading: Reading,
+    pub asked: Instant,
 }
 
 /// A commit ID, with the catalog ID as of it.
@@ -62,6 +70,8 @@ struct Shared {
     writes: Mutex<Queue>,
     /// Callers that wait for an unconfirmed commit ID.
     commits: Mutex<Queue>,
+    /// The newest S that this node has got. Held for a copy.
+    latest: Mutex<Option<Dated>>,
 }
 
 impl Shared {
@@ -173,12 +183,31 @@ impl OracleClient {
         let marks = Caller::new(node, Arc::new(MarkService(service.clone())), peers.clone());
         let caller = Caller::new(node, Arc::new(service), peers);
         let [reads, writes, commits] = [const { Mutex::new(Queue::NEW) }; 3];
-        OracleClient { shared: Arc::new(Shared { caller, marks, reads, writes, commits }) }
+        OracleClient { shared: Arc::new(Shared { caller, marks, reads, writes, commits, latest: Mutex::default() }) }
     }
 
     /// The oracle of this node, to serve requests of others.
     pub fn service(&self) -> &Arc<OracleService> {
         self.shared.caller.service()
+    }
+
+    /// The newest S that this node has got. A node that is the oracle's only voter keeps none.
+    pub fn latest(&self) -> Option<Dated> {
+        *self.shared.latest.lock()
+    }
+
+    /// Notes a confirmed S.
+    pub(crate) fn learn(&self, dated: Dated) {
+        let mut latest = self.shared.latest.lock();
+        let before = latest.unwrap_or(dated);
+        // Answers may cross. The greater S includes all that either one had to.
+        let reading = std::cmp::max_by_key(before.reading, dated.reading, |reading| reading.read_id);
+        *latest = Some(Dated { reading, asked: before.asked.max(dated.asked) });
+    }
+
+    /// The other node that seems to lead the oracle.
+    pub(crate) fn led_elsewhere(&self) -> Option<NodeId> {
+        self.shared.caller.led_elsewhere()
     }
 
     /// A fresh S: every transaction acknowledged before this call has an ID at or below it.
@@ -274,11 +303,15 @@ impl OracleClient {
     async fn ask(&self, ask: Ask) -> Result<Allocation> {
         let caller = &self.shared.caller;
         let asker = Some(caller.node()).filter(|_| ask.confirm);
-        let given = caller.ask(&Ask { asker, ..ask }).await?;
-        match given.witness {
-            Some(witness) if !witness.confirms(caller.node(), caller.store()) => caller.ask(&ask).await,
-            _ => Ok(given),
+        let asked = caller.tasks().runtime().now();
+        let mut given = caller.ask(&Ask { asker, ..ask }).await?;
+        if given.witness.is_some_and(|witness| !witness.confirms(caller.node(), caller.store())) {
+            given = caller.ask(&ask).await?;
         }
+        if ask.confirm && !ask.catalog && ask.as_of.is_none() {
+            self.learn(Dated { reading: Reading { read_id: given.read_id, catalog_id: given.catalog_id }, asked });
+        }
+        Ok(given)
     }
 
     async fn batched(&self, want: Want) -> Result<Allocation> {

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!                    answer ────────► asker: is my own replica in term T?        one round trip: two of three voters
+//!                    ◄─────── request, with the term that the asker has just read    the same, in the other order
 //!   leader, term T
 //!                    in term T? ────► other voters, as many as it takes          two round trips
 //! ```
@@ -10,6 +11,8 @@
 //! [publishes](quorate_storage::store::ReplicaView) a term before it sends its first message of that term. So the answer
 //! contains everything that any gateway had been told before the question. While members change, it takes a majority of the
 //! old voters and one of the new.
+//!
+//! An asker may also read its term first, provided that it does so after its statement began (`models/witness.rs` in the tests).
 //!
 //! Source: the same question as that of Raft's read index (Ongaro, Consensus: Bridging Theory and Practice, 6.4), which
 //! asks it by heartbeats. Reading published terms spares the threads that keep the log, on both sides.
@@ -43,12 +46,16 @@ pub struct Witness {
 }
 
 impl Witness {
+    /// The replica of `node`, whose store this is, with its present term.
+    pub(crate) fn of(node: NodeId, store: &StoreHandle) -> Option<Witness> {
+        let view = store.view(ORACLE_RANGE).filter(|_| store.failure().is_none())?;
+        Some(Witness { replica: view.descriptor.replica_on(node)?.replica, term: view.term })
+    }
+
     /// Whether the replica is `node`'s, whose store this is, and in the term now.
     #[must_use]
     pub fn confirms(&self, node: NodeId, store: &StoreHandle) -> bool {
-        let view = store.view(ORACLE_RANGE).filter(|view| view.term == self.term && store.failure().is_none());
-        view.and_then(|view| view.descriptor.replica_on(node).map(|member| member.replica)) == Some(self.replica)
-            || planted("witness-unasked")
+        Witness::of(node, store) == Some(*self) || planted("witness-unasked")
     }
 }
 

@@ -31,7 +31,7 @@ mod marks;
 mod past;
 mod service;
 
-pub use client::{CommitIds, OracleClient, Reading};
+pub use client::{CommitIds, Dated, OracleClient, Reading};
 pub use leadership::Witness;
 pub use machine::{Allocation, Ask};
 pub(crate) use marks::MarkService;

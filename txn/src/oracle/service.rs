@@ -12,7 +12,8 @@
 //! ```
 //! Lock order: `writing` (held over a proposal), then `state` (held for a few instructions).
 
-use super::leadership::Confirming;
+use super::client::Reading;
+use super::leadership::{Confirming, Witness};
 use super::machine::{Allocation, Ask, Machine};
 use super::marks::{self, MarksRequest, TimeMarks};
 use super::past::{self, Past, Sample};
@@ -139,6 +140,19 @@ impl OracleService {
     /// The node that sent most requests while this one led.
     pub fn usage(&self) -> Usage {
         *self.shared.usage.lock()
+    }
+
+    /// An S for a statement that had begun on `asker` before that read the term of its `witness`; `None` if this node does not lead.
+    pub async fn read_for(&self, asker: NodeId, witness: Option<Witness>) -> Option<Reading> {
+        let view = self.shared.peers.store.view(ORACLE_RANGE).filter(|view| view.role == Role::Leader)?;
+        self.shared.usage.lock().count(asker);
+        let confirming = &self.shared.confirming;
+        let is_witnessed = witness.is_some() && confirming.witness(&view, Some(asker)) == witness;
+        if !is_witnessed && !planted("witness-of-any-term") && !confirming.outlived(&view).await {
+            return None;
+        }
+        let Allocation { read_id, catalog_id, .. } = self.allocate(&Ask::default(), &view).await?;
+        Some(Reading { read_id, catalog_id })
     }
 
     /// The fast path of a single node: answers without waiting if this node is the only voter of r2, serves its term

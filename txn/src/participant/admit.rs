@@ -207,7 +207,7 @@ impl State {
         let above = promised.filter(|promise| !promise.allows(at, attempt)).map(|promise| promise.id).max();
         let proposed = prepare.writes.iter().filter_map(|write| self.latches.newest_proposed(&write.key));
         let above = above.max(proposed.map(|version| version.id).filter(|id| *id >= at).max());
-        let floor = self.floor.max(self.raising.history);
+        let floor = self.floor.max(self.raising.history).max(self.whole.promised);
         match above.max((at <= floor).then_some(floor)) {
             Some(above) => Err(Block::NeedHigherId(above)),
             None => Ok(()),
@@ -218,6 +218,10 @@ impl State {
     /// and the new ID will be above them; later readers wait. Returns the greatest ID that may pass.
     pub fn admit_claim(&mut self, prepare: &Prepare, record: &[u8]) -> Result<TxnId, Block> {
         self.keys_free(prepare, record, Patience::Unprepared, Over::Proposed)?;
+        // The new ID is unconfirmed, and this range has not seen the S of a transaction that read nothing here.
+        if !planted("drawn-below-read-id") {
+            self.saw(prepare.meta.read_id);
+        }
         let above = self.max_seen.max(self.floor).max(self.raising.history);
         self.latch(prepare, record, TxnId(above.0 + 1));
         Ok(above)
@@ -283,7 +287,7 @@ impl State {
         self.is_remembered(prepare.meta.attempt)?;
         let mut unresolved = Vec::new();
         for write in &prepare.writes {
-            if let Base::NotAfter(read_id) = write.base {
+            if let Base::NotAfter(read_id) | Base::Unshared(read_id) = write.base {
                 self.has_history(read_id)?;
             }
             let busy = match self.latches.newest_proposed(&write.key).filter(|_| over == Over::Proposed) {
@@ -294,6 +298,12 @@ impl State {
                 return Err(Block::Busy(write.key.clone()));
             }
             self.not_held(&write.key, prepare, patience, over, &mut unresolved)?;
+            if matches!(write.base, Base::Unshared(_))
+                && self.locks.foreign_within(&Span::point(&write.key), prepare.meta.start)
+                && !self.intents.own(&write.key, prepare.own())
+            {
+                return Err(Block::Locked(write.key.clone()));
+            }
         }
         if unresolved.is_empty() { Ok(()) } else { Err(Block::Unresolved(unresolved)) }
     }

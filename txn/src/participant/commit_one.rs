@@ -5,7 +5,9 @@
 //!   C promised away already ─► latch for an ID to be drawn ─► C' := oracle ─► promise reads at C' ─► evaluate ─► propose
 //!                              readers up to the greatest ID seen pass, later ones wait: C' is above all that passed
 //! ```
-//! So a commit is pushed at most once, however many readers there are. It holds latches while it asks the oracle, so it
+//! A gateway sends C = 0 to save a round trip if this node leads the oracle too.
+//!
+//! A commit is pushed at most once, however many readers there are. It holds latches while it asks the oracle, so it
 //! waits for no other transaction then: instead it answers [`Reply::NeedHigherId`], and the gateway retries.
 //!
 //! **A contended row** is not held until the entry is applied. Once the entry is proposed, the next waiter is granted
@@ -38,7 +40,7 @@ use quorate_storage::{Expect, Keyspace};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long latches are held while a commit ID is drawn.
+/// How long latches are held while a commit ID is drawn, beyond two round trips.
 const DRAWING: Duration = Duration::from_millis(250);
 /// Maximum bytes of versions that one entry may replace. They are not in the entry, but the applier moves them in one
 /// step.
@@ -54,7 +56,14 @@ impl Participant {
         holding: Option<&Holding>,
     ) -> Result<Reply, Halt> {
         let record = RecordKey { part_key: prepare.part_key.clone(), attempt: prepare.meta.attempt };
+        // Columns may change back, so a late copy that draws a higher ID could find these reads valid.
+        let may_recover = prepare.catalog_id.is_some() && prepare.reads.iter().any(|read| read.columns.is_some());
         match self.try_commit_one(view, &record, prepare, holding).await {
+            Err(halt)
+                if matches!(*halt, Reply::ReadInvalid { .. }) && may_recover && !planted("invalid-read-unsettled") =>
+            {
+                self.refuse(view, &record, halt).await
+            }
             Err(halt) if is_refusal(&halt) => self.refuse_one(view, &record, halt).await,
             other => other,
         }
@@ -150,7 +159,7 @@ impl Participant {
     /// A commit ID above `above`, if the oracle gives one soon.
     pub(super) async fn draw(&self, above: TxnId) -> Option<CommitIds> {
         let ids = self.seams.ids.get().and_then(std::sync::Weak::upgrade)?;
-        let drawn = self.runtime.timeout(DRAWING, ids.commit_ids(above)).await??;
+        let drawn = self.runtime.timeout(DRAWING + 2 * self.seams.round_trip(), ids.commit_ids(above)).await??;
         (drawn.commit_id > above).then_some(drawn)
     }
 

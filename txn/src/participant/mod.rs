@@ -17,6 +17,7 @@
 //!   memory    state.rs (behind the mutex)   admit.rs (go, wait or refuse)   wait.rs   gateways.rs (liveness)
 //!   reads     read.rs   locked_read.rs   confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
 //!             reduce.rs (filters and aggregates of long scans)   changes.rs (versions between two IDs)
+//!             follower.rs (promises of the whole range, under which other replicas read)
 //!   commits   commit_one.rs (one range)   prepare.rs (votes)   registers.rs   token.rs   resolve.rs (intents to versions)
 //!             reserve.rs (large commits)   atomic.rs (several ranges with one voter)
 //!   to Raft   propose.rs   batcher.rs
@@ -69,6 +70,7 @@ mod changes;
 mod collect;
 mod commit_one;
 mod confirm;
+mod follower;
 mod gateways;
 mod holding;
 mod horizon;
@@ -93,6 +95,7 @@ mod wait;
 
 pub(crate) use absorb::Neighbours;
 pub(crate) use atomic::{Atomic, commit_atomically};
+pub use follower::RangePromise;
 pub use gateways::{Alive, Gateways};
 pub use horizon::HOLD_LIMIT;
 pub use registry::Participants;

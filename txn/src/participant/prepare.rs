@@ -33,7 +33,7 @@ use quorate_storage::{Expect, Keyspace, Span};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long keys are claimed for the next attempt, which first needs an ID from the oracle and a message.
+/// How long keys are claimed for the next attempt, beyond the round trips of the refusal, a new ID, a refresh and its vote.
 const CLAIM: Duration = Duration::from_millis(50);
 
 /// From this many writes on, one scan to check that their span is empty is cheaper than a lookup for each.
@@ -299,9 +299,9 @@ impl Participant {
     fn claim(self: &Arc<Self>, record: &RecordKey, prepare: &Prepare) {
         let Some(keys) = self.state.lock().claim(prepare, &latch_key(record)) else { return };
         let claim = Claim { participant: self.clone(), attempt: record.attempt, keys };
-        let runtime = self.runtime.clone();
+        let (runtime, lasts) = (self.runtime.clone(), CLAIM + 3 * self.seams.round_trip());
         self.runtime.spawn(async move {
-            runtime.sleep(CLAIM).await;
+            runtime.sleep(lasts).await;
             drop(claim);
         });
     }

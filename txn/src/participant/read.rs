@@ -19,7 +19,7 @@ use std::sync::atomic::Ordering;
 
 /// Bytes after which the scans of a request stop. This keeps the reply small and frees the thread, which may be the
 /// network's.
-const SCAN_BYTES: usize = 1 << 20;
+pub(super) const SCAN_BYTES: usize = 1 << 20;
 /// Bytes that a refresh checks before it reports its progress. A refresh that outlasted its caller's time-out would
 /// restart for ever, and other requests from the caller's node wait meanwhile.
 const REFRESH_BYTES: usize = 4 << 20;
@@ -326,17 +326,17 @@ impl Participant {
 }
 
 /// The limits of a scan that asks for `limit` pairs, or for all if that is 0.
-fn limits_of(limit: u64, room: usize) -> Limits {
+pub(super) fn limits_of(limit: u64, room: usize) -> Limits {
     Limits { pairs: usize::try_from(limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX), bytes: room }
 }
 
 /// The answer to a scan for which the reply has no room.
-fn unread(span: &Span) -> ReadResult {
+pub(super) fn unread(span: &Span) -> ReadResult {
     ReadResult::Pairs { pairs: Vec::new(), resume: Some(span.clone()) }
 }
 
 /// The bytes of the reply left for the request's later scans: none if this scan stopped short of its own limit.
-fn room_after(result: &ReadResult, limits: Limits) -> usize {
+pub(super) fn room_after(result: &ReadResult, limits: Limits) -> usize {
     let ReadResult::Pairs { pairs, resume } = result else { return limits.bytes };
     if resume.is_some() && pairs.len() < limits.pairs {
         return 0;

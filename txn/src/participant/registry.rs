@@ -70,6 +70,15 @@ impl Participants {
         }
     }
 
+    /// The round trip to the farthest node; zero on a local network.
+    pub(crate) fn round_trip(&self) -> Duration {
+        self.parts.seams.round_trip()
+    }
+
+    pub(crate) fn set_round_trip(&self, longest: Duration) {
+        self.parts.seams.round_trip.store(u64::try_from(longest.as_micros()).unwrap_or(u64::MAX), Ordering::Relaxed);
+    }
+
     /// The participant of a range that this node leads.
     pub fn get(&self, range: RangeId) -> Option<Arc<Participant>> {
         self.map.read().get(&range).cloned()
@@ -254,6 +263,11 @@ impl Participants {
     /// Takes the sample of the keys that were asked for since the last call.
     pub fn take_heat(&self) -> crate::heat::HeatSample {
         std::mem::take(&mut self.parts.seams.heat.lock())
+    }
+
+    /// The sample of whole transactions.
+    pub fn footprints(&self) -> &crate::footprint::Footprints {
+        &self.parts.seams.footprints
     }
 
     /// Records a gateway's heartbeat.

@@ -16,7 +16,7 @@ use crate::record::Plan;
 use crate::reduce::Reduce;
 use crate::{TxnId, Usage, mvcc};
 use async_trait::async_trait;
-use futures::future::{BoxFuture, TryFutureExt};
+use futures::future::{BoxFuture, FutureExt};
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime, boxed};
 use quorate_storage::keys::MAX_KEY_BYTES;
@@ -79,6 +79,16 @@ pub(super) struct Seams {
     pub watched: Mutex<std::collections::BTreeSet<(RangeId, u64)>>,
     /// Held for one addition.
     pub heat: Mutex<crate::heat::HeatSample>,
+    pub footprints: crate::footprint::Footprints,
+    /// See [`Seams::round_trip`]; in microseconds.
+    pub round_trip: AtomicU64,
+}
+
+impl Seams {
+    /// The round trip to the farthest node; zero on a local network.
+    pub fn round_trip(&self) -> Duration {
+        Duration::from_micros(self.round_trip.load(Ordering::Relaxed))
+    }
 }
 
 impl std::fmt::Debug for Seams {
@@ -206,7 +216,9 @@ impl Participant {
 
     /// Answers one request.
     pub fn handle(self: &Arc<Self>, request: RangeRequest) -> BoxFuture<'_, Reply> {
-        quorate_net::runtime::boxed(|| self.evaluate(request).unwrap_or_else(|halt| *halt))
+        quorate_net::runtime::boxed(|| {
+            self.evaluate(request).map(|reply| self.note_push(reply.unwrap_or_else(|halt| *halt)))
+        })
     }
 
     /// Checks and counts a request; returns the view under which it is evaluated.
@@ -226,6 +238,7 @@ impl Participant {
             if let Some(touch) = crate::heat::sampled(serial, &request.request) {
                 self.seams.heat.lock().add(touch);
             }
+            self.seams.footprints.note(self.range, meta.start, &request.request);
         }
         Ok(view)
     }
@@ -320,13 +333,7 @@ fn malformed() -> Halt {
 fn transaction_of(request: &Request) -> Option<&TxnMeta> {
     match request {
         Request::Read { meta, .. } | Request::Lock { meta, .. } | Request::Reduce { meta, .. } => Some(meta),
-        Request::CommitOne(prepare)
-        | Request::CommitOneHolding(prepare, _)
-        | Request::CanCommit(prepare)
-        | Request::PrepareFast(prepare)
-        | Request::PrepareFastHolding(prepare, _)
-        | Request::Spill(prepare) => Some(&prepare.meta),
-        _ => None,
+        other => other.prepare().map(|prepare| &prepare.meta),
     }
 }
 

@@ -18,7 +18,7 @@ use quorate_storage::keys::ARBITER_PREFIX;
 use quorate_storage::mutation::planted;
 use quorate_storage::range::merge::{SEALED, UNFLUSHED};
 use quorate_storage::sorted::Block;
-use quorate_storage::{Error, Keyspace, Span, keys};
+use quorate_storage::{Engine, Error, Keyspace, RangeId, Span, keys};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -93,9 +93,7 @@ impl Participant {
     }
 
     pub(super) fn stored_floor(&self, suffix: &[u8]) -> Result<TxnId, Error> {
-        let stored = self.engine.get(Keyspace::Local, &keys::local_key(self.range, suffix))?;
-        let bytes = stored.as_deref().and_then(<[u8]>::first_chunk::<8>);
-        Ok(TxnId(bytes.map_or(0, |bytes| u64::from_be_bytes(*bytes))))
+        stored_floor(self.engine.as_ref(), self.range, suffix)
     }
 
     /// Proposes the floor. With `takes`, the entry also removes the locks that were stored for this leader.
@@ -161,4 +159,11 @@ impl Participant {
         }
         self.watch(&mut state);
     }
+}
+
+/// One of the floors of a replica; 0 if it has none.
+pub(super) fn stored_floor(engine: &dyn Engine, range: RangeId, suffix: &[u8]) -> Result<TxnId, Error> {
+    let stored = engine.get(Keyspace::Local, &keys::local_key(range, suffix))?;
+    let bytes = stored.as_deref().and_then(<[u8]>::first_chunk::<8>);
+    Ok(TxnId(bytes.map_or(0, |bytes| u64::from_be_bytes(*bytes))))
 }

@@ -53,6 +53,8 @@ pub(super) struct State {
     pub floor: TxnId,
     /// The greatest ID seen in any request or version, which is therefore known to be handed out.
     pub max_seen: TxnId,
+    /// The promise of the whole range, for followers.
+    pub whole: super::follower::Whole,
     /// The floors in the replicated state.
     pub floors: Floors,
     /// The floors being raised to; requests between the old and the new ones wait.
@@ -98,6 +100,7 @@ impl State {
         State {
             floor: TxnId(0),
             max_seen: TxnId(0),
+            whole: Default::default(),
             floors: Floors::default(),
             raising: Floors::default(),
             floor_awaited: false,

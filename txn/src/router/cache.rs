@@ -6,6 +6,7 @@
 //! ```
 //! Invariant: no two routes of the cache overlap.
 
+use super::demand::Users;
 use parking_lot::Mutex;
 use quorate_net::runtime::Instant;
 use quorate_storage::{NodeId, RangeDescriptor, Span};
@@ -23,11 +24,12 @@ pub struct Route {
     leader: AtomicU64,
     /// When the leader was last found to have changed or to be unreachable. Locked only briefly.
     trouble: Mutex<Option<Instant>>,
+    pub(crate) users: Users,
 }
 
 impl Route {
     fn new(descriptor: RangeDescriptor) -> Route {
-        Route { descriptor, leader: AtomicU64::new(0), trouble: Mutex::new(None) }
+        Route { descriptor, leader: AtomicU64::new(0), trouble: Mutex::new(None), users: Users::default() }
     }
 
     /// The leader, as far as known.
@@ -107,6 +109,11 @@ impl Cache {
         }
         self.by_end.insert(route.descriptor.span.end.clone(), Arc::new(route));
         true
+    }
+
+    /// All known routes.
+    pub(super) fn routes(&self) -> impl Iterator<Item = &Arc<Route>> {
+        self.by_end.values()
     }
 
     /// Forgets exactly this route.

@@ -1,15 +1,20 @@
-//! Estimates, without sending a message, whether a range may soon become unreachable.
+//! Estimates, without sending a message, how far nodes are, and whether a range may soon become unreachable.
 //!
 //! If the coordinator dies, one-round commit waits for all participants, three-phase commit only for a majority. So one
 //! round is used only when no participant looks unhealthy. A wrong estimate costs time, never correctness.
+//!
+//! Distance alone is no such sign. It becomes one where the loss of a single region would stop some participants and not others.
 
 use super::cache::Route;
 use super::send::Router;
 use crate::timing::UNSTABLE_FOR;
 use quorate_net::PeerId;
-use quorate_storage::ReplicaRole;
+use quorate_storage::{NodeId, ReplicaDescriptor, ReplicaRole};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+/// A round trip up to this is one of a local network, and counts as no distance.
+pub const NEAR: Duration = Duration::from_millis(2);
 /// A leader farther away than this lies in another failure domain.
 const FAR: Duration = Duration::from_millis(10);
 
@@ -20,28 +25,68 @@ pub enum Suspicion {
     LeaderChanged,
     /// If one more of its voters were lost, it would have no quorum.
     UnderReplicated,
-    /// Its leader is far away.
+    /// Its leader is far away, and the loss of one region would stop only some of the participants.
     Far,
 }
 
 impl Router {
-    /// The reason not to rely on the range, if there is one.
-    pub fn suspicion(&self, route: &Route) -> Option<Suspicion> {
-        if route.last_trouble().is_some_and(|at| self.runtime().now().saturating_duration_since(at) < UNSTABLE_FOR) {
+    /// The shortest round trip to a connected node; zero up to [`NEAR`].
+    pub fn distance(&self, node: NodeId) -> Option<Duration> {
+        if node == self.node() {
+            return Some(Duration::ZERO);
+        }
+        let round_trip = self.transport()?.shortest_round_trip(PeerId(node.0))?;
+        Some(if round_trip <= NEAR { Duration::ZERO } else { round_trip })
+    }
+
+    /// The distances to all other connected nodes.
+    pub(super) fn distances(&self) -> impl Iterator<Item = (NodeId, Duration)> {
+        let peers = self.transport().into_iter().flat_map(|transport| transport.reachable());
+        peers.filter_map(|(PeerId(node), _)| Some((NodeId(node), self.distance(NodeId(node))?)))
+    }
+
+    /// The distance to the farthest node, as it was last [measured](Router::measure).
+    pub fn longest_round_trip(&self) -> Duration {
+        self.participants.round_trip()
+    }
+
+    pub(crate) fn measure(&self) {
+        self.participants.set_round_trip(self.distances().map(|(_, distance)| distance).max().unwrap_or_default());
+    }
+
+    /// Sets the largest failure domain of each node that has one.
+    pub fn set_regions(&self, regions: BTreeMap<NodeId, String>) {
+        *self.regions.write() = regions;
+    }
+
+    /// Whether the range's leader was lost or changed a moment ago.
+    pub(crate) fn has_changed_leader(&self, route: &Route) -> bool {
+        route.last_trouble().is_some_and(|at| self.runtime().now().saturating_duration_since(at) < UNSTABLE_FOR)
+    }
+
+    /// The reason not to rely on a range in a commit with `others`, if there is one.
+    pub fn suspicion<'r>(&self, route: &Route, mut others: impl Iterator<Item = &'r Route>) -> Option<Suspicion> {
+        if self.has_changed_leader(route) {
             return Some(Suspicion::LeaderChanged);
         }
-        let transport = self.transport()?;
-        let voters = || route.descriptor.replicas.iter().filter(|replica| replica.role != ReplicaRole::Learner);
-        let distance = |node: quorate_storage::NodeId| match node == self.node() {
-            true => Some(Duration::ZERO),
-            false => transport.shortest_round_trip(PeerId(node.0)),
-        };
-        let count = voters().count();
-        let connected = voters().filter(|replica| distance(replica.node).is_some()).count();
+        self.transport()?;
+        let count = voters(route).count();
+        let connected = voters(route).filter(|replica| self.distance(replica.node).is_some()).count();
         if count > 2 && connected <= count / 2 + 1 {
             return Some(Suspicion::UnderReplicated);
         }
-        let leader = self.led_elsewhere(route);
-        leader.and_then(distance).filter(|distance| *distance > FAR).map(|_| Suspicion::Far)
+        self.led_elsewhere(route).and_then(|leader| self.distance(leader)).filter(|distance| *distance > FAR)?;
+        let regions = self.regions.read();
+        others.any(|other| home(&regions, other) != home(&regions, route)).then_some(Suspicion::Far)
     }
+}
+
+fn voters(route: &Route) -> impl Iterator<Item = &ReplicaDescriptor> {
+    route.descriptor.replicas.iter().filter(|replica| replica.role != ReplicaRole::Learner)
+}
+
+/// The region that holds a majority of a range's voters, if one does.
+fn home<'a>(regions: &'a BTreeMap<NodeId, String>, route: &Route) -> Option<&'a String> {
+    let all = || voters(route).filter_map(|voter| regions.get(&voter.node));
+    all().find(|region| 2 * all().filter(|other| other == region).count() > voters(route).count())
 }

@@ -84,8 +84,7 @@ impl Router {
         }
         let (away, here) = join(join_all(calling), self.together(join_all(here))).await;
         for (place, reply) in away.into_iter().flatten().flatten().chain(here) {
-            let is_answer = !matches!(reply, Reply::NotLeader { .. } | Reply::NotReady | Reply::EpochMismatch { .. });
-            replies[place] = is_answer.then_some(reply);
+            replies[place] = Some(reply).filter(Reply::is_of_leaseholder);
         }
         replies
     }

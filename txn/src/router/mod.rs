@@ -17,6 +17,7 @@
 //! Invariant: a request goes to one range; the caller divides a larger one first.
 
 mod cache;
+mod demand;
 mod directory;
 mod health;
 mod many;
@@ -24,10 +25,13 @@ mod merges;
 mod send;
 mod server;
 mod splits;
+mod visit;
 
 pub use cache::Route;
+pub use demand::{Demand, Use};
 pub use directory::{DirectoryReply, DirectoryRequest, DirectoryService};
-pub use health::Suspicion;
+pub use health::{NEAR, Suspicion};
 pub(crate) use many::waves;
 pub use send::{Answer, Delivery, Router};
 pub use server::Server;
+pub use visit::{Start, Visit, Visited, Wish};

@@ -12,11 +12,12 @@ use crate::timing::{LEADER_CHECK, RANGE_CALL, UNAVAILABLE_AFTER, UNSTABLE_FOR};
 use bincode::Decode;
 use bytes::Bytes;
 use futures::future::join_all;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use quorate_net::{Backoff, Message, NetError, PeerId, Runtime, Transport, codec};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{ClusterVersion, NodeId, RangeDescriptor, RangeId, ReplicaRole, Role, Span, StoreHandle};
+use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -71,7 +72,13 @@ pub struct Router {
     pub(crate) participants: Arc<Participants>,
     directory: Caller<DirectoryService>,
     /// Held for one lookup or change.
-    cache: RwLock<Cache>,
+    pub(super) cache: RwLock<Cache>,
+    /// The promises under which this node's replicas are read. Held for one lookup or change.
+    pub(super) promises: Mutex<BTreeMap<RangeId, super::visit::Kept>>,
+    /// The recent use of ranges. Held for one window's turn, or a copy.
+    pub(super) windows: Mutex<super::demand::Windows>,
+    /// The largest failure domain of each node that names one. Held for one lookup or change.
+    pub(super) regions: RwLock<BTreeMap<NodeId, String>>,
     /// One permit for each processor; see `transaction/reduce.rs`.
     pub(crate) scan_permits: Arc<tokio::sync::Semaphore>,
 }
@@ -87,7 +94,8 @@ impl Router {
         let directory = Caller::new(node, Arc::new(directory), peers.clone());
         let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
         let scan_permits = Arc::new(tokio::sync::Semaphore::new(processors));
-        Router { node, peers, participants, directory, cache: RwLock::default(), scan_permits }
+        let (cache, promises, windows, regions) = Default::default();
+        Router { node, peers, participants, directory, cache, promises, windows, regions, scan_permits }
     }
 
     /// This node.
@@ -108,6 +116,11 @@ impl Router {
     /// The transport to other nodes, if there are any.
     pub(crate) fn transport(&self) -> Option<&Arc<dyn Transport>> {
         self.peers.transport.as_ref()
+    }
+
+    /// This node's replicas.
+    pub(crate) fn store(&self) -> &StoreHandle {
+        &self.peers.store
     }
 
     /// The node's background tasks.
@@ -359,18 +372,29 @@ impl Router {
         others.get(count.checked_rem(others.len())?).copied()
     }
 
-    async fn call(&self, node: NodeId, request: &RangeRequest) -> Result<Reply, NetError> {
-        let Some(transport) = &self.peers.transport else { return Ok(Reply::NotReady) };
-        let message = Message { kind: kind::RANGE, payload: Bytes::from(codec::encode(request)) };
-        let deadline = call_deadline(&request.request) + replication_time(message.payload.len());
-        let mut answer = pin!(transport.call(PeerId(node.0), message, deadline));
-        let bytes = loop {
+    /// Sends the encoded form of a request, and waits for the answer while no other leader is known. An empty answer means that the
+    /// call was not taken.
+    pub(super) async fn call_leader(
+        &self,
+        node: NodeId,
+        kind: u16,
+        payload: Vec<u8>,
+        request: &RangeRequest,
+    ) -> Result<Bytes, NetError> {
+        let Some(transport) = &self.peers.transport else { return Ok(Bytes::new()) };
+        let deadline = call_deadline(&request.request) + replication_time(payload.len());
+        let mut answer = pin!(transport.call(PeerId(node.0), Message { kind, payload: payload.into() }, deadline));
+        loop {
             match self.runtime().timeout(LEADER_CHECK, &mut answer).await {
-                Some(answer) => break answer?,
+                Some(answer) => return answer,
                 None if self.is_led_elsewhere(request.range, node) => return Err(NetError::Deadline),
                 None => self.peers.store.seek_leader(request.range),
             }
-        };
+        }
+    }
+
+    async fn call(&self, node: NodeId, request: &RangeRequest) -> Result<Reply, NetError> {
+        let bytes = self.call_leader(node, kind::RANGE, codec::encode(request), request).await?;
         if bytes.is_empty() {
             // The node did not take the request: it is still starting, say.
             return Ok(Reply::NotLeader { leader: None, maybe_applied: false });
@@ -483,6 +507,6 @@ fn call_deadline(request: &Request) -> Duration {
 }
 
 /// The time that a leader may need to pass so many bytes on to its followers. A call that is repeated sooner only adds to the queue.
-pub(super) fn replication_time(bytes: usize) -> Duration {
+fn replication_time(bytes: usize) -> Duration {
     Duration::from_secs((bytes / SLOWEST_LINK) as u64)
 }

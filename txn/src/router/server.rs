@@ -43,6 +43,10 @@ impl Server {
                 let handling: Vec<_> = encoded.into_iter().map(handle).collect::<Option<_>>()?;
                 Some(Bytes::from(codec::encode(&self.participants.together(join_all(handling)).await)))
             }
+            kind::VISIT => {
+                let visited = Box::pin(self.visit(codec::decode(payload, MOST_BYTES).ok()?)).await?;
+                Some(Bytes::from(codec::encode(&visited)))
+            }
             kind::ORACLE => serve_encoded(&*self.oracle, payload).await,
             kind::MARKS => serve_encoded(&MarkService(OracleService::clone(&self.oracle)), payload).await,
             kind::DIRECTORY => serve_encoded(&*self.directory, payload).await,
@@ -73,7 +77,7 @@ impl Server {
         Inspection { commits: self.commits.list(), sessions: self.open.list(), ..self.participants.inspect() }
     }
 
-    async fn handle(&self, request: RangeRequest) -> Reply {
+    pub(super) async fn handle(&self, request: RangeRequest) -> Reply {
         if let Some(participant) = self.participants.get(request.range) {
             if matches!(request.request, Request::Reduce { .. }) {
                 return Box::pin(participant.handle_beside_network(request)).await;

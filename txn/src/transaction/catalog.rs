@@ -150,7 +150,9 @@ impl Transaction {
     /// A separate transaction that reads the catalog as this one must see it. Its reads do not enter this one's read
     /// set.
     pub fn reading_catalog(&self) -> Transaction {
-        self.client.begin_beside(Reading { read_id: self.catalog.seen, catalog_id: self.catalog.id })
+        let mut txn = self.client.begin_beside(Reading { read_id: self.catalog.seen, catalog_id: self.catalog.id });
+        txn.expect_many_reads();
+        txn
     }
 
     /// The commit's dependencies on the catalog, as reads.

@@ -12,7 +12,7 @@ use crate::deadlock::{Detector, watch};
 use crate::error::{Error, Result};
 use crate::inspect::{Commits, Contention, Inspection, Open};
 use crate::jobs::JobStatus;
-use crate::oracle::{OracleClient, OracleService, Reading, TimeMarks};
+use crate::oracle::{CommitIds, OracleClient, OracleService, Reading, TimeMarks};
 use crate::participant::{Alive, Ids, Participants, Resolver};
 use crate::router::{DirectoryService, Router, Server};
 use crate::service::{Caller, Peers, kind};
@@ -79,6 +79,10 @@ pub(super) struct Shared {
     locking: Mutex<Locking>,
     open: Arc<Open>,
     pub(super) links: Links,
+    /// Held for moments only.
+    pub(super) stale: Mutex<super::nearby::Stale>,
+    /// The number of sessions so far.
+    pub(super) sessions: AtomicU64,
     write_memory: Arc<WriteMemory>,
     /// See [`Client::split_above`].
     pub(super) range_size: AtomicU64,
@@ -153,6 +157,8 @@ impl Client {
             locking: Mutex::default(),
             open,
             links: Links::default(),
+            stale: Mutex::default(),
+            sessions: AtomicU64::new(0),
             write_memory: Arc::new(WriteMemory::new(WRITE_MEMORY)),
             range_size: AtomicU64::new(RANGE_SIZE),
             scratch: scratch.map(Arc::new),
@@ -168,8 +174,8 @@ impl Client {
     }
 
     /// Sends this gateway's heartbeats to all nodes: that it is alive while its transactions hold locks there, which of
-    /// its attempts have ended, and how far back its oldest transaction reads. Never returns. The node runs it as a
-    /// task.
+    /// its attempts have ended, and how far back its oldest transaction reads. It also keeps the router's measurements
+    /// current. Never returns. The node runs it as a task.
     #[crate::boxed]
     pub async fn run(&self) {
         // The oldest transaction at the previous heartbeat. Transactions that end within one period need not be
@@ -177,6 +183,9 @@ impl Client {
         let mut before = None;
         loop {
             self.router().runtime().sleep(GATEWAY_HEARTBEAT).await;
+            self.router().measure();
+            self.router().turn_window();
+            self.router().forget_promises();
             let (locking, active, news) = self.locking();
             let oldest = self.shared.open.oldest();
             if news || (oldest.is_some() && oldest == before) {
@@ -244,15 +253,25 @@ impl Client {
     #[crate::boxed]
     pub async fn begin(&self, options: TxnOptions) -> Result<Transaction> {
         let watch = self.watch(options, false);
-        let oracle = self.oracle();
-        let (reading, drawn) = match options.first {
-            First::Read => (oracle.read_id().await?, None),
-            First::Write => (oracle.read_id_to_write().await?, None),
-            First::OnlyWrite => oracle.read_and_commit_id().await.map(|(reading, ids)| (reading, Some(ids)))?,
-        };
+        let (reading, drawn) = self.first_ids(options.first).await?;
         let mut txn = self.begin_reading(options, reading, watch);
         txn.drawn = drawn;
         Ok(txn)
+    }
+
+    /// A fresh S, and a commit ID if the transaction will need one at once.
+    pub(super) async fn first_ids(&self, first: First) -> Result<(Reading, Option<CommitIds>)> {
+        let oracle = self.oracle();
+        Ok(match first {
+            First::Read => (oracle.read_id().await?, None),
+            First::Write => (oracle.read_id_to_write().await?, None),
+            First::OnlyWrite => oracle.read_and_commit_id().await.map(|(reading, ids)| (reading, Some(ids)))?,
+        })
+    }
+
+    /// Runs `work` until it ends or the node closes.
+    pub fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+        self.router().tasks().spawn(work);
     }
 
     /// Begins a transaction that sees the state as of `read_id` and writes nothing.
@@ -353,11 +372,16 @@ impl Client {
         self.shared.scratch.as_ref()
     }
 
-    fn watch(&self, options: TxnOptions, in_past: bool) -> Option<Box<Watch>> {
+    pub(super) fn watch(&self, options: TxnOptions, in_past: bool) -> Option<Box<Watch>> {
         self.shared.observer.clone().map(|observer| Watch::begin(observer, options.isolation, in_past))
     }
 
-    fn begin_reading(&self, options: TxnOptions, reading: Reading, watch: Option<Box<Watch>>) -> Transaction {
+    pub(super) fn begin_reading(
+        &self,
+        options: TxnOptions,
+        reading: Reading,
+        watch: Option<Box<Watch>>,
+    ) -> Transaction {
         let attempt = self.next_attempt(reading.read_id);
         self.shared.open.begins(attempt, options.isolation);
         let start = options.start.unwrap_or(StartId { read_id: reading.read_id, first: attempt });

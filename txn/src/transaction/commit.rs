@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   one range, one proposal    ONE          C := oracle ─► refresh reads elsewhere ─► CommitOne
+//!                                               or, if the range's leader has the oracle and nothing is read elsewhere, it draws C
 //!                                               NeedHigherId: new C, again     no answer: Settle, then it is known
 //!   several ranges             FAST         C := oracle ─► refresh reads elsewhere ─► PrepareFast to all
 //!                                               or, if this node is their only voter, one entry in each: `coordinator/atomic.rs`
@@ -25,10 +26,11 @@ use crate::oracle::CommitIds;
 use crate::router::{Answer, Route};
 use crate::trace::{CommitPath, Event, Phase, Reason, Recorder};
 use crate::{ReadSpan, TxnId};
+use futures::future::join;
 use quorate_net::Backoff;
 use quorate_net::runtime::boxed;
-use quorate_storage::Span;
 use quorate_storage::mutation::planted;
+use quorate_storage::{Feature, Span};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -63,7 +65,9 @@ impl Transaction {
         self.check_open()?;
         self.make_room().await?;
         let recorder = self.has_writes().then(|| Recorder::new(self.client.router().runtime()));
-        let result = match (self.confirm_unwritten().await, &recorder) {
+        let locked = if self.has_postponed() { self.take_unwritten().await } else { Ok(()) };
+        let confirmed = if locked.is_ok() { self.confirm_unwritten().await } else { locked };
+        let result = match (confirmed, &recorder) {
             (Err(error), _) => Err(error),
             (Ok(()), None) => self.end_reading().await.map(|()| (None, CommitPath::ReadOnly)),
             // Boxed, so that the future of a read-only transaction stays small.
@@ -72,6 +76,7 @@ impl Transaction {
         self.finished = true;
         if result.is_ok() {
             self.speculation_confirmed();
+            self.keep_postponing();
         }
         if let Some(watch) = &mut self.watch {
             watch.ends(match &result {
@@ -95,11 +100,13 @@ impl Transaction {
         if self.options.read_only {
             return Err(Error::ReadOnly);
         }
+        self.fix_start_to_end().await?;
         let mut past = Past { above: self.read_id, ..Past::default() };
         let mut refused: Option<Refused> = None;
         for _ in 0..MOST_ATTEMPTS {
             self.observe_attempt()?;
             let (mut parts, outside) = self.cut().await?;
+            parts.iter().for_each(|part| self.note_use(&part.route, true));
             let participants = parts.len();
             let way = self.way(&parts, past);
             let is_useless =
@@ -179,7 +186,8 @@ impl Transaction {
     fn way(&self, parts: &[Part], past: Past) -> Way {
         let load = |part: &Part| Load { range: part.route.descriptor.id, keys: part.keys, bytes: part.bytes };
         let loads: Vec<Load> = parts.iter().map(load).collect();
-        let suspicion = |at: usize| self.client.router().suspicion(&parts[at].route);
+        let suspicion =
+            |at: usize| self.client.router().suspicion(&parts[at].route, parts.iter().map(|part| &*part.route));
         match choose(&loads, past, self.protocol, self.changes_catalog, suspicion) {
             // On path FAST, participants would begin recovery before the extended time-out expires.
             Way::Fast if self.patience(parts).is_extended() => Way::ThreePhase(Reason::Size),
@@ -243,15 +251,20 @@ impl Transaction {
             if pushes > 2 {
                 backoff.wait(self.client.router().runtime()).await;
             }
-            let ids = self.commit_ids(prepare.commit_id, recorder).await?;
-            if !self.planned_for(ids).await? {
-                return conflict(RetryReason::CatalogChanged);
-            }
-            prepare.commit_id = ids.commit_id;
-            // A new ID needs no second check of catalog changes that were found harmless.
-            prepare.catalog_id = prepare.catalog_id.map(|known| known.max(ids.catalog_id));
-            if !self.refresh_outside(prepare.meta, outside, ids.commit_id, recorder).await? {
-                return conflict(RetryReason::ReadConflict);
+            let (least, is_left) = (prepare.commit_id, pushes == 0 && self.leaves_id_to_leader(route, prepare));
+            if is_left {
+                prepare.commit_id = TxnId(0);
+            } else {
+                let ids = self.commit_ids(least, recorder).await?;
+                if !self.planned_for(ids).await? {
+                    return conflict(RetryReason::CatalogChanged);
+                }
+                prepare.commit_id = ids.commit_id;
+                // A new ID needs no second check of catalog changes that were found harmless.
+                prepare.catalog_id = prepare.catalog_id.map(|known| known.max(ids.catalog_id));
+                if !self.refresh_outside(prepare.meta, outside, ids.commit_id, recorder).await? {
+                    return conflict(RetryReason::ReadConflict);
+                }
             }
             let at = recorder.now();
             let make = || match holding {
@@ -265,12 +278,15 @@ impl Transaction {
             match delivery.answer {
                 Answer::Reply(Reply::Committed { commit_id, .. }) => {
                     recorder.round();
+                    if is_left {
+                        recorder.note(recorder.now(), Event::CommitId(commit_id));
+                    }
                     return Ok(Decision::Committed(commit_id));
                 }
                 Answer::Reply(Reply::NeedHigherId { above }) => {
                     // The refusal is for this ID only: for a late copy the participant may draw another one.
                     *in_doubt |= prepare.catalog_id.is_some() && !planted("pushed-unasked");
-                    prepare.commit_id = prepare.commit_id.max(above);
+                    prepare.commit_id = prepare.commit_id.max(above).max(least);
                 }
                 Answer::Reply(Reply::ReadInvalid { .. }) => return conflict(RetryReason::ReadConflict),
                 Answer::Reply(Reply::WriteConflict { newest, .. }) => {
@@ -301,6 +317,17 @@ impl Transaction {
             }
         }
         Ok(Decision::Aborted(Abort::Pushed { above: prepare.commit_id }))
+    }
+
+    /// Whether the commit saves a round trip if the range's leader draws its ID, which needs only to be above S.
+    fn leaves_id_to_leader(&self, route: &Route, prepare: &Prepare) -> bool {
+        let leader = || self.client.router().led_elsewhere(route);
+        prepare.catalog_id.is_some()
+            && prepare.commit_id == self.read_id
+            && self.drawn.is_none_or(|drawn| drawn.commit_id <= self.read_id)
+            && self.client.is_networked()
+            && self.client.version().has(Feature::Visits)
+            && self.client.oracle().led_elsewhere().is_some_and(|oracle| leader() == Some(oracle))
     }
 
     /// Commits on path FAST. If the attempt is pushed, also returns its remaining votes.
@@ -392,14 +419,18 @@ impl Transaction {
         recorder: &Recorder,
     ) -> Result<bool> {
         let coordinator = self.client.coordinator();
-        if !locks.is_empty() {
-            coordinator.ask_for_locks(locks).await?;
-        }
         if reads.is_empty() {
-            return Ok(true);
+            return if locks.is_empty() { Ok(true) } else { coordinator.ask_for_locks(locks).await.map(|()| true) };
         }
         let at = recorder.now();
-        let valid = coordinator.refresh(meta, reads.clone(), meta.read_id, to, false).await?;
+        let refreshing = coordinator.refresh(meta, reads.clone(), meta.read_id, to, false);
+        // Each check only has to follow the choice of the ID, so they need no order between them.
+        let valid = if locks.is_empty() {
+            refreshing.await?
+        } else {
+            let (held, valid) = boxed(|| join(coordinator.ask_for_locks(locks), refreshing)).await;
+            held.and(valid)?
+        };
         recorder.note(at, Event::Refreshed { spans: reads.len(), valid });
         Ok(valid)
     }

@@ -99,6 +99,15 @@ impl Part {
 }
 
 impl Transaction {
+    /// Whether all of its writes are in `span`.
+    pub fn writes_only_in(&self, span: &Span) -> bool {
+        let is_inside = |reverse| {
+            let mut writes = self.overlay.iter(&Span::all(), reverse);
+            writes.advance().is_ok_and(|outermost| outermost.is_none_or(|write| span.contains(write.key)))
+        };
+        is_inside(false) && is_inside(true)
+    }
+
     /// Groups writes and reads by range. Reads in ranges without writes are returned separately.
     pub(super) async fn cut(&mut self) -> Result<(Vec<Part>, Vec<ReadSpan>)> {
         self.bound_reads();
@@ -169,6 +178,7 @@ impl Transaction {
     pub(super) fn base_of(&self, WriteRef { key, base, .. }: WriteRef<'_>) -> Base {
         match &self.speculated {
             Some(speculated) if speculated.key == key => Base::Is(speculated.id),
+            _ if let Some(base) = self.base_for_lock(key) => base,
             _ if self.options.isolation == Isolation::Serializable && self.reads.was_read(key) => {
                 Base::NotAfter(self.read_id)
             }

@@ -24,7 +24,7 @@ use std::time::Duration;
 const STREAK: u64 = 16;
 /// Maximum number of streaks tracked at once: a row may have several unique keys.
 const MOST_STREAKS: usize = 8;
-/// Time limit of a look-ahead. It waits for the intents of keys that the transaction may never want, and those of a
+/// Time limit of a look-ahead, beyond two round trips. It waits for the intents of keys that the transaction may never want, and those of a
 /// prepared transaction can stay for days.
 const PATIENCE: Duration = Duration::from_millis(100);
 
@@ -90,7 +90,8 @@ impl Transaction {
     async fn gap_at_start(&self, span: Span, route: &Arc<Route>) -> Option<Span> {
         let make = || vec![Read::Scan { span: span.clone(), limit: 1, reverse: false }];
         let look = self.send_read(route, &make, None, false);
-        let Some(Ok(answer)) = self.client.router().runtime().timeout(PATIENCE, look).await else { return None };
+        let router = self.client.router();
+        let answer = router.runtime().timeout(PATIENCE + 2 * router.longest_round_trip(), look).await?.ok()?;
         let end = match answer.as_ref().and_then(|rows| rows.results.first()) {
             Some(ReadResult::Pairs { pairs, resume }) => match (pairs.first(), resume) {
                 (Some((first, _)), _) => first.to_vec(),

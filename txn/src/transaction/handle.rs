@@ -2,6 +2,7 @@
 
 use super::catalog::Catalog;
 use super::client::Client;
+use super::deferred::Deferred;
 use super::gaps::Gaps;
 use super::known::Known;
 use super::memory::Used;
@@ -9,6 +10,7 @@ use super::named::Named;
 use super::observer::Watch;
 use super::options::{CommitProtocol, First, Isolation, Mark, TxnOptions};
 use super::overlay::{NEWEST, Overlay};
+use super::postponed::Postponed;
 use super::progress::Progress;
 use super::reads::{MOST_BYTES, MOST_SPANS, ReadSet};
 use super::speculation::Speculated;
@@ -17,7 +19,7 @@ use crate::error::{Error, Result, RetryReason};
 use crate::jobs::Job;
 use crate::lock::Grant;
 use crate::oracle::{CommitIds, Reading};
-use crate::router::Router;
+use crate::router::{Router, Wish};
 use crate::{Attempt, Columns, CommitToken, ReadSpan, StartId, TxnId};
 use futures::future::BoxFuture;
 use quorate_storage::mutation::planted;
@@ -61,6 +63,16 @@ pub struct Transaction {
     pub(super) first: Attempt,
     pub(super) start: StartId,
     pub(super) read_id: TxnId,
+    /// Set while the running statement has no S, and `read_id` is an older ID.
+    pub(super) deferred: Option<Deferred>,
+    /// The S that ended the last deferral.
+    pub(super) fixed_at: TxnId,
+    /// Set if reads may be answered by this node's replicas.
+    pub(super) wish: Option<Wish>,
+    /// Whether it was begun by [`Client::begin_call`] for distant data.
+    pub(super) is_call: bool,
+    /// Set while locks may be postponed.
+    pub(super) postponed: Option<Box<Postponed>>,
     pub(super) catalog: Catalog,
     /// The newest change of the catalog as of an S that a statement inside another has moved to.
     pub(super) newer_catalog: TxnId,
@@ -130,6 +142,11 @@ impl Transaction {
             first: attempt,
             start,
             read_id: reading.read_id,
+            deferred: None,
+            fixed_at: reading.read_id,
+            wish: None,
+            is_call: false,
+            postponed: None,
             catalog: Catalog::of(reading),
             newer_catalog: reading.catalog_id,
             changes_catalog: false,
@@ -410,7 +427,7 @@ impl Transaction {
     }
 
     /// READ COMMITTED: a new S for the next statement, or for the same one after [`Error::RestartStatement`]. At other
-    /// levels nothing happens.
+    /// levels nothing happens, unless the first statement was undone before it had an S.
     ///
     /// # Errors
     /// [`Error::Retry`] if a catalog definition that earlier writes rely on has changed;
@@ -418,14 +435,9 @@ impl Transaction {
     #[crate::boxed]
     pub async fn restart_statement(&mut self) -> Result<()> {
         self.check_open()?;
-        if self.options.isolation == Isolation::ReadCommitted {
+        if self.options.isolation == Isolation::ReadCommitted || self.is_deferred() {
             let reading = self.client.oracle().read_id().await?;
-            if self.overlay.is_empty() && self.promised.is_empty() && self.promised_before.is_empty() {
-                // The earlier statements' dependencies need no more checks.
-                self.catalog.forget();
-            }
-            self.move_catalog(reading).await?;
-            self.move_read_id(reading.read_id).await?;
+            self.next_statement_at(reading).await?;
         }
         Ok(())
     }
@@ -480,6 +492,7 @@ impl Transaction {
     /// [`Error::Retry`] if a read is no longer valid, or at REPEATABLE READ if anything was read.
     #[crate::boxed]
     pub async fn advance(&mut self) -> Result<()> {
+        self.fix_start().await?;
         match self.options.isolation {
             Isolation::ReadCommitted => Ok(()),
             Isolation::Snapshot if self.has_read || !self.overlay.is_empty() => {
@@ -490,6 +503,9 @@ impl Transaction {
     }
 
     async fn go_on_at_fresh_id(&mut self) -> Result<()> {
+        if self.has_postponed() {
+            return Err(Error::Retry(RetryReason::ReadConflict));
+        }
         let reading = self.client.oracle().read_id_to_write().await?;
         self.move_catalog(reading).await?;
         self.bound_reads();
@@ -564,6 +580,7 @@ impl Drop for Transaction {
     fn drop(&mut self) {
         let attempt = self.no_longer_locking();
         self.client.open().ended(self.first);
+        self.note_seen();
         if self.finished || self.locked.is_empty() || tokio::runtime::Handle::try_current().is_err() {
             return;
         }

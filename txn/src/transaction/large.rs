@@ -261,7 +261,7 @@ impl Filler for Transaction {
     async fn fill(&self, reserved: &[(Vec<u8>, Span)], id: TxnId, recorder: &Recorder) -> Result<()> {
         let router = self.client.router();
         let (mut sending, mut in_flight) = (FuturesUnordered::new(), 0);
-        let mut window = Window::new(router.transport().is_some());
+        let mut window = Window::new(self.client.is_networked());
         for (part_key, span) in reserved {
             let mut next_block = self.blocks_of(span);
             while let Some(rows) = next_block(window.block()).transpose()? {

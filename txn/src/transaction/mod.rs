@@ -18,6 +18,9 @@
 //!   snapshot         those that must stay valid             nothing newer than S (the first committer wins)
 //!   READ COMMITTED   those that must stay valid             nothing newer than the S of the statement that wrote
 //! ```
+//! S may travel with the first request (`deferred`). Far from a leader, the own replica answers reads (`nearby`),
+//! and a lone call leaves its locks to the commit (`postponed`).
+//!
 //! A statement reads the state in which it began (`statement`).
 //!
 //! A long scan may be filtered and aggregated by the leaseholders (`reduce`). Many short ones share their requests (`scan_many`).
@@ -42,6 +45,7 @@ mod catalog;
 mod client;
 mod commit;
 mod cut;
+mod deferred;
 mod detached;
 mod gaps;
 mod handle;
@@ -50,14 +54,17 @@ mod known;
 mod large;
 mod memory;
 mod named;
+mod nearby;
 mod observer;
 mod options;
 mod overlay;
 mod path;
+mod postponed;
 mod progress;
 mod read;
 mod reads;
 mod reduce;
+mod request;
 mod scan_many;
 mod snapshot;
 mod speculation;
@@ -72,6 +79,7 @@ pub use detached::{Detach, Finish};
 pub use handle::Transaction;
 pub use named::{Claim, Gate, Keeper, Scope, Sharing};
 pub(crate) use named::{Gates, Links, Passed};
+pub use nearby::CATALOG_TRUSTED;
 pub use observer::{End, Observed, ObservedRead, Observer};
 pub use options::{CommitProtocol, Committed, First, Isolation, Mark, Page, Scan, TxnOptions};
 pub use progress::Progress;

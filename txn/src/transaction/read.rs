@@ -3,34 +3,17 @@
 use super::handle::{Locked, Transaction};
 use super::options::{Isolation, Page, Scan};
 use super::reads::MOST_SPANS;
+use super::request::{Lock, Rows};
 use crate::Columns;
-use crate::TxnId;
-use crate::api::{Blob, LockMode, LockWait, Read, ReadResult, Reply, Request};
-use crate::coordinator::unexpected;
-use crate::error::{Error, Result, RetryReason};
-use crate::lock::{Grant, Owner};
-use crate::oracle::CommitIds;
-use crate::router::{Answer, Route, waves};
+use crate::api::{Blob, LockWait, Read, ReadResult};
+use crate::error::{Error, Result};
+use crate::router::{Route, waves};
 use bytes::Bytes;
 use futures::future::try_join_all;
 use quorate_storage::keys::MAX_KEY_BYTES;
 use quorate_storage::{RangeId, Span};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-
-/// The volatile lock that a read requests, if any.
-pub(super) type Lock = Option<(LockMode, LockWait)>;
-
-/// A range's answer to reads.
-pub(super) struct Rows {
-    pub range: RangeId,
-    /// The grant of the transaction's locks in that range.
-    pub grant: Option<Grant>,
-    pub results: Vec<ReadResult>,
-    pub newest: Option<TxnId>,
-    pub drawn: Option<CommitIds>,
-    speculated: Option<TxnId>,
-}
 
 impl Transaction {
     /// The value of `key`, as of S and own writes.
@@ -54,6 +37,7 @@ impl Transaction {
         if let Some(value) = self.overlay.get_before(key, self.sees)? {
             return Ok(value);
         }
+        let lock = if self.postponed.is_some() { self.postpone(&[key.to_vec()], lock).await? } else { lock };
         if let Some(value) = self.known(key, lock) {
             self.note_point(key, value.as_ref(), lock, columns);
             return Ok(value);
@@ -63,7 +47,7 @@ impl Transaction {
             let make = || vec![Read::Get { key: key.to_vec() }];
             self.note_key_lock(route.descriptor.id, key, lock);
             let speculative = self.may_speculate(lock);
-            let Some(rows) = self.send_read(&route, &make, lock, speculative).await? else { continue };
+            let Some(rows) = self.send_only_read(&route, &make, lock, speculative).await? else { continue };
             self.granted(rows.range, rows.grant)?;
             self.drawn = rows.drawn.or(self.drawn);
             if let Some(newest) = rows.newest
@@ -166,6 +150,7 @@ impl Transaction {
         self.check_open()?;
         self.make_room().await?;
         self.bound_reads();
+        let lock = if self.postponed.is_some() { self.postpone(keys, lock).await? } else { lock };
         let mut values: Vec<Option<Bytes>> = vec![None; keys.len()];
         let mut missing = Vec::with_capacity(keys.len());
         for (at, key) in keys.iter().enumerate() {
@@ -228,22 +213,24 @@ impl Transaction {
                 self.note_key_lock(*range, &keys[*at], lock);
             }
         }
-        let this = &*self;
-        let read = |(route, asked): (Arc<Route>, Vec<usize>)| async move {
-            let make = || asked.iter().map(|&at| Read::Get { key: keys[at].clone() }).collect();
-            let rows = this.send_read(&route, &make, lock, false).await?;
-            Ok::<_, Error>((asked, rows))
-        };
+        let gets = |asked: &[usize]| asked.iter().map(|&at| Read::Get { key: keys[at].clone() }).collect();
         let (mut found, mut moved) = (Vec::new(), Vec::new());
         let mut take = |(asked, rows): (Vec<usize>, Option<Rows>)| match rows {
             Some(rows) => found.push((asked, rows)),
             None => moved.extend(asked),
         };
         if by_range.len() == 1
-            && let Some((_, only)) = by_range.pop_first()
+            && let Some((_, (route, asked))) = by_range.pop_first()
         {
-            take(read(only).await?);
+            let rows = self.send_only_read(&route, &|| gets(&asked), lock, false).await?;
+            take((asked, rows));
         } else {
+            self.fix_start().await?;
+            let this = &*self;
+            let read = |(route, asked): (Arc<Route>, Vec<usize>)| async move {
+                let rows = this.send_read(&route, &|| gets(&asked), lock, false).await?;
+                Ok::<_, Error>((asked, rows))
+            };
             for wave in waves(by_range.into_values().collect()) {
                 try_join_all(wave.into_iter().map(read)).await?.into_iter().for_each(&mut take);
             }
@@ -322,6 +309,9 @@ impl Transaction {
         scan: &Scan,
         columns: &Columns,
     ) -> Result<Option<(Span, Vec<(Blob, Blob)>)>> {
+        if scan.lock.is_some() {
+            self.take_postponed().await?;
+        }
         let router = self.client.router();
         let route =
             if scan.reverse { router.locate_below(&rest.end).await? } else { router.locate(&rest.start).await? };
@@ -332,7 +322,7 @@ impl Transaction {
         });
         let make = || vec![Read::Scan { span: part.clone(), limit, reverse: scan.reverse }];
         self.note_lock(route.descriptor.id, || part.clone(), scan.lock);
-        let Some(rows) = self.send_read(&route, &make, scan.lock, false).await? else { return Ok(None) };
+        let Some(rows) = self.send_only_read(&route, &make, scan.lock, false).await? else { return Ok(None) };
         self.granted(rows.range, rows.grant)?;
         self.drawn = rows.drawn.or(self.drawn);
         if let Some(newest) = rows.newest
@@ -355,56 +345,11 @@ impl Transaction {
         }
     }
 
-    /// Reads in one range; `None` if it has moved.
-    pub(super) async fn send_read(
-        &self,
-        route: &Arc<Route>,
-        make: &(dyn Fn() -> Vec<Read> + Sync),
-        lock: Lock,
-        speculative: bool,
-    ) -> Result<Option<Rows>> {
-        let meta = self.meta();
-        let router = self.client.router();
-        let range = route.descriptor.id;
-        self.count_request(range);
-        let held = self.locked.get(&range).and_then(|locked| locked.grant);
-        let (order, keeps_track) = (self.lock_requests, self.keeps_track());
-        let request = || match lock {
-            Some(lock) if keeps_track => Request::Lock { meta, reads: make(), lock, speculative, order, held },
-            lock => {
-                let lock = lock.map(|(mode, wait)| (mode.known_to_all(), wait));
-                Request::Read { meta, reads: make(), lock, speculative }
-            }
-        };
-        let _timer = lock.and_then(|_| self.lock_timer());
-        let _waiting = lock.and_then(|_| self.link(Owner { attempt: self.attempt, start: self.start }));
-        let delivery = match self.lock_timeout {
-            None => router.send(route, request).await,
-            Some(limit) => match router.runtime().timeout(limit, router.send(route, request)).await {
-                Some(delivery) => delivery,
-                None => return Err(Error::LockTimeout),
-            },
-        };
-        match delivery.answer {
-            Answer::Reply(Reply::Rows { results, newest, drawn, speculated }) => {
-                Ok(Some(Rows { range, grant: None, results, newest, drawn, speculated }))
-            }
-            Answer::Reply(Reply::Locked { results, newest, drawn, speculated, grant }) => {
-                Ok(Some(Rows { range, grant, results, newest, drawn, speculated }))
-            }
-            Answer::Reply(Reply::LocksLost) => Err(Error::Retry(RetryReason::LocksLost)),
-            Answer::Reply(Reply::Deadlock { circle }) => Err(Error::Retry(RetryReason::Deadlock { circle })),
-            Answer::Reply(Reply::Aborted) => Err(Error::Retry(RetryReason::Aborted)),
-            Answer::Reply(Reply::TooOld { floor }) => Err(Error::TooOld { read_id: self.read_id, floor }),
-            Answer::Reply(Reply::LockNotAvailable { key }) => Err(Error::LockNotAvailable { key }),
-            Answer::Reply(other) => Err(unexpected(&other)),
-            Answer::Moved => Ok(None),
-            Answer::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
-        }
-    }
-
     /// The row of `key`, if it was read at this S and is locked as wanted.
     fn known(&self, key: &[u8], lock: Lock) -> Option<Option<Bytes>> {
+        if self.is_deferred() {
+            return None;
+        }
         if lock.is_none() && self.gaps.contains(key, self.read_id) {
             return Some(None);
         }

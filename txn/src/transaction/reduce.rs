@@ -147,7 +147,9 @@ impl Transaction {
     /// [`Error::Unavailable`] when the ranges of the span cannot be found.
     #[crate::boxed]
     pub async fn reduce(&mut self, span: Span, program: Bytes) -> Result<ReducedScan> {
+        self.fix_start().await?;
         let parts = self.client.router().cut(vec![span.clone().into()]).await?;
+        parts.iter().for_each(|(route, _)| self.note_use(route, false));
         let waiting: VecDeque<Span> = parts.into_iter().map(|(_, part)| part.span).collect();
         Ok(ReducedScan {
             meta: self.meta(),

@@ -13,8 +13,9 @@
 
 use super::handle::Transaction;
 use super::options::{Page, Scan};
-use super::read::{Lock, Rows, after_last, before, behind, check_key, misfit, shows_all};
+use super::read::{after_last, before, behind, check_key, misfit, shows_all};
 use super::reads::MOST_SPANS;
+use super::request::{Lock, Rows};
 use crate::Columns;
 use crate::api::{Blob, Read, ReadResult};
 use crate::error::{Error, Result};
@@ -73,6 +74,9 @@ impl Transaction {
         let unread = |scan: &Scan| Page { pairs: Vec::new(), resume: unless_empty(scan.span.clone()) };
         let mut pages: Vec<Page> = scans.iter().map(unread).collect();
         let Some(first) = scans.first() else { return Ok(pages) };
+        if first.lock.is_some() {
+            self.take_postponed().await?;
+        }
         // An older leaseholder would fill a whole reply for each span.
         if scans.len() > 1 && shows_all(first.lock) && self.client.version().has(Feature::BatchedReads) {
             let is_wanted = |at: &usize| pages[*at].resume.is_some() && scans[*at].limit != Some(0);
@@ -159,28 +163,30 @@ impl Transaction {
 
     /// The answers of the ranges, and the indexes of the scans whose range has moved.
     async fn send_parts(
-        &self,
+        &mut self,
         scans: &[Scan],
-        requests: Vec<(Arc<Route>, Vec<Part>)>,
+        mut requests: Vec<(Arc<Route>, Vec<Part>)>,
     ) -> Result<(Vec<(Vec<Part>, Rows)>, Vec<usize>)> {
+        let read =
+            |part: &Part| Read::Scan { span: part.span.clone(), limit: part.limit, reverse: scans[part.at].reverse };
+        let (mut answered, mut moved, lock) = (Vec::new(), Vec::new(), scans[0].lock);
+        let mut take = |(parts, rows): (Vec<Part>, Option<Rows>)| match rows {
+            Some(rows) => answered.push((parts, rows)),
+            None => moved.extend(parts.into_iter().map(|part| part.at)),
+        };
+        let is_alone = requests.len() == 1;
+        if let Some((route, parts)) = requests.pop_if(|_| is_alone) {
+            let rows = self.send_only_read(&route, &|| parts.iter().map(read).collect(), lock, false).await?;
+            take((parts, rows));
+        }
+        self.fix_start().await?;
+        let this = &*self;
         let send = |(route, parts): (Arc<Route>, Vec<Part>)| async move {
-            let read = |part: &Part| Read::Scan {
-                span: part.span.clone(),
-                limit: part.limit,
-                reverse: scans[part.at].reverse,
-            };
-            let make = || parts.iter().map(read).collect();
-            let rows = self.send_read(&route, &make, scans[0].lock, false).await?;
+            let rows = this.send_read(&route, &|| parts.iter().map(read).collect(), lock, false).await?;
             Ok::<_, Error>((parts, rows))
         };
-        let (mut answered, mut moved) = (Vec::new(), Vec::new());
         for wave in waves(requests) {
-            for (parts, rows) in try_join_all(wave.into_iter().map(send)).await? {
-                match rows {
-                    Some(rows) => answered.push((parts, rows)),
-                    None => moved.extend(parts.into_iter().map(|part| part.at)),
-                }
-            }
+            try_join_all(wave.into_iter().map(send)).await?.into_iter().for_each(&mut take);
         }
         Ok((answered, moved))
     }

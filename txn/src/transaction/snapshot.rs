@@ -35,6 +35,8 @@ impl Transaction {
     /// [`crate::Error::Retry`] if the catalog that it relies on has changed.
     #[crate::boxed]
     pub async fn catch_up(&mut self) -> Result<()> {
+        self.fix_start().await?;
+        self.take_postponed().await?;
         let is_fixed = match self.options.isolation {
             Isolation::ReadCommitted => true,
             Isolation::Snapshot => self.has_read || !self.overlay.is_empty(),

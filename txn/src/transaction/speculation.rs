@@ -32,7 +32,7 @@ pub(super) struct Speculated {
 
 impl Transaction {
     /// Whether a read with this lock may be answered speculatively.
-    pub(super) fn may_speculate(&self, lock: super::read::Lock) -> bool {
+    pub(super) fn may_speculate(&self, lock: super::request::Lock) -> bool {
         self.options.speculative
             && self.options.isolation == Isolation::Serializable
             && self.speculated.is_none()
@@ -45,12 +45,13 @@ impl Transaction {
         self.speculated = Some(Speculated { key: key.to_vec(), id, value, columns: columns.clone() });
     }
 
-    /// Waits until the version that was read speculatively, if any, is applied.
+    /// Waits until the version that was read speculatively, if any, is applied, and until a deferred start has its S.
     ///
     /// # Errors
     /// [`Error::Retry`] if it never will be; [`Error::Unavailable`].
     #[crate::boxed]
     pub async fn confirm(&mut self) -> Result<()> {
+        self.fix_start().await?;
         while let Some(speculated) = &self.speculated {
             let route = self.client.router().locate(&speculated.key).await?;
             let make = || vec![Read::Get { key: speculated.key.clone() }];

@@ -21,6 +21,9 @@ use crate::error::{Error, Result};
 use quorate_storage::mutation::planted;
 use std::ops::{Deref, DerefMut};
 
+/// Stands for the S of a deferred start until that is chosen.
+const UNCHOSEN: TxnId = TxnId(u64::MAX);
+
 /// The state of a transaction at one moment: a position among its writes, and its S.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Snapshot {
@@ -73,17 +76,28 @@ impl Drop for Reader<'_> {
 impl Transaction {
     /// A snapshot of the current state.
     pub fn snapshot(&self) -> Snapshot {
-        Snapshot { writes: self.overlay.mark(), read_id: self.read_id }
+        Snapshot { writes: self.overlay.mark(), read_id: if self.is_deferred() { UNCHOSEN } else { self.read_id } }
+    }
+
+    /// A snapshot with its S filled in, if it was taken before that was chosen. One that outlives its statement must be resolved
+    /// before the next one begins.
+    pub fn resolved(&self, snapshot: Snapshot) -> Snapshot {
+        match snapshot.read_id {
+            UNCHOSEN if !self.is_deferred() => Snapshot { read_id: self.fixed_at, ..snapshot },
+            _ => snapshot,
+        }
     }
 
     /// Reads at `snapshot`; without one, the newest state.
     pub fn reader(&mut self, snapshot: Option<Snapshot>) -> Reader<'_> {
         let mut newest = None;
-        if let Some(Snapshot { writes, read_id }) = snapshot {
-            self.sees = writes;
+        if let Some(snapshot) = snapshot {
+            self.sees = snapshot.writes;
             // At the other levels, S moves only if that changes nothing that was read.
             if matches!(self.options.isolation, Isolation::ReadCommitted)
+                && let Snapshot { read_id, .. } = self.resolved(snapshot)
                 && read_id != self.read_id
+                && read_id != UNCHOSEN
                 && !planted("snapshot-follows-read-id")
             {
                 newest = Some(std::mem::replace(&mut self.read_id, read_id));
@@ -117,6 +131,7 @@ impl Transaction {
         if self.options.isolation != Isolation::ReadCommitted {
             return self.catch_up().await;
         }
+        self.fix_start().await?;
         let reading = self.client.oracle().read_id().await?;
         self.newer_catalog = reading.catalog_id;
         self.move_read_id(reading.read_id).await

@@ -19,6 +19,7 @@ use imbl::OrdMap;
 use parking_lot::RwLock;
 use quorate_net::codec;
 use quorate_planner::catalog::{CatalogView, Descriptor, Entries, Record};
+use quorate_storage::keys::CATALOG_PREFIX;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
 use quorate_txn::{Client, LockMode, LockWait, Scan, Transaction};
@@ -63,6 +64,12 @@ pub async fn await_turn_to_stamp(txn: &mut Transaction) -> Result<()> {
     txn.set_lock_timeout(None);
     txn.get(&store::key(STAMP, TURN), Some((LockMode::Update, LockWait::Wait))).await?;
     Ok(())
+}
+
+/// Whether a statement that is retried without its client does better without [`await_turn_to_stamp`]. A commit in one range
+/// refuses no other, and the turn would cost it a long round trip.
+pub fn may_skip_turn(client: &Client, txn: &Transaction) -> bool {
+    client.is_spread() && !txn.is_again() && txn.writes_only_in(&Span::prefix(&[CATALOG_PREFIX]))
 }
 
 /// Whether every change after this snapshot has left stamps.

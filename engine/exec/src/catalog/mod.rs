@@ -14,11 +14,12 @@ mod cache;
 mod compare;
 pub mod detached;
 mod gates;
+pub(crate) mod ids;
 mod relied;
 pub mod store;
 mod table_lock;
 
-pub use cache::{CatalogCache, await_turn_to_stamp, stamp};
+pub use cache::{CatalogCache, await_turn_to_stamp, may_skip_turn, stamp};
 pub use compare::ValueCompare;
 pub use gates::{GATE_OF_READS, GATE_OF_ROW_LOCKS, GATE_OF_WRITES, gates};
 pub use relied::{closed_table, relied_spans};

@@ -49,10 +49,9 @@ pub struct Writer<'w, 'a> {
     /// The descriptors that its definitions have begun to use.
     used: BTreeSet<u32>,
     ids: std::ops::Range<u32>,
+    /// The ids that it has given out. No other transaction knows them.
+    fresh: BTreeSet<u32>,
 }
-
-/// Ids allocated at a time.
-const ID_BLOCK: u32 = 8;
 
 impl<'w, 'a> Writer<'w, 'a> {
     /// A writer that has changed nothing.
@@ -72,6 +71,7 @@ impl<'w, 'a> Writer<'w, 'a> {
             used: BTreeSet::new(),
             written: BTreeSet::new(),
             ids: 0..0,
+            fresh: BTreeSet::new(),
         }
     }
 
@@ -184,10 +184,12 @@ impl<'w, 'a> Writer<'w, 'a> {
     /// An id that was never used.
     pub async fn id(&mut self) -> Result<u32> {
         if self.ids.is_empty() {
-            let first = store::allocate_ids(self.context.client, ID_BLOCK).await?;
-            self.ids = first..first + ID_BLOCK;
+            let facts = self.context.env.facts.clone();
+            self.ids = facts.sequences.objects.take(self.context.client, &self.view).await?;
         }
-        self.ids.next().ok_or_else(|| Error::internal("no id was allocated"))
+        let id = self.ids.next().ok_or_else(|| Error::internal("no id was allocated"))?;
+        self.fresh.insert(id);
+        Ok(id)
     }
 
     /// A table as it is now.
@@ -453,6 +455,9 @@ impl<'w, 'a> Writer<'w, 'a> {
     /// Waits for transactions that have locked the object (LOCK TABLE), are changing it, or are adding a dependency on
     /// it. Returns whether its users key exists.
     async fn lock(&mut self, id: u32) -> Result<bool> {
+        if self.fresh.contains(&id) {
+            return self.lock_keys(Vec::new(), LockMode::Update).await.map(|_| false);
+        }
         let mut keys = vec![store::descriptor_key(id)];
         // Another node may have learned the cluster version first.
         if self.view.descriptor(id).is_some() && self.context.client.version().required() >= Feature::Reliance.since() {

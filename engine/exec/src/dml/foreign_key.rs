@@ -74,6 +74,17 @@ pub(super) async fn children_written(
     Ok(())
 }
 
+/// The index keys that [`children_written`] will look up, where it needs neither a conversion nor a partition for them.
+pub(super) fn parent_keys(env: &Env, link: &ForeignKeyLink, changes: &[Change]) -> Vec<Vec<u8>> {
+    if link.converts || link.parent.partitioning.is_some() || env.facts.deferred.defers(link.key.id, link.key.deferral)
+    {
+        return Vec::new();
+    }
+    let index = IndexLayout::new(&link.parent, &link.parent_index);
+    let rows = changes.iter().filter(|change| !change.keeps(&link.child_columns)).filter_map(Change::after);
+    rows.filter_map(|row| key_of_child(link, row)).map(|key| index.key_from(&link.parent_columns, &key)).collect()
+}
+
 /// Prefetches the parents of rows that are about to be written one by one.
 pub(super) async fn read_parents_ahead(context: &mut Context<'_>, link: &ForeignKeyLink, rows: &[&Row]) -> Result<()> {
     // A conversion may fail, which must not happen for a row that is never written.

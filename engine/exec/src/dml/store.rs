@@ -25,6 +25,9 @@ use std::collections::BTreeSet;
 /// Size at which a batch of writes is handed to the transaction.
 pub(super) const BATCH_BYTES: usize = 1 << 20;
 
+/// Maximum keys that are read ahead of the checks: the transaction's cache of rows must hold them.
+const MOST_AHEAD: usize = 128;
+
 /// A unique key that a change gives to its row.
 #[derive(Clone, Copy)]
 struct Claim {
@@ -92,6 +95,9 @@ impl Store<'_> {
             }
         }
         let claims = self.remove_old(context.txn, changes).await?;
+        if !rules.foreign_keys.is_empty() && context.client.is_spread() {
+            boxed(|| self.read_keys_and_parents(context, &claims, changes)).await?;
+        }
         let taken = match &claims[..] {
             [] => None,
             [(claim, key)] if !key.is_prefix => read_key(context.txn, &key.key).await?.map(|_| *claim),
@@ -121,6 +127,25 @@ impl Store<'_> {
         for link in links {
             foreign_key::children_written(context, layout, link, changes).await?;
         }
+        Ok(())
+    }
+
+    /// Reads in one wave the keys and parents that the checks will ask for one after the other. Those that need locks are left to them.
+    async fn read_keys_and_parents(
+        &self,
+        context: &mut Context<'_>,
+        claims: &[(Claim, UniqueKey)],
+        changes: &[Change],
+    ) -> Result<()> {
+        let links = &self.rules.foreign_keys;
+        let is_many = claims.len() + links.len() * changes.len() > MOST_AHEAD;
+        if is_many || waits(context.txn) || context.env.settings.derived().is_replica {
+            return Ok(());
+        }
+        let unique = claims.iter().filter(|(_, key)| !key.is_prefix).map(|(_, key)| key.key.clone());
+        let parents = links.iter().flat_map(|link| foreign_key::parent_keys(context.env, link, changes));
+        let keys = Vec::from_iter(BTreeSet::from_iter(unique.chain(parents)));
+        context.txn.read_ahead(&keys, None).await?;
         Ok(())
     }
 

@@ -87,17 +87,31 @@ impl Context<'_> {
         match (sequence, call) {
             _ if self.env.nesting.is_detached => Err(error),
             (Some(id), _) => {
+                self.fix_start().await?;
                 let earlier = self.env.effects.get_mut().refills;
                 self.env.effects.get_mut().refills = earlier.saturating_add(1);
                 Box::pin(sequence::refill(self.client, &self.env.facts, id, earlier)).await
             }
+            // The statement was taken for one that only reads. Its next attempt is not stale.
+            (None, Some(_)) if self.txn.is_stale() && !self.env.facts.read_only => {
+                Err(quorate_txn::Error::Retry(quorate_txn::RetryReason::ReadConflict).into())
+            }
             (None, Some(call)) => {
+                self.fix_start().await?;
+                self.txn.take_postponed().await?;
                 let answer = Box::pin(call.perform(self)).await?;
                 self.env.effects.borrow_mut().answers.0.push(answer);
                 Ok(())
             }
             (None, None) => Err(error),
         }
+    }
+
+    /// Chooses a deferred S. Call it before anything that has effects outside of the transaction, or that shows more than its rows.
+    pub(crate) async fn fix_start(&mut self) -> Result<()> {
+        self.txn.fix_start().await?;
+        self.env.effects.get_mut().revocable = None;
+        Ok(())
     }
 
     /// Waits for the time that `pg_sleep` has asked for.
@@ -108,6 +122,8 @@ impl Context<'_> {
             return Err(Error::unsupported("a function that waits cannot be called here", "Use a trigger."));
         }
         effects.nested.is_behind = true;
+        self.fix_start().await?;
+        self.txn.take_postponed().await?;
         self.env.facts.runtime.sleep(time).await;
         Ok(())
     }

@@ -151,6 +151,8 @@ pub struct Effects {
     /// The values that `nextval` returned for the current row, in order, and how many of them this attempt has
     /// replayed.
     pub taken: (Vec<(SequenceId, i64)>, usize),
+    /// The values of sequences that the statement has drawn before it had an S; `None` if its start was not deferred.
+    pub(crate) revocable: Option<Vec<Drawn>>,
     /// A cluster call that a function needs. The caller performs it, and evaluates again.
     pub wanted_call: Option<ClusterCall>,
     /// The results of the current row's cluster calls, in order, and how many of them this attempt has replayed.
@@ -165,6 +167,14 @@ pub struct Effects {
     pub(crate) notice_memory: super::notice::NoticeMemory,
     /// The effects left by routines.
     pub nested: super::Nested,
+}
+
+/// A value of a sequence, and the session's `currval` and `lastval` before it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Drawn {
+    pub sequence: SequenceId,
+    pub value: i64,
+    pub before: (Option<i64>, Option<SequenceId>),
 }
 
 impl Effects {

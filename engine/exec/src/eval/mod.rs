@@ -38,6 +38,7 @@ pub(super) mod profile;
 pub(crate) use authority::as_table_owner;
 pub use authority::{AsOwner, Authority, HasEnv, as_owner};
 pub use context::Context;
+pub(crate) use env::Drawn;
 pub use env::{Effects, Env, Facts, SessionSequences, pg_to_wall, wall_to_pg};
 pub(crate) use nesting::derive;
 pub use nesting::{Calls, Nested, Nesting, abandon};

@@ -4,6 +4,7 @@ use super::privilege::check_sequence;
 use super::{Call, monitor, text_value};
 use crate::broadcast::Broadcast;
 use crate::cluster::{ClusterCall, call_is_misplaced};
+use crate::eval::Drawn;
 use crate::session_call::{SessionCall, advisory_claim, advisory_name, sharing};
 use crate::settings::table::SERVER_VERSION;
 use crate::settings::unknown_setting;
@@ -20,6 +21,9 @@ use std::sync::Arc;
 fn version() -> String {
     format!("PostgreSQL {SERVER_VERSION} (Quorate {})", env!("CARGO_PKG_VERSION"))
 }
+
+/// Maximum values of sequences that a statement draws before it chooses its S.
+const MOST_REVOCABLE: usize = 1_024;
 
 pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
     use SessionFn as F;
@@ -147,11 +151,18 @@ fn next_value(call: &Call<'_>) -> Result<Value> {
     check_sequence(call.env, id, Rights::USAGE.and(Rights::UPDATE))?;
     let facts = &call.env.facts;
     let mut effects = call.env.effects.borrow_mut();
-    match effects.next_value(id, || facts.sequences.take(crate::sequence::counter_of(facts, id))) {
+    let (mut is_new, is_full) = (false, effects.revocable.as_ref().is_some_and(|drawn| drawn.len() >= MOST_REVOCABLE));
+    let take = || {
+        is_new = true;
+        if is_full { None } else { crate::sequence::take(facts, id) }
+    };
+    match effects.next_value(id, take) {
         Some(value) => {
             let mut last = facts.session_sequences.values.lock();
-            last.0.insert(id, value);
-            last.1 = Some(id);
+            let before = (last.0.insert(id, value), last.1.replace(id));
+            if let Some(drawn) = effects.revocable.as_mut().filter(|_| is_new) {
+                drawn.push(Drawn { sequence: id, value, before });
+            }
             Ok(Value::Int8(value))
         }
         None => {

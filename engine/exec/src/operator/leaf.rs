@@ -48,6 +48,7 @@ impl Leaf {
         match &tree.step {
             Step::Values(rows) => self.values(rows, context).await,
             Step::FunctionScan { function: TableFunction::Changes, args, ordinality } => {
+                context.fix_start().await?;
                 quorate_net::runtime::boxed(|| self.changes(args, *ordinality, context)).await
             }
             Step::FunctionScan { function, args, ordinality } => {
@@ -69,6 +70,7 @@ impl Leaf {
                 Ok(some_rows(batch))
             }
             Step::VirtualScan { table, columns, keys } if self.place == 0 => {
+                context.fix_start().await?;
                 self.place = 1;
                 let mut found = std::mem::take(&mut self.keys);
                 for (column, values) in keys {

@@ -104,6 +104,11 @@ impl Invocation {
     }
 
     async fn resume(&mut self, mut host: Host<'_>, caller: &mut Env, may_pause: bool) -> Result<Option<Value>> {
+        if let Some(txn) = &mut host.txn {
+            // A routine may do anything, so the plan that calls it must be confirmed.
+            txn.fix_start().await?;
+            caller.snapshot = caller.snapshot.map(|snapshot| txn.resolved(snapshot));
+        }
         let before = host.txn.as_deref().map(Transaction::snapshot);
         self.env.snapshot = caller.snapshot.or(before).filter(|_| self.call.routine.volatility != Volatility::Volatile);
         caller.exchange(&mut self.env);

@@ -52,6 +52,8 @@ pub struct Derived {
     pub statement_timeout: u64,
     /// `lock_timeout` in milliseconds; 0 is none.
     pub lock_timeout: u64,
+    /// `max_staleness` in milliseconds; 0 is none.
+    pub max_staleness: u64,
     /// `idle_in_transaction_session_timeout` in milliseconds; 0 is none.
     pub idle_in_transaction_timeout: u64,
     /// `idle_session_timeout` in milliseconds; 0 is none.
@@ -137,6 +139,7 @@ impl Settings {
                 escapes_bytea: false,
                 statement_timeout: 0,
                 lock_timeout: 0,
+                max_staleness: 0,
                 idle_in_transaction_timeout: 0,
                 idle_timeout: 0,
                 slow_after: Some(std::time::Duration::from_millis(300)),
@@ -325,6 +328,7 @@ impl Settings {
             "bytea_output" => self.derived.escapes_bytea = value == "escape",
             "extra_float_digits" => self.derived.style.float_digits = value.parse().unwrap_or(1),
             "statement_timeout" => self.derived.statement_timeout = milliseconds(&value),
+            "max_staleness" => self.derived.max_staleness = milliseconds(&value),
             "lock_timeout" => self.derived.lock_timeout = milliseconds(&value),
             "idle_in_transaction_session_timeout" => self.derived.idle_in_transaction_timeout = milliseconds(&value),
             "idle_session_timeout" => self.derived.idle_timeout = milliseconds(&value),

@@ -354,6 +354,7 @@ pub const DEFINITIONS: &[Definition] = &[
     int("max_parallel_workers_per_gather", "2", (0, 1024), "Sets the parallel processes of an executor node."),
     define("max_prepared_transactions", "262143", Kind::Start, "Sets the maximum number of prepared transactions."),
     size("max_stack_depth", "2MB", (100, MAX), Unit::Kilobytes, "Sets the maximum stack depth, in kilobytes."),
+    define("max_staleness", "0", Kind::Duration, "Sets how old the data of a read-only transaction may be."),
     size(
         "min_parallel_index_scan_size",
         "512kB",

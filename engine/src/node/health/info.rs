@@ -6,6 +6,7 @@ use crate::node::dispatch::{CANCEL, DRAIN};
 use crate::node::membership::records::{NodeRecord, Standing};
 use crate::node::membership::{self, version};
 use crate::node::placement::NodeState;
+use crate::node::placement::preference;
 use crate::node::start::storage::storage_error;
 use crate::node::{Inner, passwords, settings};
 use crate::session::{ClusterInfo, NodeStatus, RangeStatus, gives_out};
@@ -51,7 +52,7 @@ impl ClusterInfo for Inner {
                 let release = releases.remove(&record.id).unwrap_or_else(version::unannounced);
                 NodeStatus {
                     id: record.id.0,
-                    address: record.node_addresses.join(","),
+                    address: Vec::from_iter(record.socket_addresses().iter().map(ToString::to_string)).join(","),
                     sql_address: record.sql_address,
                     live: census.answering.contains(&record.id),
                     standing: match states.get(&record.id) {
@@ -211,10 +212,19 @@ impl ClusterInfo for Inner {
     async fn cluster_settings(&self) -> Result<Vec<SettingStatus>> {
         self.read_roster().await?;
         let password = self.password_status().await?;
-        Ok(self.settings().shown().into_iter().chain(self.later_settings()).chain([password]).collect())
+        Ok(self
+            .settings()
+            .shown()
+            .into_iter()
+            .chain(self.later_settings())
+            .chain([self.preference_status(), password])
+            .collect())
     }
 
     async fn set_cluster_setting(&self, name: &str, text: &str) -> Result<()> {
+        if name == preference::NAME {
+            return self.set_preference(text).await;
+        }
         let value = if name == passwords::NAME { passwords::parse(text)? } else { settings::parse(name, text)? };
         let is_alone = self.running.transport.is_none();
         if !is_alone {

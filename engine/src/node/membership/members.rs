@@ -11,6 +11,7 @@
 use super::records::Standing;
 use crate::node::ClusterSettings;
 use crate::node::placement::{Locality, NodeState};
+use crate::node::start::storage::Names;
 use parking_lot::Mutex;
 use quorate_net::runtime::Instant;
 use quorate_storage::NodeId;
@@ -26,8 +27,13 @@ struct State {
     /// The standing of each node, including removed ones.
     standings: BTreeMap<NodeId, Standing>,
     localities: BTreeMap<NodeId, Locality>,
+    /// See [`Members::preferred`].
+    preferred: Locality,
     /// Where the other members are dialled; known before the catalog can be read.
     addresses: BTreeMap<NodeId, Vec<SocketAddr>>,
+    /// The names of those that have one, and the addresses last found under these.
+    names: Names,
+    found: BTreeMap<NodeId, Vec<SocketAddr>>,
     /// When each node was last connected, or first watched.
     heard: BTreeMap<NodeId, Instant>,
     dead_after: Duration,
@@ -50,12 +56,42 @@ impl Members {
         self.0.lock().localities.get(&node).cloned().unwrap_or_default()
     }
 
+    /// The locality in which leaders belong; the default one includes every node.
+    pub(crate) fn preferred(&self) -> Locality {
+        self.0.lock().preferred.clone()
+    }
+
+    pub(crate) fn prefer(&self, locality: Locality) {
+        self.0.lock().preferred = locality;
+    }
+
     pub(crate) fn addresses(&self) -> BTreeMap<NodeId, Vec<SocketAddr>> {
         self.0.lock().addresses.clone()
     }
 
     pub(crate) fn set_addresses(&self, addresses: BTreeMap<NodeId, Vec<SocketAddr>>) {
         self.0.lock().addresses = addresses;
+    }
+
+    pub(in crate::node) fn names(&self) -> Names {
+        self.0.lock().names.clone()
+    }
+
+    pub(in crate::node) fn set_names(&self, names: Names) {
+        let mut state = self.0.lock();
+        state.found.retain(|node, _| names.contains_key(&node.0));
+        state.names = names;
+    }
+
+    pub(crate) fn found_at(&self, node: NodeId, addresses: Vec<SocketAddr>) {
+        self.0.lock().found.insert(node, addresses);
+    }
+
+    /// The addresses at which to dial a member: those of its name, then the known ones.
+    pub(crate) fn places(&self, node: NodeId) -> Option<Vec<SocketAddr>> {
+        let state = self.0.lock();
+        let found = state.found.get(&node).map_or(&[][..], Vec::as_slice);
+        Some(found.iter().chain(state.addresses.get(&node)?.iter().filter(|it| !found.contains(it))).copied().collect())
     }
 
     /// Sets after how long a silent node counts as dead.

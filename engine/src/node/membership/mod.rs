@@ -12,13 +12,13 @@
 //! | file | job |
 //! |---|---|
 //! | `records.rs` | those rows: nodes, join tokens, the certificate authority |
+//! | `admission.rs` | join tokens, and the admission of a node that presents one |
 //! | `members.rs` | the members as this node last read them, and the state of each |
 //! | `version.rs` | raises the cluster version during a rolling upgrade |
 //! | `gate.rs` | keeps a node whose log is an old copy out of Raft |
 //! | `rejoin.rs` | brings such a node back under a new id |
 //! | `recover.rs` | recovery from a lost quorum |
 //!
-//! Invariant: a token admits one node, also when two joiners present it at the same moment.
 //! Invariant: the CA key leaves the catalog range only for signing.
 
 pub(super) mod gate;
@@ -31,21 +31,16 @@ pub(super) mod version;
 use super::placement::{Locality, voters_among};
 use super::settings::Values;
 use crate::error::{Error, Result, SqlState};
-use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_exec::cluster::no_authority;
 use quorate_net::identity::{ClusterAuthority, ClusterId, Identity, NodeKey, ServerCertificate};
-use quorate_net::join::{JoinHandler, JoinReply, JoinRequest};
 use quorate_net::runtime::Runtime;
-use quorate_net::token::{JoinToken, secret_hash};
 use quorate_storage::NodeId;
 use quorate_txn::{Client, Scan, Transaction, TxnOptions};
-use records::{ClusterRecord, FormerAuthority, NodeRecord, ReleaseRecord, Standing, TokenRecord, VersionRecord};
+use records::{ClusterRecord, FormerAuthority, NodeRecord, ReleaseRecord, Standing, VersionRecord};
 use rejoin::Certificate;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How long a join token is valid: one hour, in microseconds.
-const TOKEN_LIFE: u64 = 3_600_000_000;
 /// Attempts of one of this module's transactions before its error is reported.
 const ATTEMPTS: u64 = 20;
 
@@ -75,6 +70,11 @@ macro_rules! transaction {
     }};
 }
 
+// After the macro, which it uses.
+mod admission;
+
+pub use admission::TokenStatus;
+
 /// Reads and changes the cluster's own rows.
 #[derive(Clone)]
 pub(crate) struct Membership {
@@ -88,18 +88,8 @@ pub(crate) struct Roster {
     /// All nodes that were ever admitted, by id, with their standing.
     pub(crate) admitted: Vec<(NodeRecord, Standing)>,
     pub(crate) localities: BTreeMap<NodeId, Locality>,
+    pub(crate) preferred: Locality,
     pub(crate) settings: Values,
-}
-
-/// A join token as `cluster token list` shows it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TokenStatus {
-    /// The token's id, in hexadecimal.
-    pub id: String,
-    /// `valid`, `used by n2`, `expired` or `revoked`.
-    pub state: String,
-    /// Unix time, microseconds.
-    pub expires_at: u64,
 }
 
 impl Membership {
@@ -215,6 +205,15 @@ impl Membership {
         })
     }
 
+    /// Sets the preferred locality of leaders; the default one removes it.
+    pub(crate) async fn prefer(&self, locality: &Locality) -> Result<()> {
+        transaction!(self, |txn| {
+            let value = (*locality != Locality::default()).then(|| records::encode(locality));
+            txn.write(&records::preferred_locality_key(), value.as_deref());
+            Ok(())
+        })
+    }
+
     /// After a recovery: removes all members but `node`, and all tokens, whose use may have been lost.
     pub(crate) async fn keep_only(&self, node: NodeId, next: NodeId) -> Result<()> {
         transaction!(self, |txn| {
@@ -311,89 +310,6 @@ impl Membership {
         })
     }
 
-    /// Makes a token with which one node can join through `addresses`.
-    pub(crate) async fn create_token(&self, addresses: Vec<String>) -> Result<JoinToken> {
-        let cluster = self.cluster().await?.ok_or_else(no_authority)?;
-        let authority = authority(&cluster)?;
-        let pin = authority.pin().map_err(identity_error)?;
-        let token = JoinToken::draw(addresses, pin, &self.runtime);
-        let record = TokenRecord {
-            secret_hash: token.secret_hash(),
-            expires_at: self.runtime.wall() + TOKEN_LIFE,
-            used_by: None,
-            revoked: false,
-        };
-        transaction!(self, |txn| {
-            txn.put(records::token_key(&token.id), records::encode(&record));
-            Ok(())
-        })?;
-        Ok(token)
-    }
-
-    /// All tokens ever made, by id.
-    pub(crate) async fn tokens(&self) -> Result<Vec<TokenStatus>> {
-        let now = self.runtime.wall();
-        transaction!(self, |txn| {
-            let rows = scan(txn, records::tokens_span()).await?;
-            let prefix = records::token_key(&[]).len();
-            rows.iter()
-                .map(|(key, value)| {
-                    let record: TokenRecord = records::decode(value, "token")?;
-                    let id = key[prefix..].iter().map(|byte| format!("{byte:02x}")).collect();
-                    Ok(TokenStatus { id, state: token_state(&record, now), expires_at: record.expires_at })
-                })
-                .collect()
-        })
-    }
-
-    /// Revokes a token; `false` if there is no such token.
-    pub(crate) async fn revoke_token(&self, id: &[u8]) -> Result<bool> {
-        transaction!(self, |txn| {
-            let key = records::token_key(id);
-            let Some(mut record) = read::<TokenRecord>(txn, &key, "token").await? else {
-                return Ok(false);
-            };
-            record.revoked = true;
-            txn.put(key, records::encode(&record));
-            Ok(true)
-        })
-    }
-
-    /// Uses up the token and gives the joiner its node id, or says why not. `known` is the newest version that its
-    /// release knows.
-    async fn admit(&self, request: &JoinRequest, known: u16) -> Result<std::result::Result<NodeId, String>> {
-        let now = self.runtime.wall();
-        transaction!(self, |txn| {
-            let key = records::token_key(&request.token_id);
-            let Some(mut token) = read::<TokenRecord>(txn, &key, "token").await? else {
-                return Ok(Err("this cluster has not made this token".to_owned()));
-            };
-            let same = token.secret_hash == secret_hash(&request.secret);
-            if !same {
-                return Ok(Err("the secret of this token is wrong".to_owned()));
-            }
-            let state = token_state(&token, now);
-            if state != "valid" {
-                return Ok(Err(format!("this token is {state}")));
-            }
-            let agreed = read(txn, &records::version_key(), "version").await?.unwrap_or(version::FIRST);
-            if known.max(version::FIRST.required) < agreed.required {
-                let required = agreed.required;
-                return Ok(Err(format!(
-                    "the cluster has come to version {required}, which the release of this node does not know; start it \
-                     with that of the other nodes"
-                )));
-            }
-            let addresses = request.advertise.iter().map(ToString::to_string).collect();
-            let Some(next) = enrol(txn, addresses, now).await? else {
-                return Ok(Err("this cluster has no next node id".to_owned()));
-            };
-            token.used_by = Some(next);
-            txn.put(key, records::encode(&token));
-            Ok(Ok(next))
-        })
-    }
-
     /// Enrols the successor of a member, once for each ticket. It gets a certificate if the cluster has an authority.
     pub(super) async fn succeed(
         &self,
@@ -431,47 +347,6 @@ impl Membership {
     }
 }
 
-#[async_trait]
-impl JoinHandler for Membership {
-    async fn on_join(&self, request: JoinRequest, known: u16) -> std::result::Result<JoinReply, String> {
-        let reply = self.welcome(&request, known).await;
-        match &reply {
-            Ok(reply) => tracing::info!(node = reply.node, "admitted a node"),
-            Err(reason) => tracing::warn!(%reason, "refused a node that wants to join"),
-        }
-        reply
-    }
-
-    fn required(&self) -> u16 {
-        self.client.version().required()
-    }
-}
-
-impl Membership {
-    async fn welcome(&self, request: &JoinRequest, known: u16) -> std::result::Result<JoinReply, String> {
-        let node = self.admit(request, known).await.map_err(|error| error.message().to_owned())??;
-        let text = |error: Error| error.message().to_owned();
-        let cluster = self.cluster().await.map_err(text)?.ok_or("this cluster has no authority")?;
-        let certificate_pem = authority(&cluster)
-            .map_err(text)?
-            .sign(&request.csr_der, node.0, self.runtime.wall())
-            .map_err(|error| error.to_string())?;
-        let nodes = self.nodes().await.map_err(text)?;
-        Ok(JoinReply {
-            node: node.0,
-            cluster: ClusterId(cluster.cluster),
-            cluster_name: cluster.name,
-            certificate_pem,
-            ca_pem: cluster.ca_certificate_pem,
-            members: nodes
-                .iter()
-                .filter(|record| record.id != node)
-                .map(|record| (record.id.0, record.socket_addresses()))
-                .collect(),
-        })
-    }
-}
-
 /// A new authority, as the row that keeps it, and the first node's identity.
 pub(crate) fn new_cluster(node: NodeId, runtime: &Runtime) -> Result<(ClusterRecord, Identity)> {
     let id: [u8; 16] = runtime.random_bytes();
@@ -501,15 +376,6 @@ pub(crate) fn identity_error(error: quorate_net::identity::IdentityError) -> Err
     Error::new(SqlState::INTERNAL_ERROR, format!("the node's certificate does not work: {error}"))
 }
 
-fn token_state(token: &TokenRecord, now: u64) -> String {
-    match token.used_by {
-        Some(node) => format!("used by {node}"),
-        None if token.revoked => "revoked".to_owned(),
-        None if token.expires_at <= now => "expired".to_owned(),
-        None => "valid".to_owned(),
-    }
-}
-
 /// Writes the row of the next node; `None` if there is no cluster.
 async fn enrol(txn: &mut Transaction, node_addresses: Vec<String>, joined_at: u64) -> Result<Option<NodeId>> {
     let Some(id) = read::<NodeId>(txn, &records::next_node_key(), "next node").await? else {
@@ -536,6 +402,7 @@ async fn roster(txn: &mut Transaction) -> Result<Roster> {
     let (mut standings, mut roster) = (BTreeMap::new(), Roster::default());
     for (key, row) in scan(txn, records::members_span()).await? {
         match records::node_of(&key) {
+            None if key == records::preferred_locality_key() => roster.preferred = records::decode(&row, "locality")?,
             None => roster.settings = records::decode(&row, "settings")?,
             Some(node) if key == records::standing_key(node) => {
                 standings.insert(node, records::decode(&row, "standing")?);

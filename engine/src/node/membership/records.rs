@@ -4,6 +4,7 @@
 //!  key                         value
 //!  03 f0 'a'                   FormerAuthority: the end of the CA certificate that was replaced last
 //!  03 f0 'c'                   ClusterRecord: id, name, CA certificate and key (readable by member nodes only)
+//!  03 f0 'l'                   Locality, the preferred one of leaders, if there is one
 //!  03 f0 'm' node id (8, BE)   Standing, of a member that does not stay
 //!  03 f0 'n' node id (8, BE)   NodeRecord
 //!  03 f0 'o'                   the settings of the cluster that are set, by name
@@ -49,7 +50,7 @@ pub(crate) struct FormerAuthority {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct NodeRecord {
     pub(crate) id: NodeId,
-    /// The addresses at which other nodes reach it.
+    /// The addresses at which other nodes reach it, and its name if it has one. Releases that know no names skip that.
     pub(crate) node_addresses: Vec<String>,
     /// The address at which clients reach it, if it listens.
     pub(crate) sql_address: Option<String>,
@@ -122,6 +123,10 @@ pub(crate) fn standing_key(node: NodeId) -> Vec<u8> {
     key
 }
 
+pub(crate) fn preferred_locality_key() -> Vec<u8> {
+    vec![CATALOG_PREFIX, CLUSTER_SPACE, b'l']
+}
+
 pub(crate) fn settings_key() -> Vec<u8> {
     vec![CATALOG_PREFIX, CLUSTER_SPACE, b'o']
 }
@@ -135,9 +140,9 @@ pub(crate) fn node_of(key: &[u8]) -> Option<NodeId> {
     key.last_chunk().map(|id| NodeId(u64::from_be_bytes(*id)))
 }
 
-/// Standings, nodes, settings and localities, in this order.
+/// The preferred locality, standings, nodes, settings and localities, in this order.
 pub(crate) fn members_span() -> Span {
-    Span::new([CATALOG_PREFIX, CLUSTER_SPACE, b'm'], [CATALOG_PREFIX, CLUSTER_SPACE, b'p' + 1])
+    Span::new(preferred_locality_key(), [CATALOG_PREFIX, CLUSTER_SPACE, b'p' + 1])
 }
 
 pub(crate) fn version_key() -> Vec<u8> {
@@ -192,7 +197,12 @@ pub(crate) fn decode<T: Decode<()>>(bytes: &[u8], what: &str) -> Result<T> {
 }
 
 impl NodeRecord {
-    /// The addresses that parse (they were checked when they were written).
+    /// The `HOST:PORT` under which its address is looked up.
+    pub(crate) fn name(&self) -> Option<&str> {
+        self.node_addresses.iter().map(String::as_str).find(|address| address.parse::<SocketAddr>().is_err())
+    }
+
+    /// Its addresses without the name.
     pub(crate) fn socket_addresses(&self) -> Vec<SocketAddr> {
         self.node_addresses.iter().filter_map(|address| address.parse().ok()).collect()
     }

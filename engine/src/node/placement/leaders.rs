@@ -2,15 +2,18 @@
 //!
 //! ```text
 //!   on a node that drains or leaves            goes to a live voter
+//!   outside of the preferred locality          goes there, if a voter is
+//!   far from its clients                       goes to the nearest voter (`nearness.rs`); the rest applies among voters as near
 //!   nearly all requests come from one voter    goes there, and stays
 //!   busy, with callers on several nodes        balanced by requests per second
 //!   otherwise                                  balanced by count
 //! ```
 //! A leader near its callers saves them messages: it costs a node less to evaluate a request than to send it away.
 //! Attracting a leader takes a clearer majority of the requests than keeping it, and a new leader is given time to be
-//! used, so that leaders do not move back and forth. The leaders of the catalog and the directory stay put, since few
-//! requests need them.
+//! used, so that leaders do not move back and forth. The leaders of the catalog and the directory move only for
+//! distance, since few requests need them.
 
+use super::nearness::is_about;
 use super::survey::{LedRange, NodeState, Order, Survey};
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ORACLE_RANGE};
 use std::collections::BTreeMap;
@@ -26,6 +29,9 @@ const MANY_RANGES: usize = 16;
 const BUSY: u64 = 100;
 /// How long a leader stays before it is balanced by count, and by load.
 const SETTLING: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(30));
+
+/// Maximum leaders that go to the preferred locality in one round.
+const RETURNS: usize = 64;
 
 #[derive(Clone, Copy, Default)]
 struct Load {
@@ -61,14 +67,33 @@ pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
     let main_caller = main_caller(survey);
     let mut loads = Loads::default();
     survey.ranges.iter().for_each(|range| loads.shift(range, None, range.leader));
+    let (is_spread, mut returns) = (survey.geography.is_spread(), 0..RETURNS);
     for (range, step) in survey.ranges.iter().zip(steps) {
+        let costs = if is_spread { survey.costs(range) } else { BTreeMap::new() };
+        let cost = |node: NodeId| costs.get(&node).copied().unwrap_or_default();
         if step.is_none() && !range.descriptor.is_joint() {
-            *step = successors(survey, range, main_caller, balances.then_some(&loads))
-                .map(|to| Order::Transfer(range.descriptor.id, to));
+            let mut voters = survey.eligible(range);
+            let is_astray = !survey.is_preferred(range.leader) && voters.iter().any(|node| survey.is_preferred(*node));
+            let choices = match survey.due.get(&range.descriptor.id) {
+                _ if survey.state(range.leader) != NodeState::Live => Some(survey.sound_voters(range)),
+                _ if is_astray => returns.next().map(|_| voters),
+                Some(nearer) => Some(vec![*nearer]),
+                None => {
+                    let to_oracle = |node| survey.geography.distance_to_oracle(node);
+                    voters.retain(|node| {
+                        is_about(cost(*node), cost(range.leader)) && is_about(to_oracle(*node), to_oracle(range.leader))
+                    });
+                    successor(range, voters, main_caller, balances.then_some(&loads)).map(|to| vec![to])
+                }
+            };
+            *step = choices.map(|to| Order::Transfer(range.descriptor.id, to));
         }
         if let Some(Order::Transfer(_, choices)) = step {
             choices.retain(|node| !survey.is_damaged(range, *node));
-            choices.sort_by_key(|node| loads.of(*node).leaders);
+            let least = choices.iter().map(|node| cost(*node)).min().unwrap_or_default();
+            choices.sort_by_key(|node| {
+                (!survey.is_preferred(*node), !is_about(cost(*node), least), loads.of(*node).leaders)
+            });
             match choices.first() {
                 Some(to) => loads.shift(range, Some(range.leader), *to),
                 None => *step = None,
@@ -88,16 +113,13 @@ fn main_caller(survey: &Survey) -> Option<NodeId> {
     counts.into_iter().find(|(_, count)| *count >= MANY_RANGES && *count * 10 >= used * 9).map(|(node, _)| node)
 }
 
-fn successors(
-    survey: &Survey,
+/// The one of `voters` that should lead instead, for the sake of its callers or of balance.
+fn successor(
     range: &LedRange,
+    voters: Vec<NodeId>,
     main_caller: Option<NodeId>,
     loads: Option<&Loads>,
-) -> Option<Vec<NodeId>> {
-    let voters = survey.sound_voters(range);
-    if survey.state(range.leader) != NodeState::Live {
-        return Some(voters);
-    }
+) -> Option<NodeId> {
     let (caller, votes) = range.caller;
     let is_user = range.descriptor.id >= FIRST_USER_RANGE;
     let is_main = main_caller == Some(caller);
@@ -106,9 +128,9 @@ fn successors(
     }
     let attracts = votes >= ATTRACTS || (is_main && range.led_for >= SETTLING.0);
     if attracts && voters.contains(&caller) && (is_user || range.descriptor.id == ORACLE_RANGE) {
-        return Some(vec![caller]);
+        return Some(caller);
     }
-    balance(range, voters, loads.filter(|_| is_user)?).map(|to| vec![to])
+    balance(range, voters, loads.filter(|_| is_user)?)
 }
 
 fn balance(range: &LedRange, voters: Vec<NodeId>, loads: &Loads) -> Option<NodeId> {

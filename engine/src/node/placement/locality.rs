@@ -19,6 +19,16 @@ const MAX_BYTES: usize = 512;
 pub struct Locality(Vec<String>);
 
 impl Locality {
+    /// The largest failure domain.
+    pub(crate) fn region(&self) -> Option<&str> {
+        self.0.first().map(String::as_str)
+    }
+
+    /// Whether this locality has all the domains that `other` names.
+    pub(crate) fn is_within(&self, other: &Locality) -> bool {
+        other.0.iter().all(|tier| self.0.contains(tier))
+    }
+
     /// The cost of placing two replicas of one range in these two localities. Sharing a domain outweighs all smaller
     /// domains that the other replicas could share.
     pub(super) fn overlap(&self, other: &Locality) -> u64 {

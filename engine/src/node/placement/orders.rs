@@ -94,6 +94,7 @@ impl Inner {
     /// Gives every led range to another voter, so that a planned stop costs no election timeout.
     pub(crate) async fn hand_over(&self) {
         self.draining.cancel();
+        let preferred = self.members.preferred();
         for round in 0..HAND_OVER_ROUNDS {
             let mut others = self.connected_nodes();
             others.remove(&self.id);
@@ -103,6 +104,9 @@ impl Inner {
                     voters.map(|voter| voter.node).filter(|node| others.contains(node)).collect();
                 let first = (at + round).checked_rem(choices.len())?;
                 choices.rotate_left(first);
+                // This node was the best place, so one that is near it is the next best.
+                let is_far = |node| !self.router.distance(node).unwrap_or_default().is_zero();
+                choices.sort_by_key(|node| (!self.members.locality(*node).is_within(&preferred), is_far(*node)));
                 Some(Order::Transfer(view.descriptor.id, choices))
             };
             let orders: Vec<Order> = self.led_views().into_iter().enumerate().filter_map(order).collect();

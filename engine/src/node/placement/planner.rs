@@ -1,11 +1,13 @@
 //! The planner's loop: survey, plan, send orders. It runs on every node, and works on the one that leads the directory.
 
+use super::nearness::{Geography, Moves};
 use super::survey::{LedRange, NodeState, Order, Report, Survey};
 use crate::node::Inner;
-use crate::node::dispatch::{LEADS, ORDERS, SURVEY};
-use futures::future::join_all;
+use crate::node::dispatch::{DEMAND, LEADS, ORDERS, SURVEY};
+use futures::future::{join, join_all};
 use quorate_net::runtime::Instant;
 use quorate_storage::{DIRECTORY_RANGE, Feature, NodeId, RangeId, ReplicaRole, Role, codec};
+use quorate_txn::router::Demand;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
@@ -24,9 +26,9 @@ const STALLED: Duration = Duration::from_secs(600);
 
 /// Plans until the node ends.
 pub(crate) async fn run(node: Weak<Inner>) {
-    let mut learners = Learners::default();
+    let (mut learners, mut moves) = (Learners::default(), Moves::default());
     while let Some(inner) = node.upgrade() {
-        let pause = inner.plan_round(&mut learners).await.unwrap_or(PAUSE.0);
+        let pause = inner.plan_round(&mut learners, &mut moves).await.unwrap_or(PAUSE.0);
         let runtime = inner.runtime.clone();
         drop(inner);
         runtime.sleep(pause).await;
@@ -61,18 +63,19 @@ impl Learners {
 
 impl Inner {
     /// Runs one round if this node is the planner, and returns the pause before the next.
-    async fn plan_round(self: &Arc<Self>, learners: &mut Learners) -> Option<Duration> {
+    async fn plan_round(self: &Arc<Self>, learners: &mut Learners, moves: &mut Moves) -> Option<Duration> {
         let store = &self.running.store;
         let is_central = store.version().has(Feature::Planner);
         let leads = store.view(DIRECTORY_RANGE).is_some_and(|view| view.role == Role::Leader);
         // Every node keeps track of the silence of the others, for when it becomes the planner.
         let members = self.member_states().len();
         if (is_central && !leads) || members < 2 {
-            learners.0.clear();
+            (*learners, *moves) = Default::default();
             return None;
         }
         let mut survey = self.survey(is_central).await;
         survey.stalled = learners.stalled(&survey, self.runtime.now());
+        survey.due = moves.due(&mut survey, self.runtime.now());
         let ranges = survey.ranges.len();
         let orders = self.runtime.blocking(move || survey.plan()).await?;
         // A split may wait long for a large transaction, which is no reason to hurry.
@@ -82,7 +85,7 @@ impl Inner {
     }
 
     async fn survey(&self, is_central: bool) -> Survey {
-        let reports = self.reports().await;
+        let (reports, demand) = join(self.reports(), self.demands()).await;
         let damaged = self.survey_damage().await;
         let may_be_damaged = |node| damaged.as_ref().is_some_and(|told| !told.contains_key(&node));
         let nodes = self.member_states().into_iter().map(|(node, state)| {
@@ -107,8 +110,25 @@ impl Inner {
             range_size,
             stalled: BTreeSet::new(),
             damaged: damaged.unwrap_or_default(),
+            geography: Geography { demand, ..Geography::default() },
+            due: BTreeMap::new(),
+            preferred: self.members.preferred(),
             is_central,
         }
+    }
+
+    /// The use that each gateway makes of the ranges; none on a local network, where it has no effect.
+    async fn demands(&self) -> BTreeMap<NodeId, Demand> {
+        if !self.running.client.is_spread() || !self.running.store.version().has(Feature::Demand) {
+            return BTreeMap::new();
+        }
+        let ask = |node| async move {
+            match node == self.id {
+                true => Some((node, self.router.demand())),
+                false => Some((node, codec::decode(&self.call(node, DEMAND, Vec::new(), REPORTING).await?).ok()?)),
+            }
+        };
+        join_all(self.connected_nodes().into_iter().map(ask)).await.into_iter().flatten().collect()
     }
 
     /// The reports of all nodes that answer now, this one included. In a cluster with older releases those of other nodes

@@ -10,6 +10,7 @@ use quorate_storage::keys::unescape_terminated;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Engine, Error, FIRST_USER_RANGE, Keyspace, RangeId, Span};
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicU8;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -32,6 +33,8 @@ pub(crate) struct Sizes {
     ranges: Mutex<BTreeMap<RangeId, Measured>>,
     /// The setting; `None` is off. Held for a copy.
     merge_after: Mutex<Option<Duration>>,
+    /// See [`Inner::busy`].
+    pub(super) busy: AtomicU8,
 }
 
 #[derive(Default)]
@@ -48,7 +51,7 @@ struct Measured {
 
 impl Sizes {
     pub(crate) fn new(engine: Arc<dyn Engine>) -> Sizes {
-        Sizes { engine, ranges: Mutex::default(), merge_after: Mutex::new(Some(MERGE_AFTER)) }
+        Sizes { engine, ranges: Mutex::default(), merge_after: Mutex::new(Some(MERGE_AFTER)), busy: AtomicU8::new(0) }
     }
 
     /// How long a small range must be idle before it is merged; `None` if merging is off.

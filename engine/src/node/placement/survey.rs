@@ -1,5 +1,6 @@
 //! The planner's input and its orders, as plain data.
 
+use super::nearness::Geography;
 use super::{Locality, leaders, replicas};
 use bincode::{Decode, Encode};
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
@@ -61,6 +62,16 @@ pub(crate) struct LedRange {
 }
 
 impl LedRange {
+    /// The nodes of all replicas but the learners.
+    pub(super) fn voters(&self) -> Vec<NodeId> {
+        self.descriptor
+            .replicas
+            .iter()
+            .filter(|it| it.role != ReplicaRole::Learner)
+            .map(|replica| replica.node)
+            .collect()
+    }
+
     pub(super) fn nodes_with(&self, role: ReplicaRole) -> Vec<NodeId> {
         self.descriptor.replicas.iter().filter(|replica| replica.role == role).map(|replica| replica.node).collect()
     }
@@ -89,6 +100,11 @@ pub(super) struct Survey {
     pub(super) stalled: BTreeSet<(RangeId, NodeId)>,
     /// The replicas that each node has found damaged.
     pub(super) damaged: BTreeMap<NodeId, BTreeSet<(RangeId, ReplicaId)>>,
+    pub(super) geography: Geography,
+    /// The leaders whose move to a nearer node is due.
+    pub(super) due: BTreeMap<RangeId, NodeId>,
+    /// The locality in which leaders belong, whatever their clients do. The default one includes every node.
+    pub(super) preferred: Locality,
     /// Whether other nodes report to this planner. In a cluster with older releases each node only repairs what it leads.
     pub(super) is_central: bool,
 }
@@ -124,6 +140,19 @@ impl Survey {
     /// The nodes of the live voters that are not damaged.
     pub(super) fn sound_voters(&self, range: &LedRange) -> Vec<NodeId> {
         self.live(range.nodes_with(ReplicaRole::Voter).into_iter().filter(|node| !self.is_damaged(range, *node)))
+    }
+
+    pub(super) fn is_preferred(&self, node: NodeId) -> bool {
+        self.nodes.get(&node).is_some_and(|(_, locality)| locality.is_within(&self.preferred))
+    }
+
+    /// The sound voters that may lead: those in the preferred locality, if there are any.
+    pub(super) fn eligible(&self, range: &LedRange) -> Vec<NodeId> {
+        let mut voters = self.sound_voters(range);
+        if voters.iter().any(|node| self.is_preferred(*node)) {
+            voters.retain(|node| self.is_preferred(*node));
+        }
+        voters
     }
 
     /// The number of replicas of a range when no change is in progress.

@@ -41,8 +41,19 @@ fn founded(sizes: impl IntoIterator<Item = u64>) -> Survey {
     let mut ranges: Vec<LedRange> = (1..).zip([0; 3].into_iter().chain(sizes)).map(range).collect();
     ranges[0].descriptor.span.start = vec![0x01];
     ranges.last_mut().unwrap().descriptor.span.end = vec![0xff];
-    let (nodes, stalled, damaged) = Default::default();
-    Survey { nodes, ranges, replication_factor: 3, range_size: 64 * MIB, stalled, damaged, is_central: true }
+    let (nodes, stalled, damaged, geography, due, preferred) = Default::default();
+    Survey {
+        nodes,
+        ranges,
+        replication_factor: 3,
+        range_size: 64 * MIB,
+        stalled,
+        damaged,
+        geography,
+        due,
+        preferred,
+        is_central: true,
+    }
 }
 
 impl Survey {

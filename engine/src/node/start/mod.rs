@@ -175,6 +175,10 @@ pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtim
         .running
         .tasks
         .spawn(super::health::monitor::sample(Arc::downgrade(&node.inner), Arc::downgrade(&node.gateway)));
+    if node.inner.running.transport.is_some() {
+        node.inner.running.tasks.spawn(placement::split_by_load(Arc::downgrade(&node.inner)));
+        node.inner.running.tasks.spawn(upkeep::names::resolve(Arc::downgrade(&node.inner)));
+    }
     node.inner.monitor.history.event("node", format!("node {} started, release {}", id.0, env!("CARGO_PKG_VERSION")));
     if known.is_none() && !founds {
         node.inner.learn_version().await;
@@ -321,6 +325,9 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     let is_announced = place.noted()? == Some(Noted::founded(store.version().known()));
     let membership = Membership::new(client.clone(), runtime.clone());
     let members = Arc::new(Members::default());
+    let mut names = place.names()?;
+    let own_name = names.remove(&id.0);
+    members.set_names(names);
     let dispatch = Arc::new(Dispatch {
         epoch: Epoch::of(&place, id)?.number,
         members: members.clone(),
@@ -377,6 +384,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         router: client.router().clone(),
         membership,
         advertised,
+        own_name: Mutex::new(own_name),
         sql_address: Mutex::default(),
         cluster_name: cluster.name.clone(),
         founded: founds,
@@ -409,7 +417,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     if !inner.advertised.is_empty() {
         tasks.spawn(aging::renew_certificates(Arc::downgrade(&inner)));
     }
-    inner.dial_members(late, &cluster);
+    inner.dial_members(&cluster);
     if founds {
         quorate_exec::catalog::store::bootstrap(client).await?;
         // Written last, so that an interrupted start is repeated.

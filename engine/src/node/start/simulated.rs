@@ -9,6 +9,7 @@
 use super::storage::{NodeHome, Opened};
 use super::{Ground, Net, Profile, StoreRuns};
 use crate::error::Result;
+use crate::node::Locality;
 use crate::node::membership::version::Noted;
 use crate::node::options::MemoryStorage;
 use crate::node::{ClusterSettings, Node, start};
@@ -62,6 +63,15 @@ impl Node {
     /// As [`Node::start`].
     #[crate::boxed]
     pub async fn start_simulated(simulated: Simulated) -> Result<Node> {
+        Node::start_simulated_in(simulated, Locality::default()).await
+    }
+
+    /// Like [`Node::start_simulated`], for a node with failure domains.
+    ///
+    /// # Errors
+    /// As [`Node::start`].
+    #[crate::boxed]
+    pub async fn start_simulated_in(simulated: Simulated, locality: Locality) -> Result<Node> {
         let Simulated { node, founds, release, files, runtime, engine, log, pace, attach, settings, cluster, observer } =
             simulated;
         files.facts.lock().noted.get_or_insert_with(|| Noted::founded(release));
@@ -79,7 +89,7 @@ impl Node {
             observer,
             retention: None,
             runs: StoreRuns::Tasks(pace),
-            profile: Profile { settings: cluster, ..Profile::default() },
+            profile: Profile { settings: cluster, locality, ..Profile::default() },
         };
         let faults = ground.runtime.rng(SPILL_FAULTS).next_u64();
         let node = start::build(ground, Some(Net::Given(attach))).await?;

@@ -33,6 +33,7 @@ use std::time::Duration;
 pub(in crate::node) const NODE_FILE: &str = "node";
 const CLUSTER_FILE: &str = "cluster";
 const SETTINGS_FILE: &str = "cluster-settings";
+const NAMES_FILE: &str = "cluster-names";
 const EPOCH_FILE: &str = "epoch";
 const REJOIN_FILE: &str = "rejoin";
 const VERSION_FILE: &str = "cluster-version";
@@ -50,6 +51,9 @@ pub(in crate::node) struct Cluster {
     /// The other members, and where they listen.
     pub(in crate::node) members: Vec<(u64, Vec<SocketAddr>)>,
 }
+
+/// The `HOST:PORT` of each member that is known by name.
+pub(in crate::node) type Names = std::collections::BTreeMap<u64, String>;
 
 /// The opened storage, and the facts about the node that it records.
 pub(in crate::node) struct Opened {
@@ -297,6 +301,26 @@ impl NodeHome {
             NodeHome::Memory(memory) => Ok(memory.facts.lock().settings.clone()),
             NodeHome::Directory(directory) => Ok(load(directory, SETTINGS_FILE)?.unwrap_or_default()),
         }
+    }
+
+    /// The names of the members as last read, this node's included.
+    pub(in crate::node) fn names(&self) -> Result<Names> {
+        match self {
+            NodeHome::Memory(memory) => Ok(memory.facts.lock().names.clone()),
+            NodeHome::Directory(directory) => Ok(load(directory, NAMES_FILE)?.unwrap_or_default()),
+        }
+    }
+
+    /// Notes the names of the members, if they have changed.
+    pub(in crate::node) fn set_names(&self, names: &Names) -> Result<()> {
+        match self {
+            NodeHome::Memory(memory) => memory.facts.lock().names.clone_from(names),
+            NodeHome::Directory(_) if self.names()? == *names => {}
+            NodeHome::Directory(directory) => {
+                directory.store(NAMES_FILE, &codec::encode(names)).map_err(storage_error)?
+            }
+        }
+        Ok(())
     }
 
     /// Notes the settings of the cluster, if they have changed.

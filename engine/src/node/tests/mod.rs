@@ -258,6 +258,30 @@ async fn sum(node: &Node) -> i64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn members_that_have_all_moved_find_each_other_by_name() {
+    let root = tempfile::tempdir().unwrap();
+    let nodes = three_nodes(root.path()).await;
+    // The names lead to the addresses that the nodes will have.
+    let sockets = [(); 3].map(|()| std::net::UdpSocket::bind("127.0.0.1:0").unwrap());
+    for (node, socket) in nodes.iter().zip(&sockets) {
+        node.known_as(Some(format!("localhost:{}", socket.local_addr().unwrap().port())));
+    }
+    while nodes.iter().any(|node| node.inner.running.place.lock().as_ref().unwrap().names().unwrap().len() < 3) {
+        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+    }
+    kill_all(nodes).await;
+    let mut nodes = Vec::new();
+    for (at, socket) in sockets.into_iter().enumerate() {
+        let network = Network { listen: socket.local_addr().unwrap(), advertise: Vec::new() };
+        drop(socket);
+        let options = NodeOptions::directory(root.path().join(format!("n{at}"))).with_network(network);
+        nodes.push(Node::start(options).await.unwrap());
+    }
+    assert_eq!(sum(&nodes[2]).await, 8);
+    kill_all(nodes).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn members_that_have_all_moved_say_what_they_try_and_are_told_better() {
     let root = tempfile::tempdir().unwrap();
     let nodes = three_nodes(root.path()).await;

@@ -4,11 +4,13 @@
 //! | file | job |
 //! |---|---|
 //! | `aging.rs` | collects versions beyond the retention, and renews certificates |
+//! | `names.rs` | looks up the names of members that cannot be reached |
 //! | `space.rs` | frees the space of dropped tables and indexes, and of held history |
 //! | `statistics.rs` | keeps the statistics of tables fresh |
 //! | `temporary.rs` | drops temporary schemas that have lost their session |
 
 pub(super) mod aging;
+pub(super) mod names;
 pub(super) mod space;
 pub(super) mod statistics;
 pub(super) mod temporary;
@@ -17,7 +19,7 @@ use super::Inner;
 use super::membership::Roster;
 use super::membership::records::{NodeRecord, Standing};
 use super::placement::NodeState;
-use super::start::storage::Cluster;
+use super::start::storage::{Cluster, Names};
 use super::start::tell;
 use crate::error::Result;
 use quorate_net::runtime::Runtime;
@@ -27,6 +29,7 @@ use quorate_storage::{NodeId, RangeId, ReplicaRole, Role, StoreHandle};
 use quorate_txn::router::DirectoryRequest;
 use quorate_txn::timing::RAFT_TICK;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -144,22 +147,37 @@ impl Inner {
         self.adopt_settings(&roster.settings);
         let standings = roster.admitted.iter().map(|(record, standing)| (record.id, *standing));
         self.members.learn(standings.collect(), roster.localities.clone());
+        self.members.prefer(roster.preferred.clone());
+        let regions = roster.localities.iter().filter_map(|(node, it)| Some((*node, it.region()?.to_owned())));
+        self.router.set_regions(regions.collect());
         Ok(roster)
     }
 
     /// Tells the transport where the members are. Addresses that the node was started with are tried first.
-    pub(super) fn dial_members(&self, transport: &dyn Transport, cluster: &Cluster) {
-        let mut all = BTreeMap::new();
-        for (node, noted) in &cluster.members {
+    pub(super) fn dial_members(&self, cluster: &Cluster) {
+        let addresses = |(node, noted): &(u64, Vec<SocketAddr>)| {
             let given = self.peers.get(node);
-            let addresses: Vec<_> =
-                given.into_iter().chain(noted.iter().filter(|noted| Some(*noted) != given)).copied().collect();
-            // A node that rejoins shares its address with its other id for a moment.
-            let elsewhere = addresses.iter().filter(|address| !self.advertised.contains(&address.to_string()));
-            transport.set_peer(PeerId(*node), elsewhere.copied().collect());
-            all.insert(NodeId(*node), addresses);
-        }
-        self.members.set_addresses(all);
+            (
+                NodeId(*node),
+                given.into_iter().chain(noted.iter().filter(|noted| Some(*noted) != given)).copied().collect(),
+            )
+        };
+        self.members.set_addresses(cluster.members.iter().map(addresses).collect());
+        cluster.members.iter().for_each(|(node, _)| self.dial(NodeId(*node)));
+    }
+
+    fn dial(&self, node: NodeId) {
+        let (Some(transport), Some(mut addresses)) = (&self.running.transport, self.members.places(node)) else {
+            return;
+        };
+        // A node that rejoins shares its address with its other id for a moment.
+        addresses.retain(|address| !self.advertised.contains(&address.to_string()));
+        transport.set_peer(PeerId(node.0), addresses);
+    }
+
+    /// This node's addresses, and then its name.
+    fn announced(&self) -> Vec<String> {
+        self.advertised.iter().cloned().chain(self.own_name.lock().clone()).collect()
     }
 
     async fn look_up_members(&self, transport: &dyn Transport, cluster: &mut Cluster) -> Result<()> {
@@ -174,16 +192,21 @@ impl Inner {
         let (own, others): (Vec<_>, Vec<_>) = nodes.partition(|record| record.id == self.id);
         let members = others.iter().map(|record| (record.id.0, record.socket_addresses())).collect();
         let current = Cluster { members, ..cluster.clone() };
-        self.dial_members(transport, &current);
+        self.dial_members(&current);
+        let mut names =
+            Names::from_iter(others.iter().filter_map(|record| Some((record.id.0, record.name()?.to_owned()))));
+        self.members.set_names(names.clone());
+        names.extend(self.own_name.lock().clone().map(|name| (self.id.0, name)));
         if let Some(place) = self.running.place.lock().as_ref() {
             place.set_settings(&settings)?;
+            place.set_names(&names)?;
             if *cluster != current {
                 place.set_cluster(&current)?;
                 *cluster = current;
             }
         }
         let told =
-            |own: &NodeRecord| own.node_addresses == self.advertised && own.sql_address == *self.sql_address.lock();
+            |own: &NodeRecord| own.node_addresses == self.announced() && own.sql_address == *self.sql_address.lock();
         if own.iter().all(told) && self.members.locality(self.id) == self.locality {
             Ok(())
         } else {
@@ -194,7 +217,7 @@ impl Inner {
     /// Writes this node's addresses and locality.
     pub(super) async fn announce(&self) -> Result<()> {
         let sql_address = self.sql_address.lock().clone();
-        self.membership.announce(self.id, &self.advertised, sql_address, &self.locality).await
+        self.membership.announce(self.id, &self.announced(), sql_address, &self.locality).await
     }
 
     async fn note_descriptors(&self, noted: &mut BTreeMap<RangeId, (u64, u64)>) -> Result<()> {

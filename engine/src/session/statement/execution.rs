@@ -1,4 +1,4 @@
-//! Running a planned statement: attempts, rows, tags.
+//! Running a planned statement: its rows and its tag. `attempt.rs` has the retries.
 //!
 //! ```text
 //!   execute ─► attempt ─► first rows ──────────────► Execution ─► fetch ... ─► done ─► commit (implicit transactions)
@@ -15,23 +15,14 @@ use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyIn, Declared, Fetch
 use crate::sql::types::Value;
 use futures::future::BoxFuture;
 use quorate_exec::{MemoryCharge, Outcome, Run};
-use quorate_net::Backoff;
-use quorate_net::runtime::{Instant, boxed};
+use quorate_net::runtime::boxed;
 use quorate_planner::parser::StatementKind;
 use quorate_planner::plan::{Plan, PlanBody};
-use quorate_txn::{First, Mark, Scope};
-use quorate_types::error::wants_restart;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::time::Duration;
 
-/// Maximum attempts at a statement before its 40001 is returned.
-const ATTEMPTS: u32 = 100;
 /// Rows that are pulled before the first is shown, so that small results end (and commit) at once.
 const FIRST_ROWS: usize = 256;
-/// Longest wait between attempts.
-const BACKOFF: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(100));
-
 /// When an implicit transaction ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExecuteMode {
@@ -191,207 +182,8 @@ impl Session {
         Err(failed_transaction())
     }
 
-    pub(in crate::session) async fn run_attempts(
-        &mut self,
-        prepared: &Arc<Prepared>,
-        params: Vec<Value>,
-        mode: ExecuteMode,
-    ) -> Result<Execution, Error> {
-        self.refuse_in_failed(&prepared.statement.kind)?;
-        if params.len() != prepared.param_types.len() {
-            let message = format!(
-                "bind message supplies {} parameters, but prepared statement requires {}",
-                params.len(),
-                prepared.param_types.len()
-            );
-            self.fail();
-            return Err(Error::new(SqlState::PROTOCOL_VIOLATION, message));
-        }
-        self.end_left_statement().await?;
-        let alone = mode == ExecuteMode::Autocommit && self.block.is_none();
-        let (mut attempt, mut notices, is_call) = (0, self.notices.len(), prepared.statement.kind.is_call());
-        if is_call {
-            self.state.reset_call(alone);
-        }
-        let mut began = self.began();
-        loop {
-            attempt += 1;
-            let now = began.take().unwrap_or_else(|| self.gateway.runtime.now());
-            // The client gets only the notices of the last attempt.
-            self.notices.truncate(notices);
-            let attempted = self.attempt(prepared, &params, alone, now).await;
-            if matches!(attempted, Err(Failed { again: true, .. })) {
-                self.state.keeper.undo_statement();
-            }
-            self.state.keeper.settle().await;
-            match attempted {
-                // A procedure has already committed part of its work.
-                _ if is_call && self.state.call_goes_on(attempted.is_ok()) => {
-                    (attempt, notices) = (0, self.notices.len())
-                }
-                Ok(execution) => return Ok(execution),
-                Err(Failed { again: true, .. }) if attempt < ATTEMPTS => self.back_off(attempt).await,
-                Err(Failed { error, again }) => {
-                    if again {
-                        self.statement_failed(None, &error).await;
-                    }
-                    return Err(error.with_attempts(attempt));
-                }
-            }
-        }
-    }
-
-    /// Commits a standalone statement whose rows were abandoned before their end, so that later statements do not join
-    /// it.
-    pub(crate) async fn end_left_statement(&mut self) -> Result<(), Error> {
-        if self.block.as_ref().is_some_and(|block| block.alone) {
-            self.commit_block().await?;
-        }
-        Ok(())
-    }
-
-    /// Pauses before a retry. The first retry follows at once.
-    async fn back_off(&mut self, attempt: u32) {
-        self.note_retry();
-        let pause = BACKOFF.after(attempt).full_jitter(self.gateway.runtime.random_u64());
-        if attempt > 1 {
-            self.gateway.runtime.sleep(pause).await;
-        }
-    }
-
-    /// One attempt: runs the statement, and commits it if it stands alone and is over.
-    async fn attempt(
-        &mut self,
-        prepared: &Arc<Prepared>,
-        params: &[Value],
-        alone: bool,
-        now: Instant,
-    ) -> Result<Execution, Failed> {
-        if let Err(error) = self.read_as_of(prepared.statement.as_of) {
-            return Err(Box::pin(self.failed_attempt(None, error, false)).await);
-        }
-        // Only a transaction's first statement can be retried here: earlier ones cannot be run again.
-        let begins = self.block.as_ref().is_none_or(|block| block.statements == 0);
-        let first = match (prepared.statement.kind.is_dml(), alone) {
-            (false, _) => First::Read,
-            (true, false) => First::Write,
-            (true, true) => First::OnlyWrite,
-        };
-        if let Err(error) = self.ensure_transaction_of(first, now).await {
-            return Err(Box::pin(self.failed_attempt(None, error, begins)).await);
-        }
-        if let Some(block) = &mut self.block {
-            block.alone = alone;
-            block.found = None;
-        }
-        self.begin_job(Arc::clone(&prepared.sql), now);
-        let _running = self.job.run();
-        let mark = self.mark();
-        let result = match self.plan_for(prepared, params) {
-            Ok(planned) => match self.permit(&planned) {
-                Ok(()) => {
-                    if planned.closed.is_none()
-                        && let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut())
-                    {
-                        txn.uses(&planned.relied);
-                    }
-                    let attempted = self.guarded(&planned, params).await;
-                    attempted.map(|attempted| (planned, attempted))
-                }
-                Err(error) => Err(error),
-            },
-            Err(error) if prepared.has_outdated_literals(&error) => return Err(Failed { error, again: false }),
-            Err(error) => Err(error),
-        };
-        let (planned, mut attempted) = match result {
-            Ok(done) => done,
-            Err(error) => return Err(Box::pin(self.failed_attempt(mark, error, begins)).await),
-        };
-        if let Some(block) = &mut self.block {
-            block.statements += 1;
-            block.has_queried |= !matches!(planned.program.plan.body, PlanBody::LockTables { .. });
-        }
-        let streaming = matches!(attempted, Attempted::Streaming(..) | Attempted::CopyIn(_));
-        if alone && !streaming {
-            let start = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(|txn| txn.start_id());
-            if let Err(error) = self.commit_unsettled().await {
-                self.state.keeper.undo_statement();
-                let again = error.is_retryable();
-                if again {
-                    self.open_block(false, Default::default());
-                    if let Some(block) = &mut self.block {
-                        block.start = start;
-                    }
-                }
-                return Err(Failed { error, again });
-            }
-            if let (Attempted::Finished(_, rows), PlanBody::Explain { options, .. }) =
-                (&mut attempted, &planned.program.plan.body)
-                && options.analyze
-                && options.txn
-            {
-                rows.extend(self.explain_commit().into_iter().map(|line| vec![Value::Text(line.into())]));
-            }
-        }
-        let mode = if alone { ExecuteMode::Autocommit } else { ExecuteMode::Pipelined };
-        Ok(self.execution(&planned, attempted, mode))
-    }
-
-    /// The error to show the client. It is replaced if it may stem from speculatively read rows that will never be
-    /// committed.
-    pub(in crate::session) async fn as_told(&mut self, error: Error) -> Error {
-        // A cancelled statement must return without further waits.
-        let cancelled = error.is(SqlState::QUERY_CANCELED) || error.is(SqlState::ADMIN_SHUTDOWN);
-        let other = if cancelled { None } else { self.confirm().await.err() };
-        self.gateway.told(other.unwrap_or(error))
-    }
-
-    /// Decides whether an attempt that failed is made again, and brings the transaction into the state for it.
-    async fn failed_attempt(&mut self, mark: Option<Mark>, error: Error, first: bool) -> Failed {
-        let error = self.as_told(error).await;
-        if wants_restart(&error)
-            && let (Some(block), Some(mark)) = (&mut self.block, mark)
-            && let Some(txn) = &mut block.txn
-        {
-            txn.rollback_to(mark);
-            match txn.restart_statement().await {
-                Ok(()) => {
-                    self.restore_found();
-                    return Failed { error, again: true };
-                }
-                Err(again) => {
-                    let error = Error::from(again);
-                    self.statement_failed(None, &error).await;
-                    return Failed { error, again: false };
-                }
-            }
-        }
-        // The session keeps its advisory locks, so the same deadlock would come again.
-        let is_stuck = error.is(SqlState::DEADLOCK_DETECTED) && self.state.keeper.has_claims(Scope::Session);
-        if first
-            && !is_stuck
-            && error.is_retryable()
-            && !error.is(SqlState::ADMIN_SHUTDOWN)
-            && !error.is(SqlState::RANGE_UNAVAILABLE)
-        {
-            self.drop_attempt().await;
-            self.restore_found();
-            return Failed { error, again: true };
-        }
-        self.statement_failed(mark, &error).await;
-        Failed { error, again: false }
-    }
-
-    /// Restores the settings that this attempt began with, for the next one.
-    fn restore_found(&mut self) {
-        if let Some(found) = self.block.as_mut().and_then(|block| block.found.take()) {
-            self.settings = found;
-            self.settings_changed();
-        }
-    }
-
     /// Runs a statement until it is over or has first rows, unless it is cancelled or takes too long.
-    async fn guarded(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
+    pub(super) async fn guarded(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
         let (cancel, gateway, mut left) = (self.cancel.clone(), self.gateway.clone(), self.time_left());
         let work = std::pin::pin!(self.run(planned, params));
         unless_stopped(&cancel, &gateway.runtime, &mut left, work).await
@@ -399,6 +191,12 @@ impl Session {
 
     async fn run(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
         let plan = &planned.program.plan;
+        if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut())
+            && txn.is_deferred()
+            && !(planned.may_run_deferred() && txn.passes_at_once(&planned.gates))
+        {
+            txn.fix_start().await?;
+        }
         if let Some(table) = planned.closed {
             return Err(Box::pin(self.wait_for_table(table)).await);
         }
@@ -449,6 +247,10 @@ impl Session {
         if self.lock_ahead(&mut run, &mut rows).await? {
             return Ok(Attempted::Finished(tag_of(&run), rows));
         }
+        if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut()) {
+            // Once rows are out, the statement is not retried.
+            txn.take_postponed().await?;
+        }
         Ok(Attempted::Streaming(Box::new(run), rows))
     }
 
@@ -464,7 +266,7 @@ impl Session {
         outcome
     }
 
-    fn execution(&mut self, planned: &Planned, attempted: Attempted, mode: ExecuteMode) -> Execution {
+    pub(super) fn execution(&mut self, planned: &Planned, attempted: Attempted, mode: ExecuteMode) -> Execution {
         let columns = planned.columns.clone();
         let mut execution = match attempted {
             Attempted::Finished(tag, rows) => Execution::with_rows(tag, columns, rows),
@@ -572,12 +374,6 @@ impl Session {
 pub(crate) fn failed_transaction() -> Error {
     let text = "current transaction is aborted, commands ignored until end of transaction block";
     Error::new(SqlState::IN_FAILED_SQL_TRANSACTION, text)
-}
-
-/// An attempt that failed.
-struct Failed {
-    error: Error,
-    again: bool,
 }
 
 /// The tag of a run, counting its rows so far.

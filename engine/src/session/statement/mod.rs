@@ -5,7 +5,8 @@
 //! | `simple.rs` | runs the statements of a text in turn |
 //! | `prepared.rs`, `named.rs` | prepared statements, and their names |
 //! | `plans.rs`, `plan_cache.rs` | chooses the plan that runs; the node's cache of prepared statements |
-//! | `execution.rs`, `stream.rs` | attempts, rows and tags; rows that are not fetched yet |
+//! | `attempt.rs`, `execution.rs`, `stream.rs` | retries; rows and tags; rows that are not fetched yet |
+//! | `start.rs` | which statements run before they have an S, or at a stale one |
 //! | `environment.rs`, `effects.rs` | the input of expressions, and their side effects on the session |
 //! | `declared.rs` | parameters and rows of named types |
 //! | `deadline.rs` | `statement_timeout` |
@@ -14,6 +15,7 @@
 //! | `command.rs` | dispatches the statements that have no plan |
 //! | `standalone.rs` | statements that refuse a transaction block, such as VACUUM |
 
+mod attempt;
 mod closed;
 mod command;
 pub(super) mod deadline;
@@ -28,4 +30,5 @@ pub(crate) mod prepared;
 mod simple;
 mod special;
 mod standalone;
+mod start;
 pub(super) mod stream;

@@ -14,6 +14,7 @@
 use super::declared::{Declared, declared};
 use super::plans::Values;
 use crate::error::{Error, SqlState};
+use crate::session::transaction::begin::Start;
 use crate::session::{ColumnDesc, Session, TransactionStatus};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
@@ -25,7 +26,8 @@ use quorate_planner::catalog::{Basis, CatalogView, SearchPath, TableId};
 use quorate_planner::parser::{Fingerprint, Statement, StatementKind};
 use quorate_planner::plan::{OutputColumn, Plan};
 use quorate_planner::{compile, optimizer};
-use quorate_txn::{Gate, Isolation};
+use quorate_txn::{First, Gate, Isolation};
+use quorate_types::error::wants_restart;
 use quorate_types::{Type, Value, stable};
 use std::sync::{Arc, Weak};
 
@@ -266,9 +268,13 @@ impl Session {
     ) -> Result<Arc<Prepared>, Error> {
         let was_open = self.block.is_some();
         self.read_as_of(statement.as_of)?;
-        let result = match self.ensure_transaction().await {
-            Ok(()) => self.plan_new(sql, statement, given, literals),
-            Err(error) => Err(error),
+        let mut result = None;
+        if !was_open && self.gateway.client.is_spread() && statement.as_of.is_none() {
+            result = self.analyse_deferred(&sql, &statement, &given, literals).await;
+        }
+        let result = match result {
+            Some(result) => result,
+            None => self.ensure_transaction().await.and_then(|()| self.plan_new(sql, statement, given, literals)),
         };
         if !was_open {
             self.abandon().await;
@@ -277,6 +283,33 @@ impl Session {
             self.load_statistics().await;
         }
         result
+    }
+
+    /// Plans with the node's catalog, and asks for an S only if the outcome shows anything of it: each execution checks the plan
+    /// anyway. `None` if the catalog is out of date.
+    #[crate::boxed]
+    async fn analyse_deferred(
+        &mut self,
+        sql: &Arc<str>,
+        statement: &Statement,
+        given: &[Option<Type>],
+        literals: bool,
+    ) -> Option<Result<Arc<Prepared>, Error>> {
+        if let Err(error) = self.ensure_transaction_of(First::Read, Start::Defer, self.gateway.runtime.now()).await {
+            return Some(Err(error));
+        }
+        let result = self.plan_new(sql.clone(), statement.clone(), given.to_vec(), literals);
+        if result.as_ref().is_ok_and(|prepared| prepared.columns.is_none() && prepared.parameters.is_empty()) {
+            return Some(result);
+        }
+        match self.confirm().await {
+            Ok(()) => Some(result),
+            Err(error) if wants_restart(&error) => {
+                self.abandon().await;
+                None
+            }
+            Err(error) => Some(Err(error)),
+        }
     }
 
     fn plan_new(

@@ -12,19 +12,18 @@ use super::commit_trace::LastCommit;
 use super::savepoint::Savepoint;
 use crate::error::{Error, SqlState};
 use crate::session::statement::stream::Stream;
-use crate::session::{CommandTag, Gateway, Notice, Session};
+use crate::session::{CommandTag, Notice, Session};
 use parking_lot::Mutex;
-use quorate_exec::catalog::await_turn_to_stamp;
+use quorate_exec::catalog::{await_turn_to_stamp, may_skip_turn};
 use quorate_exec::settings::Settings;
-use quorate_exec::{pg_to_wall, wall_to_pg};
+use quorate_exec::wall_to_pg;
 use quorate_net::runtime::Instant;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{AsOf, IsolationLevel, TransactionModes};
 use quorate_storage::Span;
-use quorate_txn::{First, Isolation, Mark, StartId, Transaction, TxnId, TxnOptions};
+use quorate_txn::{Isolation, Mark, StartId, Transaction};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 /// An open transaction.
 pub struct Block {
@@ -62,7 +61,7 @@ pub struct Block {
     pub(super) unguarded: Vec<Span>,
     /// The view holds changes of this transaction.
     pub overlay: bool,
-    /// None of its results is revealed before it is committed; see [`TxnOptions::speculative`].
+    /// None of its results is revealed before it is committed; see [`quorate_txn::TxnOptions::speculative`].
     pub speculative: bool,
     /// Statements that have run.
     pub statements: u64,
@@ -143,90 +142,6 @@ impl Session {
         });
     }
 
-    /// Begins the transaction of the explicit or implicit block, unless it has begun.
-    pub(in crate::session) async fn ensure_transaction(&mut self) -> Result<(), Error> {
-        self.ensure_transaction_of(First::Read, self.gateway.runtime.now()).await
-    }
-
-    /// Like `ensure_transaction`; `first` is the new transaction's first operation. The caller has just read the clock.
-    pub(in crate::session) async fn ensure_transaction_of(&mut self, first: First, now: Instant) -> Result<(), Error> {
-        if let Some(reason) = self.end_reason() {
-            return Err(reason);
-        }
-        if self.block.is_none() {
-            self.open_block(false, TransactionModes::default());
-        }
-        if self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted || block.is_behind) {
-            self.read_ahead().await;
-        }
-        let lock_timeout = self.settings.derived().lock_timeout;
-        let Some(block) = &mut self.block else { return Ok(()) };
-        let lock_timeout = (lock_timeout > 0).then(|| Duration::from_millis(lock_timeout));
-        if let Some(txn) = &mut block.txn {
-            txn.set_lock_timeout(lock_timeout);
-            if txn.isolation() == Isolation::ReadCommitted {
-                txn.restart_statement().await?;
-            }
-            if std::mem::take(&mut block.is_behind) {
-                txn.catch_up().await?;
-            }
-            block.unguarded.drain(..).for_each(|rows| txn.must_stay_valid(rows, &None));
-            // Its S may have moved over a change of the catalog.
-            if block.view.as_ref().is_none_or(|view| view.version() != txn.catalog_id().0) {
-                let newer = self.gateway.catalog.at(txn).await?;
-                block.follow_catalog(newer);
-            }
-            return self.follow_rights(now).await;
-        }
-        if let Some(as_of) = block.as_of {
-            let read_id = as_of_id(&self.gateway, as_of).await?;
-            let mut txn = self.gateway.client.begin_as_of(read_id).await?;
-            txn.set_lock_timeout(lock_timeout);
-            txn.belongs_to(&self.state.keeper);
-            let view = self.gateway.catalog.at(&txn).await?;
-            let Some(block) = &mut self.block else { return Ok(()) };
-            (block.view, block.rights_read, block.txn) = (Some(view), None, Some(txn));
-            return self.follow_rights(now).await;
-        }
-        let options = TxnOptions {
-            isolation: block.isolation,
-            read_only: block.read_only,
-            first: if block.read_only { First::Read } else { first },
-            // The result of a single statement reaches the client after its commit.
-            speculative: !block.read_only && (block.speculative || first == First::OnlyWrite),
-            start: block.start,
-        };
-        (block.rights, block.rights_read) = (None, Some(now));
-        let mut txn = self.gateway.client.begin(options).await?;
-        txn.belongs_to(&self.state.keeper);
-        txn.set_lock_timeout(lock_timeout);
-        block.view = Some(self.gateway.catalog.at(&txn).await?);
-        block.txn = Some(txn);
-        self.know_rights();
-        Ok(())
-    }
-
-    /// Makes the whole transaction read the past state that a statement asks for.
-    pub(in crate::session) fn read_as_of(&mut self, as_of: Option<AsOf>) -> Result<(), Error> {
-        let Some(as_of) = as_of else { return Ok(()) };
-        if self.block.is_none() {
-            self.open_block(false, TransactionModes::default());
-        }
-        let Some(block) = &mut self.block else { return Ok(()) };
-        if block.as_of != Some(as_of) {
-            if block.txn.is_some() {
-                return Err(Error::new(
-                    SqlState::ACTIVE_SQL_TRANSACTION,
-                    "AS OF SYSTEM TIME must be that of the whole transaction",
-                )
-                .with_hint("Use BEGIN AS OF SYSTEM TIME, or run the query outside of the transaction."));
-            }
-            block.as_of = Some(as_of);
-            block.read_only = true;
-        }
-        Ok(())
-    }
-
     /// Aborts the attempt but keeps its age, so that the next one starts over.
     pub(in crate::session) async fn drop_attempt(&mut self) {
         let Some(block) = &mut self.block else { return };
@@ -276,6 +191,7 @@ impl Session {
             && let (Some(txn), Some(mark)) = (&mut block.txn, mark)
         {
             txn.rollback_to(mark);
+            txn.cancel_deferral();
             txn.unlock_since(mark).await;
             // The client learns something about the reads, so the transaction can no longer be restarted silently.
             block.statements += 1;
@@ -334,8 +250,10 @@ impl Session {
         if let Some(schema) = self.path.temporary {
             self.end_temporary_tables(schema).await?;
         }
-        let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
-        if let Some(txn) = txn.filter(|txn| txn.is_changing_catalog() && txn.has_writes())
+        if let Some(Block { txn: Some(txn), alone, .. }) = &mut self.block
+            && txn.is_changing_catalog()
+            && txn.has_writes()
+            && !(*alone && may_skip_turn(&self.gateway.client, txn))
             && let Err(error) = Box::pin(await_turn_to_stamp(txn)).await
         {
             self.abandon().await;
@@ -386,7 +304,7 @@ impl Session {
             self.note_commit();
         }
         self.end_block(result.is_ok());
-        if changed && let Err(error) = self.current_catalog().await {
+        if changed && let Err(error) = Box::pin(self.reread_catalog()).await {
             tracing::debug!(%error, "what was prepared for the old catalog will be tried once more");
         }
         result
@@ -562,21 +480,4 @@ fn chained_modes(block: &Block) -> TransactionModes {
     };
     let read_only = Some(block.read_only && block.as_of.is_none());
     TransactionModes { isolation: Some(isolation), read_only, deferrable: None, as_of: None }
-}
-
-/// The ID of the state that AS OF SYSTEM TIME names.
-async fn as_of_id(gateway: &Gateway, as_of: AsOf) -> Result<TxnId, Error> {
-    let now = wall_to_pg(gateway.runtime.wall());
-    let time = match as_of {
-        AsOf::Id(id) => return Ok(TxnId(id)),
-        AsOf::Ago(age) => now.saturating_sub(age),
-        AsOf::Time(time) => time,
-    };
-    if time > now {
-        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "AS OF SYSTEM TIME lies in the future"));
-    }
-    gateway.client.oracle().read_id_at(pg_to_wall(time)).await?.ok_or_else(|| {
-        Error::new(SqlState::SNAPSHOT_TOO_OLD, "no state of that time is kept")
-            .with_hint("Read a newer state, or raise the cluster setting retention.")
-    })
 }

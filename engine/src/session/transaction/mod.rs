@@ -2,7 +2,8 @@
 //!
 //! | file | job |
 //! |---|---|
-//! | `block.rs` | begins, fails, commits and rolls back the open transaction |
+//! | `begin.rs` | gives a statement its transaction and its S |
+//! | `block.rs` | opens, fails, commits and rolls back the open transaction |
 //! | `savepoint.rs` | SAVEPOINT, RELEASE and ROLLBACK TO |
 //! | `two_phase.rs` | PREPARE TRANSACTION, COMMIT PREPARED and ROLLBACK PREPARED |
 //! | `constraints.rs` | SET CONSTRAINTS, and deferred checks |
@@ -12,6 +13,7 @@
 //! | `token.rs` | commit tokens, by which a client finds out how a COMMIT ended |
 //! | `commit_trace.rs` | SHOW COMMIT TRACE |
 
+pub(super) mod begin;
 pub(super) mod block;
 pub(super) mod commit_trace;
 mod constraints;

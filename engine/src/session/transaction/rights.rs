@@ -3,7 +3,7 @@
 //! ```text
 //!   GRANT, REVOKE, DROP ROLE   commit ─► post the ID to all nodes ─► answer the client
 //!   policies, views, routines  the same
-//!    a statement in a block     a newer ID is posted, or the last read is a second old ─► read the newest catalog
+//!    a statement in a block     a newer ID is posted, or the node's last S is a second old ─► read the newest catalog
 //! ```
 //! So a statement usually needs no request. The second bounds how long a node that misses the post keeps the old
 //! rights.
@@ -20,11 +20,8 @@ use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::Needs;
 use quorate_storage::Span;
 use quorate_txn::Isolation;
+use quorate_txn::transaction::CATALOG_TRUSTED;
 use std::sync::Arc;
-use std::time::Duration;
-
-/// How long a transaction relies on posts alone.
-const TRUSTED_FOR: Duration = Duration::from_secs(1);
 
 /// The catalog whose rights count for a transaction that sees an older one.
 pub struct NewerRights {
@@ -84,9 +81,12 @@ impl Session {
             block.rights_read = None;
         }
         let known = block.rights.as_ref().map_or(view.version(), |rights| rights.catalog.version());
-        let is_due = block.rights_read.is_none_or(|read| now.saturating_duration_since(read) >= TRUSTED_FOR);
+        let is_due = block.rights_read.is_none_or(|read| now.saturating_duration_since(read) >= CATALOG_TRUSTED);
         if (is_due || posted > known) && !block.follows_catalog() {
-            self.read_rights(known, now).await?;
+            match self.gateway.client.recent(CATALOG_TRUSTED).filter(|latest| latest.reading.catalog_id.0 <= known) {
+                Some(latest) => block.rights_read = Some(latest.asked),
+                None => self.read_rights(known, now).await?,
+            }
         }
         if let Some(block) = self.block.as_mut().filter(|block| block.rights.is_some()) {
             block.merge_rights();

@@ -123,4 +123,24 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "the store takes an atomic proposal for ranges with other voters",
         finder: Finder::Test("torn_atomic_commits_are_noticed"),
     },
+    Mutation {
+        name: "drawn-below-read-id",
+        what: "a leader draws a commit ID that is not above the S of a blind write",
+        finder: Finder::Test("drawn_below_read_id"),
+    },
+    Mutation {
+        name: "invalid-read-unsettled",
+        what: "a late copy of a refused commit draws an ID at which its reads are valid again",
+        finder: Finder::Test("invalid_read_unsettled"),
+    },
+    Mutation {
+        name: "postponed-locks-untaken",
+        what: "a call commits without the postponed lock of a row that it has not written",
+        finder: Finder::Test("a_call_waits_for_a_row_that_it_locks_and_does_not_write"),
+    },
+    Mutation {
+        name: "postponed-lock-weakened",
+        what: "a write that stands in for FOR UPDATE passes a lock FOR KEY SHARE",
+        finder: Finder::Test("a_write_stands_in_for_the_whole_strength_of_a_lock"),
+    },
 ];

@@ -48,4 +48,9 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "a leader reads under its bound while the members change",
         finder: Finder::Test("a_change_of_members_takes_the_bound_away_until_its_leader_has_applied_it"),
     },
+    Mutation {
+        name: "witness-of-any-term",
+        what: "the oracle chooses the S of a first request without a majority in its term",
+        finder: Finder::Test("a_deposed_oracle_gives_no_s_to_a_gateway_that_has_voted_since"),
+    },
 ];

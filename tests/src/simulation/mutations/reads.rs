@@ -78,4 +78,39 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "a scan at READ COMMITTED goes on at the S that a statement inside it has moved to",
         finder: Finder::Test("a_snapshot_that_follows_the_read_id_is_noticed"),
     },
+    Mutation {
+        name: "plan-unconfirmed",
+        what: "a statement reads at an S whose catalog is not that of its plan",
+        finder: Finder::Test("a_plan_counts_only_with_the_catalog_of_its_s"),
+    },
+    Mutation {
+        name: "deferred-start-unfixed",
+        what: "a statement reads at the ID that only names its attempt",
+        finder: Finder::Test("a_statement_whose_first_request_goes_elsewhere_asks_the_oracle"),
+    },
+    Mutation {
+        name: "follower-reads-early",
+        what: "a follower reads before it has applied what the promise names",
+        finder: Finder::Test("a_replica_that_lags_leaves_the_read_to_its_leader"),
+    },
+    Mutation {
+        name: "busy-keys-unlisted",
+        what: "a follower reads keys whose writes were in flight at the promise",
+        finder: Finder::Test("a_write_in_flight_is_read_at_the_leader"),
+    },
+    Mutation {
+        name: "range-unpromised",
+        what: "commits land below a promise of the whole range",
+        finder: Finder::Test("no_commit_lands_below_a_promise_of_the_whole_range"),
+    },
+    Mutation {
+        name: "stale-below-session",
+        what: "a stale read misses a commit of its own session",
+        finder: Finder::Test("a_session_reads_its_own_writes_however_stale_it_allows"),
+    },
+    Mutation {
+        name: "follower-reads-collected",
+        what: "a follower reads below what is collected",
+        finder: Finder::Test("a_replica_does_not_read_what_is_collected"),
+    },
 ];

@@ -2,7 +2,7 @@
 
 use super::world::*;
 use crate::TxnId;
-use crate::api::{Base, Read, ReadResult, Reply, Request};
+use crate::api::{Base, Prepare, Read, ReadResult, Reply, Request};
 use quorate_storage::{RangeId, Span};
 use std::sync::atomic::Ordering;
 
@@ -274,4 +274,29 @@ pub(super) async fn no_commit_lands_below_the_deletion_of_an_absent_key() {
     (blind.commit_id, blind.writes[0].base) = (world.commit_id(), Base::Any);
     let deleted = world.delete(LEFT, 0x20).await;
     assert_eq!(world.ask(LEFT, Request::CommitOne(blind)).await, Reply::NeedHigherId { above: deleted });
+}
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn an_id_that_the_leader_draws_is_above_s() {
+    let world = World::new(1).await;
+    let mut txn = Prepare { catalog_id: Some(TxnId(0)), ..prepare(world.begin(1), 0x20, "a") };
+    assert!(committed(world.ask(LEFT, Request::CommitOne(txn.clone())).await) > txn.meta.read_id);
+    // A newer leader of the oracle has given this S, and the one on this node has not heard of that.
+    (txn.meta, txn.writes[0].key) = (world.begin(2), vec![0x21]);
+    txn.meta.read_id.0 += 1_000;
+    assert!(matches!(world.ask(LEFT, Request::CommitOne(txn)).await, Reply::NeedHigherId { .. }));
+}
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn a_refused_commit_stays_refused_when_its_columns_change_back() {
+    let world = World::new(1).await;
+    world.put(LEFT, 0x30, "old").await;
+    let mut txn = prepare(world.begin(1), 0x20, "a");
+    txn.reads = vec![crate::ReadSpan { span: Span::point(&[0x30]), columns: Some([1].into()), since: None }];
+    txn.catalog_id = Some(TxnId(0));
+    world.put(LEFT, 0x30, "new").await;
+    let first = world.ask(LEFT, Request::CommitOne(txn.clone())).await;
+    assert!(matches!(first, Reply::ReadInvalid { .. } | Reply::Aborted), "{first:?}");
+    world.put(LEFT, 0x30, "old").await;
+    assert_eq!(world.ask(LEFT, Request::CommitOne(txn)).await, Reply::Aborted, "a late copy");
 }

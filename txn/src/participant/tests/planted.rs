@@ -67,3 +67,13 @@ fn speculation_unchecked() {
 fn deletion_unpromised() {
     assert_noticed("deletion-unpromised", one::no_commit_lands_below_the_deletion_of_an_absent_key);
 }
+
+#[test]
+fn drawn_below_read_id() {
+    assert_noticed("drawn-below-read-id", one::an_id_that_the_leader_draws_is_above_s);
+}
+
+#[test]
+fn invalid_read_unsettled() {
+    assert_noticed("invalid-read-unsettled", one::a_refused_commit_stays_refused_when_its_columns_change_back);
+}

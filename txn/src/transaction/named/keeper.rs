@@ -11,6 +11,9 @@ use super::lasting::{self, Lasting};
 use crate::api::{Holding, LockWait};
 use crate::error::{Error, Result};
 use crate::lock::Owner;
+use crate::oracle::Dated;
+use crate::router::Route;
+use crate::transaction::postponed::Habit;
 use crate::transaction::{Client, Transaction};
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
@@ -63,6 +66,14 @@ pub(super) struct Shared {
     loss: Notify,
     /// Nanoseconds that the session has spent asking for locks since they were last taken.
     waited: AtomicU64,
+    /// The session's number among those of its gateway.
+    number: u64,
+    /// The greatest S or commit ID of the session's ended transactions.
+    seen: AtomicU64,
+    /// The S of its last stale transaction. Held for a copy.
+    stale: Mutex<Option<Dated>>,
+    /// Held for one look or change.
+    habit: Mutex<Habit>,
 }
 
 #[derive(Debug, Default)]
@@ -115,8 +126,27 @@ impl Kept {
 impl Keeper {
     /// A keeper without claims.
     pub fn new(client: Client) -> Keeper {
-        let (state, unsettled, lost, loss, waited) = Default::default();
-        Keeper(Arc::new(Shared { client, state, unsettled, lost, loss, waited }))
+        let (state, unsettled, lost, loss, waited, seen, stale, habit) = Default::default();
+        let number = client.shared.sessions.fetch_add(1, Ordering::Relaxed);
+        Keeper(Arc::new(Shared { client, state, unsettled, lost, loss, waited, number, seen, stale, habit }))
+    }
+
+    /// The ID below which the session must not read any more, and the S of its last stale transaction.
+    pub(in crate::transaction) fn seen(&self) -> (TxnId, Option<Dated>) {
+        (TxnId(self.0.seen.load(Ordering::Relaxed)), *self.0.stale.lock())
+    }
+
+    /// Notes that the session has learned of the state at `id`.
+    pub fn saw(&self, id: TxnId) {
+        self.0.seen.fetch_max(id.0, Ordering::Relaxed);
+    }
+
+    pub(in crate::transaction) fn habit(&self) -> parking_lot::MutexGuard<'_, Habit> {
+        self.0.habit.lock()
+    }
+
+    pub(in crate::transaction) fn reads_stale(&self, dated: Dated) {
+        *self.0.stale.lock() = Some(dated);
     }
 
     /// The time that the session's requests for locks of any kind have taken since the last call.
@@ -356,6 +386,24 @@ impl Transaction {
     /// Attaches the transaction to a session's keeper: it commits only while the keeper's locks are held.
     pub fn belongs_to(&mut self, keeper: &Keeper) {
         self.named.keeper = Some(keeper.clone());
+    }
+
+    pub(in crate::transaction) fn session(&self) -> Option<&Keeper> {
+        self.named.keeper.as_ref()
+    }
+
+    /// Counts the session among the users of a range.
+    pub(in crate::transaction) fn note_use(&self, route: &Route, writes: bool) {
+        if let Some(keeper) = &self.named.keeper {
+            route.users.note(keeper.0.number, writes);
+        }
+    }
+
+    /// Notes that the session has seen the state at S.
+    pub(in crate::transaction) fn note_seen(&self) {
+        if let Some(keeper) = &self.named.keeper {
+            keeper.saw(self.read_id);
+        }
     }
 
     pub(super) fn keeper(&self) -> Result<&Keeper> {

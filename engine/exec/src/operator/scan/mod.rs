@@ -36,7 +36,7 @@ use quorate_net::runtime::boxed;
 use quorate_planner::plan::fragment::Grouping;
 use quorate_planner::plan::{Expr, IndexSpan, Lock, Scan};
 use quorate_storage::Span;
-use quorate_txn::{Columns, Isolation, LockMode, LockWait, Reliance, Snapshot};
+use quorate_txn::{Columns, Isolation, LockMode, LockWait, Reliance};
 use quorate_types::Value;
 use quorate_types::budget::Budget;
 use quorate_types::error::{Error, Result, SqlState};
@@ -411,8 +411,8 @@ async fn retake_row(
     context: &mut Context<'_>,
 ) -> Result<Option<Row>> {
     // Any other scan has recorded its first read, so S can have moved only if the row is unchanged.
-    let may_differ =
-        skips_locked(scan) && context.env.snapshot.map(Snapshot::read_id) != Some(context.reader().read_id());
+    let may_differ = skips_locked(scan)
+        && context.env.snapshot.map(|it| context.txn.resolved(it).read_id()) != Some(context.reader().read_id());
     if may_differ || !scan.filter.as_ref().is_some_and(Expr::is_volatile) {
         return take_row(scan, layout, (key, value), context).await;
     }

@@ -342,6 +342,14 @@ impl CatalogView {
         self.descriptor(self.holders.get(&id).copied().unwrap_or(id))
     }
 
+    /// The greatest id of a descriptor, index or constraint.
+    pub fn greatest_id(&self) -> u32 {
+        let last_before = |tag: u8| self.descriptors.range(..(tag, 0)).next_back().map(|(key, _)| *key);
+        let last = self.descriptors.get_max().map(|(key, _)| *key);
+        let of_kinds = std::iter::successors(last, |(tag, _)| last_before(*tag)).map(|(_, id)| id);
+        of_kinds.chain(self.holders.get_max().map(|(id, _)| *id)).max().unwrap_or_default()
+    }
+
     /// The descriptor of one kind with this id.
     pub fn get<K: Kind>(&self, id: u32) -> Option<&Arc<K>> {
         self.note(|| Lookup::Id(id));

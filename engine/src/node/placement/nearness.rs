@@ -1,0 +1,174 @@
+//! Where a leader costs its clients least, and when that is worth a move.
+//!
+//! ```text
+//!   cost of a voter   for each gateway: sessions × its distance to the voter, and writers × the voter's distance to its majority
+//!   sessions          those that have used the range in the last ten seconds; for the oracle, the directory and idle ranges, any range
+//! ```
+//! A leader moves for a gain of a third that lasts, and among equals to the oracle's node, where a request brings its S along.
+//! On a local network all costs are zero, and nothing here has an effect.
+//!
+//! Clients that take turns would pull a leader back and forth, so each move doubles the wait before the next.
+
+use super::survey::{LedRange, Survey};
+use quorate_net::runtime::Instant;
+use quorate_storage::{DIRECTORY_RANGE, NodeId, ORACLE_RANGE, RangeId};
+use quorate_txn::router::{Demand, Use};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// How long a gain must last for a range with sessions on several gateways. One whose sessions have all been on one gateway for
+/// two windows moves at once.
+const SHARED: Duration = Duration::from_secs(10);
+/// The same for the oracle, whose every move skips IDs and so ends all leases, and for the ranges that follow it.
+const RARELY: Duration = Duration::from_secs(15);
+/// The same for the directory. It moves last, because the planner moves with it and forgets what it has seen.
+const LAST: Duration = Duration::from_secs(18);
+/// The least wait that is doubled, and how often it is at most.
+const DOUBLING: (Duration, u32) = (Duration::from_secs(4), 6);
+/// The quiet after which earlier moves are forgiven.
+const FORGIVEN: Duration = Duration::from_secs(600);
+/// Maximum idle ranges that move in one round: each move wakes one.
+const IDLE_MOVES: usize = 8;
+
+/// The sessions that a leader serves, by gateway.
+pub(super) type Sessions = BTreeMap<NodeId, Use>;
+
+/// The reports of the gateways.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Geography {
+    pub(super) demand: BTreeMap<NodeId, Demand>,
+    /// The sessions of the whole cluster when it last had any.
+    pub(super) usual: Sessions,
+    /// The node that leads the oracle.
+    pub(super) oracle: Option<NodeId>,
+}
+
+/// The sessions that count: all of them, or those of the only gateway that has had any lately. Also returns whether it is the latter.
+fn counted(mut sessions: Sessions) -> (Sessions, bool) {
+    sessions.retain(|_, used| used.sessions > 0);
+    let is_sole = matches!(Vec::from_iter(sessions.values().map(|used| used.lately).filter(|it| *it > 0))[..], [2]);
+    sessions.retain(|_, used| !is_sole || used.lately > 0);
+    (sessions, is_sole)
+}
+
+/// Whether `cost` exceeds `other` by no more than measurements of equal links differ.
+pub(super) fn is_about(cost: Duration, other: Duration) -> bool {
+    cost <= other + other / 10
+}
+
+impl Geography {
+    /// Whether any two nodes are farther apart than a local network.
+    pub(super) fn is_spread(&self) -> bool {
+        self.demand.values().flat_map(|demand| demand.round_trips.values()).any(|distance| !distance.is_zero())
+    }
+
+    fn distance(&self, one: NodeId, other: NodeId) -> Duration {
+        let measured = |from, to| self.demand.get(&from).and_then(|demand| demand.round_trips.get(&to)).copied();
+        measured(one, other).into_iter().chain(measured(other, one)).min().unwrap_or_default()
+    }
+
+    pub(super) fn distance_to_oracle(&self, node: NodeId) -> Duration {
+        self.oracle.map_or(Duration::ZERO, |oracle| self.distance(node, oracle))
+    }
+
+    /// The sessions of a range itself, and whether they are all on one gateway.
+    fn own_sessions(&self, range: RangeId) -> (Sessions, bool) {
+        counted(self.demand.iter().filter_map(|(node, demand)| Some((*node, *demand.ranges.get(&range)?))).collect())
+    }
+}
+
+impl Survey {
+    /// The cost of a range's leader on each of its voters, and on its present node.
+    pub(super) fn costs(&self, range: &LedRange) -> BTreeMap<NodeId, Duration> {
+        let geography = &self.geography;
+        let (own, _) = geography.own_sessions(range.descriptor.id);
+        let sessions = if own.is_empty() { &geography.usual } else { &own };
+        let (voters, sound) = (range.voters(), self.sound_voters(range));
+        let cost = |node: NodeId| {
+            let mut peers =
+                Vec::from_iter(sound.iter().filter(|it| **it != node).map(|it| geography.distance(node, *it)));
+            peers.sort_unstable();
+            let majority = peers.iter().take(voters.len() / 2).next_back().copied().unwrap_or_default();
+            let of = |(gateway, used): (&NodeId, &Use)| {
+                geography
+                    .distance(*gateway, node)
+                    .saturating_mul(used.sessions)
+                    .saturating_add(majority.saturating_mul(used.writers))
+            };
+            (node, sessions.iter().map(of).fold(Duration::ZERO, Duration::saturating_add))
+        };
+        voters.iter().copied().chain([range.leader]).map(cost).collect()
+    }
+
+    /// The voter that a range's leader should move to.
+    fn nearer(&self, range: &LedRange) -> Option<NodeId> {
+        let (costs, geography) = (self.costs(range), &self.geography);
+        let (cost, voters) =
+            (|node: NodeId| costs.get(&node).copied().unwrap_or(Duration::MAX / 4), self.eligible(range));
+        let least = voters.iter().map(|node| cost(*node)).min()?;
+        let best = voters.into_iter().filter(|node| is_about(cost(*node), least));
+        let best = best.min_by_key(|node| (geography.distance_to_oracle(*node), *node != range.leader))?;
+        // A third, less what measurements differ by.
+        let gains = !cost(range.leader).is_zero() && cost(best) <= cost(range.leader) / 10 * 7;
+        let joins_oracle =
+            geography.distance_to_oracle(best).is_zero() && !geography.distance_to_oracle(range.leader).is_zero();
+        (gains || joins_oracle && is_about(cost(best), cost(range.leader))).then_some(best)
+    }
+}
+
+/// The planner's memory of wanted and of completed moves.
+#[derive(Debug, Default)]
+pub(super) struct Moves {
+    usual: Sessions,
+    /// The ranges whose leader would be better on another node, with the leader and since when.
+    wanted: BTreeMap<RangeId, (NodeId, Instant)>,
+    /// How often each range has moved, and when last.
+    made: BTreeMap<RangeId, (u32, Instant)>,
+}
+
+impl Moves {
+    /// Completes the survey's geography, and returns the moves that are due.
+    pub(super) fn due(&mut self, survey: &mut Survey, now: Instant) -> BTreeMap<RangeId, NodeId> {
+        let geography = &mut survey.geography;
+        geography.oracle =
+            survey.ranges.iter().find(|range| range.descriptor.id == ORACLE_RANGE).map(|range| range.leader);
+        let reading = |(node, demand): (&NodeId, &Demand)| (*node, Use { writers: 0, ..demand.all });
+        let (present, _) = counted(geography.demand.iter().map(reading).collect());
+        if !present.is_empty() {
+            self.usual = present;
+        }
+        // Without any client so far, the middle of the cluster is the best guess.
+        let anywhere = || geography.demand.keys().map(|node| (*node, Use { sessions: 1, ..Use::default() })).collect();
+        geography.usual = if self.usual.is_empty() { anywhere() } else { self.usual.clone() };
+        self.made.retain(|_, (_, last)| now < *last + FORGIVEN);
+        let (before, mut due, mut idle) = (std::mem::take(&mut self.wanted), BTreeMap::new(), 0);
+        let is_spread = survey.geography.is_spread();
+        for range in survey.ranges.iter().filter(|_| is_spread) {
+            let id = range.descriptor.id;
+            let mut since = before.get(&id).copied();
+            if since.take_if(|(leader, _)| *leader != range.leader).is_some() {
+                let made = self.made.entry(id).or_insert((0, now));
+                *made = (made.0 + 1, now);
+            }
+            let Some(to) = survey.nearer(range) else { continue };
+            let (_, since) = *self.wanted.entry(id).or_insert(since.unwrap_or((range.leader, now)));
+            let (sessions, is_sole) = survey.geography.own_sessions(id);
+            let is_idle = sessions.is_empty() && id != ORACLE_RANGE;
+            if now >= since + self.wait(id, sessions.is_empty(), is_sole) && (!is_idle || idle < IDLE_MOVES) {
+                idle += usize::from(is_idle);
+                due.insert(id, to);
+            }
+        }
+        due
+    }
+
+    fn wait(&self, range: RangeId, is_unused: bool, is_sole: bool) -> Duration {
+        let first = match range {
+            DIRECTORY_RANGE => LAST,
+            _ if is_unused => RARELY,
+            _ if is_sole => Duration::ZERO,
+            _ => SHARED,
+        };
+        self.made.get(&range).map_or(first, |(moves, _)| first.max(DOUBLING.0) * (1 << DOUBLING.1.min(*moves)))
+    }
+}

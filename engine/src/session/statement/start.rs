@@ -1,0 +1,34 @@
+//! Decides how a statement gets its S: which ones run before they have it, and which may read a stale one.
+
+use super::prepared::{Planned, Prepared};
+use crate::session::Session;
+use crate::session::transaction::begin::Start;
+use quorate_planner::parser::StatementKind;
+use quorate_planner::plan::PlanBody;
+
+impl Planned {
+    /// Whether it runs in the executor from its first step on, which lets nothing out before S has confirmed the plan.
+    pub(super) fn may_run_deferred(&self) -> bool {
+        use PlanBody::{Delete, Insert, Merge, Query, Update, With};
+        let has_operators =
+            matches!(self.program.plan.body, Query(_) | Insert(_) | Update(_) | Delete(_) | Merge(_) | With(_));
+        has_operators && self.closed.is_none()
+    }
+}
+
+impl Session {
+    /// How the first attempt at a statement gets its S.
+    pub(super) fn first_start(&self, prepared: &Prepared, alone: bool) -> Start {
+        let start = if matches!(prepared.statement.kind, StatementKind::Sql(_)) { Start::Defer } else { Start::Ask };
+        let (may_be_stale, is_spread) = (self.settings.derived().max_staleness > 0, self.gateway.client.is_spread());
+        if !alone || !(may_be_stale || is_spread) {
+            return start;
+        }
+        match prepared.plans.lock().last() {
+            Some(planned) if may_be_stale && planned.program.only_reads() => Start::Stale,
+            Some(planned) if planned.program.calls_writer() && planned.gates.is_empty() => Start::Call,
+            Some(planned) if matches!(planned.program.plan.body, PlanBody::Ddl(_)) => Start::Define,
+            _ => start,
+        }
+    }
+}

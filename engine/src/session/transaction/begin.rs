@@ -1,0 +1,184 @@
+//! The S of a statement: the first one begins the block's transaction, and each at READ COMMITTED moves it.
+
+use crate::error::{Error, SqlState};
+use crate::session::{Gateway, Session};
+use quorate_exec::{pg_to_wall, wall_to_pg};
+use quorate_net::runtime::Instant;
+use quorate_planner::catalog::CatalogView;
+use quorate_planner::parser::{AsOf, TransactionModes};
+use quorate_storage::keys::CATALOG_PREFIX;
+use quorate_txn::{First, Isolation, Transaction, TxnId, TxnOptions};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How a statement gets its S.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::session) enum Start {
+    /// From the oracle, before the statement is planned.
+    Ask,
+    /// With its first request, where that may save a round trip.
+    Defer,
+    /// From the node's recent ones, within `max_staleness`.
+    Stale,
+    /// As `Ask`, for a lone statement that calls a routine: far from its data it runs on this node's replicas.
+    Call,
+    /// As `Ask`, for a change of the catalog: this node's replica of it is prepared for reading on the way.
+    Define,
+    /// It keeps the S at which it has just been restarted.
+    Keep,
+}
+
+impl Session {
+    /// Begins the transaction of the explicit or implicit block, unless it has begun.
+    pub(in crate::session) async fn ensure_transaction(&mut self) -> Result<(), Error> {
+        self.ensure_transaction_of(First::Read, Start::Ask, self.gateway.runtime.now()).await
+    }
+
+    /// Like `ensure_transaction`; `first` is the new transaction's first operation. The caller has just read the clock.
+    pub(in crate::session) async fn ensure_transaction_of(
+        &mut self,
+        first: First,
+        start: Start,
+        now: Instant,
+    ) -> Result<(), Error> {
+        if let Some(reason) = self.end_reason() {
+            return Err(reason);
+        }
+        if self.block.is_none() {
+            self.open_block(false, TransactionModes::default());
+        }
+        if self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted || block.is_behind) {
+            self.read_ahead().await;
+        }
+        let lock_timeout = self.settings.derived().lock_timeout;
+        let Some(block) = &mut self.block else { return Ok(()) };
+        let lock_timeout = (lock_timeout > 0).then(|| Duration::from_millis(lock_timeout));
+        if let Some(txn) = &mut block.txn {
+            txn.set_lock_timeout(lock_timeout);
+            if txn.isolation() == Isolation::ReadCommitted || txn.is_deferred() {
+                match start {
+                    Start::Defer if !block.is_behind => txn.defer_statement().await?,
+                    Start::Keep => {}
+                    _ => txn.restart_statement().await?,
+                }
+            }
+            if std::mem::take(&mut block.is_behind) {
+                txn.catch_up().await?;
+            }
+            block.unguarded.drain(..).for_each(|rows| txn.must_stay_valid(rows, &None));
+            // Its S may have moved over a change of the catalog.
+            if block.view.as_ref().is_none_or(|view| view.version() != txn.catalog_id().0) {
+                let newer = self.gateway.catalog.at(txn).await?;
+                block.follow_catalog(newer);
+            }
+            return self.follow_rights(now).await;
+        }
+        if let Some(as_of) = block.as_of {
+            let read_id = as_of_id(&self.gateway, as_of).await?;
+            let mut txn = self.gateway.client.begin_as_of(read_id).await?;
+            txn.set_lock_timeout(lock_timeout);
+            txn.belongs_to(&self.state.keeper);
+            let view = self.gateway.catalog.at(&txn).await?;
+            let Some(block) = &mut self.block else { return Ok(()) };
+            (block.view, block.rights_read, block.txn) = (Some(view), None, Some(txn));
+            return self.follow_rights(now).await;
+        }
+        let options = TxnOptions {
+            isolation: block.isolation,
+            read_only: block.read_only,
+            first: if block.read_only { First::Read } else { first },
+            // The result of a single statement reaches the client after its commit.
+            speculative: !block.read_only && (block.speculative || first == First::OnlyWrite),
+            start: block.start,
+        };
+        (block.rights, block.rights_read) = (None, Some(now));
+        let has_one_snapshot = block.isolation != Isolation::ReadCommitted;
+        let may_be_stale = self.settings.derived().max_staleness > 0 && block.read_only && has_one_snapshot;
+        let start = if may_be_stale { Start::Stale } else { start };
+        let (mut txn, view) = self.begin_transaction(options, start).await?;
+        let Some(block) = &mut self.block else { return Ok(()) };
+        txn.belongs_to(&self.state.keeper);
+        txn.set_lock_timeout(lock_timeout);
+        if block.explicit && has_one_snapshot {
+            txn.expect_many_reads();
+        }
+        // A stale transaction has relied on news of the catalog that may be almost a second old.
+        block.rights_read.take_if(|_| start == Start::Stale);
+        block.view = Some(view);
+        block.txn = Some(txn);
+        self.know_rights();
+        Ok(())
+    }
+
+    /// A new transaction, and the catalog that it sees.
+    async fn begin_transaction(
+        &self,
+        options: TxnOptions,
+        start: Start,
+    ) -> Result<(Transaction, Arc<CatalogView>), Error> {
+        let (client, keeper) = (&self.gateway.client, &self.state.keeper);
+        if start == Start::Defer
+            && client.is_networked()
+            && let Some(view) = self.gateway.catalog.latest()
+            && let Some(txn) = client.begin_deferred(options, TxnId(view.version()))
+        {
+            return Ok((txn, view));
+        }
+        let txn = match start {
+            Start::Stale => {
+                let staleness = Duration::from_millis(self.settings.derived().max_staleness);
+                client.begin_stale(keeper, options.isolation, staleness).await?
+            }
+            Start::Call => client.begin_call(keeper, options).await?,
+            Start::Define => client.begin_near(options, Some(&[CATALOG_PREFIX])).await?,
+            Start::Ask | Start::Defer | Start::Keep => client.begin(options).await?,
+        };
+        let view = self.gateway.catalog.at(&txn).await?;
+        Ok((txn, view))
+    }
+
+    /// Reads the catalog after a change of this session, so that its prepared statements are checked against that.
+    pub(super) async fn reread_catalog(&self) -> Result<(), Error> {
+        let options = TxnOptions { read_only: true, ..TxnOptions::default() };
+        self.begin_transaction(options, Start::Define).await?.0.rollback().await;
+        Ok(())
+    }
+
+    /// Makes the whole transaction read the past state that a statement asks for.
+    pub(in crate::session) fn read_as_of(&mut self, as_of: Option<AsOf>) -> Result<(), Error> {
+        let Some(as_of) = as_of else { return Ok(()) };
+        if self.block.is_none() {
+            self.open_block(false, TransactionModes::default());
+        }
+        let Some(block) = &mut self.block else { return Ok(()) };
+        if block.as_of != Some(as_of) {
+            if block.txn.is_some() {
+                return Err(Error::new(
+                    SqlState::ACTIVE_SQL_TRANSACTION,
+                    "AS OF SYSTEM TIME must be that of the whole transaction",
+                )
+                .with_hint("Use BEGIN AS OF SYSTEM TIME, or run the query outside of the transaction."));
+            }
+            block.as_of = Some(as_of);
+            block.read_only = true;
+        }
+        Ok(())
+    }
+}
+
+/// The ID of the state that AS OF SYSTEM TIME names.
+async fn as_of_id(gateway: &Gateway, as_of: AsOf) -> Result<TxnId, Error> {
+    let now = wall_to_pg(gateway.runtime.wall());
+    let time = match as_of {
+        AsOf::Id(id) => return Ok(TxnId(id)),
+        AsOf::Ago(age) => now.saturating_sub(age),
+        AsOf::Time(time) => time,
+    };
+    if time > now {
+        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "AS OF SYSTEM TIME lies in the future"));
+    }
+    gateway.client.oracle().read_id_at(pg_to_wall(time)).await?.ok_or_else(|| {
+        Error::new(SqlState::SNAPSHOT_TOO_OLD, "no state of that time is kept")
+            .with_hint("Read a newer state, or raise the cluster setting retention.")
+    })
+}

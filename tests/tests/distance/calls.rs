@@ -1,0 +1,83 @@
+//! A lone call that postpones its locks does nothing that the locks would have prevented.
+
+use crate::{Regions, Session, pinned};
+use std::time::Duration;
+use tokio::time::{sleep, timeout};
+
+const SCHEMA: &str = "
+    CREATE TABLE t (k int PRIMARY KEY, v int, w int);
+    INSERT INTO t VALUES (1, 0, 0), (2, 0, 0);
+    CREATE PROCEDURE bump(locked int, written int, pause float DEFAULT 0) LANGUAGE plpgsql AS $$
+    BEGIN
+        PERFORM v FROM t WHERE k = locked FOR UPDATE;
+        UPDATE t SET v = v + 1 WHERE k = written;
+        IF pause > 0 THEN PERFORM pg_sleep(pause); END IF;
+    END $$";
+
+/// A session on the leaders' node, and one on node 2 whose calls are warm. Row 2 has been bumped twice.
+async fn sessions(regions: &Regions) -> (Session, Session) {
+    let (mut near, mut far) = (regions.session(1).await, regions.session(2).await);
+    near.run(SCHEMA).await;
+    far.run("CALL bump(2, 2)").await;
+    assert_eq!(far.timed("CALL bump(2, 2)").await.1, 3);
+    (near, far)
+}
+
+/// Whether the call waits while the other session holds a lock on row 1. It has to take effect once.
+fn waits(bug: &'static str, mode: &str, call: &str) -> bool {
+    pinned(bug, async |regions| {
+        let (mut near, mut far) = sessions(regions).await;
+        near.run(&format!("BEGIN ISOLATION LEVEL READ COMMITTED; SELECT FROM t WHERE k = 1 FOR {mode}")).await;
+        let mut calling = Box::pin(far.run(call));
+        let waits = timeout(Duration::from_secs(1), &mut calling).await.is_err();
+        near.run("ROLLBACK").await;
+        if waits {
+            calling.await;
+        }
+        assert_eq!(near.ask("SELECT sum(v) FROM t").await, "3");
+        waits
+    })
+}
+
+#[test]
+fn a_call_waits_for_a_row_that_it_locks_and_does_not_write() {
+    assert_eq!(["postponed-locks-untaken", ""].map(|bug| waits(bug, "SHARE", "CALL bump(1, 2)")), [false, true]);
+}
+
+#[test]
+fn a_write_stands_in_for_the_whole_strength_of_a_lock() {
+    assert!(waits("", "UPDATE", "CALL bump(1, 1)"));
+    assert_eq!(["postponed-lock-weakened", ""].map(|bug| waits(bug, "KEY SHARE", "CALL bump(1, 1)")), [false, true]);
+    assert!(!waits("", "KEY SHARE", "CALL bump(2, 1)"), "an UPDATE alone does not wait for KEY SHARE");
+}
+
+#[test]
+fn a_call_that_sleeps_holds_its_locks() {
+    pinned("", async |regions| {
+        let (mut near, mut far) = sessions(regions).await;
+        let other = async {
+            sleep(Duration::from_secs(1)).await;
+            near.ask("SELECT v FROM t WHERE k = 1 FOR UPDATE NOWAIT").await
+        };
+        assert_eq!(tokio::join!(far.run("CALL bump(1, 1, 2)"), other).1, "55P03");
+    });
+}
+
+#[test]
+fn calls_through_all_nodes_lose_no_update() {
+    pinned("", async |regions| {
+        let (mut near, _) = sessions(regions).await;
+        let mut clients = tokio::task::JoinSet::new();
+        for client in 0..6 {
+            let mut session = regions.session(client % 3 + 1).await;
+            let sql = if client < 4 { "CALL bump(2, 1)" } else { "UPDATE t SET w = w + 1 WHERE k = 1" };
+            clients.spawn(async move {
+                for _ in 0..10 {
+                    session.run(sql).await;
+                }
+            });
+        }
+        clients.join_all().await;
+        assert_eq!(near.ask("SELECT v || ' ' || w FROM t WHERE k = 1").await, "40 20");
+    });
+}

@@ -1,0 +1,154 @@
+//! Visits: reads that bring back more than rows, and so save later round trips.
+//!
+//! ```text
+//!   start     the leader also leads the oracle: it chooses S on arrival, and reads there if the catalog is the expected one
+//!   promise   the leader promises its whole range at S, so that the gateway's own replica answers the next reads
+//! ```
+//! A visit is tried once. Whatever it does not bring back is asked for in the usual way.
+
+use super::{Route, Router, Server};
+use crate::TxnId;
+use crate::api::{RangeRequest, Read, ReadResult, Reply, Request};
+use crate::oracle::{Reading, Witness};
+use crate::participant::RangePromise;
+use crate::service::{MOST_BYTES, kind};
+use bincode::{Decode, Encode};
+use quorate_net::codec;
+use quorate_storage::mutation::planted;
+use quorate_storage::range::local::Position;
+use quorate_storage::store::Event;
+use quorate_storage::{NodeId, RangeId};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How often, and for how long each time, a read waits for the own replica to apply what a promise names.
+const CATCHING_UP: (usize, Duration) = (4, Duration::from_millis(1));
+
+/// A [`Request::Read`] or [`Request::Lock`], and what else its sender wants.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Visit {
+    pub request: RangeRequest,
+    /// Set if the S in the request is to be replaced by a fresh one.
+    pub start: Option<Start>,
+    pub promise: Option<Wish>,
+}
+
+/// The conditions under which a leader chooses the S of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Start {
+    /// The gateway's replica of the oracle, with the term that it had after the statement began.
+    pub witness: Option<Witness>,
+    /// The catalog that the statement was planned with, if it has been.
+    pub catalog_id: Option<TxnId>,
+}
+
+/// How much a gateway wants a promise of the whole range.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Wish {
+    /// Unless such promises have hindered commits lately.
+    Modest,
+    /// A session has asked for stale reads.
+    Insistent,
+}
+
+/// The answer to a [`Visit`]. Any part may be missing.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Visited {
+    pub reading: Option<Reading>,
+    pub reply: Option<Reply>,
+    pub promise: Option<RangePromise>,
+}
+
+/// The newest promise of a range that a gateway has got.
+#[derive(Debug)]
+pub(super) struct Kept {
+    promise: Arc<RangePromise>,
+    /// A read has waited in vain for the replica to catch up.
+    is_late: bool,
+}
+
+impl Server {
+    pub(super) async fn visit(&self, Visit { mut request, start, promise }: Visit) -> Option<Visited> {
+        let (Request::Read { meta, .. } | Request::Lock { meta, .. }) = &mut request.request else { return None };
+        let mut visited = Visited::default();
+        if let Some(Start { witness, catalog_id }) = start {
+            visited.reading = self.oracle.read_for(NodeId(meta.attempt.gateway), witness).await;
+            match visited.reading {
+                Some(reading)
+                    if catalog_id.is_none_or(|id| id == reading.catalog_id) || planted("plan-unconfirmed") =>
+                {
+                    meta.read_id = reading.read_id;
+                }
+                _ => return Some(visited),
+            }
+        }
+        let (range, generation, at) = (request.range, request.generation, meta.read_id);
+        let reply = self.handle(request).await;
+        if let (Some(wish), Reply::Rows { .. }, Some(leader)) = (promise, &reply, self.participants.get(range)) {
+            visited.promise = leader.promise_whole(generation, at, wish == Wish::Insistent).await;
+        }
+        Some(Visited { reply: Some(reply), ..visited })
+    }
+}
+
+impl Router {
+    /// Sends a visit to the `node` that seems to lead a range. The reply is left out unless it is the leaseholder's.
+    pub(crate) async fn visit(&self, node: NodeId, visit: &Visit) -> Visited {
+        let answer = self.call_leader(node, kind::VISIT, codec::encode(visit), &visit.request).await;
+        let mut visited: Visited =
+            answer.ok().and_then(|bytes| codec::decode(&bytes, MOST_BYTES).ok()).unwrap_or_default();
+        visited.reply.take_if(|reply| !reply.is_of_leaseholder());
+        if let Some(promise) = visited.promise.take() {
+            self.keep(visit.request.range, promise);
+        }
+        visited
+    }
+
+    /// The leader of a range, if that is far away while this node has a replica.
+    pub(crate) fn distant_leader(&self, route: &Route) -> Option<NodeId> {
+        let leader =
+            self.led_elsewhere(route).filter(|leader| !self.distance(*leader).unwrap_or_default().is_zero())?;
+        self.store().view(route.descriptor.id).map(|_| leader)
+    }
+
+    fn keep(&self, range: RangeId, promise: RangePromise) {
+        let (index, term) = promise.applied;
+        if self.store().view(range).is_some_and(|view| view.applied < index) {
+            self.store().try_send(Event::Committed { range, position: Position { index, term } });
+        }
+        let mut promises = self.promises.lock();
+        if promises.get(&range).is_none_or(|kept| kept.promise.at <= promise.at) {
+            promises.insert(range, Kept { promise: Arc::new(promise), is_late: false });
+        }
+    }
+
+    /// Drops the promises of ranges that have left this node.
+    pub(crate) fn forget_promises(&self) {
+        self.promises.lock().retain(|range, _| self.store().view(*range).is_some());
+    }
+
+    /// Whether this node has a promise of the range that reaches `at`.
+    pub(crate) fn is_promised(&self, route: &Route, at: TxnId) -> bool {
+        let reaches = |Kept { promise, is_late }: &Kept| {
+            !is_late && promise.generation == route.descriptor.generation && at <= promise.at
+        };
+        self.promises.lock().get(&route.descriptor.id).is_some_and(reaches)
+    }
+
+    /// Answers reads at `at` from this node's replica, if a promise allows that.
+    pub(crate) async fn read_nearby(&self, route: &Route, reads: &[Read], at: TxnId) -> Option<Vec<ReadResult>> {
+        let range = route.descriptor.id;
+        let (promise, is_late) = self.promises.lock().get(&range).map(|kept| (kept.promise.clone(), kept.is_late))?;
+        if promise.generation != route.descriptor.generation || !promise.covers(reads, at) {
+            return None;
+        }
+        let lags = || self.store().view(range).is_some_and(|view| view.applied < promise.applied.0);
+        for _ in (0..CATCHING_UP.0).take_while(|_| !is_late && lags()) {
+            self.runtime().sleep(CATCHING_UP.1).await;
+        }
+        if lags() {
+            self.promises.lock().entry(range).and_modify(|kept| kept.is_late |= Arc::ptr_eq(&kept.promise, &promise));
+        }
+        self.participants.read_replica(range, &promise, reads, at)
+    }
+}

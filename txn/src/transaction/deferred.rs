@@ -1,0 +1,200 @@
+//! A deferred start: the statement runs before its S is chosen, so that S can travel with its first request.
+//!
+//! ```text
+//!   pending ── first request, to the oracle's node ──► S, and the rows at S
+//!           ── anything else that needs S ───────────► S from the oracle
+//!                                                      └ another catalog than the plan's: outdated, the statement runs again at that S
+//! ```
+//! Meanwhile the transaction holds an ID that the node has learned within the last seconds. It names the attempt, so a duplicate
+//! of the first request is no second attempt. Nothing is ever read at it.
+//!
+//! Invariant: the caller lets no row, error or side effect of the statement out before [`Transaction::fix_start`] has succeeded.
+
+use super::catalog::Catalog;
+use super::client::Client;
+use super::handle::Transaction;
+use super::options::{First, Isolation, TxnOptions};
+use super::request::{Lock, Rows};
+use crate::TxnId;
+use crate::api::Read;
+use crate::error::{Error, Result, RetryReason};
+use crate::oracle::{Dated, Reading, Witness};
+use crate::router::{Route, Start};
+use quorate_storage::mutation::planted;
+use quorate_storage::{Feature, ORACLE_RANGE};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The greatest age of the ID that names an attempt. It is far below any retention, after which ranges refuse the attempt.
+const RECENT: Duration = Duration::from_secs(3);
+
+/// The state of a statement whose S is not chosen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Deferred {
+    Pending,
+    /// This S has another catalog than the statement.
+    Outdated(Reading),
+    /// The oracle has not answered, and is not waited for a second time.
+    Unavailable,
+}
+
+impl Client {
+    /// A recent S, if a first request could bring a fresh one and the node knows of no catalog after `catalog_id`.
+    fn provisional(&self, catalog_id: TxnId) -> Option<Reading> {
+        self.oracle().led_elsewhere().filter(|_| self.version().has(Feature::Visits))?;
+        self.recent(RECENT).map(|dated| dated.reading).filter(|reading| reading.catalog_id == catalog_id)
+    }
+
+    /// The node's latest S, if it was asked for within `age` and no newer catalog has been posted since.
+    pub fn recent(&self, age: Duration) -> Option<Dated> {
+        let latest = self.oracle().latest().filter(|latest| self.posted_catalog() <= latest.reading.catalog_id)?;
+        (self.router().runtime().now().saturating_duration_since(latest.asked) < age).then_some(latest)
+    }
+
+    /// Begins a transaction without a request, for a statement that is planned with the catalog of `catalog_id`. `None` if that
+    /// would save nothing, or the catalog is known to be out of date.
+    pub fn begin_deferred(&self, options: TxnOptions, catalog_id: TxnId) -> Option<Transaction> {
+        let mut txn = self.begin_reading(options, self.provisional(catalog_id)?, self.watch(options, false));
+        txn.deferred = Some(Deferred::Pending);
+        Some(txn)
+    }
+}
+
+impl Transaction {
+    /// Whether the running statement has no S yet.
+    pub fn is_deferred(&self) -> bool {
+        self.deferred.is_some()
+    }
+
+    /// Like [`Transaction::restart_statement`], but leaves the new S to the first request where that may save a round trip.
+    ///
+    /// # Errors
+    /// As [`Transaction::restart_statement`].
+    #[crate::boxed]
+    pub async fn defer_statement(&mut self) -> Result<()> {
+        let may_defer =
+            self.options.isolation == Isolation::ReadCommitted && !self.is_deferred() && !self.has_passed_catalog();
+        if !may_defer || self.client.provisional(self.catalog.id).is_none() {
+            return self.restart_statement().await;
+        }
+        self.next_statement_at(Reading { read_id: self.read_id, catalog_id: self.catalog.id }).await?;
+        self.deferred = Some(Deferred::Pending);
+        Ok(())
+    }
+
+    /// Like [`Transaction::restart_statement`], right after [`Error::RestartStatement`]. An S that outdated the plan serves the next try.
+    ///
+    /// # Errors
+    /// As [`Transaction::restart_statement`].
+    #[crate::boxed]
+    pub async fn repeat_statement(&mut self) -> Result<()> {
+        match self.deferred {
+            Some(Deferred::Outdated(reading)) => self.next_statement_at(reading).await,
+            _ => self.restart_statement().await,
+        }
+    }
+
+    /// Returns to the S of the previous statement, after one at READ COMMITTED has failed without its own.
+    pub fn cancel_deferral(&mut self) {
+        self.deferred.take_if(|_| self.options.isolation == Isolation::ReadCommitted);
+    }
+
+    /// Begins a statement at `reading`: any at READ COMMITTED, or the first one, which has been undone.
+    pub(super) async fn next_statement_at(&mut self, reading: Reading) -> Result<()> {
+        self.deferred = None;
+        if self.options.isolation != Isolation::ReadCommitted {
+            (self.read_id, self.catalog, self.newer_catalog) =
+                (reading.read_id, Catalog::of(reading), reading.catalog_id);
+            return Ok(());
+        }
+        if self.overlay.is_empty() && self.promised.is_empty() && self.promised_before.is_empty() {
+            // The earlier statements' dependencies need no more checks.
+            self.catalog.forget();
+        }
+        self.move_catalog(reading).await?;
+        self.move_read_id(reading.read_id).await
+    }
+
+    /// Chooses S if that was deferred.
+    ///
+    /// # Errors
+    /// [`Error::RestartStatement`] if the catalog has changed since the statement was planned; [`Error::Unavailable`].
+    pub async fn fix_start(&mut self) -> Result<()> {
+        if self.is_deferred() { self.ask_for_start().await } else { Ok(()) }
+    }
+
+    /// Like [`Transaction::fix_start`], for the end of a transaction, where no statement could run again.
+    pub(super) async fn fix_start_to_end(&mut self) -> Result<()> {
+        match self.fix_start().await {
+            Err(Error::RestartStatement) => Err(Error::Retry(RetryReason::CatalogChanged)),
+            other => other,
+        }
+    }
+
+    #[crate::boxed]
+    async fn ask_for_start(&mut self) -> Result<()> {
+        match self.deferred {
+            None => return Ok(()),
+            Some(Deferred::Outdated(_)) => return Err(Error::RestartStatement),
+            Some(Deferred::Unavailable) => return Err(Error::Unavailable(Some(ORACLE_RANGE))),
+            Some(Deferred::Pending) if planted("deferred-start-unfixed") => {
+                return self.start_at(Reading { read_id: self.read_id, catalog_id: self.catalog.id });
+            }
+            Some(Deferred::Pending) => {}
+        }
+        let first = if self.has_read { First::Read } else { self.options.first };
+        let asked = self.client.first_ids(first).await;
+        let (reading, drawn) = asked.inspect_err(|_| self.deferred = Some(Deferred::Unavailable))?;
+        self.drawn = drawn.or(self.drawn);
+        self.start_at(reading)
+    }
+
+    fn start_at(&mut self, reading: Reading) -> Result<()> {
+        if reading.catalog_id != self.catalog.id && !planted("plan-unconfirmed") {
+            self.deferred = Some(Deferred::Outdated(reading));
+            return Err(Error::RestartStatement);
+        }
+        (self.read_id, self.catalog.seen, self.fixed_at) = (reading.read_id, reading.read_id, reading.read_id);
+        self.deferred = None;
+        Ok(())
+    }
+
+    /// Like [`Transaction::send_read`], for a request with no other beside it: that may bring the S of a deferred start.
+    pub(super) async fn send_only_read(
+        &mut self,
+        route: &Arc<Route>,
+        make: &(dyn Fn() -> Vec<Read> + Sync),
+        lock: Lock,
+        speculative: bool,
+    ) -> Result<Option<Rows>> {
+        if self.is_deferred()
+            && let Some(rows) = self.send_first(route, make, lock, speculative).await?
+        {
+            return Ok(Some(rows));
+        }
+        self.send_read(route, make, lock, speculative).await
+    }
+
+    /// Chooses S, and returns the rows if they have come with it.
+    #[crate::boxed]
+    async fn send_first(
+        &mut self,
+        route: &Arc<Route>,
+        make: &(dyn Fn() -> Vec<Read> + Sync),
+        lock: Lock,
+        speculative: bool,
+    ) -> Result<Option<Rows>> {
+        let (router, oracle) = (self.client.router(), self.client.oracle());
+        let leader = router.led_elsewhere(route).filter(|leader| oracle.led_elsewhere() == Some(*leader));
+        let (Some(leader), Some(Deferred::Pending)) = (leader, self.deferred) else {
+            return self.ask_for_start().await.map(|()| None);
+        };
+        let asked = router.runtime().now();
+        let start = Start { witness: Witness::of(router.node(), router.store()), catalog_id: Some(self.catalog.id) };
+        let visited = self.visit(leader, route, self.request_of(route, make(), lock, speculative), Some(start)).await?;
+        let Some(reading) = visited.reading else { return self.ask_for_start().await.map(|()| None) };
+        oracle.learn(Dated { reading, asked });
+        self.start_at(reading)?;
+        visited.reply.map(|reply| self.rows_of(route.descriptor.id, reply)).transpose()
+    }
+}

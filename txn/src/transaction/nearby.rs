@@ -1,0 +1,234 @@
+//! Reads from the gateway's own replicas, where their leaders are far away (`participant/follower.rs` has the ranges' side).
+//!
+//! ```text
+//!   fresh   the first read of a range brings a promise at S; later ones are local, and as strict as any
+//!   stale   a task fetches an S twice a second, and promises at it for the ranges in use; transactions begin at that S
+//! ```
+//! The age of a stale S counts from the moment at which it was asked for, on this node's monotonic clock.
+//!
+//! Invariant: a session never reads below its last S or its last commit.
+
+use super::client::Client;
+use super::handle::Transaction;
+use super::named::Keeper;
+use super::options::{Isolation, TxnOptions};
+use super::request::Rows;
+use crate::api::{RangeRequest, Read, Request, TxnMeta};
+use crate::error::Result;
+use crate::oracle::{Dated, Reading, Witness};
+use crate::router::{Route, Start, Visit, Visited, Wish};
+use crate::{StartId, TxnId};
+use futures::future::join_all;
+use quorate_net::runtime::Instant;
+use quorate_storage::mutation::planted;
+use quorate_storage::{Feature, NodeId, RangeId};
+use std::collections::BTreeMap;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How often the S of stale reads is renewed, and how long its promises are waited for.
+const RENEWAL: Duration = Duration::from_millis(500);
+/// How long a node relies on its last news of the catalog, and so of rights.
+pub const CATALOG_TRUSTED: Duration = Duration::from_secs(1);
+/// How long after their last use promises are renewed.
+const IN_USE: Duration = Duration::from_secs(30);
+/// Maximum number of ranges whose promises are renewed.
+const MOST_RANGES: usize = 1_024;
+
+/// A node's state for stale reads.
+#[derive(Debug, Default)]
+pub(super) struct Stale {
+    /// The newest S for which promises were asked.
+    promised: Option<Dated>,
+    /// The ranges that stale reads use, each with its first key and its last use.
+    ranges: BTreeMap<RangeId, (Vec<u8>, Instant)>,
+    /// When the last stale transaction began; `None` while no task renews S.
+    used: Option<Instant>,
+}
+
+impl Client {
+    /// Whether this node can have peers.
+    pub fn is_networked(&self) -> bool {
+        self.router().transport().is_some()
+    }
+
+    /// Whether any node is farther away than a local network.
+    pub fn is_spread(&self) -> bool {
+        !self.router().longest_round_trip().is_zero()
+    }
+
+    pub(super) fn reads_nearby(&self) -> bool {
+        self.is_spread() && self.version().has(Feature::Visits)
+    }
+
+    /// Begins a transaction that [expects many reads](Transaction::expect_many_reads), the first of them in the range of `key`. Its S
+    /// comes with that range's promise, if the two have one leader.
+    ///
+    /// # Errors
+    /// As [`Client::begin`].
+    #[crate::boxed]
+    pub async fn begin_near(&self, options: TxnOptions, key: Option<&[u8]>) -> Result<Transaction> {
+        let watch = self.watch(options, false);
+        let (reading, drawn) = match self.promised_start(key).await {
+            Some(reading) => (reading, None),
+            None => self.first_ids(options.first).await?,
+        };
+        let mut txn = self.begin_reading(options, reading, watch);
+        txn.drawn = drawn;
+        txn.expect_many_reads();
+        Ok(txn)
+    }
+
+    async fn promised_start(&self, key: Option<&[u8]>) -> Option<Reading> {
+        let (router, oracle) = (self.router(), self.oracle());
+        let route = router.locate(key.filter(|_| self.reads_nearby())?).await.ok()?;
+        let leader = router.distant_leader(&route).filter(|leader| oracle.led_elsewhere() == Some(*leader))?;
+        let (request, asked) = (self.empty_read(&route, oracle.latest()?.reading.read_id), router.runtime().now());
+        let start = Some(Start { witness: Witness::of(router.node(), router.store()), catalog_id: None });
+        let reading = router.visit(leader, &Visit { request, start, promise: Some(Wish::Modest) }).await.reading?;
+        oracle.learn(Dated { reading, asked });
+        Some(reading)
+    }
+
+    /// A request that only carries a visit.
+    fn empty_read(&self, route: &Route, read_id: TxnId) -> RangeRequest {
+        let attempt = self.next_attempt(read_id);
+        let meta = TxnMeta { attempt, start: StartId { read_id, first: attempt }, read_id };
+        addressed(route, Request::Read { meta, reads: Vec::new(), lock: None, speculative: false })
+    }
+
+    /// Begins a read-only transaction of a session that may miss the commits of the last `staleness`, except the session's own.
+    ///
+    /// # Errors
+    /// As [`Client::begin`].
+    #[crate::boxed]
+    pub async fn begin_stale(
+        &self,
+        session: &Keeper,
+        isolation: Isolation,
+        staleness: Duration,
+    ) -> Result<Transaction> {
+        let options = TxnOptions { isolation, read_only: true, ..TxnOptions::default() };
+        if !self.reads_nearby() {
+            return self.begin(options).await;
+        }
+        let now = self.router().runtime().now();
+        let (promised, is_first) = {
+            let mut stale = self.shared.stale.lock();
+            (stale.promised, stale.used.replace(now).is_none())
+        };
+        if is_first {
+            self.spawn(self.clone().renew_promises());
+        }
+        // Rights are never stale: the catalog must be the newest that the node has heard of, and that lately.
+        let catalog_id = self.recent(CATALOG_TRUSTED).map(|latest| latest.reading.catalog_id);
+        let (floor, previous) = session.seen();
+        let serves = |dated: &Dated| {
+            now.saturating_duration_since(dated.asked) <= staleness
+                && (dated.reading.read_id >= floor || planted("stale-below-session"))
+                && Some(dated.reading.catalog_id) == catalog_id
+        };
+        // A session that is ahead stays at its own S. A fresh one each time would keep it ahead for ever.
+        let dated = match promised.filter(serves).or(previous.filter(serves)) {
+            Some(dated) => dated,
+            None => Dated { reading: self.oracle().read_id().await?, asked: now },
+        };
+        session.reads_stale(dated);
+        let mut txn = self.begin_reading(options, dated.reading, self.watch(options, true));
+        txn.wish = Some(Wish::Insistent);
+        Ok(txn)
+    }
+
+    /// Keeps a promised S at hand for as long as stale reads go on.
+    async fn renew_promises(self) {
+        let runtime = self.router().runtime();
+        loop {
+            let asked = runtime.now();
+            let keys: Vec<Vec<u8>> = {
+                let mut stale = self.shared.stale.lock();
+                if stale.used.is_none_or(|used| used + IN_USE < asked) {
+                    *stale = Stale::default();
+                    return;
+                }
+                stale.ranges.retain(|_, (_, used)| *used + IN_USE >= asked);
+                stale.ranges.values().map(|(key, _)| key.clone()).collect()
+            };
+            if let Ok(reading) = self.oracle().read_id().await {
+                runtime
+                    .timeout(RENEWAL, join_all(keys.iter().map(|key| self.ask_for_promise(key, reading.read_id))))
+                    .await;
+                self.shared.stale.lock().promised = Some(Dated { reading, asked });
+            }
+            runtime.sleep((asked + RENEWAL).saturating_duration_since(runtime.now())).await;
+        }
+    }
+
+    async fn ask_for_promise(&self, key: &[u8], read_id: TxnId) -> Option<Visited> {
+        let route = self.router().locate(key).await.ok()?;
+        let (leader, request) = (self.router().distant_leader(&route)?, self.empty_read(&route, read_id));
+        Some(self.router().visit(leader, &Visit { request, start: None, promise: Some(Wish::Insistent) }).await)
+    }
+
+    fn note_stale_use(&self, route: &Route) {
+        let (now, ranges) = (self.router().runtime().now(), &mut self.shared.stale.lock().ranges);
+        if ranges.len() < MOST_RANGES || ranges.contains_key(&route.descriptor.id) {
+            ranges.entry(route.descriptor.id).or_insert_with(|| (route.descriptor.span.start.clone(), now)).1 = now;
+        }
+    }
+}
+
+impl Transaction {
+    /// Whether it may miss commits that were acknowledged before it began.
+    pub fn is_stale(&self) -> bool {
+        self.wish == Some(Wish::Insistent)
+    }
+
+    /// Says that several reads at one S are likely. The first one of each distant range then prepares the own replica for the others.
+    pub fn expect_many_reads(&mut self) {
+        if self.client.reads_nearby() {
+            self.wish.get_or_insert(Wish::Modest);
+        }
+    }
+
+    /// Reads without locks from the own replica, or else from a distant leader, with a request for its promise. `None` if neither answers.
+    #[crate::boxed]
+    pub(super) async fn read_nearby(&self, route: &Arc<Route>, reads: Vec<Read>) -> Result<Option<Rows>> {
+        let (router, range) = (self.client.router(), route.descriptor.id);
+        if router.is_local(range) {
+            return Ok(None);
+        }
+        if self.is_stale() {
+            self.client.note_stale_use(route);
+        }
+        self.note_habit(route);
+        if let Some(results) = router.read_nearby(route, &reads, self.read_id).await {
+            // A transaction that reads much is better off beside the leader, also if it sends no request.
+            if !self.is_stale() {
+                self.note_use(route, false);
+            }
+            return Ok(Some(Rows::unlocked(range, results)));
+        }
+        let Some(leader) = router.distant_leader(route) else { return Ok(None) };
+        let visited = self.visit(leader, route, self.request_of(route, reads, None, false), None).await?;
+        visited.reply.map(|reply| self.rows_of(range, reply)).transpose()
+    }
+
+    /// Sends a read or a lock to `leader`, and asks for a promise if that is of use.
+    pub(super) async fn visit(
+        &self,
+        leader: NodeId,
+        route: &Route,
+        request: Request,
+        start: Option<Start>,
+    ) -> Result<Visited> {
+        let (router, locks) = (self.client.router(), !matches!(request, Request::Read { lock: None, .. }));
+        let promise = self.wish.filter(|_| !locks && router.distant_leader(route).is_some());
+        let visit = Visit { request: addressed(route, request), start, promise };
+        self.awaiting(route, locks, pin!(router.visit(leader, &visit))).await
+    }
+}
+
+fn addressed(route: &Route, request: Request) -> RangeRequest {
+    RangeRequest { range: route.descriptor.id, generation: route.descriptor.generation, request }
+}

@@ -1,0 +1,107 @@
+//! One request of a transaction that reads or locks: how it is built, waited for and answered.
+
+use super::handle::Transaction;
+use crate::TxnId;
+use crate::api::{LockMode, LockWait, Read, ReadResult, Reply, Request};
+use crate::coordinator::unexpected;
+use crate::error::{Error, Result, RetryReason};
+use crate::lock::{Grant, Owner};
+use crate::oracle::CommitIds;
+use crate::router::{Answer, Route};
+use quorate_storage::RangeId;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+
+/// The volatile lock that a read requests, if any.
+pub(super) type Lock = Option<(LockMode, LockWait)>;
+
+/// A range's answer to reads.
+pub(super) struct Rows {
+    pub range: RangeId,
+    /// The grant of the transaction's locks in that range.
+    pub grant: Option<Grant>,
+    pub results: Vec<ReadResult>,
+    pub newest: Option<TxnId>,
+    pub drawn: Option<CommitIds>,
+    pub speculated: Option<TxnId>,
+}
+
+impl Rows {
+    pub fn unlocked(range: RangeId, results: Vec<ReadResult>) -> Rows {
+        Rows { range, grant: None, results, newest: None, drawn: None, speculated: None }
+    }
+}
+
+impl Transaction {
+    /// Reads in one range at S, which must be chosen; `None` if the range has moved.
+    pub(super) async fn send_read(
+        &self,
+        route: &Arc<Route>,
+        make: &(dyn Fn() -> Vec<Read> + Sync),
+        lock: Lock,
+        speculative: bool,
+    ) -> Result<Option<Rows>> {
+        if self.is_deferred() {
+            return Err(Error::Stopped("a read was sent before its S was chosen".to_owned()));
+        }
+        if self.wish.is_some()
+            && lock.is_none()
+            && let Some(rows) = self.read_nearby(route, make()).await?
+        {
+            return Ok(Some(rows));
+        }
+        let sending = pin!(self.client.router().send(route, || self.request_of(route, make(), lock, speculative)));
+        match self.awaiting(route, lock.is_some(), sending).await?.answer {
+            Answer::Reply(reply) => self.rows_of(route.descriptor.id, reply).map(Some),
+            Answer::Moved => Ok(None),
+            Answer::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
+        }
+    }
+
+    pub(super) fn request_of(&self, route: &Route, reads: Vec<Read>, lock: Lock, speculative: bool) -> Request {
+        let meta = self.meta();
+        match lock {
+            Some(lock) if self.keeps_track() => {
+                let held = self.locked.get(&route.descriptor.id).and_then(|locked| locked.grant);
+                Request::Lock { meta, reads, lock, speculative, order: self.lock_requests, held }
+            }
+            lock => {
+                Request::Read { meta, reads, lock: lock.map(|(mode, wait)| (mode.known_to_all(), wait)), speculative }
+            }
+        }
+    }
+
+    /// Counts a request, and waits for its answer within the lock time-out. The deadlock detector sees the wait of one that `locks`.
+    pub(super) async fn awaiting<F: Future>(
+        &self,
+        route: &Route,
+        locks: bool,
+        answer: Pin<&mut F>,
+    ) -> Result<F::Output> {
+        self.count_request(route.descriptor.id);
+        self.note_use(route, false);
+        let _timer = if locks { self.lock_timer() } else { None };
+        let _waiting = if locks { self.link(Owner { attempt: self.attempt, start: self.start }) } else { None };
+        match self.lock_timeout {
+            None => Ok(answer.await),
+            Some(limit) => self.client.router().runtime().timeout(limit, answer).await.ok_or(Error::LockTimeout),
+        }
+    }
+
+    pub(super) fn rows_of(&self, range: RangeId, reply: Reply) -> Result<Rows> {
+        match reply {
+            Reply::Rows { results, newest, drawn, speculated } => {
+                Ok(Rows { range, grant: None, results, newest, drawn, speculated })
+            }
+            Reply::Locked { results, newest, drawn, speculated, grant } => {
+                Ok(Rows { range, grant, results, newest, drawn, speculated })
+            }
+            Reply::LocksLost => Err(Error::Retry(RetryReason::LocksLost)),
+            Reply::Deadlock { circle } => Err(Error::Retry(RetryReason::Deadlock { circle })),
+            Reply::Aborted => Err(Error::Retry(RetryReason::Aborted)),
+            Reply::TooOld { floor } => Err(Error::TooOld { read_id: self.read_id, floor }),
+            Reply::LockNotAvailable { key } => Err(Error::LockNotAvailable { key }),
+            other => Err(unexpected(&other)),
+        }
+    }
+}
