@@ -196,3 +196,16 @@ fn copy_and_dumps_work_over_the_wire() {
     let dumped = pipe(["sql", target, "-e", "COPY t (a) FROM STDIN", "-e", ".dump"], "2\n");
     assert!(dumped.out.ends_with("COPY t FROM stdin;\n2\té\n\\.\nCOMMIT;\n"), "{dumped:?}");
 }
+
+#[test]
+fn the_demo_spreads_over_three_regions() {
+    let ran = pipe(["demo", "-q", "--regions", "--format", "csv"], "SELECT locality FROM quorate.nodes ORDER BY 1;\n");
+    assert_eq!(ran.out, "locality\nregion=eu-west\nregion=us-east\nregion=us-west\n", "{}", ran.err);
+}
+
+#[test]
+fn the_benchmark_of_distance_reports_its_cases() {
+    let ran = run(["bench", "distance", "-q", "--round-trip", "10ms", "--only", "transfer"]);
+    assert!(ran.out.lines().nth(1).is_some_and(|line| line.starts_with("transfer between")), "{}", ran.err);
+    assert!(run(["bench", "distance", "--only", "nothing"]).err.contains("The cases are: point read;"));
+}

@@ -2,6 +2,7 @@
 
 use super::local::{Cluster, Keep, NodeState};
 use super::playground::Playground;
+use super::relay::Geography;
 use super::sql::{converse, run_scripts};
 use super::web::USUAL_PORT;
 use super::{Context, runtime};
@@ -24,6 +25,7 @@ const EXAMPLES: &str = "\
 Examples:
   quorate demo                              then: \\demo kill 2, a query, \\demo start 2
   quorate demo                              then: \\demo pause pre-commit, \\demo kill coordinator
+  quorate demo --regions                    then: \\timing, a query, \\demo kill 1, the query again
   quorate demo -n 5 --dir ./demo            five nodes whose data survive
   quorate demo --no-shell -e 'SHOW NODES'";
 
@@ -45,6 +47,9 @@ pub struct DemoArgs {
     /// Keep the data in DIR/n1, DIR/n2, ...; in memory if left out
     #[arg(long)]
     dir: Option<PathBuf>,
+    /// Spread the nodes over three regions, with the delays between them
+    #[arg(long, conflicts_with = "dir")]
+    regions: bool,
     /// Run a statement or meta-command first (repeatable)
     #[arg(short = 'e', long = "execute", visible_short_alias = 'c', value_name = "SQL")]
     execute: Vec<String>,
@@ -56,6 +61,25 @@ pub struct DemoArgs {
     format: Option<Format>,
 }
 
+/// Three regions, over which the nodes are dealt in turn.
+struct Regions;
+
+impl Regions {
+    /// The name of each, and its round trip to the next in milliseconds.
+    const ALL: [(&str, u64); 3] = [("us-east", 60), ("us-west", 140), ("eu-west", 80)];
+}
+
+impl Geography for Regions {
+    fn locality(&self, node: usize) -> String {
+        format!("region={}", Regions::ALL[node % 3].0)
+    }
+
+    fn round_trip(&self, one: usize, other: usize) -> Duration {
+        let first = [(one, other), (other, one)].into_iter().find(|(first, next)| (first + 1) % 3 == next % 3);
+        Duration::from_millis(first.map_or(0, |(first, _)| Regions::ALL[first % 3].1))
+    }
+}
+
 /// Runs the cluster and the shell.
 pub fn run(context: &Context, args: DemoArgs) -> Result<(), Failure> {
     let runtime = runtime()?;
@@ -64,8 +88,11 @@ pub fn run(context: &Context, args: DemoArgs) -> Result<(), Failure> {
         Some(directory) => Keep::Directory(made(directory)?),
         None => Keep::Memory,
     };
-    let started = runtime.block_on(Cluster::start(count, &keep, true)).map_err(|error| Failure::of_start(&error))?;
-    let cluster = Arc::new(started);
+    let started = match args.regions {
+        true => runtime.block_on(Cluster::start_spread(count, true, Arc::new(Regions))),
+        false => runtime.block_on(Cluster::start(count, &keep, true)),
+    };
+    let cluster = Arc::new(started.map_err(|error| Failure::of_start(&error))?);
     let interactive = context.terminal.stdin && !args.no_shell;
     let control = Arc::new(Control { cluster: cluster.clone(), paused: Mutex::default(), console: OnceLock::new() });
     let playground = Arc::new(Playground::new(cluster.clone(), control.clone()));
@@ -118,6 +145,11 @@ fn greet(cluster: &Cluster, args: &DemoArgs, console: Option<&ConsoleKey>) {
     };
     let plural = if states.len() == 1 { "node" } else { "nodes" };
     eprintln!("quorate {} · {} {plural} in this process · {data}", env!("CARGO_PKG_VERSION"), states.len());
+    if args.regions {
+        let link =
+            |at: usize| format!("{} ─ {} {} ms", Regions::ALL[at].0, Regions::ALL[(at + 1) % 3].0, Regions::ALL[at].1);
+        eprintln!("  delay  {}   {}   {}", link(0), link(1), link(2));
+    }
     if let Some(sql) = states.first().and_then(|state| state.sql) {
         eprintln!("  psql   psql \"postgres://root@{sql}/postgres\"");
     }
@@ -176,7 +208,8 @@ impl Control {
         let lines = self.cluster.states().into_iter().map(|state| {
             let status = if state.running { "running" } else { "down" };
             let sql = state.sql.map(|sql| format!("   postgres://root@{sql}/postgres")).unwrap_or_default();
-            format!("  node {}   {status:<8} {}{sql}", state.number, state.address)
+            let locality = state.locality.map(|locality| format!("{locality}   ")).unwrap_or_default();
+            format!("  node {}   {status:<8} {locality}{}{sql}", state.number, state.address)
         });
         lines.collect::<Vec<_>>().join("\n")
     }

@@ -6,6 +6,7 @@
 //! ```
 //! The first node of a cluster makes tokens, with which the others join, as nodes on other machines would.
 
+use super::relay::{Geography, Relay};
 use crate::client::{Address, Connection, Connector, Embedded, GatewaySource, LocalNode, Sessions, SqlError};
 use async_trait::async_trait;
 use quorate::error::Result;
@@ -107,6 +108,8 @@ pub struct NodeState {
     pub running: bool,
     /// Where nodes reach it.
     pub address: SocketAddr,
+    /// Its failure domains, if the nodes are far apart.
+    pub locality: Option<String>,
     /// Where clients reach it, if it runs and listens.
     pub sql: Option<SocketAddr>,
 }
@@ -126,6 +129,7 @@ pub struct Cluster {
     slots: Mutex<Vec<Slot>>,
     keep: Keep,
     listens: bool,
+    relay: Option<Relay>,
     /// The node, from 0, that sessions were sent to last.
     current: AtomicUsize,
 }
@@ -134,10 +138,22 @@ impl Cluster {
     /// Starts `count` nodes; with `listens`, each accepts SQL clients on a free loopback port (the first on 7432 if it
     /// can).
     pub async fn start(count: usize, keep: &Keep, listens: bool) -> Result<Cluster> {
+        Cluster::start_with(count, keep, listens, None).await
+    }
+
+    /// Like [`Cluster::start`], in memory, with nodes that are far apart.
+    pub async fn start_spread(count: usize, listens: bool, geography: Arc<dyn Geography>) -> Result<Cluster> {
+        let relay = Relay::new(geography);
+        (0..count).try_for_each(|at| relay.place(at).map(drop))?;
+        Cluster::start_with(count, &Keep::Memory, listens, Some(relay)).await
+    }
+
+    async fn start_with(count: usize, keep: &Keep, listens: bool, relay: Option<Relay>) -> Result<Cluster> {
         let cluster = Cluster {
             slots: Mutex::new((0..count).map(|at| slot(at, keep)).collect()),
             keep: keep.clone(),
             listens,
+            relay,
             current: AtomicUsize::new(0),
         };
         // Start the former members first: they need each other to serve, and new nodes need them to join.
@@ -160,6 +176,15 @@ impl Cluster {
         let mut options = NodeOptions { storage, ..NodeOptions::memory() };
         options.network = Some(Network { listen: address, advertise: Vec::new() });
         options.join = token;
+        if let Some(relay) = &self.relay {
+            let (listen, front) = relay.place(at)?;
+            options.network = Some(Network { listen, advertise: vec![front] });
+            options.locality = relay.geography.locality(at).parse()?;
+            if let Some(token) = &mut options.join {
+                // A node joins from a socket that the relay does not know.
+                token.addresses = self.nodes().iter().filter_map(Node::node_address).map(|it| it.to_string()).collect();
+            }
+        }
         let node = Node::start(options).await?;
         let listener = if self.listens { Some(listen(&node, at).await?) } else { None };
         let sql = listener.as_ref().map(|listener| listener.local_addr().to_string());
@@ -194,6 +219,7 @@ impl Cluster {
             id: slot.id,
             running: slot.running.is_some(),
             address: slot.address,
+            locality: self.relay.as_ref().map(|relay| relay.geography.locality(at)),
             sql: slot.running.as_ref().and_then(|running| Some(running.listener.as_ref()?.local_addr())),
         });
         states.collect()

@@ -11,6 +11,7 @@ mod founding;
 pub mod import;
 mod local;
 mod playground;
+mod relay;
 pub mod sql;
 pub mod start;
 mod units;

@@ -94,7 +94,7 @@ pub struct StartArgs {
     /// Where other nodes connect (UDP)
     #[arg(long, default_value = "127.0.0.1:7433", env = "QUORATE_NODE_ADDR")]
     node_addr: SocketAddr,
-    /// Address that other nodes are told; also listens on all interfaces
+    /// Name or address that other nodes are told; also listens on all interfaces
     #[arg(long, value_name = "HOST[:PORT]", env = "QUORATE_ADVERTISE")]
     advertise: Option<String>,
     /// Size of the read cache
@@ -142,6 +142,13 @@ fn peer(text: &str) -> Result<(u64, SocketAddr), String> {
 }
 
 impl StartArgs {
+    /// The advertised `HOST:PORT`, unless the host is given by its address.
+    fn name(&self, node: &Node) -> Option<String> {
+        let text = self.advertise.as_ref().filter(|text| host_of(text).parse::<IpAddr>().is_err())?;
+        let port = text.rsplit_once(':').and_then(|(_, port)| port.parse().ok()).filter(|port| *port != 0);
+        Some(format!("{}:{}", host_of(text), port.or(node.node_address().map(|bound| bound.port()))?))
+    }
+
     fn network(&self) -> Result<Network, Failure> {
         let Some(text) = &self.advertise else {
             return Ok(Network { listen: self.node_addr, advertise: Vec::new() });
@@ -311,7 +318,7 @@ async fn run_node(
         started = Node::start(options) => started.map_err(|error| Failure::of_start(&error))?,
         () = signals.next() => return Err(Failure::told(Exit::NotDrained)),
     };
-
+    node.known_as(args.name(&node));
     let (listener, http) = match listen(args, &node, guard).await {
         Ok(listeners) => listeners,
         Err(failure) => return stop(&node, failure).await,

@@ -1,5 +1,6 @@
 //! `quorate bench`: measure and check.
 
+mod distance;
 mod html;
 mod progress;
 mod steps;
@@ -16,7 +17,8 @@ use std::time::Duration;
 const EXAMPLES: &str = "\
 Examples:
   quorate bench tpcc                             3 nodes in this process: load, run 20 s, check
-  quorate bench tpcc -w 10 --clients 8 --url postgres://root@127.0.0.1:7432/postgres";
+  quorate bench tpcc -w 10 --clients 8 --url postgres://root@127.0.0.1:7432/postgres
+  quorate bench distance --round-trip 80ms       what statements cost far from their leaders";
 
 const TPCC_EXAMPLES: &str = "\
 Examples:
@@ -36,7 +38,9 @@ pub struct BenchArgs {
 #[command(disable_help_subcommand = true)]
 enum What {
     /// TPC-C-style orders and payments (unaudited)
-    Tpcc(TpccArgs),
+    Tpcc(Box<TpccArgs>),
+    /// Round trips of typical statements between distant nodes
+    Distance(distance::DistanceArgs),
 }
 
 /// One step of a benchmark.
@@ -140,7 +144,10 @@ fn pace(text: &str) -> Result<Pace, String> {
 
 /// Runs a benchmark.
 pub fn run(context: &Context, args: BenchArgs) -> Result<(), Failure> {
-    let What::Tpcc(args) = args.what;
+    let args = match args.what {
+        What::Tpcc(args) => args,
+        What::Distance(args) => return distance::run(context, &args),
+    };
     let runtime = runtime()?;
     let prepared = target::Prepared::open(context, &runtime, &args)?;
     let done = runtime.block_on(steps::run(context, &args, &prepared.target));

@@ -1,0 +1,116 @@
+//! `quorate bench distance`: the round trips of typical statements, between three nodes of this process that are far apart.
+
+use super::super::local::Cluster;
+use super::super::relay::Geography;
+use super::super::{Context, runtime, units};
+use super::steps::say;
+use crate::exit::{Exit, Failure};
+use clap::Args;
+use quorate::node::Node;
+use quorate_bench::distance::{self, CASES, Layout};
+use quorate_bench::target::{Connection, Embedded, Target, TargetError};
+use std::io::Write;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The round trips that can be measured: below, processing counts too much, and above, calls time out.
+const ROUND_TRIPS: std::ops::RangeInclusive<Duration> = Duration::from_millis(5)..=Duration::from_millis(300);
+/// Time limit for the replicas and the leaders to get to their places, and the pause between two looks.
+const SETTLING: (Duration, Duration) = (Duration::from_secs(60), Duration::from_millis(500));
+
+/// Round trips of typical statements, through a node that is far from all leaders.
+#[derive(Debug, Args)]
+pub(super) struct DistanceArgs {
+    /// The round trip between two nodes, from 5ms to 300ms
+    #[arg(long, value_name = "TIME", default_value = "40ms", value_parser = round_trip)]
+    round_trip: Duration,
+    /// Only the cases whose name contains this
+    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
+    only: String,
+}
+
+fn round_trip(text: &str) -> Result<Duration, String> {
+    Some(units::duration(text)?).filter(|time| ROUND_TRIPS.contains(time)).ok_or_else(|| "from 5ms to 300ms".to_owned())
+}
+
+/// Three regions at equal distances. The clients are in the second one, which leads nothing.
+struct Triangle(Duration);
+
+impl Geography for Triangle {
+    fn locality(&self, node: usize) -> String {
+        format!("region=r{},tier={}", node + 1, if node == 1 { "clients" } else { "data" })
+    }
+
+    fn round_trip(&self, _: usize, _: usize) -> Duration {
+        self.0
+    }
+}
+
+pub(super) fn run(context: &Context, args: &DistanceArgs) -> Result<(), Failure> {
+    if !CASES.iter().any(|case| case.name.contains(&args.only)) {
+        let names = Vec::from_iter(CASES.iter().map(|case| case.name)).join("; ");
+        return Err(Failure::new(Exit::Usage, format!("no case has \"{}\" in its name", args.only))
+            .with_hint(format!("The cases are: {names}.")));
+    }
+    runtime()?.block_on(async {
+        say(context, &format!("starting 3 nodes in memory, {} ms apart", args.round_trip.as_millis()));
+        let started = Cluster::start_spread(3, false, Arc::new(Triangle(args.round_trip))).await;
+        let cluster = started.map_err(|error| Failure::of_start(&error))?;
+        let measured = measure(&cluster, args).await;
+        measured.and(cluster.shutdown().await.map_err(|error| Failure::of_start(&error)))
+    })
+}
+
+fn failed(error: TargetError) -> Failure {
+    Failure::new(Exit::Failed, error.to_string())
+}
+
+fn unsettled() -> Failure {
+    Failure::new(Exit::TimedOut, format!("the cluster has not settled within {:?}", SETTLING.0))
+}
+
+async fn measure(cluster: &Cluster, args: &DistanceArgs) -> Result<(), Failure> {
+    let nodes = cluster.nodes();
+    let target = Embedded::new(&nodes, "");
+    let (mut near, mut far) = (target.connect(0).await.map_err(failed)?, target.connect(1).await.map_err(failed)?);
+    if !cluster.settle(SETTLING.0).await {
+        return Err(unsettled());
+    }
+    near.batch("SELECT quorate.set_cluster_setting('preferred_locality', 'tier=data')").await.map_err(failed)?;
+    distance::load(near.as_mut()).await.map_err(failed)?;
+    place(&nodes, near.as_mut(), &[]).await?;
+    writeln!(std::io::stdout(), "{:<36}{:>9}{:>13}{:>6}", "", "ms", "round trips", "aim")?;
+    let (mut numbers, mut layout) = (0, Layout::Together);
+    for case in CASES.iter().filter(|case| case.name.contains(&args.only)) {
+        if std::mem::replace(&mut layout, case.layout) != case.layout {
+            let apart = distance::spread(near.as_mut()).await.map_err(failed)?;
+            place(&nodes, near.as_mut(), &apart).await?;
+        }
+        let time = case.measure(far.as_mut(), &mut numbers).await.map_err(failed)?;
+        let (milliseconds, trips) = (time.as_secs_f64() * 1e3, time.div_duration_f64(args.round_trip));
+        writeln!(std::io::stdout(), "{:<36}{milliseconds:>9.1}{trips:>13.1}{:>6}", case.name, case.aim)?;
+    }
+    Ok(())
+}
+
+/// Gives the ranges `apart` to the third node, and all others to the first.
+async fn place(nodes: &[Node], connection: &mut dyn Connection, apart: &[u64]) -> Result<(), Failure> {
+    let placing = async {
+        loop {
+            tokio::time::sleep(SETTLING.1).await;
+            let mut is_placed = true;
+            for row in connection.query("SELECT range_id, lease_holder FROM quorate.ranges").await.map_err(failed)? {
+                let (range, leader) = (row[0].int().cast_unsigned(), row[1].int().cast_unsigned());
+                let wanted = nodes[if apart.contains(&range) { 2 } else { 0 }].id();
+                is_placed &= leader == wanted;
+                if let Some(node) = nodes.iter().find(|node| node.id() == leader && leader != wanted) {
+                    node.hand_over(range, wanted).await;
+                }
+            }
+            if is_placed {
+                return Ok(());
+            }
+        }
+    };
+    tokio::time::timeout(SETTLING.0, placing).await.map_err(|_| unsettled())?
+}
