@@ -39,6 +39,7 @@ const STRANGERS: usize = 1024;
 pub(crate) fn transport_config() -> TransportConfig {
     let mut acknowledgements = AckFrequencyConfig::default();
     acknowledgements.ack_eliciting_threshold(VarInt::from_u32(10)).max_ack_delay(Some(Duration::from_millis(5)));
+    // Quinn's BBR is three times as fast at 1 % loss, but it is marked as experimental.
     let mut congestion = CubicConfig::default();
     congestion.initial_window(INITIAL_CONGESTION_WINDOW);
     let mut config = TransportConfig::default();
@@ -54,11 +55,6 @@ pub(crate) fn transport_config() -> TransportConfig {
         .initial_rtt(INITIAL_RTT)
         .ack_frequency_config(Some(acknowledgements))
         .congestion_controller_factory(Arc::new(congestion));
-    if std::env::var_os("TRY_BBR").is_some() {
-        let mut bbr = quinn::congestion::BbrConfig::default();
-        bbr.initial_window(INITIAL_CONGESTION_WINDOW);
-        config.congestion_controller_factory(Arc::new(bbr));
-    }
     config
 }
 

@@ -394,3 +394,17 @@ SELECT * FROM once
 ----
 id
 SELECT 0
+
+-- Modes that are set after a savepoint has come and gone.
+CREATE TABLE late_modes (k int)
+----
+CREATE TABLE
+
+BEGIN READ ONLY; SAVEPOINT s; RELEASE s; SET TRANSACTION READ WRITE; INSERT INTO late_modes VALUES (1); COMMIT
+----
+BEGIN
+SAVEPOINT
+RELEASE
+SET
+INSERT 0 1
+COMMIT

@@ -279,6 +279,11 @@ pub async fn last_states(
 /// `setval`
 pub async fn set(client: &Client, facts: &Facts, id: SequenceId, value: i64, called: bool) -> Result<()> {
     let (id, state) = (counter_of(facts, id), SequenceState { last: value, called });
+    let refill = facts.sequences.supplies.lock().remove(&id).and_then(|supply| supply.refill);
+    if let Some(refill) = refill {
+        // If it committed second, it would take the values that follow the new one.
+        drop(refill.await);
+    }
     retry(client, |txn| {
         Box::pin(async move {
             txn.get(&store::sequence_key(id), None).await?;

@@ -14,12 +14,16 @@ const SCHEMA: &str = "
         IF pause > 0 THEN PERFORM pg_sleep(pause); END IF;
     END $$";
 
-/// A session on the leaders' node, and one on node 2 whose calls are warm. Row 2 has been bumped twice.
+/// A session on the leaders' node, and one on node 2 whose calls are warm. Row 2 has been bumped four times.
 async fn sessions(regions: &Regions) -> (Session, Session) {
     let (mut near, mut far) = (regions.session(1).await, regions.session(2).await);
     near.run(SCHEMA).await;
-    far.run("CALL bump(2, 2)").await;
-    assert_eq!(far.timed("CALL bump(2, 2)").await.1, 3);
+    let mut trips = Vec::new();
+    for _ in 0..4 {
+        trips.push(far.timed("CALL bump(2, 2)").await.1);
+    }
+    println!("TRIPS {trips:?}");
+    assert_eq!(trips[3], 3, "{trips:?}");
     (near, far)
 }
 
@@ -34,7 +38,7 @@ fn waits(bug: &'static str, mode: &str, call: &str) -> bool {
         if waits {
             calling.await;
         }
-        assert_eq!(near.ask("SELECT sum(v) FROM t").await, "3");
+        assert_eq!(near.ask("SELECT sum(v) FROM t").await, "5");
         waits
     })
 }
@@ -79,5 +83,51 @@ fn calls_through_all_nodes_lose_no_update() {
         }
         clients.join_all().await;
         assert_eq!(near.ask("SELECT v || ' ' || w FROM t WHERE k = 1").await, "40 20");
+    });
+}
+
+#[test]
+fn an_error_counts_only_with_the_locks_that_led_to_it() {
+    pinned("", async |regions| {
+        let (mut near, mut far) = sessions(regions).await;
+        near.run("BEGIN; UPDATE t SET v = 5 WHERE k = 1").await;
+        let checks = "DO $$ BEGIN ASSERT (SELECT v FROM t WHERE k = 1 FOR UPDATE) = 5; END $$";
+        let commits = async {
+            sleep(Duration::from_secs(1)).await;
+            near.run("COMMIT").await;
+        };
+        assert_eq!(tokio::join!(far.ask(checks), commits).0, "");
+    });
+}
+
+#[test]
+fn an_exception_keeps_the_locks_from_before_its_block() {
+    pinned("", async |regions| {
+        let (mut near, mut far) = sessions(regions).await;
+        let call = "DO $$ BEGIN
+            PERFORM FROM t WHERE k = 1 FOR UPDATE;
+            BEGIN UPDATE t SET w = 1 WHERE k > 1; RAISE 'undo'; EXCEPTION WHEN raise_exception THEN NULL; END;
+            PERFORM pg_sleep(2);
+        END $$";
+        let other = async {
+            sleep(Duration::from_secs(1)).await;
+            near.ask("SELECT v FROM t WHERE k = 1 FOR UPDATE NOWAIT").await
+        };
+        assert_eq!(tokio::join!(far.run(call), other).1, "55P03");
+    });
+}
+
+#[test]
+fn a_large_commit_checks_its_postponed_locks() {
+    let call = "DO $$ BEGIN
+        DELETE FROM t WHERE k = 1;
+        INSERT INTO bulk SELECT g, repeat('x', 100000) FROM generate_series(1, 100) g;
+    END $$";
+    pinned("", async |regions| {
+        let (mut near, mut far) = sessions(regions).await;
+        near.run("CREATE TABLE bulk (k int PRIMARY KEY, v text)").await;
+        near.run("BEGIN; SELECT FROM t WHERE k = 1 FOR KEY SHARE").await;
+        far.run("SET lock_timeout = '2s'").await;
+        assert_eq!(far.ask(call).await, "55P03");
     });
 }

@@ -162,3 +162,36 @@ fn a_replica_does_not_read_what_is_collected() {
     };
     assert_eq!(["follower-reads-collected", ""].map(read), [true, false]);
 }
+
+#[test]
+fn a_stale_read_sees_the_commit_that_has_notified_its_session() {
+    pinned("", async |regions| {
+        let (mut near, mut far) = sessions(regions).await;
+        far.run("SET max_staleness = '5s'; LISTEN changed").await;
+        for value in 10..15 {
+            far.run(READ).await;
+            near.run(&format!("UPDATE t SET v = {value}; NOTIFY changed")).await;
+            sleep(Duration::from_millis(200)).await;
+            assert_eq!(far.ask(READ).await, value.to_string());
+        }
+    });
+}
+
+#[test]
+fn staleness_fails_no_statement_that_does_more_than_read() {
+    pinned("", async |regions| {
+        let (mut near, mut far) = sessions(regions).await;
+        near.run(
+            "CREATE FUNCTION bump() RETURNS int LANGUAGE sql AS 'UPDATE t SET v = v + 1 WHERE k = 1 RETURNING v';
+             CREATE FUNCTION hidden() RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN bump(); END'",
+        )
+        .await;
+        far.run("SET max_staleness = '5s'").await;
+        for round in 1..4 {
+            near.run("UPDATE t SET v = v + 1 WHERE k = 1").await;
+            assert_eq!(far.ask("SELECT hidden()").await, (1 + 2 * round).to_string());
+            far.run("SELECT CASE g WHEN 20000 THEN pg_try_advisory_xact_lock(1) END FROM generate_series(1, 20000) g")
+                .await;
+        }
+    });
+}

@@ -118,3 +118,34 @@ fn a_deposed_oracle_gives_no_s_to_a_gateway_that_has_voted_since() {
     };
     assert_eq!(["witness-of-any-term", ""].map(gives), [true, false]);
 }
+
+#[test]
+fn a_first_request_keeps_to_the_lock_timeout() {
+    pinned("", async |regions| {
+        let (mut near, mut far) = sessions(regions, TABLE, READ).await;
+        near.run("BEGIN; UPDATE t SET v = 5 WHERE k = 1; PREPARE TRANSACTION 'held'").await;
+        for seconds in [2, 7] {
+            far.run(&format!("SET lock_timeout = '{seconds}s'; SELECT 1")).await;
+            let unrelated = async {
+                sleep(Duration::from_secs(1)).await;
+                near.run(&format!("CREATE TABLE unrelated{seconds} (k int)")).await;
+            };
+            let began = tokio::time::Instant::now();
+            assert_eq!(tokio::join!(far.ask(READ), unrelated).0, "55P03");
+            assert_eq!(began.elapsed().as_secs(), seconds);
+        }
+    });
+}
+
+#[test]
+fn setval_is_not_overtaken_by_a_block_that_was_fetched_ahead() {
+    pinned("", async |regions| {
+        let mut far = regions.session(2).await;
+        for count in 315..330 {
+            far.run(&format!("CREATE SEQUENCE s{count}")).await;
+            far.run(&format!("SELECT setval('s{count}', max(nextval('s{count}'))) FROM generate_series(1, {count})"))
+                .await;
+            assert_eq!(far.ask(&format!("SELECT nextval('s{count}')")).await, (count + 1).to_string());
+        }
+    });
+}

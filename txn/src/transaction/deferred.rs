@@ -36,6 +36,8 @@ pub(super) enum Deferred {
     Outdated(Reading),
     /// The oracle has not answered, and is not waited for a second time.
     Unavailable,
+    /// The first request has exceeded the lock time-out. A leader waits only under the plan's catalog, so that error stands.
+    TimedOut,
 }
 
 impl Client {
@@ -137,6 +139,7 @@ impl Transaction {
             None => return Ok(()),
             Some(Deferred::Outdated(_)) => return Err(Error::RestartStatement),
             Some(Deferred::Unavailable) => return Err(Error::Unavailable(Some(ORACLE_RANGE))),
+            Some(Deferred::TimedOut) => return Err(Error::LockTimeout),
             Some(Deferred::Pending) if planted("deferred-start-unfixed") => {
                 return self.start_at(Reading { read_id: self.read_id, catalog_id: self.catalog.id });
             }
@@ -167,12 +170,13 @@ impl Transaction {
         lock: Lock,
         speculative: bool,
     ) -> Result<Option<Rows>> {
+        let mut waited = Duration::ZERO;
         if self.is_deferred()
-            && let Some(rows) = self.send_first(route, make, lock, speculative).await?
+            && let Some(rows) = self.send_first(route, make, lock, speculative, &mut waited).await?
         {
             return Ok(Some(rows));
         }
-        self.send_read(route, make, lock, speculative).await
+        self.send_read_after(route, make, lock, speculative, waited).await
     }
 
     /// Chooses S, and returns the rows if they have come with it.
@@ -183,6 +187,7 @@ impl Transaction {
         make: &(dyn Fn() -> Vec<Read> + Sync),
         lock: Lock,
         speculative: bool,
+        waited: &mut Duration,
     ) -> Result<Option<Rows>> {
         let (router, oracle) = (self.client.router(), self.client.oracle());
         let leader = router.led_elsewhere(route).filter(|leader| oracle.led_elsewhere() == Some(*leader));
@@ -191,7 +196,9 @@ impl Transaction {
         };
         let asked = router.runtime().now();
         let start = Start { witness: Witness::of(router.node(), router.store()), catalog_id: Some(self.catalog.id) };
-        let visited = self.visit(leader, route, self.request_of(route, make(), lock, speculative), Some(start)).await?;
+        let request = self.request_of(route, make(), lock, speculative);
+        let visited = self.visit(leader, route, request, Some(start), waited).await;
+        let visited = visited.inspect_err(|_| self.deferred = Some(Deferred::TimedOut))?;
         let Some(reading) = visited.reading else { return self.ask_for_start().await.map(|()| None) };
         oracle.learn(Dated { reading, asked });
         self.start_at(reading)?;

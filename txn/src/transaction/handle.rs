@@ -13,24 +13,20 @@ use super::overlay::{NEWEST, Overlay};
 use super::postponed::Postponed;
 use super::progress::Progress;
 use super::reads::{MOST_BYTES, MOST_SPANS, ReadSet};
+use super::release::unlock;
 use super::speculation::Speculated;
 use crate::api::{Base, Holding, Request, TxnMeta};
 use crate::error::{Error, Result, RetryReason};
 use crate::jobs::Job;
 use crate::lock::Grant;
 use crate::oracle::{CommitIds, Reading};
-use crate::router::{Router, Wish};
+use crate::router::Wish;
 use crate::{Attempt, Columns, CommitToken, ReadSpan, StartId, TxnId};
-use futures::future::BoxFuture;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, RangeId, Span};
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tokio::sync::oneshot;
-
-/// How long the end of a transaction waits for ranges on other nodes to release its locks.
-const UNLOCKING: Duration = Duration::from_millis(50);
 
 /// The number of rows that a single statement locks before it continues without locks.
 const MANY_LOCKS: usize = 4096;
@@ -71,6 +67,10 @@ pub struct Transaction {
     pub(super) wish: Option<Wish>,
     /// Whether it was begun by [`Client::begin_call`] for distant data.
     pub(super) is_call: bool,
+    /// See [`Transaction::before_streaming`].
+    pub(super) is_streaming: bool,
+    /// The lock requests up to this number include postponed ones, which may stem from before any savepoint.
+    pub(super) kept_locks: u32,
     /// Set while locks may be postponed.
     pub(super) postponed: Option<Box<Postponed>>,
     pub(super) catalog: Catalog,
@@ -146,6 +146,8 @@ impl Transaction {
             fixed_at: reading.read_id,
             wish: None,
             is_call: false,
+            is_streaming: false,
+            kept_locks: 0,
             postponed: None,
             catalog: Catalog::of(reading),
             newer_catalog: reading.catalog_id,
@@ -371,7 +373,7 @@ impl Transaction {
     /// them.
     #[crate::boxed]
     pub async fn unlock_since(&mut self, mark: Mark) {
-        let (after, up_to) = (mark.locks, self.lock_requests);
+        let (after, up_to) = (mark.locks.max(self.kept_locks), self.lock_requests);
         let Some(attempt) = self.locker.filter(|_| after < up_to && self.keeps_track()) else { return };
         self.known = Known::default();
         self.memory.unlock_after(after);
@@ -517,81 +519,5 @@ impl Transaction {
         }
         self.read_id = reading.read_id;
         Ok(())
-    }
-
-    /// Notes that this attempt's commit has released its locks in these ranges.
-    pub(super) fn unlocked_by_commit(&mut self, ranges: &[RangeId]) {
-        if self.locker == Some(self.attempt) {
-            self.locked.retain(|range, _| !ranges.contains(range));
-        }
-    }
-
-    /// Removes the transaction from the gateway's heartbeats. Returns the attempt that held the locks.
-    fn no_longer_locking(&mut self) -> Attempt {
-        let Some(locker) = self.locker.take() else { return self.attempt };
-        self.client.end_locking(locker);
-        locker
-    }
-
-    /// Releases all volatile locks: on this node at once, on others in the background.
-    pub(super) async fn release(&mut self) {
-        let attempt = self.no_longer_locking();
-        for (range, locked) in std::mem::take(&mut self.locked) {
-            let router = Arc::clone(self.client.router());
-            let unlocking = async move { unlock(&router, locked.span, || Request::Unlock { attempt }).await };
-            self.now_or_later(range, Box::pin(unlocking)).await;
-        }
-    }
-
-    /// Runs `work` for a range: at once if this node leads it, else in the background. A transaction with explicit
-    /// locks waits briefly for their release, so that the rows are free when its client gets the answer. The future is
-    /// boxed because it is large, and would otherwise be part of every caller's future.
-    async fn now_or_later(&self, range: RangeId, work: BoxFuture<'static, ()>) {
-        let router = self.client.router();
-        if router.is_local(range) {
-            return work.await;
-        }
-        let (done, told) = oneshot::channel::<()>();
-        router.tasks().spawn(async move {
-            work.await;
-            drop(done);
-        });
-        if self.keeps_out {
-            router.runtime().timeout(UNLOCKING, told).await;
-        }
-    }
-}
-
-/// Sends an unlock request to the range that holds `span`, and to those that were split off it.
-pub(super) async fn unlock(router: &Router, mut span: Span, make: impl Fn() -> Request) {
-    while span.start < span.end {
-        let told = async {
-            router.send_to_key(&span.start, &make).await?;
-            router.locate(&span.start).await
-        };
-        match told.await {
-            Ok(route) => span.start.clone_from(&route.descriptor.span.end),
-            Err(error) => return tracing::debug!(%error, "volatile locks are left to their range"),
-        }
-    }
-}
-
-impl Drop for Transaction {
-    fn drop(&mut self) {
-        let attempt = self.no_longer_locking();
-        self.client.open().ended(self.first);
-        self.note_seen();
-        if self.finished || self.locked.is_empty() || tokio::runtime::Handle::try_current().is_err() {
-            return;
-        }
-        let router = Arc::clone(self.client.router());
-        let locked = std::mem::take(&mut self.locked);
-        let tasks = router.tasks().clone();
-        let unlocking = async move {
-            for locked in locked.into_values() {
-                unlock(&router, locked.span, || Request::Unlock { attempt }).await;
-            }
-        };
-        tasks.spawn(unlocking);
     }
 }

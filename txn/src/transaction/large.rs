@@ -87,6 +87,7 @@ impl Transaction {
     pub(super) fn goes_in_place(&self, key: &[u8]) -> bool {
         self.large_writes
             && self.speculated.as_ref().is_none_or(|speculated| speculated.key != key)
+            && self.base_for_lock(key).is_none()
             && (!self.changes_catalog || self.is_private(key))
     }
 

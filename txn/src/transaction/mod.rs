@@ -64,6 +64,7 @@ mod progress;
 mod read;
 mod reads;
 mod reduce;
+mod release;
 mod request;
 mod scan_many;
 mod snapshot;

@@ -11,10 +11,10 @@
 use super::client::Client;
 use super::handle::Transaction;
 use super::named::Keeper;
-use super::options::{Isolation, TxnOptions};
+use super::options::TxnOptions;
 use super::request::Rows;
 use crate::api::{RangeRequest, Read, Request, TxnMeta};
-use crate::error::Result;
+use crate::error::{Error, Result, RetryReason};
 use crate::oracle::{Dated, Reading, Witness};
 use crate::router::{Route, Start, Visit, Visited, Wish};
 use crate::{StartId, TxnId};
@@ -98,18 +98,13 @@ impl Client {
         addressed(route, Request::Read { meta, reads: Vec::new(), lock: None, speculative: false })
     }
 
-    /// Begins a read-only transaction of a session that may miss the commits of the last `staleness`, except the session's own.
+    /// Begins a transaction that may miss the commits of the last `staleness`, except those that its session has seen. If it writes
+    /// after all, its commit is validated like any other.
     ///
     /// # Errors
     /// As [`Client::begin`].
     #[crate::boxed]
-    pub async fn begin_stale(
-        &self,
-        session: &Keeper,
-        isolation: Isolation,
-        staleness: Duration,
-    ) -> Result<Transaction> {
-        let options = TxnOptions { isolation, read_only: true, ..TxnOptions::default() };
+    pub async fn begin_stale(&self, session: &Keeper, options: TxnOptions, staleness: Duration) -> Result<Transaction> {
         if !self.reads_nearby() {
             return self.begin(options).await;
         }
@@ -180,8 +175,26 @@ impl Client {
 
 impl Transaction {
     /// Whether it may miss commits that were acknowledged before it began.
-    pub fn is_stale(&self) -> bool {
+    fn is_stale(&self) -> bool {
         self.wish == Some(Wish::Insistent)
+    }
+
+    /// Prepares for showing rows before the end, after which the transaction cannot be run again.
+    ///
+    /// # Errors
+    /// As [`Transaction::take_postponed`].
+    pub async fn before_streaming(&mut self) -> Result<()> {
+        self.is_streaming = true;
+        self.take_postponed().await
+    }
+
+    /// Fails a stale transaction that is about to do more than read, if another attempt can take its place.
+    ///
+    /// # Errors
+    /// [`Error::Retry`].
+    pub fn refuse_if_stale(&self) -> Result<()> {
+        let can_be_replaced = self.is_stale() && !self.options.read_only && !self.is_streaming;
+        if can_be_replaced { Err(Error::Retry(RetryReason::ReadConflict)) } else { Ok(()) }
     }
 
     /// Says that several reads at one S are likely. The first one of each distant range then prepares the own replica for the others.
@@ -193,7 +206,12 @@ impl Transaction {
 
     /// Reads without locks from the own replica, or else from a distant leader, with a request for its promise. `None` if neither answers.
     #[crate::boxed]
-    pub(super) async fn read_nearby(&self, route: &Arc<Route>, reads: Vec<Read>) -> Result<Option<Rows>> {
+    pub(super) async fn read_nearby(
+        &self,
+        route: &Arc<Route>,
+        reads: Vec<Read>,
+        waited: &mut Duration,
+    ) -> Result<Option<Rows>> {
         let (router, range) = (self.client.router(), route.descriptor.id);
         if router.is_local(range) {
             return Ok(None);
@@ -210,22 +228,28 @@ impl Transaction {
             return Ok(Some(Rows::unlocked(range, results)));
         }
         let Some(leader) = router.distant_leader(route) else { return Ok(None) };
-        let visited = self.visit(leader, route, self.request_of(route, reads, None, false), None).await?;
+        let visited = self.visit(leader, route, self.request_of(route, reads, None, false), None, waited).await?;
         visited.reply.map(|reply| self.rows_of(range, reply)).transpose()
     }
 
-    /// Sends a read or a lock to `leader`, and asks for a promise if that is of use.
+    /// Sends a read or a lock to `leader`, and asks for a promise if that is of use. Adds the time to `waited` if nothing comes back.
     pub(super) async fn visit(
         &self,
         leader: NodeId,
         route: &Route,
         request: Request,
         start: Option<Start>,
+        waited: &mut Duration,
     ) -> Result<Visited> {
         let (router, locks) = (self.client.router(), !matches!(request, Request::Read { lock: None, .. }));
         let promise = self.wish.filter(|_| !locks && router.distant_leader(route).is_some());
         let visit = Visit { request: addressed(route, request), start, promise };
-        self.awaiting(route, locks, pin!(router.visit(leader, &visit))).await
+        let began = router.runtime().now();
+        let visited = self.awaiting(route, locks, *waited, pin!(router.visit(leader, &visit))).await?;
+        if visited == Visited::default() {
+            *waited += router.runtime().now() - began;
+        }
+        Ok(visited)
     }
 }
 

@@ -124,8 +124,8 @@ impl Transaction {
     /// [`Error::Retry`] if a lock is not free, or its row has changed.
     pub async fn take_postponed(&mut self) -> Result<()> {
         match self.postponed.take() {
-            Some(postponed) => self.take_locks(postponed.locks).await,
-            None => Ok(()),
+            Some(postponed) if !postponed.locks.is_empty() => self.take_locks(postponed.locks).await,
+            _ => Ok(()),
         }
     }
 
@@ -151,7 +151,7 @@ impl Transaction {
                 taken = self.read_many(&keys, Some((mode, LockWait::NoWait)), &no_columns, false).await.map(drop);
             }
         }
-        self.sees = sees;
+        (self.sees, self.kept_locks) = (sees, self.lock_requests);
         match taken {
             Ok(()) if self.read_id == read_id => Ok(()),
             Ok(()) | Err(Error::LockNotAvailable { .. } | Error::LockTimeout) => {

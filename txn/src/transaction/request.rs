@@ -11,6 +11,7 @@ use crate::router::{Answer, Route};
 use quorate_storage::RangeId;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The volatile lock that a read requests, if any.
 pub(super) type Lock = Option<(LockMode, LockWait)>;
@@ -41,17 +42,29 @@ impl Transaction {
         lock: Lock,
         speculative: bool,
     ) -> Result<Option<Rows>> {
+        self.send_read_after(route, make, lock, speculative, Duration::ZERO).await
+    }
+
+    /// Like [`Transaction::send_read`], after a visit has `waited` for the same rows in vain.
+    pub(super) async fn send_read_after(
+        &self,
+        route: &Arc<Route>,
+        make: &(dyn Fn() -> Vec<Read> + Sync),
+        lock: Lock,
+        speculative: bool,
+        mut waited: Duration,
+    ) -> Result<Option<Rows>> {
         if self.is_deferred() {
             return Err(Error::Stopped("a read was sent before its S was chosen".to_owned()));
         }
         if self.wish.is_some()
             && lock.is_none()
-            && let Some(rows) = self.read_nearby(route, make()).await?
+            && let Some(rows) = self.read_nearby(route, make(), &mut waited).await?
         {
             return Ok(Some(rows));
         }
         let sending = pin!(self.client.router().send(route, || self.request_of(route, make(), lock, speculative)));
-        match self.awaiting(route, lock.is_some(), sending).await?.answer {
+        match self.awaiting(route, lock.is_some(), waited, sending).await?.answer {
             Answer::Reply(reply) => self.rows_of(route.descriptor.id, reply).map(Some),
             Answer::Moved => Ok(None),
             Answer::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
@@ -71,18 +84,19 @@ impl Transaction {
         }
     }
 
-    /// Counts a request, and waits for its answer within the lock time-out. The deadlock detector sees the wait of one that `locks`.
+    /// Counts a request, and waits for its answer within the rest of the lock time-out. The deadlock detector sees the wait of one that `locks`.
     pub(super) async fn awaiting<F: Future>(
         &self,
         route: &Route,
         locks: bool,
+        waited: Duration,
         answer: Pin<&mut F>,
     ) -> Result<F::Output> {
         self.count_request(route.descriptor.id);
         self.note_use(route, false);
         let _timer = if locks { self.lock_timer() } else { None };
         let _waiting = if locks { self.link(Owner { attempt: self.attempt, start: self.start }) } else { None };
-        match self.lock_timeout {
+        match self.lock_timeout.map(|limit| limit.saturating_sub(waited)) {
             None => Ok(answer.await),
             Some(limit) => self.client.router().runtime().timeout(limit, answer).await.ok_or(Error::LockTimeout),
         }

@@ -92,11 +92,8 @@ impl Context<'_> {
                 self.env.effects.get_mut().refills = earlier.saturating_add(1);
                 Box::pin(sequence::refill(self.client, &self.env.facts, id, earlier)).await
             }
-            // The statement was taken for one that only reads. Its next attempt is not stale.
-            (None, Some(_)) if self.txn.is_stale() && !self.env.facts.read_only => {
-                Err(quorate_txn::Error::Retry(quorate_txn::RetryReason::ReadConflict).into())
-            }
             (None, Some(call)) => {
+                self.txn.refuse_if_stale()?;
                 self.fix_start().await?;
                 self.txn.take_postponed().await?;
                 let answer = Box::pin(call.perform(self)).await?;

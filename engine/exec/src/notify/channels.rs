@@ -29,6 +29,7 @@ struct Queue {
     waiting: VecDeque<Notification>,
     bytes: usize,
     has_lost: bool,
+    newest: TxnId,
 }
 
 fn size(notification: &Notification) -> usize {
@@ -40,8 +41,14 @@ impl Inbox {
         Inbox { number, queue: Mutex::default(), filled: Notify::new() }
     }
 
-    pub(super) fn push(&self, notification: Notification) {
+    /// The newest commit that the session has been notified of.
+    pub fn newest(&self) -> TxnId {
+        self.queue.lock().newest
+    }
+
+    pub(super) fn push(&self, notification: Notification, id: TxnId) {
         let mut queue = self.queue.lock();
+        queue.newest = queue.newest.max(id);
         queue.has_lost |= queue.bytes + size(&notification) > INBOX_BYTES;
         if !queue.has_lost {
             queue.bytes += size(&notification);

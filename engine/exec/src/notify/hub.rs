@@ -213,7 +213,7 @@ impl Hub {
             }
             if sent.1.insert((channel, payload)) {
                 let listening = inboxes.values().filter(|(after, _)| *after < id);
-                listening.for_each(|(_, inbox)| inbox.push(notification.clone()));
+                listening.for_each(|(_, inbox)| inbox.push(notification.clone(), id));
             }
         }
     }

@@ -182,11 +182,16 @@ impl Session {
     }
 
     /// The error to show the client. It is replaced if it may stem from speculatively read rows that will never be
-    /// committed.
+    /// committed, or from rows whose postponed locks are not free.
     pub(in crate::session) async fn as_told(&mut self, error: Error) -> Error {
         // A cancelled statement must return without further waits.
         let cancelled = error.is(SqlState::QUERY_CANCELED) || error.is(SqlState::ADMIN_SHUTDOWN);
-        let other = if cancelled { None } else { self.confirm().await.err() };
+        let mut other = if cancelled { None } else { self.confirm().await.err() };
+        if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut())
+            && !(cancelled || other.is_some() || error.is_retryable())
+        {
+            other = txn.take_postponed().await.err().map(Error::from);
+        }
         self.gateway.told(other.unwrap_or(error))
     }
 

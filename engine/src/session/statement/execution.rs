@@ -197,6 +197,13 @@ impl Session {
         {
             txn.fix_start().await?;
         }
+        if let Some(txn) = self.block.as_ref().and_then(|block| block.txn.as_ref())
+            && self.settings.derived().max_staleness > 0
+            && !planned.program.only_reads()
+        {
+            // The start was chosen by an earlier plan.
+            txn.refuse_if_stale()?;
+        }
         if let Some(table) = planned.closed {
             return Err(Box::pin(self.wait_for_table(table)).await);
         }
@@ -248,8 +255,7 @@ impl Session {
             return Ok(Attempted::Finished(tag_of(&run), rows));
         }
         if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut()) {
-            // Once rows are out, the statement is not retried.
-            txn.take_postponed().await?;
+            txn.before_streaming().await?;
         }
         Ok(Attempted::Streaming(Box::new(run), rows))
     }

@@ -127,7 +127,8 @@ impl Session {
         let txn = match start {
             Start::Stale => {
                 let staleness = Duration::from_millis(self.settings.derived().max_staleness);
-                client.begin_stale(keeper, options.isolation, staleness).await?
+                keeper.saw(self.inbox().newest());
+                client.begin_stale(keeper, options, staleness).await?
             }
             Start::Call => client.begin_call(keeper, options).await?,
             Start::Define => client.begin_near(options, Some(&[CATALOG_PREFIX])).await?,

@@ -414,6 +414,7 @@ impl Session {
     /// Runs SET TRANSACTION.
     pub(in crate::session) fn set_modes(&mut self, modes: TransactionModes) -> Result<(), Error> {
         let Some(block) = &mut self.block else { return Ok(()) };
+        let before = (block.isolation, block.read_only);
         if let Some(level) = modes.isolation {
             let isolation = isolation_of(level);
             if block.statements > 0 && isolation != block.isolation {
@@ -454,6 +455,10 @@ impl Session {
                 ));
             }
             block.read_only = read_only;
+        }
+        if block.isolation != before.0 || before.1 && !block.read_only {
+            // A savepoint or the analysis of a statement may have begun a transaction in the old modes. No statement has run in it.
+            (block.txn, block.view) = (None, None);
         }
         Ok(())
     }

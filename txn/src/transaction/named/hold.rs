@@ -7,7 +7,7 @@ use crate::error::{Error, Result, RetryReason};
 use crate::lock::Grant;
 use crate::router::Answer;
 use crate::transaction::Client;
-use crate::transaction::handle::unlock;
+use crate::transaction::release::unlock;
 use crate::{Attempt, StartId, TxnId};
 use parking_lot::Mutex;
 use quorate_storage::Span;
