@@ -211,7 +211,7 @@ impl Node {
     /// The node has no network, or the catalog cannot be written now.
     #[crate::boxed]
     pub async fn create_join_token(&self) -> Result<JoinToken> {
-        self.inner.membership.create_token(self.inner.advertised.clone()).await
+        self.inner.membership.create_token(self.inner.announced()).await
     }
 
     /// Whether any token made before may still be used.

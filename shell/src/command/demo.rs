@@ -25,7 +25,7 @@ const EXAMPLES: &str = "\
 Examples:
   quorate demo                              then: \\demo kill 2, a query, \\demo start 2
   quorate demo                              then: \\demo pause pre-commit, \\demo kill coordinator
-  quorate demo --regions                    then: \\timing, a query, \\demo kill 1, the query again
+  quorate demo --regions                    then: a query, \\demo kill 1, the query again
   quorate demo -n 5 --dir ./demo            five nodes whose data survive
   quorate demo --no-shell -e 'SHOW NODES'";
 

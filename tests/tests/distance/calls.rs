@@ -22,7 +22,6 @@ async fn sessions(regions: &Regions) -> (Session, Session) {
     for _ in 0..4 {
         trips.push(far.timed("CALL bump(2, 2)").await.1);
     }
-    println!("TRIPS {trips:?}");
     assert_eq!(trips[3], 3, "{trips:?}");
     (near, far)
 }

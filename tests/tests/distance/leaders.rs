@@ -86,6 +86,20 @@ fn clients_that_take_turns_move_a_leader_ever_more_rarely() {
 }
 
 #[test]
+fn the_oracle_settles_although_the_planner_moves_with_it() {
+    play("", THREE_REGIONS, async |regions| {
+        with_table(regions).await;
+        let mut seen = Vec::new();
+        for turn in 0..10 {
+            seen.extend(work(regions, &mut [regions.session(2 + turn % 2).await], READ, 35).await);
+        }
+        let mut leaders = Vec::from_iter(seen.iter().map(|leaders| leaders[1]).filter(|node| *node != 0));
+        leaders.dedup();
+        assert!((2..=6).contains(&leaders.len()), "{leaders:?}");
+    });
+}
+
+#[test]
 fn the_preferred_locality_outweighs_clients_and_outlasts_its_loss() {
     play("", THREE_REGIONS, async |regions| {
         with_table(regions).await;

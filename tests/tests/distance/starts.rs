@@ -124,11 +124,12 @@ fn a_first_request_keeps_to_the_lock_timeout() {
     pinned("", async |regions| {
         let (mut near, mut far) = sessions(regions, TABLE, READ).await;
         near.run("BEGIN; UPDATE t SET v = 5 WHERE k = 1; PREPARE TRANSACTION 'held'").await;
-        for seconds in [2, 7] {
-            far.run(&format!("SET lock_timeout = '{seconds}s'; SELECT 1")).await;
+        // The first request is given up after five seconds, and sent again in the usual way.
+        for (seconds, meanwhile) in [(2, "CREATE TABLE unrelated (k int)"), (7, "SELECT 1")] {
+            far.run(&format!("SET lock_timeout = '{seconds}s'; SELECT v FROM t WHERE k = 2")).await;
             let unrelated = async {
                 sleep(Duration::from_secs(1)).await;
-                near.run(&format!("CREATE TABLE unrelated{seconds} (k int)")).await;
+                near.run(meanwhile).await;
             };
             let began = tokio::time::Instant::now();
             assert_eq!(tokio::join!(far.ask(READ), unrelated).0, "55P03");

@@ -107,7 +107,7 @@ impl ClusterInfo for Inner {
     }
 
     async fn create_join_token(&self) -> Result<String> {
-        let token = self.membership.create_token(self.advertised.clone()).await?;
+        let token = self.membership.create_token(self.announced()).await?;
         Ok(token.to_string())
     }
 

@@ -21,7 +21,7 @@ use std::time::Duration;
 const SHARED: Duration = Duration::from_secs(10);
 /// The same for the oracle, whose every move skips IDs and so ends all leases, and for the ranges that follow it.
 const RARELY: Duration = Duration::from_secs(15);
-/// The same for the directory. It moves last, because the planner moves with it and forgets what it has seen.
+/// The same for the directory. It moves only after the oracle, because the planner moves with it.
 const LAST: Duration = Duration::from_secs(18);
 /// The least wait that is doubled, and how often it is at most.
 const DOUBLING: (Duration, u32) = (Duration::from_secs(4), 6);
@@ -127,6 +127,12 @@ pub(super) struct Moves {
 }
 
 impl Moves {
+    /// Forgets what only a planner at work can know. Its own moves still count when it plans again.
+    pub(super) fn pause(&mut self) {
+        self.usual.clear();
+        self.wanted.clear();
+    }
+
     /// Completes the survey's geography, and returns the moves that are due.
     pub(super) fn due(&mut self, survey: &mut Survey, now: Instant) -> BTreeMap<RangeId, NodeId> {
         let geography = &mut survey.geography;
@@ -154,6 +160,9 @@ impl Moves {
             let (_, since) = *self.wanted.entry(id).or_insert(since.unwrap_or((range.leader, now)));
             let (sessions, is_sole) = survey.geography.own_sessions(id);
             let is_idle = sessions.is_empty() && id != ORACLE_RANGE;
+            if id == DIRECTORY_RANGE && before.contains_key(&ORACLE_RANGE) {
+                continue;
+            }
             if now >= since + self.wait(id, sessions.is_empty(), is_sole) && (!is_idle || idle < IDLE_MOVES) {
                 idle += usize::from(is_idle);
                 due.insert(id, to);

@@ -104,9 +104,11 @@ impl Inner {
                     voters.map(|voter| voter.node).filter(|node| others.contains(node)).collect();
                 let first = (at + round).checked_rem(choices.len())?;
                 choices.rotate_left(first);
-                // This node was the best place, so one that is near it is the next best.
-                let is_far = |node| !self.router.distance(node).unwrap_or_default().is_zero();
-                choices.sort_by_key(|node| (!self.members.locality(*node).is_within(&preferred), is_far(*node)));
+                // This node was the best place, so one that is near it is the next best. That one may be stopping too.
+                if round == 0 {
+                    let is_far = |node| !self.router.distance(node).unwrap_or_default().is_zero();
+                    choices.sort_by_key(|node| (!self.members.locality(*node).is_within(&preferred), is_far(*node)));
+                }
                 Some(Order::Transfer(view.descriptor.id, choices))
             };
             let orders: Vec<Order> = self.led_views().into_iter().enumerate().filter_map(order).collect();

@@ -70,7 +70,8 @@ impl Inner {
         // Every node keeps track of the silence of the others, for when it becomes the planner.
         let members = self.member_states().len();
         if (is_central && !leads) || members < 2 {
-            (*learners, *moves) = Default::default();
+            *learners = Learners::default();
+            moves.pause();
             return None;
         }
         let mut survey = self.survey(is_central).await;

@@ -176,7 +176,7 @@ impl Inner {
     }
 
     /// This node's addresses, and then its name.
-    fn announced(&self) -> Vec<String> {
+    pub(super) fn announced(&self) -> Vec<String> {
         self.advertised.iter().cloned().chain(self.own_name.lock().clone()).collect()
     }
 
