@@ -4,11 +4,9 @@ use crate::error::{Error, SqlState};
 use crate::session::{Gateway, Session};
 use quorate_exec::{pg_to_wall, wall_to_pg};
 use quorate_net::runtime::Instant;
-use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{AsOf, TransactionModes};
 use quorate_storage::keys::CATALOG_PREFIX;
 use quorate_txn::{First, Isolation, Transaction, TxnId, TxnOptions};
-use std::sync::Arc;
 use std::time::Duration;
 
 /// How a statement gets its S.
@@ -95,7 +93,12 @@ impl Session {
         let has_one_snapshot = block.isolation != Isolation::ReadCommitted;
         let may_be_stale = self.settings.derived().max_staleness > 0 && block.read_only && has_one_snapshot;
         let start = if may_be_stale { Start::Stale } else { start };
-        let (mut txn, view) = self.begin_transaction(options, start).await?;
+        let mut txn = match start {
+            Start::Defer if let Some(txn) = self.begin_deferred(options) => txn,
+            Start::Stale | Start::Call | Start::Define => self.begin_nearby(options, start).await?,
+            Start::Ask | Start::Defer | Start::Keep => self.gateway.client.begin(options).await?,
+        };
+        let view = self.gateway.catalog.at(&txn).await?;
         let Some(block) = &mut self.block else { return Ok(()) };
         txn.belongs_to(&self.state.keeper);
         txn.set_lock_timeout(lock_timeout);
@@ -110,39 +113,33 @@ impl Session {
         Ok(())
     }
 
-    /// A new transaction, and the catalog that it sees.
-    async fn begin_transaction(
-        &self,
-        options: TxnOptions,
-        start: Start,
-    ) -> Result<(Transaction, Arc<CatalogView>), Error> {
+    fn begin_deferred(&self, options: TxnOptions) -> Option<Transaction> {
+        let client = Some(&self.gateway.client).filter(|client| client.is_networked())?;
+        client.begin_deferred(options, TxnId(self.gateway.catalog.latest()?.version()))
+    }
+
+    /// Begins a transaction that reads from this node's replicas.
+    #[crate::boxed]
+    async fn begin_nearby(&self, options: TxnOptions, start: Start) -> Result<Transaction, Error> {
         let (client, keeper) = (&self.gateway.client, &self.state.keeper);
-        if start == Start::Defer
-            && client.is_networked()
-            && let Some(view) = self.gateway.catalog.latest()
-            && let Some(txn) = client.begin_deferred(options, TxnId(view.version()))
-        {
-            return Ok((txn, view));
-        }
-        let txn = match start {
+        Ok(match start {
             Start::Stale => {
-                let staleness = Duration::from_millis(self.settings.derived().max_staleness);
                 keeper.saw(self.inbox().newest());
+                let staleness = Duration::from_millis(self.settings.derived().max_staleness);
                 client.begin_stale(keeper, options, staleness).await?
             }
             Start::Call => client.begin_call(keeper, options).await?,
-            Start::Define => client.begin_near(options, Some(&[CATALOG_PREFIX])).await?,
-            Start::Ask | Start::Defer | Start::Keep => client.begin(options).await?,
-        };
-        let view = self.gateway.catalog.at(&txn).await?;
-        Ok((txn, view))
+            _ => client.begin_near(options, Some(&[CATALOG_PREFIX])).await?,
+        })
     }
 
     /// Reads the catalog after a change of this session, so that its prepared statements are checked against that.
     pub(super) async fn reread_catalog(&self) -> Result<(), Error> {
         let options = TxnOptions { read_only: true, ..TxnOptions::default() };
-        self.begin_transaction(options, Start::Define).await?.0.rollback().await;
-        Ok(())
+        let mut txn = self.begin_nearby(options, Start::Define).await?;
+        let read = self.gateway.catalog.at(&txn).await;
+        txn.rollback().await;
+        read.map(drop)
     }
 
     /// Makes the whole transaction read the past state that a statement asks for.

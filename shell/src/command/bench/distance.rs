@@ -13,6 +13,11 @@ use std::io::Write;
 use std::sync::Arc;
 use std::time::Duration;
 
+const EXAMPLES: &str = "\
+Examples:
+  quorate bench distance                                    all cases, in about a minute
+  quorate bench distance --round-trip 150ms --only order";
+
 /// The round trips that can be measured: below, processing counts too much, and above, calls time out.
 const ROUND_TRIPS: std::ops::RangeInclusive<Duration> = Duration::from_millis(5)..=Duration::from_millis(300);
 /// Time limit for the replicas and the leaders to get to their places, and the pause between two looks.
@@ -20,6 +25,7 @@ const SETTLING: (Duration, Duration) = (Duration::from_secs(60), Duration::from_
 
 /// Round trips of typical statements, through a node that is far from all leaders.
 #[derive(Debug, Args)]
+#[command(before_help = EXAMPLES)]
 pub(super) struct DistanceArgs {
     /// The round trip between two nodes, from 5ms to 300ms
     #[arg(long, value_name = "TIME", default_value = "40ms", value_parser = round_trip)]

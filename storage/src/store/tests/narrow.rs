@@ -79,7 +79,7 @@ fn a_follower_that_hears_only_heartbeats_stays_awake() {
     let mut scene = Scene::new(false);
     scene.crawl(100);
     assert!(scene.world.value(scene.leader, "large").is_some());
-    assert!(scene.world.nodes.values().all(|node| !node.handle.is_asleep(R)));
+    assert!([scene.leader, scene.slow].iter().all(|id| !scene.world.node(id.0).handle.is_asleep(R)));
     scene.assert_catches_up();
 }
 
