@@ -59,6 +59,10 @@ pub const CASES: &[Case] = &[
     Case::new("ten reads at READ COMMITTED", 11, |n| block("ISOLATION LEVEL READ COMMITTED", (n..n + 10).map(read))),
     Case::new("ten reads in one snapshot", 1, |n| block("READ ONLY", (n..n + 10).map(read))),
     Case::new("new order of ten lines", 15, new_order),
+    Case {
+        around: ["SET postpone_locks = on", "RESET postpone_locks"],
+        ..Case::new("new order with postponed locks", 4, new_order)
+    },
     Case::new("new order as one CALL", 3, |n| vec![format!("CALL place_order({n}, {})", key(n))]),
     Case::new("CREATE TABLE", 7, |n| vec![format!("CREATE TABLE t{n} (k int PRIMARY KEY, v text)")]),
     Case { runs: 0, ..Case::new("100 tables in one transaction", 650, migration) },

@@ -130,3 +130,23 @@ fn a_large_commit_checks_its_postponed_locks() {
         assert_eq!(far.ask(call).await, "55P03");
     });
 }
+
+#[test]
+fn a_block_that_postpones_its_locks_fails_instead_of_waiting() {
+    pinned("", async |regions| {
+        let (mut near, mut far) = sessions(regions).await;
+        let change = "BEGIN; SELECT v FROM t WHERE k = 1 FOR UPDATE; UPDATE t SET v = v + 1 WHERE k = 1";
+        far.run("SET postpone_locks = on").await;
+        near.run(change).await;
+        far.run(change).await;
+        assert_eq!(far.ask("COMMIT").await, "40001");
+        // Its next try waits as usual.
+        let commits = async {
+            sleep(Duration::from_secs(1)).await;
+            near.run("COMMIT").await;
+        };
+        tokio::join!(far.run(change), commits);
+        far.run("COMMIT").await;
+        assert_eq!(near.ask("SELECT v FROM t WHERE k = 1").await, "2");
+    });
+}

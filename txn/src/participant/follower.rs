@@ -24,7 +24,7 @@ use bincode::{Decode, Encode};
 use quorate_net::runtime::Instant;
 use quorate_storage::mutation::planted;
 use quorate_storage::range::local::{self, LocalState};
-use quorate_storage::{Error, RangeId, Span};
+use quorate_storage::{CATALOG_RANGE, Error, RangeId, Span};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -104,7 +104,9 @@ impl Participant {
         insisted: bool,
     ) -> Option<RangePromise> {
         let view = self.current(generation).ok().filter(|_| self.is_ready())?;
-        if !insisted && self.state.lock().whole.declines_until.is_some_and(|until| self.runtime.now() < until) {
+        // Readers of the catalog push its changes with or without a promise, and would otherwise need many round trips.
+        let may_decline = !insisted && self.range != CATALOG_RANGE;
+        if may_decline && self.state.lock().whole.declines_until.is_some_and(|until| self.runtime.now() < until) {
             return None;
         }
         self.may_promise(&view, at).await.ok()?;

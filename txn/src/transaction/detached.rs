@@ -87,6 +87,7 @@ impl Transaction {
     pub async fn detach(&mut self, name: &[u8], about: Vec<u8>) -> Result<Detach> {
         self.check_open()?;
         self.fix_start_to_end().await?;
+        self.take_postponed().await?;
         self.make_room().await?;
         let result = match self.confirm().await {
             Ok(()) => self.detach_writes(name, about).await,

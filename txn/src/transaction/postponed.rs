@@ -7,7 +7,8 @@
 //!   commit, key not written        the lock is taken
 //! ```
 //! No postponed lock is waited for. If one is not free, or its row has changed, the attempt fails, and the next one locks as usual.
-//! So only a transaction that is retried without its client may postpone, and only at SERIALIZABLE, which validates all its reads.
+//! So a transaction postpones only if it is retried without its client or the client has asked for it, and only at SERIALIZABLE,
+//! which validates all its reads.
 //!
 //! Invariant: a transaction that commits could have had all its locks at its commit ID.
 //! Invariant: S does not move while a lock is postponed, since a statement may be about to write the row that it has read.
@@ -21,13 +22,14 @@ use crate::api::{Base, LockMode, LockWait};
 use crate::error::{Error, Result, RetryReason};
 use crate::router::Route;
 use quorate_storage::RangeId;
+use quorate_storage::keys::USER_PREFIX;
 use quorate_storage::mutation::planted;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Maximum number of postponed locks.
 const MOST_LOCKS: usize = 1_024;
-/// The calls of a session that lock as usual after one with postponed locks has failed.
+/// The transactions of a session that lock as usual after one with postponed locks has failed.
 const ABSTAINING: u8 = 2;
 
 /// The locks that a transaction has not taken yet.
@@ -43,7 +45,7 @@ pub(super) struct Postponed {
 pub(super) struct Habit {
     /// A key of the distant range that the last one has read first.
     key: Option<Vec<u8>>,
-    /// The number of calls that shall not postpone.
+    /// The number of transactions that shall not postpone.
     abstains: u8,
 }
 
@@ -58,19 +60,25 @@ impl Client {
         if !self.reads_nearby() || options.isolation == Isolation::ReadCommitted {
             return self.begin(options).await;
         }
-        let (key, may_postpone) = {
-            let mut habit = session.habit();
-            let may_postpone = options.start.is_none() && habit.abstains == 0;
-            habit.abstains = habit.abstains.saturating_sub(u8::from(options.start.is_none()));
-            (habit.key.take(), may_postpone && options.isolation == Isolation::Serializable && !options.read_only)
-        };
+        let key = session.habit().key.take();
         let mut txn = self.begin_near(options, key.as_deref()).await?;
-        (txn.is_call, txn.postponed) = (true, may_postpone.then(Box::default));
+        txn.is_call = true;
+        txn.postpone_locks(session);
         Ok(txn)
     }
 }
 
 impl Transaction {
+    /// Lets a new transaction postpone its locks, unless it is a retry or the session has just failed that way.
+    pub fn postpone_locks(&mut self, session: &Keeper) {
+        let TxnOptions { isolation, read_only, start, .. } = self.options;
+        if isolation == Isolation::Serializable && !read_only && start.is_none() && self.client.reads_nearby() {
+            let abstains = &mut session.habit().abstains;
+            self.postponed = (*abstains == 0).then(Box::default);
+            *abstains = abstains.saturating_sub(1);
+        }
+    }
+
     /// Notes a read of a distant range, where the session's next call is likely to begin too.
     pub(super) fn note_habit(&self, route: &Route) {
         if let Some(session) = self.session().filter(|_| self.is_call) {
@@ -78,9 +86,9 @@ impl Transaction {
         }
     }
 
-    fn abstain(&self, calls: u8) {
+    fn abstain(&self, transactions: u8) {
         if let Some(session) = self.session() {
-            session.habit().abstains = calls;
+            session.habit().abstains = transactions;
         }
     }
 
@@ -91,6 +99,8 @@ impl Transaction {
         let (router, mut ranges) = (self.client.router(), BTreeSet::new());
         let mut pays = wait == LockWait::Wait && postponed.locks.len() + keys.len() <= MOST_LOCKS;
         for key in keys {
+            // The holders of locks on the catalog rely on having waited.
+            pays &= key.first() >= Some(&USER_PREFIX);
             if !pays {
                 break;
             }

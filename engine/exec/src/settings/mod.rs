@@ -54,6 +54,8 @@ pub struct Derived {
     pub lock_timeout: u64,
     /// `max_staleness` in milliseconds; 0 is none.
     pub max_staleness: u64,
+    /// `postpone_locks`
+    pub postpones_locks: bool,
     /// `idle_in_transaction_session_timeout` in milliseconds; 0 is none.
     pub idle_in_transaction_timeout: u64,
     /// `idle_session_timeout` in milliseconds; 0 is none.
@@ -140,6 +142,7 @@ impl Settings {
                 statement_timeout: 0,
                 lock_timeout: 0,
                 max_staleness: 0,
+                postpones_locks: false,
                 idle_in_transaction_timeout: 0,
                 idle_timeout: 0,
                 slow_after: Some(std::time::Duration::from_millis(300)),
@@ -338,6 +341,7 @@ impl Settings {
             }
             "client_min_messages" => self.derived.least_severity = least_severity(&value),
             "commit_protocol" => self.derived.commit_protocol = commit_protocol(&value),
+            "postpone_locks" => self.derived.postpones_locks = value == "on",
             "row_security" => self.derived.refuses_policies = value == "off",
             "session_replication_role" => self.derived.is_replica = value == "replica",
             "column_batch_rows" => self.derived.column_batch_rows = value.parse().unwrap_or(0),

@@ -398,6 +398,7 @@ pub const DEFINITIONS: &[Definition] = &[
         &["auto", "force_generic_plan", "force_custom_plan"],
         "Chooses custom or generic plans.",
     ),
+    define("postpone_locks", "off", Kind::Bool, "Leaves the row locks of distant data to the commit of a block."),
     define("quote_all_identifiers", "off", Kind::Bool, "When generating SQL fragments, quote all identifiers.")
         .only(&["off"]),
     real("random_page_cost", "4", (0.0, f64::MAX), "Sets the cost of a nonsequentially fetched page."),

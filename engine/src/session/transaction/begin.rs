@@ -104,6 +104,9 @@ impl Session {
         txn.set_lock_timeout(lock_timeout);
         if block.explicit && has_one_snapshot {
             txn.expect_many_reads();
+            if self.settings.derived().postpones_locks {
+                txn.postpone_locks(&self.state.keeper);
+            }
         }
         // A stale transaction has relied on news of the catalog that may be almost a second old.
         block.rights_read.take_if(|_| start == Start::Stale);
