@@ -108,7 +108,7 @@ pub struct NodeState {
     pub running: bool,
     /// Where nodes reach it.
     pub address: SocketAddr,
-    /// Its failure domains, if the nodes are far apart.
+    /// The node's failure domains, if the nodes are far apart.
     pub locality: Option<String>,
     /// Where clients reach it, if it runs and listens.
     pub sql: Option<SocketAddr>,

@@ -28,7 +28,7 @@ const FOLLOWING: u64 = 256;
 /// How soon an envelope has to leave.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Urgency {
-    /// Its delay would be taken for a failure.
+    /// A message whose delay would be taken for a failure.
     Control,
     Ordinary,
     /// All others may overtake it.
@@ -38,9 +38,9 @@ pub enum Urgency {
 /// The last append that went to a follower as bulk.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct InBulk {
-    /// The index before its first entry.
+    /// The index before the first entry.
     after: u64,
-    /// Its last entry.
+    /// The position of the last entry.
     end: Position,
     /// The index at which the last large append ended.
     large: u64,

@@ -140,7 +140,7 @@ fn a_block_that_postpones_its_locks_fails_instead_of_waiting() {
         near.run(change).await;
         far.run(change).await;
         assert_eq!(far.ask("COMMIT").await, "40001");
-        // Its next try waits as usual.
+        // The next try waits as usual.
         let commits = async {
             sleep(Duration::from_secs(1)).await;
             near.run("COMMIT").await;

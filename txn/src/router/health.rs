@@ -25,7 +25,7 @@ pub enum Suspicion {
     LeaderChanged,
     /// If one more of its voters were lost, it would have no quorum.
     UnderReplicated,
-    /// Its leader is far away, and the loss of one region would stop only some of the participants.
+    /// The range's leader is far away, and the loss of one region would stop only some of the participants.
     Far,
 }
 

@@ -202,7 +202,7 @@ impl NodeRecord {
         self.node_addresses.iter().map(String::as_str).find(|address| address.parse::<SocketAddr>().is_err())
     }
 
-    /// Its addresses without the name.
+    /// The addresses without the name.
     pub(crate) fn socket_addresses(&self) -> Vec<SocketAddr> {
         self.node_addresses.iter().filter_map(|address| address.parse().ok()).collect()
     }

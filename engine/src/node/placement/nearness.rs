@@ -19,9 +19,9 @@ use std::time::Duration;
 /// How long a gain must last for a range with sessions on several gateways. One whose sessions have all been on one gateway for
 /// two windows moves at once.
 const SHARED: Duration = Duration::from_secs(10);
-/// The same for the oracle, whose every move skips IDs and so ends all leases, and for the ranges that follow it.
+/// How long a gain must last for the oracle, whose every move skips IDs and so ends all leases, and for the ranges that follow it.
 const RARELY: Duration = Duration::from_secs(15);
-/// The same for the directory. It moves only after the oracle, because the planner moves with it.
+/// How long a gain must last for the directory. It moves only after the oracle, because the planner moves with it.
 const LAST: Duration = Duration::from_secs(18);
 /// The least wait that is doubled, and how often it is at most.
 const DOUBLING: (Duration, u32) = (Duration::from_secs(4), 6);

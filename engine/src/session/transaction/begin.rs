@@ -22,7 +22,7 @@ pub(in crate::session) enum Start {
     Call,
     /// As `Ask`, for a change of the catalog: this node's replica of it is prepared for reading on the way.
     Define,
-    /// It keeps the S at which it has just been restarted.
+    /// The S at which the statement has just been restarted.
     Keep,
 }
 
@@ -64,7 +64,7 @@ impl Session {
                 txn.catch_up().await?;
             }
             block.unguarded.drain(..).for_each(|rows| txn.must_stay_valid(rows, &None));
-            // Its S may have moved over a change of the catalog.
+            // S may have moved over a change of the catalog.
             if block.view.as_ref().is_none_or(|view| view.version() != txn.catalog_id().0) {
                 let newer = self.gateway.catalog.at(txn).await?;
                 block.follow_catalog(newer);
