@@ -26,7 +26,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "promise-forgotten",
         what: "reads leave no promise",
-        finder: Finder::Seed { workload: "list-append", seed: 9, within: Some(200) },
+        finder: Finder::Seed { workload: "list-append", seed: 10, within: Some(200) },
     },
     Mutation {
         name: "refresh-unchecked",
@@ -56,7 +56,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "deletions-unseen",
         what: "a refresh finds no rows that were deleted",
-        finder: Finder::Seed { workload: "index", seed: 4, within: Some(200) },
+        finder: Finder::Seed { workload: "index", seed: 6, within: Some(200) },
     },
     Mutation {
         name: "vacancies-unchecked",

@@ -6,12 +6,12 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "inverted-unready-unwritten",
         what: "writers leave out an inverted index that is being built",
-        finder: Finder::Seed { workload: "search", seed: 3, within: None },
+        finder: Finder::Seed { workload: "search", seed: 6, within: None },
     },
     Mutation {
         name: "deferred-key-unread",
         what: "the check of a deferred key need not hold at the commit",
-        finder: Finder::Seed { workload: "deferred", seed: 108, within: None },
+        finder: Finder::Seed { workload: "deferred", seed: 122, within: None },
     },
     Mutation {
         name: "notify-skips",
@@ -26,7 +26,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "catalog-unchecked",
         what: "what was planned before a change of the catalog is committed after it",
-        finder: Finder::Seed { workload: "schema", seed: 36, within: Some(200) },
+        finder: Finder::Seed { workload: "schema", seed: 40, within: Some(200) },
     },
     Mutation {
         name: "change-awaits-nobody",
