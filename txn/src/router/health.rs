@@ -45,7 +45,7 @@ impl Router {
         peers.filter_map(|(PeerId(node), _)| Some((NodeId(node), self.distance(NodeId(node))?)))
     }
 
-    /// The distance to the farthest node, as it was last [measured](Router::measure).
+    /// The distance to the farthest node, as it was last measured.
     pub fn longest_round_trip(&self) -> Duration {
         self.participants.round_trip()
     }
