@@ -8,8 +8,9 @@ use super::client::Nodes;
 use super::world::World;
 use quorate::node::{Health, Node, NodeOptions, Recovery, Storage, Voters};
 use quorate_bench::target::{Connection, Embedded, Row, Target, TargetError};
+use quorate_storage::keys::END_PREFIX;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaRole, Role};
+use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaRole, Role, Span};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,6 +44,9 @@ impl Held {
 }
 
 /// The ranges without a sound leader that have lost a voter's disk, and whose sound voters are no majority.
+///
+/// Range 0 stands for one without any replica. That takes the same two faults: one voter rots before it applies the
+/// split that makes the range, another lags behind it, and the third is lost.
 fn destroyed(world: &World) -> Vec<RangeId> {
     let has_lost = |node: NodeId| {
         let at = node.0 as usize - 1;
@@ -71,6 +75,16 @@ fn destroyed(world: &World) -> Vec<RangeId> {
             && !held.iter().any(|(node, held)| is_sound(*node) && leads(held))
     };
     let mut ranges: Vec<RangeId> = all().filter(is_newest).filter(is_destroyed).map(|range| range.id).collect();
+    let mut spans = Vec::from_iter(all().map(|range| &range.span));
+    spans.sort_unstable();
+    let (mut covered, mut has_rotten_gap) = (&[][..], false);
+    for span in spans.into_iter().chain([&Span::point(&[END_PREFIX])]) {
+        has_rotten_gap |= covered < span.start.as_slice() && world.has_rotted(&Span::new(covered, span.start.clone()));
+        covered = covered.max(&span.end);
+    }
+    if has_rotten_gap && (1..=world.len() as u64).map(NodeId).any(has_lost) {
+        ranges.push(RangeId(0));
+    }
     ranges.sort_unstable();
     ranges.dedup();
     ranges
@@ -82,7 +96,7 @@ fn destroyed(world: &World) -> Vec<RangeId> {
 /// `why`, if the world should have healed; otherwise a description of the error in the status.
 pub(super) async fn examine(world: &Arc<World>, why: String) -> Result<Wreck, String> {
     let ranges = destroyed(world);
-    if ranges.is_empty() || !world.has_had_rot() {
+    if ranges.is_empty() || !world.has_rotted(&Span::all()) {
         return Err(why);
     }
     let running = || (0..world.len()).filter_map(|at| Some((at, world.running(at)?.0)));
@@ -169,11 +183,13 @@ mod tests {
     use crate::simulation::Plan;
     use quorate_storage::engine::Damage;
     use quorate_storage::keys::DIRECTORY_PREFIX;
-    use quorate_storage::{Engine, FIRST_USER_RANGE, Keyspace, Op, Span};
+    use quorate_storage::range::local;
+    use quorate_storage::{Engine, FIRST_USER_RANGE, Keyspace, Op};
     use tokio::time::sleep;
 
     /// Stops `range`: one voter misses so many `writes` that it needs an image, one is lost, and the third is damaged.
-    async fn stop(range: RangeId, writes: fn(usize) -> String) -> Wreck {
+    /// Unless `keeps_replicas`, the two that remain have no data of it, as if they had missed its split.
+    async fn stop(range: RangeId, writes: fn(usize) -> String, keeps_replicas: bool) -> Wreck {
         let world = World::form(&Plan::of(1, "counter", 4, 0, &[])).await.unwrap();
         let ask = async |at, sql: &str| Nodes::new(world.clone()).connect(at).await.unwrap().batch(sql).await.unwrap();
         ask(0, "CREATE TABLE t (id int PRIMARY KEY, filler text)").await;
@@ -193,9 +209,18 @@ mod tests {
         let (key, _) = engine.scan_reverse(Keyspace::Data, &held.span).nth(5).unwrap().unwrap();
         engine.rot(Damage { table: 1, keyspace: Keyspace::Data, spans: vec![held.span.clone()] }, Span::point(&key));
         engine.begin_scrub(0);
-        world.note_rot();
+        world.note_rot(held.span.clone());
         world.start(absent).await.unwrap();
         sleep(ASKING / 2).await;
+        for at in [absent, damaged].into_iter().filter(|_| !keeps_replicas) {
+            world.crash(at).await;
+            let engine = world.disk(at).state();
+            engine.write(local::delete_state(engine.as_ref(), range).unwrap()).unwrap();
+            engine.write(vec![local::delete_replica(range), local::put_tombstone(range, held.next_replica)]).unwrap();
+            engine.persist().unwrap();
+            world.start(at).await.unwrap();
+            sleep(ASKING / 6).await;
+        }
         // The directory lacks a range that stops right after its split.
         let entry = [&[DIRECTORY_PREFIX, b'd'], held.span.end.as_slice()].concat();
         for at in (0..4).filter(|at| *at != lost) {
@@ -203,25 +228,34 @@ mod tests {
         }
         sleep(ASKING / 2).await;
         let wreck = examine(&world, "it has healed".to_owned()).await.unwrap();
-        assert_eq!(wreck.ranges, [range]);
+        assert_eq!(wreck.ranges, [if keeps_replicas { range } else { RangeId(0) }]);
         world.end().await;
         wreck
     }
 
-    fn is_told_and_recovered(range: RangeId, writes: fn(usize) -> String) {
+    fn is_told_and_recovered(range: RangeId, writes: fn(usize) -> String, keeps_replicas: bool) {
         for target in 0..3 {
             let simulated = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
-            simulated.unwrap().block_on(stop(range, writes)).recover(target).unwrap();
+            simulated.unwrap().block_on(stop(range, writes, keeps_replicas)).recover(target).unwrap();
         }
+    }
+
+    fn insert(id: usize) -> String {
+        format!("INSERT INTO t VALUES ({id}, repeat('x', 500))")
     }
 
     #[test]
     fn a_range_of_rows_without_a_sound_majority_is_told_and_recovered() {
-        is_told_and_recovered(FIRST_USER_RANGE, |id| format!("INSERT INTO t VALUES ({id}, repeat('x', 500))"));
+        is_told_and_recovered(FIRST_USER_RANGE, insert, true);
+    }
+
+    #[test]
+    fn a_range_without_any_replica_is_told_and_recovered() {
+        is_told_and_recovered(FIRST_USER_RANGE, insert, false);
     }
 
     #[test]
     fn a_catalog_without_a_sound_majority_is_told_and_recovered() {
-        is_told_and_recovered(RangeId(3), |id| format!("COMMENT ON TABLE t IS '{id:500}'"));
+        is_told_and_recovered(RangeId(3), |id| format!("COMMENT ON TABLE t IS '{id:500}'"), true);
     }
 }

@@ -71,6 +71,6 @@ fn damage(world: &World, at: usize, range: &Span, rng: &mut StdRng) {
     };
     let table = if rng.random_bool(0.5) { own } else { Span::new([DIRECTORY_PREFIX], [END_PREFIX]) };
     world.trace().note(|| format!("n{}        rot      {keyspace:?} {block:?}", at + 1));
-    world.note_rot();
+    world.note_rot(range.clone());
     engine.rot(Damage { table: rng.random_range(1..1_000), keyspace, spans: vec![table] }, block);
 }

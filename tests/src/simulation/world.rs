@@ -23,6 +23,7 @@ use parking_lot::Mutex;
 use quorate::node::{ClusterSettings, MemoryStorage, Node, Simulated};
 use quorate_net::process::Process;
 use quorate_net::runtime::Runtime;
+use quorate_storage::Span;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::store::{Event, StoreSettings};
 use quorate_storage::version::NEWEST;
@@ -57,7 +58,7 @@ pub struct World {
     /// The place that loses its data.
     doomed: OnceLock<usize>,
     /// Set when the first block rots.
-    rotted: OnceLock<()>,
+    rotted: Mutex<Vec<Span>>,
     /// Violations that neither observer sees.
     findings: Mutex<Vec<String>>,
 }
@@ -129,7 +130,7 @@ impl World {
             localities: plan.localities,
             given_up: OnceLock::new(),
             doomed: OnceLock::new(),
-            rotted: OnceLock::new(),
+            rotted: Mutex::default(),
             findings: Mutex::default(),
         });
         world.clone().add(release).await?;
@@ -164,12 +165,13 @@ impl World {
         self.doomed.set(at).is_ok()
     }
 
-    pub(super) fn note_rot(&self) {
-        self.rotted.get_or_init(|| ());
+    pub(super) fn note_rot(&self, range: Span) {
+        self.rotted.lock().push(range);
     }
 
-    pub(super) fn has_had_rot(&self) -> bool {
-        self.rotted.get().is_some()
+    /// Whether a replica with some of these keys has rotted.
+    pub(super) fn has_rotted(&self, keys: &Span) -> bool {
+        self.rotted.lock().iter().any(|range| range.overlaps(keys))
     }
 
     /// The small files at `at`.

@@ -102,7 +102,7 @@ pub struct SettingStatus {
 /// A range as `SHOW RANGES` shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RangeStatus {
-    /// The range's id.
+    /// The range's id; 0 if no node that answers knows the range of these keys.
     pub id: u64,
     /// The keys that the range covers.
     pub span: Span,

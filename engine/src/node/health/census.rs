@@ -2,8 +2,9 @@
 
 use crate::error::Result;
 use crate::node::Inner;
+use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{Feature, NodeId, RangeDescriptor, RangeId, ReplicaRole, Role};
+use quorate_storage::{Feature, NodeId, RangeDescriptor, RangeId, ReplicaRole, Role, Span};
 use quorate_txn::router::{DirectoryReply, DirectoryRequest};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -31,6 +32,20 @@ pub(crate) struct KnownRange {
 impl Census {
     pub(in crate::node) fn ranges_on(&self, node: NodeId) -> impl Iterator<Item = &KnownRange> {
         self.ranges.iter().filter(move |range| range.descriptor.replica_on(node).is_some())
+    }
+
+    /// The keys of no known range. The directory learns of a split from the leader of the new range, so a range that
+    /// has never had one is known only to its replicas.
+    pub(super) fn gaps(&self) -> Vec<Span> {
+        let (mut gaps, mut covered) = (Vec::new(), [DIRECTORY_PREFIX].as_slice());
+        let end = Span::point(&[END_PREFIX]);
+        for span in self.ranges.iter().map(|range| &range.descriptor.span).chain([&end]) {
+            if covered < span.start.as_slice() {
+                gaps.push(Span::new(covered, span.start.as_slice()));
+            }
+            covered = covered.max(&span.end);
+        }
+        gaps
     }
 
     /// A range that has no majority once `node` stops.

@@ -30,6 +30,10 @@ const PASSING_ON: Duration = Duration::from_secs(2);
 /// How long a node that removes itself waits for its clients; less than the grace that the asking session gets.
 const LEAVING: Duration = Duration::from_secs(8);
 
+/// How often and at what interval the census is repeated while it lacks a range; together longer than an election.
+const GAP_RETRIES: usize = 20;
+const GAP_PAUSE: Duration = Duration::from_millis(200);
+
 #[async_trait]
 impl ClusterInfo for Inner {
     fn node_id(&self) -> u64 {
@@ -75,8 +79,21 @@ impl ClusterInfo for Inner {
     }
 
     async fn ranges(&self, span: &Span) -> Result<Vec<RangeStatus>> {
-        let known = self.census().await?.ranges;
-        Ok(known.into_iter().filter(|range| range.descriptor.span.overlaps(span)).map(status).collect())
+        let mut census = self.census().await?;
+        for _ in 0..GAP_RETRIES {
+            if !census.gaps().iter().any(|gap| gap.overlaps(span)) {
+                break;
+            }
+            self.runtime.sleep(GAP_PAUSE).await;
+            census = self.census().await?;
+        }
+        let unknown =
+            |span| RangeStatus { id: 0, span, leaseholder: None, voters: vec![], learners: vec![], bytes: None };
+        let mut ranges = Vec::from_iter(census.gaps().into_iter().map(unknown));
+        ranges.extend(census.ranges.into_iter().map(status));
+        ranges.retain(|range| range.span.overlaps(span));
+        ranges.sort_by(|a, b| a.span.cmp(&b.span));
+        Ok(ranges)
     }
 
     async fn lagging_voters(&self, ranges: &[RangeStatus]) -> Vec<(u64, u64)> {
