@@ -19,9 +19,13 @@ use super::registry::Seat;
 use crate::error::{Error, SqlState};
 use crate::session::{Progress, Session, TransactionStatus, terminated};
 use crate::sql::types::TypeContext;
+use futures::future::BoxFuture;
 use futures::future::{OptionFuture, join};
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
 use pgwire::messages::{copy, extendedquery, simplequery, terminate};
 use quorate_net::runtime::boxed;
+use std::future::ready;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -53,13 +57,17 @@ pub(super) struct Connection {
     pub(super) skipping: bool,
     /// For values whose text depends on nothing of the session but its style.
     pub(super) plain: TypeContext,
+    /// Each resolves once, when a reason to end appears. They stay registered, which spares each wait for the client that.
+    alarms: FuturesUnordered<BoxFuture<'static, ()>>,
 }
 
 impl Connection {
     pub(super) fn new(input: Input, mut output: Output, mut session: Session, seat: Arc<Seat>) -> Connection {
         session.exchange_stored_values();
         output.statement = session.cancel_handle();
+        let (drained, terminated) = (seat.clone().until(Seat::is_draining), seat.clone().until(Seat::is_terminating));
         Connection {
+            alarms: FuturesUnordered::from_iter([session.must_end().boxed(), drained.boxed(), terminated.boxed()]),
             input,
             output,
             session,
@@ -112,21 +120,22 @@ impl Connection {
             let outside = self.session.transaction_status() == TransactionStatus::Idle;
             let free = !self.pipelined && outside;
             let limit = self.session.idle_limit().filter(|_| idle && (free || !outside));
+            let ending = self.session.end_reason().or_else(|| (!free && self.seat.is_terminating()).then(terminated));
             tokio::select! {
-                            biased;
-                            Some(why) = OptionFuture::from(stopped.as_mut()) => return Ok(Next::Stopped(why)),
-                            filled = self.input.fill() => filled?,
-                            why = self.session.must_end() => return Err(Ending::Fatal(why)),
-            () = self.session.notified(), if idle && free => {
-            self.send_notifications()?;
-            self.output.flush().await?;
+                biased;
+                Some(why) = OptionFuture::from(stopped.as_mut()) => return Ok(Next::Stopped(why)),
+                filled = self.input.fill() => filled?,
+                Some(why) = ready(ending) => return Err(Ending::Fatal(why)),
+                () = self.session.notified(), if idle && free => {
+                    self.send_notifications()?;
+                    self.output.flush().await?;
+                }
+                () = ready(()), if free && self.seat.is_draining() => break,
+                Some(()) = self.alarms.next() => {}
+                () = self.session.pause(limit.unwrap_or_default()), if limit.is_some() => {
+                    return Err(Ending::Fatal(idle_for_too_long(outside)));
+                }
             }
-                            () = self.seat.drained(), if free => break,
-                            () = self.seat.terminated(), if !free => return Err(Ending::Fatal(terminated())),
-                            () = self.session.pause(limit.unwrap_or_default()), if limit.is_some() => {
-                                return Err(Ending::Fatal(idle_for_too_long(outside)));
-                            }
-                        }
         }
         // Drivers report an error that answers no request as a closed connection, and a request that is never read resets
         // the connection. So a busy client gets the error as the answer to its next request.

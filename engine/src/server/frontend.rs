@@ -3,6 +3,7 @@
 //! Invariant: a body is never read beyond its end, and bytes that are left over are an error.
 
 use crate::error::{Error, Result, SqlState};
+use smallvec::SmallVec;
 
 /// `Parse`: text becomes a named statement.
 #[derive(Debug, PartialEq, Eq)]
@@ -20,9 +21,12 @@ pub(super) struct Bind<'a> {
     pub(super) statement: &'a str,
     pub(super) param_formats: Formats,
     /// `None` is NULL.
-    pub(super) params: Vec<Option<&'a [u8]>>,
+    pub(super) params: Params<'a>,
     pub(super) result_formats: Formats,
 }
+
+/// The values of a Bind. Those of most statements need no allocation.
+type Params<'a> = SmallVec<[Option<&'a [u8]>; 12]>;
 
 /// The object of a Describe or Close.
 #[derive(Debug, PartialEq, Eq)]
@@ -55,7 +59,7 @@ pub(super) enum Formats {
     /// One format for all values.
     All(Format),
     /// A format for each value.
-    Each(Vec<Format>),
+    Each(SmallVec<[Format; 24]>),
 }
 
 /// How a value is written on the wire.
@@ -102,7 +106,10 @@ pub(super) fn bind(body: &[u8]) -> Result<Bind<'_>> {
     let (portal, statement) = (reader.string()?, reader.string()?);
     let param_formats = reader.formats()?;
     let count = reader.count(4)?;
-    let params = (0..count).map(|_| reader.value()).collect::<Result<_>>()?;
+    let mut params = Params::with_capacity(count);
+    for _ in 0..count {
+        params.push(reader.value()?);
+    }
     let result_formats = reader.formats()?;
     reader.end(Bind { portal, statement, param_formats, params, result_formats })
 }
@@ -213,7 +220,7 @@ impl<'a> Reader<'a> {
             0 => Ok(Formats::All(Format::Text)),
             1 => Ok(Formats::All(self.format()?)),
             _ => {
-                let mut formats = Vec::with_capacity(count);
+                let mut formats = SmallVec::with_capacity(count);
                 for _ in 0..count {
                     formats.push(self.format()?);
                 }
@@ -269,8 +276,8 @@ mod tests {
         let bind = bind(body).unwrap();
         assert_eq!((bind.portal, bind.statement), ("p", "s"));
         assert_eq!(bind.param_formats, Formats::All(Format::Binary));
-        assert_eq!(bind.params, [Some(&b"x"[..]), None]);
-        assert_eq!(bind.result_formats, Formats::Each(vec![Format::Text, Format::Binary]));
+        assert_eq!(bind.params[..], [Some(&b"x"[..]), None]);
+        assert_eq!(bind.result_formats, Formats::Each(smallvec::smallvec![Format::Text, Format::Binary]));
     }
 
     #[test]

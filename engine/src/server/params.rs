@@ -15,12 +15,13 @@ pub(super) fn decode(bind: &Bind<'_>, types: &[Type], encoding: Encoding, ctx: &
     if given != types.len() {
         return Err(wrong_count(bind.statement, given, types.len()));
     }
-    let params = bind.params.iter().zip(types).enumerate();
-    let decoded = params.map(|(index, (bytes, ty))| {
+    let mut values = Vec::with_capacity(given);
+    for (index, (bytes, ty)) in bind.params.iter().zip(types).enumerate() {
         let format = bind.param_formats.get(index);
-        value(*bytes, format, ty, encoding, ctx).map_err(|error| error.with_context(place(bind.portal, index, format)))
-    });
-    decoded.collect()
+        let decoded = value(*bytes, format, ty, encoding, ctx);
+        values.push(decoded.map_err(|error| error.with_context(place(bind.portal, index, format)))?);
+    }
+    Ok(values)
 }
 
 /// Names the parameter that was being read, without its value, which may be a secret.

@@ -34,9 +34,9 @@ pub(super) struct Seat {
     cancel: CancelHandle,
     runtime: Runtime,
     draining: AtomicBool,
-    drain: Notify,
-    /// Keeps a permit if the connection does not wait for it yet.
-    end: Notify,
+    terminating: AtomicBool,
+    /// Notified when one of the two is set.
+    changed: Notify,
 }
 
 /// An occupied seat; freed when this is dropped.
@@ -65,8 +65,8 @@ impl Registry {
         self.check(&seats, &standing)?;
         seats.last += 1;
         let number = seats.last;
-        let (draining, drain) = (AtomicBool::new(false), Notify::new());
-        let seat = Arc::new(Seat { standing, cancel, runtime: runtime.clone(), draining, drain, end: Notify::new() });
+        let (draining, terminating, changed) = Default::default();
+        let seat = Arc::new(Seat { standing, cancel, runtime: runtime.clone(), draining, terminating, changed });
         seats.by_number.insert(number, seat.clone());
         Ok(SeatGuard { seat, number, registry: self.clone() })
     }
@@ -97,7 +97,7 @@ impl Registry {
         seats.draining = true;
         for seat in seats.by_number.values() {
             seat.draining.store(true, Ordering::Release);
-            seat.drain.notify_one();
+            seat.changed.notify_waiters();
         }
     }
 
@@ -105,7 +105,8 @@ impl Registry {
     pub(super) fn terminate_all(&self) {
         for seat in self.seats.lock().by_number.values() {
             seat.cancel.terminate();
-            seat.end.notify_one();
+            seat.terminating.store(true, Ordering::Release);
+            seat.changed.notify_waiters();
         }
     }
 
@@ -121,16 +122,20 @@ impl Seat {
         self.draining.load(Ordering::Acquire)
     }
 
-    /// Waits until [`Seat::is_draining`].
-    pub(super) async fn drained(&self) {
-        while !self.is_draining() {
-            self.drain.notified().await;
-        }
+    /// Whether the connection has to end even inside a transaction.
+    pub(super) fn is_terminating(&self) -> bool {
+        self.terminating.load(Ordering::Acquire)
     }
 
-    /// Waits until the connection has to end even inside a transaction.
-    pub(super) async fn terminated(&self) {
-        self.end.notified().await;
+    /// Waits until one of those two holds.
+    pub(super) async fn until(self: Arc<Self>, holds: fn(&Seat) -> bool) {
+        loop {
+            let changed = self.changed.notified();
+            if holds(&self) {
+                return;
+            }
+            changed.await;
+        }
     }
 
     /// Cancels the session's running statement after `moment`, unless it has ended by then.

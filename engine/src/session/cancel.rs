@@ -138,16 +138,19 @@ impl Session {
     }
 
     /// Waits until there is such a reason.
-    pub(crate) async fn must_end(&self) -> Error {
-        loop {
-            let wake = self.cancel.inner.wake.notified();
-            if let Some(reason) = self.end_reason() {
-                return reason;
-            }
-            tokio::select! {
-                biased;
-                () = wake => {}
-                () = self.state.keeper.lost() => {}
+    pub(crate) fn must_end(&self) -> impl Future<Output = ()> + use<> {
+        let (cancel, keeper) = (self.cancel.clone(), self.state.keeper.clone());
+        async move {
+            loop {
+                let wake = cancel.inner.wake.notified();
+                if cancel.inner.expelled.load(Ordering::Acquire) {
+                    return;
+                }
+                tokio::select! {
+                    biased;
+                    () = wake => {}
+                    () = keeper.lost() => return,
+                }
             }
         }
     }
