@@ -75,6 +75,7 @@ pub struct Session {
     pub(crate) block: Option<Block>,
     /// Named statements, from PREPARE or from the wire protocol.
     pub(super) prepared: BTreeMap<String, NamedStatement>,
+    pub(super) controls: super::statement::controls::Controls,
     pub(crate) notices: Vec<Notice>,
     /// The cursors and statements as the running statement sees them, if it may look.
     pub(super) lists: Option<Arc<SessionLists>>,
@@ -142,6 +143,7 @@ impl Session {
             settings: Arc::new(settings),
             block: None,
             prepared: BTreeMap::new(),
+            controls: Default::default(),
             notices: Vec::new(),
             lists: None,
             cursors: BTreeMap::new(),
@@ -270,6 +272,9 @@ impl Session {
 
     /// The notices raised since the last call (outside of [`Session::simple`], which sends them itself).
     pub fn notices(&mut self) -> Vec<Notice> {
+        if self.notices.is_empty() {
+            return Vec::new();
+        }
         let least = self.settings.derived().least_severity;
         let mut notices = std::mem::take(&mut self.notices);
         notices.retain(|notice| notice.severity.is_told(least));

@@ -3,6 +3,7 @@
 //! | file | job |
 //! |---|---|
 //! | `simple.rs` | runs the statements of a text in turn |
+//! | `controls.rs` | the parsed texts of BEGIN, COMMIT and ROLLBACK |
 //! | `prepared.rs`, `named.rs` | prepared statements, and their names |
 //! | `plans.rs`, `plan_cache.rs` | chooses the plan that runs; the node's cache of prepared statements |
 //! | `attempt.rs`, `execution.rs`, `stream.rs` | retries; rows and tags; rows that are not fetched yet |
@@ -18,6 +19,7 @@
 mod attempt;
 mod closed;
 mod command;
+pub(super) mod controls;
 pub(super) mod deadline;
 pub(super) mod declared;
 mod effects;

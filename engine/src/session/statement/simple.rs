@@ -37,6 +37,10 @@ impl Session {
     async fn run_text(&mut self, sql: &str, sink: &mut dyn ResultSink) -> Result<Option<CopyIn>, Error> {
         self.begin_statement();
         self.show_text(sql);
+        if let Some(known) = self.controls.get(sql) {
+            let (sql, statements) = (known.sql.clone(), vec![known.statement.clone()]);
+            return self.run_statements(sql, statements, sink).await;
+        }
         if let Some(fingerprint) = parser::fingerprint(sql)
             && self.block.as_ref().is_none_or(|block| !block.failed)
             && let Some((prepared, values)) = self.by_fingerprint(sql, &fingerprint).await
@@ -74,6 +78,7 @@ impl Session {
                 Err(error) => return Err(error),
             }
         }
+        self.controls.offer(sql, &statements);
         self.run_statements(sql.into(), statements, sink).await
     }
 
@@ -130,7 +135,8 @@ impl Session {
         mode: ExecuteMode,
     ) -> Result<Execution, Error> {
         if !is_planned(&statement.kind) {
-            let prepared = Arc::new(Prepared::of_session(sql.clone(), statement, None));
+            let known = self.controls.get(sql).cloned();
+            let prepared = known.unwrap_or_else(|| Arc::new(Prepared::of_session(sql.clone(), statement, None)));
             return self.execute_begun(&prepared, Vec::new(), mode).await;
         }
         self.refuse_in_failed(&statement.kind)?;

@@ -1,0 +1,32 @@
+//! The texts with which a session has begun and ended transactions. Most drivers send them as text for every transaction,
+//! even if they prepare all other statements.
+
+use super::prepared::Prepared;
+use quorate_planner::parser::{Statement, StatementKind};
+use std::sync::Arc;
+
+const MOST_TEXTS: usize = 8;
+const LONGEST_TEXT: usize = 128;
+
+/// Parsed texts of a single BEGIN, COMMIT or ROLLBACK, the newest last.
+#[derive(Default)]
+pub(in crate::session) struct Controls(Vec<Arc<Prepared>>);
+
+impl Controls {
+    pub(super) fn get(&self, sql: &str) -> Option<&Arc<Prepared>> {
+        self.0.iter().find(|known| *known.sql == *sql)
+    }
+
+    /// Keeps a text with these statements, if it is of that kind.
+    pub(super) fn offer(&mut self, sql: &str, statements: &[Statement]) {
+        use StatementKind::{Begin, Commit, Rollback};
+        if let [statement @ Statement { kind: Begin { .. } | Commit { .. } | Rollback { .. }, .. }] = statements
+            && sql.len() <= LONGEST_TEXT
+        {
+            if self.0.len() == MOST_TEXTS {
+                self.0.remove(0);
+            }
+            self.0.push(Arc::new(Prepared::of_session(sql.into(), statement.clone(), None)));
+        }
+    }
+}
