@@ -2,19 +2,19 @@
 //!
 //! ```text
 //!  INSERT INTO t (a, b) VALUES (1, 'x')   , (2, 'y'), (3, NULL)
-//!  └── sqlparser: the statement's form ┘     └── rows of plain literals, put into its tree
+//!  └── sqlparser: the statement's form ┘     └── rows of literals, DEFAULT and now(), put into its tree
 //! ```
 //! sqlparser spends most of its time on the question whether a literal begins the name of a type, once per value. For
 //! thousands of rows that costs more than everything else that the node does for them.
 //!
-//! Invariant: the tree is the one that sqlparser would have built, spans included. Unless only rows of literals follow
+//! Invariant: the tree is the one that sqlparser would have built, spans included. Unless only such rows follow
 //! up to the end of the text, sqlparser parses all of it.
 
 use crate::lex::lexer::{Lexeme, Lexer, Token};
 use crate::lex::place::span_of;
 use crate::statement::{Statement, StatementKind};
 use sqlparser::ast::helpers::attached_token::AttachedToken;
-use sqlparser::ast::{Expr, Insert, Parens, SetExpr, Statement as Tree, UnaryOperator, Value, ValueWithSpan};
+use sqlparser::ast::{Expr, Ident, Insert, Parens, SetExpr, Statement as Tree, UnaryOperator, Value, ValueWithSpan};
 use sqlparser::tokenizer::{Token as SqlToken, TokenWithSpan};
 
 /// Shorter texts go straight to sqlparser: the fast path would save nothing.
@@ -35,7 +35,7 @@ impl<'a> Bulk<'a> {
         if sql.len() < MIN_BYTES {
             return None;
         }
-        let mut reader = Reader { sql, lexer: Lexer::new(sql) };
+        let mut reader = Reader { sql, lexer: Lexer::new(sql), width: 0, now: None };
         let first = reader.lexer.next()?;
         if !reader.is_word(first, "insert") {
             return None;
@@ -78,6 +78,10 @@ impl<'a> Bulk<'a> {
 struct Reader<'a> {
     sql: &'a str,
     lexer: Lexer<'a>,
+    /// The number of values in the last row.
+    width: usize,
+    /// The tree of the first `now()`; the others differ in their names and spans alone.
+    now: Option<Expr>,
 }
 
 impl Reader<'_> {
@@ -92,13 +96,14 @@ impl Reader<'_> {
             return None;
         }
         let opening_token = Self::attached(SqlToken::LParen, opening);
-        let mut content = Vec::new();
+        let mut content = Vec::with_capacity(self.width);
         loop {
             content.push(self.value()?);
             let next = self.lexer.next()?;
             match self.sql.as_bytes()[next.start] {
                 b',' => {}
                 b')' => {
+                    self.width = content.len();
                     let closing_token = Self::attached(SqlToken::RParen, next);
                     return Some((Parens { opening_token, content, closing_token }, next.end));
                 }
@@ -114,7 +119,29 @@ impl Reader<'_> {
             let number = Box::new(self.literal(number)?);
             return Some(Expr::UnaryOp { op: UnaryOperator::Minus, expr: number });
         }
-        self.literal(lexeme)
+        match lexeme.token {
+            Token::Word if self.is_word(lexeme, "default") => Some(Expr::Identifier(self.name(lexeme))),
+            Token::Word if self.is_word(lexeme, "now") => self.now(lexeme),
+            _ => self.literal(lexeme),
+        }
+    }
+
+    fn name(&self, lexeme: Lexeme) -> Ident {
+        Ident::with_span(span_of(lexeme.start, lexeme.end), &self.sql[lexeme.start..lexeme.end])
+    }
+
+    fn now(&mut self, name: Lexeme) -> Option<Expr> {
+        let (opening, closing) = (self.lexer.next()?, self.lexer.next()?);
+        if &self.sql[opening.start..closing.end] != "()" {
+            return None;
+        }
+        if self.now.is_none() {
+            self.now = crate::front::parse_expr("now()").ok();
+        }
+        let mut call = self.now.clone()?;
+        let Expr::Function(function) = &mut call else { return None };
+        function.name = self.name(name).into();
+        Some(call)
     }
 
     fn literal(&self, lexeme: Lexeme) -> Option<Expr> {
@@ -151,6 +178,7 @@ mod tests {
             "INSERT INTO t VALUES (1, 'a'), (2, 'it''s'), (-3, NULL)",
             "insert into s.t (a, \"B\") values (1.5, true),\n  (.5, FALSE), (1e5, 'é\nü'), (-1., ''), (99999999999, '\\');",
             "INSERT INTO t VALUES (1) -- one\n, (2) ; -- two",
+            "INSERT INTO t VALUES (now(), DEFAULT), (default, NOW ()), (Now(), now())",
             "INSERT INTO t AS x VALUES (1), (2)",
         ] {
             let sql = padded(sql);
@@ -167,7 +195,9 @@ mod tests {
             "SELECT 1",
             "VALUES (1), (2)",
             "INSERT INTO t VALUES (1), (1 + 1)",
-            "INSERT INTO t VALUES (1), (DEFAULT)",
+            "INSERT INTO t VALUES (1), (now)",
+            "INSERT INTO t VALUES (1), (now(1))",
+            "INSERT INTO t VALUES (1), (now() + 1)",
             "INSERT INTO t VALUES (1), ()",
             "INSERT INTO t VALUES (1), ('a' 'b')",
             "INSERT INTO t VALUES (1), (E'a')",

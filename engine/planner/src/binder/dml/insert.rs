@@ -243,7 +243,9 @@ impl Binder<'_> {
         let given = rows.first().map_or(0, |row| row.content.len());
         self.refuse_missing(target.named, given)?;
         let places = &target.places[..given.min(target.places.len())];
-        let has_values = |at: &usize| !rows.iter().any(|row| row.content.get(*at).is_some_and(is_default));
+        let defaulted = rows.iter().flat_map(|row| row.content.iter().enumerate().filter(|(_, cell)| is_default(cell)));
+        let defaulted: std::collections::BTreeSet<usize> = defaulted.map(|(at, _)| at).collect();
+        let has_values = |at: &usize| !defaulted.contains(at);
         let defaults =
             self.defaults(table, |place| places.iter().position(|it| *it == place).filter(has_values).is_none())?;
         self.need_columns(table, Rights::INSERT, places);
@@ -319,9 +321,10 @@ impl Binder<'_> {
         if is_default(cell) {
             return Ok(default.clone());
         }
-        let counts = self.value_counts(column, overriding, cell.span())?;
+        let span = cell.span();
+        let counts = self.value_counts(column, overriding, span)?;
         let expr = self.expr(cell)?;
-        let expr = self.assign_named(expr, &column.ty, Some(&column.name), cell.span())?;
+        let expr = self.assign_named(expr, &column.ty, Some(&column.name), span)?;
         Ok(if counts { expr } else { default.clone() })
     }
 
