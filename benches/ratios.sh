@@ -11,14 +11,14 @@
 #   throughput                all of the above
 #   logins, ddl, idle         connections a second; transactions beside DDL; CPU of three nodes at rest
 #
-# Each database is loaded once. --runs counts the pairs of turns, and --ramp is the warm-up of a turn, in seconds.
-# The servers listen on the 30 ports above $PORTS (7500).
+# Each database is loaded once. --runs counts the pairs of turns. --ramp is the warm-up before a server's first turn, in
+# seconds; later turns have a fifth of it. The servers listen on the 60 ports above $PORTS (7500).
 # With --against, TPC-C is run by the nodes of another binary of Quorate, such as the last release, in place of PostgreSQL.
 # Needs Debian's postgresql and postgresql-contrib (pgbench), and root (PostgreSQL runs as the user postgres). Starts
-# one durable PostgreSQL, or a primary with two synchronous standbys (ANY 1), and one Quorate node or three processes;
-# never two systems at once. They take turns (PostgreSQL, Quorate, PostgreSQL, ...), so that a machine whose speed
-# changes within the hour changes both; the ratio printed is the median of the turns' ratios. Everything it starts, it
-# stops; everything is below one temporary directory.
+# one durable PostgreSQL, or a primary with two synchronous standbys (ANY 1), and one Quorate node or three processes.
+# Both systems stay up, so that their caches stay warm. They take turns (PostgreSQL, Quorate, PostgreSQL, ...), so that a
+# machine whose speed changes within the hour changes both; the ratio printed is the median of the turns' ratios.
+# Everything it starts, it stops; everything is below one temporary directory.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -64,15 +64,11 @@ start_quorate_single() {
   answers 1
 }
 start_quorate_repl() {
-  if [ -d "$dir/${nodes}1" ]; then
-    for n in 1 2 3; do quorate_node "$n"; done
-  else
-    start_quorate_single
-    for n in 2 3; do
-      quorate_node "$n" --join "$("$server" cluster token create "$q_url")"
-      answers "$n"
-    done
-  fi
+  start_quorate_single
+  for n in 2 3; do
+    quorate_node "$n" --join "$("$server" cluster token create "$q_url")"
+    answers "$n"
+  done
   for _ in $(seq 100); do
     [ "$(psql -qAt "$q_url" -c 'show ranges' 2>/dev/null | grep -c '{1,2,3}')" -ge 4 ] && return
     sleep 0.3
@@ -86,35 +82,35 @@ report() { # LABEL NAME FILE NAME FILE: the medians of two series, and that of t
   printf '%-23s %-10s %9.1f   %-9s %9.1f   ratio %s   turns %s\n' "$1" "$2" "$(median <"$3")" "$4" "$(median <"$5")" \
     "$(median <"$dir/ratios")" "$(paste -sd ' ' "$dir/ratios")"
 }
-turn() { # SYSTEM KIND SEED URL: appends a NOPM for each protocol
-  "start_$1_$2"
-  # The long ramp warms the caches after the start, and lets the leaders of ranges move to where they are used.
-  local warming=$ramp
-  if wanted "$2"; then
-    tpcc "$4" simple "$3" "$warming" >>"$dir/$1-$2.simple"
-    warming=$((ramp / 5))
-  fi
-  tpcc "$4" prepared "$3" "$warming" >>"$dir/$1-$2.prepared"
+warming() { # RUN: the seconds before that turn. The first warms the caches, and lets leaders move to where they are used.
+  echo $(($1 == 1 ? ramp : ramp / 5))
+}
+turn() { # SYSTEM KIND RUN URL: appends a NOPM for each protocol
+  tpcc "$4" prepared "$3" "$(warming "$3")" >>"$dir/$1-$2.prepared"
+  if wanted "$2"; then tpcc "$4" simple "$3" $((ramp / 5)) >>"$dir/$1-$2.simple"; fi
+}
+timed_load() { # URL: prints the seconds, without those of ANALYZE
+  "$quorate" bench tpcc init --url "$1" -w "$warehouses" 2>&1 | awk '$1 == "loaded" { print $5; found = 1 } END { exit !found }'
 }
 compare() { # KIND
   if wanted "$1"; then
     "start_postgres_$1"
-    load "$pg_url"
-    psql -qc 'vacuum analyze' "$pg_url"
-    stop_all
+    timed_load "$pg_url" >"$dir/postgres.load"
+    psql -q -c vacuum -c checkpoint "$pg_url"
   fi
   "start_quorate_$1"
-  load "$q_url"
+  timed_load "$q_url" >"$dir/quorate.load"
   echo "$1: resident after the load: $(resident "${pids[0]}")"
-  stop_all
   for run in $(seq "$runs"); do
     if wanted "$1"; then turn postgres "$1" "$run" "$pg_url"; fi
-    stop_all
     turn quorate "$1" "$run" "$q_url"
-    if [ "$1" = repl ] && wanted spread; then tpcc "$q_urls" prepared "$run" "$ramp" >>"$dir/spread"; fi
-    if [ "$run" = "$runs" ]; then check "$q_url"; fi
-    stop_all
   done
+  if [ "$1" = repl ] && wanted spread; then
+    for run in $(seq "$runs"); do tpcc "$q_urls" prepared "$run" "$(warming "$run")" >>"$dir/spread"; done
+  fi
+  check "$q_url"
+  stop_all
+  if wanted "$1"; then report "$1 load, seconds" PostgreSQL "$dir/postgres.load" Quorate "$dir/quorate.load"; fi
   for protocol in simple prepared; do
     if wanted "$1"; then report "$1 $protocol" PostgreSQL "$dir/postgres-$1.$protocol" Quorate "$dir/quorate-$1.$protocol"; fi
   done
@@ -127,52 +123,52 @@ pgbench_tps() { # URL ROW SECONDS
   case $2 in one-client) script=tpcb-like count=1 ;; points) script=select-only ;; esac
   pgbench -n -b "$script" -M prepared -c "$count" -j $((count > 1 ? 2 : 1)) -T "$3" --max-tries 100 "$1" | awk '/^tps/ { print $3 }'
 }
-pgbench_turn() { # SYSTEM URL ROW...
+pgbench_turn() { # SYSTEM URL RUN ROW...
   local system=$1 url=$2 row
-  shift 2
-  "start_${system}_single"
-  pgbench_tps "$url" "$1" $((ramp / 5 + 1)) >/dev/null
+  pgbench_tps "$url" "$4" $(($(warming "$3") + 1)) >/dev/null
+  shift 3
   for row in "$@"; do pgbench_tps "$url" "$row" "$seconds" >>"$dir/$system.$row"; done
-  stop_all
 }
 compare_pgbench() {
-  local rows=() row
+  local rows=() row url
   for row in points simple-update tpcb-like one-client; do
     if wanted "$row"; then rows+=("$row"); fi
   done
   start_postgres_single
-  pgbench -i -q -s "$scale" "$pg_url" 2>"$dir/init.err" || { cat "$dir/init.err" >&2; exit 1; }
-  stop_all
   start_quorate_single
-  pgbench -i -q -s "$scale" "$q_url" 2>"$dir/init.err" || { cat "$dir/init.err" >&2; exit 1; }
-  split_pgbench "$q_url"
-  stop_all
-  for _ in $(seq "$runs"); do
-    pgbench_turn postgres "$pg_url" "${rows[@]}"
-    pgbench_turn quorate "$q_url" "${rows[@]}"
+  for url in "$pg_url" "$q_url"; do
+    pgbench -i -q -s "$scale" "$url" 2>"$dir/init.err" || { cat "$dir/init.err" >&2; exit 1; }
   done
+  split_pgbench "$q_url"
+  for run in $(seq "$runs"); do
+    pgbench_turn postgres "$pg_url" "$run" "${rows[@]}"
+    pgbench_turn quorate "$q_url" "$run" "${rows[@]}"
+  done
+  stop_all
   for row in "${rows[@]}"; do report "$row prepared" PostgreSQL "$dir/postgres.$row" Quorate "$dir/quorate.$row"; done
   rm -rf "$dir"/pg-* "$dir"/q?
 }
 
 if [ -n "$against" ]; then
   # Both systems are nodes of Quorate: `old` and `new` are the names of their directories.
-  of() { if [ "$1" = old ]; then server=$against; else server=$quorate; fi && nodes=$1; }
+  first_ports=$ports
+  of() {
+    if [ "$1" = old ]; then server=$against ports=$((first_ports + 30)); else server=$quorate ports=$first_ports; fi
+    nodes=$1 q_url=postgres://root@127.0.0.1:$((ports + 1))/postgres
+  }
   releases() { # KIND
     for nodes in old new; do
       of "$nodes"
       "start_quorate_$1"
       load "$q_url"
-      stop_all
     done
     for run in $(seq "$runs"); do
       for nodes in old new; do
         of "$nodes"
-        "start_quorate_$1"
-        tpcc "$q_url" prepared "$run" "$ramp" >>"$dir/$1.$nodes"
-        stop_all
+        tpcc "$q_url" prepared "$run" "$(warming "$run")" >>"$dir/$1.$nodes"
       done
     done
+    stop_all
     report "$1 prepared" old "$dir/$1.old" new "$dir/$1.new"
     rm -rf "$dir"/old? "$dir"/new?
   }

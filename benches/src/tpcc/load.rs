@@ -59,6 +59,11 @@ pub async fn load(target: Arc<dyn Target>, options: &Options, progress: Arc<Prog
     Ok(())
 }
 
+/// Gathers statistics. Otherwise the server would do that during the first seconds of a run.
+pub async fn analyze(target: &dyn Target) -> Result<(), TargetError> {
+    target.connect(0).await?.batch(&format!("ANALYZE {}", schema::TABLES.join(", "))).await
+}
+
 /// A piece of the load that one connection does alone.
 #[derive(Debug, Clone, Copy)]
 enum Part {

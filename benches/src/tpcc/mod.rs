@@ -20,7 +20,7 @@ mod statements;
 mod transactions;
 
 pub use check::{Condition, Counted, check};
-pub use load::{Progress, load};
+pub use load::{Progress, analyze, load};
 pub use report::{Report, TypeReport};
 pub use run::{Live, LiveType, Results, run, run_procedures};
 pub use schema::TABLES;

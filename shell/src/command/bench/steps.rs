@@ -67,7 +67,7 @@ async fn load(context: &Context, target: &Arc<dyn Target>, options: &Options) ->
     shown.finish();
     loaded.map_err(failure)?;
     say(context, &format!("loaded {} rows in {:.1} s", counted.rows().0, started.elapsed().as_secs_f64()));
-    Ok(())
+    tpcc::analyze(target.as_ref()).await.map_err(failure)
 }
 
 async fn measure(
