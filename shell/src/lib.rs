@@ -15,6 +15,7 @@
 //! Invariant: every way out of the program has one of the codes of [`exit`].
 //! Invariant: the command asks questions only in an interactive session.
 
+pub mod allocator;
 pub mod cli;
 pub mod client;
 pub mod command;

@@ -12,7 +12,7 @@
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
 //!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
 //!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex,
-//!                                   Priorities, Demand, Visits
+//!                                   Priorities, Demand, Visits, MemoryUse
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -91,6 +91,8 @@ pub enum Feature {
     Demand,
     /// Reads that fetch their S or a promise for followers on the way; commits that leave their ID, or a lock, to the leader.
     Visits,
+    /// Nodes tell each other where their memory is.
+    MemoryUse,
 }
 
 impl Feature {
@@ -121,7 +123,8 @@ impl Feature {
             | Feature::DigestIndex
             | Feature::Priorities
             | Feature::Demand
-            | Feature::Visits => 5,
+            | Feature::Visits
+            | Feature::MemoryUse => 5,
         }
     }
 }

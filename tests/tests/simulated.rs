@@ -148,6 +148,45 @@ fn a_replica_that_voted_before_its_split_is_found_out() {
     check(&Plan::of(1120, "bank", 5, 300, &Kind::FIRST));
 }
 
+/// A simulated node has the smallest budget of memory.
+#[test]
+fn ranges_share_one_budget_and_free_it_when_idle() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+    runtime.block_on(async {
+        let world = World::form(&Plan::of(1, "counter", 1, 0, &[])).await.unwrap();
+        let db = world.running(0).unwrap().0.db();
+        db.batch("CREATE TABLE t (a text PRIMARY KEY, n int)").await.unwrap();
+        let used = async || -> (i64, i64) {
+            let sql = "SELECT bytes, share_bytes FROM quorate.memory WHERE part = 'ranges'";
+            db.query_all(sql, ()).await.unwrap()[0]
+        };
+        let old = db.begin().await.unwrap();
+        assert_eq!(old.query_one::<i64>("SELECT count(*) FROM t WHERE a LIKE '0%'", ()).await.unwrap(), 0);
+        let mut most = 0;
+        for range in 0..8 {
+            db.batch(&format!("ALTER TABLE t SPLIT AT VALUES ('{}')", range + 1)).await.unwrap();
+            for part in 0..5 {
+                let sql = "INSERT INTO t SELECT $1::int || repeat('x', 1000) || $2::int * 200 + g FROM generate_series(0, 199) g";
+                db.execute(sql, (range, part)).await.unwrap();
+            }
+            tokio::time::sleep(Duration::from_secs(2)).await;
+            let (bytes, share) = used().await;
+            assert!(bytes <= share, "{bytes} of {share} bytes");
+            most = most.max(bytes);
+        }
+        assert!(most > 3 << 20, "{most}");
+        tokio::time::sleep(Duration::from_secs(60)).await;
+        assert!(used().await.0 < 64 << 10, "{:?}", used().await);
+        // The writes that the ranges have forgotten still conflict with an earlier read.
+        let late = async {
+            old.execute("INSERT INTO t VALUES ('z')", ()).await?;
+            old.commit().await
+        };
+        assert!(late.await.unwrap_err().is_retryable());
+        world.end().await;
+    });
+}
+
 /// Node 1 leads, and is cut off while it commits `b = 1`; the others set `b = 5`. Returns the result of `waits`, which
 /// is next in line for the same row on node 1.
 fn beside_a_commit_that_never_is<W>(waits: impl FnOnce(Database) -> W) -> Result<String>

@@ -2,6 +2,7 @@
 
 use super::handle::Database;
 use crate::error::Result;
+use crate::node::MemoryBudget;
 use crate::node::{Node, NodeOptions};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,6 +11,7 @@ use std::time::Duration;
 #[derive(Clone, Debug)]
 pub struct Builder {
     directory: Option<PathBuf>,
+    max_memory: Option<u64>,
     cache_bytes: Option<u64>,
     retention: Option<Duration>,
     txn_memory: Option<u64>,
@@ -24,6 +26,7 @@ impl Default for Builder {
         let (user, database) = ("root".to_owned(), "postgres".to_owned());
         Builder {
             directory: None,
+            max_memory: None,
             cache_bytes: None,
             retention: None,
             txn_memory: None,
@@ -40,6 +43,13 @@ impl Builder {
     #[must_use]
     pub fn directory(self, path: impl Into<PathBuf>) -> Builder {
         Builder { directory: Some(path.into()), ..self }
+    }
+
+    /// Bytes of memory for the whole database, at least 128 MiB; the cache, statements and transactions get shares of it,
+    /// unless they are given their own limits. A database without a directory holds its data beyond that.
+    #[must_use]
+    pub fn max_memory(self, bytes: u64) -> Builder {
+        Builder { max_memory: Some(bytes), ..self }
     }
 
     /// Bytes of memory for caching data read from the disk.
@@ -106,11 +116,10 @@ impl Builder {
             Some(path) => NodeOptions::directory(path),
             None => NodeOptions::memory(),
         };
-        options.cache_bytes = self.cache_bytes.unwrap_or(options.cache_bytes);
         options.cluster.retention = self.retention;
-        options.txn_memory = self.txn_memory.unwrap_or(options.txn_memory);
-        options.query_memory = self.query_memory;
-        let node = Node::start(options).await?;
+        let budget = self.max_memory.map_or_else(|| MemoryBudget::of_options(&options), MemoryBudget::of);
+        let node =
+            Node::start_within(options, budget.with(self.cache_bytes, self.query_memory, self.txn_memory)).await?;
         if let Some(bytes) = self.query_disk {
             node.limit_query_disk(bytes);
         }

@@ -2,6 +2,7 @@
 
 use super::handle::Database;
 use crate::error::{Error, ErrorKind, Result};
+use crate::node::MemoryBudget;
 use crate::node::{JoinToken, Locality, Network, Node, NodeOptions};
 use quorate_storage::Span;
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
@@ -18,6 +19,10 @@ pub struct NodeBuilder {
     options: NodeOptions,
     network: Network,
     token: Option<String>,
+    max_memory: Option<u64>,
+    cache_bytes: Option<u64>,
+    query_memory: Option<u64>,
+    txn_memory: Option<u64>,
 }
 
 impl Node {
@@ -73,7 +78,8 @@ impl Node {
 
 impl NodeBuilder {
     fn new(options: NodeOptions) -> NodeBuilder {
-        NodeBuilder { options, network: Network::loopback(), token: None }
+        let (token, max_memory, cache_bytes, query_memory, txn_memory) = Default::default();
+        NodeBuilder { options, network: Network::loopback(), token, max_memory, cache_bytes, query_memory, txn_memory }
     }
 
     /// Joins the cluster that made this token. A node that has joined before needs none.
@@ -96,10 +102,17 @@ impl NodeBuilder {
         self
     }
 
+    /// Bytes of memory for the whole node; see [`Builder::max_memory`](crate::Builder::max_memory).
+    #[must_use]
+    pub fn max_memory(mut self, bytes: u64) -> NodeBuilder {
+        self.max_memory = Some(bytes);
+        self
+    }
+
     /// Bytes of memory for caching data read from the disk.
     #[must_use]
     pub fn cache_bytes(mut self, bytes: u64) -> NodeBuilder {
-        self.options.cache_bytes = bytes;
+        self.cache_bytes = Some(bytes);
         self
     }
 
@@ -115,7 +128,7 @@ impl NodeBuilder {
     /// and without a directory 600 MB.
     #[must_use]
     pub fn txn_memory(mut self, bytes: u64) -> NodeBuilder {
-        self.options.txn_memory = bytes;
+        self.txn_memory = Some(bytes);
         self
     }
 
@@ -123,7 +136,7 @@ impl NodeBuilder {
     /// the container's. Beyond it they spill to the directory; what cannot spill fails with 53200.
     #[must_use]
     pub fn query_memory(mut self, bytes: u64) -> NodeBuilder {
-        self.options.query_memory = Some(bytes);
+        self.query_memory = Some(bytes);
         self
     }
 
@@ -147,6 +160,7 @@ impl NodeBuilder {
                 .map_err(|error| Error::of_kind(ErrorKind::Config, format!("{error}")).with_source(error))?;
             options = options.joining(token);
         }
-        Node::start(options).await
+        let budget = self.max_memory.map_or_else(|| MemoryBudget::of_options(&options), MemoryBudget::of);
+        Node::start_within(options, budget.with(self.cache_bytes, self.query_memory, self.txn_memory)).await
     }
 }

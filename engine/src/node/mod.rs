@@ -18,6 +18,7 @@
 //! | part | job |
 //! |---|---|
 //! | `options.rs` | the options of a node |
+//! | `memory.rs` | the budget of memory, and its use |
 //! | `start/` | opens storage, builds the node, and owns its tasks and threads |
 //! | `dispatch.rs`, `leases.rs`, `images.rs` | incoming messages; the store's notices; transfers of images |
 //! | `membership/` | joining, the cluster version, rejoining after lost data, recovery from a lost quorum |
@@ -34,6 +35,7 @@ mod health;
 mod images;
 mod leases;
 mod membership;
+mod memory;
 mod options;
 mod passwords;
 mod placement;
@@ -50,10 +52,13 @@ pub use membership::TokenStatus;
 #[doc(hidden)]
 pub use membership::gate::raft_messages;
 pub use membership::recover::{Recovery, RecoveryPlan};
+pub use memory::MemoryBudget;
 pub use options::{MemoryStorage, Network, NodeOptions, Storage};
 pub use placement::Locality;
 pub use quorate_net::token::JoinToken;
 pub use settings::ClusterSettings;
+#[doc(hidden)]
+pub use start::machine::Process;
 pub use start::simulated::Simulated;
 
 use crate::error::{Error, Result};
@@ -125,6 +130,9 @@ pub(crate) struct Inner {
     stored: Mutex<health::metrics::Stored>,
     /// Held while the planner's orders are carried out.
     ordered: Arc<tokio::sync::Mutex<()>>,
+    budget: MemoryBudget,
+    /// Set at the end of the start; the gateway holds this node.
+    gateway: std::sync::OnceLock<std::sync::Weak<Gateway>>,
     /// Cancelled once the node is about to stop.
     draining: CancellationToken,
     running: Lives,
@@ -142,7 +150,17 @@ impl Node {
     /// # Errors
     /// The data directory is in use, newer or damaged; the address is taken; the join was refused.
     pub async fn start(options: NodeOptions) -> Result<Node> {
-        start::start(options, Runtime::real()).await
+        let budget = MemoryBudget::of_options(&options);
+        Node::start_within(options, budget).await
+    }
+
+    /// Like [`Node::start`], with a budget of memory in place of the three limits in `options`. A node without a directory
+    /// holds its data beyond the budget.
+    ///
+    /// # Errors
+    /// As [`Node::start`], or the budget is below [`MemoryBudget::LEAST`].
+    pub async fn start_within(options: NodeOptions, budget: MemoryBudget) -> Result<Node> {
+        start::start_release(options, budget, quorate_storage::version::NEWEST, Runtime::real()).await
     }
 
     /// The node's id; 1 is the node that created the cluster.

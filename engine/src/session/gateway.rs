@@ -39,7 +39,7 @@ pub struct Gateway {
     /// The listeners of the sessions.
     pub(super) hub: Arc<Hub>,
     /// Plans of statements sent as text.
-    pub(super) plans: PlanCache,
+    pub(crate) plans: PlanCache,
     /// Blocks of sequence values.
     pub(super) sequences: Arc<Sequences>,
     /// When the node started, in microseconds since 2000.

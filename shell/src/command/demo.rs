@@ -82,7 +82,9 @@ impl Geography for Regions {
 
 /// Runs the cluster and the shell.
 pub fn run(context: &Context, args: DemoArgs) -> Result<(), Failure> {
+    let keeping = crate::allocator::keep_within(quorate::node::MemoryBudget::LEAST);
     let runtime = runtime()?;
+    runtime.spawn(keeping);
     let count = usize::try_from(args.nodes).unwrap_or(1);
     let keep = match &args.dir {
         Some(directory) => Keep::Directory(made(directory)?),

@@ -20,6 +20,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{fs, io};
 
+/// How long a cluster in memory keeps old versions: every node of it holds them all in this process.
+const RETENTION_IN_MEMORY: Duration = Duration::from_secs(300);
 /// How long sessions may finish when a node is stopped.
 const GRACE: Duration = Duration::from_secs(2);
 /// Time limit for a starting node to announce its address. Without a majority, it announces later.
@@ -176,6 +178,9 @@ impl Cluster {
         let mut options = NodeOptions { storage, ..NodeOptions::memory() };
         options.network = Some(Network { listen: address, advertise: Vec::new() });
         options.join = token;
+        if let Storage::Held(_) = options.storage {
+            options.retention = RETENTION_IN_MEMORY;
+        }
         if let Some(relay) = &self.relay {
             let (listen, front) = relay.place(at)?;
             options.network = Some(Network { listen, advertise: vec![front] });

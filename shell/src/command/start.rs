@@ -20,6 +20,7 @@ use crate::terminal::tell;
 use clap::Args;
 use quorate::error::{Error, ErrorKind, SqlState};
 use quorate::http::HttpListener;
+use quorate::node::MemoryBudget;
 use quorate::node::{ClusterSettings, JoinToken, Locality, Network, Node, NodeOptions};
 use quorate::server::{Listener, ServerOptions, raise_file_limit};
 use std::io::Write;
@@ -97,9 +98,14 @@ pub struct StartArgs {
     /// Name or address that other nodes are told; also listens on all interfaces
     #[arg(long, value_name = "HOST[:PORT]", env = "QUORATE_ADVERTISE")]
     advertise: Option<String>,
-    /// Size of the read cache
-    #[arg(long, value_name = "SIZE", default_value = "128MiB", value_parser = units::size, env = "QUORATE_CACHE")]
-    cache: u64,
+    /// Memory for the whole node [default: that of the machine or container]
+    ///
+    /// The cache, memtables, plans, statements and transactions get shares of it. At least 128MiB.
+    #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_MAX_MEMORY")]
+    max_memory: Option<u64>,
+    /// Size of the read cache [default: 1/4 of --max-memory]
+    #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_CACHE", hide_short_help = true)]
+    cache: Option<u64>,
     /// Failure domains, largest first: region=eu,zone=a
     #[arg(long, value_name = "TIERS", value_parser = locality, env = "QUORATE_LOCALITY")]
     locality: Option<Locality>,
@@ -116,10 +122,10 @@ pub struct StartArgs {
     /// Sets the cluster's value if it has none yet; `quorate cluster settings` changes it.
     #[arg(long, value_name = "TIME", value_parser = units::duration, env = "QUORATE_DEAD_NODE_TIMEOUT", hide_short_help = true)]
     dead_node_timeout: Option<Duration>,
-    /// Memory for the writes of open transactions
-    #[arg(long, value_name = "SIZE", default_value = "2GiB", value_parser = units::size, env = "QUORATE_TXN_MEMORY", hide_short_help = true)]
-    txn_memory: u64,
-    /// Memory for sorts, joins and groups [default: 1/4 of all]
+    /// Memory for the writes of open transactions [default: 1/8 of --max-memory]
+    #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_TXN_MEMORY", hide_short_help = true)]
+    txn_memory: Option<u64>,
+    /// Memory for sorts, joins and groups [default: 1/4 of --max-memory]
     #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_QUERY_MEMORY", hide_short_help = true)]
     query_memory: Option<u64>,
     /// Disk for sorts, joins and groups that do not fit in memory
@@ -157,6 +163,11 @@ impl StartArgs {
         Ok(Network { listen: listening(self.node_addr, advertise), advertise: vec![advertise] })
     }
 
+    fn budget(&self) -> MemoryBudget {
+        let shares = self.max_memory.map_or_else(MemoryBudget::of_machine, MemoryBudget::of);
+        shares.with(self.cache, self.query_memory, self.txn_memory)
+    }
+
     fn expected(&self) -> Expected {
         match () {
             () if self.new => Expected::New,
@@ -170,15 +181,16 @@ impl StartArgs {
         if self.trust_loopback && !self.sql_addr.ip().is_loopback() {
             return Err(Failure::new(Exit::Usage, "--trust-loopback needs a loopback address as --sql-addr"));
         }
+        if self.budget().total < MemoryBudget::LEAST {
+            let message = format!("--max-memory must be at least {}MiB", MemoryBudget::LEAST >> 20);
+            return Err(Failure::new(Exit::Usage, message));
+        }
         let mut options = NodeOptions::directory(&self.dir).with_network(self.network()?);
-        options.cache_bytes = self.cache;
         let (retention, dead_node_timeout) = (self.retention, self.dead_node_timeout);
         options.cluster = ClusterSettings { retention, dead_node_timeout, ..ClusterSettings::default() };
         options.cluster.check().map_err(|error| Failure { exit: Exit::Usage, ..Failure::of_start(&error) })?;
         options.locality = self.locality.clone().unwrap_or_default();
         options.peers = self.peer.iter().copied().collect();
-        options.txn_memory = self.txn_memory;
-        options.query_memory = self.query_memory;
         if let Some(text) = &self.join {
             let token: JoinToken = text.trim().parse().map_err(|error| {
                 Failure::new(Exit::Usage, format!("the join token cannot be used: {error}"))
@@ -267,7 +279,13 @@ pub fn run(context: &Context, args: StartArgs) -> Result<(), Failure> {
             "the limit on open files allows fewer than {clients} connections; raise it (ulimit -Hn, LimitNOFILE)"
         );
     }
-    runtime()?.block_on(serve(context, &args, options, guard))
+    if args.max_memory.is_some() && args.budget().is_overdrawn() {
+        tracing::warn!("with these --cache, --query-memory and --txn-memory the node may exceed --max-memory");
+    }
+    let keeping = crate::allocator::keep_within(args.budget().total);
+    let runtime = runtime()?;
+    runtime.spawn(keeping);
+    runtime.block_on(serve(context, &args, options, guard))
 }
 
 /// Fails if a port is taken, before anything is written to the directory.
@@ -315,7 +333,7 @@ async fn run_node(
     signals: &mut Signals,
 ) -> Result<End, Failure> {
     let node = tokio::select! {
-        started = Node::start(options) => started.map_err(|error| Failure::of_start(&error))?,
+        started = Node::start_within(options, args.budget()) => started.map_err(|error| Failure::of_start(&error))?,
         () = signals.next() => return Err(Failure::told(Exit::NotDrained)),
     };
     node.known_as(args.name(&node));

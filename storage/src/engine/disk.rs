@@ -51,8 +51,8 @@ pub struct EngineSettings {
     /// Bytes of the read caches: half for blocks of all keyspaces, half for single keys of the data keyspace. Filters
     /// and indexes of tables take up to an eighth of this in addition.
     pub cache_bytes: u64,
-    /// Size at which the memtable of the data keyspace is flushed, in bytes; the others take a half or a quarter of
-    /// it. Fixed when the directory is created. Up to five memtables of a keyspace can exist while flushes lag.
+    /// Bytes of writes after which a memtable is flushed. Two memtables exist at most, and each takes up to twice as
+    /// much memory. In format 1 it is the size for the data keyspace, and is fixed when the directory is created.
     pub memtable_bytes: u64,
 }
 

@@ -220,6 +220,10 @@ impl Engine for MemoryEngine {
         self.state.read().rot.find_all();
     }
 
+    fn memory(&self) -> super::EngineMemory {
+        super::EngineMemory { cache: 0, memtables: self.size() }
+    }
+
     fn size(&self) -> u64 {
         self.state.read().now.bytes
     }

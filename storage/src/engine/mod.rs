@@ -84,6 +84,15 @@ pub enum Duty {
     Compact,
 }
 
+/// The bytes that an engine holds in memory.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct EngineMemory {
+    /// Cached values and blocks, and the filters and indexes of tables.
+    pub cache: u64,
+    /// Writes that are in no table yet. For an engine without a disk that is all of its data.
+    pub memtables: u64,
+}
+
 /// Maximum keys that one batch of [`Engine::discard`] deletes.
 const DISCARDED: usize = 4096;
 /// Longest key that an engine on disk stores.
@@ -224,6 +233,11 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// The progress of the latest scrub, begun by this process or an earlier one.
     fn scrub_progress(&self) -> ScrubProgress {
         ScrubProgress::default()
+    }
+
+    /// An estimate of the memory that the engine holds.
+    fn memory(&self) -> EngineMemory {
+        EngineMemory::default()
     }
 
     /// Approximate bytes held on disk or in memory, for status displays.

@@ -1,7 +1,7 @@
 //! A cache of the values of single keys that were recently looked up or written, separate from the block cache.
 //!
 //! A lookup in the tree compares keys in every memtable, asks a filter per table and unpacks a block: many times the work
-//! of a hash map. The cache holds what the newest state of the engine says, also that a key is absent.
+//! of a hash map. The cache holds what the newest state of the engine says, also that a key was deleted.
 //!
 //! ```text
 //!   reader   sees batch 20 ─► cached, by a batch up to 20? it is right
@@ -18,7 +18,7 @@ use parking_lot::RwLock;
 use quick_cache::sync::{Cache, DefaultLifecycle};
 
 /// The bytes of an entry besides its key and value: its slots in the map and in the queue, and two allocations.
-const OVERHEAD: u64 = 160;
+const OVERHEAD: u64 = 224;
 /// The expected bytes of an entry. Only the map's initial size depends on it.
 const TYPICAL: u64 = 512;
 
@@ -53,6 +53,11 @@ impl Recall {
         Recall { values, filling: RwLock::new(()) }
     }
 
+    /// The bytes that it holds.
+    pub fn bytes(&self) -> u64 {
+        self.values.weight()
+    }
+
     /// The cached state of `key` as of `batch`: its value, or `Some(None)` if it is absent.
     pub fn get(&self, key: &[u8], batch: u64) -> Option<Option<Bytes>> {
         self.values.get(key).filter(|(since, _)| *since <= batch).map(|(_, value)| value)
@@ -60,7 +65,8 @@ impl Recall {
 
     /// Caches the value that was read for `key` as of `batch`, if that is still the newest state.
     pub fn fill(&self, key: &[u8], value: Option<&Bytes>, batch: u64, is_newest: impl FnOnce() -> bool) {
-        if value.is_some_and(|value| value.len() > LONGEST) {
+        // Most keys that are found absent are about to be inserted, and the filters answer for them anyway.
+        if value.is_none_or(|value| value.len() > LONGEST) {
             return;
         }
         let (key, value) = copy(key, value.map(Bytes::as_ref));
@@ -80,7 +86,9 @@ impl Recall {
                 Op::Delete { keyspace: Keyspace::Data, key } => (key, None),
                 _ => continue,
             };
-            if self.values.contains_key(key.as_slice()) {
+            if value.is_some_and(|value| value.len() > LONGEST) {
+                self.values.remove(key.as_slice());
+            } else if self.values.contains_key(key.as_slice()) {
                 let (key, value) = copy(key, value);
                 // If the key was evicted meanwhile, it stays uncached, which is correct too.
                 drop(self.values.replace(key, (batch, value), true));

@@ -243,6 +243,10 @@ impl LogStore for DiskLog {
         Ok(self.engine.get(STORE_GROUP, key_of(note)))
     }
 
+    fn memory(&self) -> u64 {
+        self.recent.lock().tail.bytes()
+    }
+
     fn groups(&self) -> Result<Vec<RangeId>, Error> {
         let mut groups = self.engine.raft_groups();
         groups.retain(|&group| {

@@ -5,7 +5,7 @@
 //!
 //! Invariant: what [`LogStore`] readers see does not depend on whether a truncation has been written.
 
-use super::check::{check_append, only_truncates, select};
+use super::check::{check_append, entry_bytes, only_truncates, select};
 use super::{GroupAppend, LogBatch, LogStore, Note};
 use crate::{Error, RangeId};
 use parking_lot::RwLock;
@@ -143,6 +143,10 @@ impl LogStore for MemoryLog {
 
     fn note(&self, note: Note) -> Result<Option<Vec<u8>>, Error> {
         Ok(self.notes.read().get(&note).cloned())
+    }
+
+    fn memory(&self) -> u64 {
+        self.groups.read().values().flat_map(|group| &group.entries).map(entry_bytes).sum()
     }
 
     fn groups(&self) -> Result<Vec<RangeId>, Error> {

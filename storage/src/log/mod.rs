@@ -87,6 +87,11 @@ pub trait LogStore: Send + Sync + std::fmt::Debug + 'static {
     /// The value last appended for a note.
     fn note(&self, note: Note) -> Result<Option<Vec<u8>>, Error>;
 
+    /// Bytes of the entries that are held in memory.
+    fn memory(&self) -> u64 {
+        0
+    }
+
     /// Every group with anything in the log.
     fn groups(&self) -> Result<Vec<RangeId>, Error>;
 

@@ -30,6 +30,11 @@ impl Tail {
         Tail { groups: BTreeMap::new(), order: VecDeque::new(), bytes: 0, limit }
     }
 
+    /// The bytes that are counted against the limit.
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
     /// The entries held of `range`: ascending and gapless.
     pub fn entries(&self, range: RangeId) -> Option<&VecDeque<Entry>> {
         self.groups.get(&range)

@@ -23,7 +23,6 @@ use parking_lot::Mutex;
 use quorate::node::{ClusterSettings, MemoryStorage, Node, Simulated};
 use quorate_net::process::Process;
 use quorate_net::runtime::Runtime;
-use quorate_storage::Span;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::store::{Event, StoreSettings};
 use quorate_storage::version::NEWEST;
@@ -57,7 +56,7 @@ pub struct World {
     given_up: OnceLock<usize>,
     /// The place that loses its data.
     doomed: OnceLock<usize>,
-    /// Set when the first block rots.
+    /// The spans of the replicas in which a block has rotted.
     rotted: Mutex<Vec<Span>>,
     /// Violations that neither observer sees.
     findings: Mutex<Vec<String>>,

@@ -24,6 +24,24 @@ const INSERT: &str = "INSERT INTO item VALUES ($1, $2, 'a new note')";
 const UPDATE: &str = "UPDATE item SET note = 'another note' WHERE id = $1";
 const PAY: &str = "UPDATE account SET balance = balance + 1 WHERE id = $1";
 
+/// The two tables that a line of TPC-C's new order writes, and its statements.
+const TPCC_SCHEMA: &str = "
+    CREATE TABLE IF NOT EXISTS stock (s_i_id int, s_w_id int, s_quantity int, s_dist_01 char(24), s_dist_02 char(24),
+        s_dist_03 char(24), s_dist_04 char(24), s_dist_05 char(24), s_dist_06 char(24), s_dist_07 char(24), s_dist_08 char(24),
+        s_dist_09 char(24), s_dist_10 char(24), s_ytd int, s_order_cnt int, s_remote_cnt int, s_data varchar(50),
+        PRIMARY KEY (s_w_id, s_i_id));
+    CREATE TABLE IF NOT EXISTS order_line (ol_o_id int, ol_d_id int, ol_w_id int, ol_number int, ol_i_id int,
+        ol_supply_w_id int, ol_delivery_d timestamp, ol_quantity int, ol_amount decimal(6, 2), ol_dist_info char(24),
+        PRIMARY KEY (ol_w_id, ol_d_id, ol_o_id, ol_number));
+    INSERT INTO stock SELECT id, 1, 50, d, d, d, d, d, d, d, d, d, d, 0, 0, 0, repeat('y', 40)
+        FROM generate_series(0, 31) id, repeat('x', 24) d ON CONFLICT DO NOTHING;
+    ANALYZE stock";
+const LOCK_STOCK: &str = "SELECT s_quantity, s_data, s_dist_01 FROM stock WHERE s_i_id = $1 AND s_w_id = $2 FOR UPDATE";
+const UPDATE_STOCK: &str = "UPDATE stock SET s_quantity = 40, s_ytd = s_ytd + 5, s_order_cnt = s_order_cnt + 1, \
+                            s_remote_cnt = s_remote_cnt + 0 WHERE s_i_id = $1 AND s_w_id = $2";
+const INSERT_LINE: &str =
+    "INSERT INTO order_line VALUES (1, 1, $2, $1, $1, $2, NULL, 5, 12.50, 'xxxxxxxxxxxxxxxxxxxxxxxx')";
+
 /// A kind of work on a cluster of so many nodes.
 pub struct Case {
     pub name: &'static str,
@@ -38,6 +56,8 @@ enum Work {
     Text,
     /// BEGIN, an update in each of two ranges, and COMMIT, over the wire.
     Transfer,
+    /// A prepared statement of TPC-C with the number of its rows. All runs are in one block, which is begun and committed as text.
+    InBlock(&'static str, usize),
     EmbeddedRead,
     EmbeddedScan,
     /// All runs in one transaction, with its commit.
@@ -61,6 +81,9 @@ pub const CASES: &[Case] = &[
     case("embedded_insert_in_transaction", Work::EmbeddedInserts),
     case("embedded_update_in_transaction", Work::EmbeddedUpdates),
     case("two_ranges", Work::Transfer),
+    case("lock_stock_in_block", Work::InBlock(LOCK_STOCK, 1)),
+    case("update_stock_in_block", Work::InBlock(UPDATE_STOCK, 0)),
+    case("insert_order_line_in_block", Work::InBlock(INSERT_LINE, 0)),
     Case { name: "two_ranges_on_three_nodes", nodes: 3, work: Work::Transfer },
 ];
 
@@ -104,6 +127,10 @@ impl Clients {
                     self.wire.prepare(name, sql).await;
                 }
             }
+            Work::InBlock(sql, _) => {
+                self.db.batch(TPCC_SCHEMA).await.unwrap();
+                self.wire.prepare(case.name, sql).await;
+            }
             _ => {}
         }
         sleep(RESOLUTION).await;
@@ -132,6 +159,13 @@ impl Clients {
                 }
                 sleep(RESOLUTION).await;
             }
+            Work::InBlock(_, rows) => {
+                self.wire.query("BEGIN").await;
+                for run in runs {
+                    assert_eq!(self.wire.execute(case.name, &[run, 1]).await, rows);
+                }
+                self.wire.query("COMMIT").await;
+            }
             _ => {
                 for run in runs {
                     self.run_alone(case, run).await;
@@ -158,7 +192,9 @@ impl Clients {
                 let rows: Vec<(i64, i64, String)> = self.db.query_all("SELECT * FROM item", ()).await.unwrap();
                 assert_eq!(rows.len() as i64, ROWS);
             }
-            Work::Transfer | Work::EmbeddedInserts | Work::EmbeddedUpdates => unreachable!("several statements"),
+            Work::Transfer | Work::InBlock(..) | Work::EmbeddedInserts | Work::EmbeddedUpdates => {
+                unreachable!("several statements")
+            }
         }
     }
 }

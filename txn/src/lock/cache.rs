@@ -19,6 +19,10 @@ const MAX_POINTS: usize = 32 << 10;
 const MAX_STEPS: usize = 8 << 10;
 const MAX_BYTES: usize = 4 << 20;
 
+/// The memory of a point, and of a step beside its keys, in tables that are not quite full.
+const POINT_BYTES: usize = size_of::<(u64, Promise)>() * 8 / 7;
+const STEP_BYTES: usize = size_of::<(Vec<u8>, Step)>() * 3 / 2;
+
 /// A promise that no write commits at or below `id` any more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Promise {
@@ -107,9 +111,24 @@ impl ReadCache {
         self.young.greatest = self.young.greatest.max(id);
         let spans = &self.young.spans.0;
         if self.young.points.len() >= MAX_POINTS || spans.len() >= MAX_STEPS || self.young.bytes >= MAX_BYTES {
-            self.low = self.low.max(self.old.greatest);
-            self.old = std::mem::replace(&mut self.young, Generation::new());
+            // A busy range fills the next generation too, so it takes over the table of the last.
+            let mut points = std::mem::replace(&mut self.old.points, Generation::new().points);
+            points.clear();
+            self.age();
+            self.young.points = points;
         }
+    }
+
+    /// Folds the old generation into the low-water mark, and begins a new one.
+    pub fn age(&mut self) {
+        self.low = self.low.max(self.old.greatest);
+        self.old = std::mem::replace(&mut self.young, Generation::new());
+    }
+
+    /// An estimate of its memory.
+    pub fn bytes(&self) -> usize {
+        let of = |it: &Generation| it.points.capacity() * POINT_BYTES + it.spans.0.len() * STEP_BYTES + it.bytes;
+        of(&self.young) + of(&self.old)
     }
 }
 

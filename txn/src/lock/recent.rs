@@ -13,6 +13,9 @@ const MAX_BYTES: usize = 4 << 20;
 /// Maximum number of large writes that are remembered by their spans.
 const MAX_SPANS: usize = 8;
 
+/// The memory of a key beside its bytes.
+const KEY_BYTES: usize = 64;
+
 /// The answer to whether a span has changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
@@ -59,9 +62,19 @@ impl Recent {
         }
         self.young.greatest = self.young.greatest.max(id);
         if self.young.keys.len() >= MAX_KEYS || self.young.bytes >= MAX_BYTES {
-            self.low = self.low.max(self.old.greatest);
-            self.old = std::mem::take(&mut self.young);
+            self.age();
         }
+    }
+
+    /// Folds the old generation into the low-water mark, and begins a new one.
+    pub fn age(&mut self) {
+        self.low = self.low.max(self.old.greatest);
+        self.old = std::mem::take(&mut self.young);
+    }
+
+    /// An estimate of its memory.
+    pub fn bytes(&self) -> usize {
+        [&self.young, &self.old].iter().map(|it| it.keys.len() * KEY_BYTES + it.bytes).sum()
     }
 
     /// Notes that more keys of `span` got a version at `id` than can be noted one by one.

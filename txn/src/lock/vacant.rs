@@ -46,6 +46,11 @@ struct Found {
 }
 
 impl Vacant {
+    /// An estimate of its memory.
+    pub fn bytes(&self) -> usize {
+        self.found.len() * 2 * size_of::<(Vec<u8>, Found)>() + self.bytes
+    }
+
     /// Records that the span was vacant as of `seen`.
     pub fn note(&mut self, vacancy: Vacancy, seen: TxnId) {
         if self.found.len() >= MAX_SPANS || self.bytes >= MAX_BYTES {

@@ -14,14 +14,14 @@
 //! ```text
 //!   life      registry.rs (one per led range)   start.rs   service.rs (dispatch)   split.rs   holding.rs (locks at hand-over)
 //!   merges    seal.rs (the right side)   absorb.rs (the left side)   pins.rs (boundaries that stay)
-//!   memory    state.rs (behind the mutex)   admit.rs (go, wait or refuse)   wait.rs   gateways.rs (liveness)
+//!   state     state.rs (behind the mutex)   admit.rs (go, wait or refuse)   wait.rs   gateways.rs (liveness)
 //!   reads     read.rs   locked_read.rs   confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
 //!             reduce.rs (filters and aggregates of long scans)   changes.rs (versions between two IDs)
 //!             follower.rs (promises of the whole range, under which other replicas read)
 //!   commits   commit_one.rs (one range)   prepare.rs (votes)   registers.rs   token.rs   resolve.rs (intents to versions)
 //!             reserve.rs (large commits)   atomic.rs (several ranges with one voter)
 //!   to Raft   propose.rs   batcher.rs
-//!   upkeep    housekeeping.rs (starts recovery)   collect.rs, horizon.rs (garbage)
+//!   upkeep    housekeeping.rs (starts recovery)   collect.rs, horizon.rs (garbage)   memory.rs (one budget)
 //! ```
 //!
 //! For example, a transaction reads `k` at S = 10, which puts the promise (`k`, 10) into the read cache. Another then tries to
@@ -76,6 +76,7 @@ mod holding;
 mod horizon;
 mod housekeeping;
 mod locked_read;
+mod memory;
 mod pins;
 mod prepare;
 mod propose;

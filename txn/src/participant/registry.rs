@@ -3,6 +3,7 @@
 use super::batcher::ProposalBatcher;
 use super::gateways::{Alive, Gateways};
 use super::horizon::{Due, HOLD_LIMIT, Horizon};
+use super::memory::{RangeMemory, SWEEP};
 use super::service::{Halt, Ids, Participant, Parts, Resolver, Seams};
 use super::state::Floors;
 use crate::deadlock::{Refusal, Wait};
@@ -28,6 +29,7 @@ pub struct Participants {
     horizon: Mutex<Horizon>,
     /// Whether a task is collecting garbage.
     collecting: AtomicBool,
+    pub(super) memory: RangeMemory,
 }
 
 impl Participants {
@@ -38,7 +40,13 @@ impl Participants {
         let batcher = Arc::new(ProposalBatcher::new(store.clone()));
         let parts = Parts { node, engine, store, runtime, gateways, batcher, seams };
         let horizon = Mutex::new(Horizon::default());
-        Participants { parts, map: RwLock::default(), horizon, collecting: AtomicBool::new(false) }
+        Participants {
+            parts,
+            map: RwLock::default(),
+            horizon,
+            collecting: AtomicBool::new(false),
+            memory: RangeMemory::default(),
+        }
     }
 
     /// Gives the participants recovery and the oracle; none becomes ready before this. Only the first call has an
@@ -129,11 +137,17 @@ impl Participants {
         self.horizon.lock().retain(retention, self.parts.runtime.now());
     }
 
-    /// Recovers silent attempts, releases the locks of dead gateways and collects garbage. The node runs this loop as a
+    /// Recovers silent attempts, releases the locks of dead gateways, bounds memory and collects garbage. The node runs this loop as a
     /// task.
     pub async fn run(self: &Arc<Self>) {
+        let mut swept = self.parts.runtime.now();
         loop {
             self.parts.runtime.sleep(HOUSEKEEPING_TICK).await;
+            if self.parts.runtime.now() - swept >= SWEEP {
+                swept = self.parts.runtime.now();
+                let participants: Vec<_> = self.map.read().values().cloned().collect();
+                self.sweep(&participants);
+            }
             for participant in self.watched() {
                 participant.tick();
             }

@@ -363,6 +363,11 @@ impl Client {
         self.shared.write_memory.limit(bytes);
     }
 
+    /// The bytes that count against [`Client::limit_writes`] now.
+    pub fn written_bytes(&self) -> u64 {
+        self.shared.write_memory.used()
+    }
+
     pub(super) fn write_memory(&self) -> Arc<WriteMemory> {
         Arc::clone(&self.shared.write_memory)
     }

@@ -17,6 +17,8 @@ use std::hash::BuildHasherDefault;
 
 /// Maximum number of cached rows; one more clears the cache. With the longest rows that is 4 MiB per open transaction.
 const MOST_ROWS: usize = 256;
+/// The rows that the map has room for at first, so that it need not grow in a typical transaction.
+const FIRST_ROWS: usize = 28;
 /// The longest row kept, in bytes.
 const LONGEST: usize = 16 << 10;
 
@@ -72,6 +74,9 @@ impl Known {
         if value.is_none_or(|value| value.len() <= LONGEST)
             && let Some((key, row)) = self.last.replace((Key::from_slice(key), Row { value: value.cloned(), lock }))
         {
+            if self.rows.is_empty() {
+                self.rows.reserve(FIRST_ROWS);
+            }
             self.rows.insert(key, row);
         }
     }

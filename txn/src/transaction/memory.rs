@@ -37,6 +37,11 @@ impl WriteMemory {
         WriteMemory { used: AtomicU64::new(0), limit: AtomicU64::new(limit) }
     }
 
+    /// The bytes that all open transactions use.
+    pub fn used(&self) -> u64 {
+        self.used.load(Ordering::Relaxed)
+    }
+
     /// Sets the limit for later writes.
     pub fn limit(&self, bytes: u64) {
         self.limit.store(bytes, Ordering::Relaxed);

@@ -27,6 +27,7 @@ use quorate_types::error::Result;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The low bits of an id that a fine stamp ignores. A coarse stamp ignores twice as many.
 const BITS: u32 = 6;
@@ -88,6 +89,8 @@ struct Snapshot {
 #[derive(Debug, Default)]
 pub struct CatalogCache {
     current: RwLock<Option<Snapshot>>,
+    /// The version of `current`. Reading it writes no memory that threads share.
+    version: AtomicU64,
 }
 
 impl CatalogCache {
@@ -101,6 +104,11 @@ impl CatalogCache {
         self.current.read().as_ref().map(|current| current.view.clone())
     }
 
+    /// The version of [`CatalogCache::latest`]; 0 if there is none.
+    pub fn latest_version(&self) -> u64 {
+        self.version.load(Ordering::Acquire)
+    }
+
     /// The catalog as `txn` must see it.
     pub async fn at(&self, txn: &Transaction) -> Result<Arc<CatalogView>> {
         let wanted = txn.catalog_id().0;
@@ -112,6 +120,7 @@ impl CatalogCache {
         let view = loaded.view.clone();
         let mut current = self.current.write();
         if current.as_ref().is_none_or(|current| current.view.version() < wanted) {
+            self.version.store(loaded.view.version(), Ordering::Release);
             *current = Some(loaded);
         }
         Ok(view)

@@ -65,6 +65,11 @@ impl QueryMemory {
         self.limit.store(usize::try_from(bytes).unwrap_or(usize::MAX) / STEP, Relaxed);
     }
 
+    /// The bytes that count against the limit now.
+    pub fn used(&self) -> u64 {
+        self.used.load(Relaxed).saturating_mul(STEP) as u64
+    }
+
     /// Sets the area for spilled rows.
     pub fn spill_to(&self, area: SpillArea) {
         self.has_disk.store(area.is_on_disk(), Relaxed);

@@ -74,6 +74,18 @@ pub enum Question {
     Scrubs,
     /// Begins a scrub; `true`.
     BeginScrub,
+    /// A list of [`MemoryPart`]. Requires `Feature::MemoryUse`.
+    Memory,
+}
+
+/// A part of the memory of a node.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct MemoryPart {
+    pub name: String,
+    /// An estimate of its use.
+    pub bytes: u64,
+    /// The bytes that it may use, if it has a limit.
+    pub share: Option<u64>,
 }
 
 /// The newest scrub of a node, and the damage that the node knows of.
@@ -129,7 +141,7 @@ impl Monitor {
             Question::Commits => codec::encode(&self.history.commits.list()),
             Question::Heat => codec::encode(&self.history.heat.list()),
             Question::Samples => codec::encode(&self.history.samples()),
-            Question::Size(_) | Question::Scrubs | Question::BeginScrub => return None,
+            Question::Size(_) | Question::Scrubs | Question::BeginScrub | Question::Memory => return None,
         })
     }
 

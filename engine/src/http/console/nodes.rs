@@ -12,6 +12,11 @@ FROM quorate.metrics
 WHERE time > now() - interval '1 minute'
 ORDER BY node_id, time DESC";
 
+const MEMORY: &str =
+    "SELECT node_id, part, bytes, share_bytes, (bytes / sum(bytes) OVER (PARTITION BY node_id))::float8 AS fraction
+FROM quorate.memory
+ORDER BY node_id, bytes DESC";
+
 /// Heading, column of `quorate.metrics`, and unit.
 const MEASURED: [(&str, &str, Unit); 8] = [
     (">Statements/s", "statements", Unit::Count),
@@ -27,6 +32,16 @@ const MEASURED: [(&str, &str, Unit); 8] = [
 pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let nodes = page.query(NODES, &[]).await;
     let latest = page.query(LATEST, &[]).await;
+    let memory = page.query(MEMORY, &[]).await;
+    let part = |row: Row<'_>| {
+        html! {
+            td { b { (row.text("node_id")) } }
+            td { (row.text("part")) }
+            (amount(row.number("bytes"), Unit::Bytes))
+            (amount(row.number("share_bytes"), Unit::Bytes))
+            td { (super::parts::bar(row.number("fraction").unwrap_or_default())) }
+        }
+    };
     let member = |row: Row<'_>| {
         html! {
             td { b { (row.text("node_id")) } }
@@ -48,6 +63,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     html! {
         (card("Members", &nodes, "No node is known.", table(&headings, nodes.rows(), &member)))
         (card("Resources", &latest, "Nodes measure themselves every five seconds. The first figures are on their way.", table(&resources, latest.rows(), &measured)))
+        (card("Memory", &memory, "No node has answered.", table(&["Node", "Part", ">Uses", ">May use", ""], memory.rows(), &part)))
     }
 }
 

@@ -127,7 +127,7 @@ impl Inner {
             elections: self.monitor.elections.load(Ordering::Relaxed),
             store_bytes: self.engine.size(),
             space: self.space(),
-            process: machine::process(),
+            process: machine::Process::current(),
         }
     }
 }
@@ -298,6 +298,16 @@ impl Metrics {
         self.one(Gauge, "quorate_holds_lost", "Backups and cursors whose history is gone.", lost_holds as f64);
     }
 
+    fn add_memory(&mut self, inner: &Inner) {
+        use MetricType::Gauge;
+        let parts = inner.memory_parts();
+        let used = parts.iter().map(|part| (part.name.clone(), part.bytes as f64)).collect();
+        self.by(Gauge, ["quorate_memory_bytes", "part"], "Where the memory of the process is.", used);
+        let shares = parts.into_iter().filter_map(|part| Some((part.name, part.share? as f64))).collect();
+        self.by(Gauge, ["quorate_memory_share_bytes", "part"], "The limits of those parts.", shares);
+        self.one(Gauge, "quorate_memory_budget_bytes", "The memory that the node may use.", inner.budget.total as f64);
+    }
+
     fn add_damage(&mut self, inner: &Inner) {
         use MetricType::{Counter, Gauge};
         let (status, found) = (inner.scrub_status(), inner.scrubber.found.load(Ordering::Relaxed));
@@ -349,6 +359,7 @@ impl Node {
         );
         all.add_ranges(&readings);
         all.add_machine(&readings);
+        all.add_memory(inner);
         all.add_damage(inner);
         all.one(
             Gauge,

@@ -4,7 +4,6 @@ use super::metrics::Readings;
 use crate::node::Inner;
 use crate::node::dispatch::MONITOR;
 use crate::node::upkeep::rest;
-use crate::session::Gateway;
 use futures::future::join_all;
 use quorate_exec::monitor::{Answers, Question};
 use quorate_planner::catalog::TableId;
@@ -21,7 +20,7 @@ const PERIOD: Duration = Duration::from_secs(5);
 const READ_WHOLE: u64 = 1 << 20;
 
 /// Samples until the node ends.
-pub(in crate::node) async fn sample(node: Weak<Inner>, gateway: Weak<Gateway>) {
+pub(in crate::node) async fn sample(node: Weak<Inner>) {
     let (mut before, mut connected) = (None::<Readings>, BTreeSet::new());
     while let Some(inner) = node.upgrade() {
         rest(inner, PERIOD).await;
@@ -33,7 +32,10 @@ pub(in crate::node) async fn sample(node: Weak<Inner>, gateway: Weak<Gateway>) {
         }
         before = Some(readings);
         inner.note_connections(&mut connected);
-        if let Some(view) = gateway.upgrade().and_then(|gateway| gateway.catalog.latest()) {
+        if let Some(gateway) = inner.gateway.get().and_then(Weak::upgrade)
+            && let Some(view) = gateway.catalog.latest()
+        {
+            gateway.plans.drop_outdated(&view);
             inner.monitor.retain_tables(|table| view.table(TableId(table)).is_some());
         }
     }
@@ -42,7 +44,8 @@ pub(in crate::node) async fn sample(node: Weak<Inner>, gateway: Weak<Gateway>) {
 impl Inner {
     pub(super) async fn ask_all(&self, question: &Question) -> Answers {
         let (connected, payload) = (self.connected_nodes(), codec::encode(question));
-        let is_understood = self.running.store.version().has(Feature::Monitoring);
+        let feature = if *question == Question::Memory { Feature::MemoryUse } else { Feature::Monitoring };
+        let is_understood = self.running.store.version().has(feature);
         let known = self.members.addresses().into_keys().chain(self.member_states().into_keys());
         let others = known.filter(|node| !self.members.has_removed(*node));
         let members: BTreeSet<NodeId> = others.chain(connected.iter().copied()).collect();
@@ -71,6 +74,7 @@ impl Inner {
         let spans = match question {
             Question::Size(spans) => spans,
             Question::Scrubs => return Some(codec::encode(&self.scrub_status())),
+            Question::Memory => return Some(codec::encode(&self.memory_parts())),
             Question::BeginScrub => {
                 self.request_scrub().await;
                 return Some(codec::encode(&true));

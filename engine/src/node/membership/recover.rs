@@ -15,6 +15,7 @@
 use super::rejoin::{Rejoin, Stage};
 use crate::backup::successor_of;
 use crate::error::{Error, Result, SqlState};
+use crate::node::MemoryBudget;
 use crate::node::health::census::has_majority;
 use crate::node::options::{NodeOptions, Storage};
 use crate::node::start::storage::{self, Cluster, NodeHome, Opened, Purpose, storage_error};
@@ -196,7 +197,8 @@ async fn open_survivor(storage: Storage, runtime: &Runtime) -> Result<(Survivor,
     if matches!(&storage, Storage::Directory(path) if !path.join(storage::NODE_FILE).is_file()) {
         return Err(no_node());
     }
-    let opened = storage::open(storage, Purpose::Recovery, NEWEST, NodeOptions::memory().cache_bytes, runtime);
+    let budget = MemoryBudget::of_options(&NodeOptions::memory());
+    let opened = storage::open(storage, Purpose::Recovery, NEWEST, budget, runtime);
     let Opened { engine, log, kept, place, .. } = opened.await?;
     if let Some(kept) = kept {
         kept.forget();

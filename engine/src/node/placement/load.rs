@@ -45,7 +45,9 @@ pub(crate) async fn run(node: Weak<Inner>) {
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get) as f64;
     let (mut watch, mut before) = (Watch::default(), None);
     while let Some(inner) = node.upgrade() {
-        let Some(now) = machine::process().map(|process| (process.cpu_seconds, inner.runtime.now())) else { return };
+        let Some(now) = machine::Process::current().map(|process| (process.cpu_seconds, inner.runtime.now())) else {
+            return;
+        };
         if let Some((used, at)) = before.replace(now) {
             let busy = 100.0 * (now.0 - used) / (now.1 - at).as_secs_f64() / processors;
             inner.sizes.busy.store(busy as u8, Relaxed);

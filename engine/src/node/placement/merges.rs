@@ -29,6 +29,9 @@ const WATCHING: Duration = Duration::from_secs(5);
 /// How long a round waits for one merge, which goes on by itself afterwards.
 const MERGING: Duration = Duration::from_secs(10);
 
+/// The number of merges that run at once, and share their fsyncs and flushes.
+const TOGETHER: usize = 32;
+
 /// The activity that this node has seen in one of its replicas.
 struct Watched {
     idle_since: Instant,
@@ -63,21 +66,17 @@ impl Inner {
         if due.is_empty() || self.draining.is_cancelled() || !self.member_states().values().all(is_there) {
             return pause;
         }
-        let (range_size, mut pinned, mut results) = (self.range_size(self.led_views().len()), Vec::new(), Vec::new());
-        for view in due {
-            match self.merge(&view, MergeRule { range_size, overrides_pin: false }).await {
-                Merged::Pinned => pinned.push(view),
-                merged => results.push((view, merged)),
-            }
-        }
+        let range_size = self.range_size(self.led_views().len());
+        let tried = self.merge_all(due, MergeRule { range_size, overrides_pin: false }).await;
+        let (pinned, mut results): (Vec<_>, Vec<_>) = tried.into_iter().partition(|(_, it)| *it == Merged::Pinned);
         // A pin ends when its index is dropped.
-        let keys: Vec<&[u8]> = pinned.iter().map(|view| view.descriptor.span.start.as_slice()).collect();
+        let keys: Vec<&[u8]> = pinned.iter().map(|(view, _)| view.descriptor.span.start.as_slice()).collect();
         let dropped = quorate_exec::history::are_of_dropped_indexes(&self.running.client, &keys).await;
-        for (view, is_dropped) in pinned.into_iter().zip(dropped.unwrap_or_default()) {
-            let rule = MergeRule { range_size, overrides_pin: true };
-            let merged = if is_dropped { self.merge(&view, rule).await } else { Merged::Pinned };
-            results.push((view, merged));
+        let mut freed = Vec::new();
+        for ((view, merged), is_dropped) in pinned.into_iter().zip(dropped.unwrap_or_default()) {
+            if is_dropped { freed.push(view) } else { results.push((view, merged)) }
         }
+        results.extend(self.merge_all(freed, MergeRule { range_size, overrides_pin: true }).await);
         let again = self.runtime.now() + after.max(PAUSE.2);
         for (view, merged) in results {
             match (merged, watch.0.get_mut(&view.descriptor.id)) {
@@ -89,7 +88,7 @@ impl Inner {
         pause
     }
 
-    /// Notes the use of all replicas. Returns those that this node leads and that have been idle for `after`, from right to left.
+    /// Notes the use of all replicas. Returns those that this node leads and that have been idle for `after`.
     fn due_ranges(&self, watch: &mut Watch, after: Duration) -> Vec<ReplicaView> {
         let (now, usage) = (self.runtime.now(), self.running.participants.usage());
         let (mut before, mut due) = (std::mem::take(&mut watch.0), Vec::new());
@@ -108,8 +107,21 @@ impl Inner {
                 due.push(view);
             }
         }
-        due.sort_by(|one, other| other.descriptor.span.cmp(&one.descriptor.span));
         due
+    }
+
+    /// Tries to merge these ranges: every second one, then the others. Neighbours would refuse each other.
+    async fn merge_all(&self, mut views: Vec<ReplicaView>, rule: MergeRule) -> Vec<(ReplicaView, Merged)> {
+        views.sort_by(|one, other| other.descriptor.span.cmp(&one.descriptor.span));
+        let mut results = Vec::with_capacity(views.len());
+        for first in 0..2 {
+            let wave = Vec::from_iter(views.iter().skip(first).step_by(2));
+            for together in wave.chunks(TOGETHER) {
+                let merged = futures::future::join_all(together.iter().map(|view| self.merge(view, rule))).await;
+                results.extend(together.iter().copied().cloned().zip(merged));
+            }
+        }
+        results
     }
 
     async fn merge(&self, view: &ReplicaView, rule: MergeRule) -> Merged {

@@ -13,22 +13,36 @@ pub(in crate::node) fn memory() -> u64 {
 
 /// The resources that this process has used.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::node) struct Process {
-    pub(in crate::node) cpu_seconds: f64,
-    pub(in crate::node) resident_bytes: u64,
+#[non_exhaustive]
+pub struct Process {
+    /// CPU time of all threads.
+    pub cpu_seconds: f64,
+    /// Its resident memory.
+    pub resident_bytes: u64,
+    /// The resident part of mapped files: the program and its libraries.
+    pub file_bytes: u64,
 }
 
-/// `None` on systems without `/proc`.
-pub(in crate::node) fn process() -> Option<Process> {
-    /// The unit of times in `/proc`, on all architectures that Quorate runs on.
-    const TICKS: f64 = 100.0;
-    let (stat, status) = (read_to_string("/proc/self/stat").ok()?, read_to_string("/proc/self/status").ok()?);
-    // The name of the program, in parentheses, may hold spaces.
-    let times = stat.rsplit_once(')')?.1.split_ascii_whitespace().skip(11).take(2);
-    let ticks: f64 = times.map(|ticks| ticks.parse::<f64>().ok()).sum::<Option<f64>>()?;
-    let kib =
-        status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.trim().strip_suffix(" kB")?.parse::<u64>().ok())?;
-    Some(Process { cpu_seconds: ticks / TICKS, resident_bytes: kib << 10 })
+impl Process {
+    /// The figures of this moment; `None` on systems without `/proc`.
+    #[must_use]
+    pub fn current() -> Option<Process> {
+        /// The unit of times in `/proc`, on all architectures that Quorate runs on.
+        const TICKS: f64 = 100.0;
+        let (stat, status) = (read_to_string("/proc/self/stat").ok()?, read_to_string("/proc/self/status").ok()?);
+        // The name of the program, in parentheses, may hold spaces.
+        let times = stat.rsplit_once(')')?.1.split_ascii_whitespace().skip(11).take(2);
+        let ticks: f64 = times.map(|ticks| ticks.parse::<f64>().ok()).sum::<Option<f64>>()?;
+        let bytes = |name| {
+            let kib = status.lines().find_map(|line| line.strip_prefix(name)?.trim().strip_suffix(" kB"))?;
+            Some(kib.parse::<u64>().ok()? << 10)
+        };
+        Some(Process {
+            cpu_seconds: ticks / TICKS,
+            resident_bytes: bytes("VmRSS:")?,
+            file_bytes: bytes("RssFile:").unwrap_or(0),
+        })
+    }
 }
 
 fn memory_in(read: impl Fn(&Path) -> Option<String>) -> u64 {

@@ -18,6 +18,7 @@ pub(super) mod simulated;
 pub(super) mod storage;
 mod threads;
 
+use super::MemoryBudget;
 use super::dispatch::Dispatch;
 use super::leases::{self, Sink};
 use super::membership::gate::Gate;
@@ -33,7 +34,6 @@ use super::{ClusterSettings, Inner, Locality, Node, images};
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;
 use deferred_transport::LateTransport;
-use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use quorate_exec::catalog::detached::detached_span;
 use quorate_exec::monitor::Monitor;
@@ -60,6 +60,9 @@ use tokio_util::sync::CancellationToken;
 
 /// The node that creates a cluster.
 pub(super) const FIRST_NODE: NodeId = NodeId(1);
+
+/// Bytes of log between two checkpoints of a node in memory, where a checkpoint costs nothing.
+const LOG_IN_MEMORY: u64 = 2 << 20;
 
 /// The parts that a node is built from, once its id is known.
 pub(super) struct Ground {
@@ -100,11 +103,19 @@ impl Ground {
 }
 
 /// The options that describe a node's place in the cluster; see [`NodeOptions`].
-#[derive(Default)]
 pub(super) struct Profile {
     pub(super) settings: ClusterSettings,
     pub(super) locality: Locality,
     pub(super) peers: BTreeMap<u64, SocketAddr>,
+    pub(super) budget: MemoryBudget,
+}
+
+impl Default for Profile {
+    /// With the smallest budget, which does not depend on the machine.
+    fn default() -> Profile {
+        let (settings, locality, peers) = Default::default();
+        Profile { settings, locality, peers, budget: MemoryBudget::of(MemoryBudget::LEAST) }
+    }
 }
 
 /// The way in which the loops of the store are run.
@@ -122,22 +133,23 @@ pub(super) enum Net {
 
 type Attach = Box<dyn FnOnce(Arc<dyn Handler>) -> Arc<dyn Transport> + Send>;
 
-/// Starts a real node; see the steps in [`super`].
-pub(super) fn start(options: NodeOptions, runtime: Runtime) -> BoxFuture<'static, Result<Node>> {
-    start_release(options, quorate_storage::version::NEWEST, runtime)
-}
-
-/// Starts a node as a release that knows cluster versions up to `release`.
+/// Starts a real node as a release that knows cluster versions up to `release`; see the steps in [`super`].
 #[crate::boxed]
-pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtime: Runtime) -> Result<Node> {
+pub(super) async fn start_release(
+    mut options: NodeOptions,
+    budget: MemoryBudget,
+    release: u16,
+    runtime: Runtime,
+) -> Result<Node> {
+    budget.check()?;
     let retention = options.cluster.retention.or(Some(options.retention).filter(|retention| *retention != RETENTION));
     let settings = ClusterSettings { retention, ..options.cluster };
     settings.check().map_err(|error| {
         Error::new(SqlState::CONFIG_FILE_ERROR, error.message().to_owned())
             .with_hint(error.hint().unwrap_or_default().to_owned())
     })?;
-    let profile = Profile { settings, locality: options.locality, peers: options.peers };
-    let opened = storage::open(options.storage.clone(), Purpose::Node, release, options.cache_bytes, &runtime).await?;
+    let profile = Profile { settings, locality: options.locality, peers: options.peers, budget };
+    let opened = storage::open(options.storage.clone(), Purpose::Node, release, budget, &runtime).await?;
     let (mut known, cluster) = (opened.place.node()?, opened.place.cluster()?);
     if known.is_none() {
         // An interrupted join may have left an identity. So may the first node, but that one starts over.
@@ -165,16 +177,15 @@ pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtim
     };
     Epoch::of(&opened.place, id)?.check()?;
     let (seed, leases) = (runtime.random_u64(), options.leases);
-    let settings = StoreSettings { seed, leases, ..StoreSettings::default() };
+    let checkpoint_bytes =
+        if matches!(opened.place, NodeHome::Memory(_)) { LOG_IN_MEMORY } else { budget.flush_bytes() };
+    let settings = StoreSettings { seed, leases, checkpoint_bytes, ..StoreSettings::default() };
     let founds = known.is_none() && options.join.is_none();
     let ground = Ground::new(opened, id, runtime);
     let ground = Ground { founds, known: release, cluster, settings, retention: Some(RETENTION), profile, ..ground };
     let node = build(ground, options.network.map(Net::Quic)).await?;
     node.inner.running.tasks.spawn(aging::collect_earlier(Arc::downgrade(&node.inner)));
-    node.inner
-        .running
-        .tasks
-        .spawn(super::health::monitor::sample(Arc::downgrade(&node.inner), Arc::downgrade(&node.gateway)));
+    node.inner.running.tasks.spawn(super::health::monitor::sample(Arc::downgrade(&node.inner)));
     if node.inner.running.transport.is_some() {
         node.inner.running.tasks.spawn(placement::split_by_load(Arc::downgrade(&node.inner)));
         node.inner.running.tasks.spawn(upkeep::names::resolve(Arc::downgrade(&node.inner)));
@@ -186,11 +197,11 @@ pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtim
     if !founds {
         node.gateway.jobs.wake.notify_one();
     }
-    node.gateway.client.limit_writes(options.txn_memory);
-    let (query_memory, scratch) =
-        (options.query_memory.unwrap_or_else(|| machine::memory() / 4), node.gateway.client.scratch().cloned());
-    node.gateway.memory.limit(query_memory);
-    let quota = if scratch.is_some() { super::options::QUERY_DISK } else { query_memory };
+    node.gateway.client.limit_writes(budget.transactions);
+    node.gateway.memory.limit(budget.queries);
+    node.gateway.plans.limit(budget.plans());
+    let scratch = node.gateway.client.scratch().cloned();
+    let quota = if scratch.is_some() { super::options::QUERY_DISK } else { budget.queries };
     node.gateway.memory.spill_to(quorate_storage::spill::SpillArea::new(scratch, quota));
     Ok(node)
 }
@@ -216,7 +227,7 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
         _ => None,
     };
     let scratch = opened.place.scratch()?;
-    let (engine, life) = (opened.engine, settings.seed);
+    let (engine, log, life) = (opened.engine, Arc::downgrade(&opened.log), settings.seed);
     let mut store = Store::open(id, engine.clone(), opened.log, settings).map_err(storage_error)?;
     if let Some(kept) = opened.kept {
         kept.forget();
@@ -236,6 +247,7 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
     let late = Arc::new(LateTransport::default());
     let participants = Arc::new(Participants::new(id, engine.clone(), handle.clone(), runtime.clone()));
     participants.compare_with(Arc::new(quorate_exec::catalog::ValueCompare));
+    participants.limit_memory(profile.budget.ranges());
     participants.reduce_with(Arc::new(quorate_exec::RowReduce));
     let (sink, notices) = Sink::new(late.clone(), &handle);
     let tasks = Tasks::new(runtime.clone(), handle.clone());
@@ -285,6 +297,7 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
         tasks,
         store: handle,
         engine: engine.clone(),
+        log,
         participants,
         client,
         transport,
@@ -402,6 +415,8 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         stored: Mutex::default(),
         scrubber: Default::default(),
         ordered: Arc::default(),
+        budget: profile.budget,
+        gateway: OnceLock::new(),
         draining: dispatch.draining.clone(),
         running,
     });
@@ -428,6 +443,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     }
     start_upkeep(&inner, cluster);
     let gateway = Arc::new(Gateway::new(client.clone(), runtime.clone(), inner.clone()));
+    inner.gateway.get_or_init(|| Arc::downgrade(&gateway));
     tasks.spawn(super::upkeep::statistics::refresh(Arc::downgrade(&gateway)));
     tasks.spawn(super::upkeep::temporary::drop_abandoned(Arc::downgrade(&inner), Arc::downgrade(&gateway)));
     tasks.spawn(crate::session::run_jobs(Arc::downgrade(&gateway)));

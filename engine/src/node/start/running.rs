@@ -65,6 +65,8 @@ pub(crate) struct Running {
     pub(in crate::node) tasks: Tasks,
     pub(in crate::node) store: StoreHandle,
     pub(in crate::node) engine: Arc<dyn Engine>,
+    /// Weak, so that the files of the log are closed with the store.
+    pub(in crate::node) log: std::sync::Weak<dyn quorate_storage::LogStore>,
     pub(in crate::node) participants: Arc<Participants>,
     pub(in crate::node) client: Client,
     /// None if the node is alone.

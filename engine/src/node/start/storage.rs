@@ -12,6 +12,7 @@
 
 use super::FIRST_NODE;
 use crate::error::{Error, Result, SqlState};
+use crate::node::MemoryBudget;
 use crate::node::membership::recover::Epoch;
 use crate::node::membership::rejoin::{self, Rejoin, Stage};
 use crate::node::membership::version::Noted;
@@ -107,14 +108,14 @@ pub(in crate::node) async fn open(
     storage: Storage,
     purpose: Purpose,
     known: u16,
-    cache_bytes: u64,
+    budget: MemoryBudget,
     runtime: &Runtime,
 ) -> Result<Opened> {
     let deadline = runtime.now() + ENDING;
     loop {
         let storage = storage.clone();
         // Reading a large log takes time.
-        let opened = runtime.blocking(move || open_now(storage, purpose, known, cache_bytes)).await;
+        let opened = runtime.blocking(move || open_now(storage, purpose, known, budget)).await;
         match opened.ok_or_else(|| Error::new(SqlState::INTERNAL_ERROR, "opening the data directory panicked"))?? {
             Err(quorate_storage::Error::Locked { pid, .. })
                 if (pid == 0 || pid == std::process::id()) && runtime.now() < deadline =>
@@ -130,7 +131,7 @@ fn open_now(
     storage: Storage,
     purpose: Purpose,
     known: u16,
-    cache_bytes: u64,
+    budget: MemoryBudget,
 ) -> Result<Result<Opened, quorate_storage::Error>> {
     let place = match open_place(storage, known) {
         Ok(place) => place,
@@ -142,7 +143,7 @@ fn open_now(
             return Ok(Ok(Opened::without_data(place, forgotten.reason)));
         }
     }
-    Ok(open_data(place, purpose, cache_bytes))
+    Ok(open_data(place, purpose, budget))
 }
 
 fn open_place(storage: Storage, known: u16) -> Result<NodeHome, quorate_storage::Error> {
@@ -157,7 +158,7 @@ fn open_place(storage: Storage, known: u16) -> Result<NodeHome, quorate_storage:
     }
 }
 
-fn open_data(place: NodeHome, purpose: Purpose, cache_bytes: u64) -> Result<Opened, quorate_storage::Error> {
+fn open_data(place: NodeHome, purpose: Purpose, budget: MemoryBudget) -> Result<Opened, quorate_storage::Error> {
     let mut directory = match place {
         NodeHome::Memory(memory) => {
             let (engine, log) = memory.parts();
@@ -165,12 +166,13 @@ fn open_data(place: NodeHome, purpose: Purpose, cache_bytes: u64) -> Result<Open
         }
         NodeHome::Directory(directory) => directory,
     };
-    let settings = EngineSettings { cache_bytes, ..EngineSettings::default() };
+    let settings = EngineSettings { cache_bytes: budget.cache, memtable_bytes: budget.flush_bytes() };
+    let log = LogSettings { tail_bytes: budget.log(), ..LogSettings::default() };
     if directory.is_old() {
         convert(&mut directory, &settings)?;
     }
     let (kept, can_repair) = (directory.keep_tails()?, can_repair(&directory)?);
-    match open_files(&directory, &settings, can_repair) {
+    match open_files(&directory, &settings, &log, can_repair) {
         Ok((engine, log)) => Ok(Opened {
             kept: Some(kept),
             ..Opened::new(Arc::new(engine), Arc::new(log), NodeHome::Directory(directory))
@@ -186,6 +188,7 @@ fn open_data(place: NodeHome, purpose: Purpose, cache_bytes: u64) -> Result<Open
 fn open_files(
     directory: &DataDir,
     settings: &EngineSettings,
+    log: &LogSettings,
     can_repair: bool,
 ) -> Result<(LsmEngine, DiskLog), quorate_storage::Error> {
     let open = if can_repair { LsmEngine::open_despite_damage } else { LsmEngine::open };
@@ -194,7 +197,7 @@ fn open_files(
         // The store would find damage of the local state only when it is too late to do without the data.
         local::load_all(&engine)?;
     }
-    Ok((engine, DiskLog::open(&directory.log(), &LogSettings::default())?))
+    Ok((engine, DiskLog::open(&directory.log(), log)?))
 }
 
 /// Converts a directory of format 1, once its engine and its log were found to agree: one that is refused stays as it was.

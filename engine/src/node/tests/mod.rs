@@ -1,12 +1,16 @@
 //! Tests of whole nodes. This file has those with corrupt disks and with restarts.
 //!
 //! `aging.rs` tests nodes whose data is older than their process, and `stored_sql.rs` data of earlier cluster versions.
+//! `memory.rs` tests the budget of memory.
 
 #[cfg(test)]
 mod stored_sql;
 
 #[cfg(test)]
 mod aging;
+
+#[cfg(test)]
+mod memory;
 
 use super::{MemoryStorage, Network, Node, NodeOptions, Recovery, Storage};
 use crate::error::{Error, SqlState};

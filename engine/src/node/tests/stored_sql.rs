@@ -10,7 +10,14 @@ use std::time::Duration;
 
 /// A node of the newest version on a directory that ran `script` under an earlier one.
 async fn upgraded(directory: &Path, version: u16, script: &str) -> Node {
-    let old = start_release(NodeOptions::directory(directory), version, Runtime::real()).await.unwrap();
+    let old = start_release(
+        NodeOptions::directory(directory),
+        crate::node::MemoryBudget::of_machine(),
+        version,
+        Runtime::real(),
+    )
+    .await
+    .unwrap();
     old.db().batch(script).await.unwrap();
     old.shutdown().await.unwrap();
     drop(old);

@@ -5,11 +5,14 @@
 use crate::session::Prepared;
 use lru::LruCache;
 use parking_lot::Mutex;
+use quorate_planner::catalog::CatalogView;
 use quorate_types::meter::Footprint;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 const MAX_STATEMENTS: usize = 1_024;
+/// The default limit of bytes, and the greatest.
 const MAX_BYTES: usize = 64 << 20;
 const MAX_STATEMENT_BYTES: usize = MAX_BYTES / 2;
 
@@ -22,7 +25,7 @@ pub(super) fn note_plan(prepared: &Prepared, plan: &Footprint) {
 }
 
 /// Prepared statements by key. The lock is held for one look-up, inside no other.
-pub(in crate::session) struct PlanCache {
+pub(crate) struct PlanCache {
     entries: Mutex<Entries>,
 }
 
@@ -30,12 +33,13 @@ struct Entries {
     /// The statements by key, each with its bytes.
     by_key: LruCache<String, (Arc<Prepared>, usize), ahash::RandomState>,
     bytes: usize,
+    limit: usize,
 }
 
 impl Default for PlanCache {
     fn default() -> PlanCache {
         let by_key = LruCache::unbounded_with_hasher(ahash::RandomState::with_seeds(1, 2, 3, 4));
-        PlanCache { entries: Mutex::new(Entries { by_key, bytes: 0 }) }
+        PlanCache { entries: Mutex::new(Entries { by_key, bytes: 0, limit: MAX_BYTES }) }
     }
 }
 
@@ -47,7 +51,7 @@ impl PlanCache {
     pub(in crate::session) fn put(&self, key: String, prepared: Arc<Prepared>) {
         let parts = prepared.footprints();
         let bytes: usize = parts.iter().map(Footprint::bytes).sum();
-        if bytes > MAX_STATEMENT_BYTES {
+        if bytes > self.entries.lock().limit / 2 {
             return;
         }
         parts.iter().for_each(Footprint::release);
@@ -55,10 +59,34 @@ impl PlanCache {
         let mut entries = self.entries.lock();
         let replaced = entries.by_key.put(key, (prepared, bytes));
         entries.bytes = entries.bytes + bytes - replaced.map_or(0, |(_, bytes)| bytes);
-        while (entries.by_key.len() > MAX_STATEMENTS || entries.bytes > MAX_BYTES)
+        while (entries.by_key.len() > MAX_STATEMENTS || entries.bytes > entries.limit)
             && let Some((_, (_, bytes))) = entries.by_key.pop_lru()
         {
             entries.bytes -= bytes;
+        }
+    }
+
+    /// Sets the limit of bytes for later statements.
+    pub(crate) fn limit(&self, bytes: u64) {
+        self.entries.lock().limit = usize::try_from(bytes).unwrap_or(MAX_BYTES).min(MAX_BYTES);
+    }
+
+    pub(crate) fn bytes(&self) -> u64 {
+        self.entries.lock().bytes as u64
+    }
+
+    /// Forgets the statements that no longer fit the catalog. Each keeps the version that it was analysed with alive.
+    pub(crate) fn drop_outdated(&self, newest: &CatalogView) {
+        let all = Vec::from_iter(self.entries.lock().by_key.iter().map(|(_, (prepared, _))| prepared.clone()));
+        let outdated = all.iter().filter(|prepared| !prepared.is_analysed_as_in(newest));
+        let outdated = BTreeSet::from_iter(outdated.map(Arc::as_ptr));
+        if outdated.is_empty() {
+            return;
+        }
+        let mut entries = self.entries.lock();
+        let keys = entries.by_key.iter().filter(|(_, (prepared, _))| outdated.contains(&Arc::as_ptr(prepared)));
+        for key in Vec::from_iter(keys.map(|(key, _)| key.clone())) {
+            entries.bytes -= entries.by_key.pop(&key).map_or(0, |(_, bytes)| bytes);
         }
     }
 

@@ -29,6 +29,7 @@ use quorate_planner::{compile, optimizer};
 use quorate_txn::{First, Gate, Isolation};
 use quorate_types::error::wants_restart;
 use quorate_types::{Type, Value, stable};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
 /// Longer texts are planned again each time.
@@ -51,6 +52,8 @@ pub struct Prepared {
     pub(in crate::session) shape: std::sync::OnceLock<Arc<quorate_exec::monitor::Shape>>,
     /// Whether the plan cache holds the statement.
     pub(super) is_shared: std::sync::atomic::AtomicBool,
+    /// The newest version of the catalog in which a plan of it was found to hold.
+    confirmed: AtomicU64,
     /// Types that the client gave.
     given: Vec<Option<Type>>,
     /// The parameters stand for literals of a text.
@@ -107,6 +110,7 @@ impl Prepared {
             statement,
             shape: Default::default(),
             is_shared: Default::default(),
+            confirmed: Default::default(),
             given: Vec::new(),
             literals: false,
             analysed: (Weak::new(), None),
@@ -125,6 +129,11 @@ impl Prepared {
     pub(super) fn footprints(&self) -> Vec<quorate_types::meter::Footprint> {
         let plans = self.plans.lock();
         plans.iter().map(|planned| &planned.program.footprint).chain([&self.statement.footprint]).cloned().collect()
+    }
+
+    /// Whether it would get the same types and columns in this committed version of the catalog.
+    pub(super) fn is_analysed_as_in(&self, view: &CatalogView) -> bool {
+        self.analysed.1.as_ref().is_some_and(|basis| basis.holds_in(view))
     }
 
     /// Whether a plan is made for it.
@@ -338,6 +347,7 @@ impl Session {
             statement,
             shape: Default::default(),
             is_shared: Default::default(),
+            confirmed: Default::default(),
             given,
             literals,
         }))
@@ -435,8 +445,17 @@ impl Session {
 
     /// Whether [`Session::revalidate`] has anything to do.
     pub(crate) fn is_outdated(&self, prepared: &Prepared) -> bool {
-        let newest = prepared.plans.lock().last().cloned();
-        newest.is_some_and(|planned| !self.holds_in_newest(&planned.basis)) && self.may_replan(prepared)
+        if prepared.confirmed.load(Ordering::Relaxed) == self.gateway.catalog.latest_version() {
+            return false;
+        }
+        let Some(planned) = prepared.plans.lock().last().cloned() else { return false };
+        match self.gateway.catalog.latest().filter(|view| planned.basis.holds_in(view)) {
+            Some(view) => {
+                prepared.confirmed.store(view.version(), Ordering::Relaxed);
+                false
+            }
+            None => self.may_replan(prepared),
+        }
     }
 
     /// Whether it may be planned again: not in a failed block, nor for another time than the transaction's. Changes of

@@ -36,10 +36,18 @@ impl<'a> Cursor<'a> {
     /// An unsigned integer, seven bits a byte, low bits first.
     #[inline]
     pub fn varint(&mut self) -> Result<u64> {
-        let first = self.byte()?;
-        if first < 0x80 {
-            return Ok(u64::from(first));
+        match self.0 {
+            [first @ ..0x80, rest @ ..] => {
+                self.0 = rest;
+                Ok(u64::from(*first))
+            }
+            _ => self.long_varint(),
         }
+    }
+
+    #[inline(never)]
+    fn long_varint(&mut self) -> Result<u64> {
+        let first = self.byte()?;
         let mut value = u64::from(first & 0x7f);
         let mut shift = 7;
         loop {

@@ -93,6 +93,9 @@ impl Versions {
     }
 }
 
+/// The memory of a key beyond the bytes written: its node in the skip list, and the reference count of its value.
+const NODE_BYTES: u64 = 176;
+
 /// The expected bytes written per key. Only the size of the filter depends on it.
 const TYPICAL: u64 = 128;
 
@@ -134,6 +137,8 @@ pub(super) struct Memtable {
     pub(super) samples: WriteSamples,
     /// Bytes of all writes, including overwritten ones: the Raft log replays them all after a crash.
     written: AtomicU64,
+    /// The number of keys in `maps`.
+    keys: AtomicU64,
     /// The number of deletions written and not yet forgotten.
     deletions: [AtomicU64; Keyspace::ALL.len()],
     /// The oldest and the newest batch.
@@ -150,12 +155,22 @@ impl Default for Memtable {
 impl Memtable {
     /// An empty memtable for about this many bytes of writes.
     pub(super) fn new(bytes: u64) -> Memtable {
-        let (maps, blocks, samples, written, deletions, oldest, newest) = Default::default();
-        Memtable { maps, blocks, filter: Filter::new(bytes), samples, written, deletions, oldest, newest }
+        let (maps, blocks, samples, written, keys, deletions, oldest, newest) = Default::default();
+        Memtable { maps, blocks, filter: Filter::new(bytes), samples, written, keys, deletions, oldest, newest }
     }
 
     pub(super) fn written(&self) -> u64 {
         self.written.load(Ordering::Relaxed)
+    }
+
+    /// An upper estimate of its memory, since overwritten values count.
+    pub(super) fn resident(&self) -> u64 {
+        self.written() + self.keys.load(Ordering::Relaxed) * NODE_BYTES
+    }
+
+    /// The measure by which it is full. It bounds the log that a start replays, and the memory at twice as much.
+    pub(super) fn load(&self) -> u64 {
+        self.written().max(self.resident() / 2)
     }
 
     pub(super) fn deletions(&self, keyspace: Keyspace) -> u64 {
@@ -192,7 +207,11 @@ impl Memtable {
         // Readers look for it only after the batch was published.
         self.filter.add(keyspace, hash);
         let entry = self.maps[keyspace as usize].get_or_insert_with(Key::from_slice(key), Mutex::default);
-        entry.value().lock().push(batch, value, views);
+        let mut versions = entry.value().lock();
+        if versions.kept.is_empty() {
+            self.keys.fetch_add(1, Ordering::Relaxed);
+        }
+        versions.push(batch, value, views);
     }
 
     /// Sets the keys of a block.
@@ -217,6 +236,7 @@ impl Memtable {
             let newest = entry.value().lock().kept.last().map(|newest| (newest.batch, newest.value.is_none()));
             if newest == Some((batch, true)) && self.blocks[keyspace as usize].get(key, batch).is_none() {
                 entry.remove();
+                self.keys.fetch_sub(1, Ordering::Relaxed);
                 self.deletions[keyspace as usize].fetch_sub(1, Ordering::Relaxed);
             }
         }

@@ -95,7 +95,7 @@ const UNPLACED: u8 = u8::MAX;
 /// Thresholds in bytes. They affect when work happens, never the results of reads; tests make them small.
 #[derive(Clone, Copy, Debug)]
 struct Sizes {
-    /// Writes after which a memtable is sealed.
+    /// The [load](Memtable::load) at which a memtable is sealed.
     memtable: u64,
     /// Bytes of keys and values after which the next table of a series begins.
     table: u64,
@@ -462,6 +462,12 @@ impl Engine for LsmEngine {
 
     fn scrub_progress(&self) -> ScrubProgress {
         self.progress_of_scrub()
+    }
+
+    fn memory(&self) -> super::EngineMemory {
+        let layers = self.layers();
+        let memtables = layers.sealed.iter().chain([&layers.active]).map(|memtable| memtable.resident()).sum();
+        super::EngineMemory { cache: self.recall.bytes() + self.tables.cached_bytes(), memtables }
     }
 
     fn size(&self) -> u64 {

@@ -66,19 +66,20 @@ impl Iterator for Scan {
 fn tables(run: Run, reverse: bool) -> Source<'static, Written> {
     let mut rest = directed(run.into_iter(), reverse);
     // The iterator keeps its table, whose file is removed when the last reference is dropped.
-    let mut current: Option<(BoxedIterator<'static>, Arc<Table>)> = None;
+    let mut current: Option<(BoxedIterator<'static>, Arc<Table>, Vec<u8>)> = None;
     Box::new(std::iter::from_fn(move || {
         loop {
-            if let Some((entries, table)) = &mut current
+            if let Some((entries, table, end)) = &mut current
                 && let Some(entry) = if reverse { entries.next_back() } else { entries.next() }
+                && !entry.as_ref().is_ok_and(|entry| *entry.key.user_key >= **end)
             {
                 return Some(entry.map_err(|error| table.error(error)).map(|entry| {
                     let value = (!entry.is_tombstone()).then(|| entry.value.into());
                     (entry.key.user_key.into(), Written { batch: entry.key.seqno, value })
                 }));
             }
-            let (table, span) = rest.next()?;
-            current = Some((table.range(&span), table));
+            current = rest.next().map(|(table, span)| (table.range(&span, reverse), table, span.end));
+            current.as_ref()?;
         }
     }))
 }

@@ -88,6 +88,11 @@ impl Tables {
         })
     }
 
+    /// Bytes of the cached blocks, and of the filters and indexes that stay in memory.
+    pub(super) fn cached_bytes(&self) -> u64 {
+        self.data_blocks.size() + self.other_blocks.size() + self.resident.load(Ordering::Relaxed)
+    }
+
     /// Whether there are files of tables that are not open.
     pub(super) fn has_unused(&self) -> bool {
         !self.unused.lock().is_empty()
@@ -205,12 +210,13 @@ impl Table {
         self.inner.as_ref().map_or(0, |inner| inner.metadata.item_count).saturating_sub(self.deletions())
     }
 
-    /// The entries of `span`.
-    pub(super) fn range(&self, span: &Span) -> BoxedIterator<'static> {
+    /// The entries of `span`. Unless they are read in `reverse`, the caller must stop at its end: to look for that costs
+    /// as much as the rest of a short scan.
+    pub(super) fn range(&self, span: &Span, reverse: bool) -> BoxedIterator<'static> {
+        let start = UserKey::from(span.start.as_slice());
         match self.inner() {
-            Ok(inner) => {
-                Box::new(inner.range(UserKey::from(span.start.as_slice())..UserKey::from(span.end.as_slice())))
-            }
+            Ok(inner) if reverse => Box::new(inner.range(start..UserKey::from(span.end.as_slice()))),
+            Ok(inner) => Box::new(inner.range(start..)),
             Err(error) => Box::new(std::iter::once(Err(error))),
         }
     }

@@ -94,12 +94,12 @@ impl LsmEngine {
 
     /// Waits as long as flushes or compactions are behind, and seals the memtable when it is full.
     fn make_room(&self, writer: &mut Writer, bytes: u64) -> Result<(), Error> {
-        let written = self.layers().active.written();
-        if !self.pace.await_flush(written, self.sizes.memtable) {
+        let load = self.layers().active.load();
+        if !self.pace.await_flush(load, self.sizes.memtable) {
             self.flush()?;
         }
         self.check_alive()?;
-        if written >= self.sizes.memtable {
+        if load >= self.sizes.memtable {
             self.seal(writer);
             if !self.pace.has(Duty::Compact) {
                 while self.compact()? {}

@@ -3,7 +3,7 @@
 use super::{HIDDEN, may_see, milliseconds, number};
 use crate::cluster::Viewer;
 use crate::eval::wall_to_pg;
-use crate::monitor::{CommitSample, Event, HeatBucket, SERIES, Sample, ScrubStatus, SlowStatement};
+use crate::monitor::{CommitSample, Event, HeatBucket, MemoryPart, SERIES, Sample, ScrubStatus, SlowStatement};
 use crate::system::{Rows, oid};
 use quorate_planner::catalog::TableId;
 use quorate_types::row::TableKey;
@@ -30,6 +30,15 @@ pub fn scrubs(rows: &mut Rows<'_>, all: Vec<(u64, ScrubStatus)>) {
             ("damaged_files", array(Type::Text, scrub.files.into_iter().map(Value::from).collect())),
             ("damaged_ranges", array(Type::Int8, scrub.replicas.iter().map(|(range, _)| number(*range)).collect())),
         ]);
+    }
+}
+
+pub fn memory(rows: &mut Rows<'_>, all: Vec<(u64, Vec<MemoryPart>)>) {
+    for (node, parts) in all {
+        for MemoryPart { name, bytes, share } in parts {
+            let share = ("share_bytes", share.map(number).into());
+            rows.push([("node_id", number(node)), ("part", name.into()), ("bytes", number(bytes)), share]);
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 //! ```text
 //!   sessions.rs   pg_stat_activity, pg_stat_ssl, pg_locks
 //!   counters.rs   pg_stat_statements, pg_stat_database, pg_stat_user_tables, pg_stat_user_indexes
-//!   history.rs    quorate.events, slow_statements, recent_commits, commit_steps, heat, metrics, scrubs
+//!   history.rs    quorate.events, slow_statements, recent_commits, commit_steps, heat, metrics, scrubs, memory
 //! ```
 //! Invariant: a role without `pg_read_all_stats` sees the texts of no other role's statements.
 
@@ -71,6 +71,10 @@ async fn of_quorate(asked: &Asked<'_>, env: &mut Env) -> Option<Vec<Row>> {
         "slow_statements" => listed(asked, env, Question::Slow, history::slow_statement).await,
         "recent_commits" => listed(asked, env, Question::Commits, history::commit).await,
         "commit_steps" => listed(asked, env, Question::Commits, history::commit_steps).await,
+        "memory" => {
+            let all = ask(env, Question::Memory).await;
+            filled(asked, env, all, history::memory)
+        }
         "scrubs" => {
             let all = ask(env, Question::Scrubs).await;
             filled(asked, env, all, history::scrubs)

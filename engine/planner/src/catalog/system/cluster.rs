@@ -15,6 +15,7 @@ pub(super) const TABLES: &[&str] = &[
     "commit_steps 12905 v commit_id:int8 at_ms:float8 took_ms:float8 event:text range_id:int8 key:text",
     "scrubs 12950 v node_id:int8 began:timestamptz checked_bytes:int8 left_bytes:int8 damaged_files:text[] \
      damaged_ranges:int8[]",
+    "memory 12951 v node_id:int8 part:text bytes:int8 share_bytes:int8",
     "nodes 12800 v node_id:int8 address:text sql_address:text status:text ranges:int8 leases:int8 version:text \
      max_cluster_version:int4 standing:text size_mb:int8 locality:text",
     "ranges 12801 v range_id:int8 start_key:text end_key:text table_name:text lease_holder:int8 replicas:int8[] \

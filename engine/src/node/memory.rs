@@ -1,0 +1,167 @@
+//! The memory of a node: one budget, the shares that its parts get of it, and their use.
+//!
+//! Each part keeps to its share by itself: caches evict, memtables are flushed, and statements and transactions spill
+//! to disk or are refused. No part borrows from another.
+
+use super::start::machine;
+use super::{Inner, Node, NodeOptions};
+use crate::error::{Error, Result, SqlState};
+use quorate_exec::monitor::MemoryPart;
+
+const MIB: u64 = 1 << 20;
+/// The memory that is not shared out: code, stacks, connections, the catalog and statistics.
+const RESERVE: u64 = 64 * MIB;
+/// The memory of a replica without its caches: its Raft group, its descriptor and its entries in the store's tables.
+const REPLICA_BYTES: u64 = 16 << 10;
+
+/// The memory that a node may use, in bytes, and the shares that can be chosen; see [`Node::start_within`].
+///
+/// ```
+/// use quorate::node::MemoryBudget;
+/// let mut budget = MemoryBudget::of(256 << 20);
+/// assert_eq!(budget.cache, 48 << 20);
+/// budget.cache = 32 << 20;
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct MemoryBudget {
+    /// All of it. The shares of memtables, the log, ranges and plans follow from this.
+    pub total: u64,
+    /// Data read from the disk.
+    pub cache: u64,
+    /// The rows that statements sort, join, group and buffer.
+    pub queries: u64,
+    /// The writes of open transactions.
+    pub transactions: u64,
+}
+
+impl MemoryBudget {
+    /// The smallest budget with which a node starts.
+    pub const LEAST: u64 = 2 * RESERVE;
+
+    /// Shares out `total` bytes.
+    #[must_use]
+    pub fn of(total: u64) -> MemoryBudget {
+        let shared = shared(total);
+        MemoryBudget { total, cache: shared / 4, queries: shared / 4, transactions: shared / 8 }
+    }
+
+    /// Shares out the memory of the machine, or the limit of the container. Since nobody has asked for that limit,
+    /// statements and transactions are refused only beyond their limits in [`NodeOptions::memory`].
+    #[must_use]
+    pub fn of_machine() -> MemoryBudget {
+        let own = MemoryBudget::of(machine::memory().max(MemoryBudget::LEAST));
+        let transactions = own.transactions.max(quorate_txn::transaction::WRITE_MEMORY.min(own.total / 2));
+        MemoryBudget { queries: own.total / 4, transactions, ..own }
+    }
+
+    /// The budget of a node that was given only `options`.
+    pub(crate) fn of_options(options: &NodeOptions) -> MemoryBudget {
+        let machine = MemoryBudget::of_machine();
+        let queries = options.query_memory.unwrap_or(machine.queries);
+        MemoryBudget { cache: options.cache_bytes, queries, transactions: options.txn_memory, ..machine }
+    }
+
+    /// Replaces the shares that are given.
+    #[must_use]
+    pub fn with(self, cache: Option<u64>, queries: Option<u64>, transactions: Option<u64>) -> MemoryBudget {
+        MemoryBudget {
+            total: self.total,
+            cache: cache.unwrap_or(self.cache),
+            queries: queries.unwrap_or(self.queries),
+            transactions: transactions.unwrap_or(self.transactions),
+        }
+    }
+
+    /// Whether the shares together are more than there is to share out.
+    #[must_use]
+    pub fn is_overdrawn(&self) -> bool {
+        let shares =
+            [self.cache, self.queries, self.transactions, self.memtables(), self.log(), self.ranges(), self.plans()];
+        shares.into_iter().fold(0, u64::saturating_add) > shared(self.total)
+    }
+
+    pub(super) fn check(&self) -> Result<()> {
+        if self.total >= MemoryBudget::LEAST {
+            return Ok(());
+        }
+        let message = format!("a node needs at least {} MiB of memory", MemoryBudget::LEAST / MIB);
+        Err(Error::new(SqlState::CONFIG_FILE_ERROR, message))
+    }
+
+    fn memtables(&self) -> u64 {
+        (shared(self.total) / 6).min(256 * MIB)
+    }
+
+    /// The writes after which a memtable is flushed: there are two, and each takes up to twice as much.
+    pub(super) fn flush_bytes(&self) -> u64 {
+        self.memtables() / 4
+    }
+
+    pub(super) fn log(&self) -> u64 {
+        (shared(self.total) / 64).min(16 * MIB)
+    }
+
+    pub(super) fn ranges(&self) -> u64 {
+        (shared(self.total) / 16).min(512 * MIB)
+    }
+
+    pub(super) fn plans(&self) -> u64 {
+        (shared(self.total) / 32).min(64 * MIB)
+    }
+}
+
+fn shared(total: u64) -> u64 {
+    total.saturating_sub(RESERVE)
+}
+
+impl Inner {
+    /// The use of memory by part. On Linux the parts add up to the resident size of the process, by the one named `other`.
+    pub(super) fn memory_parts(&self) -> Vec<MemoryPart> {
+        let (budget, running, engine) = (&self.budget, &self.running, self.engine.memory());
+        let gateway = self.gateway.get().and_then(std::sync::Weak::upgrade);
+        let (plans, queries) = gateway.map_or((0, 0), |gateway| (gateway.plans.bytes(), gateway.memory.used()));
+        let replicas = running.store.all_views().len() as u64 * REPLICA_BYTES;
+        let part = |name: &str, bytes, share| MemoryPart { name: name.to_owned(), bytes, share };
+        let on_disk = |share| running.client.scratch().map(|_| share);
+        let mut parts = vec![
+            part("cache", engine.cache, on_disk(budget.cache)),
+            part("memtables", engine.memtables, on_disk(budget.memtables())),
+            part("log", running.log.upgrade().map_or(0, |log| log.memory()), on_disk(budget.log())),
+            part("replicas", replicas, None),
+            part("ranges", running.participants.memory(), Some(budget.ranges())),
+            part("plans", plans, Some(budget.plans())),
+            part("queries", queries, Some(budget.queries)),
+            part("transactions", running.client.written_bytes(), Some(budget.transactions)),
+        ];
+        if let Some(process) = machine::Process::current() {
+            parts.push(part("program", process.file_bytes, None));
+            let counted = parts.iter().map(|part| part.bytes).sum();
+            parts.push(part("other", process.resident_bytes.saturating_sub(counted), None));
+        }
+        parts
+    }
+}
+
+impl Node {
+    /// The memory that the node may use.
+    #[must_use]
+    pub fn memory_budget(&self) -> MemoryBudget {
+        self.inner.budget
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_shares_of_any_budget_fit_into_it() {
+        for total in [MemoryBudget::LEAST, 256 * MIB, 1_000 * MIB, 1 << 40, u64::MAX] {
+            let budget = MemoryBudget::of(total);
+            assert!(budget.check().is_ok() && !budget.is_overdrawn(), "{budget:?}");
+            assert!(MemoryBudget { cache: total, ..budget }.is_overdrawn());
+        }
+        assert!(MemoryBudget::of(MemoryBudget::LEAST - 1).check().is_err());
+    }
+}

@@ -1,0 +1,61 @@
+//! Tests of a node's budget of memory.
+
+use crate::{Database, SqlState};
+use std::collections::BTreeMap;
+
+const MIB: i64 = 1 << 20;
+
+/// The use and the share of each part.
+async fn parts(db: &Database) -> BTreeMap<String, (i64, Option<i64>)> {
+    let sql = "SELECT part, bytes, share_bytes FROM quorate.memory";
+    let rows: Vec<(String, i64, Option<i64>)> = db.query_all(sql, ()).await.unwrap();
+    rows.into_iter().map(|(part, bytes, share)| (part, (bytes, share))).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn memtables_of_small_rows_and_the_log_keep_to_their_shares() {
+    let directory = tempfile::tempdir().unwrap();
+    let db = Database::builder().directory(directory.path()).max_memory(128 << 20).open().await.unwrap();
+    db.batch("CREATE TABLE t (id int PRIMARY KEY)").await.unwrap();
+    let mut most = 0;
+    // Counted by their bytes alone, these rows would all fit into one memtable, which would then exceed the share.
+    for part in 0..100 {
+        db.execute("INSERT INTO t SELECT $1 * 500 + g FROM generate_series(0, 499) g", (part,)).await.unwrap();
+        let parts = parts(&db).await;
+        for (name, (bytes, share)) in &parts {
+            assert!(share.is_none_or(|share| *bytes <= share), "{name}: {parts:?}");
+        }
+        most = most.max(parts["memtables"].0);
+    }
+    assert!((4 * MIB..11 * MIB).contains(&most), "{most}");
+    assert_eq!(db.metrics().await.unwrap().get("quorate_memory_budget_bytes"), Some(134_217_728.0));
+    db.close().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_limit_of_its_own_replaces_a_share() {
+    let db = Database::builder().max_memory(256 << 20).txn_memory(5 << 20).open().await.unwrap();
+    let parts = parts(&db).await;
+    assert_eq!((parts["queries"].1, parts["transactions"].1), (Some(48 * MIB), Some(5 * MIB)));
+    let refused = db.query_one::<i32>("SELECT length(repeat('x', 60 << 20))", ()).await.unwrap_err();
+    assert!(refused.is(SqlState::OUT_OF_MEMORY), "{refused}");
+    db.close().await.unwrap();
+    let refused = Database::builder().max_memory(1 << 20).open().await.unwrap_err();
+    assert_eq!(refused.message(), "a node needs at least 128 MiB of memory");
+}
+
+#[tokio::test]
+async fn the_plans_of_dropped_tables_are_forgotten() {
+    let node = super::Node::start(super::NodeOptions::memory()).await.unwrap();
+    let (db, gateway) = (node.db(), node.gateway());
+    db.batch("CREATE TABLE kept (a int); CREATE TABLE dropped (a int)").await.unwrap();
+    db.execute("SELECT a FROM kept", ()).await.unwrap();
+    let kept = gateway.plans.bytes();
+    db.execute("SELECT a FROM dropped", ()).await.unwrap();
+    db.batch("DROP TABLE dropped").await.unwrap();
+    db.execute("SELECT a FROM kept", ()).await.unwrap();
+    assert!(gateway.plans.bytes() > kept);
+    gateway.plans.drop_outdated(&gateway.catalog.latest().unwrap());
+    assert_eq!(gateway.plans.bytes(), kept);
+    node.shutdown().await.unwrap();
+}

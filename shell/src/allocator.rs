@@ -1,0 +1,163 @@
+//! The allocator of the command, and when it returns memory to the system.
+//!
+//! Huge pages make a busy process faster, but each stays resident while any part of it is in use. That can double the
+//! resident size. So a node has them only while it is busy and far from its budget.
+
+use libmimalloc_sys::{mi_collect, mi_free, mi_malloc, mi_option_set_default, mi_option_t, mi_realloc, mi_zalloc};
+use mimalloc::MiMalloc;
+use std::alloc::{GlobalAlloc, Layout};
+use std::ffi::c_long;
+use std::time::Duration;
+
+// Options of mimalloc that the bindings do not name.
+const PURGE_DELAY: mi_option_t = 15;
+const ALLOW_THP: mi_option_t = 43;
+const MINIMAL_PURGE_KIB: mi_option_t = 44;
+
+/// The alignment that `malloc` gives to every block of at least this size.
+const NATURAL_ALIGNMENT: usize = 16;
+/// A node with a smaller budget never has huge pages: it could exceed the budget between two checks.
+const ROOMY: u64 = 2 << 30;
+/// The time between two checks of a node's process.
+const PERIOD: Duration = Duration::from_secs(2);
+/// A process is idle after this many checks in a row, each with less than this CPU time since the last.
+const IDLE: (u32, Duration) = (5, Duration::from_millis(100));
+
+/// mimalloc. Its own binding asks for an aligned block every time, for which mimalloc often takes the next larger size.
+#[derive(Debug)]
+pub struct Allocator;
+
+fn is_natural(align: usize, size: usize) -> bool {
+    align <= NATURAL_ALIGNMENT && align <= size
+}
+
+#[expect(unsafe_code, reason = "an allocator is unsafe by nature")]
+// SAFETY: all blocks come from mimalloc, whose functions accept each other's. Its plain functions align as `malloc` does,
+// which is enough where `is_natural` holds.
+unsafe impl GlobalAlloc for Allocator {
+    #[inline]
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        // SAFETY: see above.
+        unsafe {
+            if is_natural(layout.align(), layout.size()) {
+                mi_malloc(layout.size()).cast()
+            } else {
+                MiMalloc.alloc(layout)
+            }
+        }
+    }
+
+    #[inline]
+    unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
+        // SAFETY: see above.
+        unsafe {
+            if is_natural(layout.align(), layout.size()) {
+                mi_zalloc(layout.size()).cast()
+            } else {
+                MiMalloc.alloc_zeroed(layout)
+            }
+        }
+    }
+
+    #[inline]
+    unsafe fn dealloc(&self, block: *mut u8, _: Layout) {
+        // SAFETY: the caller got `block` from this allocator.
+        unsafe { mi_free(block.cast()) }
+    }
+
+    #[inline]
+    unsafe fn realloc(&self, block: *mut u8, layout: Layout, size: usize) -> *mut u8 {
+        // SAFETY: the caller got `block` from this allocator, with `layout`.
+        unsafe {
+            if is_natural(layout.align(), size) {
+                mi_realloc(block.cast(), size).cast()
+            } else {
+                MiMalloc.realloc(block, layout, size)
+            }
+        }
+    }
+}
+
+/// Sets options, unless the environment does. No other thread may run yet.
+#[expect(unsafe_code, reason = "mimalloc's options have no safe wrapper")]
+fn set_options(options: &[(mi_option_t, c_long)]) {
+    for (option, value) in options {
+        // SAFETY: options must not be set concurrently, and the process has one thread.
+        unsafe { mi_option_set_default(*option, *value) }
+    }
+}
+
+/// Makes the allocator return memory in whole huge pages, and only after ten seconds: the system zeroes each page that it
+/// hands out again, and large statements allocate and free much memory repeatedly. Call it before any thread starts.
+pub fn tune() {
+    const WHOLE_PAGES: c_long = 2;
+    set_options(&[(ALLOW_THP, WHOLE_PAGES), (PURGE_DELAY, 10_000)]);
+}
+
+/// Replaces the options of [`tune`] by those for nodes with a budget of memory, before any thread starts. The result
+/// must run for as long as they do.
+pub(crate) fn keep_within(budget: u64) -> impl Future<Output = ()> {
+    let is_roomy = budget >= ROOMY;
+    set_options(&[(MINIMAL_PURGE_KIB, 64), (PURGE_DELAY, if is_roomy { 600_000 } else { 100 })]);
+    allow_huge_pages(is_roomy);
+    async move {
+        let (mut quiet, mut cpu_before) = (0, Duration::ZERO);
+        loop {
+            tokio::time::sleep(PERIOD).await;
+            let Some(process) = quorate::node::Process::current() else { return };
+            let cpu = Duration::from_secs_f64(process.cpu_seconds);
+            quiet = if cpu.saturating_sub(std::mem::replace(&mut cpu_before, cpu)) < IDLE.1 { quiet + 1 } else { 0 };
+            let is_frugal = !is_roomy || quiet >= IDLE.0 || process.resident_bytes > budget / 4 * 3;
+            allow_huge_pages(!is_frugal);
+            if is_frugal {
+                return_free_memory();
+            }
+        }
+    }
+}
+
+#[expect(unsafe_code, reason = "the function has no safe wrapper")]
+fn return_free_memory() {
+    // SAFETY: it may be called on any thread at any time.
+    unsafe { mi_collect(true) }
+}
+
+/// Without this, Linux would merge the small pages that are left into huge ones again.
+#[cfg(target_os = "linux")]
+fn allow_huge_pages(allowed: bool) {
+    // mimalloc disables them when the variable says so.
+    if std::env::var_os("MIMALLOC_ALLOW_THP").is_none()
+        && let Err(error) = rustix::thread::disable_transparent_huge_pages(!allowed)
+    {
+        tracing::debug!(%error, "the use of huge pages cannot be changed");
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+fn allow_huge_pages(_: bool) {}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    #[expect(unsafe_code, reason = "it calls the allocator")]
+    fn blocks_of_every_size_are_aligned_and_keep_their_bytes() {
+        for (size, align) in (1..600).chain([4_097, 70_001]).flat_map(|size| [1, 8, 16, 64].map(|align| (size, align)))
+        {
+            let layout = |size| Layout::from_size_align(size, align).unwrap();
+            // SAFETY: each block is used within its size, and freed once with its last layout.
+            unsafe {
+                let blocks = [Allocator.alloc(layout(size)), Allocator.alloc_zeroed(layout(size))];
+                assert_eq!(*blocks[1].add(size - 1), 0);
+                for (block, new_size) in blocks.into_iter().zip([size / 3 + 1, size * 2 + 1]) {
+                    assert_eq!(block.addr() % align, 0, "{size} {align}");
+                    *block = 7;
+                    let moved = Allocator.realloc(block, layout(size), new_size);
+                    assert_eq!((moved.addr() % align, *moved), (0, 7), "{size} {align}");
+                    Allocator.dealloc(moved, layout(new_size));
+                }
+            }
+        }
+    }
+}
