@@ -150,3 +150,35 @@ fn a_block_that_postpones_its_locks_fails_instead_of_waiting() {
         assert_eq!(near.ask("SELECT v FROM t WHERE k = 1").await, "2");
     });
 }
+
+/// Begins a block that postpones the lock of a row which another session holds. Returns the holder, and that session.
+async fn postponing(regions: &Regions) -> (Session, Session) {
+    let (mut near, mut far) = sessions(regions).await;
+    near.run("BEGIN; SELECT FROM t WHERE k = 1 FOR UPDATE").await;
+    far.run("SET postpone_locks = on").await;
+    far.run("BEGIN; SELECT v FROM t WHERE k = 1 FOR UPDATE; UPDATE t SET v = 7 WHERE k = 2").await;
+    (near, far)
+}
+
+#[test]
+fn a_block_does_not_commit_without_its_postponed_locks() {
+    let is_refused = |bug| {
+        pinned(bug, async |regions| {
+            let (_holder, mut far) = postponing(regions).await;
+            // The statement takes the locks before it sleeps, and ends while they are on their way.
+            assert_eq!(far.ask("SAVEPOINT s; SET LOCAL statement_timeout = 10; SELECT pg_sleep(1)").await, "57014");
+            far.run("ROLLBACK TO s").await;
+            assert_eq!(far.ask("SELECT v FROM t WHERE k = 2").await, "7");
+            far.ask("COMMIT").await == "40001"
+        })
+    };
+    assert_eq!(["postponed-locks-dropped", ""].map(is_refused), [false, true]);
+}
+
+#[test]
+fn a_block_takes_its_locks_when_it_stops_postponing() {
+    pinned("", async |regions| {
+        let (_holder, mut far) = postponing(regions).await;
+        assert_eq!(far.ask("SET LOCAL postpone_locks = off; SELECT 1").await, "40001");
+    });
+}

@@ -66,6 +66,7 @@ impl Transaction {
         self.make_room().await?;
         let recorder = self.has_writes().then(|| Recorder::new(self.client.router().runtime()));
         let locked = if self.has_postponed() { self.take_unwritten().await } else { Ok(()) };
+        let locked = locked.and(self.check_owed_locks());
         let confirmed = if locked.is_ok() { self.confirm_unwritten().await } else { locked };
         let result = match (confirmed, &recorder) {
             (Err(error), _) => Err(error),

@@ -105,6 +105,7 @@ impl Transaction {
     }
 
     async fn detach_writes(&mut self, name: &[u8], about: Vec<u8>) -> Result<Detach> {
+        self.check_owed_locks()?;
         if self.changes_catalog {
             return Err(Error::Stopped("a change of the catalog cannot be detached".into()));
         }

@@ -73,6 +73,8 @@ pub struct Transaction {
     pub(super) kept_locks: u32,
     /// Set while locks may be postponed.
     pub(super) postponed: Option<Box<Postponed>>,
+    /// Whether postponed locks were due, and could not be taken.
+    pub(super) owes_locks: bool,
     pub(super) catalog: Catalog,
     /// The newest change of the catalog as of an S that a statement inside another has moved to.
     pub(super) newer_catalog: TxnId,
@@ -149,6 +151,7 @@ impl Transaction {
             is_streaming: false,
             kept_locks: 0,
             postponed: None,
+            owes_locks: false,
             catalog: Catalog::of(reading),
             newer_catalog: reading.catalog_id,
             changes_catalog: false,

@@ -128,6 +128,14 @@ impl Transaction {
         self.postponed.as_ref().is_some_and(|postponed| !postponed.locks.is_empty())
     }
 
+    /// Fails if an earlier try to take the postponed locks has not succeeded.
+    pub(super) fn check_owed_locks(&self) -> Result<()> {
+        if self.owes_locks && !planted("postponed-locks-dropped") {
+            return Err(Error::Retry(RetryReason::ReadConflict));
+        }
+        Ok(())
+    }
+
     /// Takes the postponed locks, and postpones no more. Call it before the transaction waits, or shows anything.
     ///
     /// # Errors
@@ -153,17 +161,25 @@ impl Transaction {
     async fn take_locks(&mut self, locks: BTreeMap<Vec<u8>, LockMode>) -> Result<()> {
         let mut by_mode: BTreeMap<LockMode, Vec<Vec<u8>>> = BTreeMap::new();
         locks.into_iter().for_each(|(key, mode)| by_mode.entry(mode).or_default().push(key));
+        // The locks are no longer listed, so the transaction must not commit if this fails or is cancelled.
+        let owed_before = std::mem::replace(&mut self.owes_locks, true);
+        let (read_id, sees, mut taken) = (self.read_id, self.sees, Ok(()));
+        let mut reader = self.reader(None);
         // A key that the transaction sees its own write of would not be locked.
-        let (read_id, sees, mut taken) = (self.read_id, std::mem::take(&mut self.sees), Ok(()));
+        reader.sees = 0;
         for (mode, keys) in by_mode {
             if taken.is_ok() {
                 let no_columns = Some(Arc::from([]));
-                taken = self.read_many(&keys, Some((mode, LockWait::NoWait)), &no_columns, false).await.map(drop);
+                taken = reader.read_many(&keys, Some((mode, LockWait::NoWait)), &no_columns, false).await.map(drop);
             }
         }
+        drop(reader);
         (self.sees, self.kept_locks) = (sees, self.lock_requests);
         match taken {
-            Ok(()) if self.read_id == read_id => Ok(()),
+            Ok(()) if self.read_id == read_id => {
+                self.owes_locks = owed_before;
+                Ok(())
+            }
             Ok(()) | Err(Error::LockNotAvailable { .. } | Error::LockTimeout) => {
                 Err(Error::Retry(RetryReason::ReadConflict))
             }

@@ -53,6 +53,9 @@ impl Session {
         let lock_timeout = (lock_timeout > 0).then(|| Duration::from_millis(lock_timeout));
         if let Some(txn) = &mut block.txn {
             txn.set_lock_timeout(lock_timeout);
+            if block.explicit && !self.settings.derived().postpones_locks {
+                txn.take_postponed().await?;
+            }
             if txn.isolation() == Isolation::ReadCommitted || txn.is_deferred() {
                 match start {
                     Start::Defer if !block.is_behind => txn.defer_statement().await?,

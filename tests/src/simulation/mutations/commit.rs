@@ -143,4 +143,9 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "a write that stands in for FOR UPDATE passes a lock FOR KEY SHARE",
         finder: Finder::Test("a_write_stands_in_for_the_whole_strength_of_a_lock"),
     },
+    Mutation {
+        name: "postponed-locks-dropped",
+        what: "a block commits although the statement that took its postponed locks was cancelled",
+        finder: Finder::Test("a_block_does_not_commit_without_its_postponed_locks"),
+    },
 ];
