@@ -93,3 +93,30 @@ a as postgres
 b as postgres
 d as postgres
 SELECT 3
+
+-- A function replaces a built-in one only if the path names pg_catalog after its schema.
+CREATE SCHEMA shadow; CREATE FUNCTION shadow.upper(text) RETURNS text LANGUAGE sql RETURN 'own'
+----
+CREATE SCHEMA
+CREATE FUNCTION
+
+SET search_path = shadow; SELECT upper('a'), upper('a'::text)
+----
+SET
+upper | upper
+A | A
+SELECT 1
+
+SET search_path = shadow, pg_catalog; SELECT upper('a'), upper('a'::text), pg_catalog.upper('a')
+----
+SET
+upper | upper | upper
+own | own | A
+SELECT 1
+
+SET search_path = pg_catalog, shadow; SELECT upper('a'), upper('a'::text)
+----
+SET
+upper | upper
+A | A
+SELECT 1

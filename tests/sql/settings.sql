@@ -381,3 +381,14 @@ VACUUM
 DISCARD ALL
 ----
 DISCARD ALL
+
+-- A BEGIN inside a block sets its modes.
+BEGIN; BEGIN READ ONLY; SHOW transaction_read_only; ROLLBACK
+----
+BEGIN
+WARNING: there is already a transaction in progress
+BEGIN
+transaction_read_only
+on
+SHOW
+ROLLBACK

@@ -348,6 +348,7 @@ impl Session {
             Some(block) if block.explicit => {
                 let text = "there is already a transaction in progress";
                 self.notices.push(Notice::warning(SqlState::ACTIVE_SQL_TRANSACTION, text));
+                self.set_modes(modes)?;
             }
             Some(block) => {
                 // Inside a pipeline or a text of several statements, the implicit transaction becomes the block.

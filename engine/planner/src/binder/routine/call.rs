@@ -162,6 +162,15 @@ impl Binder<'_> {
         // A built-in function matches only the base type of a domain exactly. Texts of earlier releases chose it
         // anyway.
         let rival = rival.filter(|_| !(self.is_new_text() && fits.iter().any(|fit| fit.is_for_domains(arguments))));
+        let path = &self.context.path.schemas;
+        let before_built_ins = &path[..path.iter().position(|name| name == "pg_catalog").unwrap_or(0)];
+        let comes_first = |fit: &Fit| {
+            let schema = self.context.catalog.schema_name(fit.routine.schema);
+            before_built_ins.iter().any(|name| Some(name.as_str()) == schema)
+        };
+        let rival = rival.filter(|is_exact| {
+            !(self.is_new_text() && fits.iter().any(|fit| comes_first(fit) && (fit.is_exact() || !is_exact)))
+        });
         match rival.or(aggregate) {
             Some(is_exact) if is_exact || !fits.iter().any(Fit::is_exact) => Ok(None),
             _ => self.only_fit(fits, name, arguments, false).map(Some),
