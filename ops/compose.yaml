@@ -10,6 +10,8 @@ x-node: &node
   stop_grace_period: 1m
   environment:
     ROOT_PASSWORD: ${ROOT_PASSWORD:?set the password of root}
+    # The three nodes share one machine.
+    QUORATE_MAX_MEMORY: ${QUORATE_MAX_MEMORY:-2GiB}
     QUORATE_SQL_ADDR: 0.0.0.0:7432
     QUORATE_HTTP_ADDR: 0.0.0.0:7480
 

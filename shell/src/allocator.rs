@@ -5,12 +5,14 @@
 
 use libmimalloc_sys::{mi_collect, mi_free, mi_malloc, mi_option_set_default, mi_option_t, mi_realloc, mi_zalloc};
 use mimalloc::MiMalloc;
+use quorate::node::Process;
 use std::alloc::{GlobalAlloc, Layout};
 use std::ffi::c_long;
 use std::time::Duration;
 
 // Options of mimalloc that the bindings do not name.
 const PURGE_DELAY: mi_option_t = 15;
+const COLLECT_EVERY: mi_option_t = 35;
 const ALLOW_THP: mi_option_t = 43;
 const MINIMAL_PURGE_KIB: mi_option_t = 44;
 
@@ -98,13 +100,18 @@ pub fn tune() {
 /// must run for as long as they do.
 pub(crate) fn keep_within(budget: u64) -> impl Future<Output = ()> {
     let is_roomy = budget >= ROOMY;
-    set_options(&[(MINIMAL_PURGE_KIB, 64), (PURGE_DELAY, if is_roomy { 600_000 } else { 100 })]);
+    if !is_roomy {
+        set_options(&[(MINIMAL_PURGE_KIB, 64), (PURGE_DELAY, 10), (COLLECT_EVERY, 200)]);
+    } else if Process::current().is_some() {
+        // The loop below returns memory sooner, at times when that costs nothing.
+        set_options(&[(MINIMAL_PURGE_KIB, 64), (PURGE_DELAY, 600_000)]);
+    }
     allow_huge_pages(is_roomy);
     async move {
         let (mut quiet, mut cpu_before) = (0, Duration::ZERO);
         loop {
             tokio::time::sleep(PERIOD).await;
-            let Some(process) = quorate::node::Process::current() else { return };
+            let Some(process) = Process::current() else { return };
             let cpu = Duration::from_secs_f64(process.cpu_seconds);
             quiet = if cpu.saturating_sub(std::mem::replace(&mut cpu_before, cpu)) < IDLE.1 { quiet + 1 } else { 0 };
             let is_frugal = !is_roomy || quiet >= IDLE.0 || process.resident_bytes > budget / 4 * 3;

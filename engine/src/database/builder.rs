@@ -65,15 +65,15 @@ impl Builder {
         Builder { retention: Some(retention), ..self }
     }
 
-    /// Bytes of memory for the writes of open transactions; 2 GiB by default. A million small rows take about 200 MB,
+    /// Bytes of memory for the writes of open transactions; 2 GiB without `max_memory`. A million small rows take about 200 MB,
     /// and without a directory 600 MB.
     #[must_use]
     pub fn txn_memory(self, bytes: u64) -> Builder {
         Builder { txn_memory: Some(bytes), ..self }
     }
 
-    /// Bytes of memory for the rows that statements sort, join, group and buffer; by default a quarter of the machine's or
-    /// the container's. Beyond it they spill to the directory; what cannot spill fails with 53200.
+    /// Bytes of memory for the rows that statements sort, join, group and buffer; by default a quarter of `max_memory`,
+    /// or of the machine's. Beyond it they spill to the directory; what cannot spill fails with 53200.
     #[must_use]
     pub fn query_memory(self, bytes: u64) -> Builder {
         Builder { query_memory: Some(bytes), ..self }

@@ -124,7 +124,7 @@ impl NodeBuilder {
         self
     }
 
-    /// Bytes of memory for the writes of open transactions; 2 GiB by default. A million small rows take about 200 MB,
+    /// Bytes of memory for the writes of open transactions; 2 GiB without `max_memory`. A million small rows take about 200 MB,
     /// and without a directory 600 MB.
     #[must_use]
     pub fn txn_memory(mut self, bytes: u64) -> NodeBuilder {
@@ -132,8 +132,8 @@ impl NodeBuilder {
         self
     }
 
-    /// Bytes of memory for the rows that statements sort, join, group and buffer; by default a quarter of the machine's or
-    /// the container's. Beyond it they spill to the directory; what cannot spill fails with 53200.
+    /// Bytes of memory for the rows that statements sort, join, group and buffer; by default a quarter of `max_memory`,
+    /// or of the machine's. Beyond it they spill to the directory; what cannot spill fails with 53200.
     #[must_use]
     pub fn query_memory(mut self, bytes: u64) -> NodeBuilder {
         self.query_memory = Some(bytes);

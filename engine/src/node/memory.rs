@@ -46,7 +46,7 @@ impl MemoryBudget {
         MemoryBudget { total, cache: shared / 4, queries: shared / 4, transactions: shared / 8 }
     }
 
-    /// Shares out the memory of the machine, or the limit of the container. Since nobody has asked for that limit,
+    /// Shares out the memory of the machine, or the limit of the container. Since the operator has set no limit,
     /// statements and transactions are refused only beyond their limits in [`NodeOptions::memory`].
     #[must_use]
     pub fn of_machine() -> MemoryBudget {

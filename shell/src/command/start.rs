@@ -122,7 +122,7 @@ pub struct StartArgs {
     /// Sets the cluster's value if it has none yet; `quorate cluster settings` changes it.
     #[arg(long, value_name = "TIME", value_parser = units::duration, env = "QUORATE_DEAD_NODE_TIMEOUT", hide_short_help = true)]
     dead_node_timeout: Option<Duration>,
-    /// Memory for the writes of open transactions [default: 1/8 of --max-memory]
+    /// Memory for the writes of open transactions [default: 1/8 of --max-memory; without that flag, at least 2GiB or half]
     #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_TXN_MEMORY", hide_short_help = true)]
     txn_memory: Option<u64>,
     /// Memory for sorts, joins and groups [default: 1/4 of --max-memory]
@@ -279,10 +279,18 @@ pub fn run(context: &Context, args: StartArgs) -> Result<(), Failure> {
             "the limit on open files allows fewer than {clients} connections; raise it (ulimit -Hn, LimitNOFILE)"
         );
     }
-    if args.max_memory.is_some() && args.budget().is_overdrawn() {
-        tracing::warn!("with these --cache, --query-memory and --txn-memory the node may exceed --max-memory");
+    let budget = args.budget();
+    let has_own_limits = args.cache.or(args.query_memory).or(args.txn_memory).is_some();
+    if has_own_limits
+        && budget.is_overdrawn()
+        && (args.max_memory.is_some() || !MemoryBudget::of_machine().is_overdrawn())
+    {
+        let total = budget.total >> 20;
+        tracing::warn!(
+            "with this --cache, --query-memory and --txn-memory the node may need more than its {total} MiB"
+        );
     }
-    let keeping = crate::allocator::keep_within(args.budget().total);
+    let keeping = crate::allocator::keep_within(budget.total);
     let runtime = runtime()?;
     runtime.spawn(keeping);
     runtime.block_on(serve(context, &args, options, guard))

@@ -89,6 +89,14 @@ fn clients_leave_storage_its_files() {
 }
 
 #[test]
+fn too_little_memory_is_refused_before_anything_is_written() {
+    let directory = tempfile::tempdir().unwrap();
+    let refused = run(["start", text(directory.path()), "--max-memory", "100MiB"]);
+    assert!(refused.code == 2 && refused.err.contains("at least 128MiB"), "{}", refused.err);
+    assert_eq!(directory.path().read_dir().unwrap().count(), 0);
+}
+
+#[test]
 fn a_hangup_stops_no_node() {
     let directory = tempfile::tempdir().unwrap();
     let mut server = Server::start(directory.path(), None);

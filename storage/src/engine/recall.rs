@@ -1,7 +1,7 @@
 //! A cache of the values of single keys that were recently looked up or written, separate from the block cache.
 //!
 //! A lookup in the tree compares keys in every memtable, asks a filter per table and unpacks a block: many times the work
-//! of a hash map. The cache holds what the newest state of the engine says, also that a key was deleted.
+//! of a hash map. The cache holds what the newest state of the engine says, also that a key is absent.
 //!
 //! ```text
 //!   reader   sees batch 20 ─► cached, by a batch up to 20? it is right
@@ -65,8 +65,8 @@ impl Recall {
 
     /// Caches the value that was read for `key` as of `batch`, if that is still the newest state.
     pub fn fill(&self, key: &[u8], value: Option<&Bytes>, batch: u64, is_newest: impl FnOnce() -> bool) {
-        // Most keys that are found absent are about to be inserted, and the filters answer for them anyway.
-        if value.is_none_or(|value| value.len() > LONGEST) {
+        // An absent key is mostly about to be inserted. Its entry then serves the commit, and the first read of the row.
+        if value.is_some_and(|value| value.len() > LONGEST) {
             return;
         }
         let (key, value) = copy(key, value.map(Bytes::as_ref));

@@ -4,7 +4,7 @@
 //! `merge_after` and served no request in it for as long. The participant decides the rest: size, pin, and whether both sides are
 //! free. Nothing is merged while a node is away, because a merged range cannot split before all its members have answered.
 //!
-//! Ranges are tried from right to left. So a row of empty ones shrinks in pairs, and the range before them, which may be busy,
+//! Every second range is tried first, from right to left. So a row of empty ones shrinks in pairs, and the range before them, which may be busy,
 //! changes only a few times.
 
 use super::NodeState;
@@ -29,8 +29,10 @@ const WATCHING: Duration = Duration::from_secs(5);
 /// How long a round waits for one merge, which goes on by itself afterwards.
 const MERGING: Duration = Duration::from_secs(10);
 
-/// The number of merges that run at once, and share their fsyncs and flushes.
-const TOGETHER: usize = 32;
+/// Memory of the node's budget for each merge that runs at once, since a merge copies its range several times.
+const MERGE_BYTES: u64 = 32 << 20;
+/// The most merges that run at once. They share their fsyncs and flushes.
+const MOST_TOGETHER: u64 = 16;
 
 /// The activity that this node has seen in one of its replicas.
 struct Watched {
@@ -116,7 +118,7 @@ impl Inner {
         let mut results = Vec::with_capacity(views.len());
         for first in 0..2 {
             let wave = Vec::from_iter(views.iter().skip(first).step_by(2));
-            for together in wave.chunks(TOGETHER) {
+            for together in wave.chunks((self.budget.total / MERGE_BYTES).clamp(1, MOST_TOGETHER) as usize) {
                 let merged = futures::future::join_all(together.iter().map(|view| self.merge(view, rule))).await;
                 results.extend(together.iter().copied().cloned().zip(merged));
             }

@@ -38,7 +38,10 @@ impl From<TxnError> for Error {
                 .with_detail(format!(
                     "Open transactions of this node may take {limit} bytes of memory for what they write."
                 ))
-                .with_hint("Write fewer rows in one transaction, or start the node with a larger --txn-memory."),
+                .with_hint(
+                    "Write fewer rows in one transaction, build indexes CONCURRENTLY, or start the node with a larger \
+                     --max-memory or --txn-memory.",
+                ),
             TxnError::DiskFull(_) => Error::new(SqlState::DISK_FULL, "the transaction writes too much")
                 .with_detail(format!("{error}."))
                 .with_hint("Write fewer rows in one transaction, or free some space."),

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   write ─► active memtable ─► sealed memtable ─► one table per keyspace ─► an edit of the manifest
-//!              64 MiB written     flush                                        one fsync: now it is durable
+//!              up to 64 MiB       flush                                        one fsync: now it is durable
 //!   tables ─► levels 1 .. 6       compaction, a few tables at a time
 //! ```
 //! The Raft log is the redo log. A crash leaves the tables of the newest edit: the state after one batch, of all keyspaces
