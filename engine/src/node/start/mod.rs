@@ -6,6 +6,7 @@
 //! | `identity.rs` | gets the node's certificate, by founding or joining a cluster |
 //! | `deferred_transport.rs` | a transport that is bound after the layers above it |
 //! | `threads.rs` | creates the threads of the store, the engine and the network |
+//! | `store_loops.rs` | runs the loops of the store, on threads or as tasks |
 //! | `running.rs` | owns the tasks and threads, and stops them |
 //! | `machine.rs` | the machine's memory, and the resources that the process uses |
 //! | `simulated.rs` | starts the same node in a simulated world |
@@ -16,6 +17,7 @@ pub(super) mod machine;
 pub(super) mod running;
 pub(super) mod simulated;
 pub(super) mod storage;
+mod store_loops;
 mod threads;
 
 use super::MemoryBudget;
@@ -39,10 +41,9 @@ use quorate_exec::catalog::detached::detached_span;
 use quorate_exec::monitor::Monitor;
 use quorate_net::runtime::Runtime;
 use quorate_net::{Handler, Identity, NetError, QuicTransport, Transport};
-use quorate_storage::engine::Duty;
 use quorate_storage::keys::{CATALOG_PREFIX, DIRECTORY_PREFIX, END_PREFIX, ORACLE_PREFIX, USER_PREFIX};
-use quorate_storage::store::driver::{self, Pace};
-use quorate_storage::store::{Opened, Store, StoreSettings};
+use quorate_storage::store::driver::Pace;
+use quorate_storage::store::{Store, StoreSettings};
 use quorate_storage::{
     CATALOG_RANGE, DIRECTORY_RANGE, Engine, FIRST_USER_RANGE, NodeId, ORACLE_RANGE, RangeDescriptor, RangeId,
     ReplicaDescriptor, ReplicaId, ReplicaRole, Span, StoreHandle,
@@ -52,10 +53,10 @@ use quorate_txn::transaction::{Client, Observer, Setup};
 use running::{Lives, Running, Tasks};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, OnceLock, mpsc};
-use std::thread::JoinHandle;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use storage::{Cluster, NodeHome, Purpose, storage_error};
+use store_loops::{run_tasks, run_threads};
 use tokio_util::sync::CancellationToken;
 
 /// The node that creates a cluster.
@@ -487,86 +488,6 @@ async fn watch_locks(client: Client) {
 
 async fn look_after_detached(client: Client) {
     client.look_after_detached(detached_span()).await;
-}
-
-/// Ends the engine's threads when the last thread that writes it ends, or was never started.
-struct Served(Arc<dyn Engine>);
-
-impl Drop for Served {
-    fn drop(&mut self) {
-        self.0.end_service();
-    }
-}
-
-fn run_threads(
-    id: NodeId,
-    opened: Opened,
-    engine: Arc<dyn Engine>,
-    mut sink: Sink,
-    runtime: Runtime,
-) -> Result<Vec<JoinHandle<()>>> {
-    let Opened { store, applier, inbox, handle } = opened;
-    let served = Served(engine.clone());
-    let serve = |role, duty| {
-        let engine = engine.clone();
-        threads::spawn_patient(id.0, role, move || engine.serve(duty)).map_err(thread_error)
-    };
-    let (flush, compact) = (serve("flush", Duty::Flush)?, serve("compact", Duty::Compact)?);
-    let (background, to_raft) = (applier.background(), handle.clone());
-    let (to_apply, tasks) = driver::apply_queue(applier);
-    let raft = threads::spawn(id.0, "raft", move || {
-        if let Err(error) = driver::raft_loop(store, inbox, &to_apply, &mut sink, || runtime.now().into_std()) {
-            tracing::error!(node = %id, %error, "the store stopped");
-        }
-    });
-    let (to_background, jobs) = mpsc::channel();
-    let background = threads::spawn_patient(id.0, "replicas", move || {
-        let _served = served;
-        if let Err(error) = driver::background_loop(&background, &jobs, &to_raft) {
-            tracing::error!(node = %id, %error, "installing and deleting replicas stopped");
-        }
-    });
-    let apply = threads::spawn(id.0, "apply", move || {
-        if let Err(error) = driver::apply_loop(&tasks, &to_background, &handle) {
-            tracing::error!(node = %id, %error, "applying stopped");
-        }
-    });
-    Ok(vec![
-        raft.map_err(thread_error)?,
-        apply.map_err(thread_error)?,
-        background.map_err(thread_error)?,
-        flush,
-        compact,
-    ])
-}
-
-fn run_tasks(
-    id: NodeId,
-    opened: Opened,
-    mut sink: Sink,
-    [mut log_pace, mut engine_pace, mut job_pace]: [Box<dyn Pace>; 3],
-    tasks: &Tasks,
-) -> Vec<JoinHandle<()>> {
-    let Opened { store, applier, inbox, handle } = opened;
-    let (to_apply, work) = tokio::sync::mpsc::unbounded_channel();
-    tasks.spawn(async move {
-        if let Err(error) = driver::raft_task(store, inbox, to_apply, &mut sink, log_pace.as_mut()).await {
-            tracing::error!(node = %id, %error, "the store stopped");
-        }
-    });
-    let (to_background, jobs) = tokio::sync::mpsc::unbounded_channel();
-    let (background, to_raft) = (applier.background(), handle.clone());
-    tasks.spawn(async move {
-        if let Err(error) = driver::background_task(background, jobs, to_raft, job_pace.as_mut()).await {
-            tracing::error!(node = %id, %error, "installing and deleting replicas stopped");
-        }
-    });
-    tasks.spawn(async move {
-        if let Err(error) = driver::apply_task(applier, work, to_background, handle, engine_pace.as_mut()).await {
-            tracing::error!(node = %id, %error, "applying stopped");
-        }
-    });
-    Vec::new()
 }
 
 /// The ranges of a new cluster, all on its first node.

@@ -1,0 +1,95 @@
+//! Runs the loops of a node's store: Raft, applying entries, and background jobs.
+
+use super::running::Tasks;
+use super::{thread_error, threads};
+use crate::error::Result;
+use crate::node::leases::Sink;
+use quorate_net::runtime::Runtime;
+use quorate_storage::engine::Duty;
+use quorate_storage::store::Opened;
+use quorate_storage::store::driver::{self, Pace};
+use quorate_storage::{Engine, NodeId};
+use std::sync::{Arc, mpsc};
+use std::thread::JoinHandle;
+
+/// Ends the engine's threads when the last thread that writes it ends, or was never started.
+struct Served(Arc<dyn Engine>);
+
+impl Drop for Served {
+    fn drop(&mut self) {
+        self.0.end_service();
+    }
+}
+
+/// Runs each loop on a thread of its own.
+pub(super) fn run_threads(
+    id: NodeId,
+    opened: Opened,
+    engine: Arc<dyn Engine>,
+    mut sink: Sink,
+    runtime: Runtime,
+) -> Result<Vec<JoinHandle<()>>> {
+    let Opened { store, applier, inbox, handle } = opened;
+    let served = Served(engine.clone());
+    let serve = |role, duty| {
+        let engine = engine.clone();
+        threads::spawn_patient(id.0, role, move || engine.serve(duty)).map_err(thread_error)
+    };
+    let (flush, compact) = (serve("flush", Duty::Flush)?, serve("compact", Duty::Compact)?);
+    let (background, to_raft) = (applier.background(), handle.clone());
+    let (to_apply, tasks) = driver::apply_queue(applier);
+    let raft = threads::spawn(id.0, "raft", move || {
+        if let Err(error) = driver::raft_loop(store, inbox, &to_apply, &mut sink, || runtime.now().into_std()) {
+            tracing::error!(node = %id, %error, "the store stopped");
+        }
+    });
+    let (to_background, jobs) = mpsc::channel();
+    let background = threads::spawn_patient(id.0, "replicas", move || {
+        let _served = served;
+        if let Err(error) = driver::background_loop(&background, &jobs, &to_raft) {
+            tracing::error!(node = %id, %error, "installing and deleting replicas stopped");
+        }
+    });
+    let apply = threads::spawn(id.0, "apply", move || {
+        if let Err(error) = driver::apply_loop(&tasks, &to_background, &handle) {
+            tracing::error!(node = %id, %error, "applying stopped");
+        }
+    });
+    Ok(vec![
+        raft.map_err(thread_error)?,
+        apply.map_err(thread_error)?,
+        background.map_err(thread_error)?,
+        flush,
+        compact,
+    ])
+}
+
+/// Runs the loops as tasks, on a disk that takes the given times. There are no threads to return.
+pub(super) fn run_tasks(
+    id: NodeId,
+    opened: Opened,
+    mut sink: Sink,
+    [mut log_pace, mut engine_pace, mut job_pace]: [Box<dyn Pace>; 3],
+    tasks: &Tasks,
+) -> Vec<JoinHandle<()>> {
+    let Opened { store, applier, inbox, handle } = opened;
+    let (to_apply, work) = tokio::sync::mpsc::unbounded_channel();
+    tasks.spawn(async move {
+        if let Err(error) = driver::raft_task(store, inbox, to_apply, &mut sink, log_pace.as_mut()).await {
+            tracing::error!(node = %id, %error, "the store stopped");
+        }
+    });
+    let (to_background, jobs) = tokio::sync::mpsc::unbounded_channel();
+    let (background, to_raft) = (applier.background(), handle.clone());
+    tasks.spawn(async move {
+        if let Err(error) = driver::background_task(background, jobs, to_raft, job_pace.as_mut()).await {
+            tracing::error!(node = %id, %error, "installing and deleting replicas stopped");
+        }
+    });
+    tasks.spawn(async move {
+        if let Err(error) = driver::apply_task(applier, work, to_background, handle, engine_pace.as_mut()).await {
+            tracing::error!(node = %id, %error, "applying stopped");
+        }
+    });
+    Vec::new()
+}
