@@ -11,6 +11,7 @@
 //! Invariant: the cache is a gapless tail of the log, and ends at `last`.
 //! Invariant: entries appear here after the log batch that holds them is durable.
 
+use crate::mutation::planted;
 use crate::range::local::Position;
 use crate::{Error, LogStore, RangeId, ReplicaId};
 use raft::eraftpb::{ConfState, Entry, HardState, Snapshot};
@@ -169,6 +170,24 @@ impl ReplicaLog {
         self.failure.take()
     }
 
+    /// All entries from `low` to before `high`. raft-rs searches those that are not applied for changes of members before
+    /// it campaigns. If it missed one, a majority of the former members could elect this replica.
+    fn read_all(&self, low: u64, high: u64) -> Result<Vec<Entry>, Error> {
+        let mut entries = self.read(low, high, u64::MAX)?;
+        while let Some(next) = entries.last().map(|last| last.index + 1).filter(|next| *next < high)
+            && !planted("unapplied-change-missed")
+        {
+            let more = self.read(next, high, u64::MAX)?;
+            if more.is_empty() {
+                return Err(Error::LogGap { range: self.range, low: next, high });
+            }
+            entries.extend(more);
+        }
+        Ok(entries)
+    }
+
+    /// The first of these entries. It may return fewer than `max` bytes: a read ends where the cache begins, and the log
+    /// has a limit of its own.
     fn read(&self, low: u64, high: u64, max: u64) -> Result<Vec<Entry>, Error> {
         let cached = self.cache.front().map_or(u64::MAX, |entry| entry.index);
         if low >= cached {
@@ -212,8 +231,11 @@ impl Storage for ReplicaLog {
         if low <= self.begin.index {
             return Err(raft::Error::Store(StorageError::Compacted));
         }
-        let max = max_size.into().unwrap_or(u64::MAX);
-        self.read(low, high, max).map_err(|error| {
+        let read = match max_size.into() {
+            None | Some(raft::NO_LIMIT) => self.read_all(low, high),
+            Some(max) => self.read(low, high, max),
+        };
+        read.map_err(|error| {
             self.failure.set(Some(error));
             raft::Error::Store(StorageError::LogTemporarilyUnavailable)
         })
@@ -258,7 +280,12 @@ mod tests {
     }
 
     fn indexes(window: &ReplicaLog, low: u64, high: u64) -> Vec<(u64, u64)> {
-        window.read(low, high, u64::MAX).unwrap().iter().map(|e| (e.index, e.term)).collect()
+        window
+            .entries(low, high, None, GetEntriesContext::empty(false))
+            .unwrap()
+            .iter()
+            .map(|e| (e.index, e.term))
+            .collect()
     }
 
     #[test]
@@ -278,9 +305,11 @@ mod tests {
         assert_eq!((window.term_at(11), window.term_at(12), window.term_at(13)), (None, Some(6), Some(8)));
         assert_eq!(window.entries(12, 15, None, GetEntriesContext::empty(false)).unwrap_err(), compacted());
 
-        let again = open(Position { index: 12, term: 6 });
+        let mut again = open(Position { index: 12, term: 6 });
         assert_eq!((again.last(), again.term_at(14)), (14, Some(8)));
         assert_eq!(indexes(&again, 13, 15), [(13, 8), (14, 8)]);
+        append(&mut again, vec![entry(15, 9)]);
+        assert_eq!(indexes(&again, 13, 16), [(13, 8), (14, 8), (15, 9)], "from the log and from the cache");
     }
 
     fn compacted() -> raft::Error {

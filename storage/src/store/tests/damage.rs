@@ -7,7 +7,7 @@ use crate::mutation::assert_noticed;
 use crate::range::{ReplicaChange, local};
 use crate::store::StoreSettings;
 use crate::store::event::{ChangeOutcome, Event};
-use crate::{ClusterVersion, Command, Error, Expect, Guard, Keyspace, NodeId, Outcome, RangeId, ReplicaId, Span};
+use crate::{ClusterVersion, Command, Error, Expect, Guard, Keyspace, NodeId, Outcome, RangeId, ReplicaId, Role, Span};
 
 const RIGHT: RangeId = RangeId(9);
 
@@ -76,6 +76,35 @@ fn a_damaged_replica_stands_by_what_it_has_acknowledged() {
 #[test]
 fn a_vote_from_an_emptied_replica_is_noticed() {
     assert_noticed("damaged-votes", a_damaged_replica_stands_by_what_it_has_acknowledged);
+}
+
+#[test]
+fn a_replica_with_unapplied_changes_of_members_does_not_campaign() {
+    let mut world = led_by_1(5, &[1, 2, 3], settings());
+    rot(&mut world, 3);
+    update_bad(&mut world);
+    world.tick(20);
+    // From here on, the entries that node 3 has not applied lie partly in its log and partly in its cache.
+    world.crash(NodeId(3), usize::MAX);
+    world.cut.insert(NodeId(2));
+    world.tick(20);
+    (4..=5).for_each(|node| world.grow(node));
+    world.cut.insert(NodeId(3));
+    world.write(R, vec![put("good", "2")]);
+    world.cut = [1, 4, 5].map(NodeId).into();
+    for _ in 0..150 {
+        world.tick(1);
+        let leads = |node| world.node(node).handle.view(R).unwrap().role == Role::Leader;
+        assert!(![2, 3].into_iter().any(leads), "two of five voters have elected a leader");
+    }
+    world.cut.clear();
+    world.tick(150);
+    assert_eq!(world.value(NodeId(2), "good").as_deref(), Some("2"));
+}
+
+#[test]
+fn a_campaign_among_former_members_is_noticed() {
+    assert_noticed("unapplied-change-missed", a_replica_with_unapplied_changes_of_members_does_not_campaign);
 }
 
 #[test]

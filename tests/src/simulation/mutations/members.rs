@@ -2,8 +2,15 @@
 
 use super::{Finder, Mutation};
 
-pub(super) const BUGS: &[Mutation] = &[Mutation {
-    name: "dead-majority",
-    what: "a range goes over to a majority that is not there",
-    finder: Finder::Test("members_change_only_once_the_floor_is_in_the_log"),
-}];
+pub(super) const BUGS: &[Mutation] = &[
+    Mutation {
+        name: "dead-majority",
+        what: "a range goes over to a majority that is not there",
+        finder: Finder::Test("members_change_only_once_the_floor_is_in_the_log"),
+    },
+    Mutation {
+        name: "unapplied-change-missed",
+        what: "a replica campaigns although a change of members waits behind other entries that it has not applied",
+        finder: Finder::Test("a_campaign_among_former_members_is_noticed"),
+    },
+];
