@@ -12,7 +12,7 @@
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
 //!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
 //!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex,
-//!                                   Priorities, Demand, Visits, MemoryUse
+//!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -93,6 +93,8 @@ pub enum Feature {
     Visits,
     /// Nodes tell each other where their memory is.
     MemoryUse,
+    /// A replica stores the position of an image before it replaces its data.
+    ImagePosition,
 }
 
 impl Feature {
@@ -124,7 +126,8 @@ impl Feature {
             | Feature::Priorities
             | Feature::Demand
             | Feature::Visits
-            | Feature::MemoryUse => 5,
+            | Feature::MemoryUse
+            | Feature::ImagePosition => 5,
         }
     }
 }

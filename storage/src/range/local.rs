@@ -6,6 +6,7 @@
 //!  descriptor    RangeDescriptor                    by splits, merges, membership changes and images
 //!  applied       index (8, BE) | term (8, BE)       with every engine batch of the range
 //!  initial       index (8, BE) | term (8, BE)       the position that the replica's log begins after
+//!  image         index (8, BE) | term (8, BE)       when an image of this position begins to replace the data
 //!  floor/...     owned by the transaction layer     copied to the right side of a split, carried by images
 //!  tombstone     smallest replica id allowed        when a replica of this range was removed from this store
 //!  lost          replica id                         when a replica that its group still counts on got a tombstone
@@ -34,6 +35,7 @@ const REPLICA: &[u8] = b"replica";
 const DESCRIPTOR: &[u8] = b"descriptor";
 const APPLIED: &[u8] = b"applied";
 const INITIAL: &[u8] = b"initial";
+const IMAGE: &[u8] = b"image";
 const TOMBSTONE: &[u8] = b"tombstone";
 const LOST: &[u8] = b"lost";
 const UNFINISHED: &[u8] = b"unfinished";
@@ -204,6 +206,29 @@ pub fn put_unfinished(range: RangeId, span: &Span) -> Op {
 /// The write that says that the deletion or replacement is finished.
 pub fn delete_unfinished(range: RangeId) -> Op {
     delete(range, UNFINISHED)
+}
+
+/// The first writes of an image, which replaces the data of `span`. If its `position` is given, that outlasts a crash.
+pub fn begin_image(
+    engine: &dyn Engine,
+    range: RangeId,
+    span: &Span,
+    position: Option<Position>,
+) -> Result<Vec<Op>, Error> {
+    let mut ops = vec![put_unfinished(range, span)];
+    ops.extend(delete_state(engine, range)?);
+    ops.extend(position.map(|position| put(range, IMAGE, position.bytes())));
+    Ok(ops)
+}
+
+/// The position of the newest image that the replica has begun to install; zero if there was none.
+pub fn load_image(engine: &dyn Engine, range: RangeId) -> Result<Position, Error> {
+    engine.get(Keyspace::Local, &local_key(range, IMAGE))?.map_or(Ok(Position::default()), |it| Position::parse(&it))
+}
+
+/// The write that forgets that position.
+pub fn delete_image(range: RangeId) -> Op {
+    delete(range, IMAGE)
 }
 
 /// The write that forgets the replica id.

@@ -97,7 +97,9 @@ impl Applier {
                     results.push(ApplyResult::Entries { range, serial, applied, changes, awaited: true });
                 }
                 ApplyTask::Create { range, replica } => results.extend(self.create(range, replica)?),
-                ApplyTask::Install { range, serial, image } => self.install(range, serial, image)?,
+                ApplyTask::Install { range, serial, image, stores_position } => {
+                    self.install(range, serial, image, stores_position)?
+                }
                 ApplyTask::Destroy { range, smallest } => self.destroy(range, smallest)?,
                 ApplyTask::Checkpoint => results.push(self.checkpoint()?),
                 ApplyTask::Sweep => self.sweep()?,

@@ -312,6 +312,8 @@ pub enum ApplyTask {
         serial: u64,
         /// The image.
         image: Box<Image>,
+        /// Whether the cluster has [`Feature::ImagePosition`](crate::Feature::ImagePosition).
+        stores_position: bool,
     },
     /// Delete the replica and leave a tombstone.
     Destroy {

@@ -109,6 +109,9 @@ impl Store {
             return Err("local state other than floors");
         }
         if header.index > peer.node.raft.raft_log.committed {
+            if header.index < peer.interrupted.index {
+                return Err("older than an interrupted image");
+            }
             return Ok(Offer::New);
         }
         let ours = peer.node.store().term_at(header.index);

@@ -6,6 +6,8 @@
 //! leaves the rest to [`Background`].
 //!
 //! Invariant: an image is durable in the engine before the log that it replaces is dropped.
+//! Invariant: a replica that has lost its log to an interrupted image votes as if it had installed that image, and takes
+//! no older one. Otherwise it could help former members, whose logs lack committed entries, to a majority.
 //! Invariant: a tombstone is durable before the removed replica's vote is dropped.
 
 use super::Applier;
@@ -44,15 +46,20 @@ impl Applier {
     }
 
     /// Begins to replace the replica's data by an image.
-    pub(super) fn install(&mut self, range: RangeId, serial: u64, image: Box<Image>) -> Result<(), Error> {
+    pub(super) fn install(
+        &mut self,
+        range: RangeId,
+        serial: u64,
+        image: Box<Image>,
+        stores_position: bool,
+    ) -> Result<(), Error> {
         self.flush()?;
         self.end_stall(range)?;
         let new = &image.header.descriptor.span;
         let old = local::load(self.engine.as_ref(), range)?.descriptor;
         let span = old.map_or_else(|| new.clone(), |old| hull(&old.span, new));
-        let mut ops = vec![local::put_unfinished(range, &span)];
-        ops.extend(local::delete_state(self.engine.as_ref(), range)?);
-        self.engine.write(ops)?;
+        let position = stores_position.then(|| image.header.position());
+        self.engine.write(local::begin_image(self.engine.as_ref(), range, &span, position)?)?;
         self.forget(range);
         self.jobs.push(Job(Work::Install { serial, span, image }));
         Ok(())
@@ -65,7 +72,8 @@ impl Applier {
         let known = local::load(self.engine.as_ref(), range)?;
         let smallest = known.tombstone.map_or(smallest, |before| before.max(smallest));
         let span = known.descriptor.map(|descriptor| descriptor.span);
-        let mut ops = vec![local::put_tombstone(range, smallest), local::delete_replica(range)];
+        let mut ops =
+            vec![local::put_tombstone(range, smallest), local::delete_replica(range), local::delete_image(range)];
         ops.extend(local::delete_state(self.engine.as_ref(), range)?);
         ops.extend(span.as_ref().map(|span| local::put_unfinished(range, span)));
         self.engine.write(ops)?;

@@ -81,10 +81,15 @@ impl Store {
             return Ok(());
         }
         let begin = if state.descriptor.is_some() { self.reconcile(range, &state)? } else { Position::default() };
+        let is_empty = state.descriptor.is_none();
         let descriptor = state.descriptor.map(Arc::new);
         let serial = self.next_serial();
         let start = PeerStart { range, replica, serial, descriptor, applied: state.applied, begin };
-        self.insert_peer(start)
+        self.insert_peer(start)?;
+        if let Some(peer) = self.peers.get_mut(&range).filter(|_| is_empty && !planted("interrupted-image-votes")) {
+            peer.interrupted = local::load_image(self.engine.as_ref(), range)?;
+        }
+        Ok(())
     }
 
     /// Where the log of an initialized replica begins, after dropping entries that an image covers.

@@ -94,6 +94,8 @@ pub(super) struct Peer {
     pub(super) incoming: Option<Incoming>,
     /// Index of the newest membership change that this instance of the replica has applied.
     pub(super) conf_index: u64,
+    /// The position of the image that a crash interrupted, if the replica was opened without data; otherwise zero.
+    pub(super) interrupted: Position,
     /// The commit index that this instance of the replica began with.
     pub(super) replay_to: u64,
     pub(super) grants: Grants,
@@ -139,6 +141,7 @@ impl Peer {
             in_bulk: BTreeMap::new(),
             incoming: None,
             conf_index: 0,
+            interrupted: Position::default(),
             replay_to,
             grants: Grants::new(start.range, granted, settings),
             rest: Rest::BUSY,

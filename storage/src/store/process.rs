@@ -7,7 +7,7 @@ use super::outbox::Outbox;
 use super::peer::{Incoming, Peer};
 use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
-use crate::{Error, RangeId, ReplicaId};
+use crate::{Error, Feature, RangeId, ReplicaId};
 use raft::Ready;
 use raft::eraftpb::{Entry, EntryType, Message, MessageType};
 
@@ -182,7 +182,7 @@ impl Store {
             peer.end_confirm(&state.request_ctx);
         }
         if !ready.snapshot().is_empty() {
-            let task = hold(peer, ready)?;
+            let task = hold(peer, ready, self.settings.version.has(Feature::ImagePosition))?;
             self.tasks.push(task);
             return Ok(());
         }
@@ -260,11 +260,11 @@ fn is_vote(message: &Message) -> bool {
 }
 
 /// The image behind a snapshot goes to the applier; the `Ready` waits until it is in the engine.
-fn hold(peer: &mut Peer, ready: Ready) -> Result<ApplyTask, Error> {
+fn hold(peer: &mut Peer, ready: Ready, stores_position: bool) -> Result<ApplyTask, Error> {
     let Some(Incoming::Stepped(image)) = peer.incoming.take() else {
         return Err(Error::Poisoned(format!("{} restores a snapshot without an image", peer.range)));
     };
     let descriptor = std::sync::Arc::new(image.header.descriptor.clone());
     peer.incoming = Some(Incoming::Installing(Box::new(ready), descriptor, image.header.position()));
-    Ok(ApplyTask::Install { range: peer.range, serial: peer.serial, image })
+    Ok(ApplyTask::Install { range: peer.range, serial: peer.serial, image, stores_position })
 }

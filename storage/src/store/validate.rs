@@ -108,6 +108,9 @@ fn check(peer: &Peer, node: NodeId, message: &RaftMessage) -> Result<(), Reason>
             Ok(())
         }
         RaftBody::Vote { index, log_term, commit, commit_term, .. } => {
+            if (*log_term, *index) < (peer.interrupted.term, peer.interrupted.index) {
+                return Err("a candidate behind an interrupted image");
+            }
             bounded(&[*index, *log_term, *commit, *commit_term])
         }
         RaftBody::VoteReply { commit, commit_term, granted, .. } => bounded(&[*commit, *commit_term, *granted]),

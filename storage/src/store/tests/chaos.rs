@@ -141,8 +141,7 @@ impl Chaos {
         {
             let old = local::load(node.engine.as_ref(), *range).unwrap().descriptor;
             let span = old.map_or(image.header.descriptor.span.clone(), |old| old.span);
-            let mut ops = vec![local::put_unfinished(*range, &span)];
-            ops.extend(local::delete_state(node.engine.as_ref(), *range).unwrap());
+            let ops = local::begin_image(node.engine.as_ref(), *range, &span, Some(image.header.position())).unwrap();
             node.engine.write(ops).unwrap();
             for batch in image.batches().take(1) {
                 node.engine.write(batch.unwrap()).unwrap();

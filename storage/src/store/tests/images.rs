@@ -3,6 +3,7 @@
 use super::world::*;
 use crate::engine::{Engine, MemoryEngine};
 use crate::log::{Entry, HardState, LogBatch, LogStore, MemoryLog};
+use crate::mutation::assert_noticed;
 use crate::range::image::{Image, ImageError, ImageReader, ImageWriter};
 use crate::range::{ReplicaChange, local};
 use crate::scratch::Spool;
@@ -49,9 +50,38 @@ fn a_follower_that_is_too_far_behind_gets_an_image() {
 
 /// Writes the remains of an interrupted image.
 fn write_half(engine: &MemoryEngine) {
-    let mut ops = vec![local::put_unfinished(R, &descriptor(&[1]).span), put("half", "written")];
-    ops.extend(local::delete_state(engine, R).unwrap());
+    let position = local::load(engine, R).unwrap().applied;
+    let mut ops = local::begin_image(engine, R, &descriptor(&[1]).span, Some(position)).unwrap();
+    ops.push(put("half", "written"));
     engine.write(ops).unwrap();
+}
+
+#[test]
+fn a_replica_with_an_interrupted_image_votes_only_for_logs_that_reach_it() {
+    let mut world = World::new(5, &[1, 2, 3], settings());
+    world.give(NodeId(1), vec![Event::Campaign { range: R }]);
+    world.write(R, vec![put("row", "1")]);
+    world.cut.insert(NodeId(2));
+    (4..=5).for_each(|node| world.grow(node));
+    let installed = local::load(world.node(5).engine.as_ref(), R).unwrap().initial;
+    assert_eq!(local::load_image(world.node(5).engine.as_ref(), R).unwrap(), installed);
+    world.write(R, vec![put("row", "2")]);
+    world.cut = [1, 4, 5].map(NodeId).into();
+    write_half(&world.node(3).engine);
+    // The second start no longer finds the mark of unfinished work.
+    (0..2).for_each(|_| world.crash(NodeId(3), usize::MAX));
+    for _ in 0..150 {
+        world.tick(1);
+        assert_ne!(world.node(2).handle.view(R).unwrap().role, Role::Leader, "elected by two of five voters");
+    }
+    world.cut = [1, 2].map(NodeId).into();
+    world.tick(200);
+    assert_eq!(world.value(NodeId(3), "row").as_deref(), Some("2"), "its vote makes the majority");
+}
+
+#[test]
+fn a_vote_without_the_position_of_an_interrupted_image_is_noticed() {
+    assert_noticed("interrupted-image-votes", a_replica_with_an_interrupted_image_votes_only_for_logs_that_reach_it);
 }
 
 #[test]

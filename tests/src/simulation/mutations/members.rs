@@ -13,4 +13,9 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "a replica campaigns although a change of members waits behind other entries that it has not applied",
         finder: Finder::Test("a_campaign_among_former_members_is_noticed"),
     },
+    Mutation {
+        name: "interrupted-image-votes",
+        what: "a replica whose image was interrupted votes as if it had never had a log",
+        finder: Finder::Test("a_vote_without_the_position_of_an_interrupted_image_is_noticed"),
+    },
 ];
