@@ -17,7 +17,7 @@ pub(in crate::node) fn memory() -> u64 {
 pub struct Process {
     /// CPU time of all threads.
     pub cpu_seconds: f64,
-    /// Its resident memory.
+    /// The resident memory of the process.
     pub resident_bytes: u64,
     /// The resident part of mapped files: the program and its libraries.
     pub file_bytes: u64,
