@@ -204,9 +204,12 @@ impl Store {
         }
     }
 
-    /// Commits up to a position if the log matches it there. Leaders leave that news to their next message.
+    /// Commits up to a position if the log matches it there. Leaders leave that news to their next message. A candidate
+    /// does not take it: the members must not change during its election.
     fn on_committed(&mut self, range: RangeId, Position { index, term }: Position) {
-        let follows = |peer: &&mut Peer| peer.lead.is_none() && peer.term() == term && !peer.is_installing();
+        let follows = |peer: &&mut Peer| {
+            peer.node.raft.state == raft::StateRole::Follower && peer.term() == term && !peer.is_installing()
+        };
         if let Some(peer) = self.peers.get_mut(&range).filter(follows)
             && peer.node.raft.raft_log.maybe_commit(index, term)
         {
@@ -475,7 +478,7 @@ impl Store {
             }
         }
         let Some(peer) = self.touch(range).filter(|_| current) else { return Ok(()) };
-        // A campaign reads all entries that are not applied, so a stalled replica leaves it to the election timer.
+        // A campaign visits all entries that are not applied, so a stalled replica leaves it to the election timer.
         let has_advanced = applied.index > peer.node.raft.raft_log.applied;
         peer.node.advance_apply_to(applied.index);
         peer.observe();

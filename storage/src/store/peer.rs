@@ -15,7 +15,7 @@ use super::handle::Role;
 use super::lease::Grants;
 use super::message::{round_from, round_to};
 use super::outbox::InBulk;
-use super::replica_log::ReplicaLog;
+use super::replica_log::{ReplicaLog, is_change};
 use super::settings::StoreSettings;
 use super::siblings::Siblings;
 use super::sleep::Rest;
@@ -23,7 +23,7 @@ use crate::range::image::Image;
 use crate::range::local::Position;
 use crate::range::{Admin, MAX_COMMAND_BYTES};
 use crate::{Command, Error, LogStore, NodeId, Outcome, RangeDescriptor, RangeId, ReplicaId, Span, codec};
-use raft::eraftpb::{Entry, EntryType, HardState};
+use raft::eraftpb::{Entry, HardState};
 use raft::{RawNode, Ready, StateRole};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -392,7 +392,7 @@ impl Peer {
 /// A log entry as the applier takes it.
 pub(super) fn apply_entry(entry: Entry, waiting: Option<Waiting>) -> ApplyEntry {
     let position = Position { index: entry.index, term: entry.term };
-    let change = entry.get_entry_type() != EntryType::EntryNormal;
+    let change = is_change(&entry);
     let data = if change { entry.context } else { entry.data };
     ApplyEntry { position, change, data, waiting }
 }

@@ -9,7 +9,7 @@ use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
 use crate::{Error, Feature, RangeId, ReplicaId};
 use raft::Ready;
-use raft::eraftpb::{Entry, EntryType, Message, MessageType};
+use raft::eraftpb::{Entry, Message, MessageType};
 
 /// Maximum number of delayed tasks, since an urgent one may have to wait behind them.
 const MOST_PATIENT: usize = 16;
@@ -159,7 +159,9 @@ impl Store {
         for task in pass.patient {
             if task.follows(&self.tasks) { &mut self.tasks } else { &mut self.patient }.push(task);
         }
-        pass.taken.into_iter().try_for_each(|taken| self.advance(taken))
+        let mut sequel = Pass::default();
+        pass.taken.into_iter().try_for_each(|taken| self.advance(taken, &mut sequel))?;
+        if sequel.batch.groups.is_empty() { Ok(()) } else { self.append(sequel, sink) }
     }
 
     fn collect(&mut self, range: RangeId, pass: &mut Pass) -> Result<(), Error> {
@@ -187,7 +189,9 @@ impl Store {
             return Ok(());
         }
         let committed = ready.take_committed_entries();
-        let saves_commit = committed.iter().any(|entry| entry.get_entry_type() != EntryType::EntryNormal);
+        // The answers report the commit index, which may lie beyond the entries that one `Ready` holds.
+        let commit = peer.node.raft.raft_log.committed;
+        let saves_commit = committed.first().is_some_and(|first| peer.node.store().has_change(first.index..=commit));
         let entries = ready.take_entries();
         // Proposers wait where the range is led. A change of members counts once the log knows that it is committed. If no
         // proposer waits and more entries come, they are applied a few at a time.
@@ -207,7 +211,8 @@ impl Store {
         Ok(())
     }
 
-    fn advance(&mut self, taken: Taken) -> Result<(), Error> {
+    /// Completes a group's `Ready`. If the leader's own fsync commits a change of members, `sequel` has to save that.
+    fn advance(&mut self, taken: Taken, sequel: &mut Pass) -> Result<(), Error> {
         let Taken { range, mut ready, entries, messages } = taken;
         let Some(peer) = self.peers.get_mut(&range) else {
             return Ok(());
@@ -218,7 +223,15 @@ impl Store {
         peer.node.mut_store().appended(entries);
         let mut light = peer.node.advance_append(ready);
         post(&mut self.outbox, peer, light.take_messages(), granted);
-        self.tasks.extend(peer.hand_over(light.take_committed_entries()));
+        let committed = light.take_committed_entries();
+        let saves_commit = light.commit_index().zip(committed.first()).is_some_and(|(commit, first)| {
+            peer.node.store().has_change(first.index..=commit) && !planted("change-applied-unsaved")
+        });
+        if saves_commit {
+            let hard_state = Some(peer.node.raft.hard_state());
+            sequel.batch.groups.push(GroupAppend { hard_state, ..GroupAppend::new(range) });
+        }
+        if saves_commit { &mut sequel.tasks } else { &mut self.tasks }.extend(peer.hand_over(committed));
         if peer.node.has_ready() {
             self.dirty.insert(range);
         }

@@ -6,7 +6,7 @@
 //! ```
 //! raft-rs asks for the term of an index many times per message and reads back every entry that it has just written,
 //! to commit it and to send it. So terms are kept as runs, and the newest entries in memory until they were handed to
-//! the applier.
+//! the applier. The indexes of membership changes are kept too, so that a campaign reads nothing from disk.
 //!
 //! Invariant: the cache is a gapless tail of the log, and ends at `last`.
 //! Invariant: entries appear here after the log batch that holds them is durable.
@@ -14,10 +14,11 @@
 use crate::mutation::planted;
 use crate::range::local::Position;
 use crate::{Error, LogStore, RangeId, ReplicaId};
-use raft::eraftpb::{ConfState, Entry, HardState, Snapshot};
+use raft::eraftpb::{ConfState, Entry, EntryType, HardState, Snapshot};
 use raft::{GetEntriesContext, RaftState, Storage, StorageError};
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 /// Bytes of entries that stay cached after they were handed to the applier.
@@ -36,6 +37,8 @@ pub(super) struct ReplicaLog {
     last: u64,
     /// Runs of equal terms after `begin`: index of the first entry, term. Ascending in both.
     runs: Vec<Position>,
+    /// Indexes of the membership changes after `begin`, ascending.
+    changes: Vec<u64>,
     cache: VecDeque<Entry>,
     cache_bytes: usize,
     /// Replicas that raft-rs wants to send a snapshot to.
@@ -61,6 +64,7 @@ impl ReplicaLog {
             begin,
             last: begin.index,
             runs: Vec::new(),
+            changes: Vec::new(),
             cache: VecDeque::new(),
             cache_bytes: 0,
             wanted: RefCell::new(Vec::new()),
@@ -76,18 +80,27 @@ impl ReplicaLog {
         };
         while self.last < last {
             let entries = self.log.entries(self.range, self.last + 1, last + 1, 4 << 20)?;
-            for entry in entries {
-                self.note_term(entry.index, entry.term);
-                self.last = entry.index;
-            }
+            entries.iter().for_each(|entry| self.note(entry));
         }
         Ok(())
     }
 
-    fn note_term(&mut self, index: u64, term: u64) {
+    /// Records an entry as the last one.
+    fn note(&mut self, entry: &Entry) {
+        let Entry { index, term, .. } = *entry;
         if self.runs.last().is_none_or(|run| run.term != term) {
             self.runs.push(Position { index, term });
         }
+        if is_change(entry) {
+            self.changes.push(index);
+        }
+        self.last = index;
+    }
+
+    /// Whether one of these entries changes the members.
+    pub(super) fn has_change(&self, indexes: RangeInclusive<u64>) -> bool {
+        let next = self.changes.partition_point(|index| index < indexes.start());
+        self.changes.get(next).is_some_and(|index| index <= indexes.end())
     }
 
     pub(super) fn begin(&self) -> Position {
@@ -106,6 +119,7 @@ impl ReplicaLog {
         while self.runs.last().is_some_and(|run| run.index >= first) {
             self.runs.pop();
         }
+        self.changes.truncate(self.changes.partition_point(|index| *index < first));
         while self.cache.back().is_some_and(|entry| entry.index >= first) {
             self.cache_bytes -= self.cache.pop_back().map_or(0, |entry| cost(&entry));
         }
@@ -114,8 +128,7 @@ impl ReplicaLog {
             self.cache_bytes = 0;
         }
         for entry in entries {
-            self.note_term(entry.index, entry.term);
-            self.last = entry.index;
+            self.note(&entry);
             self.cache_bytes += cost(&entry);
             self.cache.push_back(entry);
         }
@@ -138,6 +151,7 @@ impl ReplicaLog {
         self.begin = position;
         self.last = position.index;
         self.runs.clear();
+        self.changes.clear();
         self.cache.clear();
         self.cache_bytes = 0;
     }
@@ -147,6 +161,7 @@ impl ReplicaLog {
         self.begin = position;
         let keep = self.runs.partition_point(|run| run.index <= position.index).saturating_sub(1);
         self.runs.drain(..keep);
+        self.changes.retain(|index| *index > position.index);
     }
 
     pub(super) fn term_at(&self, index: u64) -> Option<u64> {
@@ -170,20 +185,18 @@ impl ReplicaLog {
         self.failure.take()
     }
 
-    /// All entries from `low` to before `high`. raft-rs searches those that are not applied for changes of members before
-    /// it campaigns. If it missed one, a majority of the former members could elect this replica.
-    fn read_all(&self, low: u64, high: u64) -> Result<Vec<Entry>, Error> {
-        let mut entries = self.read(low, high, u64::MAX)?;
-        while let Some(next) = entries.last().map(|last| last.index + 1).filter(|next| *next < high)
-            && !planted("unapplied-change-missed")
-        {
-            let more = self.read(next, high, u64::MAX)?;
-            if more.is_empty() {
-                return Err(Error::LogGap { range: self.range, low: next, high });
+    /// All entries from `low` to before `high`, without their data, which may be gigabytes. raft-rs reads without a limit
+    /// only to search them for membership changes, when it campaigns. If it missed one, a majority of the former members
+    /// could elect this replica.
+    fn outline(&self, low: u64, high: u64) -> Vec<Entry> {
+        let entry = |index| {
+            let mut entry = Entry { index, term: self.term_at(index).unwrap_or_default(), ..Entry::default() };
+            if self.has_change(index..=index) && !planted("unapplied-change-missed") {
+                entry.set_entry_type(EntryType::EntryConfChangeV2);
             }
-            entries.extend(more);
-        }
-        Ok(entries)
+            entry
+        };
+        (low..high).map(entry).collect()
     }
 
     /// The first of these entries. It may return fewer than `max` bytes: a read ends where the cache begins, and the log
@@ -212,6 +225,11 @@ impl ReplicaLog {
     }
 }
 
+/// Whether the entry changes the members.
+pub(super) fn is_change(entry: &Entry) -> bool {
+    entry.get_entry_type() != EntryType::EntryNormal
+}
+
 fn cost(entry: &Entry) -> usize {
     entry.data.len() + entry.context.len() + ENTRY_OVERHEAD
 }
@@ -231,11 +249,8 @@ impl Storage for ReplicaLog {
         if low <= self.begin.index {
             return Err(raft::Error::Store(StorageError::Compacted));
         }
-        let read = match max_size.into() {
-            None | Some(raft::NO_LIMIT) => self.read_all(low, high),
-            Some(max) => self.read(low, high, max),
-        };
-        read.map_err(|error| {
+        let Some(max) = max_size.into() else { return Ok(self.outline(low, high)) };
+        self.read(low, high, max).map_err(|error| {
             self.failure.set(Some(error));
             raft::Error::Store(StorageError::LogTemporarilyUnavailable)
         })
@@ -280,12 +295,7 @@ mod tests {
     }
 
     fn indexes(window: &ReplicaLog, low: u64, high: u64) -> Vec<(u64, u64)> {
-        window
-            .entries(low, high, None, GetEntriesContext::empty(false))
-            .unwrap()
-            .iter()
-            .map(|e| (e.index, e.term))
-            .collect()
+        window.read(low, high, u64::MAX).unwrap().iter().map(|e| (e.index, e.term)).collect()
     }
 
     #[test]
@@ -305,11 +315,37 @@ mod tests {
         assert_eq!((window.term_at(11), window.term_at(12), window.term_at(13)), (None, Some(6), Some(8)));
         assert_eq!(window.entries(12, 15, None, GetEntriesContext::empty(false)).unwrap_err(), compacted());
 
-        let mut again = open(Position { index: 12, term: 6 });
+        let again = open(Position { index: 12, term: 6 });
         assert_eq!((again.last(), again.term_at(14)), (14, Some(8)));
         assert_eq!(indexes(&again, 13, 15), [(13, 8), (14, 8)]);
-        append(&mut again, vec![entry(15, 9)]);
-        assert_eq!(indexes(&again, 13, 16), [(13, 8), (14, 8), (15, 9)], "from the log and from the cache");
+    }
+
+    #[test]
+    fn a_campaign_sees_every_change_of_members_and_no_overwritten_one() {
+        let log: Arc<dyn LogStore> = Arc::new(MemoryLog::new());
+        let open = || {
+            ReplicaLog::open(RangeId(4), log.clone(), Position::FIRST, HardState::default(), ConfState::default())
+                .unwrap()
+        };
+        let change = |index, term| {
+            let mut change = entry(index, term);
+            change.set_entry_type(EntryType::EntryConfChangeV2);
+            change
+        };
+        let changes = |window: &ReplicaLog, low, high| -> Vec<u64> {
+            let all = window.entries(low, high, None, GetEntriesContext::empty(false)).unwrap();
+            assert_eq!(all.len() as u64, high - low);
+            all.iter().filter(|entry| is_change(entry)).map(|entry| entry.index).collect()
+        };
+        let mut window = open();
+        append(&mut window, vec![entry(11, 6), change(12, 6), change(13, 6)]);
+        append(&mut window, vec![entry(13, 7)]);
+        assert_eq!(changes(&window, 11, 14), [12]);
+        let mut again = open();
+        append(&mut again, vec![change(14, 8)]);
+        assert_eq!(changes(&again, 11, 15), [12, 14], "in the log and in the cache");
+        again.truncated(Position { index: 12, term: 6 });
+        assert_eq!(changes(&again, 13, 15), [14]);
     }
 
     fn compacted() -> raft::Error {

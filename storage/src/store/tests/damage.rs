@@ -11,15 +11,6 @@ use crate::{ClusterVersion, Command, Error, Expect, Guard, Keyspace, NodeId, Out
 
 const RIGHT: RangeId = RangeId(9);
 
-/// Node 1 leads a range with the rows `bad` and `good`.
-fn led_by_1(count: u64, members: &[u64], settings: StoreSettings) -> World {
-    let mut world = World::new(count, members, settings);
-    world.give(NodeId(1), vec![Event::Campaign { range: R }]);
-    world.write(R, vec![put("bad", "1"), put("good", "1")]);
-    world.tick(5);
-    world
-}
-
 /// Damages the row `bad`, in a table that begins before the range.
 fn rot(world: &mut World, node: u64) {
     let table = Damage { table: 1, keyspace: Keyspace::Data, spans: vec![Span::new([0x01], key("m"))] };

@@ -1,7 +1,10 @@
 //! Growing, shrinking, leaving.
 
 use super::world::*;
-use crate::range::{ChangeRefusal, ReplicaChange, local};
+use crate::log::LogStore;
+use crate::mutation::assert_noticed;
+use crate::range::local::Position;
+use crate::range::{ChangeRefusal, MemberChange, ReplicaChange, local};
 use crate::store::event::{ChangeOutcome, Event};
 use crate::{NodeId, ReplicaId, ReplicaRole};
 
@@ -73,7 +76,7 @@ fn a_joint_change_survives_the_loss_of_its_leader() {
         world.tick(10);
         let conf_ver = world.nodes[&leader].handle.view(R).unwrap().descriptor.conf_ver;
         let changes = vec![ReplicaChange::Promote(NodeId(4)), ReplicaChange::Remove(out)];
-        let change = crate::range::MemberChange { conf_ver, changes };
+        let change = MemberChange { conf_ver, changes };
         let (reply, _answer) = tokio::sync::oneshot::channel();
         world.give(leader, vec![Event::ChangeReplicas { range: R, change, reply }]);
         for _ in 0..world.random(12) {
@@ -123,4 +126,84 @@ fn changes_are_refused_while_they_cannot_be_made() {
     assert!(matches!(world.change(&[ReplicaChange::AddLearner(NodeId(2))]), ChangeOutcome::Applied(_)));
     let behind = world.change(&[ReplicaChange::Promote(NodeId(2))]);
     assert_eq!(behind, ChangeOutcome::Refused(ChangeRefusal::Behind(NodeId(2))));
+}
+
+/// Proposes a change at node 1 and delivers nothing.
+fn begin_change(world: &mut World, change: ReplicaChange) -> Position {
+    let conf_ver = world.node(1).handle.view(R).unwrap().descriptor.conf_ver;
+    let change = MemberChange { conf_ver, changes: vec![change] };
+    let (reply, _answer) = tokio::sync::oneshot::channel();
+    world.give(NodeId(1), vec![Event::ChangeReplicas { range: R, change, reply }]);
+    let log = &world.node(1).store.peers[&R].node.raft.raft_log;
+    Position { index: log.last_index(), term: log.last_term() }
+}
+
+/// Delivers what node 1 has sent, and loses the rest.
+fn lose_answers(world: &mut World) {
+    while let Some((from, _, _)) = world.queue.front() {
+        if *from == NodeId(1) { _ = world.deliver() } else { world.lose_first() }
+    }
+}
+
+fn saved_commit(world: &mut World, node: u64) -> u64 {
+    world.node(node).log.crash().hard_state(R).unwrap().unwrap().commit
+}
+
+#[test]
+fn a_change_that_the_leaders_fsync_commits_is_saved_as_committed() {
+    let mut world = World::new(2, &[1], settings());
+    world.elect(R);
+    let change = begin_change(&mut world, ReplicaChange::AddLearner(NodeId(2)));
+    assert_eq!(saved_commit(&mut world, 1), change.index);
+}
+
+#[test]
+fn a_change_that_is_applied_unsaved_is_noticed() {
+    assert_noticed("change-applied-unsaved", a_change_that_the_leaders_fsync_commits_is_saved_as_committed);
+}
+
+#[test]
+fn a_follower_saves_a_committed_change_before_it_says_so() {
+    let mut world = led_by_1(4, &[1, 2, 3], settings());
+    world.cut.insert(NodeId(3));
+    let command = world.command(NodeId(1), R, vec![put("a", "1")]);
+    let _answer = world.start(NodeId(1), R, command);
+    lose_answers(&mut world);
+    // After the restart, the write lies only in the log and the change in the cache: no read returns both.
+    world.crash(NodeId(2), usize::MAX);
+    let change = begin_change(&mut world, ReplicaChange::AddLearner(NodeId(4)));
+    lose_answers(&mut world);
+    world.give(NodeId(2), vec![Event::Committed { range: R, position: change }]);
+    assert_eq!(saved_commit(&mut world, 2), change.index);
+}
+
+#[test]
+fn the_members_do_not_change_during_a_campaign() {
+    let mut world = led_by_1(5, &[1, 2, 3, 4, 5], settings());
+    let joint = begin_change(&mut world, ReplicaChange::Remove(NodeId(3)));
+    let removal = Position { index: joint.index + 1, ..joint };
+    // All replicas append the entry that ends the joint change, but the leader does not hear of it.
+    let last = |world: &World, node| world.nodes[&node].store.peers[&R].node.store().last();
+    while let Some((from, _, _)) = world.queue.front() {
+        if *from != NodeId(1) && last(&world, *from) == removal.index {
+            world.lose_first()
+        } else {
+            _ = world.deliver()
+        }
+        if world.node(1).apply_one() {
+            world.give(NodeId(1), vec![Event::Tick, Event::Tick]);
+        }
+    }
+    assert!((1..=5).all(|node| last(&world, NodeId(node)) == removal.index));
+    world.cut = (1..=5).map(NodeId).collect();
+    world.tick(100);
+    world.cut = [NodeId(1)].into();
+    world.give(NodeId(3), vec![Event::Campaign { range: R }, Event::Committed { range: R, position: removal }]);
+    while world.node(3).apply_one() {}
+    world.tick(200);
+    world.write(R, vec![put("a", "1")]);
+    world.cut.clear();
+    world.tick(200);
+    assert_eq!(world.node(3).removed, [R]);
+    world.assert_equal(R, 4);
 }

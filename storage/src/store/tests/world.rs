@@ -53,6 +53,15 @@ pub fn proposing(range: RangeId, command: Command, siblings: Option<Siblings>) -
     (Event::Propose(vec![Proposal { range, command, siblings, reply }]), answer)
 }
 
+/// Node 1 leads a range with the rows `bad` and `good`.
+pub fn led_by_1(count: u64, members: &[u64], settings: StoreSettings) -> World {
+    let mut world = World::new(count, members, settings);
+    world.give(NodeId(1), vec![Event::Campaign { range: R }]);
+    world.write(R, vec![put("bad", "1"), put("good", "1")]);
+    world.tick(5);
+    world
+}
+
 pub struct Node {
     pub store: Store,
     pub applier: Applier,

@@ -18,4 +18,9 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "a replica whose image was interrupted votes as if it had never had a log",
         finder: Finder::Test("a_vote_without_the_position_of_an_interrupted_image_is_noticed"),
     },
+    Mutation {
+        name: "change-applied-unsaved",
+        what: "a leader applies a change of members before its log knows that it is committed",
+        finder: Finder::Test("a_change_that_is_applied_unsaved_is_noticed"),
+    },
 ];
