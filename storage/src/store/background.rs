@@ -8,8 +8,8 @@
 //!
 //! Invariant: until a job's result arrives, the store gives the applier no work on the job's span.
 
-use super::Views;
 use super::event::{ApplyResult, idle_view};
+use super::{ReplicaView, Views};
 use crate::range::image::Image;
 use crate::range::{delete_data, local};
 use crate::{Engine, Error, RangeId, ReplicaId, Span};
@@ -45,6 +45,16 @@ impl Background {
     /// # Errors
     /// Any error of the engine: the store must stop.
     pub fn run(&self, jobs: Vec<Job>) -> Result<Vec<ApplyResult>, Error> {
+        let (results, installed) = self.write(jobs)?;
+        if !results.is_empty() {
+            self.engine.persist()?;
+        }
+        installed.into_iter().for_each(|view| self.views.insert(view));
+        Ok(results)
+    }
+
+    /// Writes the batches of `jobs`. Returns the results and the installed replicas, which count only after a flush.
+    pub(super) fn write(&self, jobs: Vec<Job>) -> Result<(Vec<ApplyResult>, Vec<ReplicaView>), Error> {
         let (mut results, mut installed) = (Vec::new(), Vec::new());
         for Job(work) in jobs {
             results.push(match work {
@@ -63,11 +73,7 @@ impl Background {
                 }
             });
         }
-        if !results.is_empty() {
-            self.engine.persist()?;
-        }
-        installed.into_iter().for_each(|view| self.views.insert(view));
-        Ok(results)
+        Ok((results, installed))
     }
 
     fn install(&self, span: &Span, mut image: Image) -> Result<(), Error> {

@@ -70,10 +70,7 @@ fn a_replica_with_an_interrupted_image_votes_only_for_logs_that_reach_it() {
     write_half(&world.node(3).engine);
     // The second start no longer finds the mark of unfinished work.
     (0..2).for_each(|_| world.crash(NodeId(3), usize::MAX));
-    for _ in 0..150 {
-        world.tick(1);
-        assert_ne!(world.node(2).handle.view(R).unwrap().role, Role::Leader, "elected by two of five voters");
-    }
+    assert_never_leads(&mut world, 2, R);
     world.cut = [1, 2].map(NodeId).into();
     world.tick(200);
     assert_eq!(world.value(NodeId(3), "row").as_deref(), Some("2"), "its vote makes the majority");
@@ -82,6 +79,52 @@ fn a_replica_with_an_interrupted_image_votes_only_for_logs_that_reach_it() {
 #[test]
 fn a_vote_without_the_position_of_an_interrupted_image_is_noticed() {
     assert_noticed("interrupted-image-votes", a_replica_with_an_interrupted_image_votes_only_for_logs_that_reach_it);
+}
+
+#[test]
+fn a_crash_after_any_batch_of_an_install_elects_no_former_member() {
+    for keep in 0.. {
+        let mut world = led_by_1(5, &[1, 2, 3], small_checkpoints());
+        world.cut.insert(NodeId(2));
+        (4..=5).for_each(|node| world.grow(node));
+        // The log is kept for the new members for a while.
+        world.tick(50);
+        world.cut.insert(NodeId(3));
+        fill(&mut world, 0, 600);
+        world.cut.remove(&NodeId(3));
+        let (from, request) = world.image_wanted();
+        let (arrives, mut taken) = arriving(world.read_image(from, &request));
+        world.node(3).engine.persist().unwrap();
+        world.give(NodeId(3), vec![arrives]);
+        assert!(taken.try_recv().unwrap());
+        let batches = world.node(3).apply_without_flush();
+        assert!(batches >= 4, "the mark, the deletion, the rows and the descriptor");
+        world.cut = [1, 4, 5].map(NodeId).into();
+        world.crash(NodeId(3), keep);
+        let is_interrupted = (1..batches).contains(&keep);
+        assert_eq!(world.node(3).data(&descriptor(&[1]).span).is_empty(), is_interrupted, "{keep} batches");
+        assert_never_leads(&mut world, 2, R);
+        world.cut = [1, 2].map(NodeId).into();
+        world.tick(200);
+        assert!(world.value(NodeId(3), "k0599").is_some(), "its vote makes the majority");
+        world.cut.clear();
+        world.assert_equal(R, 5);
+        if keep == batches {
+            break;
+        }
+    }
+}
+
+#[test]
+fn a_vote_after_a_crash_between_the_batches_of_an_install_is_noticed() {
+    assert_noticed("interrupted-image-votes", a_crash_after_any_batch_of_an_install_elects_no_former_member);
+}
+
+fn assert_never_leads(world: &mut World, node: u64, range: RangeId) {
+    for _ in 0..150 {
+        world.tick(1);
+        assert_ne!(world.node(node).handle.view(range).unwrap().role, Role::Leader, "it lacks committed entries");
+    }
 }
 
 #[test]

@@ -96,6 +96,14 @@ impl Node {
         true
     }
 
+    /// Runs all tasks and their jobs up to the flush that would end them. Returns the number of batches that a crash
+    /// may lose.
+    pub fn apply_without_flush(&mut self) -> usize {
+        self.applier.apply(self.tasks.drain(..).flatten().collect()).unwrap();
+        self.applier.background().write(self.applier.take_jobs()).unwrap();
+        self.engine.unpersisted()
+    }
+
     pub fn data(&self, span: &Span) -> Vec<(Keyspace, Vec<u8>, Vec<u8>)> {
         let mut found = Vec::new();
         for keyspace in Keyspace::BY_KEY {
