@@ -308,15 +308,17 @@ impl Applier {
     }
 
     /// Writes the command's own ops and both sides of the split in one batch. The right side is skipped, and its data
-    /// deleted, if this store has already removed a replica of it or knows a newer one. That replica cannot have data:
-    /// a store accepts no image of keys that another of its replicas holds.
+    /// deleted, if this store has already removed a replica of it, knows a newer one, or has begun an image of it. That
+    /// replica cannot have data: a store accepts no image of keys that another of its replicas holds.
     fn split(&mut self, ops: Vec<Op>, left: RangeDescriptor, right: RangeDescriptor) -> Result<RangeChange, Error> {
         let known = local::load(self.engine.as_ref(), right.id)?;
         let here = right.replica_on(self.node).map(|member| member.replica);
         if known.descriptor.is_some() {
             return Err(Error::Damaged(format!("{} has data here before it is split off {}", right.id, left.id)));
         }
-        let allowed = here.filter(|id| known.allows(*id) && known.replica.is_none_or(|found| found <= *id));
+        // After an interrupted image, a replica that began anew would vote without the entries that it has acknowledged.
+        let is_new = local::load_image(self.engine.as_ref(), right.id)? == Position::default();
+        let allowed = here.filter(|id| is_new && known.allows(*id) && known.replica.is_none_or(|found| found <= *id));
         let (left, right) = (self.describe(left)?, Arc::new(right));
         self.batch.extend(merge::splitting(self.engine.as_ref(), left.id, right.id)?.into_iter().collect());
         let change = if let Some(replica) = allowed {

@@ -128,6 +128,43 @@ fn assert_never_leads(world: &mut World, node: u64, range: RangeId) {
 }
 
 #[test]
+fn a_late_split_does_not_restart_a_replica_with_an_interrupted_image() {
+    let right = RangeId(9);
+    let mut world = led_by_1(3, &[1, 2, 3], settings());
+    write_half(&world.node(3).engine);
+    world.crash(NodeId(3), usize::MAX);
+    world.cut.insert(NodeId(3));
+    world.write(R, vec![put("a", "1")]);
+    world.cut.clear();
+    let (from, request) = world.image_wanted();
+    let (before_split, mut taken) = arriving(world.read_image(from, &request));
+    assert!(matches!(world.split("m", right), Outcome::Applied { .. }));
+    world.tick(10);
+    world.cut.insert(NodeId(2));
+    world.write(right, vec![put("x", "1")]);
+    world.tick(5);
+
+    let engine = world.node(3).engine.clone();
+    let state = local::load(engine.as_ref(), right).unwrap();
+    let span = state.descriptor.unwrap().span;
+    engine.write(local::begin_image(engine.as_ref(), right, &span, Some(state.applied)).unwrap()).unwrap();
+    world.unheard = Some((NodeId(3), right));
+    world.crash(NodeId(3), usize::MAX);
+    world.give(NodeId(3), vec![before_split]);
+    assert!(taken.try_recv().unwrap());
+    world.give(from, vec![Event::ImageSent { range: R, to: request.to, ok: true }]);
+    world.tick(10);
+    assert_eq!(world.node(3).handle.view(R).unwrap().descriptor.span.end, key("m"));
+
+    (world.cut, world.unheard) = ([NodeId(1)].into(), None);
+    assert_never_leads(&mut world, 2, right);
+    world.cut.clear();
+    world.tick(200);
+    world.assert_equal(right, 3);
+    assert_eq!(world.value(NodeId(3), "x").as_deref(), Some("1"));
+}
+
+#[test]
 fn an_image_that_was_cut_short_is_cleared_and_sent_again() {
     let mut world = World::new(3, &[1, 2, 3], small_checkpoints());
     fill(&mut world, 0, 20);
