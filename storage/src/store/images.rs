@@ -21,6 +21,7 @@ use super::validate::MAX_NUMBER;
 use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
 use crate::range::image::{Image, ImageHeader, is_floor};
+use crate::range::local::Position;
 use crate::{Error, NodeId, RangeDescriptor, RangeId, ReplicaId};
 use raft::eraftpb::{Message, MessageType, Snapshot, SnapshotMetadata};
 use std::collections::BTreeSet;
@@ -151,6 +152,7 @@ impl Store {
         self.claims.remove(&range);
         peer.node.mut_store().installed(position);
         peer.set_descriptor(descriptor);
+        peer.interrupted = Position::default();
         // The applier has published the replica as a new one.
         peer.published = Peer::UNPUBLISHED;
         let messages = ready.take_persisted_messages();

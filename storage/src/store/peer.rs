@@ -94,7 +94,7 @@ pub(super) struct Peer {
     pub(super) incoming: Option<Incoming>,
     /// Index of the newest membership change that this instance of the replica has applied.
     pub(super) conf_index: u64,
-    /// The position of the image that a crash interrupted, if the replica was opened without data; otherwise zero.
+    /// The position of the image that a crash interrupted, until the replica has data again; otherwise zero.
     pub(super) interrupted: Position,
     /// The commit index that this instance of the replica began with.
     pub(super) replay_to: u64,

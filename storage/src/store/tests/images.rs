@@ -165,6 +165,25 @@ fn a_late_split_does_not_restart_a_replica_with_an_interrupted_image() {
 }
 
 #[test]
+fn a_replica_that_has_replaced_an_interrupted_image_tells_former_members_of_their_removal() {
+    let mut world = led_by_1(4, &[1, 2, 3], settings());
+    world.cut.insert(NodeId(2));
+    world.grow(4);
+    world.change(&[ReplicaChange::Remove(NodeId(2))]);
+    world.tick(10);
+    write_half(&world.node(3).engine);
+    world.crash(NodeId(3), usize::MAX);
+    world.write(R, vec![put("a", "1")]);
+    world.tick(20);
+    world.give(NodeId(1), vec![Event::TransferLeader { range: R, to: NodeId(3) }]);
+    world.tick(10);
+    assert_eq!(world.leader(R), Some(NodeId(3)));
+    world.cut = [NodeId(1)].into();
+    world.tick(200);
+    assert_eq!(world.node(2).removed, [R]);
+}
+
+#[test]
 fn an_image_that_was_cut_short_is_cleared_and_sent_again() {
     let mut world = World::new(3, &[1, 2, 3], small_checkpoints());
     fill(&mut world, 0, 20);
