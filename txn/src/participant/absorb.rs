@@ -164,9 +164,11 @@ impl Participants {
         if self.parts.store.view(range).is_none_or(|view| view.descriptor.generation < generation) {
             return false;
         }
-        let _turn = self.flushing.lock().await;
         let engine = self.parts.engine.clone();
-        let persisted = self.parts.runtime.blocking(move || engine.persist()).await;
-        persisted.is_some_and(|persisted| persisted.map_err(|error| self.parts.store.fail(error)).is_ok())
+        let flush = async {
+            let persisted = self.parts.runtime.blocking(move || engine.persist()).await;
+            persisted.is_some_and(|persisted| persisted.map_err(|error| self.parts.store.fail(error)).is_ok())
+        };
+        self.flushes.share(flush).await
     }
 }

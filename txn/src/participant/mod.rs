@@ -13,7 +13,7 @@
 //!
 //! ```text
 //!   life      registry.rs (one per led range)   start.rs   service.rs (dispatch)   split.rs   holding.rs (locks at hand-over)
-//!   merges    seal.rs (the right side)   absorb.rs (the left side)   pins.rs (boundaries that stay)
+//!   merges    seal.rs (the right side)   absorb.rs (the left side)   flushes.rs   pins.rs (boundaries that stay)
 //!   state     state.rs (behind the mutex)   admit.rs (go, wait or refuse)   wait.rs   gateways.rs (liveness)
 //!   reads     read.rs   locked_read.rs   confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
 //!             reduce.rs (filters and aggregates of long scans)   changes.rs (versions between two IDs)
@@ -70,6 +70,7 @@ mod changes;
 mod collect;
 mod commit_one;
 mod confirm;
+mod flushes;
 mod follower;
 mod gateways;
 mod holding;

@@ -30,8 +30,7 @@ pub struct Participants {
     /// Whether a task is collecting garbage.
     collecting: AtomicBool,
     pub(super) memory: RangeMemory,
-    /// Held for one flush of the engine, so that the others wait without a thread each.
-    pub(super) flushing: tokio::sync::Mutex<()>,
+    pub(super) flushes: super::flushes::Flushes,
 }
 
 impl Participants {
@@ -48,7 +47,7 @@ impl Participants {
             horizon,
             collecting: AtomicBool::new(false),
             memory: RangeMemory::default(),
-            flushing: Default::default(),
+            flushes: Default::default(),
         }
     }
 
