@@ -28,6 +28,8 @@ const BLOCK_BYTES: usize = 32 << 10;
 /// be wider than the block.
 const KEYS_BEFORE_GAP: usize = 64;
 const GAP_BYTES: usize = 3;
+/// Maximum number of vacant spans; every lookup checks them.
+const MOST_VACANT: usize = 4;
 /// The number of runs of one tier that are merged, and the factor between the sizes of two tiers.
 const FAN_OUT: usize = 16;
 /// The number of blocks that are written ahead together.
@@ -72,6 +74,8 @@ pub(super) struct Spilled {
     file: Option<BlockFile>,
     /// Blocks for the next [`Spilled::write_ahead`].
     fresh: Vec<Weak<Piece>>,
+    /// Spans without writes that follow the newest blocks. The next keys of an ascending load lie there.
+    vacant: Vec<Span>,
 }
 
 impl Spilled {
@@ -108,6 +112,7 @@ impl Spilled {
         let order = batch.order();
         let mut keys = order.chunk_by(|one, other| batch.get(*one).0 == batch.get(*other).0).peekable();
         let (mut first, mut count): (&[u8], usize) = (&[], 0);
+        let mut ends = Vec::new();
         while let Some(places) = keys.next() {
             let key = batch.get(places[0]).0;
             (first, count) = (if count == 0 { key } else { first }, count + 1);
@@ -117,12 +122,11 @@ impl Spilled {
                     .encode(&mut versions);
             }
             builder.push(key, &[&versions]);
-            // A block that reached from one index into the next would be searched for every later key of an ascending load.
-            let is_far = |next: &&[usize]| {
-                count >= KEYS_BEFORE_GAP
-                    && common_prefix(key, batch.get(next[0]).0) + GAP_BYTES <= common_prefix(first, key)
-            };
-            if (builder.size() >= BLOCK_BYTES || keys.peek().is_none_or(is_far))
+            let is_at_gap = keys.peek().is_none_or(|next| ends_before(first, key, count, batch.get(next[0]).0));
+            if is_at_gap && ends.len() < MOST_VACANT {
+                ends.push(key);
+            }
+            if (builder.size() >= BLOCK_BYTES || is_at_gap)
                 && let Some(block) = builder.finish()
             {
                 count = 0;
@@ -133,6 +137,14 @@ impl Spilled {
             }
         }
         self.end += batch.count() as u64;
+        self.vacant = ends.into_iter().map(|key| self.vacancy_after(key)).filter(|it| it.start < it.end).collect();
+    }
+
+    /// The span from after `key` to the next block; it is empty if a block covers its start.
+    fn vacancy_after(&self, key: &[u8]) -> Span {
+        let rest = Span { start: Span::point(key).end, ..Span::all() };
+        let next = self.runs.iter().filter_map(|run| Some(run.pieces.overlapping(&rest).first()?.first_key())).min();
+        Span { end: next.map_or(rest.end, <[u8]>::to_vec), start: rest.start }
     }
 
     /// Adds a block to a run, and returns that run.
@@ -203,12 +215,18 @@ impl Spilled {
         let (mut builder, mut pairs, mut versions) =
             (BlockBuilder::default(), merged(&runs, &Span::all(), false, NEWEST), Vec::new());
         let mut goes_on = pairs.advance()?;
+        let mut block_keys = (Vec::new(), Vec::new());
         while goes_on {
+            let (first, last) = &mut block_keys;
+            pairs.key().clone_into(last);
+            if builder.count() == 0 {
+                first.clone_from(last);
+            }
             versions.clear();
             pairs.values().for_each(|more| versions.extend_from_slice(more));
             builder.push(pairs.key(), &[&versions]);
             goes_on = pairs.advance()?;
-            if (builder.size() >= BLOCK_BYTES || !goes_on)
+            if (builder.size() >= BLOCK_BYTES || !goes_on || ends_before(first, last, builder.count(), pairs.key()))
                 && let Some(block) = builder.finish()
             {
                 let stored = file.as_ref().map(|file| file.write(&block)).transpose()?;
@@ -248,6 +266,9 @@ impl Spilled {
     /// The lists of the versions of `key`, in the blocks that may have any before a position.
     fn lists(&self, key: &[u8], before: u64) -> Result<Vec<Bytes>, Error> {
         let mut lists = Vec::new();
+        if self.vacant.iter().any(|span| span.contains(key)) {
+            return Ok(lists);
+        }
         for piece in self.runs.iter().filter_map(|run| run.pieces.around(key)) {
             if piece.oldest < before && !matches!(&piece.place, BlockLocation::Disk(stored) if !stored.may_have(key)) {
                 let block = piece.read()?;
@@ -318,6 +339,12 @@ impl SpilledCursor<'_> {
     pub fn current(&self) -> Option<WriteRef<'_>> {
         self.spilled.newest(self.keys.key(), self.keys.values(), self.before)
     }
+}
+
+/// Whether a block of `count` keys from `first` to `last` ends before `next`, because the gap is wide. A block that
+/// reached from one index into the next would be searched for every later key of an ascending load.
+fn ends_before(first: &[u8], last: &[u8], count: usize, next: &[u8]) -> bool {
+    count >= KEYS_BEFORE_GAP && common_prefix(last, next) + GAP_BYTES <= common_prefix(first, last)
 }
 
 fn pieces(runs: &[Run]) -> impl Iterator<Item = &Arc<Piece>> {
@@ -402,6 +429,27 @@ impl<'a> Version<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_ascending_load_is_not_searched_for_its_next_keys() {
+        let (row, entry) =
+            (|n: u32| [&[1; 4][..], &n.to_be_bytes()].concat(), |n: u32| [2, 2, 2, 2, n as u8, (n >> 8) as u8]);
+        let mut spilled = Spilled::default();
+        for start in (0..4_000).step_by(100) {
+            let mut batch = WriteBatch::default();
+            for n in start..start + 100 {
+                batch.push(&row(n), Some(b"row"));
+                batch.push(&entry(n), Some(b""));
+            }
+            spilled.add(&batch, |_| Base::Any);
+            spilled = spilled.tidied(None).unwrap();
+            assert!(spilled.vacant.iter().any(|span| span.contains(&row(start + 100))), "{start}");
+            for n in [0, start, start + 99, start + 100] {
+                let found = [&row(n)[..], &entry(n)].map(|key| spilled.get(key, NEWEST).unwrap().is_some());
+                assert_eq!(found, [n < start + 100; 2], "{start} {n}");
+            }
+        }
+    }
 
     #[test]
     fn blocks_are_written_ahead_once_there_is_a_file() {
