@@ -187,6 +187,28 @@ fn ranges_share_one_budget_and_free_it_when_idle() {
     });
 }
 
+#[test]
+fn a_table_is_analyzed_once_a_minute_while_it_is_loaded_and_soon_after() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+    runtime.block_on(async {
+        let world = World::form(&Plan::of(1, "counter", 1, 0, &[])).await.unwrap();
+        let db = world.running(0).unwrap().0.db();
+        db.batch("CREATE TABLE t (a int)").await.unwrap();
+        let analyzed = async || -> (i64, i64) {
+            let sql = "SELECT autoanalyze_count, n_mod_since_analyze FROM pg_stat_user_tables WHERE relname = 't'";
+            db.query_one(sql, ()).await.unwrap()
+        };
+        for _ in 0..45 {
+            db.batch("INSERT INTO t SELECT generate_series(1, 500)").await.unwrap();
+            tokio::time::sleep(Duration::from_secs(2)).await;
+        }
+        assert_eq!(analyzed().await.0, 2);
+        tokio::time::sleep(Duration::from_secs(10)).await;
+        assert_eq!(analyzed().await, (3, 0));
+        world.end().await;
+    });
+}
+
 /// Node 1 leads, and is cut off while it commits `b = 1`; the others set `b = 5`. Returns the result of `waits`, which
 /// is next in line for the same row on node 1.
 fn beside_a_commit_that_never_is<W>(waits: impl FnOnce(Database) -> W) -> Result<String>

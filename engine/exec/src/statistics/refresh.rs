@@ -3,7 +3,7 @@
 //! An analysis reads at an ID that is some seconds old, so that it pushes no writer. Analyses together take a fiftieth of the
 //! time, once they have used up a credit that lets a new database be analyzed at once.
 
-use super::{Analysis, Due, LEAST_CHANGES, Statistics, Written, sample, store, summary};
+use super::{Analysis, Due, Entry, Header, LEAST_CHANGES, Statistics, Written, sample, store, summary};
 use crate::catalog::CatalogCache;
 use crate::cluster::ClusterInfo;
 use crate::eval::wall_to_pg;
@@ -20,6 +20,8 @@ use std::time::Duration;
 const AGE: Duration = Duration::from_secs(3);
 /// The pause between two polls of the stored headers, and after a failure.
 const POLL: Duration = Duration::from_secs(30);
+/// The longest time between two analyses of a table that is being loaded.
+const LOADING: Duration = Duration::from_secs(60);
 /// Seconds of pause for a second of work, and the most seconds of work that can be saved up.
 const PAUSE_PER_WORK: f64 = 50.0;
 const MOST_CREDIT: f64 = 20.0;
@@ -80,6 +82,10 @@ impl Refresher {
         let mut txn = client.begin_as_of(read_id).await?;
         let catalog = catalogs.at(&txn).await?;
         for ((id, due), seen) in due.into_iter().zip(seen) {
+            if self.is_being_loaded(id, seen) {
+                statistics.work.notify_one();
+                continue;
+            }
             // ANALYZE may have run meanwhile.
             if self.credit <= 0.0 || statistics.state.lock().due.remove(&id).is_none() {
                 continue;
@@ -97,6 +103,16 @@ impl Refresher {
         }
         txn.rollback().await;
         self.forget_dropped(client, catalogs).await
+    }
+
+    /// Whether a table with recent statistics has gone on growing since `seen`. Plans know of its growth, and new
+    /// statistics would be outdated at once.
+    fn is_being_loaded(&self, id: TableId, seen: Written) -> bool {
+        let since = wall_to_pg(self.runtime.wall()) - LOADING.as_micros() as i64;
+        self.statistics.state.lock().tables.get(&id).is_some_and(|Entry { header, written, .. }| {
+            let is_recent = |it: &Header| it.primary == written.primary.0 && it.automatic.1.max(it.manual.1) > since;
+            written.growth - seen.growth >= LEAST_CHANGES as i64 && header.as_ref().is_some_and(is_recent)
+        })
     }
 
     async fn analyze(
