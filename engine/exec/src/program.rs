@@ -76,7 +76,7 @@ pub enum Step {
         ordinality: bool,
     },
     /// The rows of VALUES.
-    Values(Vec<Vec<Expr>>),
+    Values(Arc<Vec<Vec<Expr>>>),
     /// Keeps the rows that satisfy a condition.
     Filter(Expr),
     /// A condition that reads no row: all rows pass, or none is made.

@@ -357,12 +357,12 @@ impl Planner {
             for row in rows {
                 slotted.push(self.all_slots(row, &[])?);
             }
-            return Ok(leaf(NodeKind::Values { rows: slotted }, columns, count));
+            return Ok(leaf(NodeKind::Values { rows: slotted.into() }, columns, count));
         }
         // Rows with subqueries in them: each row is a projection of the one empty row.
         let mut inputs = Vec::with_capacity(rows.len());
         for row in rows {
-            let mut built = leaf(NodeKind::Values { rows: vec![Vec::new()] }, &[], 1.0);
+            let mut built = leaf(NodeKind::Values { rows: vec![Vec::new()].into() }, &[], 1.0);
             let mut exprs = Vec::with_capacity(row.len());
             for expr in row {
                 let lifted = self.lift(expr, &mut built)?;
@@ -438,7 +438,7 @@ impl Planner {
 
 /// An operator without rows, as a placeholder for one that was moved out.
 pub(super) fn nothing() -> Node {
-    Node { kind: NodeKind::Values { rows: Vec::new() }, types: Vec::new(), rows: 0.0 }
+    Node { kind: NodeKind::Values { rows: Vec::new().into() }, types: Vec::new(), rows: 0.0 }
 }
 
 /// Whether a projection can be merged with the one below it without computing anything costly or volatile twice.
@@ -481,5 +481,5 @@ pub(super) fn leaf(kind: NodeKind, columns: &[Col], rows: f64) -> Built {
 
 /// One row without columns, for expressions that see none.
 pub(super) fn no_row() -> Built {
-    leaf(NodeKind::Values { rows: vec![Vec::new()] }, &[], 1.0)
+    leaf(NodeKind::Values { rows: vec![Vec::new()].into() }, &[], 1.0)
 }

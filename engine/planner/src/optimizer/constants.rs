@@ -54,7 +54,8 @@ impl Planner {
     /// The value of an expression that reads no row, computed by a new init plan.
     pub(super) fn init_value(&mut self, value: Expr) -> Expr {
         let ty = value.declared_ty().clone();
-        let node = Node { kind: NodeKind::Values { rows: vec![vec![value]] }, types: vec![ty.clone()], rows: 1.0 };
+        let node =
+            Node { kind: NodeKind::Values { rows: vec![vec![value]].into() }, types: vec![ty.clone()], rows: 1.0 };
         self.init.push(InitPlan { kind: ApplyKind::Scalar, node, ty: ty.clone() });
         Expr::Init { index: self.init.len() - 1, ty }
     }

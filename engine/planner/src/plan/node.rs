@@ -58,8 +58,8 @@ pub enum NodeKind {
     },
     /// Rows given by expressions without columns.
     Values {
-        /// One expression per value.
-        rows: Vec<Vec<Expr>>,
+        /// One expression per value. Shared with the program, since a load has many.
+        rows: Arc<Vec<Vec<Expr>>>,
     },
     /// Rows for which the predicate is true.
     Filter {

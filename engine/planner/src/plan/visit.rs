@@ -78,7 +78,7 @@ impl Node {
         self.row_exprs_mut().into_iter().for_each(put);
         match &mut self.kind {
             NodeKind::Scan(scan) | NodeKind::LookupJoin { scan, .. } => scan.start_exprs_mut().for_each(put),
-            NodeKind::Values { rows } => rows.iter_mut().flatten().for_each(put),
+            NodeKind::Values { rows } => std::sync::Arc::make_mut(rows).iter_mut().flatten().for_each(put),
             _ => {}
         }
         if let NodeKind::Scan(scan) = &mut self.kind {

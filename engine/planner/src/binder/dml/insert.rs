@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 /// The source of a plan before the optimizer fills it in.
 pub(super) fn no_source() -> Node {
-    Node { kind: NodeKind::Values { rows: Vec::new() }, types: Vec::new(), rows: 0.0 }
+    Node { kind: NodeKind::Values { rows: Vec::new().into() }, types: Vec::new(), rows: 0.0 }
 }
 
 /// Where the values of one column come from.

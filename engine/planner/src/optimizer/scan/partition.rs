@@ -59,7 +59,8 @@ impl Planner {
         if direction == Some(true) {
             inputs.reverse();
         }
-        let kind = if inputs.is_empty() { NodeKind::Values { rows: Vec::new() } } else { NodeKind::Append { inputs } };
+        let kind =
+            if inputs.is_empty() { NodeKind::Values { rows: Vec::new().into() } } else { NodeKind::Append { inputs } };
         let mut built = leaf(kind, &columns, f64::max(rows, 1.0));
         if are_ordered && direction.is_some() {
             built.order = below.order;
