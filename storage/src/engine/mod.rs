@@ -184,6 +184,11 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
         Ok(())
     }
 
+    /// Whether [`Engine::serve`] has any work, and so needs threads.
+    fn has_duties(&self) -> bool {
+        false
+    }
+
     /// Does the engine's own work of one kind on this thread until [`Engine::end_service`]. Without a background worker,
     /// the engine does this work during writes.
     fn serve(&self, _duty: Duty) {}

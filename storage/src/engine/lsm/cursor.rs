@@ -10,6 +10,7 @@
 //! Invariant: no two lanes are at the same key. The older one advances as soon as they meet.
 
 use super::memtable::Walk;
+use super::scan::Written;
 use super::table_cursor::TableCursor;
 use super::{Layers, OpenView};
 use crate::engine::{Pair, PairCursor, SpanCursor};
@@ -28,6 +29,14 @@ pub(super) struct Entry {
     pub block: Bytes,
     /// The value's position in the block; `None` if the key was deleted.
     pub value: Option<Range<usize>>,
+}
+
+impl Entry {
+    /// The key and the write as owned values; the value shares the block.
+    pub(super) fn to_written(&self) -> (Bytes, Written) {
+        let value = self.value.clone().map(|value| self.block.slice(value));
+        (Bytes::copy_from_slice(&self.key), Written { batch: self.batch, value })
+    }
 }
 
 /// Pairs of a block that a memtable keeps, with the batch that wrote them.

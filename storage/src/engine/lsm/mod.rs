@@ -16,7 +16,9 @@
 //! | `blocks.rs` | sorted blocks that a memtable keeps intact |
 //! | `views.rs` | which views are open, so that the memtable keeps what they see |
 //! | `scan.rs` | merges memtables and tables for a span |
-//! | `cursor.rs`, `table_cursor.rs` | the same for long scans, with values that stay in their blocks |
+//! | `cursor.rs` | merges them for long scans, with values that stay in their blocks |
+//! | `table_cursor.rs`, `reverse_cursor.rs` | read tables in ascending and in descending order |
+//! | `table_blocks.rs`, `data_block.rs` | find and load the blocks of a table, and parse one |
 //! | `sample.rs` | estimates the size of a span without reading it |
 //! | `flush.rs` | flushes memtables, ingests sorted runs, discards whole spans |
 //! | `choose.rs`, `compact.rs` | which tables to merge, and the merge |
@@ -43,6 +45,7 @@ mod choose;
 mod compact;
 mod cursor;
 mod damage;
+mod data_block;
 mod files;
 mod flush;
 mod inventory;
@@ -50,10 +53,12 @@ mod manifest;
 mod memtable;
 mod newest;
 mod pace;
+mod reverse_cursor;
 mod sample;
 mod scan;
 mod scrub;
 mod table;
+mod table_blocks;
 mod table_cursor;
 #[cfg(test)]
 mod tests;
@@ -412,6 +417,10 @@ impl Engine for LsmEngine {
 
     fn ingest(&self, batches: Batches<'_>) -> Result<(), Error> {
         self.ingest_runs(batches)
+    }
+
+    fn has_duties(&self) -> bool {
+        true
     }
 
     fn serve(&self, duty: Duty) {

@@ -1,14 +1,14 @@
 //! Reading a span: memtables and tables, merged, newest versions only.
 
-use super::table::Table;
+use super::cursor::Entry;
+use super::reverse_cursor::ReverseCursor;
+use super::table_cursor::TableCursor;
 use super::version::Run;
 use super::{Layers, OpenView};
 use crate::engine::Pair;
-use crate::sorted::{Merge, Source, directed};
+use crate::sorted::{Merge, Source};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
-use lsm_tree::merge::BoxedIterator;
-use std::sync::Arc;
 
 /// One batch's write of a key.
 pub(super) struct Written {
@@ -64,22 +64,11 @@ impl Iterator for Scan {
 
 /// Reads tables in sequence, opening each when the scan reaches it.
 fn tables(run: Run, reverse: bool) -> Source<'static, Written> {
-    let mut rest = directed(run.into_iter(), reverse);
-    // The iterator keeps its table, whose file is removed when the last reference is dropped.
-    let mut current: Option<(BoxedIterator<'static>, Arc<Table>, Vec<u8>)> = None;
+    if reverse {
+        return Box::new(run.into_iter().rev().flat_map(|(table, span)| ReverseCursor::new(table, span)));
+    }
+    let (mut cursor, mut entry) = (TableCursor::new(run), Entry::default());
     Box::new(std::iter::from_fn(move || {
-        loop {
-            if let Some((entries, table, end)) = &mut current
-                && let Some(entry) = if reverse { entries.next_back() } else { entries.next() }
-                && !entry.as_ref().is_ok_and(|entry| *entry.key.user_key >= **end)
-            {
-                return Some(entry.map_err(|error| table.error(error)).map(|entry| {
-                    let value = (!entry.is_tombstone()).then(|| entry.value.into());
-                    (entry.key.user_key.into(), Written { batch: entry.key.seqno, value })
-                }));
-            }
-            current = rest.next().map(|(table, span)| (table.range(&span, reverse), table, span.end));
-            current.as_ref()?;
-        }
+        cursor.advance(&mut entry).map(|is| is.then(|| entry.to_written())).transpose()
     }))
 }

@@ -1,4 +1,4 @@
-//! Sorted tables: lsm-tree writes and reads them, one file each.
+//! Sorted tables, one file each: lsm-tree writes them and looks keys up.
 //!
 //! A table's filter and index are each one piece that stays in memory while the table is open, until those of all
 //! tables reach their memory budget. Later tables write them in parts of 4 KiB, which are cached like any block: an
@@ -15,12 +15,12 @@ use super::files::Files;
 use super::inventory::TableRecord;
 use super::{Sizes, UNPLACED, newest, sample};
 use crate::engine::Sample;
-use crate::{Error, Keyspace, Span, descriptors};
+use crate::{Error, Keyspace, descriptors};
 use bytes::Bytes;
-use lsm_tree::merge::BoxedIterator;
+use lsm_tree::table::block::BlockType;
 use lsm_tree::table::filter::BloomConstructionPolicy;
 use lsm_tree::table::filter::standard_bloom::Builder as Filter;
-use lsm_tree::table::{Scanner, Writer};
+use lsm_tree::table::{Block, IndexBlock, Scanner, Writer};
 use lsm_tree::{Cache, Checksum, CompressionType, DescriptorTable, GlobalTableId, InternalValue, SeqNo, UserKey};
 use parking_lot::Mutex;
 use std::fs::File;
@@ -148,6 +148,7 @@ impl Tables {
             tables: self.clone(),
             resident,
             in_use: AtomicBool::new(true),
+            top_index: OnceLock::new(),
             samples: OnceLock::new(),
             newest_id: AtomicU64::new(newest::UNKNOWN),
         })
@@ -187,6 +188,7 @@ pub(super) struct Table {
     resident: u64,
     /// Whether the manifest lists the table, or may do so after a failure.
     in_use: AtomicBool,
+    top_index: OnceLock<IndexBlock>,
     samples: OnceLock<Vec<Sample>>,
     /// No version in it has a greater ID.
     newest_id: AtomicU64,
@@ -210,15 +212,20 @@ impl Table {
         self.inner.as_ref().map_or(0, |inner| inner.metadata.item_count).saturating_sub(self.deletions())
     }
 
-    /// The entries of `span`. Unless they are read in `reverse`, the caller must stop at its end: to look for that costs
-    /// as much as the rest of a short scan.
-    pub(super) fn range(&self, span: &Span, reverse: bool) -> BoxedIterator<'static> {
-        let start = UserKey::from(span.start.as_slice());
-        match self.inner() {
-            Ok(inner) if reverse => Box::new(inner.range(start..UserKey::from(span.end.as_slice()))),
-            Ok(inner) => Box::new(inner.range(start..)),
-            Err(error) => Box::new(std::iter::once(Err(error))),
+    /// The index, or its top level. lsm-tree does not lend its own copy, so the first scan reads another.
+    pub(super) fn top_index(&self) -> lsm_tree::Result<&IndexBlock> {
+        if let Some(index) = self.top_index.get() {
+            return Ok(index);
         }
+        let inner = self.inner()?;
+        let block = Block::from_file(&*self.file()?, inner.regions.tli, inner.metadata.index_block_compression)?;
+        if block.header.block_type != BlockType::Index {
+            return Err(malformed("the index is no index block"));
+        }
+        Ok(self.top_index.get_or_init(|| {
+            self.tables.resident.fetch_add(block.data.len() as u64, Ordering::Relaxed);
+            IndexBlock::new(block)
+        }))
     }
 
     pub(super) fn inner(&self) -> lsm_tree::Result<&lsm_tree::Table> {
@@ -289,7 +296,8 @@ impl Table {
 
 impl Drop for Table {
     fn drop(&mut self) {
-        self.tables.resident.fetch_sub(self.resident, Ordering::Relaxed);
+        let top_index = self.top_index.get().map_or(0, |index| index.as_slice().len() as u64);
+        self.tables.resident.fetch_sub(self.resident + top_index, Ordering::Relaxed);
         if !self.in_use.load(Ordering::Acquire) {
             self.tables.unused.lock().push(self.id);
         }

@@ -246,3 +246,35 @@ fn a_table_of_which_a_part_is_discarded_gives_that_part_back() {
     assert_eq!(engine.scan(Keyspace::Data, &all()).count(), 100);
     assert!(engine.size() < before / 10, "{} of {before} bytes are left", engine.size());
 }
+
+#[test]
+fn scans_begin_and_end_anywhere_in_blocks_and_in_parts_of_the_index() {
+    const KEYS: u32 = 12_000;
+    let key = |n: u32| [&n.to_be_bytes()[..], &[7; 100]].concat();
+    // Without a cache, the index is partitioned.
+    for (cache_bytes, is_partitioned) in [(64 << 20, false), (0, true)] {
+        let dir = tempfile::tempdir().unwrap();
+        let settings = EngineSettings { cache_bytes, memtable_bytes: 64 << 20 };
+        let engine = LsmEngine::open(&dir.path().join("state"), &settings).unwrap();
+        let even = |n: &u32| n.is_multiple_of(2);
+        let put = |n| Op::Put { keyspace: Keyspace::Data, key: key(n), value: vec![n as u8; 20] };
+        engine.write((2..KEYS).filter(even).map(put).collect()).unwrap();
+        engine.persist().unwrap();
+        let layers = engine.layers();
+        let table = &layers.tables.all().next().unwrap().table;
+        assert_eq!(table.inner().unwrap().regions.index.is_some(), is_partitioned);
+        assert!(table.top_index().unwrap().len() > 3);
+
+        let short = (0..KEYS + 2).map(|start| (start, start + 1 + start % 5));
+        for (start, end) in short.chain((0..KEYS).step_by(997).map(|start| (start, 2 * start + 500))) {
+            let span = Span::new(key(start), key(end));
+            let number = |pair: Result<crate::engine::Pair, Error>| {
+                let (key, value) = pair.unwrap();
+                Some(u32::from_be_bytes(*key.first_chunk().unwrap())).filter(|n| *value == [*n as u8; 20])
+            };
+            let expected = (start.max(2)..end.min(KEYS)).filter(even).map(Some);
+            assert!(engine.scan(Keyspace::Data, &span).map(number).eq(expected.clone()), "{start}..{end}");
+            assert!(engine.scan_reverse(Keyspace::Data, &span).map(number).eq(expected.rev()), "{end}..{start}");
+        }
+    }
+}
