@@ -65,6 +65,9 @@ pub(super) const FIRST_NODE: NodeId = NodeId(1);
 /// Bytes of log between two checkpoints of a node in memory, where a checkpoint costs nothing.
 const LOG_IN_MEMORY: u64 = 2 << 20;
 
+/// The length of the store's queue on a node in memory that has no peers. Its slots are prepared at each start.
+const QUEUE_ALONE: usize = 1024;
+
 /// The parts that a node is built from, once its id is known.
 pub(super) struct Ground {
     pub(super) opened: storage::Opened,
@@ -178,9 +181,12 @@ pub(super) async fn start_release(
     };
     Epoch::of(&opened.place, id)?.check()?;
     let (seed, leases) = (runtime.random_u64(), options.leases);
-    let checkpoint_bytes =
-        if matches!(opened.place, NodeHome::Memory(_)) { LOG_IN_MEMORY } else { budget.flush_bytes() };
-    let settings = StoreSettings { seed, leases, checkpoint_bytes, ..StoreSettings::default() };
+    let is_in_memory = matches!(opened.place, NodeHome::Memory(_));
+    let checkpoint_bytes = if is_in_memory { LOG_IN_MEMORY } else { budget.flush_bytes() };
+    let mut settings = StoreSettings { seed, leases, checkpoint_bytes, ..StoreSettings::default() };
+    if is_in_memory && options.network.is_none() {
+        settings.queue = QUEUE_ALONE;
+    }
     let founds = known.is_none() && options.join.is_none();
     let ground = Ground::new(opened, id, runtime);
     let ground = Ground { founds, known: release, cluster, settings, retention: Some(RETENTION), profile, ..ground };

@@ -4,7 +4,7 @@
 //! `start` fills this in; everything else only uses it. It knows nothing of what the tasks and threads do.
 //!
 //! Invariant: when [`Running::stop`] returns, no task and no thread of the node is left, and then its directory is unlocked.
-//! It can be opened again once the handles in here are dropped too.
+//! It can be opened again once the handles in here are dropped too. Only its last memtable is freed later.
 
 use super::storage::NodeHome;
 use parking_lot::Mutex;
@@ -90,6 +90,8 @@ impl Running {
             transport.close().await;
         }
         drop(self.network_lives.lock().take());
+        // This keeps the last memtable, which takes a third as long to free as to flush.
+        let memtable = self.engine.has_duties().then(|| self.engine.view());
         self.store.send(Event::Shutdown);
         let threads = std::mem::take(&mut *self.threads.lock());
         let engine = self.engine.clone();
@@ -100,6 +102,10 @@ impl Running {
         });
         if joined.await != Some(true) {
             tracing::error!("a storage thread panicked");
+        }
+        if let Some(memtable) = memtable {
+            let later = runtime.clone();
+            runtime.try_spawn(async move { later.blocking(move || drop(memtable)).await.unwrap_or_default() });
         }
         tracker.close();
         tracker.wait().await;

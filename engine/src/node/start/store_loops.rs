@@ -35,7 +35,10 @@ pub(super) fn run_threads(
         let engine = engine.clone();
         threads::spawn_patient(id.0, role, move || engine.serve(duty)).map_err(thread_error)
     };
-    let (flush, compact) = (serve("flush", Duty::Flush)?, serve("compact", Duty::Compact)?);
+    let mut threads = Vec::new();
+    if engine.has_duties() {
+        threads.extend([serve("flush", Duty::Flush)?, serve("compact", Duty::Compact)?]);
+    }
     let (background, to_raft) = (applier.background(), handle.clone());
     let (to_apply, tasks) = driver::apply_queue(applier);
     let raft = threads::spawn(id.0, "raft", move || {
@@ -55,13 +58,8 @@ pub(super) fn run_threads(
             tracing::error!(node = %id, %error, "applying stopped");
         }
     });
-    Ok(vec![
-        raft.map_err(thread_error)?,
-        apply.map_err(thread_error)?,
-        background.map_err(thread_error)?,
-        flush,
-        compact,
-    ])
+    threads.extend([raft.map_err(thread_error)?, apply.map_err(thread_error)?, background.map_err(thread_error)?]);
+    Ok(threads)
 }
 
 /// Runs the loops as tasks, on a disk that takes the given times. There are no threads to return.

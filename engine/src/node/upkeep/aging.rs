@@ -72,7 +72,8 @@ impl Inner {
             return;
         }
         runtime.timeout(LAST_TIMES, client.oracle().service().write_closings()).await;
-        if self.running.transport.is_none() {
+        let is_on_disk = client.scratch().is_some();
+        if is_on_disk && self.running.transport.is_none() {
             runtime.timeout(LAST_COLLECTION, client.collect_earlier()).await;
             runtime.timeout(LAST_COLLECTION, super::space::round(client)).await;
         }
