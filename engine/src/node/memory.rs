@@ -136,6 +136,8 @@ impl Inner {
         ];
         if let Some(process) = machine::Process::current() {
             parts.push(part("program", process.file_bytes, None));
+            let anonymous = process.resident_bytes.saturating_sub(process.file_bytes);
+            parts.extend(process.heap_bytes.map(|heap| part("allocator", anonymous.saturating_sub(heap), None)));
             let counted = parts.iter().map(|part| part.bytes).sum();
             parts.push(part("other", process.resident_bytes.saturating_sub(counted), None));
         }

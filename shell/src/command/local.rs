@@ -21,7 +21,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 /// How long a cluster in memory keeps old versions: every node of it holds them all in this process.
-const RETENTION_IN_MEMORY: Duration = Duration::from_secs(300);
+const RETENTION_IN_MEMORY: Duration = Duration::from_secs(120);
 /// How long sessions may finish when a node is stopped.
 const GRACE: Duration = Duration::from_secs(2);
 /// Time limit for a starting node to announce its address. Without a majority, it announces later.

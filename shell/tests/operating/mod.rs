@@ -97,6 +97,20 @@ fn too_little_memory_is_refused_before_anything_is_written() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn the_parts_of_memory_explain_the_resident_size() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut server = Server::start(directory.path(), None);
+    let url = format!("postgres://{}?sslmode=disable", server.addresses().0);
+    let load = "CREATE TABLE t AS SELECT n, repeat('x', 1000) AS b FROM generate_series(1, 20000) n";
+    assert_eq!(run(["sql", &url, "-e", load]).code, 0);
+    let share = "SELECT CASE WHEN count(*) FILTER (WHERE part = 'allocator') = 1
+        AND 5 * sum(bytes) FILTER (WHERE part = 'other') < sum(bytes) THEN 'explained' END AS verdict FROM quorate.memory";
+    until(|| run(["sql", &url, "-e", share]).out.contains("explained"));
+    assert_eq!(server.terminate(), 0);
+}
+
+#[test]
 fn a_hangup_stops_no_node() {
     let directory = tempfile::tempdir().unwrap();
     let mut server = Server::start(directory.path(), None);

@@ -23,6 +23,8 @@ type Map = OrdMap<Bytes, Bytes>;
 
 /// Bytes that a pair costs besides its key and value: a rough figure for [`Engine::size`].
 const PAIR_OVERHEAD: u64 = 96;
+/// Further bytes of memory for a pair: the free slots of its node, and the reference counts of key and value.
+const PAIR_SLACK: u64 = 96;
 /// The number of pairs that a scan fetches in its first step; later steps fetch more.
 const FIRST_STEP: usize = 8;
 /// Pairs that one step of a scan takes at most.
@@ -48,7 +50,7 @@ impl Maps {
         let (key_len, new_len) = (key.len() as u64, new.as_ref().map(|value| value.len() as u64));
         let map = &mut self.maps[keyspace as usize];
         let old = match new {
-            Some(value) => map.insert(key.into(), value.into()),
+            Some(value) => map.insert(fitted(key), fitted(value)),
             None => map.remove(key.as_slice()),
         };
         if let Some(old) = old {
@@ -58,6 +60,11 @@ impl Maps {
             self.bytes += key_len + new_len + PAIR_OVERHEAD;
         }
     }
+}
+
+/// The bytes without spare capacity, which would last as long as the pair.
+fn fitted(bytes: Vec<u8>) -> Bytes {
+    if bytes.capacity() == bytes.len() { bytes.into() } else { Bytes::copy_from_slice(&bytes) }
 }
 
 /// The states that a crash may leave, kept only on request.
@@ -221,7 +228,9 @@ impl Engine for MemoryEngine {
     }
 
     fn memory(&self) -> super::EngineMemory {
-        super::EngineMemory { cache: 0, memtables: self.size() }
+        let Maps { maps, bytes } = &self.state.read().now;
+        let pairs: usize = maps.iter().map(Map::len).sum();
+        super::EngineMemory { cache: 0, memtables: bytes + pairs as u64 * PAIR_SLACK }
     }
 
     fn size(&self) -> u64 {

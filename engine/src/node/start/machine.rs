@@ -2,14 +2,18 @@
 
 use std::fs::read_to_string;
 use std::path::Path;
+use std::sync::OnceLock;
 
 /// Assumed where the system does not say.
 const UNKNOWN_MEMORY: u64 = 8 << 30;
 
-/// Bytes of the machine's memory, or the lowest limit of the control groups around this process.
+/// Bytes of the machine's memory, or the lowest limit of the control groups around this process, as first found.
 pub(in crate::node) fn memory() -> u64 {
-    memory_in(|path| read_to_string(path).ok())
+    static MEMORY: OnceLock<u64> = OnceLock::new();
+    *MEMORY.get_or_init(|| memory_in(|path| read_to_string(path).ok()))
 }
+
+static HEAP_BYTES: OnceLock<fn() -> u64> = OnceLock::new();
 
 /// The resources that this process has used.
 #[derive(Clone, Copy, Debug)]
@@ -21,9 +25,17 @@ pub struct Process {
     pub resident_bytes: u64,
     /// The resident part of mapped files: the program and its libraries.
     pub file_bytes: u64,
+    /// The bytes that are allocated and not freed, if the program [counts them](Process::count_heap_with).
+    pub heap_bytes: Option<u64>,
 }
 
 impl Process {
+    /// Names the function that counts the bytes of the program's allocator. Nodes can then tell its free memory from
+    /// their own. Only the first call has an effect.
+    pub fn count_heap_with(bytes: fn() -> u64) {
+        HEAP_BYTES.get_or_init(|| bytes);
+    }
+
     /// The figures of this moment; `None` on systems without `/proc`.
     #[must_use]
     pub fn current() -> Option<Process> {
@@ -41,6 +53,7 @@ impl Process {
             cpu_seconds: ticks / TICKS,
             resident_bytes: bytes("VmRSS:")?,
             file_bytes: bytes("RssFile:").unwrap_or(0),
+            heap_bytes: HEAP_BYTES.get().map(|bytes| bytes()),
         })
     }
 }

@@ -3,6 +3,8 @@
 //! Huge pages make a busy process faster, but each stays resident while any part of it is in use. That can double the
 //! resident size. So a node has them only while it is busy and far from its budget.
 
+mod count;
+
 use libmimalloc_sys::{mi_collect, mi_free, mi_malloc, mi_option_set_default, mi_option_t, mi_realloc, mi_zalloc};
 use mimalloc::MiMalloc;
 use quorate::node::Process;
@@ -39,6 +41,7 @@ fn is_natural(align: usize, size: usize) -> bool {
 unsafe impl GlobalAlloc for Allocator {
     #[inline]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        count::change(0, layout.size());
         // SAFETY: see above.
         unsafe {
             if is_natural(layout.align(), layout.size()) {
@@ -51,6 +54,7 @@ unsafe impl GlobalAlloc for Allocator {
 
     #[inline]
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
+        count::change(0, layout.size());
         // SAFETY: see above.
         unsafe {
             if is_natural(layout.align(), layout.size()) {
@@ -62,13 +66,15 @@ unsafe impl GlobalAlloc for Allocator {
     }
 
     #[inline]
-    unsafe fn dealloc(&self, block: *mut u8, _: Layout) {
+    unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
+        count::change(layout.size(), 0);
         // SAFETY: the caller got `block` from this allocator.
         unsafe { mi_free(block.cast()) }
     }
 
     #[inline]
     unsafe fn realloc(&self, block: *mut u8, layout: Layout, size: usize) -> *mut u8 {
+        count::change(layout.size(), size);
         // SAFETY: the caller got `block` from this allocator, with `layout`.
         unsafe {
             if is_natural(layout.align(), size) {
@@ -93,6 +99,7 @@ fn set_options(options: &[(mi_option_t, c_long)]) {
 /// hands out again, and large statements allocate and free much memory repeatedly. Call it before any thread starts.
 pub fn tune() {
     const WHOLE_PAGES: c_long = 2;
+    Process::count_heap_with(count::bytes);
     set_options(&[(ALLOW_THP, WHOLE_PAGES), (PURGE_DELAY, 10_000)]);
 }
 

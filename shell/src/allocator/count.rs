@@ -1,0 +1,68 @@
+//! Counts the bytes that are allocated, which mimalloc does only in its debug builds.
+//!
+//! A block may be freed by another thread than its own, so single counters wrap, and only their sum has a meaning. An
+//! atomic addition for each block would cost a statement a percent. So the first threads, which serve the statements,
+//! get counters of their own.
+
+use std::cell::Cell;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+/// The number of counters that one thread writes, and of those that the later threads share.
+const OWN: usize = 192;
+const SHARED: usize = 64;
+const UNASSIGNED: usize = usize::MAX;
+
+#[repr(align(128))]
+struct Counter(AtomicUsize);
+
+static COUNTERS: [Counter; OWN + SHARED] = [const { Counter(AtomicUsize::new(0)) }; OWN + SHARED];
+static THREADS: AtomicUsize = AtomicUsize::new(0);
+
+thread_local! {
+    /// The thread's place in [`COUNTERS`].
+    static PLACE: Cell<usize> = const { Cell::new(UNASSIGNED) };
+}
+
+/// Counts a block that changes its size; one that does not exist has none.
+#[inline]
+pub(super) fn change(from: usize, to: usize) {
+    let bytes = to.wrapping_sub(from);
+    match COUNTERS[..OWN].get(PLACE.get()) {
+        Some(Counter(own)) => own.store(own.load(Relaxed).wrapping_add(bytes), Relaxed),
+        None => add_atomically(bytes),
+    }
+}
+
+#[inline(never)]
+fn add_atomically(bytes: usize) {
+    if PLACE.get() == UNASSIGNED {
+        let number = THREADS.fetch_add(1, Relaxed);
+        PLACE.set(if number < OWN { number } else { OWN + number % SHARED });
+    }
+    COUNTERS[PLACE.get()].0.fetch_add(bytes, Relaxed);
+}
+
+/// The bytes that are allocated and not freed.
+pub(super) fn bytes() -> u64 {
+    let sum = COUNTERS.iter().fold(0, |sum: usize, counter| sum.wrapping_add(counter.0.load(Relaxed)));
+    // The counters are not read at one moment, so the sum may fall below zero.
+    sum.cast_signed().max(0) as u64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    #[expect(clippy::disallowed_methods, reason = "it needs more threads than there are counters")]
+    fn blocks_count_whichever_thread_frees_them() {
+        // Far more than the other tests allocate meanwhile.
+        const BLOCK: usize = 1 << 30;
+        let threads = 2 * (OWN + SHARED);
+        for number in 0..threads {
+            let count = move || if number % 4 == 3 { change(BLOCK, 0) } else { change(0, BLOCK) };
+            std::thread::spawn(count).join().unwrap();
+        }
+        assert_eq!((bytes() as usize + BLOCK / 2) / BLOCK, threads / 2);
+    }
+}
