@@ -120,3 +120,23 @@ SET
 upper | upper
 A | A
 SELECT 1
+
+-- Syntax that looks like a call never means a function, wherever that is on the path.
+CREATE FUNCTION public.hardened(x text) RETURNS text LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, shadow, pg_temp AS $$ BEGIN RETURN coalesce(x, 'none') || nullif(x, 'none'); END $$
+----
+
+SET search_path = shadow, pg_catalog, public;
+CREATE FUNCTION "coalesce"(text, text) RETURNS text LANGUAGE sql RETURN 'own'; CREATE FUNCTION "nullif"(text, text) RETURNS text LANGUAGE sql RETURN 'own';
+CREATE FUNCTION "greatest"(text, text) RETURNS text LANGUAGE sql RETURN 'own'; CREATE FUNCTION "least"(text, text) RETURNS text LANGUAGE sql RETURN 'own';
+CREATE FUNCTION "row"(text) RETURNS text LANGUAGE sql RETURN 'own'; CREATE FUNCTION "normalize"(text) RETURNS text LANGUAGE sql RETURN 'own';
+CREATE FUNCTION "localtime"(int) RETURNS text LANGUAGE sql RETURN 'own'
+----
+
+SELECT hardened('a'), COALESCE('a'::text, 'b'::text), greatest('a', 'b'), least('a', 'b'), row('a'::text), normalize('a'), pg_typeof(localtime(1)), "coalesce"('a', 'b'), shadow.nullif('a', 'b')
+----
+
+SELECT * FROM coalesce('a'::text, 'b'::text) AS syntax, "coalesce"('a', 'b') AS own
+----
+
+CREATE VIEW spelled AS SELECT coalesce('a'::text, 'b'::text) AS syntax, shadow."coalesce"('a'::text, 'b'::text) AS own; TABLE spelled
+----

@@ -247,6 +247,14 @@ impl Name {
     }
 }
 
+/// Whether a word that looks like a call is syntax. Unquoted, it never means a routine, which could otherwise run with the
+/// rights of whoever uses that syntax.
+pub fn is_syntax(word: &str) -> bool {
+    const WORDS: &str = "coalesce current_time current_timestamp extract greatest grouping least localtime localtimestamp \
+                         normalize nullif position row trim";
+    WORDS.split(' ').any(|it| word.eq_ignore_ascii_case(it))
+}
+
 impl CatalogView {
     /// The function or procedure with this OID.
     pub fn routine(&self, id: u32) -> Option<&Arc<Routine>> {

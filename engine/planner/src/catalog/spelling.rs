@@ -169,7 +169,7 @@ impl CatalogView {
         let is_taken = |at: &usize| {
             // After these, the word is an alias, a type or syntax.
             let is_call = outline.is(at + 1, "(") && ![".", ")", "as", ":"].iter().any(|it| outline.follows(*at, it));
-            let is_syntax = |name: &str| ["extract", "overlay", "position", "substring"].contains(&name);
+            let is_syntax = |name: &str| super::routine::is_syntax(name) || ["overlay", "substring"].contains(&name);
             let name =
                 is_call.then(|| outline.name(*at)).flatten().filter(|name| is_built_in(name) && !is_syntax(name));
             name.is_some_and(|name| !self.routines_named(path, None, &name).is_empty())

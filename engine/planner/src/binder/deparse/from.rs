@@ -173,8 +173,10 @@ impl Binder<'_> {
         alias: Option<Alias>,
         out: &mut Layout,
     ) -> Result<()> {
-        let own =
-            self.routines_named(name)?.first().map(|it| self.context.catalog.spelled_call(Some(self.context.path), it));
+        let own = self
+            .routines_called(name)?
+            .first()
+            .map(|it| self.context.catalog.spelled_call(Some(self.context.path), it));
         let name = name_parts(name)?.pop().unwrap_or_default();
         if name == crate::parser::ROWS_FROM || alias.as_ref().is_some_and(|alias| !alias.types.is_empty()) {
             return Err(without_form());

@@ -122,7 +122,7 @@ impl Binder<'_> {
             null_treatment: _,
             over,
         } = function;
-        let is_routine = !self.routines_named(name)?.is_empty();
+        let is_routine = !self.routines_called(name)?.is_empty();
         let name = name_parts(name)?.pop().unwrap_or_default();
         let list = match args {
             FunctionArguments::None => return Ok(None),

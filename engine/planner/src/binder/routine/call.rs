@@ -8,7 +8,7 @@ use crate::binder::expr::functions;
 use crate::binder::query::from_function::Rows;
 use crate::catalog::SchemaId;
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::routine::{Language, Mode, Routine, TRIGGER};
+use crate::catalog::routine::{Language, Mode, Routine, TRIGGER, is_syntax};
 use crate::catalog::stored::Name;
 use crate::parser::Outline;
 use crate::plan::bound::Bound;
@@ -25,6 +25,13 @@ use std::sync::Arc;
 pub(super) const MAX_EXPANDED: usize = 16;
 
 impl Binder<'_> {
+    /// The routines that a call in an expression or in FROM may mean.
+    pub(in crate::binder) fn routines_called(&self, name: &ast::ObjectName) -> Result<Vec<Arc<Routine>>> {
+        let is_keyword = matches!(&name.0[..], [ast::ObjectNamePart::Identifier(word)]
+            if word.quote_style.is_none() && is_syntax(&word.value));
+        if is_keyword { Ok(Vec::new()) } else { self.routines_named(name) }
+    }
+
     /// The routines that a name may mean.
     pub(in crate::binder) fn routines_named(&self, name: &ast::ObjectName) -> Result<Vec<Arc<Routine>>> {
         let ((schema, bare), catalog) = (self.qualified(name)?, self.context.catalog);
@@ -54,7 +61,7 @@ impl Binder<'_> {
         if !is_plain || !has_list || function.over.is_some() || !function.within_group.is_empty() {
             return Ok(None);
         }
-        let candidates = self.routines_named(&function.name)?;
+        let candidates = self.routines_called(&function.name)?;
         if candidates.is_empty() {
             return Ok(None);
         }
@@ -79,7 +86,7 @@ impl Binder<'_> {
         trees: &[&ast::Expr],
         names: &[String],
     ) -> Result<Option<(Rows, Option<String>)>> {
-        let (candidates, span) = (self.routines_named(name)?, name_span(name));
+        let (candidates, span) = (self.routines_called(name)?, name_span(name));
         if candidates.is_empty() {
             return Ok(None);
         }
@@ -96,7 +103,7 @@ impl Binder<'_> {
         name: &ast::ObjectName,
         types: &[Type],
     ) -> Result<Option<(String, Vec<Type>)>> {
-        let (candidates, catalog) = (self.routines_named(name)?, self.context.catalog);
+        let (candidates, catalog) = (self.routines_called(name)?, self.context.catalog);
         if candidates.is_empty() {
             return Ok(None);
         }
