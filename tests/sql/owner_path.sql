@@ -140,3 +140,14 @@ SELECT * FROM coalesce('a'::text, 'b'::text) AS syntax, "coalesce"('a', 'b') AS 
 
 CREATE VIEW spelled AS SELECT coalesce('a'::text, 'b'::text) AS syntax, shadow."coalesce"('a'::text, 'b'::text) AS own; TABLE spelled
 ----
+
+-- The order of the path decides only between equal signatures.
+CREATE FUNCTION length(varchar) RETURNS int LANGUAGE sql RETURN -1; CREATE FUNCTION round(numeric) RETURNS numeric LANGUAGE sql RETURN -1;
+CREATE FUNCTION md5(anyelement) RETURNS text LANGUAGE sql AS $$ SELECT 'own' $$
+----
+
+SELECT length('a'), length('a'::varchar), round(1), round(1.2), md5('a'::varchar), md5('a'), md5(1)
+----
+
+CREATE TABLE shouted (a text DEFAULT pg_catalog.upper('a')); SELECT column_default FROM information_schema.columns WHERE table_name = 'shouted'
+----

@@ -286,6 +286,12 @@ impl CatalogView {
         found
     }
 
+    /// Whether the path names `pg_catalog` after the routine's schema, so that it hides a built-in function of its signature.
+    pub fn precedes_built_ins(&self, path: &SearchPath, routine: &Routine) -> bool {
+        let before = path.schemas.iter().position(|name| name == system::PG_CATALOG).unwrap_or(0);
+        path.schemas[..before].iter().any(|name| Some(name.as_str()) == self.schema_name(routine.schema))
+    }
+
     /// Whether the bare name of a routine finds it.
     pub fn is_routine_visible(&self, path: &SearchPath, routine: &Routine) -> bool {
         self.routines_named(path, None, &routine.name).iter().any(|found| found.id == routine.id)

@@ -345,7 +345,7 @@ impl Binder<'_> {
         let declared = self.extension_function(None, &name).unwrap_or(&name);
         let schema =
             declared.split_once('.').map(|(extension, _)| self.context.catalog.qualifier(self.context.path, extension));
-        let schema = schema.or_else(|| self.has_domain_rival(&name, list).then(|| format!("{}.", system::PG_CATALOG)));
+        let schema = schema.or_else(|| self.has_rival(&name, list).then(|| format!("{}.", system::PG_CATALOG)));
         let choice = functions::scalar(declared).and_then(|found| functions::choose(found, &types));
         let choice = choice.filter(|choice| choice.args.len() >= args.len()).ok_or_else(without_form)?;
         let cast = |(shown, to): (Typed, &Option<Type>)| match (shown, to) {
@@ -359,15 +359,19 @@ impl Binder<'_> {
         Ok((Tree::Call { name: schema.unwrap_or_default() + &quote_ident(&name), args }, ty))
     }
 
-    /// Whether a function on the search path might capture a built-in call on a domain, if the text were parsed again.
-    fn has_domain_rival(&mut self, name: &str, list: &ast::FunctionArgumentList) -> bool {
-        !self.context.catalog.routines_named(self.context.path, None, name).is_empty()
-            && list.args.iter().any(|arg| match arg {
-                ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(value)) => {
-                    self.expr(value).is_ok_and(|value| value.declared_ty().is_domain())
-                }
-                _ => false,
-            })
+    /// Whether a function on the search path might capture a built-in call if the text were parsed again: one that comes
+    /// before `pg_catalog`, or any if an argument is of a domain.
+    fn has_rival(&mut self, name: &str, list: &ast::FunctionArgumentList) -> bool {
+        let (catalog, path) = (self.context.catalog, self.context.path);
+        let rivals = catalog.routines_named(path, None, name);
+        rivals.iter().any(|rival| catalog.precedes_built_ins(path, rival))
+            || !rivals.is_empty()
+                && list.args.iter().any(|arg| match arg {
+                    ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(value)) => {
+                        self.expr(value).is_ok_and(|value| value.declared_ty().is_domain())
+                    }
+                    _ => false,
+                })
     }
 
     /// Functions that the standard spells with words between their arguments.

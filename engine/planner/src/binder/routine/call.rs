@@ -161,22 +161,19 @@ impl Binder<'_> {
         let built_in = parts.first().filter(|_| parts.len() == 1).map_or("", String::as_str);
         let types: Vec<Type> = arguments.values.iter().map(|value| value.ty().clone()).collect();
         let rival = functions::scalar(built_in).and_then(|found| functions::choose(found, &types));
-        let rival = rival.filter(|_| arguments.names.is_empty()).map(|choice| {
-            choice.args.iter().zip(&types).all(|(wanted, given)| wanted.as_ref().is_some_and(|it| it.same_base(given)))
-        });
         let aggregate = functions::aggregate(built_in).and_then(|function| function.typing(&types)).map(|_| true);
         let fits = choose(self.context.catalog, candidates, arguments);
+        let hides = |fit: &Fit, wanted: &[Option<Type>]| {
+            self.context.catalog.precedes_built_ins(self.context.path, &fit.routine)
+                && (fit.is_exact() || fit.takes(wanted))
+        };
         // A built-in function matches only the base type of a domain exactly. Texts of earlier releases chose it
         // anyway.
-        let rival = rival.filter(|_| !(self.is_new_text() && fits.iter().any(|fit| fit.is_for_domains(arguments))));
-        let path = &self.context.path.schemas;
-        let before_built_ins = &path[..path.iter().position(|name| name == "pg_catalog").unwrap_or(0)];
-        let comes_first = |fit: &Fit| {
-            let schema = self.context.catalog.schema_name(fit.routine.schema);
-            before_built_ins.iter().any(|name| Some(name.as_str()) == schema)
+        let is_beaten = |wanted: &[Option<Type>]| {
+            self.is_new_text() && fits.iter().any(|fit| fit.is_for_domains(arguments) || hides(fit, wanted))
         };
-        let rival = rival.filter(|is_exact| {
-            !(self.is_new_text() && fits.iter().any(|fit| comes_first(fit) && (fit.is_exact() || !is_exact)))
+        let rival = rival.filter(|choice| arguments.names.is_empty() && !is_beaten(&choice.args)).map(|choice| {
+            choice.args.iter().zip(&types).all(|(wanted, given)| wanted.as_ref().is_some_and(|it| it.same_base(given)))
         });
         match rival.or(aggregate) {
             Some(is_exact) if is_exact || !fits.iter().any(Fit::is_exact) => Ok(None),

@@ -47,6 +47,12 @@ impl Fit {
         self.score[0] == self.places.len()
     }
 
+    /// Whether the parameters of the arguments have these types.
+    pub fn takes(&self, types: &[Option<Type>]) -> bool {
+        let own = self.places.iter().map(|place| Some(self.routine.parameters[*place].ty));
+        own.eq(types.iter().map(|ty| ty.as_ref().map(Type::oid)))
+    }
+
     /// Whether some arguments are of domains, and each parameter has exactly the type of its argument.
     pub fn is_for_domains(&self, arguments: &Arguments) -> bool {
         arguments.declared().any(Type::is_domain)
