@@ -198,6 +198,7 @@ fn a_table_is_analyzed_once_a_minute_while_it_is_loaded_and_soon_after() {
             let sql = "SELECT autoanalyze_count, n_mod_since_analyze FROM pg_stat_user_tables WHERE relname = 't'";
             db.query_one(sql, ()).await.unwrap()
         };
+        db.batch("INSERT INTO t SELECT generate_series(1, 5000)").await.unwrap();
         for _ in 0..45 {
             db.batch("INSERT INTO t SELECT generate_series(1, 500)").await.unwrap();
             tokio::time::sleep(Duration::from_secs(2)).await;

@@ -20,8 +20,9 @@ use std::time::Duration;
 const AGE: Duration = Duration::from_secs(3);
 /// The pause between two polls of the stored headers, and after a failure.
 const POLL: Duration = Duration::from_secs(30);
-/// The longest time between two analyses of a table that is being loaded.
+/// A table that is being loaded is analyzed again after this time, or when it has gained this multiple of its rows.
 const LOADING: Duration = Duration::from_secs(60);
+const LOADING_GROWTH: f64 = 10.0;
 /// Seconds of pause for a second of work, and the most seconds of work that can be saved up.
 const PAUSE_PER_WORK: f64 = 50.0;
 const MOST_CREDIT: f64 = 20.0;
@@ -105,13 +106,16 @@ impl Refresher {
         self.forget_dropped(client, catalogs).await
     }
 
-    /// Whether a table with recent statistics has gone on growing since `seen`. Plans know of its growth, and new
-    /// statistics would be outdated at once.
+    /// Whether a table with recent statistics has gone on growing since `seen`, so that new ones would be outdated at once.
+    /// Only this node's plans know of the growth, so it is bounded.
     fn is_being_loaded(&self, id: TableId, seen: Written) -> bool {
-        let since = wall_to_pg(self.runtime.wall()) - LOADING.as_micros() as i64;
+        let now = wall_to_pg(self.runtime.wall());
         self.statistics.state.lock().tables.get(&id).is_some_and(|Entry { header, written, .. }| {
-            let is_recent = |it: &Header| it.primary == written.primary.0 && it.automatic.1.max(it.manual.1) > since;
-            written.growth - seen.growth >= LEAST_CHANGES as i64 && header.as_ref().is_some_and(is_recent)
+            let will_do = |it: &Header| {
+                let age = Duration::from_micros(now.abs_diff(it.automatic.1.max(it.manual.1)));
+                it.primary == written.primary.0 && age < LOADING && (written.growth as f64) < LOADING_GROWTH * it.rows
+            };
+            written.growth - seen.growth >= LEAST_CHANGES as i64 && header.as_ref().is_some_and(will_do)
         })
     }
 
