@@ -35,34 +35,43 @@ fn is_natural(align: usize, size: usize) -> bool {
     align <= NATURAL_ALIGNMENT && align <= size
 }
 
+/// Counts the new size of a block, unless its allocation has failed.
+#[inline]
+fn counted(block: *mut u8, from: usize, to: usize) -> *mut u8 {
+    if !block.is_null() {
+        count::change(from, to);
+    }
+    block
+}
+
 #[expect(unsafe_code, reason = "an allocator is unsafe by nature")]
 // SAFETY: all blocks come from mimalloc, whose functions accept each other's. Its plain functions align as `malloc` does,
 // which is enough where `is_natural` holds.
 unsafe impl GlobalAlloc for Allocator {
     #[inline]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        count::change(0, layout.size());
         // SAFETY: see above.
-        unsafe {
+        let block = unsafe {
             if is_natural(layout.align(), layout.size()) {
                 mi_malloc(layout.size()).cast()
             } else {
                 MiMalloc.alloc(layout)
             }
-        }
+        };
+        counted(block, 0, layout.size())
     }
 
     #[inline]
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
-        count::change(0, layout.size());
         // SAFETY: see above.
-        unsafe {
+        let block = unsafe {
             if is_natural(layout.align(), layout.size()) {
                 mi_zalloc(layout.size()).cast()
             } else {
                 MiMalloc.alloc_zeroed(layout)
             }
-        }
+        };
+        counted(block, 0, layout.size())
     }
 
     #[inline]
@@ -74,15 +83,15 @@ unsafe impl GlobalAlloc for Allocator {
 
     #[inline]
     unsafe fn realloc(&self, block: *mut u8, layout: Layout, size: usize) -> *mut u8 {
-        count::change(layout.size(), size);
         // SAFETY: the caller got `block` from this allocator, with `layout`.
-        unsafe {
+        let moved = unsafe {
             if is_natural(layout.align(), size) {
                 mi_realloc(block.cast(), size).cast()
             } else {
                 MiMalloc.realloc(block, layout, size)
             }
-        }
+        };
+        counted(moved, layout.size(), size)
     }
 }
 

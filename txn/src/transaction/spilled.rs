@@ -215,18 +215,20 @@ impl Spilled {
         let (mut builder, mut pairs, mut versions) =
             (BlockBuilder::default(), merged(&runs, &Span::all(), false, NEWEST), Vec::new());
         let mut goes_on = pairs.advance()?;
-        let mut block_keys = (Vec::new(), Vec::new());
+        let (mut first, mut last, mut gaps) = (Vec::new(), Vec::new(), 0);
         while goes_on {
-            let (first, last) = &mut block_keys;
-            pairs.key().clone_into(last);
+            pairs.key().clone_into(&mut last);
             if builder.count() == 0 {
-                first.clone_from(last);
+                first.clone_from(&last);
             }
             versions.clear();
             pairs.values().for_each(|more| versions.extend_from_slice(more));
             builder.push(pairs.key(), &[&versions]);
             goes_on = pairs.advance()?;
-            if (builder.size() >= BLOCK_BYTES || !goes_on || ends_before(first, last, builder.count(), pairs.key()))
+            // Some keys have a wide gap after every few, and would get small blocks for good.
+            let is_at_gap = goes_on && gaps < MOST_VACANT && ends_before(&first, &last, builder.count(), pairs.key());
+            gaps += usize::from(is_at_gap);
+            if (builder.size() >= BLOCK_BYTES || !goes_on || is_at_gap)
                 && let Some(block) = builder.finish()
             {
                 let stored = file.as_ref().map(|file| file.write(&block)).transpose()?;

@@ -138,7 +138,9 @@ impl Tables {
         inner: Option<lsm_tree::Table>,
     ) -> Arc<Table> {
         self.unused.lock().retain(|unused| *unused != id);
-        let resident = inner.as_ref().map_or(0, |it| (it.pinned_filter_size() + it.pinned_block_index_size()) as u64);
+        // The index counts twice; see `Table::top_index`.
+        let resident =
+            inner.as_ref().map_or(0, |it| (it.pinned_filter_size() + 2 * it.pinned_block_index_size()) as u64);
         self.resident.fetch_add(resident, Ordering::Relaxed);
         Arc::new(Table {
             id,
@@ -222,10 +224,7 @@ impl Table {
         if block.header.block_type != BlockType::Index {
             return Err(malformed("the index is no index block"));
         }
-        Ok(self.top_index.get_or_init(|| {
-            self.tables.resident.fetch_add(block.data.len() as u64, Ordering::Relaxed);
-            IndexBlock::new(block)
-        }))
+        Ok(self.top_index.get_or_init(|| IndexBlock::new(block)))
     }
 
     pub(super) fn inner(&self) -> lsm_tree::Result<&lsm_tree::Table> {
@@ -296,8 +295,7 @@ impl Table {
 
 impl Drop for Table {
     fn drop(&mut self) {
-        let top_index = self.top_index.get().map_or(0, |index| index.as_slice().len() as u64);
-        self.tables.resident.fetch_sub(self.resident + top_index, Ordering::Relaxed);
+        self.tables.resident.fetch_sub(self.resident, Ordering::Relaxed);
         if !self.in_use.load(Ordering::Acquire) {
             self.tables.unused.lock().push(self.id);
         }
