@@ -90,8 +90,8 @@ impl Running {
             transport.close().await;
         }
         drop(self.network_lives.lock().take());
-        // This keeps the last memtable, which takes a third as long to free as to flush.
-        let memtable = self.engine.has_duties().then(|| self.engine.view());
+        // The last memtable takes a third as long to free as to flush, and nobody need wait for that.
+        let memtable = self.engine.keep_memtable();
         self.store.send(Event::Shutdown);
         let threads = std::mem::take(&mut *self.threads.lock());
         let engine = self.engine.clone();

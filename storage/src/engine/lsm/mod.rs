@@ -434,6 +434,10 @@ impl Engine for LsmEngine {
         self.pace.end();
     }
 
+    fn keep_memtable(&self) -> Option<Box<dyn Send>> {
+        Some(Box::new(self.layers().active.clone()))
+    }
+
     fn empty_cache(&self) {
         self.recall.clear();
     }
