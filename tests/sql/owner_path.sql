@@ -124,6 +124,7 @@ SELECT 1
 -- Syntax that looks like a call never means a function, wherever that is on the path.
 CREATE FUNCTION public.hardened(x text) RETURNS text LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, shadow, pg_temp AS $$ BEGIN RETURN coalesce(x, 'none') || nullif(x, 'none'); END $$
 ----
+CREATE FUNCTION
 
 SET search_path = shadow, pg_catalog, public;
 CREATE FUNCTION "coalesce"(text, text) RETURNS text LANGUAGE sql RETURN 'own'; CREATE FUNCTION "nullif"(text, text) RETURNS text LANGUAGE sql RETURN 'own';
@@ -131,23 +132,51 @@ CREATE FUNCTION "greatest"(text, text) RETURNS text LANGUAGE sql RETURN 'own'; C
 CREATE FUNCTION "row"(text) RETURNS text LANGUAGE sql RETURN 'own'; CREATE FUNCTION "normalize"(text) RETURNS text LANGUAGE sql RETURN 'own';
 CREATE FUNCTION "localtime"(int) RETURNS text LANGUAGE sql RETURN 'own'
 ----
+SET
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
 
 SELECT hardened('a'), COALESCE('a'::text, 'b'::text), greatest('a', 'b'), least('a', 'b'), row('a'::text), normalize('a'), pg_typeof(localtime(1)), "coalesce"('a', 'b'), shadow.nullif('a', 'b')
 ----
+hardened | coalesce | greatest | least | row | normalize | pg_typeof | coalesce | nullif
+aa | a | b | a | (a) | a | time without time zone | own | own
+SELECT 1
 
 SELECT * FROM coalesce('a'::text, 'b'::text) AS syntax, "coalesce"('a', 'b') AS own
 ----
+syntax | own
+a | own
+SELECT 1
 
 CREATE VIEW spelled AS SELECT coalesce('a'::text, 'b'::text) AS syntax, shadow."coalesce"('a'::text, 'b'::text) AS own; TABLE spelled
 ----
+CREATE VIEW
+syntax | own
+a | own
+SELECT 1
 
 -- The order of the path decides only between equal signatures.
 CREATE FUNCTION length(varchar) RETURNS int LANGUAGE sql RETURN -1; CREATE FUNCTION round(numeric) RETURNS numeric LANGUAGE sql RETURN -1;
 CREATE FUNCTION md5(anyelement) RETURNS text LANGUAGE sql AS $$ SELECT 'own' $$
 ----
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE FUNCTION
 
 SELECT length('a'), length('a'::varchar), round(1), round(1.2), md5('a'::varchar), md5('a'), md5(1)
 ----
+length | length | round | round | md5 | md5 | md5
+1 | -1 | 1 | -1 | 0cc175b9c0f1b6a831c399e269772661 | 0cc175b9c0f1b6a831c399e269772661 | own
+SELECT 1
 
 CREATE TABLE shouted (a text DEFAULT pg_catalog.upper('a')); SELECT column_default FROM information_schema.columns WHERE table_name = 'shouted'
 ----
+CREATE TABLE
+column_default
+pg_catalog.upper('a'::text)
+SELECT 1

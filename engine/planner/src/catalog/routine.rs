@@ -248,7 +248,7 @@ impl Name {
 }
 
 /// Whether a word that looks like a call is syntax. Unquoted, it never means a routine, which could otherwise run with the
-/// rights of whoever uses that syntax.
+/// rights of any role that uses that syntax.
 pub fn is_syntax(word: &str) -> bool {
     const WORDS: &str = "coalesce current_time current_timestamp extract greatest grouping least localtime localtimestamp \
                          normalize nullif position row trim";

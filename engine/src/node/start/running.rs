@@ -90,7 +90,7 @@ impl Running {
             transport.close().await;
         }
         drop(self.network_lives.lock().take());
-        // The last memtable takes a third as long to free as to flush, and nobody need wait for that.
+        // The last memtable takes a third as long to free as to flush, so the caller does not wait for that.
         let memtable = self.engine.keep_memtable();
         self.store.send(Event::Shutdown);
         let threads = std::mem::take(&mut *self.threads.lock());
