@@ -7,7 +7,7 @@ sort (ten million rows), search (inverted indexes).
 
 A time is the median of up to 15 runs after one that warms up; a statement that writes or takes long runs once. CPU time is
 that of all threads of all nodes, and of PostgreSQL's backend alone, which has no parallel workers, no JIT and 64 MB of
-work_mem. With --nodes 3 each query goes to the node that leads the fewest ranges. The exit code is 1 if an answer differs
+work_mem. With --nodes 3 the first node leads all ranges, and queries go to another. The exit code is 1 if an answer differs
 or Quorate fails a query.
 """
 

@@ -74,15 +74,18 @@ class Quorate:
             if is_new and number > 1:
                 create = [self.binary, "cluster", "token", "create", str(self.folder / "1")]
                 joining = ["--join", subprocess.run(create, check=True, capture_output=True, text=True).stdout.strip()]
-            self.start_node(number, joining)
+            self.start_node(number, [*joining, "--locality", f"zone={number}"])
             if is_new:
                 self.wait_for(number)
         for number in range(1, count + 1):
             self.wait_for(number)
+        if count > 1:
+            # Leaders would otherwise follow the client.
+            Connection(self.port + 1, "root", "postgres").query("select quorate.set_cluster_setting('preferred_locality', 'zone=1')")
 
-    def start_node(self, number: int, joining: list[str]) -> None:
+    def start_node(self, number: int, flags: list[str]) -> None:
         addresses = ["--sql-addr", f"127.0.0.1:{self.port + number}", "--node-addr", f"127.0.0.1:{self.port + 10 + number}"]
-        command = [self.binary, "start", str(self.folder / str(number)), *addresses, *self.options, *joining]
+        command = [self.binary, "start", str(self.folder / str(number)), *addresses, *self.options, *flags]
         with (self.folder / f"{number}.log").open("w") as log:
             self.processes.append(subprocess.Popen(command, stdout=log, stderr=log, env=os.environ | {"QUORATE_HTTP_ADDR": "off"}))
 
