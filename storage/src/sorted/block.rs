@@ -96,7 +96,12 @@ impl Block {
 
     /// The index of `key`, if the block has it.
     pub fn find(&self, key: &[u8]) -> Option<usize> {
-        Some(self.below(key)).filter(|place| *place < self.count && self.key(*place) == key)
+        self.find_among(0..self.count, key)
+    }
+
+    /// The index of `key`, if it is one of `places`.
+    pub(super) fn find_among(&self, places: Range<usize>, key: &[u8]) -> Option<usize> {
+        Some(self.first_reaching(places.clone(), key)).filter(|place| *place < places.end && self.key(*place) == key)
     }
 
     /// The indexes of the keys in `span`.
@@ -106,7 +111,12 @@ impl Block {
 
     /// The number of keys below `key`.
     pub fn below(&self, key: &[u8]) -> usize {
-        let (mut low, mut high) = (0, self.count);
+        self.first_reaching(0..self.count, key)
+    }
+
+    /// The first of `places` whose key is not below `key`, or else their end.
+    fn first_reaching(&self, places: Range<usize>, key: &[u8]) -> usize {
+        let (mut low, mut high) = (places.start, places.end);
         while low < high {
             let middle = low.midpoint(high);
             if self.key(middle) < key { low = middle + 1 } else { high = middle }

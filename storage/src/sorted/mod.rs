@@ -5,14 +5,17 @@
 //! | `block.rs` | thousands of ascending pairs in one allocation |
 //! | `cursor.rs` | several runs of blocks as one |
 //! | `disjoint.rs` | blocks that do not overlap, in order |
+//! | `heads.rs` | an index of a block, for scattered lookups |
 //! | `merge.rs` | several sorted sources as one |
 
 mod block;
 mod cursor;
 mod disjoint;
+mod heads;
 mod merge;
 
 pub use block::{Block, BlockBuilder};
 pub use cursor::{Blocks, Cursor};
 pub use disjoint::{Disjoint, KeyBounds};
+pub(crate) use heads::Heads;
 pub use merge::{Merge, Source, directed};

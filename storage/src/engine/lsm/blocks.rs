@@ -7,9 +7,10 @@
 //! Every lookup searches each row, so there are only a few. A block that fits into none goes into the skip list.
 
 use super::cursor::BlockPart;
+use super::memtable::Key;
 use super::scan::Written;
 use crate::Span;
-use crate::sorted::{Block, Disjoint, KeyBounds, Source, directed};
+use crate::sorted::{Block, Disjoint, Heads, KeyBounds, Source, directed};
 use parking_lot::RwLock;
 use std::sync::{Arc, OnceLock};
 
@@ -19,26 +20,43 @@ const ROWS: usize = 12;
 struct Stamped {
     batch: u64,
     block: Block,
+    /// Copies of the block's bounds, so that the search of a row touches no block.
+    first_key: Key,
+    last_key: Key,
+    /// Made by the first lookup: most blocks are only scanned.
+    heads: Arc<OnceLock<Heads>>,
+}
+
+impl Stamped {
+    fn new(block: &Block, batch: u64) -> Stamped {
+        let (first_key, last_key) = (Key::from_slice(block.first_key()), Key::from_slice(block.last_key()));
+        Stamped { batch, block: block.clone(), first_key, last_key, heads: Arc::default() }
+    }
+
+    fn find(&self, key: &[u8]) -> Option<usize> {
+        self.heads.get_or_init(|| Heads::of(&self.block)).find(&self.block, key)
+    }
 }
 
 impl KeyBounds for Stamped {
     fn first_key(&self) -> &[u8] {
-        self.block.first_key()
+        &self.first_key
     }
 
     fn last_key(&self) -> &[u8] {
-        self.block.last_key()
+        &self.last_key
     }
 }
 
-/// The blocks of one keyspace. The lock is held for one search; a memtable without blocks has none to take.
+/// The blocks of one keyspace. The lock is held for one search, which may have to make the heads of its blocks first.
+/// A memtable without blocks has no lock to take.
 #[derive(Default)]
 pub(super) struct Blocks(OnceLock<RwLock<[Arc<Disjoint<Stamped>>; ROWS]>>);
 
 impl Blocks {
     /// Keeps a block; `false` if no row has room for it.
     pub(super) fn add(&self, block: &Block, batch: u64) -> bool {
-        let stamped = Stamped { batch, block: block.clone() };
+        let stamped = Stamped::new(block, batch);
         let mut rows = self.0.get_or_init(RwLock::default).write();
         let Some(row) = rows.iter_mut().find(|row| row.has_room_for(&stamped)) else { return false };
         Arc::make_mut(row).insert(stamped);
@@ -49,9 +67,12 @@ impl Blocks {
     pub(super) fn get(&self, key: &[u8], batch: u64) -> Option<Written> {
         let rows = self.0.get()?.read();
         let around = rows.iter().filter_map(|row| row.around(key)).filter(|stamped| stamped.batch <= batch);
-        let found = around.filter_map(|stamped| Some((stamped, stamped.block.find(key)?)));
+        let found = around.filter_map(|stamped| Some((stamped, stamped.find(key)?)));
         let (stamped, place) = found.max_by_key(|(stamped, _)| stamped.batch)?;
-        Some(Written { batch: stamped.batch, value: Some(stamped.block.pair(place).1) })
+        Some(Written {
+            batch: stamped.batch,
+            value: Some(stamped.block.bytes().slice(stamped.block.value_range(place))),
+        })
     }
 
     /// The pairs of `span` as of `batch`: one source for each row that overlaps it.
@@ -61,11 +82,12 @@ impl Blocks {
             let count = Some(row.overlapping(span).len()).filter(|count| *count > 0)?;
             let (row, span) = (Arc::clone(row), span.clone());
             Some(Box::new(directed(0..count, reverse).flat_map(move |number| {
-                let stamped = row.overlapping(&span)[number].clone();
-                let places = if stamped.batch <= batch { stamped.block.within(&span) } else { 0..0 };
+                let stamped = &row.overlapping(&span)[number];
+                let (block, written) = (stamped.block.clone(), stamped.batch);
+                let places = if written <= batch { block.within(&span) } else { 0..0 };
                 directed(places, reverse).map(move |place| {
-                    let (key, value) = stamped.block.pair(place);
-                    Ok((key, Written { batch: stamped.batch, value: Some(value) }))
+                    let (key, value) = block.pair(place);
+                    Ok((key, Written { batch: written, value: Some(value) }))
                 })
             })))
         };

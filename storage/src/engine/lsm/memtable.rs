@@ -35,7 +35,7 @@ const FIRST_STEP: usize = 4;
 const MAX_STEP: usize = 256;
 
 /// Typical keys are stored inline in their nodes, so a comparison costs one CPU cache miss instead of two.
-type Key = SmallVec<[u8; 36]>;
+pub(super) type Key = SmallVec<[u8; 36]>;
 
 /// One batch's write of a key: a value or a deletion.
 struct Version {
@@ -53,11 +53,13 @@ struct Versions {
     first: u64,
 }
 
-/// The result of looking up a key in a memtable.
+/// The result of looking up a key in one layer or in all.
 pub(super) enum Found {
     /// The key's value, or `None` if it was deleted.
     Value(Option<Bytes>),
-    /// The memtable has no version; the older layers decide.
+    /// The key's value, in a sorted block.
+    InBlock(Option<Bytes>),
+    /// There is no version; older layers decide.
     Nothing,
     /// The requested version was dropped, since newer ones are published.
     Overwritten,
@@ -163,7 +165,7 @@ impl Memtable {
         self.written.load(Ordering::Relaxed)
     }
 
-    /// An upper estimate of its memory, since overwritten values count.
+    /// An estimate of its memory. Overwritten values count; the heads of blocks, 4 bytes a pair, do not.
     pub(super) fn resident(&self) -> u64 {
         self.written() + self.keys.load(Ordering::Relaxed) * NODE_BYTES
     }
@@ -248,7 +250,7 @@ impl Memtable {
         let since = in_block.as_ref().map_or(0, |written| written.batch);
         let entry = self.filter.may_have(keyspace, hash).then(|| self.maps[keyspace as usize].get(key)).flatten();
         match (entry.map_or(Found::Nothing, |entry| entry.value().lock().as_of(batch, since)), in_block) {
-            (Found::Nothing, Some(written)) => Found::Value(written.value),
+            (Found::Nothing, Some(written)) => Found::InBlock(written.value),
             (found, _) => found,
         }
     }
@@ -387,7 +389,7 @@ mod tests {
             memtable.write(Keyspace::Data, &key, value, batch, &[4]);
         }
         let seen = |batch| match memtable.get(Keyspace::Data, &key, table::hash(&key), batch) {
-            Found::Value(value) => value.map(|value| value[0]),
+            Found::Value(value) | Found::InBlock(value) => value.map(|value| value[0]),
             Found::Overwritten => Some(0),
             Found::Nothing => None,
         };

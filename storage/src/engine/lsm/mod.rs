@@ -301,17 +301,16 @@ impl LsmEngine {
 }
 
 impl Layers {
-    /// The value of `key` as of `batch`; `None` if that version is not kept any more.
-    fn get(&self, keyspace: Keyspace, key: &[u8], batch: u64) -> Result<Option<Option<Bytes>>, Error> {
+    /// Looks up `key` as of `batch`.
+    fn get(&self, keyspace: Keyspace, key: &[u8], batch: u64) -> Result<Found, Error> {
         let hash = table::hash(key);
         for memtable in [Some(&self.active), self.sealed.as_ref()].into_iter().flatten() {
             match memtable.get(keyspace, key, hash, batch) {
-                Found::Value(value) => return Ok(Some(value)),
-                Found::Overwritten => return Ok(None),
                 Found::Nothing => {}
+                found => return Ok(found),
             }
         }
-        Ok(Some(self.tables.get(keyspace, key, hash)?.flatten()))
+        Ok(self.tables.get(keyspace, key, hash)?.map_or(Found::Nothing, Found::Value))
     }
 }
 
@@ -362,7 +361,13 @@ impl Engine for LsmEngine {
             if let Some(known) = recall.and_then(|recall| recall.get(key, batch)) {
                 return Ok(known);
             }
-            let Some(value) = self.layers().get(keyspace, key, batch)? else { continue };
+            let value = match self.layers().get(keyspace, key, batch)? {
+                Found::Overwritten => continue,
+                // Finding it again costs less than a copy for the cache.
+                Found::InBlock(value) => return Ok(value),
+                Found::Value(value) => value,
+                Found::Nothing => None,
+            };
             if let Some(recall) = recall {
                 recall.fill(key, value.as_ref(), batch, || self.begun.load(Ordering::Acquire) == batch);
             }
@@ -510,8 +515,11 @@ impl EngineView for LsmView {
     }
 
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        let value = self.layers.get(keyspace, key, self.view.batch)?;
-        value.ok_or_else(|| Error::Poisoned("a version that a view sees was dropped".into()))
+        match self.layers.get(keyspace, key, self.view.batch)? {
+            Found::Value(value) | Found::InBlock(value) => Ok(value),
+            Found::Nothing => Ok(None),
+            Found::Overwritten => Err(Error::Poisoned("a version that a view sees was dropped".into())),
+        }
     }
 
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {

@@ -1,0 +1,61 @@
+//! Four bytes of each key of a block, side by side.
+//!
+//! A binary search over the block itself reads an offset and a key in each step, and both miss the CPU cache when lookups are
+//! scattered. The heads of a whole block fill a few cache lines, and mostly leave one key to compare.
+
+use super::{Block, KeyBounds};
+
+/// For each key of a block, the first bytes after the prefix that all of them share.
+#[derive(Debug)]
+pub struct Heads {
+    prefix_bytes: usize,
+    heads: Box<[u32]>,
+}
+
+impl Heads {
+    pub fn of(block: &Block) -> Heads {
+        let prefix_bytes =
+            block.first_key().iter().zip(block.last_key()).take_while(|(one, other)| one == other).count();
+        Heads { prefix_bytes, heads: block.keys().map(|key| head(key, prefix_bytes)).collect() }
+    }
+
+    /// As [`Block::find`], for the block that these heads were made of.
+    pub fn find(&self, block: &Block, key: &[u8]) -> Option<usize> {
+        let wanted = head(key, self.prefix_bytes);
+        let first = self.heads.partition_point(|head| *head < wanted);
+        let equal = self.heads[first..].partition_point(|head| *head == wanted);
+        block.find_among(first..first + equal, key)
+    }
+}
+
+/// Padded with zeros, so that the heads of ascending keys never descend.
+fn head(key: &[u8], prefix_bytes: usize) -> u32 {
+    let mut bytes = [0; size_of::<u32>()];
+    bytes.iter_mut().zip(key.iter().skip(prefix_bytes)).for_each(|(to, from)| *to = *from);
+    u32::from_be_bytes(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sorted::BlockBuilder;
+    use proptest::collection::{btree_set, vec};
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn finds_what_the_block_finds(
+            prefix in vec(0u8..2, 0..3),
+            rests in btree_set(vec(0u8..2, 0..8), 1..40),
+            others in vec(vec(0u8..2, 0..10), 20),
+        ) {
+            let mut builder = BlockBuilder::default();
+            rests.iter().for_each(|rest| builder.push(&[&prefix[..], rest].concat(), &[]));
+            let block = builder.finish().unwrap();
+            let heads = Heads::of(&block);
+            for key in block.keys().chain(others.iter().map(Vec::as_slice)) {
+                prop_assert_eq!(heads.find(&block, key), block.keys().position(|own| own == key));
+            }
+        }
+    }
+}
