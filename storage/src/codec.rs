@@ -8,6 +8,7 @@
 
 use crate::Error;
 use bincode::config::{Configuration, Fixint, Limit, LittleEndian};
+use bincode::enc::write::SizeWriter;
 use bincode::{Decode, Encode};
 
 /// The largest value that is decoded, in bytes.
@@ -21,6 +22,14 @@ pub fn encode<T: Encode>(value: &T) -> Vec<u8> {
     let bytes = bincode::encode_to_vec(value, CONFIG);
     assert!(bytes.is_ok(), "encoding of derived types into memory has no error path: {:?}", bytes.err());
     bytes.unwrap_or_default()
+}
+
+/// The length of [`encode`]'s result.
+pub fn size<T: Encode>(value: &T) -> usize {
+    let mut writer = SizeWriter::default();
+    let counted = bincode::encode_into_writer(value, &mut writer, CONFIG);
+    assert!(counted.is_ok(), "encoding of derived types has no error path: {:?}", counted.err());
+    writer.bytes_written
 }
 
 /// The value whose encoding is `bytes`.
@@ -54,6 +63,7 @@ mod tests {
         expected.extend([1, 0, 0, 0, 0, 0, 0, 0, 7]);
         expected.extend([0; 8]);
         assert_eq!(encode(&op), expected);
+        assert_eq!(size(&op), expected.len());
         assert_eq!(decode::<Op>(&expected).unwrap(), op);
     }
 

@@ -162,8 +162,15 @@ pub fn prefix_end(prefix: &[u8]) -> Vec<u8> {
 
 /// `key` with 00 written as 00 ff, without a terminator: a lower bound of everything under `key`.
 pub fn escape(key: &[u8]) -> Vec<u8> {
-    let mut out = Vec::with_capacity(key.len() + 4);
+    escape_before(key, &[])
+}
+
+/// `escape(key)` and then the pieces of `rest`, in one allocation.
+fn escape_before(key: &[u8], rest: &[&[u8]]) -> Vec<u8> {
+    let zeros = key.iter().filter(|byte| **byte == 0).count();
+    let mut out = Vec::with_capacity(key.len() + zeros + rest.iter().map(|piece| piece.len()).sum::<usize>());
     escape_into(&mut out, key);
+    rest.iter().for_each(|piece| out.extend_from_slice(piece));
     out
 }
 
@@ -187,9 +194,12 @@ fn escape_into(out: &mut Vec<u8>, key: &[u8]) {
 
 /// `escape(key) 00 01`: the prefix of the History and Record keys of exactly this key.
 pub fn escape_terminated(key: &[u8]) -> Vec<u8> {
-    let mut out = escape(key);
-    out.extend_from_slice(&[0, 1]);
-    out
+    escape_with_suffix(key, &[])
+}
+
+/// `escape(key) 00 01 | suffix`.
+pub fn escape_with_suffix(key: &[u8], suffix: &[u8]) -> Vec<u8> {
+    escape_before(key, &[&[0, 1], suffix])
 }
 
 /// Reverses [`escape_terminated`]: the key, and the rest after the terminator. `None` if the bytes are not such a key.
@@ -214,7 +224,5 @@ pub fn unescape_terminated(bytes: &[u8]) -> Option<(Vec<u8>, &[u8])> {
 
 /// The key of `suffix` in a range's own part of [`Keyspace::Local`].
 pub fn local_key(range: crate::RangeId, suffix: &[u8]) -> Vec<u8> {
-    let mut key = range.0.to_be_bytes().to_vec();
-    key.extend_from_slice(suffix);
-    key
+    [&range.0.to_be_bytes()[..], suffix].concat()
 }

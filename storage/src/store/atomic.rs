@@ -16,7 +16,7 @@ impl Store {
         let room = self.settings.max_uncommitted_bytes;
         let is_decided_here = |Proposal { range, command, .. }: &Proposal| {
             let peer = self.peers.get(range).filter(|peer| peer.decides_alone(command.term));
-            command.admin.is_none() && peer.is_some_and(|peer| peer.has_room(codec::encode(command).len(), room))
+            command.admin.is_none() && peer.is_some_and(|peer| peer.has_room(codec::size(command), room))
         };
         if !proposals.iter().all(is_decided_here) {
             return proposals

@@ -20,9 +20,7 @@ pub(super) const MAX_RACES: usize = 8;
 
 /// The key under which a record is latched. No user key begins with 00.
 pub(super) fn latch_key(record: &RecordKey) -> Vec<u8> {
-    let mut key = vec![0];
-    key.extend_from_slice(&record::header_key(record));
-    key
+    [&[0][..], &record::header_key(record)].concat()
 }
 
 /// The latch key of the record that the vote of `prepare` supersedes. Holding it orders concurrent reads and changes of

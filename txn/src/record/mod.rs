@@ -107,9 +107,7 @@ pub struct Intent {
 
 /// The engine key of a record's header.
 pub fn header_key(record: &RecordKey) -> Vec<u8> {
-    let mut key = keys::escape_terminated(&record.part_key);
-    key.extend_from_slice(&attempt_bytes(record.attempt));
-    key
+    keys::escape_with_suffix(&record.part_key, &attempt_bytes(record.attempt))
 }
 
 /// The engine key of a record's plan.
