@@ -29,8 +29,10 @@ const WATCHING: Duration = Duration::from_secs(5);
 /// How long a round waits for one merge, which goes on by itself afterwards.
 const MERGING: Duration = Duration::from_secs(10);
 
-/// Memory of the node's budget for each merge that runs at once, since a merge copies its range several times.
+/// Memory of the node's budget for each merge that runs at once, since a range may have grown since it was measured.
 const MERGE_BYTES: u64 = 32 << 20;
+/// The ranges that are merged at once have at most the budget divided by this, since a merge copies its range about six times.
+const MERGED_SHARE: u64 = 128;
 /// The most merges that run at once. They share their fsyncs and flushes.
 const MOST_TOGETHER: u64 = 16;
 
@@ -118,7 +120,11 @@ impl Inner {
         let mut results = Vec::with_capacity(views.len());
         for first in 0..2 {
             let wave = Vec::from_iter(views.iter().skip(first).step_by(2));
-            for together in wave.chunks((self.budget.total / MERGE_BYTES).clamp(1, MOST_TOGETHER) as usize) {
+            let mut rest = wave.as_slice();
+            while !rest.is_empty() {
+                let sizes = rest.iter().map(|view| self.sizes.bytes_and_rate(view.descriptor.id).0);
+                let together;
+                (together, rest) = rest.split_at(merged_at_once(sizes, self.budget.total));
                 let merged = futures::future::join_all(together.iter().map(|view| self.merge(view, rule))).await;
                 results.extend(together.iter().copied().cloned().zip(merged));
             }
@@ -154,5 +160,27 @@ impl Inner {
             }
         }
         Ok(())
+    }
+}
+
+/// How many of the first ranges with these sizes are merged at once: at least one.
+fn merged_at_once(sizes: impl Iterator<Item = u64>, budget: u64) -> usize {
+    let mut bytes = 0u64;
+    let fitting = sizes.take((budget / MERGE_BYTES).min(MOST_TOGETHER) as usize).take_while(|size| {
+        bytes = bytes.saturating_add(*size);
+        bytes <= budget / MERGED_SHARE
+    });
+    fitting.count().max(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn empty_ranges_are_merged_together_and_large_ones_alone() {
+        let at_once = |kib: u64, mib: u64| merged_at_once(std::iter::repeat(kib << 10), mib << 20);
+        assert_eq!([0, 500, 4_000, 70_000].map(|kib| at_once(kib, 256)), [8, 4, 1, 1]);
+        assert_eq!([0, 4_000].map(|kib| at_once(kib, 16_384)), [16, 16]);
     }
 }
