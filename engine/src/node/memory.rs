@@ -11,6 +11,9 @@ use quorate_exec::monitor::MemoryPart;
 const MIB: u64 = 1 << 20;
 /// The memory that is not shared out: code, stacks, connections, the catalog and statistics.
 const RESERVE: u64 = 64 * MIB;
+/// The memory that the cache leaves of its share to the allocator's free blocks. They are about half as much as the
+/// blocks in use, which a small budget has no other room for.
+const FREE_BLOCKS: u64 = 24 * MIB;
 /// The memory of a replica without its caches: its Raft group, its descriptor and its entries in the store's tables.
 const REPLICA_BYTES: u64 = 16 << 10;
 
@@ -19,8 +22,8 @@ const REPLICA_BYTES: u64 = 16 << 10;
 /// ```
 /// use quorate::node::MemoryBudget;
 /// let mut budget = MemoryBudget::of(256 << 20);
-/// assert_eq!(budget.cache, 48 << 20);
-/// budget.cache = 32 << 20;
+/// assert_eq!(budget.cache, 24 << 20);
+/// budget.cache = 16 << 20;
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -43,7 +46,8 @@ impl MemoryBudget {
     #[must_use]
     pub fn of(total: u64) -> MemoryBudget {
         let shared = shared(total);
-        MemoryBudget { total, cache: shared / 4, queries: shared / 4, transactions: shared / 8 }
+        let cache = (shared / 4).saturating_sub(FREE_BLOCKS).max(8 * MIB);
+        MemoryBudget { total, cache, queries: shared / 4, transactions: shared / 8 }
     }
 
     /// Shares out the memory of the machine, or the limit of the container. Since the operator has set no limit,
@@ -108,6 +112,11 @@ impl MemoryBudget {
 
     pub(super) fn plans(&self) -> u64 {
         (shared(self.total) / 32).min(64 * MIB)
+    }
+
+    /// The bytes of values in the sample of a table. With its rows and its summary it takes twice as much, for seconds.
+    pub(super) fn sample(&self) -> u64 {
+        shared(self.total) / 48
     }
 }
 

@@ -103,7 +103,7 @@ pub struct StartArgs {
     /// The cache, memtables, plans, statements and transactions get shares of it. At least 128MiB.
     #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_MAX_MEMORY")]
     max_memory: Option<u64>,
-    /// Size of the read cache [default: 1/4 of --max-memory]
+    /// Size of the read cache [default: up to 1/4 of --max-memory]
     #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_CACHE", hide_short_help = true)]
     cache: Option<u64>,
     /// Failure domains, largest first: region=eu,zone=a

@@ -30,7 +30,8 @@ pub(crate) async fn analyze(context: &mut Context<'_>, named: &[Arc<Table>]) -> 
     let own = &facts.state.statistics;
     for table in tables.into_values() {
         let seen = own.node.written(table.id);
-        let sample = sample::of(context.txn, facts.cluster.as_ref(), &table, &facts.catalog.leaves_of(&table)).await?;
+        let leaves = facts.catalog.leaves_of(&table);
+        let sample = sample::of(context.txn, facts.cluster.as_ref(), &table, &leaves, own.node.sample_bytes()).await?;
         facts.job.read(sample.read.0 as usize);
         let statistics = summary::of(&table, sample).await?;
         if context.txn.has_writes() {

@@ -35,12 +35,14 @@ use quorate_planner::statistics::{Known, Source, TableStatistics};
 use quorate_txn::Client;
 use quorate_types::error::Result;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use tokio::sync::Notify;
 
 /// A table is analyzed again when so many of its rows have changed, and at least a tenth.
 const LEAST_CHANGES: u64 = 500;
+/// Maximum memory for the rows of a sample, which has fewer if they are wide.
+const SAMPLE_BYTES: u64 = 16 << 20;
 
 /// The statistics that a node knows. The lock is held for one look-up, and no other inside it.
 #[derive(Debug, Default)]
@@ -50,6 +52,8 @@ pub struct Statistics {
     /// Whether a plan has used statistics since the stored headers were last polled.
     is_used: AtomicBool,
     work: Notify,
+    /// The node's limit for the bytes of a sample, if it has one.
+    sample_limit: OnceLock<u64>,
 }
 
 #[derive(Debug, Default)]
@@ -147,6 +151,15 @@ impl Source for Statistics {
 }
 
 impl Statistics {
+    /// Keeps the samples of tables below so many bytes. Only the first call has an effect.
+    pub fn limit_samples(&self, bytes: u64) {
+        self.sample_limit.get_or_init(|| bytes);
+    }
+
+    fn sample_bytes(&self) -> usize {
+        self.sample_limit.get().map_or(SAMPLE_BYTES, |limit| SAMPLE_BYTES.min(*limit)) as usize
+    }
+
     /// Notes the tables that a new plan has asked for. If `analyzes`, those without statistics get them soon.
     pub fn note_plan(&self, choices: &Choices, analyzes: bool) {
         if choices.tables.is_empty() {

@@ -136,7 +136,8 @@ impl Refresher {
             self.statistics.state.lock().tables.entry(table.id).or_default().probed = Some(table.primary.id);
             return Ok(());
         }
-        let statistics = summary::of(table, sample::of(txn, cluster, table, &leaves).await?).await?;
+        let sample = sample::of(txn, cluster, table, &leaves, self.statistics.sample_bytes()).await?;
+        let statistics = summary::of(table, sample).await?;
         let time = wall_to_pg(self.runtime.wall());
         self.statistics
             .publish(Analysis { table: table.id, statistics, seen, time, is_automatic: true }, client)

@@ -19,8 +19,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 const SAMPLE_ROWS: usize = 20_000;
-/// Memory for the rows of the sample, which has fewer if they are wide.
-const SAMPLE_BYTES: usize = 16 << 20;
 /// A larger value is only counted.
 const LONG_VALUE: usize = 4 << 10;
 /// After reading this many bytes, the sampler looks up the table's ranges instead of reading on.
@@ -50,6 +48,7 @@ pub(super) struct Sample {
     /// A row with a higher priority would not stay in the sample.
     threshold: Option<u64>,
     bytes: usize,
+    most_bytes: usize,
 }
 
 /// Reads one table that stores rows into the sample of another: itself, or a partitioned table above it.
@@ -62,14 +61,15 @@ struct Reader<'a> {
     blank: Row,
 }
 
-/// Samples `table`, whose rows are those of `leaves`.
+/// Samples `table`, whose rows are those of `leaves`. The chosen rows take at most `most_bytes`.
 pub(super) async fn of(
     txn: &mut Transaction,
     cluster: &dyn ClusterInfo,
     table: &Table,
     leaves: &[Arc<Table>],
+    most_bytes: usize,
 ) -> Result<Sample> {
-    let mut sample = Sample::default();
+    let mut sample = Sample { most_bytes, ..Sample::default() };
     for leaf in leaves {
         let places =
             if leaf.id == table.id { (0..leaf.columns.len()).map(Some).collect() } else { leaf.places_in(table) };
@@ -164,7 +164,7 @@ impl Sample {
         let long = too_long.map(|(place, value)| (place, std::mem::take(value).heap_size())).collect();
         self.bytes += size(&values);
         self.chosen.insert((priority, self.read.0), SampledRow { position: self.read.0, values, long });
-        while (self.chosen.len() > SAMPLE_ROWS || self.bytes > SAMPLE_BYTES)
+        while (self.chosen.len() > SAMPLE_ROWS || self.bytes > self.most_bytes)
             && let Some(((priority, _), row)) = self.chosen.pop_last()
         {
             self.bytes -= size(&row.values);

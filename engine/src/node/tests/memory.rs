@@ -45,6 +45,24 @@ async fn a_limit_of_its_own_replaces_a_share() {
 }
 
 #[tokio::test]
+async fn the_sample_of_a_table_follows_the_budget() {
+    let mut shares = Vec::new();
+    for budget in [128 << 20, 1 << 30] {
+        let db = Database::builder().max_memory(budget).open().await.unwrap();
+        db.batch("CREATE TABLE t (id int PRIMARY KEY, one int, wide text)").await.unwrap();
+        db.batch("INSERT INTO t SELECT g, nullif(g, 7), repeat('x', 2000) FROM generate_series(1, 2048) g")
+            .await
+            .unwrap();
+        db.batch("ANALYZE t").await.unwrap();
+        let sql = "SELECT null_frac::float8 FROM pg_stats WHERE tablename = 't' AND attname = 'one'";
+        shares.push(db.query_one::<f64>(sql, ()).await.unwrap());
+        db.close().await.unwrap();
+    }
+    // Only a sample of all rows shows the share of the one NULL exactly.
+    assert!(shares[0] != shares[1] && shares[1] == 1.0 / 2048.0, "{shares:?}");
+}
+
+#[tokio::test]
 async fn the_plans_of_dropped_tables_are_forgotten() {
     let node = super::Node::start(super::NodeOptions::memory()).await.unwrap();
     let (db, gateway) = (node.db(), node.gateway());
