@@ -31,7 +31,8 @@ const MERGING: Duration = Duration::from_secs(10);
 
 /// Memory of the node's budget for each merge that runs at once, since a range may have grown since it was measured.
 const MERGE_BYTES: u64 = 32 << 20;
-/// The ranges that are merged at once have at most the budget divided by this, since a merge copies its range about six times.
+/// Ranges that are merged together had at most the budget divided by this when they were last measured, since a merge copies
+/// its range several times. A larger range is merged alone, and one that was never measured counts as empty.
 const MERGED_SHARE: u64 = 128;
 /// The most merges that run at once. They share their fsyncs and flushes.
 const MOST_TOGETHER: u64 = 16;
