@@ -12,7 +12,7 @@
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
 //!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
 //!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex,
-//!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition
+//!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition, SchemaAdditions
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -95,6 +95,9 @@ pub enum Feature {
     MemoryUse,
     /// A replica stores the position of an image before it replaces its data.
     ImagePosition,
+    /// Descriptors with range types and the other base types of 0.4.0, `gist` classes, exclusion constraints or storage
+    /// options, and those of collations and aggregates.
+    SchemaAdditions,
 }
 
 impl Feature {
@@ -127,7 +130,8 @@ impl Feature {
             | Feature::Demand
             | Feature::Visits
             | Feature::MemoryUse
-            | Feature::ImagePosition => 5,
+            | Feature::ImagePosition
+            | Feature::SchemaAdditions => 5,
         }
     }
 }
