@@ -92,7 +92,7 @@ fn of_decimal(text: &str) -> u64 {
     lookup3(&bytes) ^ ((before / 4) as i64 - 1 - first as i64).cast_unsigned()
 }
 
-fn lookup3(bytes: &[u8]) -> u64 {
+pub(crate) fn lookup3(bytes: &[u8]) -> u64 {
     let mut state = [0x9e37_79b9_u32.wrapping_add(bytes.len() as u32).wrapping_add(3_923_095); 3];
     add(&mut state, [(SEED >> 32) as u32, SEED as u32, 0]);
     mix(&mut state);

@@ -4,8 +4,8 @@ use crate::Volatility::{Immutable, Stable};
 use crate::hosted::{SessionFn, session};
 use crate::{Builtin, Call, array, array_parts, builtin, json, math, regexp, time};
 use quorate_types::datetime::is_infinite_date;
-use quorate_types::error::Result;
-use quorate_types::{CastKind, Type, Value, cast};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Type, Value, cast, row};
 use std::cmp::Ordering;
 
 pub static CURRENT_TIMESTAMP: Builtin = time::NOW;
@@ -74,6 +74,28 @@ pub static MATCH_ARRAY: Builtin = builtin(
     Immutable,
     regexp::match_array,
 );
+
+/// The percentage of TABLESAMPLE as a fraction of one.
+pub static SAMPLE_FRACTION: Builtin = builtin("sample_fraction(float8) -> float8", Immutable, |c| {
+    match c.arg(0).as_f64().filter(|percentage| (0.0..=100.0).contains(percentage)) {
+        Some(percentage) => Ok(Value::Float8(percentage / 100.0)),
+        None => Err(Error::new(SqlState::INVALID_TABLESAMPLE_ARGUMENT, "a sample takes a percentage from 0 to 100")),
+    }
+})
+.takes_nulls();
+
+/// Whether the row with a key belongs to the sample of a fraction and a seed.
+pub static IN_SAMPLE: Builtin = builtin("in_sample(fraction float8, seed float8, any...) -> bool", Immutable, |c| {
+    if c.arg(1).is_null() {
+        return Err(Error::new(SqlState::INVALID_TABLESAMPLE_REPEAT, "the seed of a sample must not be null"));
+    }
+    // One hash over all bytes: hashes of the seed and of the key, combined, would give related samples.
+    let mut bytes = Vec::new();
+    row::encode_row((0..).zip(&c.args[1..]), &mut bytes);
+    let hash = crate::partition::lookup3(&bytes);
+    Ok((((hash >> 11) as f64) < c.float(0) * (1_u64 << 53) as f64).into())
+})
+.takes_nulls();
 
 /// `a[1:2]`: lower and upper bounds in turn. A NULL of unknown type stands for a bound that was left out.
 pub static ARRAY_SLICE: Builtin =

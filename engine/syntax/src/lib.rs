@@ -26,8 +26,10 @@ mod statement;
 mod words;
 
 pub use adapter::conflict::conflict_key;
+pub use adapter::dialect::prefix_operator_name;
 pub use adapter::elements::Like;
 pub use adapter::extent::ExpressionTexts;
+pub use adapter::marks::{Mark, Sample};
 pub use adapter::spellings::{MAX_ROWS_FROM, ROWS_FROM, TARGET, WEAK};
 pub use adapter::table::DeleteSets;
 pub use adapter::targets::parse_steps;

@@ -111,6 +111,14 @@ integer interval least national nchar none normalize nullif numeric out overlay 
 setof smallint substring time timestamp treat trim values varchar xmlattributes xmlconcat xmlelement xmlexists \
 xmlforest xmlnamespaces xmlparse xmlpi xmlroot xmlserialize xmltable";
 
+/// The longest name, in bytes.
+pub const MAX_NAME: usize = 63;
+
+/// The longest start of a text that fits in a name, cut between characters.
+pub fn cut_name(text: &str) -> &str {
+    &text[..text.floor_char_boundary(MAX_NAME)]
+}
+
 /// Whether a lower-case word is reserved by PostgreSQL.
 pub fn is_reserved_word(word: &str) -> bool {
     RESERVED.binary_search(&word).is_ok()
@@ -120,7 +128,7 @@ pub fn is_reserved_word(word: &str) -> bool {
 pub fn quote_ident(name: &str) -> String {
     let mut bytes = name.bytes();
     let plain = bytes.next().is_some_and(|first| first.is_ascii_lowercase() || first == b'_')
-        && bytes.all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_' || byte == b'$');
+        && bytes.all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_');
     if plain && !is_reserved_word(name) && !COLUMN_WORDS.split(' ').any(|word| word == name) {
         name.to_string()
     } else {

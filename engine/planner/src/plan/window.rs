@@ -81,12 +81,29 @@ pub struct Frame {
     pub end: FrameBound,
     /// For RANGE with an offset: the only key of the order, in a type that the offsets can be added to.
     pub key: Option<Expr>,
+    pub exclusion: Option<FrameExclusion>,
+}
+
+/// The rows around the current one that EXCLUDE takes out of a frame.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FrameExclusion {
+    CurrentRow,
+    /// The current row and its peers.
+    Group,
+    /// The peers alone.
+    Ties,
 }
 
 impl Default for Frame {
     /// From the first row to the last peer of the current one.
     fn default() -> Frame {
-        Frame { units: FrameUnits::Range, start: FrameBound::Unbounded, end: FrameBound::Current, key: None }
+        Frame {
+            units: FrameUnits::Range,
+            start: FrameBound::Unbounded,
+            end: FrameBound::Current,
+            key: None,
+            exclusion: None,
+        }
     }
 }
 

@@ -4,6 +4,8 @@
 //!  a ISNULL                            IsNull
 //!  a LIKE SOME (b)                     Like, as for ANY
 //!  a OPERATOR(s.=) ANY (b)             AnyOp, with the operator as between two values
+//!  a @> ANY (b)                        AnyOp, as for OPERATOR(@>)
+//!  %% a, OPERATOR(s.-) a               Prefixed, see `prefix_operator_name`
 //!  interval(0) '1 day'                 Interval, with the field SECOND(0)
 //!  substring(a SIMILAR b ESCAPE c)     Substring FROM b FOR c
 //!  BETWEEN SYMMETRIC a AND b           Between, with the lower bound Prefixed { SYMMETRIC, a }
@@ -15,9 +17,10 @@
 //! The hooks are called where an operand or an operator may stand, so a word in any other place stays a name.
 
 use crate::error::is_significant;
+use crate::lex::lexer::is_operator;
 use crate::lex::place::{Extents, bytes_of};
 use crate::lex::token_cursor::is_word;
-use sqlparser::ast::{BinaryOperator, DateTimeField, Expr, Interval, Spanned, UnaryOperator};
+use sqlparser::ast::{BinaryOperator, DateTimeField, Expr, Ident, Interval, Spanned, UnaryOperator};
 use sqlparser::dialect::{Dialect, PostgreSqlDialect, Precedence};
 use sqlparser::keywords::Keyword as K;
 use sqlparser::parser::{Parser, ParserError};
@@ -129,7 +132,20 @@ impl Dialect for Postgres {
     }
 
     fn is_table_alias(&self, word: &K, parser: &mut Parser) -> bool {
-        BASE.is_table_alias(word, parser)
+        // Other databases begin joins with these.
+        matches!(word, K::ANTI | K::SEMI | K::ASOF | K::GLOBAL) || BASE.is_table_alias(word, parser)
+    }
+
+    /// The parser stands behind `word`. Earlier releases took any of these words for a label, and it stays one where the rest of
+    /// its clause does not follow.
+    fn is_column_alias(&self, word: &K, parser: &mut Parser) -> bool {
+        let begins_clause = match word {
+            K::ON => keyword(token(parser, 0)) == K::CONFLICT,
+            K::FOR => matches!(keyword(token(parser, 0)), K::UPDATE | K::SHARE | K::READ),
+            K::WINDOW => keyword(token(parser, 1)) == K::AS,
+            _ => false,
+        };
+        !begins_clause && BASE.is_column_alias(word, parser)
     }
 
     fn is_interval_qualifier(&self, word: K) -> bool {
@@ -159,10 +175,13 @@ impl Dialect for Postgres {
         let next = token(parser, named.unwrap_or(0));
         let precedence = match keyword(next) {
             K::SIMILAR if keyword(token(parser, 1)) != K::TO => self.prec_unknown(),
+            // Operators of other databases, and labels here.
+            K::XOR | K::REGEXP | K::RLIKE => self.prec_unknown(),
             _ if is_word(next, "isnull") => self.prec_value(Precedence::Is),
             // Above LIKE and comparisons, as in PostgreSQL; below `||`, so that `a ~ '^' || b` needs no parentheses.
             _ if is_pattern_operator(next) => self.prec_value(Precedence::Like) + 1,
-            _ if named.is_some() => self.prec_value(Precedence::Eq),
+            _ if named.is_some() && is_comparison(next) => self.prec_value(Precedence::Eq),
+            _ if named.is_some() => self.prec_value(Precedence::PgOther),
             _ => return BASE.get_next_precedence(parser),
         };
         Some(Ok(precedence))
@@ -180,6 +199,8 @@ impl Dialect for Postgres {
             _ if *last == Token::LParen && begins_unusual_query(parser, 0) => bare_subquery,
             (Token::LParen, _) if begins_unusual_query(parser, 1) => subquery,
             (Token::Tilde | Token::AtSign | Token::PGSquareRoot | Token::PGCubeRoot, _) => prefix_operator,
+            (_, K::OPERATOR) if named_symbol(parser).is_some() => other_prefix,
+            (Token::Word(_), K::DISTINCT) if keyword(last) == K::BY && is_read_as_operand(token(parser, 1)) => unread,
             (_, K::SYMMETRIC | K::ASYMMETRIC) if keyword(last) == K::BETWEEN => lower_bound,
             (_, K::CURRENT) if keyword(last) == K::WHERE && keyword(token(parser, 1)) == K::OF => current_of,
             (_, K::VARIADIC) if is_argument(parser) => variadic,
@@ -187,6 +208,7 @@ impl Dialect for Postgres {
             (_, K::INTERVAL) if has_precision(parser) => rounded_interval,
             (_, K::INTERVAL) if !begins_interval(token(parser, 1)) => column,
             (_, K::EXISTS | K::STRUCT | K::TRIM) if *token(parser, 1) != Token::LParen => column,
+            _ if is_other_operator(next) && *next != Token::DoubleExclamationMark => other_prefix,
             _ => return None,
         };
         Some(rule(parser))
@@ -202,7 +224,15 @@ impl Dialect for Postgres {
             return Some(Ok(Expr::IsNull(Box::new(left.clone()))));
         }
         if let Some(symbol) = quantified_symbol(parser) {
-            return Some(named_quantified(parser, left, symbol));
+            let name = operator_name(parser, symbol);
+            return Some(quantified(parser, left, name));
+        }
+        if is_quantifier(token(parser, 1))
+            && is_refused_before_any(token(parser, 0))
+            && *token(parser, 2) == Token::LParen
+        {
+            let name = vec![parser.next_token().to_string()];
+            return Some(quantified(parser, left, name));
         }
         let at = usize::from(keyword(token(parser, 0)) == K::NOT);
         let is_like = matches!(keyword(token(parser, at)), K::LIKE | K::ILIKE);
@@ -234,6 +264,42 @@ fn is_pattern_operator(token: &Token) -> bool {
             | Token::ExclamationMarkDoubleTilde
             | Token::ExclamationMarkDoubleTildeAsterisk
     )
+}
+
+fn is_comparison(token: &Token) -> bool {
+    matches!(token, Token::Eq | Token::DoubleEq | Token::Neq | Token::Lt | Token::LtEq | Token::Gt | Token::GtEq)
+}
+
+fn is_arithmetic(token: &Token) -> bool {
+    matches!(token, Token::Plus | Token::Minus | Token::Mul | Token::Div | Token::Mod | Token::Caret)
+}
+
+/// Whether a token is an operator that PostgreSQL's grammar does not name.
+fn is_other_operator(token: &Token) -> bool {
+    // The first test spares most tokens the making of their text.
+    !matches!(token, Token::Word(_) | Token::LParen | Token::RArrow)
+        && !is_comparison(token)
+        && !is_arithmetic(token)
+        && is_operator(&token.to_string())
+}
+
+/// sqlparser takes only bare comparisons and patterns before ANY, SOME and ALL.
+fn is_refused_before_any(token: &Token) -> bool {
+    is_arithmetic(token) || !is_pattern_operator(token) && is_other_operator(token)
+}
+
+fn is_quantifier(token: &Token) -> bool {
+    matches!(keyword(token), K::ANY | K::SOME | K::ALL)
+}
+
+/// Whether sqlparser would read the DISTINCT before this token as a function or a column.
+fn is_read_as_operand(next: &Token) -> bool {
+    matches!(next, Token::LParen | Token::Plus | Token::Minus)
+}
+
+/// Leaves a statement to the second attempt.
+fn unread(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    parser.expected_ref("an expression", parser.peek_token_ref())
 }
 
 fn constant(parser: &mut Parser<'_>) -> Parsed<Expr> {
@@ -305,6 +371,25 @@ fn prefix_operator(parser: &mut Parser<'_>) -> Parsed<Expr> {
     Ok(Expr::UnaryOp { op, expr: Box::new(parser.parse_subexpr(BASE.prec_value(Precedence::PgOther))?) })
 }
 
+/// The quote character of a name that carries a prefix operator.
+const OPERATOR: char = '`';
+
+/// Parses a prefix operator that sqlparser's tree lacks, or one with the word OPERATOR.
+fn other_prefix(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    let span = parser.peek_token_ref().span;
+    let name = match named_symbol(parser) {
+        Some(symbol) => operator_name(parser, symbol).join("\0"),
+        None => parser.next_token().to_string(),
+    };
+    let value = Box::new(parser.parse_subexpr(BASE.prec_value(Precedence::PgOther))?);
+    Ok(Expr::Prefixed { prefix: Ident { value: name, quote_style: Some(OPERATOR), span }, value })
+}
+
+/// The schema, if one is written, and the symbol of the operator that the prefix of an [`Expr::Prefixed`] carries.
+pub fn prefix_operator_name(prefix: &Ident) -> Option<Vec<String>> {
+    (prefix.quote_style == Some(OPERATOR)).then(|| prefix.value.split('\0').map(str::to_owned).collect())
+}
+
 fn lower_bound(parser: &mut Parser<'_>) -> Parsed<Expr> {
     let is_symmetric = parser.peek_keyword(K::SYMMETRIC);
     let prefix = parser.parse_identifier()?;
@@ -370,21 +455,30 @@ fn rounded_interval(parser: &mut Parser<'_>) -> Parsed<Expr> {
     }))
 }
 
-/// How many tokens ahead the symbol is, if `OPERATOR(schema.symbol)` follows, and then ANY, SOME or ALL.
-fn quantified_symbol(parser: &Parser<'_>) -> Option<usize> {
+/// How many tokens ahead the symbol is, if `OPERATOR(schema.symbol)` follows.
+fn named_symbol(parser: &Parser<'_>) -> Option<usize> {
     if keyword(token(parser, 0)) != K::OPERATOR || *token(parser, 1) != Token::LParen {
         return None;
     }
     let symbol = if *token(parser, 3) == Token::Period { 4 } else { 2 };
-    let is_quantified = matches!(keyword(token(parser, symbol + 2)), K::ANY | K::SOME | K::ALL);
-    (*token(parser, symbol + 1) == Token::RParen && is_quantified).then_some(symbol)
+    (*token(parser, symbol + 1) == Token::RParen && is_operator(&token(parser, symbol).to_string())).then_some(symbol)
 }
 
-/// sqlparser takes only bare operators before ANY, SOME and ALL.
-fn named_quantified(parser: &mut Parser<'_>, left: &Expr, symbol: usize) -> Parsed<Expr> {
+/// Like [`named_symbol`], if ANY, SOME or ALL follows the operator.
+fn quantified_symbol(parser: &Parser<'_>) -> Option<usize> {
+    named_symbol(parser).filter(|symbol| is_quantifier(token(parser, symbol + 2)))
+}
+
+/// Consumes `OPERATOR(schema.symbol)`, and returns the parts of the name.
+fn operator_name(parser: &mut Parser<'_>, symbol: usize) -> Vec<String> {
     let name = (2..=symbol).step_by(2).map(|at| token(parser, at).to_string()).collect();
-    let word = keyword(token(parser, symbol + 2));
-    (0..symbol + 3).for_each(|_| parser.advance_token());
+    (0..symbol + 2).for_each(|_| parser.advance_token());
+    name
+}
+
+/// Parses the ANY, SOME or ALL after the operator `name`.
+fn quantified(parser: &mut Parser<'_>, left: &Expr, name: Vec<String>) -> Parsed<Expr> {
+    let word = keyword(&parser.next_token().token);
     parser.expect_token(&Token::LParen)?;
     let is_query = matches!(keyword(token(parser, 0)), K::SELECT | K::WITH);
     let right = Box::new(if is_query { bare_subquery(parser) } else { parser.parse_expr() }?);

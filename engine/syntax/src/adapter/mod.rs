@@ -3,6 +3,7 @@
 //! | Means | Files |
 //! |---|---|
 //! | a hook of the dialect builds the tree | `dialect` |
+//! | the grammar drops and adds tokens for a second attempt, which costs more, and takes no very long text | `grammar/postgres.ebnf`, `marks` |
 //! | [`respell`] replaces tokens by a form that sqlparser knows, in any text | `spellings`, `targets` |
 //! | [`rewrite`] takes a clause out of one statement, and the binder gets it beside the tree | `table`, `conflict` |
 //! | the elements of a list are parsed one by one | `elements` |
@@ -14,6 +15,7 @@ pub(crate) mod conflict;
 pub(crate) mod dialect;
 pub(crate) mod elements;
 pub(crate) mod extent;
+pub(crate) mod marks;
 pub(crate) mod rows;
 pub(crate) mod spellings;
 pub(crate) mod table;

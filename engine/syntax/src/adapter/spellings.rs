@@ -9,12 +9,16 @@
 //!  FROM f() AS (a int)                FROM f() f (a int)
 //!  FOR NO KEY UPDATE OF t             FOR UPDATE OF weak.t                see `binder::query`
 //!  FOR KEY SHARE                      FOR SHARE OF weak                   likewise
+//!  t TABLESAMPLE system (5)           t WITH (mark, system (5))           see `marks`
 //!  DROP INDEX CONCURRENTLY i          DROP INDEX i
 //! ```
 //! Added tokens get the span of a neighbour, so that errors still point into the text.
 
+use super::dialect::keyword;
 use crate::error::is_significant;
 use crate::lex::token_cursor::is_word;
+use quorate_types::identifier::is_reserved_word;
+use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Whitespace};
 
 /// The name in front of the subscripts of an assignment. No text can hold it, because of its first character.
@@ -42,6 +46,37 @@ pub(crate) fn respell(tokens: &mut Vec<TokenWithSpan>) {
     rows_from(tokens);
     nameless_aliases(tokens);
     plain_drop_index(tokens);
+    samples(tokens);
+}
+
+/// `TABLESAMPLE method (arguments) REPEATABLE (seed)`. sqlparser takes only a number as the seed, and an OFFSET that follows as a
+/// part of the clause.
+fn samples(tokens: &mut Vec<TokenWithSpan>) {
+    if !tokens.iter().any(|token| keyword(&token.token) == Keyword::TABLESAMPLE) {
+        return;
+    }
+    let places = places(tokens);
+    let token = |at: usize| places.get(at).map(|place| &tokens[*place].token);
+    let (mut added, mut replaced) = (Vec::new(), Vec::new());
+    for at in (0..places.len()).filter(|at| token(*at).map(keyword) == Some(Keyword::TABLESAMPLE)) {
+        let open = if token(at + 2) == Some(&Token::Period) { at + 4 } else { at + 2 };
+        let closed = |open: usize| (token(open) == Some(&Token::LParen)).then(|| behind(&token, open)).flatten();
+        // As a label, the word may stand before FROM (...).
+        let is_method = matches!(token(at + 1), Some(Token::Word(word))
+            if word.quote_style.is_some() || !is_reserved_word(&word.value.to_lowercase()));
+        let Some(mut end) = closed(open).filter(|_| is_method) else { continue };
+        if let Some(seeded) = token(end).filter(|next| is_word(next, "repeatable")).and_then(|_| closed(end + 1)) {
+            replaced.push((places[end], Token::Comma));
+            end = seeded;
+        }
+        replaced.push((places[at], Token::make_keyword("WITH")));
+        let after = |at: usize, new: Token| (places[at] + 1, at_end_of(&tokens[places[at]], new));
+        added.extend([Token::LParen, super::marks::token("SAMPLE"), Token::Comma].map(|new| after(at, new)));
+        added.push(after(end - 1, Token::RParen));
+    }
+    replaced.into_iter().for_each(|(place, new)| tokens[place].token = new);
+    added.sort_by_key(|(place, _)| *place);
+    insert_all(tokens, added);
 }
 
 /// Removes CONCURRENTLY from DROP INDEX, which never blocks writes.

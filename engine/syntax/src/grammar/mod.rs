@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   not valid                                the syntax error stands
-//!   valid ─► read again, now that the grammar has told names from keywords, and without words that mean nothing here
+//!   valid ─► read again, now that the grammar has told names from keywords, and has dropped and added words
 //!              └► still not readable: 0A000
 //! ```
 //! `postgres.ebnf` is the grammar and `rules.rs` reads it. The recognizer builds no tree: it follows all alternatives at
@@ -12,14 +12,16 @@
 
 mod rules;
 
+use crate::adapter::marks;
 use crate::error::is_significant;
 use crate::lex::lexer::is_operator;
 use crate::lex::token_cursor::is_word;
+use crate::lex::tokens::tokenize;
 use quorate_types::identifier::is_reserved_word;
 use quorate_types::stack::deeper;
 use rules::{Node, RULES};
 use sqlparser::keywords::Keyword;
-use sqlparser::tokenizer::{self, Token, TokenWithSpan};
+use sqlparser::tokenizer::{self, Span, Token, TokenWithSpan};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Limit on attempts to match a part of a rule. One token takes a few hundred.
@@ -42,7 +44,7 @@ const NAMED_OPERATORS: [&str; 13] = ["+", "-", "*", "/", "%", "^", "<", ">", "="
 
 /// A statement that PostgreSQL reads.
 pub(crate) enum Valid {
-    /// The statement's tokens, with keywords that serve as names unmarked, and without words that have no effect here.
+    /// The statement's tokens, with keywords that serve as names unmarked, and with the grammar's rewritings applied.
     Tokens(Vec<TokenWithSpan>),
     /// Quorate lacks this kind of statement; the words that name the kind.
     Absent(String),
@@ -57,12 +59,12 @@ pub(crate) fn recognize(tokens: &[TokenWithSpan]) -> Option<Valid> {
         .take(MAX_STEPS / 20)
         .collect();
     let (statement, end) = (Node::Rule("statement"), tokens.iter().filter(|token| is_significant(token)).count());
-    let mut recognizer = Recognizer { words, ends: BTreeMap::new(), steps: 0, roles: BTreeMap::new() };
+    let mut recognizer = Recognizer { words, ..Recognizer::default() };
     if end > recognizer.words.len() || !recognizer.spans(&statement, 0, end) {
         return None;
     }
     recognizer.trace(&statement, 0, end)?;
-    let Recognizer { words, roles, .. } = recognizer;
+    let Recognizer { words, roles, mut added, .. } = recognizer;
     if let Some((at, _)) = roles.iter().find(|(_, role)| **role == Role::Rest) {
         let head: Vec<String> = words[..*at].iter().map(|word| word.token.to_string().to_uppercase()).collect();
         return Some(Valid::Absent(head.join(" ").replace(" OR REPLACE", "")));
@@ -84,8 +86,20 @@ pub(crate) fn recognize(tokens: &[TokenWithSpan]) -> Option<Valid> {
             }
             _ => put(token.clone()),
         }
+        while let Some((_, words)) = added.pop_if(|(before, _)| *before == at + 1) {
+            let span = Span::new(span.end, span.end);
+            plain.extend(words.into_iter().filter_map(added_token).map(|token| TokenWithSpan::new(token, span)));
+        }
     }
     Some(Valid::Tokens(plain))
+}
+
+/// The token of a keyword, a `'symbol'` or a `$MARK` between braces.
+fn added_token(word: &str) -> Option<Token> {
+    match word.strip_prefix('$') {
+        Some(mark) => Some(marks::token(mark)),
+        None => tokenize(word.trim_matches('\'')).ok()?.pop().map(|it| it.token),
+    }
 }
 
 /// A token, and the classes of the grammar that it belongs to.
@@ -101,12 +115,14 @@ impl<'a> Word<'a> {
         let mut symbol = String::new();
         let classes = match token {
             Token::Word(word) => {
+                let is_default_space = word.value == "pg_default" || is_word(token, "pg_default");
                 let word = if word.quote_style.is_none() { word.value.to_ascii_lowercase() } else { String::new() };
                 let is_in = |list: &str| list.split(' ').any(|listed| listed == word);
                 let (is_name, is_function) = (!is_reserved_word(&word), is_in(FUNCTION_NAMES));
                 let classes = [
                     ("key", true),
                     ("table", word == "table"),
+                    ("default_space", is_default_space),
                     ("label", true),
                     ("bare", !is_in(NEED_AS)),
                     ("name", is_name),
@@ -143,12 +159,15 @@ enum Role {
     Rest,
 }
 
+#[derive(Default)]
 struct Recognizer<'a> {
     words: Vec<Word<'a>>,
     /// Where a rule can end, by its start and name.
     ends: BTreeMap<(usize, &'static str), Vec<usize>>,
     steps: usize,
     roles: BTreeMap<usize, Role>,
+    /// Words to add, each list with the position that it stands before. The trace goes backwards, so the first comes last.
+    added: Vec<(usize, Vec<&'static str>)>,
 }
 
 impl Recognizer<'_> {
@@ -174,6 +193,7 @@ impl Recognizer<'_> {
             Node::Sequence(nodes) => nodes.iter().fold(starts.to_vec(), |starts, node| self.advance(node, &starts)),
             Node::Choice(nodes) => nodes.iter().flat_map(|node| self.advance(node, starts)).collect(),
             Node::Noise(node) => self.advance(node, starts),
+            Node::Added(_) => starts.to_vec(),
             Node::Repeated(node) => {
                 let (mut all, mut new) = (starts.iter().copied().collect::<BTreeSet<_>>(), starts.to_vec());
                 while !new.is_empty() {
@@ -206,6 +226,7 @@ impl Recognizer<'_> {
             Node::Class("table") => self.roles.extend([(start, Role::Table)]),
             Node::Class("rest") => self.roles.extend([(start, Role::Rest)]),
             Node::Noise(_) => self.roles.extend((start..end).map(|at| (at, Role::Noise))),
+            Node::Added(words) => self.added.push((start, words.clone())),
             Node::Keyword(_) | Node::Symbol(_) | Node::Class(_) => {}
             Node::Rule(name) => deeper(|| self.trace(RULES.get(name)?, start, end))?,
             Node::Choice(nodes) => {

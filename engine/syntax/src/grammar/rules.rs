@@ -18,6 +18,8 @@ pub(super) enum Node {
     Repeated(Box<Node>),
     /// Tokens that have no effect in Quorate, and are dropped before the second attempt.
     Noise(Box<Node>),
+    /// Matches no token; these words are put in its place before the second attempt.
+    Added(Vec<&'static str>),
 }
 
 /// All rules by name.
@@ -38,6 +40,7 @@ fn words(mut line: &'static str) -> impl Iterator<Item = &'static str> {
         let length = match line.chars().next()? {
             '\'' => line[1..].find('\'')? + 2,
             '<' => line.find('>')? + 1,
+            '$' => line[1..].find(|c: char| !c.is_ascii_alphabetic() && c != '_')? + 1,
             _ => line.find(|c: char| !c.is_ascii_alphabetic() && c != '_').unwrap_or(line.len()).max(1),
         };
         let word;
@@ -63,6 +66,7 @@ fn choice(words: &mut Peekable<impl Iterator<Item = &'static str>>) -> Node {
 fn item(word: &'static str, words: &mut Peekable<impl Iterator<Item = &'static str>>) -> Node {
     let mut node = match word.as_bytes()[0] {
         b'~' => return Node::Noise(Box::new(item(words.next().unwrap_or(word), words))),
+        b'{' => Node::Added(words.by_ref().take_while(|word| *word != "}").collect()),
         b'(' => {
             let inner = choice(words);
             words.next();
@@ -95,7 +99,7 @@ mod tests {
             Node::Rule(name) => drop(named.insert(name)),
             Node::Sequence(nodes) | Node::Choice(nodes) => nodes.iter().for_each(|node| add_named(node, named)),
             Node::Repeated(node) | Node::Noise(node) => add_named(node, named),
-            Node::Keyword(_) | Node::Symbol(_) | Node::Class(_) => {}
+            Node::Keyword(_) | Node::Symbol(_) | Node::Class(_) | Node::Added(_) => {}
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::partition::first_not;
 use super::{Env, Partition};
-use quorate_planner::plan::window::{Frame, FrameBound, FrameUnits};
+use quorate_planner::plan::window::{Frame, FrameBound, FrameExclusion, FrameUnits};
 use quorate_planner::plan::{Expr, Window};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Value, arith};
@@ -22,6 +22,7 @@ pub struct Frames<'p> {
     /// The rows whose key is not NULL.
     known: Range<usize>,
     descending: bool,
+    exclusion: Option<FrameExclusion>,
 }
 
 enum Edge {
@@ -47,11 +48,26 @@ impl<'p> Frames<'p> {
             key: frame.key.as_ref(),
             found: Default::default(),
             known,
+            exclusion: frame.exclusion,
             descending: window.order.first().is_some_and(|key| key.descending),
         })
     }
 
-    /// The frame of a row; it may be empty.
+    /// The frame of a row in order: the rows before those that EXCLUDE takes out, the row itself if it stays among them, and the
+    /// rows after them. Each part moves forward with the row, and may be empty.
+    pub fn parts(&self, place: usize, partition: &Partition<'_>, env: &Env) -> Result<[Range<usize>; 3]> {
+        let frame = self.of(place, partition, env)?;
+        let left_out = match self.exclusion {
+            None => frame.end..frame.end,
+            Some(FrameExclusion::CurrentRow) => place..place + 1,
+            Some(FrameExclusion::Group | FrameExclusion::Ties) => partition.peers(place),
+        };
+        let stays = self.exclusion == Some(FrameExclusion::Ties) && frame.contains(&place);
+        let [before, after] = [left_out.start, left_out.end].map(|edge| edge.clamp(frame.start, frame.end));
+        Ok([frame.start..before, place..place + usize::from(stays), after..frame.end])
+    }
+
+    /// The frame of a row before EXCLUDE; it may be empty.
     pub fn of(&self, place: usize, partition: &Partition<'_>, env: &Env) -> Result<Range<usize>> {
         let start = self.edge(&self.start, false, place, partition, env)?;
         Ok(start..self.edge(&self.end, true, place, partition, env)?.max(start))

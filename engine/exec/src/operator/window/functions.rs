@@ -3,6 +3,7 @@
 use super::frame::Frames;
 use super::sliding::Sliding;
 use super::{Env, Partition};
+use crate::operator::aggregate::accumulator::start;
 use quorate_planner::plan::Window;
 use quorate_planner::plan::window::{WindowCall, WindowFunction};
 use quorate_types::Value;
@@ -13,11 +14,18 @@ pub struct Function<'p> {
     call: &'p WindowCall,
     frames: Frames<'p>,
     sliding: Option<Sliding<'p>>,
+    /// With EXCLUDE: one for each part of the frame.
+    parts: Vec<Sliding<'p>>,
 }
 
 impl<'p> Function<'p> {
     pub fn new(call: &'p WindowCall, window: &Window, partition: &Partition<'_>, env: &Env) -> Result<Function<'p>> {
-        Ok(Function { call, frames: Frames::new(&call.frame, window, partition, env)?, sliding: None })
+        Ok(Function {
+            call,
+            frames: Frames::new(&call.frame, window, partition, env)?,
+            sliding: None,
+            parts: Vec::new(),
+        })
     }
 
     /// The value for a row. Rows are asked for in their order.
@@ -28,6 +36,7 @@ impl<'p> Function<'p> {
             call.args.get(number).map_or(Ok(Value::Null), |arg| partition.eval(arg, place, env))
         };
         let first_arg = |place: Option<usize>| place.map_or(Ok(Value::Null), |place| arg(0, place));
+        let in_frame = || self.frames.parts(place, partition, env).map(|[a, b, c]| a.chain(b).chain(c));
         let from_one = |count: usize| Value::Int8(count as i64 + 1);
         Ok(match &call.function {
             W::RowNumber => from_one(place),
@@ -48,13 +57,22 @@ impl<'p> Function<'p> {
                     _ => arg(2, place)?,
                 }
             }
-            W::FirstValue => first_arg(self.frames.of(place, partition, env)?.next())?,
-            W::LastValue => first_arg(self.frames.of(place, partition, env)?.next_back())?,
+            W::FirstValue => first_arg(in_frame()?.next())?,
+            W::LastValue => first_arg(in_frame()?.next_back())?,
             W::NthValue => {
                 match positive(&arg(1, place)?, "nth_value", SqlState::INVALID_ARGUMENT_FOR_NTH_VALUE_FUNCTION)? {
-                    Some(number) => first_arg(self.frames.of(place, partition, env)?.nth(number - 1))?,
+                    Some(number) => first_arg(in_frame()?.nth(number - 1))?,
                     None => Value::Null,
                 }
+            }
+            W::Aggregate(aggregate) if call.frame.exclusion.is_some() => {
+                let frame = self.frames.parts(place, partition, env)?;
+                self.parts.resize_with(frame.len(), || Sliding::new(aggregate, env));
+                let mut whole = start(aggregate);
+                for (sliding, part) in self.parts.iter_mut().zip(frame) {
+                    sliding.add_to(&mut whole, part, partition.rows, env)?;
+                }
+                whole.finish(&env.types)?
             }
             W::Aggregate(aggregate) => {
                 let frame = self.frames.of(place, partition, env)?;

@@ -41,6 +41,25 @@ impl<'p> Sliding<'p> {
         if let Some(value) = self.value.as_ref().filter(|_| frame == self.frame) {
             return Ok(value.clone());
         }
+        self.move_to(frame, rows, env)?;
+        let value = match self.front.last() {
+            None => self.back.finish(&env.types)?,
+            Some(front) => {
+                let mut whole = front.clone();
+                whole.merge(&self.back)?;
+                whole.finish(&env.types)?
+            }
+        };
+        Ok(self.value.insert(value).clone())
+    }
+
+    /// Merges the state of these rows into that of earlier ones.
+    pub fn add_to(&mut self, whole: &mut State, frame: Range<usize>, rows: &RowBuffer, env: &Env) -> Result<()> {
+        self.move_to(frame, rows, env)?;
+        self.front.last().into_iter().chain([&self.back]).try_for_each(|state| whole.merge(state).map(drop))
+    }
+
+    fn move_to(&mut self, frame: Range<usize>, rows: &RowBuffer, env: &Env) -> Result<()> {
         // A month before a later day can be an earlier moment, so a frame may move back.
         match frame.start.checked_sub(self.frame.start).and_then(|gone| self.front.len().checked_sub(gone)) {
             Some(kept) if frame.end >= self.frame.end => self.front.truncate(kept),
@@ -51,15 +70,7 @@ impl<'p> Sliding<'p> {
             self.memory.grow(grown)?;
         }
         self.frame = frame;
-        let value = match self.front.last() {
-            None => self.back.finish(&env.types)?,
-            Some(front) => {
-                let mut whole = front.clone();
-                whole.merge(&self.back)?;
-                whole.finish(&env.types)?
-            }
-        };
-        Ok(self.value.insert(value).clone())
+        Ok(())
     }
 
     /// Forgets all states. A long frame goes to the front; a short one is left for the back.

@@ -92,8 +92,8 @@ impl Binder<'_> {
                 alias,
                 args,
                 with_ordinality,
+                with_hints,
                 // The query was bound, so it has none of these.
-                with_hints: _,
                 version: _,
                 partitions: _,
                 json_path: _,
@@ -101,6 +101,8 @@ impl Binder<'_> {
                 index_directives: _,
                 inheritance,
             } => match (args, named(alias)?) {
+                // TABLESAMPLE
+                _ if !with_hints.is_empty() => Err(without_form()),
                 (None, alias) => {
                     out.text(if matches!(inheritance, Some(ast::TableInheritance::Only { parenthesized: _ })) {
                         "ONLY "

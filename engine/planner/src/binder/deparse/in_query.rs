@@ -1,7 +1,7 @@
 //! The expressions that only a query has, or shows in its own way: columns with their relations, subqueries, aggregates and windows.
 
 use super::layout::{Layout, Part};
-use super::quantified::Quantified;
+use super::quantified::{Quantified, is_other};
 use super::query::Output;
 use super::tree::{Tree, Typed, negated, strip};
 use super::without_form;
@@ -78,6 +78,13 @@ impl Binder<'_> {
     /// `(left IN (query))` and its relatives.
     fn shown_against(&mut self, left: &ast::Expr, symbol: String, word: &str, query: &ast::Query) -> Result<Tree> {
         let (left, ty) = self.shown_left(left, &symbol)?;
+        let symbol = match is_other(&symbol, &ty) {
+            true => {
+                let right = self.subquery(query)?.0.columns.pop().ok_or_else(without_form)?;
+                self.shown_other(symbol, &ty, &right.ty)?.0
+            }
+            false => symbol,
+        };
         // Binding the query again is costly, and only with these types can its column make the operator that of `citext`.
         let columns = if ty.is_citext() || ty == Type::Unknown { self.subquery(query)?.0.columns } else { Vec::new() };
         let right = columns.first().map(|col| &col.ty).filter(|right| is_of_citext(&symbol, &ty, right));

@@ -10,6 +10,7 @@ use crate::plan::logical::columns_of;
 use quorate_types::error::Result;
 use quorate_types::{Type, common_type};
 use sqlparser::ast::{self, BinaryOperator as B};
+use sqlparser::tokenizer::Span;
 
 /// `left symbol word (right)`, where the word is ANY or ALL.
 pub(super) struct Quantified<'e> {
@@ -35,6 +36,12 @@ impl Quantified<'_> {
         };
         Some(Quantified { left, symbol, word: if all { "ALL" } else { "ANY" }, right })
     }
+}
+
+/// Whether an operator before ANY or ALL is neither a comparison nor the match of a text with a pattern.
+pub(super) fn is_other(symbol: &str, left: &Type) -> bool {
+    let is_comparison = ["=", "<>", "!=", "<", "<=", ">", ">="].contains(&symbol);
+    !(is_comparison || is_pattern(symbol) && left.is_string())
 }
 
 impl Binder<'_> {
@@ -111,7 +118,22 @@ impl Binder<'_> {
             }
             _ => self.shown(right)?,
         };
+        if is_other(&symbol, &left.1) {
+            let element = array.1.element().cloned().unwrap_or(Type::Unknown);
+            let (symbol, left_type, element) = self.shown_other(symbol, &left.1, &element)?;
+            let (left, array) = (self.as_type(left, &left_type), self.as_type(array, &Type::array_of(element)));
+            return Ok((Tree::Quantified { left: Box::new(left), symbol, word, array: Box::new(array) }, Type::Bool));
+        }
         Ok((self.quantified_tree(left, symbol, word, array), Type::Bool))
+    }
+
+    /// The symbol and the operand types of an operator for which [`is_other`] holds.
+    pub(super) fn shown_other(&mut self, symbol: String, left: &Type, right: &Type) -> Result<(String, Type, Type)> {
+        let (bound, right) =
+            self.operator_over(&B::PGCustomBinaryOperator(vec![symbol.clone()]), left, right, Span::empty())?;
+        let (left, right) = operand_types(&symbol, left, &right, &bound);
+        let Expr::Call { function, args: _, ty: _ } = bound else { return Ok((symbol, left, right)) };
+        Ok((self.shown_symbol(symbol, function.name().split_once('.').map(|(extension, _)| extension)), left, right))
     }
 
     /// The operand before ANY or ALL. In a stored text, patterns see a `char(n)` as `text` unless it is marked.

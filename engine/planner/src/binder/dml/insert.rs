@@ -7,7 +7,7 @@ use crate::binder::scope::{Level, ident, name_parts, name_span};
 use crate::binder::{Binder, Bound};
 use crate::catalog::acl::Rights;
 use crate::catalog::{Column, Identity, Table};
-use crate::plan::logical::{Query, Rel};
+use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
 use crate::plan::{self, Expr, Node, NodeKind};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type};
@@ -381,12 +381,13 @@ impl Binder<'_> {
 
     fn insert_query(&mut self, target: &Target<'_>, source: &ast::Query) -> Result<Query> {
         let table = &target.table;
-        let (query, _) = self.query(source)?;
+        let (mut query, _) = self.query(source)?;
         let span = source.span();
         if query.columns.len() > target.places.len() {
             return self.too_many_values(target, span);
         }
         self.refuse_missing(target.named, query.columns.len())?;
+        self.type_parameters(&mut query, target)?;
         let defaults =
             self.defaults(table, |place| !target.places.iter().take(query.columns.len()).any(|it| *it == place))?;
         self.need_columns(table, Rights::INSERT, &target.places[..query.columns.len()]);
@@ -414,6 +415,24 @@ impl Binder<'_> {
         Ok(self.extend_query(query, exprs))
     }
 
+    /// Gives the untyped parameters that are items of the select list the types of their target columns.
+    fn type_parameters(&mut self, query: &mut Query, target: &Target<'_>) -> Result<()> {
+        // A literal that was made a parameter is read from its text, as it would be if it were written out.
+        if self.context.literals {
+            return Ok(());
+        }
+        for (at, col) in query.columns.iter_mut().enumerate().filter(|(_, col)| col.ty == Type::Unknown) {
+            let is_whole = target.steps.get(at).is_none_or(Vec::is_empty);
+            let Some((item, value)) = last_computed(&mut query.rel, col.id).filter(|_| is_whole) else { continue };
+            if matches!(value, Expr::Parameter { index, .. } if self.parameters[*index].is_none()) {
+                let ty = target.table.columns[target.places[at]].ty.base().without_modifiers();
+                *value = self.coerce(value.clone(), &ty, CastKind::Assignment, Span::empty())?;
+                (item.ty, col.ty) = (ty.clone(), ty);
+            }
+        }
+        Ok(())
+    }
+
     /// A column of untyped literals takes the type of the target column when it is read.
     fn coerce_unknown(&mut self, given: Expr, ty: &Type) -> Expr {
         let given = self.note_read_as(given, ty.base(), CastKind::Assignment);
@@ -434,6 +453,19 @@ impl Binder<'_> {
             return if column.generated { Ok(Expr::null(column.ty.clone())) } else { self.type_default(&column.ty) };
         };
         self.with_stored(Some(table), default, |binder, tree| binder.column_value(None, column, tree))
+    }
+}
+
+/// An item of the select list that nothing else in the query reads.
+fn last_computed(rel: &mut Rel, id: ColId) -> Option<(&mut Col, &mut Expr)> {
+    match rel {
+        Rel::Extend { input, columns } => match columns.iter_mut().find(|(col, _)| col.id == id) {
+            Some((col, value)) => Some((col, value)),
+            None => last_computed(input, id),
+        },
+        Rel::Sort { keys, .. } if keys.iter().any(|key| columns_of(&key.expr).contains(&id)) => None,
+        Rel::Sort { input, .. } | Rel::Limit { input, .. } => last_computed(input, id),
+        _ => None,
     }
 }
 

@@ -2,12 +2,13 @@
 //!
 //! ```text
 //!   values      literal.rs, data_type.rs, coerce.rs (casts), collation.rs, system_column.rs
-//!   operators   operator.rs, operator_schema.rs, row_ops.rs (rows, IN, ANY, ALL), subquery.rs
+//!   operators   operator.rs, operator_schema.rs, row_ops.rs (rows, IN, ANY, ALL), any_operator.rs, subquery.rs
 //!   calls       call.rs, arguments.rs, functions/ (overloads), special.rs (EXTRACT, SUBSTRING, ...)
 //!   windows     window.rs, window_frame.rs, within_group.rs
 //!   parts       subscript.rs, whole_row.rs, composite.rs
 //! ```
 
+mod any_operator;
 pub(super) mod arguments;
 pub(super) mod call;
 pub(super) mod coerce;
@@ -100,6 +101,9 @@ impl Binder<'_> {
             E::QualifiedWildcard(name, _) => self.row_of_table(name),
             E::SimilarTo { negated, expr: input, pattern, escape_char } => {
                 self.similar(input, pattern, escape_char.as_deref(), *negated)
+            }
+            E::Prefixed { prefix, value } if let Some(name) = crate::parser::prefix_operator_name(prefix) => {
+                self.named_prefix(name, value, prefix.span)
             }
             other => self.special(other),
         }
@@ -593,6 +597,26 @@ pub(super) fn named_operator(symbol: &str) -> Option<B> {
         "~~*" => B::PGILikeMatch,
         "!~~" => B::PGNotLikeMatch,
         "!~~*" => B::PGNotILikeMatch,
+        "^" => B::PGExp,
+        "&" => B::BitwiseAnd,
+        "|" => B::BitwiseOr,
+        "#" => B::PGBitwiseXor,
+        "<<" => B::PGBitwiseShiftLeft,
+        ">>" => B::PGBitwiseShiftRight,
+        "@>" => B::AtArrow,
+        "<@" => B::ArrowAt,
+        "&&" => B::PGOverlap,
+        "->" => B::Arrow,
+        "->>" => B::LongArrow,
+        "#>" => B::HashArrow,
+        "#>>" => B::HashLongArrow,
+        "#-" => B::HashMinus,
+        "?" => B::Question,
+        "?|" => B::QuestionPipe,
+        "?&" => B::QuestionAnd,
+        "@?" => B::AtQuestion,
+        "@@" => B::AtAt,
+        "^@" => B::PGStartsWith,
         _ => return None,
     })
 }

@@ -267,8 +267,8 @@ impl Binder<'_> {
         let span = left.span();
         let Some(op) = compare_op(written) else {
             let Some(matching) = array_match(written, all) else {
-                let hint = "ANY and ALL take comparisons, LIKE and regular expressions.";
-                return Err(self.at(Error::unsupported("this operator is not supported before ANY or ALL", hint), span));
+                let left = self.expr(left)?;
+                return self.against(left, written, right, all, span);
             };
             return self.match_array(left, (written, matching), right, span);
         };
@@ -328,6 +328,12 @@ impl Binder<'_> {
         span: Span,
     ) -> Result<Expr> {
         let input = self.expr(left)?;
+        if !input.ty().is_string()
+            && input.ty().base_type().is_some()
+            && array_match(op, matching.all) == Some(matching)
+        {
+            return self.against(input, op, array, matching.all, span);
+        }
         let patterns = match unnest(array) {
             ast::Expr::Subquery(query) => self.array_subquery(query)?,
             other => self.expr(other)?,

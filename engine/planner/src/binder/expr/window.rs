@@ -95,6 +95,7 @@ impl Binder<'_> {
 
     fn specification(&mut self, specification: &ast::WindowSpec) -> Result<Specification> {
         let ast::WindowSpec { window_name, partition_by, order_by, window_frame } = specification;
+        let (exclusion, partition_by) = super::window_frame::exclusion_and_keys(partition_by);
         let mut bound = Specification::default();
         if let Some(name) = window_name {
             bound = self.named_window(name)?;
@@ -118,7 +119,7 @@ impl Binder<'_> {
             let expr = self.ordered_value(key.expr)?;
             bound.order.push(SortKey { expr, descending: key.descending, nulls_first: key.nulls_first });
         }
-        bound.frame = window_frame.as_ref().map(|frame| self.frame(frame, &bound.order)).transpose()?;
+        bound.frame = window_frame.as_ref().map(|frame| self.frame(frame, &bound.order, exclusion)).transpose()?;
         Ok(bound)
     }
 

@@ -1,8 +1,9 @@
 //! The frame of a window: ROWS, RANGE or GROUPS between two bounds.
 
 use crate::binder::Binder;
+use crate::parser::Mark;
 use crate::plan::logical::columns_of;
-use crate::plan::window::{Frame, FrameBound, FrameUnits};
+use crate::plan::window::{Frame, FrameBound, FrameExclusion, FrameUnits};
 use crate::plan::{Expr, SortKey};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, can_cast};
@@ -10,7 +11,12 @@ use sqlparser::ast::{self, Spanned, WindowFrameBound as B};
 use sqlparser::tokenizer::Span;
 
 impl Binder<'_> {
-    pub(super) fn frame(&mut self, frame: &ast::WindowFrame, order: &[SortKey]) -> Result<Frame> {
+    pub(super) fn frame(
+        &mut self,
+        frame: &ast::WindowFrame,
+        order: &[SortKey],
+        exclusion: Option<FrameExclusion>,
+    ) -> Result<Frame> {
         let ast::WindowFrame { units, start_bound: start, end_bound } = frame;
         let end = end_bound.as_ref().unwrap_or(&B::CurrentRow);
         let units = match units {
@@ -49,6 +55,7 @@ impl Binder<'_> {
             start: self.frame_bound(start, &ty, by_value)?,
             end: self.frame_bound(end, &ty, by_value)?,
             key,
+            exclusion,
         })
     }
 
@@ -85,6 +92,17 @@ impl Binder<'_> {
         }
         self.coerce(bound, ty, CastKind::Implicit, span)
     }
+}
+
+/// The EXCLUDE that the parser has put before the keys of PARTITION BY, and those keys.
+pub(super) fn exclusion_and_keys(keys: &[ast::Expr]) -> (Option<FrameExclusion>, &[ast::Expr]) {
+    let exclusion = match keys.first().and_then(Mark::of) {
+        Some(Mark::ExcludeRow) => FrameExclusion::CurrentRow,
+        Some(Mark::ExcludeGroup) => FrameExclusion::Group,
+        Some(Mark::ExcludeTies) => FrameExclusion::Ties,
+        _ => return (None, keys),
+    };
+    (Some(exclusion), &keys[1..])
 }
 
 /// The type in which RANGE computes with a key, and that of its offsets.

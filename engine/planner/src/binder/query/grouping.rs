@@ -8,10 +8,12 @@
 use super::group::columns_in;
 use super::select::{Item, holds_constant};
 use crate::binder::Binder;
+use crate::parser::Mark;
 use crate::plan::logical::{Col, columns_of};
 use crate::plan::{AggregateCall, Expr};
 use quorate_types::error::{Result, SqlState};
 use sqlparser::ast::{self, Spanned};
+use std::collections::BTreeSet;
 
 /// PostgreSQL's limits on the elements of CUBE and on grouping sets.
 const MAX_CUBE: usize = 12;
@@ -41,9 +43,10 @@ impl Binder<'_> {
         if exprs.is_empty() {
             return Ok(None);
         }
+        let is_distinct = Mark::of(&exprs[0]) == Some(Mark::Distinct);
         let mut grouping = Grouping::default();
         let (mut sets, mut is_plain) = (vec![Vec::new()], true);
-        for expr in exprs {
+        for expr in &exprs[usize::from(is_distinct)..] {
             let choices = self.choices(expr, shown, &mut grouping)?;
             is_plain &= !matches!(expr, ast::Expr::GroupingSets(_) | ast::Expr::Rollup(_) | ast::Expr::Cube(_));
             if sets.len() * choices.len() > MAX_SETS {
@@ -54,6 +57,10 @@ impl Binder<'_> {
         }
         // Where a set may lack a key, it matters whether an expression is that key or merely has its value.
         self.needs_literals(grouping.keys.iter().any(|key| (!is_plain || key.is_volatile()) && holds_constant(key)))?;
+        if is_distinct {
+            let mut seen = BTreeSet::new();
+            sets.retain(|set| seen.insert(set.clone()));
+        }
         if !is_plain {
             grouping.sets = sets;
         }

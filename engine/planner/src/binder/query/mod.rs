@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   SELECT     select.rs, column_name.rs (names of output columns), set_calls.rs (set-returning functions)
-//!   FROM       from.rs, from_function.rs, rows_from.rs, outer_join.rs (whether a row was found)
+//!   FROM       from.rs, from_function.rs, rows_from.rs, sample.rs, outer_join.rs (whether a row was found)
 //!   GROUP BY   grouping.rs (keys and sets), group.rs (references after grouping)
 //!   WITH       with.rs, recursion.rs
 //!   syntax     refuse.rs (extracts the supported clauses, and refuses the others)
@@ -17,13 +17,14 @@ mod outer_join;
 mod recursion;
 pub(super) mod refuse;
 mod rows_from;
+mod sample;
 pub(super) mod select;
 pub(super) mod set_calls;
 pub(super) mod with;
 
 use super::Binder;
 use super::scope::{Level, Scope, ScopeColumn, ScopeTable, name_parts, name_span};
-use crate::parser::WEAK;
+use crate::parser::{Mark, WEAK};
 use crate::plan::collation::Derivation;
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{Expr, Lock, SetOperation, SortKey};
@@ -314,13 +315,14 @@ impl Binder<'_> {
                 },
                 must_hold: true,
             };
-            let Some(wanted) = names.pop() else {
+            if names.is_empty() {
                 lock_tables(rel, None, lock);
-                continue;
-            };
-            if !lock_tables(rel, Some(&wanted), lock) {
-                let message = format!("relation \"{wanted}\" in FOR UPDATE clause not found in FROM clause");
-                return self.fail(SqlState::UNDEFINED_TABLE, message, of.as_ref().map_or(span, name_span));
+            }
+            for wanted in names.split(|name| Mark::of_name(name) == Some(Mark::Next)).filter_map(<[_]>::last) {
+                if !lock_tables(rel, Some(wanted), lock) {
+                    let message = format!("relation \"{wanted}\" in FOR UPDATE clause not found in FROM clause");
+                    return self.fail(SqlState::UNDEFINED_TABLE, message, of.as_ref().map_or(span, name_span));
+                }
             }
         }
         self.need_locked(rel);

@@ -6,6 +6,7 @@
 
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_parts};
+use crate::parser::Mark;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
@@ -198,6 +199,11 @@ impl Binder<'_> {
         )?;
         let (mut limit, offset) = self.limit_clause(limit_clause.as_ref())?;
         let mut with_ties = false;
+        if let Limit::Of(ast::Expr::BinaryOp { left, op: _, right }) = limit
+            && Mark::of(left) == Some(Mark::Ties)
+        {
+            (limit, with_ties) = (Limit::Of(right), true);
+        }
         if let Some(ast::Fetch { with_ties: ties, percent, quantity }) = fetch {
             self.refuse(*percent, "FETCH ... PERCENT", "Use a number of rows.", query.span())?;
             if !matches!(limit, Limit::All) {
@@ -306,9 +312,9 @@ impl Binder<'_> {
             return Ok(());
         };
         let span = factor.span();
-        self.refuse(sample.is_some(), "TABLESAMPLE", "Use WHERE random() < fraction.", span)?;
         let settings = args.as_ref().is_some_and(|ast::TableFunctionArgs { args: _, settings }| settings.is_some());
         let foreign = version.is_some()
+            || sample.is_some()
             || !with_hints.is_empty()
             || !partitions.is_empty()
             || json_path.is_some()

@@ -1,0 +1,111 @@
+//! TABLESAMPLE, as a filter over the table. There are no pages, so SYSTEM chooses single rows, as BERNOULLI does.
+//!
+//! With REPEATABLE, a hash of the seed and the row's key decides, so the sample depends neither on the plan nor on the node.
+
+use super::from::Source;
+use crate::binder::Binder;
+use crate::binder::expr::arguments::positional;
+use crate::binder::scope::{Level, name_parts};
+use crate::catalog::{Column, Table};
+use crate::parser::Sample;
+use crate::plan::logical::{Col, Rel};
+use crate::plan::{CompareOp, Expr};
+use quorate_function::syntax::{IN_SAMPLE, SAMPLE_FRACTION};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Type, can_cast};
+use sqlparser::ast::{self, Spanned, TableFactor};
+
+impl Binder<'_> {
+    /// Binds a table with TABLESAMPLE; `None` for any other item of FROM.
+    pub(super) fn sampled(&mut self, factor: &TableFactor) -> Result<Option<Source>> {
+        let Some(Sample { plain, name, method, seed }) = Sample::of(factor) else { return Ok(None) };
+        let (rel, scope) = self.factor(&plain, None)?;
+        let (table, columns) = match table_below(&rel) {
+            Some((table, columns)) if self.is_named_directly(name, table)? => (table, columns),
+            _ => {
+                let message = "TABLESAMPLE takes only tables and materialized views";
+                return Err(self.at(Error::unsupported(message, "Use WHERE random() < fraction."), plain.span()));
+            }
+        };
+        let fraction = self.fraction(method)?;
+        let predicate = match seed {
+            None => {
+                let random = self.call("random", Vec::new(), name.span())?;
+                Expr::compare(CompareOp::Lt, random, fraction)
+            }
+            Some(seed) => {
+                let mut args = vec![fraction, self.sample_argument(seed, "REPEATABLE")?];
+                for (column, col) in identifying(table).map(|(place, column)| (column, &columns[place])) {
+                    // The seeds for which a row is chosen tell its key.
+                    if !column.hidden {
+                        self.reads(col.id);
+                    }
+                    args.push(col.expr());
+                }
+                Expr::Call { function: &IN_SAMPLE, args, ty: Type::Bool }
+            }
+        };
+        Ok(Some((Rel::Filter { input: Box::new(rel), predicate }, scope)))
+    }
+
+    /// Whether an item names this table, and no view or WITH query that stands for it.
+    fn is_named_directly(&self, name: &ast::ObjectName, table: &Table) -> Result<bool> {
+        // A stored text was checked when it was new.
+        if self.is_stored() {
+            return Ok(true);
+        }
+        Ok(table.plain_view().is_none() && self.find_relation(name)?.is_some_and(|found| found.oid() == table.id.0))
+    }
+
+    /// The share of the rows that `method (percentage)` asks for.
+    fn fraction(&mut self, method: &ast::Function) -> Result<Expr> {
+        let (parts, span) = (name_parts(&method.name)?, method.name.span());
+        let name = parts.join(".");
+        if !["system", "bernoulli"].contains(&name.strip_prefix("pg_catalog.").unwrap_or(&name)) {
+            return self.fail(SqlState::UNDEFINED_OBJECT, format!("tablesample method {name} does not exist"), span);
+        }
+        let percentage = match &method.args {
+            ast::FunctionArguments::List(list) if let [only] = list.args.as_slice() => positional(only),
+            _ => None,
+        };
+        let Some(percentage) = percentage else {
+            let message = format!("tablesample method {name} takes one argument");
+            return self.fail(SqlState::INVALID_TABLESAMPLE_ARGUMENT, message, span);
+        };
+        let args = vec![self.sample_argument(&percentage, "TABLESAMPLE")?];
+        Ok(Expr::Call { function: &SAMPLE_FRACTION, args, ty: Type::Float8 })
+    }
+
+    /// A number that is computed once for all rows.
+    fn sample_argument(&mut self, written: &ast::Expr, clause: &'static str) -> Result<Expr> {
+        self.levels.push(Level::new("functions in FROM"));
+        let bound = self.expr(written);
+        self.levels.pop();
+        let (bound, span) = (bound?, written.span());
+        let ty = bound.ty();
+        if !matches!(ty, Type::Unknown | Type::Float8) && !can_cast(ty, &Type::Float8, CastKind::Assignment) {
+            let message = format!("argument of {clause} must be a number, not type {}", ty.sql_name());
+            return self.fail(SqlState::DATATYPE_MISMATCH, message, span);
+        }
+        let bound = self.coerce(bound, &Type::Float8, CastKind::Assignment, span)?;
+        Ok(if bound.is_volatile() || bound.has_effects() { self.subquery_of(bound) } else { bound })
+    }
+}
+
+/// The table that a name in FROM reads. ONLY puts a filter over a partitioned one.
+fn table_below(rel: &Rel) -> Option<(&Table, &[Col])> {
+    match rel {
+        Rel::Table { table, columns, .. } => Some((table, columns)),
+        Rel::Filter { input, .. } | Rel::Extend { input, .. } => table_below(input),
+        _ => None,
+    }
+}
+
+/// The columns that tell rows apart. The partitions of a table without a key may each have another, so all values count.
+fn identifying(table: &Table) -> impl Iterator<Item = (usize, &Column)> {
+    let has_key = table.partitioning.is_none() || !table.columns.iter().any(|column| column.hidden);
+    table.columns.iter().enumerate().filter(move |(_, column)| match has_key {
+        true => table.primary.columns.iter().any(|key| key.column == column.id),
+        false => !column.hidden,
+    })
+}
