@@ -9,6 +9,7 @@ use quorate_types::budget::{self, Budget, TextBuilder, json_weight, weight};
 use quorate_types::datetime::{write_date, write_timestamp, write_timestamptz};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::json::{check_depth, write_string};
+use quorate_types::named::base::hstore;
 use quorate_types::{Dimension, Json, Numeric, Text, TextStyle, Type, TypeContext, Value, stack};
 use std::sync::Arc;
 
@@ -22,6 +23,8 @@ pub fn write(value: &Value, ty: &Type, types: &TypeContext, pretty: bool, out: &
     let separator = if pretty { ",\n " } else { "," };
     match value {
         Value::Null => out.push("null"),
+        _ if is_text(ty) => string(&budget::text_of(value, ty, types)?, out),
+        _ if ty.is_hstore() => hstore::to_json(value).and_then(|json| out.write(weight(value)?, |out| json.write(out))),
         Value::Bool(value) => out.push(if *value { "true" } else { "false" }),
         Value::Json(_) | Value::Jsonb(_) | Value::Int2(_) | Value::Int4(_) | Value::Int8(_) => {
             out.push_value(value, ty, types)
@@ -47,6 +50,11 @@ pub fn write(value: &Value, ty: &Type, types: &TypeContext, pretty: bool, out: &
         }
         other => string(&text_of(other, ty, types)?, out),
     }
+}
+
+/// Whether values of a type become their text form, whatever they are stored as.
+fn is_text(ty: &Type) -> bool {
+    ty.base().base_type().is_some()
 }
 
 /// The rows of the first dimension, and the dimensions of each.
@@ -91,6 +99,7 @@ pub fn named_field(ty: &Type, at: usize, field: &Value) -> (String, Type) {
 /// A value as the key of an object.
 pub fn key(value: &Value, ty: &Type, types: &TypeContext) -> Result<String> {
     match value {
+        _ if is_text(ty) => budget::text_of(value, ty, types),
         Value::Array(_) | Value::Record(_) | Value::Json(_) | Value::Jsonb(_) => {
             let message = "key value must be scalar, not array, composite, or json";
             Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
@@ -150,6 +159,8 @@ impl<'a> Trees<'a> {
     pub fn of(&mut self, value: &Value, ty: &Type) -> Result<Json> {
         let json = match value {
             Value::Null => Json::Null,
+            _ if is_text(ty) => Json::String(Text::from(budget::text_of(value, ty, self.types)?)),
+            _ if ty.is_hstore() => hstore::to_json(value)?,
             Value::Bool(value) => Json::Bool(*value),
             Value::Numeric(number) if number.is_finite() => Json::Number(number.clone()),
             Value::Float4(_) | Value::Float8(_) => {

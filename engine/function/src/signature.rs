@@ -11,7 +11,7 @@ pub enum Param {
     Fixed(Type),
     /// `any`: a value as it is.
     Any,
-    /// `elem`: the element type of the `array` parameters.
+    /// `elem`: the element type of the `array`, `range` or `multirange` parameters.
     Element,
     /// `array`
     Array,
@@ -19,6 +19,10 @@ pub enum Param {
     Same,
     /// `enum`: as `same`, which must be an enum.
     Enum,
+    /// `range`
+    Range,
+    /// `multirange`
+    Multirange,
 }
 
 /// One way to call a function.
@@ -51,6 +55,11 @@ pub struct Signature {
 }
 
 impl Builtin {
+    /// The name of each signature.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &'static str> {
+        self.text.split(';').filter_map(|text| Some(text.trim().split_once('(')?.0))
+    }
+
     /// The ways to call the function.
     pub fn signatures(&'static self) -> impl Iterator<Item = Signature> {
         self.text.split(';').map(move |text| Signature::read(text.trim(), self))
@@ -90,10 +99,17 @@ impl Param {
             "elem" => Param::Element,
             "array" => Param::Array,
             "enum" => Param::Enum,
+            "range" => Param::Range,
+            "multirange" => Param::Multirange,
             "same" => Param::Same,
-            other => Param::Fixed(Type::by_name(other).unwrap_or(Type::Unknown)),
+            other => Param::Fixed(Type::by_name(other).or_else(|| of_extension(other)).unwrap_or(Type::Unknown)),
         }
     }
+}
+
+fn of_extension(word: &str) -> Option<Type> {
+    let (_, ty) = quorate_types::named::base::of_extension(word.trim_end_matches("[]"))?;
+    Some(if word.ends_with("[]") { Type::array_of(ty) } else { ty })
 }
 
 static BY_NAME: LazyLock<BTreeMap<&'static str, Vec<Signature>>> = LazyLock::new(|| {

@@ -19,7 +19,7 @@ pub(crate) fn parse(text: &str, row: &RowType, ctx: &TypeContext) -> Result<Valu
             values.push(Value::Null);
             continue;
         }
-        let (field, after) = field(rest).ok_or_else(|| malformed("Unexpected end of input."))?;
+        let (field, after) = field(rest, &[',', ')']).ok_or_else(|| malformed("Unexpected end of input."))?;
         values.push(Value::parse(&field, ty, ctx)?);
         rest = after;
     }
@@ -30,13 +30,13 @@ pub(crate) fn parse(text: &str, row: &RowType, ctx: &TypeContext) -> Result<Valu
     Ok(Value::Record(values.into()))
 }
 
-/// The first field without its quotes and escapes, and the text after it.
-fn field(text: &str) -> Option<(String, &str)> {
+/// The text before the first of `ends` without its quotes and escapes, and the rest.
+pub(crate) fn field<'t>(text: &'t str, ends: &[char]) -> Option<(String, &'t str)> {
     let (mut plain, mut quoted) = (String::new(), false);
     let mut characters = text.char_indices().peekable();
     loop {
         match characters.next()? {
-            (at, ',' | ')') if !quoted => return Some((plain, &text[at..])),
+            (at, end) if !quoted && ends.contains(&end) => return Some((plain, &text[at..])),
             (_, '\\') => plain.push(characters.next()?.1),
             (_, '"') if quoted && characters.next_if(|(_, next)| *next == '"').is_some() => plain.push('"'),
             (_, '"') => quoted = !quoted,

@@ -406,13 +406,13 @@ impl Type {
         self.oid() == other.oid()
     }
 
-    /// Whether values of the type have an order (`<`, indexes, ORDER BY). `json`, `jsonpath` and `xid` have not.
+    /// Whether values of the type have an order (`<`, indexes, ORDER BY). `json`, `xml` and a few others have not.
     pub fn is_orderable(&self) -> bool {
         match self.base() {
             Type::Json | Type::Jsonpath | Type::Xid | Type::Void => false,
             Type::Row(row) if row.oids.is_some() => row.fields.iter().all(|(_, ty)| ty.is_orderable()),
             Type::Array(element) => element.is_orderable(),
-            _ => true,
+            other => other.base_type().is_none_or(|it| !base::INCOMPARABLE.contains(&it)),
         }
     }
 

@@ -33,8 +33,9 @@ fn convert(value: Value, from: &Type, to: &Type, types: &TypeContext) -> Result<
     let (from, to) = (from.base(), to.base());
     match (&value, to) {
         _ if value.is_null() || from == to => Ok(value),
-        (Value::Record(_), Type::Record) => Ok(value),
-        (Value::Record(values), Type::Row(row)) => {
+        // A range is stored as a row, but is none.
+        (Value::Record(_), Type::Record) if from.range_type().is_none() => Ok(value),
+        (Value::Record(values), Type::Row(row)) if from.range_type().is_none() => {
             let from = row_type_of(&value, from);
             let mut given = values.iter().zip(fields_of(&from));
             let field = |(_, ty): &(String, Type)| match given.next() {

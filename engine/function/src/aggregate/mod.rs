@@ -8,12 +8,14 @@ mod collect;
 mod numbers;
 mod ordered;
 mod plain;
+mod ranges;
 mod statistics;
 mod typing;
 
 pub use collect::array_of_rows;
 pub use plain::keep_best;
 
+use crate::base::{money, range};
 use collect::{Elements, Joined, JsonText, JsonTree};
 use numbers::{spread, sum};
 use ordered::{Pick, Sorted};
@@ -90,7 +92,10 @@ aggregates! {
     Count ["count"] Skipped, typing::count, |_| State::of(Count(0));
     /// `count(*)`
     CountRows ["count"] Kept, typing::count_rows, |_| State::of(Count(0));
-    Sum ["sum"] Skipped, typing::sum, |shape| sum(shape, false);
+    Sum ["sum"] Skipped, typing::sum, |shape| match shape.result.base_type() {
+        Some(_) => Combined::by(money::add),
+        None => sum(shape, false),
+    };
     Avg ["avg"] Skipped, typing::avg, |shape| sum(shape, true);
     Min ["min"] Skipped, typing::best, |_| State::of(Best { value: None, smallest: true });
     Max ["max"] Skipped, typing::best, |_| State::of(Best { value: None, smallest: false });
@@ -99,6 +104,8 @@ aggregates! {
     BitAnd ["bit_and"] Skipped, typing::bits, |_| Combined::by(arith::bit_and);
     BitOr ["bit_or"] Skipped, typing::bits, |_| Combined::by(arith::bit_or);
     BitXor ["bit_xor"] Skipped, typing::bits, |_| Combined::by(arith::bit_xor);
+    RangeAgg ["range_agg"] Skipped, typing::united, |_| State::of(ranges::Union::default());
+    RangeIntersectAgg ["range_intersect_agg"] Skipped, typing::intersected, |_| Combined::by(range::intersection);
     StringAgg ["string_agg"] Skipped, typing::joined, Joined::start;
     ArrayAgg ["array_agg"] Kept, typing::array, Elements::start;
     JsonAgg ["json_agg"] Kept, |args| typing::json(args, 1, Type::Json), JsonText::start;
@@ -254,14 +261,19 @@ mod tests {
 
     /// Small integers, so that sums of floats are exact in any order.
     fn argument(ty: &Type, row: i32) -> Value {
-        let text = if *ty == Type::Bool { (row % 2).to_string() } else { (row * row % 7).to_string() };
+        let text = match ty {
+            Type::Bool => (row % 2).to_string(),
+            _ if ty.is_range() => format!("[{},{}]", row * 2 % 7, row * 2 % 7 + row % 2),
+            _ => (row * row % 7).to_string(),
+        };
         Value::parse(&text, ty, &TypeContext::default()).unwrap()
     }
 
     #[test]
     fn merging_two_states_equals_stepping_through_both() {
         let types = TypeContext::default();
-        let scalars = [Type::Int4, Type::NUMERIC, Type::Float8, Type::Bool, Type::Text, Type::INTERVAL];
+        let range = quorate_types::named::base::range::INT4.range.ty();
+        let scalars = [Type::Int4, Type::NUMERIC, Type::Float8, Type::Bool, Type::Text, Type::INTERVAL, range];
         for function in AggregateFunction::ALL.iter().filter(|function| !function.is_ordered_set()) {
             let lists = scalars.iter().flat_map(|ty| [0, 1, 2].map(|count| vec![ty.clone(); count]));
             let typings: Vec<_> = lists.filter_map(|args| function.typing(&args)).collect();

@@ -102,4 +102,8 @@ impl Fold for Combined {
     fn finish(&self, _: &TypeContext) -> Result<Value> {
         Ok(self.value.clone().unwrap_or_default())
     }
+
+    fn size(&self) -> usize {
+        self.value.as_ref().map(Value::heap_size).filter(|bytes| *bytes > 0).map_or(0, usize::next_power_of_two)
+    }
 }

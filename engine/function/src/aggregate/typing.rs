@@ -2,6 +2,7 @@
 
 use super::Typing;
 use quorate_types::named::base::inet::{CIDR, INET};
+use quorate_types::named::base::money::MONEY;
 use quorate_types::{CastKind, Type, can_cast};
 
 fn one(takes: Type, gives: Type) -> Typing {
@@ -33,6 +34,7 @@ pub(super) fn sum(args: &[Type]) -> Typing {
     match only(args)? {
         arg @ (Type::Int2 | Type::Int4) => one(arg, Type::Int8),
         Type::Float4 => one(Type::Float4, Type::Float4),
+        arg if arg.base_type() == Some(&MONEY) => one(arg.clone(), arg),
         _ => avg(args),
     }
 }
@@ -50,6 +52,7 @@ pub(super) fn best(args: &[Type]) -> Typing {
     match only(args)? {
         Type::Bool | Type::Uuid | Type::Jsonb | Type::Record | Type::Row(_) => None,
         arg @ (Type::Name | Type::Varchar(_)) => one(arg, Type::Text),
+        arg if arg.range_type().is_some() => None,
         arg if arg == CIDR.ty() => one(arg, INET.ty()),
         arg => arg.is_orderable().then(|| (vec![arg.clone()], arg.without_modifiers())),
     }
@@ -61,6 +64,17 @@ pub(super) fn truth(args: &[Type]) -> Typing {
 
 pub(super) fn bits(args: &[Type]) -> Typing {
     let arg = only(args).filter(Type::is_integer)?;
+    one(arg.clone(), arg)
+}
+
+pub(super) fn united(args: &[Type]) -> Typing {
+    let arg = only(args)?;
+    let result = arg.range_type()?.multirange.ty();
+    one(arg, result)
+}
+
+pub(super) fn intersected(args: &[Type]) -> Typing {
+    let arg = only(args).filter(|arg| arg.range_type().is_some())?;
     one(arg.clone(), arg)
 }
 

@@ -30,18 +30,39 @@ pub struct Polymorphic {
     pub name: &'static str,
     /// Arguments are cast to a common type, and need not have the same.
     pub is_compatible: bool,
-    /// Whether it must be an array or must not be one; `None` if it may be either.
-    pub is_array: Option<bool>,
+    pub shape: Shape,
 }
 
-const POLYMORPHIC: [Polymorphic; 7] = [
-    Polymorphic { oid: 2_283, name: "anyelement", is_compatible: false, is_array: None },
-    Polymorphic { oid: 2_277, name: "anyarray", is_compatible: false, is_array: Some(true) },
-    Polymorphic { oid: 2_776, name: "anynonarray", is_compatible: false, is_array: Some(false) },
-    Polymorphic { oid: ANYENUM, name: "anyenum", is_compatible: false, is_array: Some(false) },
-    Polymorphic { oid: 5_077, name: "anycompatible", is_compatible: true, is_array: None },
-    Polymorphic { oid: 5_078, name: "anycompatiblearray", is_compatible: true, is_array: Some(true) },
-    Polymorphic { oid: 5_079, name: "anycompatiblenonarray", is_compatible: true, is_array: Some(false) },
+/// How a polymorphic type follows from the element type of its family.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Shape {
+    Element,
+    /// The element type, which must not be an array.
+    NonArray,
+    Array,
+    Range,
+    Multirange,
+}
+
+impl Shape {
+    /// Whether it is that of a range or multirange.
+    pub fn is_ranged(self) -> bool {
+        matches!(self, Shape::Range | Shape::Multirange)
+    }
+}
+
+const POLYMORPHIC: [Polymorphic; 11] = [
+    Polymorphic { oid: 2_283, name: "anyelement", is_compatible: false, shape: Shape::Element },
+    Polymorphic { oid: 2_277, name: "anyarray", is_compatible: false, shape: Shape::Array },
+    Polymorphic { oid: 2_776, name: "anynonarray", is_compatible: false, shape: Shape::NonArray },
+    Polymorphic { oid: ANYENUM, name: "anyenum", is_compatible: false, shape: Shape::NonArray },
+    Polymorphic { oid: 3_831, name: "anyrange", is_compatible: false, shape: Shape::Range },
+    Polymorphic { oid: 4_537, name: "anymultirange", is_compatible: false, shape: Shape::Multirange },
+    Polymorphic { oid: 5_077, name: "anycompatible", is_compatible: true, shape: Shape::Element },
+    Polymorphic { oid: 5_078, name: "anycompatiblearray", is_compatible: true, shape: Shape::Array },
+    Polymorphic { oid: 5_079, name: "anycompatiblenonarray", is_compatible: true, shape: Shape::NonArray },
+    Polymorphic { oid: 5_080, name: "anycompatiblerange", is_compatible: true, shape: Shape::Range },
+    Polymorphic { oid: 4_538, name: "anycompatiblemultirange", is_compatible: true, shape: Shape::Multirange },
 ];
 
 /// The polymorphic type with this OID.
@@ -320,7 +341,7 @@ impl CatalogView {
     /// The name of the type of a parameter or result.
     pub fn declared_name(&self, path: &SearchPath, oid: u32) -> String {
         if let Some(ty) = Type::from_oid(oid, -1) {
-            return if super::extension::is_citext(&ty) { self.spelled_type(Some(path), &ty) } else { ty.sql_name() };
+            return if ty.extension().is_some() { self.spelled_type(Some(path), &ty) } else { ty.sql_name() };
         }
         match own_types().find(|(_, own)| *own == oid) {
             Some((name, _)) => name.to_owned(),

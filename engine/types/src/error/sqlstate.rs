@@ -117,6 +117,7 @@ codes! {
     "22016" INVALID_ARGUMENT_FOR_NTH_VALUE_FUNCTION "invalid_argument_for_nth_value_function";
     "22015" INTERVAL_FIELD_OVERFLOW "interval_field_overflow";
     "2200H" SEQUENCE_GENERATOR_LIMIT_EXCEEDED "sequence_generator_limit_exceeded";
+    "2200N" INVALID_XML_CONTENT "invalid_xml_content";
     "2201B" INVALID_REGULAR_EXPRESSION "invalid_regular_expression";
     "2201E" INVALID_ARGUMENT_FOR_LOG "invalid_argument_for_logarithm";
     "2201F" INVALID_ARGUMENT_FOR_POWER_FUNCTION "invalid_argument_for_power_function";
@@ -128,6 +129,8 @@ codes! {
     "22025" INVALID_ESCAPE_SEQUENCE "invalid_escape_sequence";
     "22026" STRING_DATA_LENGTH_MISMATCH "string_data_length_mismatch";
     "2202E" ARRAY_SUBSCRIPT_ERROR "array_subscript_error";
+    "2202G" INVALID_TABLESAMPLE_REPEAT "invalid_tablesample_repeat";
+    "2202H" INVALID_TABLESAMPLE_ARGUMENT "invalid_tablesample_argument";
     "22031" INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION "invalid_argument_for_sql_json_datetime_function";
     "2201G" INVALID_ARGUMENT_FOR_WIDTH_BUCKET_FUNCTION "invalid_argument_for_width_bucket_function";
     "22033" INVALID_SQL_JSON_SUBSCRIPT "invalid_sql_json_subscript";
@@ -148,6 +151,7 @@ codes! {
     "23503" FOREIGN_KEY_VIOLATION "foreign_key_violation";
     "23505" UNIQUE_VIOLATION "unique_violation";
     "23514" CHECK_VIOLATION "check_violation";
+    "23P01" EXCLUSION_VIOLATION "exclusion_violation";
     "24000" INVALID_CURSOR_STATE "invalid_cursor_state";
     "25000" INVALID_TRANSACTION_STATE "invalid_transaction_state";
     "25001" ACTIVE_SQL_TRANSACTION "active_sql_transaction";

@@ -44,6 +44,11 @@ impl Type {
         self.oid() == oid || self.parts().any(|part| part.contains(oid))
     }
 
+    /// Whether the type or one within it passes a test.
+    pub fn any_part(&self, test: &dyn Fn(&Type) -> bool) -> bool {
+        test(self) || self.parts().any(|part| part.any_part(test))
+    }
+
     /// Fails with 54000 if the type is too large for a column.
     pub fn check_size(&self) -> Result<()> {
         let mut left = MAX_PARTS;
@@ -57,6 +62,10 @@ impl Type {
     }
 
     fn fits(&self, levels: usize, domains: usize, parts: &mut usize) -> bool {
+        // A range is stored as a row, and a multirange as a row of these.
+        if self.range_type().is_some() && levels <= usize::from(self.is_multirange()) {
+            return false;
+        }
         let is_domain = matches!(self, Type::Named(_));
         let (levels, domains) =
             (levels.checked_sub(usize::from(!is_domain)), domains.checked_sub(usize::from(is_domain)));

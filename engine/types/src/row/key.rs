@@ -22,6 +22,7 @@
 use super::cursor::{Cursor, damaged};
 use super::key_number;
 use crate::error::Result;
+use crate::named::base::range;
 use crate::{Array, Dimension, Interval, Json, Text, Type, Value, stack};
 use std::sync::Arc;
 
@@ -246,7 +247,7 @@ fn decode(cursor: &mut Cursor<'_>, ty: &Type, depth: u8) -> Result<Value> {
         cursor.byte()?;
         return Ok(Value::Null);
     }
-    let ty = ty.stored();
+    let (declared, ty) = (ty, ty.stored());
     Ok(match ty {
         Type::Bool => Value::Bool(int(cursor)? != 0),
         Type::Int2 => Value::Int2(narrow(int(cursor)?)?),
@@ -278,6 +279,16 @@ fn decode(cursor: &mut Cursor<'_>, ty: &Type, depth: u8) -> Result<Value> {
             let values = row.fields.iter().map(|(_, ty)| decode(cursor, ty, depth + 1)).collect::<Result<_>>()?;
             expect(cursor, END)?;
             Value::Record(values)
+        }
+        Type::Record => {
+            expect(cursor, LIST)?;
+            let mut fields = Vec::new();
+            while cursor.0.first() != Some(&END) {
+                let field = range::next_field(declared, &fields).ok_or_else(damaged)?;
+                fields.push(decode(cursor, &field, depth)?);
+            }
+            expect(cursor, END)?;
+            Value::Record(fields.into())
         }
         ty if ty.is_oid() => Value::Oid(narrow(int(cursor)?)?),
         _ => return Err(damaged()),

@@ -2,9 +2,10 @@
 //! literals of unknown type.
 
 use crate::catalog::CatalogView;
-use crate::catalog::routine::{ANYENUM, Mode, Routine, polymorphic};
+use crate::catalog::routine::{ANYENUM, Mode, Routine, Shape, polymorphic};
 use crate::plan::{Expr, RoutineCall};
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::named::base::range::RangeType;
 use quorate_types::{CastKind, Category, RowType, Type, can_cast, common_type};
 use std::sync::Arc;
 
@@ -69,13 +70,14 @@ impl Fit {
 pub(super) fn typed(catalog: &CatalogView, routine: &Arc<Routine>, elements: &[Type; 2]) -> Result<RoutineCall> {
     let resolve = |oid: u32| match polymorphic(oid) {
         None => Ok(catalog.declared_type(oid).unwrap_or(Type::Record)),
-        Some(kind) => match &elements[usize::from(kind.is_compatible)] {
-            Type::Unknown => Err(Error::new(
-                SqlState::DATATYPE_MISMATCH,
-                "could not determine polymorphic type because input has type unknown",
-            )),
-            element if kind.is_array == Some(true) => Ok(Type::array_of(element.clone())),
-            element => Ok(element.clone()),
+        Some(kind) => match (&elements[usize::from(kind.is_compatible)], kind.shape) {
+            (Type::Unknown, _) => Err(undetermined()),
+            (element, Shape::Array) => Ok(Type::array_of(element.clone())),
+            (element, Shape::Range) => RangeType::over(element).map(|it| it.range.ty()).ok_or_else(undetermined),
+            (element, Shape::Multirange) => {
+                RangeType::over(element).map(|it| it.multirange.ty()).ok_or_else(undetermined)
+            }
+            (element, Shape::Element | Shape::NonArray) => Ok(element.clone()),
         },
     };
     let parameters = routine.parameters.iter().map(|parameter| resolve(parameter.ty)).collect::<Result<Vec<_>>>()?;
@@ -90,6 +92,10 @@ pub(super) fn typed(catalog: &CatalogView, routine: &Arc<Routine>, elements: &[T
         false => resolve(routine.result)?,
     };
     Ok(RoutineCall { routine: routine.clone(), parameters, result, tables: Vec::new(), names_table: false })
+}
+
+fn undetermined() -> Error {
+    Error::new(SqlState::DATATYPE_MISMATCH, "could not determine polymorphic type because input has type unknown")
 }
 
 /// The routines that fit best; several if the call is ambiguous.
@@ -125,14 +131,20 @@ fn places(routine: &Routine, arguments: &Arguments) -> Option<(Vec<usize>, bool)
 fn fit(catalog: &CatalogView, routine: &Arc<Routine>, arguments: &Arguments) -> Option<Fit> {
     let (places, gathers) = places(routine, arguments)?;
     let (mut score, mut seen) = ([0, 0, 0, 0, usize::from(!gathers)], [Vec::new(), Vec::new()]);
+    let mut bounds = Vec::new();
     for ((value, written), place) in arguments.values.iter().zip(arguments.declared()).zip(&places) {
         let (parameter, given) = (&routine.parameters[*place], value.ty());
         let is_element = gathers && parameter.mode == Mode::Variadic;
         if let Some(kind) = polymorphic(parameter.ty) {
-            let element = match (kind.is_array.filter(|_| !is_element), given.element()) {
+            let element = match (if is_element { Shape::Element } else { kind.shape }, given.element()) {
                 _ if *given == Type::Unknown => continue,
-                (Some(true), element) => element?,
-                (Some(false), Some(_)) => return None,
+                (Shape::Array, element) => element?,
+                (Shape::NonArray, Some(_)) => return None,
+                (shape, _) if shape.is_ranged() => {
+                    let ranged = given.range_type().filter(|_| given.is_range() == (shape == Shape::Range))?;
+                    bounds.extend(kind.is_compatible.then_some(&ranged.element));
+                    &ranged.element
+                }
                 _ if kind.oid == ANYENUM && given.labels().is_none() => return None,
                 _ => value.declared_ty(),
             };
@@ -156,6 +168,10 @@ fn fit(catalog: &CatalogView, routine: &Arc<Routine>, arguments: &Arguments) -> 
         return None;
     }
     let common = if compatible.is_empty() { Type::Text } else { common_type(&compatible, "").ok()? };
+    // No cast changes the bounds of a range.
+    if bounds.iter().any(|bound| !bound.same_base(&common)) {
+        return None;
+    }
     let elements = [same.into_iter().next().unwrap_or(Type::Unknown), common];
     Some(Fit { routine: routine.clone(), places, gathers, elements, score })
 }

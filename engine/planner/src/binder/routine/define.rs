@@ -5,7 +5,9 @@ use super::super::scope::{ident, name_parts, name_span};
 use super::choose::typed;
 use crate::binder::ddl::drop::dropping;
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::routine::{Language, Mode, Parameter, Routine, TRIGGER, own_types, polymorphic};
+use crate::catalog::routine::{
+    Language, Mode, Parameter, Polymorphic, Routine, Shape, TRIGGER, own_types, polymorphic,
+};
 use crate::catalog::{Described, NameKind, SchemaId, system};
 use crate::parser::{Change, CreateRoutine, ParameterClause, RoutineName, RoutineStatement, Trait, TypeClause};
 use crate::plan::bound::Bound;
@@ -153,7 +155,7 @@ impl Binder<'_> {
         let (oid, mode) = (self.clause_oid(ty)?, *mode);
         let ty = self.context.catalog.declared_type(oid);
         let is_array = ty.as_ref().is_some_and(|ty| ty.element().is_some())
-            || polymorphic(oid).is_some_and(|kind| kind.is_array == Some(true));
+            || polymorphic(oid).is_some_and(|kind| kind.shape == Shape::Array);
         let clashes = |other: &Parameter| {
             other.name == *name
                 && (other.mode.is_input() && mode.is_input() || other.mode.is_output() && mode.is_output())
@@ -337,9 +339,11 @@ fn own_type(clause: &TypeClause) -> Option<u32> {
 
 fn check_types(routine: &Routine) -> Result<()> {
     for kind in routine.outputs().map(|output| output.ty).chain([routine.result]).filter_map(polymorphic) {
-        if !routine.inputs().filter_map(|input| polymorphic(input.ty)).any(|it| it.is_compatible == kind.is_compatible)
-        {
-            let detail = format!("A result of type {} requires at least one input of a type of its family.", kind.name);
+        let decides = |input: Polymorphic| {
+            input.is_compatible == kind.is_compatible && (input.shape.is_ranged() || !kind.shape.is_ranged())
+        };
+        if !routine.inputs().filter_map(|input| polymorphic(input.ty)).any(decides) {
+            let detail = format!("A result of type {} requires an input whose type determines it.", kind.name);
             return invalid("cannot determine result data type").map_err(|error| error.with_detail(detail));
         }
     }

@@ -83,6 +83,11 @@ impl<'a> Binder<'a> {
         self.place_at(span).map(|place| &place.name)
     }
 
+    /// Whether a stored text means a user's type at `span`, even if a built-in one has taken that name since.
+    pub(super) fn has_placed_type(&self, span: Span) -> bool {
+        matches!(self.placed(span), Some(Name::Type(_)))
+    }
+
     /// The current name of the attribute or column that a stored text means at `span`.
     pub(super) fn placed_attribute(&self, span: Span) -> Option<&'a str> {
         let Name::Attribute(holder, id) = self.placed(span)? else { return None };

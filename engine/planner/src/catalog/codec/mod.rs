@@ -8,6 +8,7 @@
 
 pub mod fields;
 mod format1;
+mod version4;
 
 use super::Descriptor;
 use super::role::{Ownership, RoleRecord};
@@ -99,11 +100,14 @@ impl Descriptor {
     }
 
     /// Removes everything that nodes of cluster version 4 cannot read. Its SQL then misses the same renames as in that
-    /// version. Returns false if that is not possible, because rows have keys or partitions that these nodes would not
-    /// find.
+    /// version. Returns false if that is not possible, because it names a type or an extension that these nodes
+    /// lack, or because rows have keys or partitions that they would not find.
     #[must_use]
     pub fn limit_to_version_4(&mut self) -> bool {
         change_parts(self, &mut super::Stored::limit_to_version_4);
+        if !version4::knows_all_of(self) {
+            return false;
+        }
         match self {
             Descriptor::Routine(routine) => routine.statements.clear(),
             Descriptor::Type(known) => known.layout = 0,

@@ -4,6 +4,7 @@
 
 use crate::plan::{AggregateFunction as A, Function as F};
 use quorate_function::{Param, Signature};
+use quorate_types::named::base::range::RangeType;
 use quorate_types::{CastKind, Category, RowType, Type, can_cast, common_type};
 use std::sync::Arc;
 
@@ -13,6 +14,8 @@ const ANY_COST: u32 = 20;
 #[derive(Clone, Debug)]
 pub(in crate::binder) struct Choice {
     pub(in crate::binder) function: F,
+    /// The name of the signature, which need not be the first of its function.
+    pub(in crate::binder) name: &'static str,
     pub(in crate::binder) args: Vec<Option<Type>>,
     /// The type of the value, or of each row.
     pub(in crate::binder) result: Type,
@@ -60,6 +63,18 @@ pub(in crate::binder) fn choose(signatures: &[Signature], args: &[Type]) -> Opti
     best.map(|(_, choice)| choice)
 }
 
+/// Like [`choose`], for the functions behind an operator. An operand without a type takes that of the other one, if
+/// there is such an operator.
+pub(in crate::binder) fn choose_operator(signatures: &[Signature], operands: &[Type]) -> Option<Choice> {
+    if let [Type::Unknown, known] | [known, Type::Unknown] = operands
+        && let Some(choice) = choose(signatures, &[known.clone(), known.clone()])
+        && choice.args.iter().flatten().all(|ty| ty.same_base(known))
+    {
+        return Some(choice);
+    }
+    choose(signatures, operands)
+}
+
 fn fit(signature: &Signature, args: &[Type]) -> Option<(u32, Choice)> {
     let most = if signature.variadic { usize::MAX } else { signature.params.len() };
     if args.len() < signature.required || args.len() > most {
@@ -75,9 +90,7 @@ fn fit(signature: &Signature, args: &[Type]) -> Option<(u32, Choice)> {
     for (place, arg) in args.iter().enumerate() {
         let target = match param(place)? {
             Param::Any => None,
-            Param::Fixed(ty) => Some(ty.clone()),
-            Param::Element | Param::Same | Param::Enum => Some(element.clone()),
-            Param::Array => Some(Type::array_of(element.clone())),
+            other => Some(resolved(other, &element)),
         };
         // A signature that names the type wins over one that takes any.
         cost += target.as_ref().map_or(Some(ANY_COST), |target| cast_cost(arg, target))?;
@@ -92,19 +105,30 @@ fn fit(signature: &Signature, args: &[Type]) -> Option<(u32, Choice)> {
     };
     let column = signature.columns.first().filter(|_| signature.columns.len() == 1).map(|(name, _)| *name);
     let takes_variadic = signature.variadic && signature.params.len() == args.len();
-    Some((cost, Choice { function: signature.function, args: casts, result, column, takes_variadic }))
+    Some((
+        cost,
+        Choice { function: signature.function, name: signature.name, args: casts, result, column, takes_variadic },
+    ))
 }
 
 fn resolved(result: &Param, element: &Type) -> Type {
     match result {
         Param::Fixed(ty) => ty.clone(),
         Param::Array => Type::array_of(element.clone()),
+        Param::Range if let Some(kind) = RangeType::over(element) => kind.range.ty(),
+        Param::Multirange if let Some(kind) = RangeType::over(element) => kind.multirange.ty(),
         _ => element.clone(),
     }
 }
 
 /// The type that `elem`, `array` and `same` stand for; `Unknown` if the signature has none of them.
 fn polymorphic(signature: &Signature, args: &[Type]) -> Option<Type> {
+    if signature.params.iter().any(|param| matches!(param, Param::Range | Param::Multirange)) {
+        // The bounds of a range are never cast, so an `elem` must have their very type.
+        let element = &args.iter().find_map(Type::range_type)?.element;
+        let mut elements = signature.params.iter().zip(args).filter(|(param, _)| **param == Param::Element);
+        return elements.all(|(_, arg)| *arg == Type::Unknown || arg.same_base(element)).then(|| element.clone());
+    }
     let mut types = Vec::new();
     for (place, arg) in args.iter().enumerate() {
         match signature.params.get(place).or(signature.params.last())? {
@@ -114,7 +138,7 @@ fn polymorphic(signature: &Signature, args: &[Type]) -> Option<Type> {
                 (Type::Unknown, _) => types.push(Type::Unknown),
                 _ => return None,
             },
-            Param::Any | Param::Fixed(_) => {}
+            Param::Any | Param::Fixed(_) | Param::Range | Param::Multirange => {}
         }
     }
     if types.is_empty() { Some(Type::Unknown) } else { common_type(&types, "").ok() }

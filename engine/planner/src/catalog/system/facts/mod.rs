@@ -36,9 +36,9 @@ macro_rules! facts {
     };
 }
 
-static FACTS: [Facts; 13] = facts! {
+static FACTS: [Facts; 14] = facts! {
     "pg_aggregate" "pg_am" "pg_amop" "pg_amproc" "pg_cast" "pg_collation" "pg_description" "pg_language" "pg_opclass"
-    "pg_operator" "pg_opfamily" "pg_proc" "pg_type"
+    "pg_operator" "pg_opfamily" "pg_proc" "pg_range" "pg_type"
 };
 
 /// The rows of a catalog that every database has; none if it is not one of those.
@@ -164,8 +164,13 @@ pub fn has_operator(symbol: &str, left: &Type, right: &Type) -> bool {
 
 /// The operator by which keys of a type are compared; 0 if there is none.
 pub fn equal_operator(ty: &Type) -> u32 {
+    own_operator("=", ty)
+}
+
+/// The operator with this symbol between two values of a type; 0 if there is none.
+pub fn own_operator(symbol: &str, ty: &Type) -> u32 {
     let operand = operand(ty);
-    OPERATORS.get(&("=", operand, operand)).copied().unwrap_or(0)
+    OPERATORS.get(&(symbol, operand, operand)).copied().unwrap_or(0)
 }
 
 /// How values of a type are stored in PostgreSQL, as `pg_attribute` says again for each column.
@@ -205,6 +210,7 @@ pub fn form(ty: &Type) -> Form {
     }
     match ty.base() {
         ty if ty.is_citext() => form(&Type::Text),
+        ty if ty.base_type().is_some() && ty.extension().is_some() => unknown,
         ty if let Some(form) = FORMS.get(&ty.oid()) => *form,
         ty if ty.labels().is_some() => Form { length: 4, by_value: true, storage: 'p', ..unknown },
         Type::Array(element) => Form { collation: form(element).collation, ..unknown },
@@ -224,6 +230,10 @@ pub fn collations() -> impl Iterator<Item = (u32, &'static str)> {
 const ANY_ARRAY: u32 = 2_277;
 /// OID of the type `anyenum`.
 const ANY_ENUM: u32 = 3_500;
+/// OID of the type `anyrange`.
+const ANY_RANGE: u32 = 3_831;
+/// OID of the type `anymultirange`.
+const ANY_MULTIRANGE: u32 = 4_537;
 
 /// The type whose operators serve values of a type.
 fn operand(ty: &Type) -> u32 {
@@ -231,6 +241,8 @@ fn operand(ty: &Type) -> u32 {
         Type::Array(_) | Type::Int2vector => ANY_ARRAY,
         Type::Row(_) => Type::Record.oid(),
         ty if ty.labels().is_some() => ANY_ENUM,
+        ty if ty.is_range() => ANY_RANGE,
+        ty if ty.is_multirange() => ANY_MULTIRANGE,
         ty if *ty == CIDR.ty() => INET.ty().oid(),
         Type::Varchar(_) => Type::Text.oid(),
         ty if ty.is_citext() => Type::Text.oid(),

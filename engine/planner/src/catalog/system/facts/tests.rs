@@ -51,9 +51,11 @@ impl Source {
 
 /// A value of a type of PostgreSQL as an argument, if there is such a type here.
 fn argument(oid: u32) -> Option<String> {
-    const ANY: [u32; 7] = [2276, 2283, 2776, 5077, 3500, 5079, 3831];
+    const ANY: [u32; 6] = [2276, 2283, 2776, 5077, 3500, 5079];
     Some(match oid {
         2277 | 5078 => "NULL::int4[]".to_owned(),
+        ANY_RANGE | 5080 => "NULL::int4range".to_owned(),
+        ANY_MULTIRANGE | 4538 => "NULL::int4multirange".to_owned(),
         2249 => "ROW(1)".to_owned(),
         oid if ANY.contains(&oid) => "NULL::int4".to_owned(),
         oid => format!("NULL::{}", Type::from_oid(oid, -1)?),
@@ -115,8 +117,10 @@ fn is_cast(source: &Source, row: usize) -> bool {
 /// Marks the objects that Quorate has, and those that they refer to.
 fn choose(all: &mut BTreeMap<&str, Source>) {
     let known = |oid: u32| Type::from_oid(oid, -1).is_some();
-    let indexed =
-        |oid: u32| [ANY_ARRAY, ANY_ENUM].contains(&oid) || Type::from_oid(oid, -1).is_some_and(|ty| ty.is_orderable());
+    let indexed = |oid: u32| {
+        [ANY_ARRAY, ANY_ENUM, ANY_RANGE, ANY_MULTIRANGE].contains(&oid)
+            || Type::from_oid(oid, -1).is_some_and(|ty| ty.is_orderable())
+    };
     let mut keep = |table: &str, test: &dyn Fn(&Source, usize) -> bool| all.get_mut(table).unwrap().keep(test);
     // Clients name `trigger` to distinguish trigger functions from others.
     keep("pg_type", &|it, row| known(it.oid(row, "oid")) || it.get(row, "typname") == "trigger");
@@ -135,7 +139,10 @@ fn choose(all: &mut BTreeMap<&str, Source>) {
     keep("pg_proc", &|it, row| of_user_types.contains(&it.get(row, "proname")));
     keep("pg_operator", &is_operator);
     keep("pg_cast", &is_cast);
-    keep("pg_am", &|it, row| matches!(it.get(row, "amname"), "heap" | "btree" | "hash" | "brin" | "gin" | "gist"));
+    keep("pg_range", &|it, row| known(it.oid(row, "rngtypid")));
+    keep("pg_am", &|it, row| {
+        matches!(it.get(row, "amname"), "heap" | "btree" | "hash" | "brin" | "gin" | "gist" | "spgist")
+    });
     keep("pg_collation", &|it, row| matches!(it.get(row, "collname"), "default" | "C" | "POSIX" | "ucs_basic"));
     keep("pg_opclass", &|it, row| it.oid(row, "opcmethod") == 403 && indexed(it.oid(row, "opcintype")));
     let families = all["pg_opclass"].named(|name, _| name == "opcfamily");

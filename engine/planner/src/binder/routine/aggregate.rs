@@ -1,0 +1,152 @@
+//! Calls of the aggregates that users define.
+//!
+//! The operator folds the rows into the state with a [`Transition`]. The final function is an ordinary call above it.
+
+use super::super::Binder;
+use super::choose::{Arguments, Fit, choose};
+use crate::binder::expr::call::Call;
+use crate::binder::expr::functions;
+use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::routine::{Aggregate, Language, Mode, Parameter, Routine};
+use crate::catalog::stored::Name;
+use crate::catalog::{Actor, system};
+use crate::plan::collation::Derivation;
+use crate::plan::{AggregateCall, AggregateFunction, Expr, Need, Transition};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Type, Value};
+use sqlparser::tokenizer::Span;
+use std::sync::Arc;
+
+/// The way from the value of the operator to that of the call.
+#[derive(Default)]
+pub(in crate::binder) struct Finish {
+    /// The initial state, if the operator only collects the elements that follow it.
+    prefix: Option<Expr>,
+    /// The final function, and its arguments after the state.
+    function: Option<(Arc<Routine>, Vec<Expr>)>,
+}
+
+/// A built-in function, described like one of a user.
+pub(super) fn built_in(oid: u32) -> Option<Arc<Routine>> {
+    let fact = |name| system::fixed_value("pg_proc", oid, name);
+    let input = |ty| Parameter { name: String::new(), mode: Mode::In, ty, default: None };
+    let name = system::function_name(oid).filter(|_| fact("prokind").and_then(Value::as_str) == Some("f"))?;
+    Some(Arc::new(Routine {
+        id: oid,
+        parameters: system::argument_types(oid).into_iter().map(input).collect(),
+        result: u32::try_from(fact("prorettype")?.as_i64()?).ok()?,
+        returns_set: fact("proretset")?.is_true(),
+        is_strict: fact("proisstrict")?.is_true(),
+        ..Routine::new(system::PG_CATALOG_ID, name.to_owned(), Language::Sql, String::new())
+    }))
+}
+
+impl Binder<'_> {
+    /// Binds a call of a user's aggregate; `None` if the call means anything else.
+    pub(in crate::binder) fn defined_aggregate(&mut self, call: &Call<'_>) -> Result<Option<(AggregateCall, Finish)>> {
+        if self.context.catalog.all::<Routine>().next().is_none() {
+            return Ok(None);
+        }
+        let candidates = self.routines_called(call.written)?;
+        if !candidates.iter().any(|it| it.aggregate.is_some() && (!call.star || it.parameters.is_empty())) {
+            return Ok(None);
+        }
+        let trees: Vec<_> = call.args.iter().map(|arg| &**arg).collect();
+        let arguments = self.routine_arguments(&trees, &call.names, call.span)?;
+        let Some(fit) = self.best_function(&candidates, call.written, &arguments)? else { return Ok(None) };
+        let Some(aggregate) = &fit.routine.aggregate else { return Ok(None) };
+        self.refuse(!call.names.is_empty(), "a named argument of an aggregate", "Give arguments by place.", call.span)?;
+        if trees.is_empty() && !call.star {
+            let message = format!("{}(*) must be used to call a parameterless aggregate function", fit.routine.name);
+            return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
+        }
+        let id = fit.routine.id;
+        self.need(Need::Object { class: ObjectClass::Function, id, rights: Rights::EXECUTE, any: false });
+        self.note_name(call.span, Name::Routine(id));
+        let typed = fit.call(self.context.catalog).map_err(|error| self.at(error, call.span))?;
+        let args = self.inputs(&fit, &typed, arguments.values, call.span)?;
+        let (mut bound, finish) = self.folded(&fit, aggregate, args, call.span)?;
+        (bound.order_by, bound.filter) = self.aggregate_clauses(call)?;
+        bound.distinct = call.distinct;
+        self.order_distinct(&mut bound, call.span)?;
+        Ok(Some((bound, finish)))
+    }
+
+    /// The call without its clauses.
+    fn folded(
+        &mut self,
+        fit: &Fit,
+        aggregate: &Aggregate,
+        args: Vec<Expr>,
+        span: Span,
+    ) -> Result<(AggregateCall, Finish)> {
+        let (ty, collation) = (fit.resolved(self.context.catalog, aggregate.state)?, Derivation::of(&args));
+        let initial = Expr::literal(aggregate.initial.as_deref().into(), Type::Unknown);
+        let initial = self.coerce(initial, &ty, CastKind::Assignment, span)?;
+        let mut finish = Finish::default();
+        if aggregate.finish != 0 {
+            let extra = args.iter().filter(|_| aggregate.has_extra).map(|arg| Expr::null(arg.declared_ty().clone()));
+            finish.function = Some((self.support(&fit.routine, aggregate.finish)?, extra.collect()));
+        }
+        let step = self.support(&fit.routine, aggregate.transition)?;
+        // `array_agg` does the same without copying the state for each row.
+        let (function, transition) = if system::function_name(step.id) == Some("array_append") {
+            finish.prefix = Some(initial);
+            (AggregateFunction::ArrayAgg, None)
+        } else {
+            let types = std::iter::once(&ty).chain(args.iter().map(Expr::declared_ty));
+            let slots = types.enumerate().map(|(slot, ty)| Expr::column(slot, collation.carried_by(ty))).collect();
+            let next = self.support_call(&step, slots, span)?;
+            let next = self.coerce(next, &ty, CastKind::Assignment, span)?;
+            let (name, is_strict) = (fit.routine.name.clone(), step.is_strict);
+            let takes_first = is_strict && aggregate.initial.is_none();
+            (AggregateFunction::Defined, Some(Arc::new(Transition { name, initial, next, is_strict, takes_first })))
+        };
+        let order_by = Vec::new();
+        Ok((AggregateCall { function, args, distinct: false, order_by, filter: None, ty, transition }, finish))
+    }
+
+    /// The value of a call, from the column of its operator.
+    pub(in crate::binder) fn finished(&mut self, mut state: Expr, finish: Finish, span: Span) -> Result<Expr> {
+        if let Some(prefix) = finish.prefix {
+            state = self.call("array_cat", vec![prefix, state], span)?;
+        }
+        let Some((function, extra)) = finish.function else { return Ok(state) };
+        self.support_call(&function, std::iter::once(state).chain(extra).collect(), span)
+    }
+
+    /// A function of an aggregate. It runs as the caller, but it is the aggregate's owner who needs the right to call it.
+    fn support(&self, aggregate: &Routine, id: u32) -> Result<Arc<Routine>> {
+        let catalog = self.context.catalog;
+        let function = catalog.routine(id).cloned().or_else(|| built_in(id));
+        let function = function.ok_or_else(|| Error::internal("a function of an aggregate is missing"))?;
+        let owner = catalog.owner(ObjectClass::Function, aggregate.id);
+        let owner = owner.map_or_else(Actor::public, |role| Actor::new(catalog, self.context.path.database, role));
+        if owner.rights_on(catalog, ObjectClass::Function, id).has(Rights::EXECUTE) {
+            return Ok(function);
+        }
+        Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, format!("permission denied for function {}", function.name)))
+    }
+
+    fn support_call(&mut self, function: &Arc<Routine>, values: Vec<Expr>, span: Span) -> Result<Expr> {
+        if self.context.catalog.routine(function.id).is_none() {
+            return self.built_in_call(function, values, span);
+        }
+        let arguments = Arguments { values, is_spread: true, ..Arguments::default() };
+        let Some(fit) = choose(self.context.catalog, std::slice::from_ref(function), &arguments).pop() else {
+            let types: Vec<Type> = arguments.values.iter().map(|value| value.ty().clone()).collect();
+            return Err(self.no_function(&function.name, &types, span));
+        };
+        let value = self.routine_rows(&fit, arguments, span)?.args.pop();
+        value.ok_or_else(|| Error::internal("a call has no expression"))
+    }
+
+    /// Many built-in functions, such as `int4pl`, exist only as their operators.
+    pub(super) fn built_in_call(&mut self, function: &Routine, args: Vec<Expr>, span: Span) -> Result<Expr> {
+        let symbol = system::operator_of(function.id).filter(|_| functions::scalar(&function.name).is_none());
+        match (symbol, args.as_slice()) {
+            (Some(symbol), [left, right]) => self.symbol_operator(symbol, left.clone(), right.clone(), span),
+            _ => self.call(&function.name, args, span),
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! `xml`: text that is a well-formed document or fragment, stored as it was given.
+//!
+//! Invariant: the check expands no entity and opens nothing that a document names.
+
+use super::BaseType;
+use crate::error::{Error, Result, SqlState};
+use crate::{Type, Value, binary, interrupt};
+use std::collections::BTreeSet;
+use xmlparser::{ElementEnd, Reference, Stream, Token, Tokenizer};
+
+/// XML content.
+pub static XML: BaseType = BaseType {
+    oid: 142,
+    array_oid: 143,
+    name: "xml",
+    spelling: ("xml", ""),
+    category: 'U',
+    is_preferred: false,
+    length: -1,
+    needs_session: false,
+    stored: Type::Text,
+    parse: |text, _| checked(crate::parse::checked(text)?),
+    write: |value, _, out| write(value, out),
+    send: |value, out| {
+        let mut text = String::new();
+        write(value, &mut text);
+        out.extend(text.as_bytes());
+    },
+    receive: |bytes| checked(binary::utf8(bytes)?),
+    modifier: None,
+    casts: &[],
+};
+
+fn invalid(detail: impl Into<String>) -> Error {
+    Error::new(SqlState::INVALID_XML_CONTENT, "invalid XML content").with_detail(detail.into())
+}
+
+/// A text with a DOCTYPE must be a document; any other may have text and several elements at its top.
+fn checked(text: &str) -> Result<Value> {
+    let (mut start, mut is_document) = (0, false);
+    for token in Tokenizer::from(text).map_while(Result::ok) {
+        interrupt::spend(1)?;
+        match token {
+            Token::Declaration { span, .. } => start = span.end(),
+            Token::Comment { .. } | Token::ProcessingInstruction { .. } => {}
+            other => {
+                is_document = matches!(other, Token::DtdStart { .. } | Token::EmptyDtd { .. });
+                break;
+            }
+        }
+    }
+    let tokens = if is_document { Tokenizer::from(text) } else { Tokenizer::from_fragment(text, start..text.len()) };
+    let mut checker = Checker::default();
+    for token in tokens {
+        interrupt::spend(1)?;
+        checker.take(token.map_err(|error| invalid(format!("The text is not well-formed: {error}.")))?)?;
+    }
+    match checker.open.last() {
+        Some((_, name)) => Err(invalid(format!("The element \"{name}\" is not closed."))),
+        None if is_document && !checker.has_element => Err(invalid("The document has no element.")),
+        None => Ok(text.into()),
+    }
+}
+
+/// The rules that span tokens, which the tokenizer leaves to its caller. A name is a prefix and a local part.
+#[derive(Default)]
+struct Checker<'t> {
+    open: Vec<(&'t str, &'t str)>,
+    attributes: BTreeSet<(&'t str, &'t str)>,
+    entities: BTreeSet<&'t str>,
+    /// A DTD elsewhere may declare any entity.
+    has_external_dtd: bool,
+    has_element: bool,
+}
+
+impl<'t> Checker<'t> {
+    fn take(&mut self, token: Token<'t>) -> Result<()> {
+        match token {
+            Token::DtdStart { external_id, .. } | Token::EmptyDtd { external_id, .. } => {
+                self.has_external_dtd = external_id.is_some();
+            }
+            Token::EntityDeclaration { name, .. } => self.entities.extend([name.as_str()]),
+            Token::ProcessingInstruction { target, .. } if target.as_str().eq_ignore_ascii_case("xml") => {
+                return Err(invalid("The XML declaration must stand at the start, and begin with the version."));
+            }
+            Token::ElementStart { prefix, local, .. } => {
+                self.open.push((prefix.as_str(), local.as_str()));
+                self.attributes.clear();
+                self.has_element = true;
+            }
+            Token::Attribute { prefix, local, value, .. } => {
+                if !self.attributes.insert((prefix.as_str(), local.as_str())) {
+                    return Err(invalid(format!("The attribute \"{local}\" is given twice.")));
+                }
+                self.check_references(value.as_str())?;
+            }
+            Token::ElementEnd { end: ElementEnd::Empty, .. } => self.open.truncate(self.open.len().saturating_sub(1)),
+            Token::ElementEnd { end: ElementEnd::Close(prefix, local), .. } => {
+                let closed = self.open.pop().filter(|name| *name == (prefix.as_str(), local.as_str()));
+                closed.ok_or_else(|| invalid(format!("The end tag \"{local}\" does not match a start tag.")))?;
+            }
+            Token::Text { text } => self.check_references(text.as_str())?,
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn check_references(&self, text: &str) -> Result<()> {
+        for (at, _) in text.match_indices('&') {
+            interrupt::spend(1)?;
+            match Stream::from(&text[at..]).consume_reference() {
+                Ok(Reference::Entity(name)) if !self.has_external_dtd && !self.entities.contains(name) => {
+                    return Err(invalid(format!("The entity \"{name}\" is not declared.")));
+                }
+                Ok(_) => {}
+                Err(_) => return Err(invalid("An ampersand must begin a reference, such as &amp;.")),
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The declaration loses its encoding, which need not be the client's. If it then says only what holds anyway, it is left out.
+fn write(value: &Value, out: &mut String) {
+    let text = value.as_str().unwrap_or_default();
+    let first = if text.starts_with("<?xml") { Tokenizer::from(text).next() } else { None };
+    let (version, standalone, rest) = match first {
+        Some(Ok(Token::Declaration { version, standalone, span, .. })) => {
+            (version.as_str(), standalone, &text[span.end()..])
+        }
+        _ => ("1.0", None, text),
+    };
+    let standalone = match standalone {
+        None if version == "1.0" => return out.push_str(rest.strip_prefix('\n').unwrap_or(rest)),
+        None => "",
+        Some(true) => " standalone=\"yes\"",
+        Some(false) => " standalone=\"no\"",
+    };
+    out.extend(["<?xml version=\"", version, "\"", standalone, "?>", rest]);
+}
