@@ -65,7 +65,7 @@ mod system;
 /// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
 use async_recursion::async_recursion as boxed;
 
-pub use backup::restore::{IndexKey, Restoration, RowSource};
+pub use backup::restore::{IndexKey, Restoration, RowSource, copy_database};
 pub use broadcast::Broadcast;
 pub use catalog::need_named_locks;
 pub use ddl::{CatalogChange, DdlContext, open_abandoned, password, run_ddl};

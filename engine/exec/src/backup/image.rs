@@ -116,6 +116,11 @@ impl Image {
         Ok(Image { catalog, next_id, system_records, past, counters })
     }
 
+    /// The image of a catalog that is at hand. Its objects are matched by name, like those of another cluster.
+    pub(crate) fn of_catalog(catalog: Arc<CatalogView>, counters: BTreeMap<u32, Vec<SequenceState>>) -> Image {
+        Image { catalog, next_id: FIRST_USER_OID, system_records: Vec::new(), past: None, counters }
+    }
+
     /// Whether the image comes from this cluster's own history.
     pub(crate) fn is_own(&self) -> bool {
         self.past.is_some()

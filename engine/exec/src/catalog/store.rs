@@ -136,6 +136,7 @@ pub async fn bootstrap(client: &Client) -> Result<()> {
                     id: POSTGRES_DATABASE,
                     name: "postgres".into(),
                     locale: Default::default(),
+                    is_template: false,
                 }),
                 Descriptor::Schema(Schema {
                     id: PUBLIC_SCHEMA,

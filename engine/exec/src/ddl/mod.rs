@@ -186,8 +186,9 @@ async fn change_in(
         Ddl::Routine(change) => Box::pin(routine::apply(&mut writer, change)).await?,
         Ddl::Type(change) => user_type::put(&mut writer, change).await?,
         Ddl::SchemaWith { .. } => return Err(Error::internal("a schema is made inside another")),
-        Ddl::CreateDatabase { name, owner, locale } => {
-            object::create_database(&mut writer, name, owner.as_ref(), locale).await?
+        Ddl::CreateDatabase(new) => object::create_database(&mut writer, new).await?,
+        Ddl::SetTemplate { database, is_template } => {
+            object::set_template(&mut writer, database.id, *is_template).await?
         }
         Ddl::CreateExtension(extension) => object::create_extension(&mut writer, extension).await?,
         Ddl::DropDatabase { database, force } => object::drop_database(&mut writer, database, *force).await?,

@@ -13,33 +13,41 @@ use quorate_planner::catalog::{
     SequenceId, SequenceOptions, TableId,
 };
 use quorate_planner::parser::RoleSpec;
-use quorate_planner::plan::ddl::SequenceChange;
+use quorate_planner::plan::ddl::{NewDatabase, SequenceChange};
 use quorate_planner::plan::needs::must_be_member;
 use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
 
 /// CREATE DATABASE, with its schema `public`.
-pub async fn create_database(
-    writer: &mut Writer<'_, '_>,
-    name: &str,
-    owner: Option<&RoleSpec>,
-    locale: &Locale,
-) -> Result<()> {
+pub async fn create_database(writer: &mut Writer<'_, '_>, new: &NewDatabase) -> Result<()> {
+    let NewDatabase { name, owner, locale, is_template, template: None } = new else {
+        return Err(Error::internal("a copy of a database is made as an empty one"));
+    };
     if writer.view.database_named(name).is_some() {
         return Err(name_taken(NameKind::Database, name));
     }
-    writer.owner = owner_of(writer, owner)?;
+    writer.owner = owner_of(writer, owner.as_ref())?;
     let id = DatabaseId(writer.id().await?);
     // Nodes of 0.2.0 accept bytewise locales, but cannot store their names.
     let is_kept = locale.collation != 0 || writer.context.client.version().has(Feature::TaggedDescriptors);
     let locale = if is_kept { locale.clone() } else { Locale::default() };
-    writer.put(Descriptor::Database(Database { id, name: name.to_owned(), locale })).await?;
+    writer.put(Descriptor::Database(Database { id, name: name.clone(), locale, is_template: *is_template })).await?;
     writer.owner = Some(DATABASE_OWNER);
     put_schema(writer, id, "public").await
 }
 
+/// ALTER DATABASE ... IS_TEMPLATE.
+pub async fn set_template(writer: &mut Writer<'_, '_>, id: DatabaseId, is_template: bool) -> Result<()> {
+    let change = |descriptor: &mut Descriptor| {
+        if let Descriptor::Database(database) = descriptor {
+            database.is_template = is_template;
+        }
+    };
+    writer.change(id.0, change).await
+}
+
 /// The owner that the statement names, if any. The current role must be a member of it.
-fn owner_of(writer: &Writer<'_, '_>, owner: Option<&RoleSpec>) -> Result<Option<RoleId>> {
+pub fn owner_of(writer: &Writer<'_, '_>, owner: Option<&RoleSpec>) -> Result<Option<RoleId>> {
     let Some(owner) = owner else { return Ok(None) };
     let owner = role_of(writer, owner)?;
     must_be_member(&writer.view, &writer.actor(), owner.id, writer.database())?;
@@ -50,6 +58,10 @@ fn owner_of(writer: &Writer<'_, '_>, owner: Option<&RoleSpec>) -> Result<Option<
 pub async fn drop_database(writer: &mut Writer<'_, '_>, database: &Database, force: bool) -> Result<()> {
     if database.id == writer.context.env.facts.database_id {
         return Err(Error::new(SqlState::OBJECT_IN_USE, "cannot drop the currently open database"));
+    }
+    if writer.view.database(database.id).is_some_and(|now| now.is_template) {
+        let error = Error::new(SqlState::WRONG_OBJECT_TYPE, "cannot drop a template database");
+        return Err(error.with_hint("ALTER DATABASE ... IS_TEMPLATE false makes it an ordinary one."));
     }
     if force {
         Broadcast::EndSessions(database.id).tell(writer.context.client).await;

@@ -71,7 +71,7 @@ fn databases(rows: &mut Rows<'_>) {
             ("encoding", Value::Int4(6)),
             ("datlocprovider", letter(if locale.icu.is_empty() { 'c' } else { 'i' })),
             ("daticulocale", Some(locale.icu.as_str()).filter(|name| !name.is_empty()).into()),
-            ("datistemplate", Value::Bool(false)),
+            ("datistemplate", Value::Bool(database.is_template)),
             ("datallowconn", Value::Bool(true)),
             ("datconnlimit", Value::Int4(-1)),
             ("datfrozenxid", oid(0)),

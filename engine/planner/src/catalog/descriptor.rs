@@ -73,9 +73,11 @@ pub struct Database {
     pub id: DatabaseId,
     pub name: String,
     pub locale: Locale,
+    /// IS_TEMPLATE: any role that may create databases may copy it, and it cannot be dropped.
+    pub is_template: bool,
 }
 
-tagged! { struct Database { 1 id, 2 name, 30 locale } }
+tagged! { struct Database { 1 id, 2 name, 30 locale, 31 is_template } }
 
 /// The locale of a database, with its names as CREATE DATABASE gave them; empty if it did not.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -243,7 +245,7 @@ pub struct Index {
     pub columns: Vec<IndexColumn>,
     /// No two rows have equal keys; keys with a NULL are not equal to any, unless `nulls_equal`.
     pub unique: bool,
-    /// Made by PRIMARY KEY or UNIQUE; dropped as a constraint.
+    /// Made by PRIMARY KEY, UNIQUE or EXCLUDE; dropped as a constraint.
     pub constraint: bool,
     /// Whether the index is complete. One that is being built is written but not read.
     pub ready: bool,
@@ -266,13 +268,15 @@ pub struct Index {
     /// Whether its keys hold the dimensions and bounds of arrays. Indexes built before cluster version 5 hold only the
     /// elements.
     pub has_shapes: bool,
+    /// EXCLUDE: an operator for each key. No two rows have keys for which all of them hold.
+    pub exclusion: Vec<super::index::Clash>,
 }
 
 tagged! {
     struct Index {
         1 id, 2 name, 3 columns, 4 unique, 5 constraint, 6 ready, 7 nulls_equal,
         8 expressions, 9 predicate, 10 include, 11 deferral, 12 primary_key, 13 method, 40 key_version,
-        30 parent, 41 has_shapes,
+        30 parent, 41 has_shapes, 42 exclusion,
     }
 }
 

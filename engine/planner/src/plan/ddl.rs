@@ -25,12 +25,11 @@ pub enum Ddl {
     /// CREATE or ALTER of a routine or trigger.
     Routine(Box<super::RoutineChange>),
     /// CREATE DATABASE.
-    CreateDatabase {
-        /// The name of the database.
-        name: String,
-        /// Its owner, if that is another role than the one that makes it.
-        owner: Option<RoleSpec>,
-        locale: crate::catalog::Locale,
+    CreateDatabase(Box<NewDatabase>),
+    /// ALTER DATABASE ... IS_TEMPLATE.
+    SetTemplate {
+        database: Arc<Database>,
+        is_template: bool,
     },
     CreateExtension(crate::catalog::Extension),
     /// DROP DATABASE with everything in it.
@@ -182,6 +181,18 @@ pub enum Ddl {
         name: String,
         new_name: String,
     },
+}
+
+/// A database to be made.
+#[derive(Clone, Debug)]
+pub struct NewDatabase {
+    pub name: String,
+    /// Its owner, if that is another role than the one that makes it.
+    pub owner: Option<RoleSpec>,
+    pub locale: crate::catalog::Locale,
+    pub is_template: bool,
+    /// The database whose objects and rows it gets.
+    pub template: Option<Arc<Database>>,
 }
 
 /// CREATE TABLE.

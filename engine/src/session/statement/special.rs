@@ -4,7 +4,7 @@ use super::execution::Attempted;
 use super::prepared::Planned;
 use crate::error::Error;
 use crate::session::{CommandTag, Session};
-use quorate_exec::{DdlContext, Run, run_ddl};
+use quorate_exec::{DdlContext, Run, copy_database, run_ddl};
 use quorate_planner::plan::{Ddl, PlanBody};
 use quorate_types::Value;
 
@@ -21,7 +21,13 @@ impl Session {
                 let in_block = !block.alone;
                 let txn = block.txn.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
                 let context = run.context(txn, &self.gateway.client);
-                let mut changed = run_ddl(&mut DdlContext { context, in_block }, ddl).await?;
+                let mut context = DdlContext { context, in_block };
+                let mut changed = match &**ddl {
+                    Ddl::CreateDatabase(new) if let Some(template) = &new.template => {
+                        copy_database(&mut context, new, template).await?
+                    }
+                    _ => run_ddl(&mut context, ddl).await?,
+                };
                 self.adopt(&mut changed);
                 self.take_effects(&mut run);
                 for boundary in changed.splits {

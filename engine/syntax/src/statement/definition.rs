@@ -47,6 +47,11 @@ pub enum Definition {
         name: ast::Ident,
         change: Change,
     },
+    /// ALTER DATABASE with options of CREATE DATABASE.
+    DatabaseOptions {
+        name: ast::Ident,
+        options: Vec<(String, Option<String>)>,
+    },
     /// CREATE DATABASE.
     CreateDatabase {
         /// The name.
@@ -217,8 +222,11 @@ pub(crate) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
         if let Some(setting) = access::database_setting(cursor, &name)? {
             return Ok(Some(setting));
         }
+        if ["with", "is_template", "allow_connections", "connection"].iter().any(|word| cursor.is_word(0, word)) {
+            return definition(Definition::DatabaseOptions { name, options: database_options(cursor)? }).map(Some);
+        }
         let Some(change) = change(cursor)? else {
-            let hint = "Use OWNER TO, RENAME TO, SET and RESET.";
+            let hint = "Use OWNER TO, RENAME TO, IS_TEMPLATE, SET and RESET.";
             return Err(Error::unsupported("this form of ALTER DATABASE is not supported", hint));
         };
         return definition(Definition::AlterDatabase { name, change }).map(Some);
@@ -420,6 +428,10 @@ pub(crate) fn create_database(cursor: &mut Cursor<'_>) -> Result<StatementKind> 
     cursor.expect("create database")?;
     let if_not_exists = cursor.eat("if not exists");
     let name = ident(cursor)?;
+    definition(Definition::CreateDatabase { name, if_not_exists, options: database_options(cursor)? })
+}
+
+fn database_options(cursor: &mut Cursor<'_>) -> Result<Vec<(String, Option<String>)>> {
     cursor.eat("with");
     let mut options = Vec::new();
     while !cursor.at_end() {
@@ -433,7 +445,7 @@ pub(crate) fn create_database(cursor: &mut Cursor<'_>) -> Result<StatementKind> 
         };
         options.push((option, value));
     }
-    definition(Definition::CreateDatabase { name, if_not_exists, options })
+    Ok(options)
 }
 
 /// DROP DATABASE.

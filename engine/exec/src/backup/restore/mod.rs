@@ -8,6 +8,7 @@
 //!   sequences.rs the states at which sequences resume
 //!   load.rs      rows and index entries, in small transactions, under ids that no descriptor has yet; newer constraints
 //!   publish      one transaction writes all descriptors
+//!   template.rs  CREATE DATABASE ... TEMPLATE, which restores a database of this moment
 //! ```
 //! Only tables, sequences and roles have code of their own. Every other kind is copied through its tagged fields, its name and
 //! the dependency graph.
@@ -20,7 +21,10 @@ mod in_place;
 mod load;
 mod select;
 mod sequences;
+mod template;
 mod withdrawn;
+
+pub use template::copy_database;
 
 use super::image::Image;
 use crate::catalog::store;

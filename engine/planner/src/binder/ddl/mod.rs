@@ -19,8 +19,10 @@ mod alter_type;
 mod comment;
 pub(super) mod constraint;
 mod create;
+mod database;
 mod domain;
 pub(super) mod drop;
+mod exclusion;
 pub(super) mod extension;
 mod foresee;
 pub(super) mod generated;
@@ -110,6 +112,7 @@ impl Binder<'_> {
                 self.alter_relation(kind, name, *if_exists, change)?
             }
             Definition::AlterDatabase { name, change } => self.alter_database(name, change)?,
+            Definition::DatabaseOptions { name, options } => self.alter_database_options(name, options)?,
             Definition::CreateDatabase { name, if_not_exists, options } => {
                 self.create_database(name, *if_not_exists, options)?
             }
@@ -222,84 +225,6 @@ impl Binder<'_> {
         let detail = format!("Sequence \"{}\" is linked to table \"{}\".", sequence.name, owner.name);
         let message = "cannot move an owned sequence into another schema";
         Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message).with_detail(detail))
-    }
-
-    fn create_database(
-        &mut self,
-        name: &ast::Ident,
-        if_not_exists: bool,
-        options: &[(String, Option<String>)],
-    ) -> Result<Ddl> {
-        self.tag = "CREATE DATABASE";
-        self.need(Need::CreateDatabases("permission denied to create database"));
-        let mut owner = None;
-        for (option, value) in options {
-            match value {
-                Some(value) if option == "owner" => {
-                    owner = Some(role_spec(&ast::Ident::with_quote('"', value.as_str())))
-                }
-                value => self.database_option(name, option, value.as_deref())?,
-            }
-        }
-        let bare = ident(name);
-        if self.context.catalog.database_named(&bare).is_some() {
-            let message = format!("database \"{bare}\" already exists");
-            if if_not_exists {
-                return Ok(self.skip(SqlState::DUPLICATE_DATABASE, message));
-            }
-            return self.fail(SqlState::DUPLICATE_DATABASE, message, name.span);
-        }
-        Ok(Ddl::CreateDatabase { name: bare, owner, locale: super::expr::collation::database_locale(options)? })
-    }
-
-    /// An option of CREATE DATABASE must ask for what a database is anyway, or for a locale.
-    fn database_option(&self, name: &ast::Ident, option: &str, value: Option<&str>) -> Result<()> {
-        let Some(value) = value else { return Ok(()) };
-        let lower = value.to_lowercase();
-        let (fits, hint) = match option {
-            "template" => (["template0", "template1"].contains(&value), "Use template0: copy the data with pg_dump."),
-            "encoding" => (["utf8", "utf-8", "unicode", "6"].contains(&lower.as_str()), "Use UTF8."),
-            "tablespace" => (value == "pg_default", "There is one place for data."),
-            "strategy" | "locale" | "lc_collate" | "lc_ctype" | "icu_locale" => (true, ""),
-            "locale_provider" => (lower == "libc" || lower == "icu", "Use libc or icu."),
-            "allow_connections" => (["true", "on", "1"].contains(&lower.as_str()), "Leave it out."),
-            "is_template" => (["false", "off", "0"].contains(&lower.as_str()), "Leave it out."),
-            "connection_limit" => (value == "-1", "Leave it out."),
-            _ => (false, "Leave it out."),
-        };
-        self.refuse(!fits, &format!("{} {value} of a database", option.to_uppercase()), hint, name.span)
-    }
-
-    fn alter_database(&mut self, name: &ast::Ident, change: &Change) -> Result<Ddl> {
-        self.tag = "ALTER DATABASE";
-        let wanted = ident(name);
-        let Some(database) = self.context.catalog.database_named(&wanted).cloned() else {
-            return self.fail(
-                SqlState::INVALID_CATALOG_NAME,
-                format!("database \"{wanted}\" does not exist"),
-                name.span,
-            );
-        };
-        self.need(Need::Owner(ObjectClass::Database, database.id.0));
-        match change {
-            Change::Owner(owner) => {
-                self.need(Need::CreateDatabases("permission denied to change owner of database"));
-                Ok(self.set_owner(ObjectClass::Database, database.id.0, owner))
-            }
-            Change::Rename(_) if database.id == self.context.path.database => {
-                Err(Error::unsupported("current database cannot be renamed", "Connect to another one."))
-            }
-            Change::Rename(new) => {
-                let new_name = ident(new);
-                self.need(Need::CreateDatabases("permission denied to rename database"));
-                if self.context.catalog.database_named(&new_name).is_some() {
-                    let message = format!("database \"{new_name}\" already exists");
-                    return self.fail(SqlState::DUPLICATE_DATABASE, message, new.span);
-                }
-                Ok(Ddl::Rename { id: database.id.0, name: new_name })
-            }
-            Change::SetSchema(new) => self.fail(SqlState::SYNTAX_ERROR, "a database has no schema".into(), new.span),
-        }
     }
 
     fn create_schema(&mut self, name: &ast::SchemaName, if_not_exists: bool) -> Result<Ddl> {

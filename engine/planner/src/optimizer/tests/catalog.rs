@@ -17,7 +17,8 @@ pub(super) struct World {
 
 impl World {
     pub(super) fn new(ddl: &str) -> World {
-        let database = Database { id: DatabaseId(5), name: "postgres".into(), locale: Default::default() };
+        let database =
+            Database { id: DatabaseId(5), name: "postgres".into(), locale: Default::default(), is_template: false };
         let schema = Schema { id: SchemaId(2200), database: database.id, name: "public".into(), node: None };
         let view = CatalogView::new(1, [Descriptor::Database(database), Descriptor::Schema(schema)]);
         let path = SearchPath::new(DatabaseId(5), vec!["public".into()]);

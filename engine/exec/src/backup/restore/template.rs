@@ -1,0 +1,131 @@
+//! CREATE DATABASE ... TEMPLATE: a restore from the snapshot of the statement's own transaction, which publishes it.
+//!
+//! It takes no hold. Like an index build, it cannot commit once the horizon has passed its snapshot, and the rows of a copy
+//! that failed are freed like those of a dropped table.
+
+use super::{IndexKey, Restoration, RowSource};
+use crate::backup::image::Image;
+use crate::backup::records::reading;
+use crate::catalog::store::{NameKind, sequence_key};
+use crate::ddl::writer::{Writer, name_taken};
+use crate::ddl::{CatalogChange, DdlContext, object};
+use crate::sequence::SequenceState;
+use async_trait::async_trait;
+use bytes::Bytes;
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::{CatalogView, Database, Descriptor, Locale, Ownership, RoleId};
+use quorate_planner::parser::maintenance::Selection;
+use quorate_planner::plan::ddl::NewDatabase;
+use quorate_storage::Span;
+use quorate_txn::{Client, Scan, Transaction};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::row::TableKey;
+use std::collections::BTreeMap;
+
+/// Makes a database with the objects and rows of `template`.
+#[crate::boxed]
+pub async fn copy_database(ddl: &mut DdlContext<'_>, new: &NewDatabase, template: &Database) -> Result<CatalogChange> {
+    if ddl.in_block {
+        let message = "CREATE DATABASE with a TEMPLATE cannot run inside a transaction block";
+        return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, message));
+    }
+    let (facts, context) = (ddl.context.env.facts.clone(), &mut ddl.context);
+    let catalog = &facts.catalog;
+    let template =
+        catalog.database(template.id).ok_or_else(|| Error::internal("a plan names a database that is gone"))?;
+    let owner = object::owner_of(&Writer::new(context, catalog.clone(), false), new.owner.as_ref())?;
+    let owner = owner.unwrap_or(facts.actor.role);
+    if !template.is_template && !facts.actor.owns(catalog, ObjectClass::Database, template.id.0) {
+        let message = format!("permission denied to copy database \"{}\"", template.name);
+        return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
+    }
+    if catalog.database_named(&new.name).is_some() {
+        return Err(name_taken(NameKind::Database, &new.name));
+    }
+    must_keep_locale(&new.locale, &template.locale)?;
+    let mut rows = Rows { txn: context.client.begin_as_of(context.txn.read_id()).await?, spans: Vec::new() };
+    let image = Image::of_catalog(catalog.clone(), counters(context.client, catalog, &mut rows.txn, template).await?);
+    let selection = Selection::Database { name: template.name.clone(), rename: Some(new.name.clone()) };
+    let loaded = Restoration::load(context, &image, &selection, &[], &mut rows).await;
+    let mut restoration = loaded.inspect_err(|_| crate::eval::abandon(context.env))?;
+    restoration.start_afresh(catalog, owner, new.is_template);
+    restoration.publish(context).await
+}
+
+/// The indexes of the template are ordered by its locale.
+fn must_keep_locale(wanted: &Locale, kept: &Locale) -> Result<()> {
+    let ([collate, ctype], plain) = (kept.names(), |name: &str| name.to_lowercase().replace('-', ""));
+    let pairs = [(&wanted.collate, collate), (&wanted.ctype, ctype), (&wanted.icu, kept.icu.as_str())];
+    let Some((wanted, kept)) = pairs.into_iter().find(|(new, old)| !new.is_empty() && plain(new) != plain(old)) else {
+        return Ok(());
+    };
+    let message = format!("locale \"{wanted}\" differs from \"{kept}\" of the template");
+    Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint("Leave the locale out, or use template0."))
+}
+
+/// The states of the template's sequences at the snapshot and now: a row can commit at a lower ID than the allocation of the
+/// block of values that it used.
+async fn counters(
+    client: &Client,
+    catalog: &CatalogView,
+    then: &mut Transaction,
+    template: &Database,
+) -> Result<BTreeMap<u32, Vec<SequenceState>>> {
+    let own = catalog.sequences_of(template.id);
+    let (ids, keys): (Vec<u32>, Vec<Vec<u8>>) = own.map(|it| (it.counter().0, sequence_key(it.counter()))).unzip();
+    let mut counters = BTreeMap::<u32, Vec<SequenceState>>::new();
+    for txn in [then, &mut reading(client).await?] {
+        for (id, stored) in ids.iter().zip(txn.get_many(keys.clone(), None).await?) {
+            counters.entry(*id).or_default().extend(stored.map(|it| SequenceState::from_bytes(&it)).transpose()?);
+        }
+    }
+    Ok(counters)
+}
+
+impl Restoration {
+    /// Leaves out the owner, rights, comment and settings of the database itself, which a copy does not inherit.
+    fn start_afresh(&mut self, catalog: &CatalogView, owner: RoleId, is_template: bool) {
+        let mut databases = self.descriptors.iter_mut().filter_map(|descriptor| match descriptor {
+            Descriptor::Database(database) => Some(database),
+            _ => None,
+        });
+        let Some(database) = databases.next() else { return };
+        database.is_template = is_template;
+        let id = database.id;
+        self.ownerships.retain(|(class, ..)| *class != ObjectClass::Database);
+        self.ownerships.push((ObjectClass::Database, id.0, Ownership::of(owner)));
+        self.comments.retain(|(object, ..)| *object != id.0);
+        self.descriptors.retain_mut(|descriptor| {
+            let Descriptor::Role(role) = descriptor else { return true };
+            role.record.settings.retain(|(database, _)| *database != Some(id));
+            catalog.role(role.id).is_none_or(|here| here.record != role.record)
+        });
+    }
+}
+
+/// The rows of the template.
+struct Rows {
+    txn: Transaction,
+    /// The remaining spans, with the next one last.
+    spans: Vec<Span>,
+}
+
+#[async_trait]
+impl RowSource for Rows {
+    fn want(&mut self, indexes: &[IndexKey]) {
+        self.spans = indexes.iter().rev().map(|(table, index)| TableKey::span(*table, *index)).collect();
+    }
+
+    async fn next(&mut self) -> Result<Option<Vec<(Bytes, Option<Bytes>)>>> {
+        let Some(span) = self.spans.pop() else { return Ok(None) };
+        let page = self.txn.scan(Scan::all(span)).await?;
+        self.spans.extend(page.resume);
+        Ok(Some(page.pairs.into_iter().map(|(key, value)| (key, Some(value))).collect()))
+    }
+
+    fn has_only_rows(&self) -> bool {
+        true
+    }
+
+    fn indexed(&mut self, _done: usize, _total: usize) {}
+}

@@ -1,0 +1,136 @@
+//! CREATE DATABASE and ALTER DATABASE.
+
+use crate::binder::Binder;
+use crate::binder::access::role_spec;
+use crate::binder::expr::collation::database_locale;
+use crate::binder::scope::ident;
+use crate::catalog::Database;
+use crate::catalog::acl::ObjectClass;
+use crate::parser::Change;
+use crate::plan::ddl::NewDatabase;
+use crate::plan::{Ddl, Need};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, TypeContext, Value};
+use sqlparser::ast;
+use std::sync::Arc;
+
+/// The names of the empty database that a new one starts from, unless a database has that name.
+const EMPTY_TEMPLATES: [&str; 2] = ["template0", "template1"];
+
+impl Binder<'_> {
+    pub(super) fn create_database(
+        &mut self,
+        name: &ast::Ident,
+        if_not_exists: bool,
+        options: &[(String, Option<String>)],
+    ) -> Result<Ddl> {
+        self.tag = "CREATE DATABASE";
+        self.need(Need::CreateDatabases("permission denied to create database"));
+        let (mut owner, mut template, mut is_template) = (None, None, false);
+        for (option, value) in options {
+            match value {
+                Some(value) if option == "owner" => {
+                    owner = Some(role_spec(&ast::Ident::with_quote('"', value.as_str())))
+                }
+                Some(value) if option == "template" => {
+                    template = self.context.catalog.database_named(value).cloned();
+                    if template.is_none() && !EMPTY_TEMPLATES.contains(&value.as_str()) {
+                        let message = format!("template database \"{value}\" does not exist");
+                        return self.fail(SqlState::INVALID_CATALOG_NAME, message, name.span);
+                    }
+                }
+                value if option == "is_template" => is_template = is_on(value.as_deref())?,
+                value => self.database_option(name, option, value.as_deref())?,
+            }
+        }
+        let bare = ident(name);
+        if self.context.catalog.database_named(&bare).is_some() {
+            let message = format!("database \"{bare}\" already exists");
+            if if_not_exists {
+                return Ok(self.skip(SqlState::DUPLICATE_DATABASE, message));
+            }
+            return self.fail(SqlState::DUPLICATE_DATABASE, message, name.span);
+        }
+        let locale = database_locale(options)?;
+        Ok(Ddl::CreateDatabase(Box::new(NewDatabase { name: bare, owner, locale, is_template, template })))
+    }
+
+    /// An option of CREATE DATABASE must ask for what a database is anyway, or for a locale.
+    fn database_option(&self, name: &ast::Ident, option: &str, value: Option<&str>) -> Result<()> {
+        let Some(value) = value else { return Ok(()) };
+        let lower = value.to_lowercase();
+        let (fits, hint) = match option {
+            "encoding" => (["utf8", "utf-8", "unicode", "6"].contains(&lower.as_str()), "Use UTF8."),
+            "tablespace" => (value == "pg_default", "There is one place for data."),
+            "strategy" | "locale" | "lc_collate" | "lc_ctype" | "icu_locale" => (true, ""),
+            "locale_provider" => (lower == "libc" || lower == "icu", "Use libc or icu."),
+            "allow_connections" => (["true", "on", "1"].contains(&lower.as_str()), "Leave it out."),
+            "connection_limit" => (value == "-1", "Leave it out."),
+            _ => (false, "Leave it out."),
+        };
+        self.refuse(!fits, &format!("{} {value} of a database", option.to_uppercase()), hint, name.span)
+    }
+
+    /// The database that an ALTER names, which the role must own.
+    fn altered_database(&mut self, name: &ast::Ident) -> Result<Arc<Database>> {
+        self.tag = "ALTER DATABASE";
+        let wanted = ident(name);
+        let Some(database) = self.context.catalog.database_named(&wanted).cloned() else {
+            return self.fail(
+                SqlState::INVALID_CATALOG_NAME,
+                format!("database \"{wanted}\" does not exist"),
+                name.span,
+            );
+        };
+        self.need(Need::Owner(ObjectClass::Database, database.id.0));
+        Ok(database)
+    }
+
+    pub(super) fn alter_database_options(
+        &mut self,
+        name: &ast::Ident,
+        options: &[(String, Option<String>)],
+    ) -> Result<Ddl> {
+        let (database, mut is_template) = (self.altered_database(name)?, None);
+        for (option, value) in options {
+            match option.as_str() {
+                "is_template" => is_template = Some(is_on(value.as_deref())?),
+                "allow_connections" | "connection_limit" => self.database_option(name, option, value.as_deref())?,
+                _ => {
+                    return self.fail(SqlState::SYNTAX_ERROR, format!("option \"{option}\" not recognized"), name.span);
+                }
+            }
+        }
+        Ok(is_template.map_or(Ddl::Nothing, |is_template| Ddl::SetTemplate { database, is_template }))
+    }
+
+    pub(super) fn alter_database(&mut self, name: &ast::Ident, change: &Change) -> Result<Ddl> {
+        let database = self.altered_database(name)?;
+        match change {
+            Change::Owner(owner) => {
+                self.need(Need::CreateDatabases("permission denied to change owner of database"));
+                Ok(self.set_owner(ObjectClass::Database, database.id.0, owner))
+            }
+            Change::Rename(_) if database.id == self.context.path.database => {
+                Err(Error::unsupported("current database cannot be renamed", "Connect to another one."))
+            }
+            Change::Rename(new) => {
+                let new_name = ident(new);
+                self.need(Need::CreateDatabases("permission denied to rename database"));
+                if self.context.catalog.database_named(&new_name).is_some() {
+                    let message = format!("database \"{new_name}\" already exists");
+                    return self.fail(SqlState::DUPLICATE_DATABASE, message, new.span);
+                }
+                Ok(Ddl::Rename { id: database.id.0, name: new_name })
+            }
+            Change::SetSchema(new) => self.fail(SqlState::SYNTAX_ERROR, "a database has no schema".into(), new.span),
+        }
+    }
+}
+
+/// The value of IS_TEMPLATE; DEFAULT is false.
+fn is_on(value: Option<&str>) -> Result<bool> {
+    let parsed = value.map(|value| Value::parse(value, &Type::Bool, &TypeContext::default())).transpose();
+    let parsed = parsed.map_err(|_| Error::new(SqlState::SYNTAX_ERROR, "is_template requires a Boolean value"))?;
+    Ok(parsed.is_some_and(|value| value.is_true()))
+}
