@@ -14,8 +14,8 @@
 //! Invariant: an index entry of a row is a function of the row, so that deleting it needs no search.
 
 use crate::eval::Env;
-use quorate_function::inverted::Class;
-use quorate_planner::catalog::{Index, IndexColumn, Table};
+use quorate_function::inverted::{Class, term};
+use quorate_planner::catalog::{Clash, Grouping, Index, IndexColumn, Table};
 use quorate_planner::plan::{Bound, Expr, IndexSpan, Scan};
 use quorate_storage::Span;
 use quorate_storage::keys::prefix_end;
@@ -90,6 +90,9 @@ pub struct IndexLayout {
     pub columns: Vec<KeyColumn>,
     /// The operator class of each key column, if the index is inverted.
     pub classes: Vec<Class>,
+    pub grouping: Option<Box<Grouping>>,
+    /// The operator of each key column, if the index is that of an exclusion constraint.
+    pub exclusion: Vec<Clash>,
     /// Whether keys without NULL are unique.
     pub unique: bool,
     /// Whether keys with NULL are unique, too.
@@ -116,6 +119,8 @@ impl IndexLayout {
             prefix: TableKey::prefix(table.id.0, index.id.0),
             columns: key_columns(table, index, computed + usize::from(predicate.is_some())),
             classes: index.columns.iter().filter_map(|key| Some(key.operator_class()?.class)).collect(),
+            grouping: index.grouping().map(Box::new),
+            exclusion: index.exclusion.clone(),
             unique: index.unique,
             nulls_equal: index.nulls_equal,
             deferrable: index.deferral.is_deferrable(),
@@ -215,6 +220,11 @@ impl IndexLayout {
             column.encode(&mut key, &values[at]);
         }
         key
+    }
+
+    /// The first bytes of the entries of a group of this inverted index.
+    pub fn group_key<'v>(&self, equal: impl Iterator<Item = &'v Value>) -> Vec<u8> {
+        group_prefix(self.prefix.clone(), self.columns.len(), equal)
     }
 
     /// The encoding of the first columns.
@@ -495,4 +505,11 @@ pub fn point_key(layout: &IndexLayout, span: &IndexSpan, env: &Env) -> Result<Op
 pub fn key_prefix(mut index_prefix: Vec<u8>, place: usize) -> Vec<u8> {
     row::encode_key(&mut index_prefix, &Value::Int8(place as i64), false);
     index_prefix
+}
+
+/// The first bytes of the entries of a group of an inverted index with so many keys.
+pub fn group_prefix<'v>(index_prefix: Vec<u8>, keys: usize, equal: impl Iterator<Item = &'v Value>) -> Vec<u8> {
+    let mut key = key_prefix(index_prefix, keys);
+    row::encode_key(&mut key, &Value::Record(equal.map(term).collect()), false);
+    key
 }

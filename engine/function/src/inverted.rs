@@ -8,12 +8,21 @@
 //!   Vector      its words
 //!   Trigram     its trigrams
 //!   Plain       the value itself
+//!   Range       the interval of a range or multirange (`intervals`); NULL if it is empty
+//!   Network     the interval of its addresses
+//!   Path        the path itself, whose descendants follow it; Paths: those of an array
+//!   Hstore      its keys, and a hash of each pair
 //! ```
 //! Invariant: a value that passes a test has the terms that [`wanted`] asks for. Others may have them too, so the test is
 //! made again on the rows that an index finds.
 
+pub mod intervals;
+
 use crate::extension::trigram::{self, Trigram};
+use intervals::Interval;
 use quorate_types::error::Result;
+use quorate_types::named::base::hstore::Pairs;
+use quorate_types::named::base::{lquery, ltree};
 use quorate_types::search::{Node, Op, Operand, Query, lexemes};
 use quorate_types::{Json, Text, Value, interrupt, row, stack};
 
@@ -34,6 +43,11 @@ pub enum Class {
     Vector,
     Trigram,
     Plain,
+    Range,
+    Network,
+    Path,
+    Paths,
+    Hstore,
 }
 
 /// A condition on an indexed value, with one operand unless it says otherwise.
@@ -55,6 +69,14 @@ pub enum Test {
     Regex,
     /// Shares a part of the trigrams of its first operand; the second is the threshold.
     Similar,
+    /// A range contains this element.
+    Holds,
+    /// A range does not extend beyond the end of its operand.
+    Before,
+    /// A range does not begin before its operand.
+    After,
+    /// A path matches an `lquery`, or any of an array.
+    Fits,
 }
 
 impl Class {
@@ -68,6 +90,11 @@ impl Class {
             Class::Vector => test == T::Matches,
             Class::Trigram => matches!(test, T::Like | T::Regex | T::Similar | T::Equals),
             Class::Plain => matches!(test, T::Equals | T::AtLeast | T::AtMost),
+            Class::Range if matches!(test, T::Holds | T::Before | T::After) => true,
+            Class::Range | Class::Network => matches!(test, T::Contains | T::ContainedBy | T::Overlaps | T::Equals),
+            Class::Path if matches!(test, T::Equals | T::AtLeast | T::AtMost) => true,
+            Class::Path | Class::Paths => matches!(test, T::Contains | T::ContainedBy | T::Fits),
+            Class::Hstore => matches!(test, T::Contains | T::HasAnyKey | T::HasAllKeys),
         }
     }
 }
@@ -103,7 +130,7 @@ fn cut(text: &str) -> Text {
 }
 
 /// A value as a term.
-fn term(value: &Value) -> Value {
+pub fn term(value: &Value) -> Value {
     match value {
         Value::Text(text) if text.len() > MAX_TERM => Value::Text(cut(text)),
         Value::Bytea(bytes) if bytes.len() > MAX_TERM => Value::bytea(&bytes[..MAX_TERM]),
@@ -138,6 +165,13 @@ pub fn terms(class: Class, value: &Value) -> Result<Vec<Value>> {
             if class == Class::Jsonb {
                 terms.extend(top_strings(json));
             }
+        }
+        (Class::Range | Class::Network, _) => {
+            terms.push(Interval::of(class, value).map_or(Value::Null, Interval::term))
+        }
+        (Class::Paths, _) => terms.extend(elements(value)),
+        (Class::Hstore, _) => {
+            terms.extend(Pairs::of(value).iter().flat_map(|pair| [Value::Text(cut(pair.0)), hash_pair(pair)]));
         }
         _ => terms.push(term(value)),
     }
@@ -176,6 +210,27 @@ fn hash_scalars(json: &Json, path: u64, out: &mut Vec<Value>) {
     out.push(Value::Int8(hash as i64));
 }
 
+fn hash_pair((key, value): (&str, Option<&str>)) -> Value {
+    let hash = fnv(fnv(FNV_OFFSET, key.as_bytes()), &[0, u8::from(value.is_some())]);
+    Value::Int8(fnv(hash, value.unwrap_or_default().as_bytes()) as i64)
+}
+
+/// The paths that begin with these bytes. No path has a byte of 255.
+fn descendants(path: &[u8]) -> Wanted {
+    let head = &path[..path.len().min(MAX_TERM)];
+    if head.is_empty() {
+        return Wanted::Anything;
+    }
+    Wanted::Between(Some(Value::bytea(head)), Some(Value::bytea(&[head, &[u8::MAX]].concat())))
+}
+
+/// The paths with which this one begins, as ranges of one term, since those are read together.
+fn ancestors(path: &[u8]) -> Wanted {
+    let longest = path.len().min(MAX_TERM);
+    let ends = (0..=longest).filter(|end| *end == 0 || *end == longest || path[end - 1] == 0);
+    Wanted::any(ends.map(|end| Some(Value::bytea(&path[..end]))).map(|term| Wanted::Between(term.clone(), term)))
+}
+
 fn top_strings(json: &Json) -> Vec<Value> {
     let string = |json: &Json| if let Json::String(text) = json { Some(Value::Text(cut(text))) } else { None };
     match json {
@@ -193,7 +248,21 @@ pub fn wanted(class: Class, test: Test, operands: &[Value]) -> Result<Wanted> {
     }
     let Some(operand) = operands.first().filter(|operand| !operand.is_null()) else { return Ok(Wanted::any([])) };
     let (each, text) = (|| elements(operand).map(Wanted::Term), operand.as_str().unwrap_or_default());
+    let is_path = matches!(class, Class::Path | Class::Paths);
     Ok(match (test, operand) {
+        _ if matches!(class, Class::Range | Class::Network) => intervals::wanted(class, test, operand),
+        (Test::Contains, _) if is_path => ancestors(ltree::bytes(operand)),
+        (Test::ContainedBy, _) if is_path => descendants(ltree::bytes(operand)),
+        (Test::Fits, _) => {
+            let all = crate::value::as_array(operand).map_or(std::slice::from_ref(operand), |array| array.values());
+            // The operator refuses an array with a NULL.
+            let of = |it: &Value| if it.is_null() { Wanted::Anything } else { descendants(&lquery::fixed_head(it)) };
+            Wanted::any(all.iter().map(of))
+        }
+        (Test::Contains, _) if class == Class::Hstore => {
+            Wanted::all(Pairs::of(operand).iter().map(hash_pair).map(Wanted::Term))
+        }
+        (Test::Holds | Test::Before | Test::After, _) => Wanted::Anything,
         (Test::Contains, Value::Jsonb(json)) => match terms(Class::JsonbPath, operand)? {
             none if none.is_empty() && class == Class::Jsonb => {
                 Wanted::all(top_strings(json).into_iter().map(Wanted::Term))

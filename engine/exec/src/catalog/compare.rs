@@ -64,7 +64,7 @@ fn serves_locks_of(before: &Table, now: &Table) -> bool {
 /// transactions that have written its entries.
 fn guards_rows(table: &Table, index: &Index) -> bool {
     let finds_children = || table.foreign_keys.iter().any(|key| index.begins_with(&key.columns));
-    index.deferral.is_deferrable() || index.ready && (index.unique || finds_children())
+    index.deferral.is_deferrable() || index.ready && (index.keeps_rows_out() || finds_children())
 }
 
 /// Whether every constraint that the type has now was already checked under `before`.

@@ -11,7 +11,7 @@ mod index;
 
 use crate::Row;
 use crate::ddl;
-use crate::dml::{TableLayout, belongs, check_children};
+use crate::dml::{Exclusion, TableLayout, belongs, check_children};
 use crate::eval::Context;
 use index::Sum;
 use quorate_planner::binder::{bind_indexes, bind_row_rules, splits_above};
@@ -115,6 +115,7 @@ impl Checker {
                 rows.push(row);
             }
             self.check_parents(context, &rows).await?;
+            self.check_exclusions(context, &rows).await?;
         }
         for (place, sum) in sums.into_iter().enumerate() {
             self.check_index(context, place, sum).await?;
@@ -195,6 +196,22 @@ impl Checker {
                     }
                     (Err(_), _) => waiting.extend([&rows[rows.len() / 2..], &rows[..rows.len() / 2]]),
                 }
+            }
+        }
+        Ok(())
+    }
+
+    async fn check_exclusions(&mut self, context: &mut Context<'_>, rows: &[Row]) -> Result<()> {
+        for place in 0..self.layout.secondary.len() {
+            let Some(exclusion) = Exclusion::of(&self.layout, place, &self.bound) else { continue };
+            let subject = format!("constraint {}", self.layout.table.indexes[place].name);
+            let breaches = match exclusion.breaches(context.txn, rows, true).await {
+                // The check of the index reports an entry that cannot be read.
+                Err(error) => finding_of(error).map(|_| Vec::new())?,
+                Ok(breaches) => breaches,
+            };
+            for breach in breaches {
+                self.fail(&subject, &self.layout.primary.row_key(&rows[breach.at]), "conflicts with another row");
             }
         }
         Ok(())

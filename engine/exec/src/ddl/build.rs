@@ -5,7 +5,7 @@
 
 use super::writer::Writer;
 use crate::Row;
-use crate::dml::{TableLayout, are_new, duplicated_key, find_keys};
+use crate::dml::{Exclusion, TableLayout, are_new, clashing_keys, duplicated_key, find_keys};
 use crate::eval::{Authority, Env, as_owner};
 use crate::keys::{IndexLayout, UniqueKey};
 use crate::retry::retry;
@@ -15,7 +15,7 @@ use quorate_planner::catalog::stored::Used;
 use quorate_planner::catalog::{CatalogView, Index, IndexId, Table};
 use quorate_planner::plan::BoundIndex;
 use quorate_storage::{Feature, Span};
-use quorate_txn::{Isolation, Scan, Transaction, TxnId, WriteBatch};
+use quorate_txn::{Isolation, Scan, Transaction, TxnId, TxnOptions, WriteBatch};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
 use std::collections::BTreeSet;
@@ -192,7 +192,33 @@ async fn write_entries(
         })
         .await?
     };
-    duplicate.map_or(Ok(()), |at| Err(not_unique(writer.context.env, of_table, place, &rows[at])))
+    match (duplicate, place) {
+        (Some(at), _) => Err(not_unique(writer.context.env, of_table, place, &rows[at])),
+        (None, Some(place)) if !layout.exclusion.is_empty() => {
+            Box::pin(must_not_clash(writer, of_table, place, rows)).await
+        }
+        (None, _) => Ok(()),
+    }
+}
+
+/// Fails if one of the rows, whose entries have just been written, clashes with another that has its entry by now.
+async fn must_not_clash(writer: &mut Writer<'_, '_>, layout: &TableLayout, place: usize, rows: &[Row]) -> Result<()> {
+    let (table, index) = (&layout.table, &layout.table.indexes[place]);
+    let Some(exclusion) = Exclusion::of(layout, place, &bind_indexes(&writer.view, table)?) else { return Ok(()) };
+    let breaches = if writer.in_block {
+        exclusion.breaches(writer.context.txn, rows, false).await?
+    } else {
+        let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };
+        exclusion.breaches(&mut writer.context.client.begin(options).await?, rows, false).await?
+    };
+    let Some(breach) = breaches.first() else { return Ok(()) };
+    let detail = clashing_keys(writer.context.env, table, index, breach, "key");
+    let message = format!("could not create exclusion constraint \"{}\"", index.name);
+    Err(Error::new(SqlState::EXCLUSION_VIOLATION, message)
+        .with_detail(detail.unwrap_or_else(|| "Key conflicts exist.".to_owned()))
+        .with_schema(writer.view.schema_name(table.schema).unwrap_or_default())
+        .with_table(table.name.clone())
+        .with_constraint(index.name.clone()))
 }
 
 /// Buffers entries of a unique index that was empty at `empty_at`, unless their keys must be looked up. Returns whether

@@ -1,6 +1,7 @@
 //! ON CONFLICT: a step between admitting rows and storing them. DO UPDATE decides row by row, since a row may meet one that the
 //! statement has just written; the keys for these decisions are read and locked ahead, many at a time.
 
+use super::exclusion::{Entry, Exclusion, Pending};
 use super::partition::{self, Routed};
 use super::store::Store;
 use super::unique::{depend_on, find_keys, read_keys, waits};
@@ -66,19 +67,25 @@ async fn do_nothing(
     changes: &mut [Change],
 ) -> Result<()> {
     let (first, mut keys, mut owners) = (writer.first, Vec::new(), Vec::new());
+    let (layout, rules, mut excluded) = (writer.layout.clone(), writer.rules, Excluded::default());
     for at in first..changes.len() {
         let (leaf, row) = admitted(changes, (&writer.routed, first), at);
-        for (_, key) in arbiter_keys(partition::store(&writer.layout, writer.rules, leaf), clause, row) {
+        let store = partition::store(&layout, rules, leaf);
+        excluded.propose((leaf, store), clause, at, row);
+        for (_, key) in arbiter_keys(store, clause, row) {
             keys.push(key);
             owners.push(at);
         }
     }
     let entries = entries_of(context, &keys).await?;
+    if !excluded.arbiters.is_empty() {
+        boxed(|| excluded.read(context)).await?;
+    }
     // Rows are taken in order; a row that conflicts with an earlier one of the statement is left out too.
     let (mut taken, mut own, mut end) = (BTreeSet::new(), 0..0, first);
     for at in first..changes.len() {
         own = own.end..own.end + owners[own.end..].iter().take_while(|owner| **owner == at).count();
-        if own.clone().any(|key| entries[key].is_some() || taken.contains(&keys[key])) {
+        if own.clone().any(|key| entries[key].is_some() || taken.contains(&keys[key])) || !excluded.admits(at)? {
             continue;
         }
         taken.extend(&keys[own.clone()]);
@@ -94,6 +101,65 @@ async fn do_nothing(
     writer.skipped.extend(end..changes.len());
     writer.first = changes.len();
     Ok(())
+}
+
+/// The exclusion constraints that are arbiters of DO NOTHING, and the rows that they keep out.
+#[derive(Default)]
+struct Excluded<'s> {
+    /// By partition and index.
+    arbiters: BTreeMap<(usize, usize), Proposed<'s>>,
+    /// The entries of each row, as an arbiter and a position among its entries.
+    entries: BTreeMap<usize, Vec<((usize, usize), usize)>>,
+    /// The rows that clash with a stored one.
+    refused: BTreeSet<usize>,
+    pending: Pending,
+}
+
+/// The entries that are proposed for a constraint, and the positions of their rows.
+struct Proposed<'s> {
+    exclusion: Exclusion<'s>,
+    entries: Vec<Entry>,
+    rows: Vec<usize>,
+}
+
+impl<'s> Excluded<'s> {
+    fn propose(&mut self, (leaf, store): (usize, Store<'s>), clause: &OnConflict, at: usize, row: &Row) {
+        for (place, index) in store.layout.secondary.iter().enumerate() {
+            let Some(exclusion) = Exclusion::of(store.layout, place, &store.rules.indexes) else { continue };
+            let is_meant = !index.deferrable && is_arbiter(store, clause, Some(place));
+            let Some(entry) = exclusion.entry(row).filter(|_| is_meant) else { continue };
+            let new = Proposed { exclusion, entries: Vec::new(), rows: Vec::new() };
+            let proposed = self.arbiters.entry((leaf, place)).or_insert(new);
+            self.entries.entry(at).or_default().push(((leaf, place), proposed.entries.len()));
+            proposed.entries.push(entry);
+            proposed.rows.push(at);
+        }
+    }
+
+    async fn read(&mut self, context: &mut Context<'_>) -> Result<()> {
+        for Proposed { exclusion, entries, rows } in self.arbiters.values() {
+            self.refused.extend(exclusion.taken(context.txn, entries).await?.into_iter().map(|at| rows[at]));
+        }
+        Ok(())
+    }
+
+    /// Whether a row clashes with no stored one, and with none that was admitted before.
+    fn admits(&mut self, at: usize) -> Result<bool> {
+        if self.refused.contains(&at) {
+            return Ok(false);
+        }
+        let Some(own) = self.entries.get(&at) else { return Ok(true) };
+        let own = || {
+            own.iter().map(|(arbiter, at)| (&self.arbiters[arbiter].exclusion, &self.arbiters[arbiter].entries[*at]))
+        };
+        for (exclusion, entry) in own() {
+            if exclusion.is_excluded_by(&self.pending, entry)? {
+                return Ok(false);
+            }
+        }
+        own().for_each(|(_, entry)| self.pending.add(entry));
+        Ok(true)
+    }
 }
 
 /// Writes each admitted row, or updates the row that it conflicts with.

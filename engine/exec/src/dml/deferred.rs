@@ -240,7 +240,7 @@ impl Deferred {
                 })
             }
             // A statement that rewrites the index checks all its keys.
-            Work::Check(Check { cause: Cause::Entry, .. }) | Work::Cascade(_) => false,
+            Work::Check(Check { cause: Cause::Entry | Cause::Exclusion(_), .. }) | Work::Cascade(_) => false,
         };
         if !self.log.lock().open(0).any(|(_, work)| is_of_table(work)) {
             return Ok(());

@@ -13,7 +13,7 @@
 use super::cascade::{self, Cascade};
 use super::deferred::Deferred;
 use super::trigger::{Queued, Statements};
-use super::{Row, deferrable_key, foreign_key};
+use super::{Row, deferrable_key, exclusion, foreign_key};
 use crate::eval::{Context, Env};
 use crate::memory::LISTED;
 use quorate_net::runtime::boxed;
@@ -94,6 +94,8 @@ pub(super) enum Cause {
     Parent,
     /// A row has got the key in a deferrable unique index.
     Entry,
+    /// A row has got this entry in the index of a deferrable exclusion constraint.
+    Exclusion(Vec<u8>),
 }
 
 impl Check {
@@ -119,7 +121,7 @@ impl Work {
     /// The values that it keeps, and the bytes that it takes besides.
     pub fn size(&self) -> (&[Value], usize) {
         let (values, more): (&[Value], usize) = match self {
-            Work::Check(Check { values, cause: Cause::Child(key), .. }) => (values, key.len()),
+            Work::Check(Check { values, cause: Cause::Child(key) | Cause::Exclusion(key), .. }) => (values, key.len()),
             Work::Check(check) => (&check.values, 0),
             Work::Cascade(cascade) => cascade.size(),
             Work::Trigger(queued) => queued.size(),
@@ -230,8 +232,9 @@ async fn check_before_trigger(context: &mut Context<'_>, due: Vec<Check>, looks_
 
 /// Like [`verify`], but returns false for a violation.
 pub(super) async fn all_hold(txn: &mut Transaction, env: &mut Env, checks: &[&Check]) -> Result<bool> {
+    let violations = [SqlState::FOREIGN_KEY_VIOLATION, SqlState::UNIQUE_VIOLATION, SqlState::EXCLUSION_VIOLATION];
     match verify(txn, env, checks).await {
-        Err(error) if error.is(SqlState::FOREIGN_KEY_VIOLATION) || error.is(SqlState::UNIQUE_VIOLATION) => Ok(false),
+        Err(error) if violations.into_iter().any(|state| error.is(state)) => Ok(false),
         other => other.map(|()| true),
     }
 }
@@ -254,6 +257,8 @@ pub(super) async fn verify(txn: &mut Transaction, env: &mut Env, checks: &[&Chec
             for checks in group.chunks(CHECKED_AT_ONCE) {
                 foreign_key::verify(txn, env, &link, checks).await?;
             }
+        } else if let Some(index) = table.index(IndexId(id)).filter(|index| !index.unique) {
+            boxed(|| exclusion::verify(txn, env, (table.as_ref(), index), &group)).await?;
         } else if let Some(index) = table.index(IndexId(id)) {
             deferrable_key::verify(txn, env, (table.as_ref(), index), &group).await?;
         }

@@ -13,7 +13,7 @@
 //! ```text
 //!   statements    insert.rs, conflict.rs, update.rs, delete.rs, merge.rs, parts.rs (WITH), changed_rows.rs
 //!   writing       writer.rs, partition.rs, store.rs, layout.rs, inverted.rs
-//!   constraints   unique.rs, deferrable_key.rs, foreign_key.rs, cascade.rs, check_option.rs, violation.rs (messages)
+//!   constraints   unique.rs, deferrable_key.rs, exclusion.rs, foreign_key.rs, cascade.rs, check_option.rs, violation.rs (messages)
 //!   later work    events.rs, deferred.rs, trigger.rs
 //! ```
 //!
@@ -27,6 +27,7 @@ mod deferrable_key;
 mod deferred;
 mod delete;
 mod events;
+mod exclusion;
 mod foreign_key;
 mod insert;
 pub(super) mod inverted;
@@ -43,13 +44,14 @@ mod writer;
 
 pub use deferred::{Deferred, DeferredMark};
 pub use events::{Events, finish_statement};
+pub use exclusion::Exclusion;
 pub use foreign_key::{check_children, check_children_in, check_parents, check_parents_stay};
 pub use insert::Inserter;
 pub use layout::TableLayout;
 pub use partition::belongs;
 pub use trigger::fire_statement;
 pub use unique::{are_new, find_keys};
-pub use violation::duplicated_key;
+pub use violation::{clashing_keys, duplicated_key};
 pub use writer::TableWriter;
 
 use crate::Row;

@@ -2,14 +2,14 @@
 //!
 //! ```text
 //!   a new row    row id ─► generated columns  ···  types, NOT NULL, CHECK ─► values of index expressions
-//!   a batch      delete old entries ─► unique keys must be free ─► rows and new entries ─► events
+//!   a batch      delete old entries ─► unique keys must be free ─► rows and new entries ─► EXCLUDE ─► events
 //! ```
 //! A batch is written one index after the other. Its unique keys are checked when all its old ones are gone, so rows of one
 //! batch may exchange keys. Rows are in the columns of this table, which may be a partition of the statement's.
 
 use super::layout::{Pair, spare_pair};
 use super::unique::{MANY, are_free, read_key, read_keys, waits};
-use super::{Row, TableLayout, deferrable_key, foreign_key, partition, violation};
+use super::{Row, TableLayout, deferrable_key, exclusion, foreign_key, partition, violation};
 use crate::catalog::enter_partition;
 use crate::change::Change;
 use crate::eval::{Context, Env};
@@ -109,6 +109,11 @@ impl Store<'_> {
             return Err(violation::unique(context.env, &layout.table, layout.descriptor(index), &key));
         }
         self.add_new(context.txn, changes).await?;
+        for index in 0..layout.secondary.len() {
+            if !layout.secondary[index].exclusion.is_empty() {
+                boxed(|| exclusion::entries_written(context, *self, (index, changes), place)).await?;
+            }
+        }
         context.env.facts.job.wrote(changes.len());
         context.env.facts.state.activity.wrote(layout.table.id.0, changes);
         let settings = context.env.settings.derived();
@@ -120,7 +125,7 @@ impl Store<'_> {
             changes.iter_mut().for_each(|change| change.truncate(layout.table.columns.len()));
         }
         for place in 0..layout.secondary.len() {
-            if layout.secondary[place].deferrable {
+            if layout.secondary[place].deferrable && layout.secondary[place].unique {
                 boxed(|| deferrable_key::entries_written(context, layout, place, changes)).await?;
             }
         }

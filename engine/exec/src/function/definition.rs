@@ -72,7 +72,10 @@ pub fn check_columns(env: &Env, table: &Table, check: &Check) -> Vec<ColumnId> {
 pub fn constraint_definition(env: &Env, oid: u32, pretty: bool) -> Option<String> {
     let table = env.facts.catalog.table_of_constraint(oid)?;
     if let Some(index) = table.all_indexes().find(|index| index.id.0 == oid && index.constraint) {
-        return Some(super::index_definition::key_definition(table, index));
+        return Some(match index.exclusion.is_empty() {
+            true => super::index_definition::key_definition(table, index),
+            false => super::index_definition::exclusion_definition(env, table, index, pretty),
+        });
     }
     if let Some(check) = table.checks.iter().find(|check| check.id == oid) {
         let valid = if check.validated { "" } else { " NOT VALID" };
@@ -121,7 +124,7 @@ const CONSTRAINT_CLASS: u32 = 2_606;
 
 /// A type by its OID, as `format_type(oid, NULL)` has it.
 pub fn type_name(env: &Env, oid: u32) -> String {
-    if let Some(ty) = Type::from_oid(oid, -1).filter(|ty| !quorate_planner::catalog::extension::is_citext(ty)) {
+    if let Some(ty) = Type::from_oid(oid, -1).filter(|ty| ty.extension().is_none()) {
         return ty.sql_name();
     }
     let name = env.types.names.as_ref().and_then(|names| names.name_of(ObjectKind::Type, oid));

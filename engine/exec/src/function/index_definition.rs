@@ -35,6 +35,21 @@ pub fn key_definition(table: &Table, index: &Index) -> String {
     format!("{kind}{} ({columns}){}{}", nulls_clause(index), included(table, index), index.deferral.clause())
 }
 
+/// `EXCLUDE USING gist (a WITH =, b WITH &&) WHERE (c) DEFERRABLE`
+pub fn exclusion_definition(env: &Env, table: &Table, index: &Index, pretty: bool) -> String {
+    let keys = key_texts(env, table, index, pretty).into_iter().zip(&index.columns).zip(&index.exclusion);
+    let keys = keys.map(|((text, key), clash)| format!("{text}{} WITH {}", key_order(env, key), clash.symbol()));
+    let predicate = index.predicate.as_ref().map(|it| format!(" WHERE ({})", shown_stored(env, table, it, pretty)));
+    format!(
+        "EXCLUDE USING {} ({}){}{}{}",
+        index.method.name(),
+        Vec::from_iter(keys).join(", "),
+        included(table, index),
+        predicate.unwrap_or_default(),
+        index.deferral.clause(),
+    )
+}
+
 /// Each key as CREATE INDEX has it, without its order.
 pub fn key_texts(env: &Env, table: &Table, index: &Index, pretty: bool) -> Vec<String> {
     let texts = index.keys().map(|(key, expression)| match expression {

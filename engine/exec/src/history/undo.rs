@@ -270,7 +270,7 @@ fn watched_writes(env: &Env, catalog: &CatalogView, table: &Table) -> Rights {
 }
 
 fn unique_places(table: &Table) -> Vec<usize> {
-    let unique = table.indexes.iter().filter(|index| index.unique);
+    let unique = table.indexes.iter().filter(|index| index.keeps_rows_out());
     unique.flat_map(|index| index.used_columns()).filter_map(|column| table.place(column)).collect()
 }
 

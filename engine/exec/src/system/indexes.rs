@@ -55,7 +55,7 @@ fn indexes(rows: &mut Rows<'_>, table: &Table) {
             ("indisunique", Value::Bool(index.unique)),
             ("indnullsnotdistinct", Value::Bool(index.nulls_equal)),
             ("indisprimary", Value::Bool(table.is_primary_key(index))),
-            ("indisexclusion", Value::Bool(false)),
+            ("indisexclusion", Value::Bool(!index.exclusion.is_empty())),
             ("indimmediate", Value::Bool(!index.deferral.is_deferrable())),
             ("indisclustered", Value::Bool(false)),
             ("indisvalid", Value::Bool(index.ready)),
@@ -93,7 +93,13 @@ fn constraint(rows: &mut Rows<'_>, table: &Table, it: Constraint<'_>) {
     let [update, delete, matching] = it
         .key
         .map_or([' '; 3], |key| [rule(key.on_update), rule(key.on_delete), if key.match_full { 'f' } else { 's' }]);
-    let parent = match table.index(quorate_planner::catalog::IndexId(it.id)) {
+    let index = table.index(quorate_planner::catalog::IndexId(it.id));
+    let excluding = index.filter(|index| !index.exclusion.is_empty()).map_or(Value::Null, |index| {
+        let keys = index.exclusion.iter().zip(key_types(&rows.env.facts.catalog, table, index));
+        let operators = keys.map(|(clash, ty)| oid(system::own_operator(clash.symbol(), &ty)));
+        Value::Array(Arc::new(Array::new(Type::Oid, operators.collect())))
+    });
+    let parent = match index {
         Some(index) => index.parent.map(|parent| parent.0),
         None => rows.env.facts.catalog.inherited_constraint(table, it.name),
     };
@@ -132,6 +138,7 @@ fn constraint(rows: &mut Rows<'_>, table: &Table, it: Constraint<'_>) {
         ("conpfeqop", equal.clone()),
         ("conppeqop", equal.clone()),
         ("conffeqop", equal),
+        ("conexclop", excluding),
         ("conbin", it.expression),
     ]);
 }
@@ -159,7 +166,11 @@ fn constraints(rows: &mut Rows<'_>, table: &Table) {
         key: None,
     };
     for index in named_indexes(table).filter(|index| index.constraint) {
-        let kind = if table.is_primary_key(index) { 'p' } else { 'u' };
+        let kind = match index.unique {
+            true if table.is_primary_key(index) => 'p',
+            true => 'u',
+            false => 'x',
+        };
         let keys = columns(index.columns.iter().map(|key| key.column));
         constraint(
             rows,

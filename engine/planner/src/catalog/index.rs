@@ -2,6 +2,7 @@
 
 use super::codec::tagged;
 use super::{ColumnId, Index, IndexColumn, Stored, Table};
+use quorate_function::inverted::Class;
 use quorate_types::{Collation, collation};
 
 /// When a constraint is checked.
@@ -43,14 +44,17 @@ pub enum IndexMethod {
     Brin,
     Gin,
     Gist,
+    Spgist,
+    /// The method of the extension `bloom`.
+    Bloom,
 }
 
-tagged! { enum IndexMethod { 0 Btree, 1 Hash, 2 Brin, 3 Gin, 4 Gist } }
+tagged! { enum IndexMethod { 0 Btree, 1 Hash, 2 Brin, 3 Gin, 4 Gist, 5 Spgist, 6 Bloom } }
 
 impl IndexMethod {
     /// Whether a row has an entry for each term of its keys, rather than one in all.
     pub fn is_inverted(self) -> bool {
-        matches!(self, IndexMethod::Gin | IndexMethod::Gist)
+        matches!(self, IndexMethod::Gin | IndexMethod::Gist | IndexMethod::Spgist | IndexMethod::Bloom)
     }
 
     /// Its name in `pg_am`.
@@ -61,6 +65,8 @@ impl IndexMethod {
             IndexMethod::Brin => "brin",
             IndexMethod::Gin => "gin",
             IndexMethod::Gist => "gist",
+            IndexMethod::Spgist => "spgist",
+            IndexMethod::Bloom => "bloom",
         }
     }
 
@@ -72,8 +78,49 @@ impl IndexMethod {
             IndexMethod::Brin => 3_580,
             IndexMethod::Gin => 2_742,
             IndexMethod::Gist => 783,
+            IndexMethod::Spgist => 4_000,
+            IndexMethod::Bloom => 13_999,
         }
     }
+}
+
+/// The operator of a key of an exclusion constraint.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Clash {
+    #[default]
+    Equal,
+    Unequal,
+    Overlapping,
+    Adjacent,
+}
+
+tagged! { enum Clash { 0 Equal, 1 Unequal, 2 Overlapping, 3 Adjacent } }
+
+impl Clash {
+    /// As written in SQL.
+    pub fn symbol(self) -> &'static str {
+        match self {
+            Clash::Equal => "=",
+            Clash::Unequal => "<>",
+            Clash::Overlapping => "&&",
+            Clash::Adjacent => "-|-",
+        }
+    }
+
+    /// The operator with this symbol.
+    pub fn of_symbol(symbol: &str) -> Option<Clash> {
+        [Clash::Equal, Clash::Unequal, Clash::Overlapping, Clash::Adjacent].into_iter().find(|it| it.symbol() == symbol)
+    }
+}
+
+/// The keys of the one more entry that a row has in some inverted indexes, by position. It lets a search for the
+/// bookings of one room at one time read neither other rooms nor other times.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Grouping {
+    /// Rows with equal values in these keys form a group.
+    pub equal: Vec<usize>,
+    /// The key whose terms order a group.
+    pub ordering: Option<usize>,
 }
 
 /// A key of an index that is computed from the row.
@@ -120,6 +167,29 @@ impl Index {
         self.expressions.iter_mut().map(|key| &mut key.sql).chain(&mut self.predicate)
     }
 
+    /// The grouping of an inverted index that excludes rows, or that has both plain keys and intervals.
+    pub fn grouping(&self) -> Option<Grouping> {
+        if !self.method.is_inverted() {
+            return None;
+        }
+        let class = |at: usize| self.columns[at].operator_class().map(|class| class.class);
+        let (all, clash) = (0..self.columns.len(), |at: usize| self.exclusion.get(at).copied());
+        let is_equal = |at: &usize| clash(*at).map_or(class(*at) == Some(Class::Plain), |it| it == Clash::Equal);
+        let (equal, others): (Vec<usize>, Vec<usize>) = all.partition(is_equal);
+        let is_interval = |at: &&usize| {
+            matches!(class(**at), Some(Class::Range | Class::Network)) && clash(**at) != Some(Clash::Unequal)
+        };
+        let interval = others.iter().find(is_interval);
+        let is_grouped = !self.exclusion.is_empty() || interval.is_some() && !equal.is_empty();
+        is_grouped.then(|| Grouping { equal, ordering: interval.or(others.first()).copied() })
+    }
+
+    /// Whether nodes of cluster version 4 make the same entries and checks.
+    pub fn is_of_version_4(&self) -> bool {
+        self.exclusion.is_empty()
+            && self.columns.iter().filter_map(IndexColumn::operator_class).all(|it| it.is_of_version_4())
+    }
+
     /// Whether entries hold sort keys.
     pub fn is_collated(&self) -> bool {
         self.columns.iter().any(|key| key.collation != 0 && key.language().is_some())
@@ -147,6 +217,11 @@ impl Index {
         columns.sort_unstable();
         columns.dedup();
         columns
+    }
+
+    /// Whether it refuses a row because of another one.
+    pub fn keeps_rows_out(&self) -> bool {
+        self.unique || !self.exclusion.is_empty()
     }
 
     /// Whether its keys are distinct at all times. Those of a deferrable constraint are only once it is checked.
@@ -197,7 +272,8 @@ impl Table {
 
     /// The positions of the INCLUDE columns that the entries of an index hold: those whose values decode exactly.
     pub fn included_places(&self, index: &Index) -> Vec<usize> {
-        let places = index.include.iter().filter_map(|column| self.place(*column));
+        let held = index.include.iter().filter(|_| !index.method.is_inverted());
+        let places = held.filter_map(|column| self.place(*column));
         places.filter(|place| quorate_types::row::is_exact_in_key(&self.columns[*place].ty)).collect()
     }
 }

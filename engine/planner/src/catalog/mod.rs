@@ -63,7 +63,7 @@ pub use descriptor::{
     ROOT_ROLE, ROWID, Reference, RoleId, Schema, SchemaId, Sequence, SequenceId, SequenceOptions, Table, TableId,
 };
 pub use extension::Extension;
-pub use index::{Deferral, IndexMethod, KeyExpression};
+pub use index::{Clash, Deferral, Grouping, IndexMethod, KeyExpression};
 pub use kind::{Described, Descriptor, Kind, Name, NameKind, Shared};
 pub use links::Links;
 pub use missing::MissingValue;

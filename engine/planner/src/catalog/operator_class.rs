@@ -4,6 +4,8 @@
 
 use super::{IndexColumn, IndexMethod};
 use quorate_function::inverted::Class;
+use quorate_types::named::base::hstore::HSTORE;
+use quorate_types::named::base::ltree::LTREE;
 use quorate_types::{Type, oid};
 use std::sync::LazyLock;
 
@@ -11,6 +13,12 @@ const FIRST_OID: u32 = 13_910;
 const TSVECTOR: u32 = 3_614;
 const ANY_ARRAY: u32 = 2_277;
 const ANY_ENUM: u32 = 3_500;
+const ANY_RANGE: u32 = 3_831;
+const ANY_MULTIRANGE: u32 = 4_537;
+const INET: u32 = 869;
+const CIDR: u32 = 650;
+/// The number of classes that cluster version 4 knows.
+const OF_VERSION_4: u32 = 33;
 
 /// A row of `pg_opclass`.
 #[derive(Debug)]
@@ -29,8 +37,12 @@ pub struct OperatorClass {
 const PLAIN: &str = "int2 int4 int8 float4 float8 numeric oid bool text varchar bpchar char name bytea date time timetz \
     timestamp timestamptz interval uuid inet cidr bit varbit enum";
 
+/// The types of `btree_gist`. Two classes have another name than their type.
+const SCALARS: &str = "int2 int4 int8 float4 float8 numeric oid bool text bpchar bytea date time timetz timestamp \
+    timestamptz interval uuid inet cidr bit varbit enum money macaddr macaddr8";
+
 static ALL: LazyLock<Vec<OperatorClass>> = LazyLock::new(|| {
-    use IndexMethod::{Gin, Gist};
+    use IndexMethod::{Bloom, Gin, Gist, Spgist};
     let special = [
         ("array", Gin, ANY_ARRAY, true, None, Class::Array),
         ("jsonb", Gin, oid::JSONB, true, None, Class::Jsonb),
@@ -40,10 +52,30 @@ static ALL: LazyLock<Vec<OperatorClass>> = LazyLock::new(|| {
         ("gin_trgm", Gin, oid::TEXT, false, Some("pg_trgm"), Class::Trigram),
         ("gist_trgm", Gist, oid::TEXT, false, Some("pg_trgm"), Class::Trigram),
     ];
-    let input = |name: &str| Type::by_name(name).map_or(ANY_ENUM, |ty| ty.oid());
+    let input = |name: &str| Type::by_name(name).map_or(if name == "enum" { ANY_ENUM } else { 0 }, |ty| ty.oid());
     let plain =
         PLAIN.split_ascii_whitespace().map(|name| (name, Gin, input(name), true, Some("btree_gin"), Class::Plain));
-    let rows = special.into_iter().chain(plain).zip(FIRST_OID..);
+    let (hstore, ltree) = (HSTORE.ty(), LTREE.ty());
+    let later = [
+        ("range", Gist, ANY_RANGE, true, None, Class::Range),
+        ("multirange", Gist, ANY_MULTIRANGE, true, None, Class::Range),
+        ("inet", Gist, INET, false, None, Class::Network),
+        ("range", Spgist, ANY_RANGE, true, None, Class::Range),
+        ("inet", Spgist, INET, true, None, Class::Network),
+        ("text", Spgist, oid::TEXT, true, None, Class::Plain),
+        ("gist_ltree", Gist, ltree.oid(), true, Some("ltree"), Class::Path),
+        ("gist__ltree", Gist, ltree.array_oid(), true, Some("ltree"), Class::Paths),
+        ("gist_hstore", Gist, hstore.oid(), true, Some("hstore"), Class::Hstore),
+        ("gin_hstore", Gin, hstore.oid(), true, Some("hstore"), Class::Hstore),
+        ("int4", Bloom, oid::INT4, true, Some("bloom"), Class::Plain),
+        ("text", Bloom, oid::TEXT, true, Some("bloom"), Class::Plain),
+    ];
+    let named = |ty: &'static str| (format!("gist_{}", ty.replace("money", "cash").replace("varbit", "vbit")), ty);
+    let names = Vec::from_iter(SCALARS.split_ascii_whitespace().map(named));
+    let scalars =
+        names.iter().map(|(name, ty)| (name.as_str(), Gist, input(ty), true, Some("btree_gist"), Class::Plain));
+    let earlier = special.into_iter().chain(plain).chain(later);
+    let rows = Vec::from_iter(earlier).into_iter().chain(scalars).zip(FIRST_OID..);
     rows.map(|((name, method, input, is_default, extension, class), oid)| OperatorClass {
         oid,
         name: format!("{name}_ops"),
@@ -62,11 +94,18 @@ impl OperatorClass {
         &ALL
     }
 
+    pub(super) fn is_of_version_4(&self) -> bool {
+        self.oid < FIRST_OID + OF_VERSION_4
+    }
+
     /// Whether a key of this type may have the class.
     pub fn accepts(&self, ty: &Type) -> bool {
         match (self.input, ty.base()) {
             (ANY_ARRAY, Type::Array(element)) => element.is_orderable(),
             (ANY_ENUM, ty) => ty.labels().is_some(),
+            (ANY_RANGE, ty) => ty.is_range(),
+            (ANY_MULTIRANGE, ty) => ty.is_multirange(),
+            (INET, ty) if ty.oid() == CIDR => self.class == Class::Network || self.method == IndexMethod::Gist,
             (oid::TEXT, Type::Varchar(_)) => true,
             (oid::TEXT, ty) if ty.is_citext() => self.class == Class::Trigram,
             (input, ty) => input == ty.oid(),

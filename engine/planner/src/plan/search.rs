@@ -26,6 +26,8 @@ pub struct KeySearch {
     pub test: Test,
     /// Known before the scan starts.
     pub operands: Vec<Expr>,
+    /// The values of the keys that name one group of the index, if only that is searched (`Index::grouping`).
+    pub group: Vec<Expr>,
 }
 
 impl Search {
@@ -40,7 +42,7 @@ impl Search {
     /// The operands of all its tests.
     pub fn operands_mut(&mut self) -> Vec<&mut Expr> {
         match self {
-            Search::Key(key) => key.operands.iter_mut().collect(),
+            Search::Key(key) => key.operands.iter_mut().chain(&mut key.group).collect(),
             Search::All(parts) | Search::Any(parts) => parts.iter_mut().flat_map(Search::operands_mut).collect(),
         }
     }
@@ -65,13 +67,16 @@ impl Search {
 
 impl KeySearch {
     fn shown(&self, scan: &Scan, outer: &[Names]) -> String {
-        let key = scan.table.index(self.index).and_then(|index| index.keys().nth(self.key));
-        let name = key.and_then(|(key, expression)| match expression {
-            Some(expression) => Some(expression.sql.written()),
-            None => scan.table.column(key.column).map(|column| column.name.as_str()),
-        });
+        let index = scan.table.index(self.index);
+        let name = |at: usize| match index.and_then(|index| index.keys().nth(at)) {
+            Some((_, Some(expression))) => expression.sql.written(),
+            key => key.and_then(|(key, _)| scan.table.column(key.column)).map_or("?", |column| column.name.as_str()),
+        };
+        let text = |it: &Expr| show(it, &Names::default(), outer);
         let (symbol, shown) = match self.test {
-            Test::Contains => ("@>", 1),
+            Test::Contains | Test::Holds => ("@>", 1),
+            Test::Before => ("&<", 1),
+            Test::After => ("&>", 1),
             Test::ContainedBy => ("<@", 1),
             Test::Overlaps => ("&&", 1),
             Test::Equals if self.operands.len() > 1 => ("IN", usize::MAX),
@@ -82,11 +87,14 @@ impl KeySearch {
             Test::HasAllKeys => ("?&", 1),
             Test::Matches => ("@@", 1),
             Test::Like => ("~~", 1),
-            Test::Regex => ("~", 1),
+            Test::Regex | Test::Fits => ("~", 1),
             Test::Similar => ("%", 1),
         };
-        let operands: Vec<String> =
-            self.operands.iter().take(shown).map(|it| show(it, &Names::default(), outer)).collect();
-        format!("({} {symbol} {})", name.unwrap_or("?"), operands.join(", "))
+        let operands: Vec<String> = self.operands.iter().take(shown).map(text).collect();
+        let own = format!("({} {symbol} {})", name(self.key), operands.join(", "));
+        let equal = index.and_then(|index| index.grouping()).map(|grouping| grouping.equal).unwrap_or_default();
+        let group =
+            equal.into_iter().zip(&self.group).map(|(at, value)| format!("({} = {}) AND ", name(at), text(value)));
+        if self.group.is_empty() { own } else { format!("({}{own})", String::from_iter(group)) }
     }
 }

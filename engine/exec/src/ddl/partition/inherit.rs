@@ -31,6 +31,10 @@ pub async fn after_change(writer: &mut Writer<'_, '_>, before: &Table, only: boo
 /// A unique index of a partitioned table must contain the partition key, so that equal values land in one partition.
 pub fn refuse_keys(table: &Table) -> Result<()> {
     let Some(partitioning) = &table.partitioning else { return Ok(()) };
+    if table.indexes.iter().any(|index| !index.exclusion.is_empty()) {
+        let message = "exclusion constraints are not supported on partitioned tables";
+        return Err(Error::unsupported(message, "Add the constraint to each partition."));
+    }
     for index in named_indexes(table).filter(|index| index.unique) {
         let lacks = |column: ColumnId| index.columns.iter().all(|key| key.column != column);
         if partitioning.keys.iter().any(|key| key.expression.is_some() || lacks(key.column)) {
@@ -88,6 +92,7 @@ fn fits(writer: &Writer<'_, '_>, (parent, above): (&Table, &Index), (table, own)
         |index: &Index| Vec::from_iter(index.texts().map(|it| shown_stored(writer.context.env, table, it, false)));
     (&own.columns, &own.include, own.unique, own.nulls_equal, own.method, own.deferral)
         == (&wanted.columns, &wanted.include, wanted.unique, wanted.nulls_equal, wanted.method, wanted.deferral)
+        && own.exclusion.is_empty()
         && (own.constraint || !above.constraint)
         && (table.is_primary_key(own) || !parent.is_primary_key(above))
         && texts(own) == texts(&wanted)

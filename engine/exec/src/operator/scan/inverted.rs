@@ -9,10 +9,11 @@
 //! transaction puts there is a conflict.
 
 use crate::eval::{Context, Env};
-use crate::keys::key_prefix;
+use crate::keys::{group_prefix, key_prefix};
 use crate::memory::MemoryCharge;
 use bytes::Bytes;
 use quorate_function::inverted::{Wanted, wanted};
+use quorate_planner::catalog::Table;
 use quorate_planner::plan::Scan;
 use quorate_planner::plan::search::Search;
 use quorate_storage::Span;
@@ -29,6 +30,8 @@ const MIN_PAGE: u64 = 4;
 const MAX_PAGE: u64 = 4_096;
 /// A range of terms with more entries is left to the filter.
 const MAX_RANGE: usize = 1 << 18;
+/// Ranges of terms whose first pages are read in one request.
+const RANGES_AT_ONCE: usize = 256;
 /// The memory of an entry that is kept, beside its key.
 const ENTRY_BYTES: usize = 2 * size_of::<Bytes>();
 
@@ -117,11 +120,16 @@ pub struct Matches {
     memory: MemoryCharge,
 }
 
-fn of_search(search: &Search, table: u32, env: &Env, lists: &mut Vec<List>) -> Result<Condition> {
+fn of_search(search: &Search, table: &Table, env: &Env, lists: &mut Vec<List>) -> Result<Condition> {
     let (parts, needed) = match search {
         Search::Key(key) => {
             let wanted = wanted(key.class, key.test, &env.eval_all(&key.operands, &[])?)?;
-            return Ok(of_terms(wanted, &key_prefix(TableKey::prefix(table, key.index.0), key.key), lists));
+            let (index, group) = (TableKey::prefix(table.id.0, key.index.0), env.eval_all(&key.group, &[])?);
+            let prefix = match table.index(key.index).filter(|_| !group.is_empty()) {
+                Some(grouped) => group_prefix(index, grouped.columns.len(), group.iter()),
+                None => key_prefix(index, key.key),
+            };
+            return Ok(of_terms(wanted, &prefix, lists));
         }
         Search::All(parts) => (parts, parts.len()),
         Search::Any(parts) => (parts, 1),
@@ -169,11 +177,12 @@ impl Matches {
     /// Begins the search of a scan; `None` if its operands do not narrow it.
     pub async fn begin(scan: &Scan, looks_only: bool, context: &mut Context<'_>) -> Result<Option<Box<Matches>>> {
         let (Some(search), mut lists) = (&scan.search, Vec::new()) else { return Ok(None) };
-        let condition = of_search(search, scan.table.id.0, context.env, &mut lists)?;
+        let condition = of_search(search, &scan.table, context.env, &mut lists)?;
         let Some(condition) = condition.narrowing(&|_| false) else { return Ok(None) };
         let primary = TableKey::prefix(scan.table.id.0, scan.table.primary.id.0);
         let memory = context.reserve("a search of an inverted index");
         let mut matches = Matches { condition, lists, primary, all: None, looks_only, memory };
+        matches.begin_ranges(context).await?;
         for place in 0..matches.lists.len() {
             if matches.lists[place].is_range {
                 matches.read_range(place, context).await?;
@@ -184,10 +193,33 @@ impl Matches {
         Ok(narrowed.map(|condition| Box::new(Matches { condition, ..matches })))
     }
 
+    fn request(&self, span: Span, limit: u64) -> quorate_txn::Scan {
+        quorate_txn::Scan { limit: Some(limit), looks_only: self.looks_only, ..quorate_txn::Scan::all(span) }
+    }
+
+    /// Reads the first pages of all ranges of terms together. An interval has one on each level, and most are empty.
+    async fn begin_ranges(&mut self, context: &mut Context<'_>) -> Result<()> {
+        let ranges = self.lists.iter().enumerate().filter(|(_, list)| list.is_range);
+        let spans = ranges.filter_map(|(place, list)| Some((place, list.unread.clone()?)));
+        let requests =
+            spans.filter(|(_, span)| span.start < span.end).map(|(at, it)| (at, self.request(it, FIRST_PAGE)));
+        let (places, requests): (Vec<usize>, Vec<quorate_txn::Scan>) = requests.unzip();
+        for (places, requests) in places.chunks(RANGES_AT_ONCE).zip(requests.chunks(RANGES_AT_ONCE)) {
+            interrupt::turn(32 * places.len()).await?;
+            let pages = context.reader().scan_many(requests, &None).await?;
+            for (place, page) in places.iter().zip(pages) {
+                self.take(*place, page, context)?;
+            }
+        }
+        Ok(())
+    }
+
     async fn read(&mut self, place: usize, span: Span, limit: u64, context: &mut Context<'_>) -> Result<()> {
-        let request =
-            quorate_txn::Scan { limit: Some(limit), looks_only: self.looks_only, ..quorate_txn::Scan::all(span) };
-        let Page { pairs, resume } = context.reader().scan(request).await?;
+        let page = context.reader().scan(self.request(span, limit)).await?;
+        self.take(place, page, context)
+    }
+
+    fn take(&mut self, place: usize, Page { pairs, resume }: Page, context: &Context<'_>) -> Result<()> {
         context.env.facts.job.read(pairs.len());
         let list = &mut self.lists[place];
         list.unread = resume;

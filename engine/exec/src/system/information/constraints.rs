@@ -35,7 +35,7 @@ pub fn fill(rows: &mut Rows<'_>) {
         if of_owner && !rows.env.facts.actor.owns(&rows.env.facts.catalog, ObjectClass::Table, table.id.0) {
             continue;
         }
-        for index in named_indexes(table).filter(|index| index.constraint) {
+        for index in named_indexes(table).filter(|index| index.constraint && index.unique) {
             row(rows, table, &index.name, &Kind::Key(index));
         }
         for check in &table.checks {

@@ -279,6 +279,8 @@ impl Binder<'_> {
         taken: &mut Vec<String>,
     ) -> Result<AlterAction> {
         if let Some(key) = self.table_key(table, constraint)? {
+            let is_unchecked = not_valid && !key.index.exclusion.is_empty();
+            self.refuse(is_unchecked, "NOT VALID for an exclusion constraint", "Leave it out.", key.span)?;
             return self.add_key(table, key, taken);
         }
         match constraint {
@@ -296,7 +298,7 @@ impl Binder<'_> {
                 Ok(AlterAction::AddForeignKey { key, not_valid })
             }
             other => {
-                let hint = "Use PRIMARY KEY, UNIQUE, CHECK and FOREIGN KEY.";
+                let hint = "Use PRIMARY KEY, UNIQUE, EXCLUDE, CHECK and FOREIGN KEY.";
                 Err(self.at(Error::unsupported("this constraint is not supported", hint), other.span()))
             }
         }
@@ -484,6 +486,7 @@ fn pass_of(action: &TableAction) -> Pass {
                 constraint:
                     ast::TableConstraint::PrimaryKey(_)
                     | ast::TableConstraint::Unique(_)
+                    | ast::TableConstraint::Exclude(_)
                     | ast::TableConstraint::PrimaryKeyUsingIndex(_)
                     | ast::TableConstraint::UniqueUsingIndex(_),
                 not_valid: _,

@@ -501,9 +501,11 @@ impl Binder<'_> {
                     let primary = made.primary_key.as_ref();
                     made.foreign_keys.push(self.new_foreign_key(table, None, key, columns, primary, taken)?);
                 }
-                ast::TableConstraint::PrimaryKey(_) | ast::TableConstraint::Unique(_) => {}
+                ast::TableConstraint::PrimaryKey(_)
+                | ast::TableConstraint::Unique(_)
+                | ast::TableConstraint::Exclude(_) => {}
                 other => {
-                    let hint = "Use PRIMARY KEY, UNIQUE, CHECK and FOREIGN KEY.";
+                    let hint = "Use PRIMARY KEY, UNIQUE, EXCLUDE, CHECK and FOREIGN KEY.";
                     return Err(self.at(Error::unsupported("this constraint is not supported", hint), other.span()));
                 }
             }

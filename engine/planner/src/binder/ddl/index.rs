@@ -10,6 +10,7 @@ use crate::plan::Ddl;
 use crate::plan::ddl::NewIndex;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
+use sqlparser::tokenizer::Span;
 
 /// Storage hints that only indexes have.
 const OF_INDEXES: [&str; 4] = ["pages_per_range", "autosummarize", "fastupdate", "gin_pending_list_limit"];
@@ -34,7 +35,8 @@ impl Binder<'_> {
             alter_options,
         } = create;
         let span = name_span(table_name);
-        let method = index_method(using.as_ref()).map_err(|error| self.at(error, span))?;
+        let using = using.as_ref().map_or_else(|| "btree".to_owned(), |method| method.to_string().to_lowercase());
+        let method = self.method_named(using.trim_matches('"'), span)?;
         let foreign = [
             (*r#async, "ASYNC"),
             (!index_options.is_empty(), "an option after the columns"),
@@ -106,25 +108,26 @@ impl Binder<'_> {
             other => Err(self.at(Error::new(SqlState::SYNTAX_ERROR, "an index option has a name"), other.span())),
         }
     }
-}
 
-fn index_method(using: Option<&ast::IndexType>) -> Result<IndexMethod> {
-    let name = using.map_or_else(|| "btree".to_owned(), |method| method.to_string().to_lowercase());
-    let known = [IndexMethod::Btree, IndexMethod::Hash, IndexMethod::Brin, IndexMethod::Gin, IndexMethod::Gist];
-    known.into_iter().find(|method| method.name() == name.trim_matches('"')).ok_or_else(|| match name.as_str() {
-        "spgist" | "bloom" => {
-            Error::unsupported(format!("USING {name} is not supported"), "Use btree, hash, brin, gin or gist.")
+    pub(super) fn method_named(&self, name: &str, span: Span) -> Result<IndexMethod> {
+        use IndexMethod::{Bloom, Brin, Btree, Gin, Gist, Hash, Spgist};
+        let error = Error::new(SqlState::UNDEFINED_OBJECT, format!("access method \"{name}\" does not exist"));
+        match [Btree, Hash, Brin, Gin, Gist, Spgist, Bloom].into_iter().find(|method| method.name() == name) {
+            Some(Bloom) if !self.has_extension(name) => {
+                Err(self.at(error.with_hint("It comes with CREATE EXTENSION bloom."), span))
+            }
+            found => found.ok_or_else(|| self.at(error, span)),
         }
-        _ => Error::new(SqlState::UNDEFINED_OBJECT, format!("access method \"{name}\" does not exist")),
-    })
+    }
 }
 
 /// Refuses an index that PostgreSQL could not restore from a dump, though it would work here.
-fn refuse_beyond_method(index: &NewIndex) -> Result<()> {
+pub(super) fn refuse_beyond_method(index: &NewIndex) -> Result<()> {
+    use IndexMethod::{Gist, Hash, Spgist};
     let clauses = [
         (index.unique, "unique indexes"),
-        (!index.include.is_empty(), "included columns"),
-        (index.columns.len() > 1 && index.method == IndexMethod::Hash, "multicolumn indexes"),
+        (!index.include.is_empty() && !matches!(index.method, Gist | Spgist), "included columns"),
+        (index.columns.len() > 1 && matches!(index.method, Hash | Spgist), "multicolumn indexes"),
     ];
     match clauses.into_iter().find(|(is_used, _)| *is_used && index.method != IndexMethod::Btree) {
         Some((_, clause)) => Err(lacking(index.method, clause)),

@@ -40,11 +40,6 @@ impl Binder<'_> {
                 let message = format!("operator class \"{}\" does not accept data type {}", class.name, ty.sql_name());
                 return self.fail(SqlState::DATATYPE_MISMATCH, message, span);
             }
-            (None, _) if method == "gist" => {
-                let message = format!("USING gist is not supported for type {}", ty.sql_name());
-                let hint = "It takes tsvector, and text with gist_trgm_ops. Use gin or btree.";
-                return Err(self.at(Error::unsupported(message, hint), span));
-            }
             (_, Some(name)) => format!("operator class \"{name}\" does not exist for access method \"{method}\""),
             (_, None) => {
                 format!("data type {} has no default operator class for access method \"{method}\"", ty.sql_name())
@@ -92,6 +87,7 @@ impl Binder<'_> {
                 *key = IndexColumn { collation: language.map_or(0, Collation::oid), collate: false, ..*key };
             }
         }
+        self.check_clashes(index, span)?;
         let compares = bound.keys.iter().chain(&bound.predicate).any(|it| it.any(&mut Expr::is_sort_key));
         index.key_version = match index.method.is_inverted() {
             true => quorate_function::inverted::VERSION,

@@ -18,10 +18,11 @@ const MOST_NAME: usize = 63;
 pub(in crate::binder) enum KeyKind {
     Primary,
     Unique,
+    Exclusion,
     Index,
 }
 
-/// A PRIMARY KEY or UNIQUE as declared, before it has a name.
+/// A PRIMARY KEY, UNIQUE or EXCLUDE as declared, before it has a name.
 pub(in crate::binder) struct Key {
     pub(in crate::binder) kind: KeyKind,
     pub(in crate::binder) name: Option<String>,
@@ -57,10 +58,11 @@ impl Binder<'_> {
     }
 
     /// A constraint of a table: `PRIMARY KEY (a, b)`.
-    pub(super) fn table_key(&self, table: &Table, constraint: &ast::TableConstraint) -> Result<Option<Key>> {
+    pub(super) fn table_key(&mut self, table: &Table, constraint: &ast::TableConstraint) -> Result<Option<Key>> {
         match constraint {
             ast::TableConstraint::PrimaryKey(key) => self.primary_key(table, key, None, constraint.span()).map(Some),
             ast::TableConstraint::Unique(key) => self.unique_key(table, key, None, constraint.span()).map(Some),
+            ast::TableConstraint::Exclude(key) => self.exclusion_key(table, key, constraint.span()).map(Some),
             _ => Ok(None),
         }
     }
@@ -125,7 +127,7 @@ impl Binder<'_> {
             let columns = index_column_names(table, &index);
             match kind {
                 KeyKind::Primary => self.choose_constraint_name(table, None, "pkey", taken),
-                _ => self.choose_constraint_name(table, Some(&columns), "key", taken),
+                _ => self.choose_constraint_name(table, Some(&columns), constraint_label(&index), taken),
             }
         });
         taken.push(name.clone());
@@ -229,6 +231,11 @@ impl Binder<'_> {
             }
         }
     }
+}
+
+/// The last part of the name that is chosen for a UNIQUE or EXCLUDE.
+pub(super) fn constraint_label(index: &NewIndex) -> &'static str {
+    if index.exclusion.is_empty() { "key" } else { "excl" }
 }
 
 /// Whether a table has a constraint of this name.

@@ -123,7 +123,9 @@ impl Binder<'_> {
             let columns = index_column_names(table, &index);
             index.name = match (is_primary, index.constraint) {
                 (true, _) => self.choose_constraint_name(table, None, "pkey", taken),
-                (false, true) => self.choose_constraint_name(table, Some(&columns), "key", taken),
+                (false, true) => {
+                    self.choose_constraint_name(table, Some(&columns), super::key::constraint_label(&index), taken)
+                }
                 (false, false) => self.choose_name(table.schema, &table.name, Some(&columns), "idx", taken),
             };
             taken.push(index.name.clone());

@@ -1,4 +1,4 @@
-//! The target of ON CONFLICT: the unique indexes whose conflicts are meant.
+//! The target of ON CONFLICT: the unique indexes and exclusion constraints whose conflicts are meant.
 
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_parts, name_span};
@@ -16,7 +16,7 @@ use sqlparser::tokenizer::Span;
 const AS_WRITTEN: Constants<'static> = Constants::Stored;
 
 impl Binder<'_> {
-    /// The indexes that a target names; without one, all unique indexes.
+    /// The indexes that a target names; without one, all that keep rows out.
     pub(in crate::binder) fn arbiters(
         &mut self,
         table: &Table,
@@ -24,7 +24,7 @@ impl Binder<'_> {
         target: Option<&ast::ConflictTarget>,
     ) -> Result<Vec<IndexId>> {
         let found = match target {
-            None => table.all_indexes().filter(|index| index.unique).collect(),
+            None => table.all_indexes().filter(|index| index.keeps_rows_out()).collect(),
             Some(ast::ConflictTarget::Columns { columns, predicate }) => {
                 self.inferred(table, alias, columns, predicate.as_ref())?
             }
@@ -122,7 +122,7 @@ impl Binder<'_> {
         let [wanted] = name_parts(name)?
             .try_into()
             .or_else(|_| self.fail(SqlState::SYNTAX_ERROR, "a constraint has a name without schema".into(), span))?;
-        if let Some(index) = table.all_indexes().find(|index| index.name == wanted && index.unique) {
+        if let Some(index) = table.all_indexes().find(|index| index.name == wanted && index.keeps_rows_out()) {
             return Ok(index);
         }
         if crate::binder::ddl::key::has_constraint(table, &wanted) {

@@ -5,7 +5,7 @@
 
 use super::access::{self, Path, Wish, is_known, key_column};
 use super::{TableAccess, TableSource};
-use crate::catalog::IndexId;
+use crate::catalog::{Clash, Grouping, Index, IndexId};
 use crate::optimizer::build::{Built, Planner, Want};
 use crate::optimizer::cost;
 use crate::plan::logical::ColId;
@@ -15,12 +15,14 @@ use quorate_function::inverted::{Class, Test};
 use quorate_function::syntax;
 use quorate_types::Type;
 use quorate_types::error::Result;
+use quorate_types::named::base::inet::{CIDR, INET};
 use std::collections::BTreeSet;
 
 /// The share of rows that a search for terms is taken to find.
 const FOUND: f64 = 0.001;
 
 /// A key of an inverted index that holds all rows of the scan.
+#[derive(Clone, Copy)]
 struct Key {
     index: IndexId,
     key: usize,
@@ -32,7 +34,7 @@ struct Key {
 /// A search that is the cheapest way to read a table.
 pub(in crate::optimizer) struct Searched {
     pub path: Path,
-    /// The search for each conjunct that has one, with the index of the conjunct.
+    /// The search for each conjunct that has one, with the index of the conjunct. It is empty if another serves that too.
     parts: Vec<(usize, Search)>,
 }
 
@@ -50,7 +52,14 @@ pub(in crate::optimizer) fn choose(wish: &Wish<'_>) -> Option<Searched> {
         return None;
     }
     let parts = wish.conjuncts.iter().enumerate().filter_map(|(at, it)| Some((at, search_for(wish, &keys, it)?)));
-    let parts: Vec<(usize, Search)> = parts.collect();
+    let mut parts: Vec<(usize, Search)> = parts.collect();
+    let grouped = wish.table.indexes.iter().find_map(|index| within_group(wish, &keys, index));
+    let of_group = grouped.as_ref().map(|(equal, _)| equal.iter().map(|at| &wish.conjuncts[*at]));
+    let of_group = of_group.map_or(1.0, |conditions| wish.estimator.share(conditions, wish.local));
+    if let Some((equal, searches)) = grouped {
+        parts.retain(|(at, _)| !equal.contains(at) && searches.iter().all(|(own, _)| own != at));
+        parts.extend(searches.into_iter().chain(equal.into_iter().map(|at| (at, Search::All(Vec::new())))));
+    }
     let tests: Vec<&KeySearch> = parts.iter().flat_map(|(_, search)| search.keys()).collect();
     if tests.is_empty() {
         return None;
@@ -58,7 +67,7 @@ pub(in crate::optimizer) fn choose(wish: &Wish<'_>) -> Option<Searched> {
     let share = if tests.iter().all(|test| test.class == Class::Plain) {
         wish.estimator.share(parts.iter().map(|(at, _)| &wish.conjuncts[*at]), wish.local)
     } else {
-        FOUND
+        FOUND * of_group
     };
     let mut path = access::primary_path(wish);
     if path.spans.iter().all(|span| span.equal.len() == wish.table.primary.columns.len()) {
@@ -106,9 +115,68 @@ fn keys(wish: &Wish<'_>) -> Vec<Key> {
     keys
 }
 
+/// The conjuncts that name one group of an index, and the searches within that group.
+type Grouped = (Vec<usize>, Vec<(usize, Search)>);
+
+fn within_group(wish: &Wish<'_>, keys: &[Key], index: &Index) -> Option<Grouped> {
+    let Grouping { equal, ordering } = index.grouping().filter(|grouping| !grouping.equal.is_empty())?;
+    let ordering = ordering.filter(|at| index.exclusion.get(*at) != Some(&Clash::Unequal))?;
+    let keys = Vec::from_iter(keys.iter().copied().filter(|key| key.index == index.id));
+    let of_key = |(at, conjunct)| match search_for(wish, &keys, conjunct)? {
+        Search::Key(search) => Some((at, search)),
+        _ => None,
+    };
+    let tests: Vec<(usize, KeySearch)> = wish.conjuncts.iter().enumerate().filter_map(of_key).collect();
+    let equated = |key: &usize| {
+        let (at, search) =
+            tests.iter().find(|(_, it)| it.key == *key && it.test == Test::Equals && it.operands.len() == 1)?;
+        Some((*at, search.operands[0].clone()))
+    };
+    let (conjuncts, group): (Vec<usize>, Vec<Expr>) =
+        equal.iter().map(equated).collect::<Option<Vec<_>>>()?.into_iter().unzip();
+    let within = tests.into_iter().filter(|(_, search)| search.key == ordering);
+    let searches = Vec::from_iter(within.map(|(at, it)| (at, Search::Key(KeySearch { group: group.clone(), ..it }))));
+    (!searches.is_empty()).then_some((conjuncts, searches))
+}
+
+/// The tests that a call of an operator's function makes of its first and of its second argument.
+fn tests_of(function: &str) -> (Option<Test>, Option<Test>) {
+    use Test as T;
+    let both = |first, second| (Some(first), Some(second));
+    match function {
+        "range_overlaps" | "range_adjacent" | "network_overlap" => both(T::Overlaps, T::Overlaps),
+        "range_contains" | "network_sup" | "network_supeq" | "ltree.ltree_isparent" => {
+            both(T::Contains, T::ContainedBy)
+        }
+        "range_contained_by" | "network_sub" | "network_subeq" | "ltree.ltree_risparent" => {
+            both(T::ContainedBy, T::Contains)
+        }
+        "range_before" => both(T::Before, T::After),
+        "range_after" => both(T::After, T::Before),
+        "range_overleft" => (Some(T::Before), None),
+        "range_overright" => (Some(T::After), None),
+        "range_contains_elem" => (Some(T::Holds), None),
+        "elem_contained_by_range" => (None, Some(T::Holds)),
+        "hstore.hs_contains" | "ltree._ltree_isparent" => (Some(T::Contains), None),
+        "hstore.hs_contained" | "ltree._ltree_r_isparent" => (None, Some(T::Contains)),
+        "ltree._ltree_risparent" => (Some(T::ContainedBy), None),
+        "ltree._ltree_r_risparent" => (None, Some(T::ContainedBy)),
+        "hstore.exist" | "hstore.exists_any" => (Some(T::HasAnyKey), None),
+        "hstore.exists_all" => (Some(T::HasAllKeys), None),
+        "ltree.ltq_regex" | "ltree.lt_q_regex" | "ltree._ltq_regex" | "ltree._lt_q_regex" => (Some(T::Fits), None),
+        "ltree.ltq_rregex" | "ltree.lt_q_rregex" | "ltree._ltq_rregex" => (None, Some(T::Fits)),
+        _ => (None, None),
+    }
+}
+
 /// A search that finds all rows for which a condition holds.
 fn search_for(wish: &Wish<'_>, keys: &[Key], condition: &Expr) -> Option<Search> {
     let test = |value: &Expr, test: Test, operands: &[&Expr]| {
+        let value = match value {
+            // Both types store the same bytes.
+            Expr::Cast { input, to, .. } if *input.ty().base() == CIDR.ty() && *to == INET.ty() => input,
+            other => other,
+        };
         let place = key_column(wish, value).or_else(|| match value {
             // Trigrams ignore case.
             Expr::Cast { input, to: Type::Text, .. } if input.ty().is_citext() => key_column(wish, input),
@@ -121,7 +189,14 @@ fn search_for(wish: &Wish<'_>, keys: &[Key], condition: &Expr) -> Option<Search>
         };
         let key = keys.iter().find(is_served).filter(|_| operands.iter().all(|operand| is_known(wish, operand)))?;
         let operands = operands.iter().copied().cloned().collect();
-        Some(Search::Key(KeySearch { index: key.index, key: key.key, class: key.class, test, operands }))
+        Some(Search::Key(KeySearch {
+            index: key.index,
+            key: key.key,
+            class: key.class,
+            test,
+            operands,
+            group: Vec::new(),
+        }))
     };
     let either = |left: &Expr, right: &Expr, forward: Test, backward: Test| {
         test(left, forward, &[right]).or_else(|| test(right, backward, &[left]))
@@ -164,6 +239,10 @@ fn search_for(wish: &Wish<'_>, keys: &[Key], condition: &Expr) -> Option<Search>
                 "pg_trgm.word_similarity_commutator_op" | "pg_trgm.strict_word_similarity_commutator_op",
                 [text, word, least],
             ) => test(text, Test::Similar, &[word, least]),
+            (name, [left, right]) => {
+                let (first, second) = tests_of(name);
+                first.and_then(|it| test(left, it, &[right])).or_else(|| test(right, second?, &[left]))
+            }
             _ => None,
         },
         _ => None,
@@ -182,7 +261,7 @@ impl Planner {
     ) -> Result<Built> {
         self.estimator.scans.set(true);
         let mut parts = Vec::with_capacity(searched.parts.len());
-        for (at, mut part) in searched.parts {
+        for (at, mut part) in searched.parts.into_iter().filter(|(_, part)| !part.keys().is_empty()) {
             // Making the vector of a row again would be most of the work. A row that is locked may be newer than its entries.
             if let (Search::Key(KeySearch { test: Test::Matches, operands, .. }), Expr::Call { args, .. }, None) =
                 (&part, &conjuncts[at], source.lock)
