@@ -45,6 +45,7 @@ pub mod series;
 mod signature;
 pub mod syntax;
 mod text;
+pub mod tid;
 mod time;
 mod to_char;
 mod trigonometry;
@@ -77,6 +78,9 @@ pub static FAMILIES: &[(&str, &[Builtin])] = &[
     ("JSON", json_build::BUILTINS),
     ("Enums", enums::BUILTINS),
     ("Network addresses", base::inet::BUILTINS),
+    ("Network addresses", base::macaddr::BUILTINS),
+    ("Ranges", base::range::BUILTINS),
+    ("Money", base::money::BUILTINS),
     ("Bit strings", base::bit::BUILTINS),
     ("Times with a zone", base::timetz::BUILTINS),
     ("JSON", json_rows::BUILTINS),
@@ -84,6 +88,9 @@ pub static FAMILIES: &[(&str, &[Builtin])] = &[
     ("Full text search", search::BUILTINS),
     ("Extensions", extension::citext::BUILTINS),
     ("Extensions", extension::crypto::BUILTINS),
+    ("Extensions", extension::fuzzy::BUILTINS),
+    ("Extensions", extension::hstore::BUILTINS),
+    ("Extensions", extension::ltree::BUILTINS),
     ("Extensions", extension::trigram::BUILTINS),
     ("Extensions", extension::unaccent::BUILTINS),
     ("Extensions", extension::uuid::BUILTINS),

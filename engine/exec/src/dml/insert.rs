@@ -6,7 +6,8 @@ use super::{Row, TableLayout, conflict, layout, returning};
 use crate::change::Change;
 use crate::eval::Context;
 use quorate_net::runtime::boxed;
-use quorate_planner::plan::Insert;
+use quorate_planner::plan::{Expr, Insert};
+use quorate_types::Value;
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -59,8 +60,16 @@ impl Inserter {
         written?;
         writer.drop_skipped(&mut changes);
         self.count += changes.len() as u64;
-        for change in &changes {
-            returning(context, insert.returning.as_deref(), change.row(), &mut self.returned).await?;
+        let Some(exprs) = &insert.returning else { return Ok(()) };
+        let width = insert.table.columns.len();
+        let is_xmax = |part: &Expr| matches!(part, Expr::Column { slot, .. } if *slot == width);
+        let reads_xmax = exprs.iter().any(|expr| expr.any(&mut |part| is_xmax(part)));
+        for change in changes {
+            let xmax = if change.before().is_some() { (context.txn.read_id().0 as u32).max(1) } else { 0 };
+            let mut row = change.into_row();
+            row.truncate(width);
+            row.extend(reads_xmax.then_some(Value::Oid(xmax)));
+            returning(context, Some(exprs), &row, &mut self.returned).await?;
         }
         Ok(())
     }

@@ -4,6 +4,7 @@
 //!  Query ─► rewrite   WITH queries used once go inline; EXISTS and IN become semi joins; outer joins become inner
 //!             fold         constant folding of NULL, TRUE and FALSE
 //!             derive       conditions that follow from OR             dates      dates against timestamps
+//!             tids         ctid as the key that it is made of
 //!        ─► build     conditions go down to where their columns are; each relation becomes operators
 //!             scan/        tables: which index, spans and partitions  join/      which order; lookup, hash or loop
 //!             subquery/    init plans, Apply, decorrelation           recursion  WITH RECURSIVE
@@ -26,7 +27,7 @@
 mod aggregate;
 mod build;
 mod constants;
-mod cost;
+pub(crate) mod cost;
 mod dates;
 mod derive;
 mod estimate;
@@ -41,6 +42,7 @@ mod rewrite;
 mod scan;
 mod set;
 mod subquery;
+mod tids;
 mod window;
 
 use crate::plan::bound::{Bound, BoundStatement};

@@ -129,6 +129,7 @@ impl Planner {
         if self.allows(Rule::DateBounds) && super::dates::compare_as_dates(&mut condition) {
             self.fire(Rule::DateBounds);
         }
+        self.compare_as_keys(&mut condition);
         if !self.allows(Rule::CommonTerms) {
             return condition;
         }
@@ -137,6 +138,12 @@ impl Planner {
             self.fire(Rule::CommonTerms);
         }
         condition
+    }
+
+    fn compare_as_keys(&mut self, condition: &mut Expr) {
+        if self.allows(Rule::TidKeys) && super::tids::compare_as_keys(condition) {
+            self.fire(Rule::TidKeys);
+        }
     }
 
     /// Makes joins of the conditions that are EXISTS or IN.
@@ -152,8 +159,9 @@ impl Planner {
                 other => (Rule::SemiJoin, Err(other)),
             };
             match joined {
-                Ok((query, on, kind)) => {
+                Ok((query, mut on, kind)) => {
                     self.fire(rule);
+                    self.compare_as_keys(&mut on);
                     rel = Rel::Join { left: Box::new(rel), right: Box::new(query), kind, on, lateral: false };
                 }
                 Err(conjunct) => rest.push(conjunct),

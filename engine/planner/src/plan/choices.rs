@@ -67,6 +67,8 @@ rules! {
     SemiJoin = "semi_join",
     /// A scan jumps from one value of the first key columns to the next.
     SkipScan = "skip_scan",
+    /// A condition on `ctid` becomes one on the primary key.
+    TidKeys = "tid_keys",
     /// Conditions and limits go into the branches of UNION ALL.
     UnionPushdown = "union_pushdown",
     /// The distinct keys of a semi join's subquery are looked up in the other side.

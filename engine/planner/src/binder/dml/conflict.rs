@@ -62,6 +62,10 @@ impl Binder<'_> {
             let error = Error::new(SqlState::SYNTAX_ERROR, message);
             return Err(error.with_hint("For example, ON CONFLICT (column_name)."));
         }
+        if update.is_some() && arbiters.iter().filter_map(|id| table.index(*id)).any(|index| !index.unique) {
+            let message = "ON CONFLICT DO UPDATE not supported with exclusion constraints";
+            return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, message));
+        }
         Ok(OnConflict { arbiters: conflict_target.as_ref().map(|_| arbiters), update })
     }
 
@@ -220,7 +224,7 @@ impl Binder<'_> {
         column.map(|column| column.col.expr()).ok_or_else(|| Error::internal("a column that is set is not in sight"))
     }
 
-    /// RETURNING over the new row of one table. Slots are the positions of its columns.
+    /// RETURNING over the new row of one table. Slots are the positions of its columns, followed by `xmax`.
     pub(in crate::binder) fn returning(
         &mut self,
         table: &Table,
@@ -228,8 +232,12 @@ impl Binder<'_> {
         list: Option<&[ast::SelectItem]>,
     ) -> Result<Option<Vec<Expr>>> {
         let Some(list) = list else { return Ok(None) };
-        let row = self.written_row(table, alias);
-        let slots = slots(row.cols.iter());
+        let mut row = self.written_row(table, alias);
+        let xmax = self.xmax_column();
+        let slots = slots(row.cols.iter().chain([&xmax.col]));
+        if self.named(table).view.is_none() {
+            row.table.columns.push(xmax);
+        }
         self.levels.push(Level::with_scope("RETURNING", Scope::of_table(row.table)));
         let bound = self.returning_items(list);
         self.levels.pop();

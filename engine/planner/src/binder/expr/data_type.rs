@@ -70,6 +70,7 @@ impl Binder<'_> {
             );
         }
         let found = information_schema_type(bare).or_else(|| Type::by_name(bare));
+        let found = found.filter(|_| !self.has_placed_type(scope::name_span(name)));
         match found.map_or_else(|| self.type_of_catalog(name), |ty| Ok(Some(ty)))? {
             Some(ty) => ty.with_modifiers(&numbers),
             None if LACKING.split(' ').any(|lacking| lacking == bare.trim_start_matches('_')) => {
@@ -105,12 +106,10 @@ impl Binder<'_> {
 }
 
 /// PostgreSQL's built-in types that Quorate does not have.
-const LACKING: &str = "aclitem box cid circle datemultirange daterange int4multirange int4range int8multirange int8range line lseg \
-    macaddr macaddr8 money nummultirange numrange path pg_lsn pg_node_tree pg_snapshot point polygon refcursor regcollation \
-    regoper regoperator tid tsmultirange tsrange tstzmultirange tstzrange txid_snapshot \
-    xid8 xml";
+const LACKING: &str = "aclitem box cid circle line lseg path pg_lsn pg_node_tree pg_snapshot point \
+    polygon refcursor regcollation regoper regoperator txid_snapshot xid8";
 
-const SUPPORTED: &str = "Supported are smallint, integer, bigint, numeric, real, double precision, boolean, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, tsvector, tsquery, enums, domains, composite types, and arrays of these.";
+const SUPPORTED: &str = "Supported are smallint, integer, bigint, numeric, real, double precision, boolean, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, tsvector, tsquery, macaddr, money, xml, ranges, enums, domains, composite types, and arrays of these.";
 
 fn information_schema_type(name: &str) -> Option<Type> {
     match name {

@@ -31,15 +31,18 @@ impl Binder<'_> {
         span: Span,
     ) -> Result<(Expr, Expr)> {
         let right = narrowed(right, left.ty());
-        let left = narrowed(left, right.ty());
+        let left = self.row_id_beside(narrowed(left, right.ty()), right.ty());
         let Some(ty) = comparison_type(left.ty(), right.ty()) else {
             return Err(self.no_operator(symbol, left.ty(), right.ty(), span));
         };
         if !(ty.is_orderable() || ty == Type::Xid && matches!(symbol, "=" | "<>")) {
             return Err(self.no_operator(symbol, left.ty(), right.ty(), span));
         }
-        let left = self.coerce(left, &ty, CastKind::Implicit, span)?;
-        let right = self.coerce(right, &ty, CastKind::Implicit, span)?;
+        // No cast leads from an integer to `xid`, whose values are those of `oid`.
+        let of = |side: &Expr| if ty == Type::Xid && side.ty().is_integer() { &Type::Oid } else { &ty };
+        let (of_left, of_right) = (of(&left), of(&right));
+        let left = self.coerce(left, of_left, CastKind::Implicit, span)?;
+        let right = self.coerce(right, of_right, CastKind::Implicit, span)?;
         // The plain type `record` marks the comparison of rows that are written out, in which NULL is unknown.
         let left = match left.ty() {
             Type::Record => Expr::Cast { input: Box::new(left), to: anonymous(&[]), kind: CastKind::Implicit },
@@ -97,7 +100,7 @@ impl Binder<'_> {
     pub(super) fn operator_function(&self, symbol: &str, types: &[Type]) -> Option<&'static str> {
         let signatures = quorate_function::base::operator_signatures(symbol);
         let signatures: Vec<_> = signatures.filter(|signature| self.has_function(signature.name)).cloned().collect();
-        super::functions::choose(&signatures, types).map(|choice| choice.function.name())
+        super::functions::choose_operator(&signatures, types).map(|choice| choice.name)
     }
 
     /// Unary minus; of a constant number, the constant.

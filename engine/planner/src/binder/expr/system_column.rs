@@ -1,14 +1,25 @@
-//! The columns that PostgreSQL adds to every table. Programs ask the catalogs for `tableoid` (pg_dump) and `xmin` (tools
-//! that look for changes). In a table without a primary key, `ctid` is the hidden row id. Otherwise rows have no
-//! physical position or transaction that could be shown.
+//! The columns that PostgreSQL adds to every table, as far as rows have something of their kind.
+//!
+//! | Column | Is |
+//! |---|---|
+//! | `tableoid` | the table or partition; pg_dump asks the catalogs for it |
+//! | `ctid` | a `tid` made of the primary key; in a table without one, the hidden row id |
+//! | `xmax` | in RETURNING of INSERT only: 0 unless ON CONFLICT has updated the row. Elsewhere 0 would claim that it is not locked |
+//! | `xmin` | in the catalogs only, for tools that look for changes |
 
 use crate::binder::Binder;
-use crate::binder::scope::ScopeTable;
-use crate::catalog::{TableId, system};
+use crate::binder::scope::{ScopeColumn, ScopeTable};
+use crate::catalog::acl::Rights;
+use crate::catalog::{Table, TableId, system};
 use crate::plan::Expr;
+use quorate_function::tid;
 use quorate_types::error::{Error, Result};
+use quorate_types::named::base::tid::TID;
 use quorate_types::{Type, Value};
 use sqlparser::tokenizer::Span;
+
+/// The name of the hidden column that RETURNING of INSERT has in its scope.
+const XMAX: &str = "\0xmax";
 
 impl Binder<'_> {
     /// The system column of this name, if it is one; for a table whose own columns have other names.
@@ -16,7 +27,7 @@ impl Binder<'_> {
         if !matches!(name, "tableoid" | "xmin" | "xmax" | "cmin" | "cmax" | "ctid") {
             return None;
         }
-        let origin = |column: &crate::binder::scope::ScopeColumn| self.facts.get(&column.col.id)?.origin;
+        let origin = |column: &ScopeColumn| self.facts.get(&column.col.id)?.origin;
         let relation = table.columns.iter().find_map(origin)?.0.0;
         if name == "tableoid" {
             let partitioned = self.context.catalog.table(TableId(relation)).filter(|it| it.partitioning.is_some());
@@ -31,16 +42,60 @@ impl Binder<'_> {
             let version = self.context.catalog.version() as u32;
             return Some(Ok(self.where_found(table, Expr::literal(Value::Oid(version), Type::Xid))));
         }
+        if name == "xmax"
+            && let Some(column) = table.columns.iter().find(|column| column.name == XMAX)
+        {
+            self.need_rows(relation, Rights::SELECT);
+            return Some(Ok(column.col.expr()));
+        }
         if name == "ctid"
             && !self.of_catalog
-            && let Some(number) =
-                table.columns.iter().find(|column| column.hidden && !column.name.is_empty() && origin(column).is_some())
-            && self.context.catalog.table(TableId(relation)).is_some_and(|it| it.view.is_none())
+            && let Some(own) = self.context.catalog.table(TableId(relation))
         {
-            self.reads(number.col.id);
-            return Some(Ok(number.col.expr()));
+            // Views, subqueries and joins have no such column.
+            return self.ctid(table, own).filter(|_| own.view.is_none() && table.row_type.is_none()).map(Ok);
         }
-        let hint = "Name a row by its primary key; let the application count versions in a column of its own.";
+        let hint = match name {
+            "xmax" => "It exists only in RETURNING of INSERT, where it is 0 unless the row was updated.",
+            _ => "Name a row by its primary key; let the application count versions in a column of its own.",
+        };
         Some(Err(self.at(Error::unsupported(format!("the system column \"{name}\" is not supported"), hint), span)))
+    }
+
+    /// The column that a scope needs for `xmax` to be found in it.
+    pub(in crate::binder) fn xmax_column(&mut self) -> ScopeColumn {
+        ScopeColumn { name: XMAX.to_owned(), col: self.new_col(Type::Xid), hidden: true }
+    }
+
+    /// It reveals the key, so it needs the right to read that.
+    fn ctid(&self, scope: &ScopeTable, table: &Table) -> Option<Expr> {
+        let column = |id| {
+            let is_own =
+                |it: &&ScopeColumn| self.facts.get(&it.col.id).is_some_and(|it| it.origin == Some((table.id, id)));
+            scope.columns.iter().find(is_own).inspect(|it| self.reads(it.col.id)).map(|it| it.col.expr())
+        };
+        let mut key: Vec<Expr> = table.primary.columns.iter().map(|key| column(key.column)).collect::<Option<_>>()?;
+        if !table.has_primary_key() {
+            return key.pop();
+        }
+        let function =
+            if matches!(&key[..], [only] if only.ty().is_integer()) { &tid::OF_INTEGER } else { &tid::OF_KEY };
+        Some(Expr::Call { function, args: key, ty: TID.ty() })
+    }
+
+    /// The `ctid` of a table without a primary key as a `tid`, if it is compared with one.
+    pub(super) fn row_id_beside(&self, expr: Expr, other: &Type) -> Expr {
+        let is_row_id = |slot| {
+            let (table, column) = self.facts.get(slot)?.origin?;
+            Some(self.context.catalog.table(table)?.column(column)?.hidden)
+        };
+        match &expr {
+            Expr::Column { slot, ty: Type::Int8 }
+                if other.base_type() == Some(&TID) && is_row_id(slot) == Some(true) =>
+            {
+                Expr::Call { function: &tid::OF_INTEGER, args: vec![expr], ty: TID.ty() }
+            }
+            _ => expr,
+        }
     }
 }

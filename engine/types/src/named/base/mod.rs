@@ -4,10 +4,19 @@
 
 pub mod bit;
 pub mod citext;
+pub mod hstore;
 pub mod inet;
+pub mod lquery;
+pub mod ltree;
+pub mod ltxtquery;
+pub mod macaddr;
+pub mod money;
+pub mod range;
 mod regprocedure;
 pub mod search;
+pub mod tid;
 pub mod timetz;
+pub mod xml;
 
 use super::{Form, NamedType};
 use crate::error::Result;
@@ -25,11 +34,40 @@ pub static ALL: &[&BaseType] = &[
     &bit::BIT,
     &bit::VARBIT,
     &timetz::TIMETZ,
+    &tid::TID,
     &regprocedure::REGPROCEDURE,
     &search::TSVECTOR,
     &search::TSQUERY,
     &search::REGCONFIG,
     &search::REGDICTIONARY,
+    &range::INT4.range,
+    &range::INT4.multirange,
+    &range::INT8.range,
+    &range::INT8.multirange,
+    &range::NUMERIC.range,
+    &range::NUMERIC.multirange,
+    &range::DATE.range,
+    &range::DATE.multirange,
+    &range::TIMESTAMP.range,
+    &range::TIMESTAMP.multirange,
+    &range::TIMESTAMPTZ.range,
+    &range::TIMESTAMPTZ.multirange,
+    &money::MONEY,
+    &macaddr::MACADDR,
+    &macaddr::MACADDR8,
+    &xml::XML,
+];
+
+/// The base types that have neither equality nor an order.
+pub(crate) static INCOMPARABLE: &[&BaseType] = &[&xml::XML, &lquery::LQUERY, &ltxtquery::LTXTQUERY];
+
+/// The base types that have a name only where an extension is installed, each with that extension.
+pub static OF_EXTENSIONS: &[(&str, &BaseType)] = &[
+    ("citext", &citext::CITEXT),
+    ("hstore", &hstore::HSTORE),
+    ("ltree", &ltree::LTREE),
+    ("ltree", &lquery::LQUERY),
+    ("ltree", &ltxtquery::LTXTQUERY),
 ];
 
 /// The declaration of a built-in type. Declarations are equal if their OIDs are.
@@ -115,9 +153,26 @@ impl BaseType {
     }
 }
 
+fn declared() -> impl Iterator<Item = &'static BaseType> {
+    ALL.iter().copied().chain(OF_EXTENSIONS.iter().map(|(_, base)| *base))
+}
+
+/// The type of an extension that has this name, and that extension.
+pub fn of_extension(name: &str) -> Option<(&'static str, Type)> {
+    OF_EXTENSIONS.iter().find(|(_, base)| base.name == name).map(|(extension, base)| (*extension, base.ty()))
+}
+
+impl Type {
+    /// The extension that brings the type or its elements. A domain belongs to none.
+    pub fn extension(&self) -> Option<&'static str> {
+        let oid = self.oid();
+        OF_EXTENSIONS.iter().find(|(_, base)| base.oid == oid || base.array_oid == oid).map(|(extension, _)| *extension)
+    }
+}
+
 /// The base type with this OID, or the array of one.
 pub(crate) fn by_oid(oid: Oid, typmod: i32) -> Option<Type> {
-    let base = ALL.iter().copied().chain([&citext::CITEXT]).find(|base| base.oid == oid || base.array_oid == oid)?;
+    let base = declared().find(|base| base.oid == oid || base.array_oid == oid)?;
     let ty = base.with_typmod(typmod);
     Some(if base.oid == oid { ty } else { Type::array_of(ty) })
 }
@@ -204,10 +259,17 @@ mod tests {
         for (name, text, bytes) in [
             ("inet", "10.1.2.3/8", &[2, 8, 0, 4, 10, 1, 2, 3][..]),
             ("cidr", "10.0.0.0/8", &[2, 8, 1, 4, 10, 0, 0, 0]),
+            ("int4range", "[1,)", &[0x12, 0, 0, 0, 4, 0, 0, 0, 1]),
+            ("int4multirange", "{(,)}", &[0, 0, 0, 1, 0, 0, 0, 1, 0x18]),
+            ("money", "$2.58", &[0, 0, 0, 0, 0, 0, 1, 2]),
+            ("hstore", "a=>NULL, b=>c", b"\0\0\0\x02\0\0\0\x01a\xff\xff\xff\xff\0\0\0\x01b\0\0\0\x01c"),
+            ("ltree", "a.b", b"\x01a.b"),
+            ("lquery", "a.*{0,2}", b"\x01a.*{,2}"),
+            ("ltxtquery", "a&!b", b"\x01a & !b"),
             ("varbit", "101000001", &[0, 0, 0, 9, 0xa0, 0x80]),
             ("timetz", "00:00:01+01", &[0, 0, 0, 0, 0, 0x0f, 0x42, 0x40, 0xff, 0xff, 0xf1, 0xf0]),
         ] {
-            let ty = by_name(name).unwrap();
+            let ty = by_name(name).or_else(|| Some(of_extension(name)?.1)).unwrap();
             let (value, mut sent) = (Value::parse(text, &ty, &ctx).unwrap(), Vec::new());
             binary::encode(&value, &ty, &mut sent);
             assert_eq!((&sent[..], binary::decode(bytes, &ty).unwrap()), (bytes, value), "{name}");
@@ -218,7 +280,7 @@ mod tests {
         #[test]
         fn bytes_are_refused_or_read_as_their_text(bytes in prop::collection::vec(prop_oneof![3 => 0..5u8, 1 => any::<u8>()], 0..21)) {
             let ctx = TypeContext::default();
-            for ty in ALL.iter().map(|base| base.ty()) {
+            for ty in declared().map(|base| base.ty()).filter(Type::is_orderable) {
                 let Ok(value) = binary::decode(&bytes, &ty) else { continue };
                 let mut text = String::new();
                 value.write_text(&ty, &ctx, &mut text);

@@ -1,0 +1,135 @@
+//! Conditions on `ctid` as conditions on the key that it is made of, so that the primary index serves them.
+//!
+//! ```text
+//!   ctid = t                   key = key_of(t), for each column of the key; likewise IN and = ANY
+//!   ctid = ANY (ARRAY(query))  ctid IN (query), which becomes a join on ctid = t
+//!   ctid >= t                  also key >= first_key(t), if the key is one integer; else also t < '(0,1)'
+//! ```
+//! The new forms may be NULL where the old ones are false, so only whole conjuncts are rewritten.
+
+use crate::plan::logical::SubqueryKind;
+use crate::plan::safety::has_subquery;
+use crate::plan::{CompareOp, Expr};
+use quorate_function::{Function, tid};
+use quorate_types::named::base::tid::{TID, of_integer};
+use quorate_types::{Type, Value, row};
+
+/// The columns of a key that a `ctid` is made of.
+#[derive(Clone, Copy)]
+enum Key<'e> {
+    Integer(&'e Expr),
+    Other(&'e [Expr]),
+}
+
+/// Rewrites the conjuncts of a condition. Returns whether one has changed.
+pub(super) fn compare_as_keys(condition: &mut Expr) -> bool {
+    if let Expr::And(parts) = condition {
+        return parts.iter_mut().fold(false, |found, part| compare_as_keys(part) | found);
+    }
+    rewritten(condition).map(|new| *condition = new).is_some()
+}
+
+fn rewritten(conjunct: &Expr) -> Option<Expr> {
+    match conjunct {
+        Expr::Compare { op, left, right } => {
+            compared(conjunct, left, *op, right).or_else(|| compared(conjunct, right, op.flip(), left))
+        }
+        // BETWEEN
+        Expr::Share { value, body } if Key::of(value).is_some() => {
+            let Expr::And(bounds) = &**body else { return None };
+            let unshared = |bound: &Expr| match bound {
+                Expr::Compare { op, left, right } if matches!(**left, Expr::Shared { .. }) && is_plain(right) => {
+                    Some(Expr::compare(*op, Expr::clone(value), Expr::clone(right)))
+                }
+                _ => None,
+            };
+            let mut bounds = Expr::And(bounds.iter().map(unshared).collect::<Option<_>>()?);
+            compare_as_keys(&mut bounds);
+            Some(bounds)
+        }
+        Expr::InList { input, list, negated: false } => {
+            let key = Key::of(input).filter(|_| list.iter().all(is_plain))?;
+            let list = list.iter().map(|tid| key.column_of(tid, 0)).collect();
+            let first = Expr::InList { input: Box::new(key.columns()[0].clone()), list, negated: false };
+            Some(Expr::And(vec![first, conjunct.clone()]))
+        }
+        Expr::Quantified { op: CompareOp::Eq, left, array, all: false } => among(conjunct, left, array),
+        _ => None,
+    }
+}
+
+fn compared(conjunct: &Expr, ctid: &Expr, op: CompareOp, tid: &Expr) -> Option<Expr> {
+    use CompareOp::{Eq, Ge, Gt, Le, Lt};
+    let key = Key::of(ctid)?;
+    if op == Eq && (key.columns().len() == 1 || is_plain(tid)) {
+        let equal = |(place, column): (usize, &Expr)| Expr::compare(Eq, column.clone(), key.column_of(tid, place));
+        return Some(Expr::and(key.columns().iter().enumerate().map(equal).collect()));
+    }
+    if !is_plain(tid) || !tid.is_same_for_all_rows() {
+        return None;
+    }
+    let bound = |op, function: Function, column: &Expr| {
+        Expr::compare(op, column.clone(), Expr::Call { function, args: vec![tid.clone()], ty: column.ty().clone() })
+    };
+    let implied = match (key, op) {
+        (Key::Integer(column), Ge | Gt) => bound(Ge, &tid::FIRST_INTEGER, column),
+        (Key::Integer(column), Le | Lt) => bound(Le, &tid::LAST_INTEGER, column),
+        (Key::Other(_), Ge | Gt) => Expr::compare(Lt, tid.clone(), Expr::literal(of_integer(0), TID.ty())),
+        _ => return None,
+    };
+    Some(Expr::And(vec![implied, conjunct.clone()]))
+}
+
+fn among(conjunct: &Expr, ctid: &Expr, array: &Expr) -> Option<Expr> {
+    let key = Key::of(ctid)?;
+    if let Expr::Subquery(query) = array
+        && query.kind == SubqueryKind::Array
+        && query.query.columns.iter().all(|col| col.ty.element().is_none())
+    {
+        let mut query = query.clone();
+        query.kind = SubqueryKind::Quantified { left: vec![ctid.clone()], op: CompareOp::Eq, all: false };
+        query.ty = Type::Bool;
+        return Some(Expr::Subquery(query));
+    }
+    let (left, array) =
+        (Box::new(key.columns()[0].clone()), Box::new(key.column_of(is_plain(array).then_some(array)?, 0)));
+    Some(Expr::And(vec![Expr::Quantified { op: CompareOp::Eq, left, array, all: false }, conjunct.clone()]))
+}
+
+/// Whether an expression may be written twice.
+fn is_plain(expr: &Expr) -> bool {
+    expr.is_repeatable() && !has_subquery(expr)
+}
+
+impl<'e> Key<'e> {
+    fn of(expr: &'e Expr) -> Option<Key<'e>> {
+        let is_scalar = |column: &Expr| column.ty().element().is_none() && !row::has_shapes(column.ty());
+        match expr {
+            Expr::Call { function, args, .. } if **function == tid::OF_INTEGER => args.first().map(Key::Integer),
+            Expr::Call { function, args, .. } if **function == tid::OF_KEY && args.iter().all(is_scalar) => {
+                Some(Key::Other(args))
+            }
+            _ => None,
+        }
+    }
+
+    fn columns(self) -> &'e [Expr] {
+        match self {
+            Key::Integer(column) => std::slice::from_ref(column),
+            Key::Other(columns) => columns,
+        }
+    }
+
+    /// The value that a column of the key has in the row with this tid, or its values for an array of tids.
+    fn column_of(self, tid: &Expr, place: usize) -> Expr {
+        let ty = self.columns()[place].ty().clone();
+        let ty = if tid.ty().element().is_some() { Type::array_of(ty) } else { ty };
+        let number = |number: usize| Expr::literal(Value::Int4(number as i32), Type::Int4);
+        match self {
+            Key::Integer(_) => Expr::Call { function: &tid::INTEGER, args: vec![tid.clone()], ty },
+            Key::Other(columns) => {
+                Expr::Call { function: &tid::FIELD, args: vec![tid.clone(), number(place), number(columns.len())], ty }
+            }
+        }
+    }
+}
