@@ -44,9 +44,12 @@ impl Session {
             if let Some(level) = modes.isolation {
                 settings.set("default_transaction_isolation", level.name(), false, shared)?;
             }
-            if let Some(read_only) = modes.read_only {
-                let value = if read_only { "on" } else { "off" };
-                settings.set("default_transaction_read_only", value, false, shared)?;
+            let flags = [
+                ("default_transaction_read_only", modes.read_only),
+                ("default_transaction_deferrable", modes.deferrable),
+            ];
+            for (name, flag) in flags {
+                flag.map_or(Ok(()), |flag| settings.set(name, if flag { "on" } else { "off" }, false, shared))?;
             }
         } else if shared {
             self.set_modes(modes)?;
@@ -71,7 +74,7 @@ impl Session {
         local: bool,
         mode: ExecuteMode,
     ) -> Result<CommandTag, Error> {
-        if name == "transaction_isolation" || name == "transaction_read_only" {
+        if matches!(name, "transaction_isolation" | "transaction_read_only" | "transaction_deferrable") {
             let modes = transaction_setting(name, value)?;
             return match self.shares_transaction(mode) {
                 true => self.set_transaction(modes, false, mode),
@@ -147,9 +150,10 @@ fn transaction_setting(name: &str, value: Option<&[String]>) -> Result<Transacti
     let text = value.and_then(|values| values.first()).map(|value| value.to_ascii_lowercase()).unwrap_or_default();
     let refuse = |message: String| Error::new(SqlState::INVALID_PARAMETER_VALUE, message);
     let mut modes = TransactionModes::default();
-    if name == "transaction_read_only" {
+    if name != "transaction_isolation" {
+        let flag = if name == "transaction_read_only" { &mut modes.read_only } else { &mut modes.deferrable };
         let message = || refuse(format!("parameter \"{name}\" requires a Boolean value"));
-        modes.read_only = Some(boolean(&text).ok_or_else(message)?);
+        *flag = Some(boolean(&text).ok_or_else(message)?);
         return Ok(modes);
     }
     let levels = [L::Serializable, L::RepeatableRead, L::ReadCommitted, L::ReadUncommitted];

@@ -319,6 +319,10 @@ impl Session {
         match name.to_ascii_lowercase().as_str() {
             "transaction_isolation" => Some(self.isolation_name().to_owned()),
             "transaction_read_only" => Some(if self.is_read_only() { "on" } else { "off" }.to_owned()),
+            "transaction_deferrable" => match self.block.as_ref().and_then(|block| block.deferrable) {
+                Some(flag) => Some(if flag { "on" } else { "off" }.to_owned()),
+                None => self.setting("default_transaction_deferrable"),
+            },
             "cluster_version" => Some(self.gateway.client.version().reached().to_string()),
             name => self.settings.get(name).map(str::to_owned),
         }

@@ -59,6 +59,8 @@ pub struct Facts {
     pub cluster: Arc<dyn ClusterInfo>,
     /// Whether the transaction may not write.
     pub read_only: bool,
+    /// Whether the transaction was declared DEFERRABLE, or NOT DEFERRABLE.
+    pub deferrable: Option<bool>,
     /// The transaction's isolation level, as SHOW prints it.
     pub isolation: &'static str,
     /// The catalog whose rights count: the newest one, with the transaction's own changes and with the last state of the objects
@@ -258,6 +260,10 @@ impl Env {
         match name {
             "transaction_isolation" => Some(self.facts.isolation),
             "transaction_read_only" => Some(if self.facts.read_only { "on" } else { "off" }),
+            "transaction_deferrable" => {
+                let by_default = || self.settings.get("default_transaction_deferrable") == Some("on");
+                Some(if self.facts.deferrable.unwrap_or_else(by_default) { "on" } else { "off" })
+            }
             _ => None,
         }
     }

@@ -236,8 +236,7 @@ pub const DEFINITIONS: &[Definition] = &[
         "Sets default text search configuration.",
     ),
     word("default_toast_compression", "pglz", &["pglz", "lz4"], "Sets the compression of large values."),
-    define("default_transaction_deferrable", "off", Kind::Bool, "Sets the default deferrable status of transactions.")
-        .only(&["off"]),
+    define("default_transaction_deferrable", "off", Kind::Bool, "Sets the default deferrable status of transactions."),
     define(
         "default_transaction_isolation",
         "serializable",
@@ -453,8 +452,12 @@ pub const DEFINITIONS: &[Definition] = &[
     word("track_functions", "none", &["none", "pl", "all"], "Collects function-level statistics on database activity."),
     off("track_io_timing", "Collects timing statistics for database I/O activity."),
     off("track_wal_io_timing", "Collects timing statistics for WAL I/O activity."),
-    define("transaction_deferrable", "off", Kind::Bool, "Whether to defer a read-only serializable transaction.")
-        .only(&["off"]),
+    define(
+        "transaction_deferrable",
+        "off",
+        Kind::Transaction,
+        "Whether to defer a read-only serializable transaction.",
+    ),
     define(
         "transaction_isolation",
         "serializable",
@@ -462,6 +465,9 @@ pub const DEFINITIONS: &[Definition] = &[
         "Sets the current transaction's isolation level.",
     ),
     define("transaction_read_only", "off", Kind::Transaction, "Sets the current transaction's read-only status."),
+    // PostgreSQL has it from release 17 on, whose pg_dump sets it to 0.
+    define("transaction_timeout", "0", Kind::Duration, "Sets the maximum allowed duration of a transaction.")
+        .only(&["0"]),
     define("transform_null_equals", "off", Kind::Bool, "Treats \"expr=NULL\" as \"expr IS NULL\".").only(&["off"]),
     define("txn_token", "off", Kind::Bool, "Sends the parameter txn_token, a commit's token, before each COMMIT."),
     on("update_process_title", "Updates the process title to show the active SQL command."),

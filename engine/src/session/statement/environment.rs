@@ -105,6 +105,7 @@ impl Session {
             catalog,
             job,
             read_only,
+            deferrable,
             isolation,
             rights,
             is_as_of,
@@ -131,6 +132,7 @@ impl Session {
         follow(deferred, &self.deferred);
         lists.clone_from(&self.lists);
         (*login, *session, *database_id) = (self.identity.login, self.identity.session_role(), self.database_id);
+        *deferrable = block.deferrable;
         (*read_only, *isolation, *is_as_of) = (block.read_only, level_name(block.isolation), block.as_of.is_some());
         Arc::clone(shared)
     }
@@ -154,6 +156,7 @@ impl Session {
             memory: self.memory.clone(),
             cluster: self.gateway.cluster.clone(),
             read_only: false,
+            deferrable: None,
             isolation: "",
             rights: view.clone(),
             is_as_of: false,

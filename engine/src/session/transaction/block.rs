@@ -37,6 +37,8 @@ pub struct Block {
     pub isolation: Isolation,
     /// Whether writes are refused.
     pub read_only: bool,
+    /// DEFERRABLE or NOT DEFERRABLE, if one was given. It is only shown: no read-only transaction has to wait for a safe snapshot.
+    pub deferrable: Option<bool>,
     /// The state of the past that it reads.
     pub as_of: Option<AsOf>,
     /// The time at which it began, in microseconds since 2000.
@@ -121,6 +123,7 @@ impl Session {
             failed: false,
             isolation: modes.isolation.map_or(self.settings.derived().isolation, isolation_of),
             read_only: modes.read_only.unwrap_or(self.settings.derived().read_only) || modes.as_of.is_some(),
+            deferrable: modes.deferrable,
             as_of: modes.as_of,
             now: wall_to_pg(self.gateway.runtime.wall()),
             txn: None,
@@ -416,6 +419,7 @@ impl Session {
     pub(in crate::session) fn set_modes(&mut self, modes: TransactionModes) -> Result<(), Error> {
         let Some(block) = &mut self.block else { return Ok(()) };
         let before = (block.isolation, block.read_only);
+        block.deferrable = modes.deferrable.or(block.deferrable);
         if let Some(level) = modes.isolation {
             let isolation = isolation_of(level);
             if block.statements > 0 && isolation != block.isolation {
@@ -485,5 +489,5 @@ fn chained_modes(block: &Block) -> TransactionModes {
         Isolation::ReadCommitted => IsolationLevel::ReadCommitted,
     };
     let read_only = Some(block.read_only && block.as_of.is_none());
-    TransactionModes { isolation: Some(isolation), read_only, deferrable: None, as_of: None }
+    TransactionModes { isolation: Some(isolation), read_only, deferrable: block.deferrable, as_of: None }
 }
