@@ -115,7 +115,7 @@ impl Type {
         let (name, brackets) = bare.split_once('[').map_or((&*bare, false), |(name, _)| (name, true));
         let name = name.split_whitespace().collect::<Vec<_>>().join(" ");
         let name = if name.contains('"') { name } else { name.to_ascii_lowercase() };
-        let ty = match (name.strip_prefix("pg_catalog."), &*name) {
+        let ty = match (name.strip_prefix("pg_catalog.").or_else(|| name.strip_prefix("\"pg_catalog\".")), &*name) {
             (None, "char" | "nchar") => Some(Type::BPCHAR),
             (inner, name) => {
                 let name = inner.unwrap_or(name);

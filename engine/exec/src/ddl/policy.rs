@@ -75,6 +75,5 @@ pub async fn forget_roles(writer: &mut Writer<'_, '_>, roles: &[RoleId]) -> Resu
 
 /// `policy p on table t`, if this is the id of a policy.
 pub fn describe(writer: &Writer<'_, '_>, id: u32) -> Option<String> {
-    let table = writer.view.table_of_constraint(id)?;
-    Some(format!("policy {} on {}", table.security.policy(id)?.name, writer.describe(table.id.0)))
+    writer.describer().policy(id)
 }

@@ -7,7 +7,7 @@ use super::index_definition::{index_definition, key_texts};
 use super::routine_definition::{parameter_default, trigger_definition};
 use super::{Call, monitor, text_value};
 use crate::monitor::call::Counter;
-use crate::system::user_views;
+use crate::system::{Describer, type_fact, user_views};
 use quorate_planner::binder::{ShownExpression, view_text};
 use quorate_planner::catalog::names::parse_qualified;
 use quorate_planner::catalog::quote_ident;
@@ -135,7 +135,11 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         }),
         F::IndexamHasProperty => Ok(match call.text(1) {
             "can_order" | "can_unique" | "can_multi_col" => Value::Bool(true),
-            "can_exclude" | "can_include" => Value::Bool(false),
+            "can_exclude" => {
+                let name = system::fixed_value("pg_am", oid(call, 0), "amname").and_then(Value::as_str);
+                name.map(|name| matches!(name, "btree" | "hash" | "gist")).into()
+            }
+            "can_include" => Value::Bool(false),
             _ => Value::Null,
         }),
         F::SequenceLastValue => Ok(Value::Null),
@@ -147,7 +151,14 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
             let table = catalog(call).table(TableId(oid(call, 0)));
             Ok(Value::Bool(table.is_some_and(|table| catalog(call).hides_rows(&call.env.facts.actor, table))))
         }
-        F::CharMaxLength => Ok(char_max_length(call)),
+        F::OfType(fact) => {
+            Ok(Type::from_oid(oid(call, 0), call.int(1) as i32).map_or(Value::Null, |ty| type_fact(fact, &ty)))
+        }
+        F::DescribeObject if oid(call, 0) == 0 => Ok(Value::Null),
+        F::DescribeObject => {
+            let describer = Describer { view: catalog(call), env: call.env };
+            describer.address(oid(call, 0), oid(call, 1), oid(call, 2)).map(Value::from)
+        }
     }
 }
 
@@ -295,14 +306,6 @@ fn index_column_property(call: &Call<'_>) -> Value {
         "orderable" | "returnable" | "search_nulls" => true,
         _ => false,
     })
-}
-
-/// `information_schema._pg_char_max_length(type, typmod)`
-fn char_max_length(call: &Call<'_>) -> Value {
-    match Type::from_oid(oid(call, 0), call.int(1) as i32) {
-        Some(Type::Char(Some(length)) | Type::Varchar(Some(length))) => Value::Int4(length as i32),
-        _ => Value::Null,
-    }
 }
 
 /// For each column of the relation in the first argument, whether it can be written; `None` if no rows can be changed.

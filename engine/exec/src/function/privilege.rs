@@ -28,6 +28,7 @@ pub fn call(function: PrivilegeFn, call: &Call<'_>) -> Result<Value> {
         F::HasTypePrivilege => has_privilege(call, ObjectClass::Type),
         F::HasLanguagePrivilege => has_privilege(call, ObjectClass::Language),
         F::HasAnyColumnPrivilege => has_any_column_privilege(call),
+        F::HasParameterPrivilege => has_parameter_privilege(call),
         F::HasRole => has_role(call),
         F::AclDefault => Ok(default_access(call)),
         F::AclExplode => explode(call),
@@ -118,6 +119,12 @@ fn has_any_column_privilege(call: &Call<'_>) -> Result<Value> {
     let view = rights(call);
     let has = actor.rights_on(view, class_of(view, id), id).and(actor.rights_on_any_column(view, id));
     Ok(is_any(&wanted, has, actor.grantable_on(view, class_of(view, id), id)))
+}
+
+/// Rights on settings cannot be granted, so only superusers have them. Other roles need none for the ordinary settings.
+fn has_parameter_privilege(call: &Call<'_>) -> Result<Value> {
+    wanted(call.text(call.args.len() - 1), ObjectClass::Parameter.all())?;
+    Ok(asked(call, call.args.len() > 2)?.map(|actor| actor.superuser).into())
 }
 
 /// The object that the argument at this position names; `None` for an unknown OID.

@@ -23,6 +23,7 @@ mod asked;
 mod classes;
 mod comments;
 mod depend;
+mod describe;
 mod extensions;
 mod indexes;
 mod information;
@@ -52,6 +53,8 @@ use quorate_types::{Text, Type, Value};
 use std::collections::BTreeMap;
 
 pub use asked::{Asked, Key};
+pub use describe::Describer;
+pub use information::type_fact;
 pub use user_types::domain_constraint;
 
 /// A builder of rows. Columns are set by name, and are NULL otherwise.

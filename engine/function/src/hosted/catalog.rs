@@ -1,9 +1,11 @@
 //! Functions that describe objects of the catalog.
 
 use super::catalog;
-use crate::Builtin;
 use crate::Volatility::{Immutable, Stable, Volatile};
+use crate::{Builtin, Call, builtin};
 use CatalogFn as F;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, Value};
 
 /// The executor has one `match` arm for each of these.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -63,13 +65,25 @@ pub enum CatalogFn {
     SequenceLastValue,
     IsUpdatable,
     ColumnIsUpdatable,
-    CharMaxLength,
+    OfType(TypeFact),
+    DescribeObject,
     RowSecurityActive,
     PartitionConstraint,
     PartitionAncestors,
     PartitionRoot,
     PartitionTree,
     PartitionOf,
+}
+
+/// A column of `information_schema.columns` that follows from a type and its modifier.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum TypeFact {
+    Length,
+    Octets,
+    Precision,
+    Radix,
+    Scale,
+    SecondDigits,
 }
 
 /// The partition of a table that has the rows with a key: `tableoid`.
@@ -147,7 +161,15 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     catalog("pg_relation_is_updatable(regclass, bool) -> int4", Stable, F::IsUpdatable),
     catalog("pg_column_is_updatable(regclass, int2, bool) -> bool", Stable, F::ColumnIsUpdatable),
     catalog("row_security_active(regclass) -> bool", Stable, F::RowSecurityActive),
-    catalog("_pg_char_max_length(oid, int4) -> int4", Immutable, F::CharMaxLength),
+    catalog("_pg_char_max_length(oid, int4) -> int4", Immutable, F::OfType(TypeFact::Length)),
+    catalog("_pg_char_octet_length(oid, int4) -> int4", Immutable, F::OfType(TypeFact::Octets)),
+    catalog("_pg_numeric_precision(oid, int4) -> int4", Immutable, F::OfType(TypeFact::Precision)),
+    catalog("_pg_numeric_precision_radix(oid, int4) -> int4", Immutable, F::OfType(TypeFact::Radix)),
+    catalog("_pg_numeric_scale(oid, int4) -> int4", Immutable, F::OfType(TypeFact::Scale)),
+    catalog("_pg_datetime_precision(oid, int4) -> int4", Immutable, F::OfType(TypeFact::SecondDigits)),
+    builtin("_pg_truetypid(any, any) -> oid", Immutable, |c| below_domain(c, "atttypid", "typbasetype")),
+    builtin("_pg_truetypmod(any, any) -> int4", Immutable, |c| below_domain(c, "atttypmod", "typtypmod")),
+    catalog("pg_describe_object(oid, oid, int4) -> text", Stable, F::DescribeObject),
     catalog("pg_get_partition_constraintdef(oid) -> text", Stable, F::PartitionConstraint),
     catalog("pg_partition_ancestors(regclass) -> setof (relid regclass)", Volatile, F::PartitionAncestors),
     catalog("pg_partition_root(regclass) -> regclass", Stable, F::PartitionRoot),
@@ -157,3 +179,20 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         F::PartitionTree,
     ),
 ];
+
+/// Given a row of `pg_attribute` and one of `pg_type`: a field of the first, or of the second if that is a domain.
+fn below_domain(call: &Call<'_>, of_column: &str, of_domain: &str) -> Result<Value> {
+    let field = |index: usize, (table, name): (&str, &str)| match (call.arg_type(index), call.arg(index)) {
+        (Type::Row(row), Value::Record(values)) if row.table.as_deref() == Some(table) => {
+            row.fields.iter().zip(values.iter()).find(|((own, _), _)| own == name).map(|(_, value)| value.clone())
+        }
+        _ => None,
+    };
+    let found = field(1, ("pg_type", "typtype")).and_then(|kind| {
+        let is_domain = kind == Value::parse("d", &Type::InternalChar, call.types).ok()?;
+        if is_domain { field(1, ("pg_type", of_domain)) } else { field(0, ("pg_attribute", of_column)) }
+    });
+    found.ok_or_else(|| {
+        Error::new(SqlState::UNDEFINED_FUNCTION, "the arguments must be rows of pg_attribute and pg_type")
+    })
+}

@@ -4,8 +4,7 @@ pub(crate) mod catalog;
 pub(crate) mod privilege;
 pub(crate) mod session;
 
-pub use catalog::CatalogFn;
-pub use catalog::PARTITION_OF;
+pub use catalog::{CatalogFn, PARTITION_OF, TypeFact};
 pub use privilege::{MAY_EXECUTE, PrivilegeFn};
 pub use session::SessionFn;
 

@@ -5,8 +5,8 @@ use super::super::{Rows, schema_name, text, user_views, yes_no};
 use super::catalog;
 use super::privileges::relations;
 use crate::function::shown_default;
+use quorate_function::hosted::TypeFact;
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::extension::is_citext;
 use quorate_planner::catalog::{Column, Identity, Table, system};
 use quorate_types::{Collation, Type, Value};
 
@@ -72,6 +72,19 @@ pub fn numeric_facts(ty: &Type) -> [Value; 3] {
     }
 }
 
+/// The functions of `information_schema` that give one of these facts for a type with its modifier.
+pub fn type_fact(fact: TypeFact, ty: &Type) -> Value {
+    let ([length, octets], [precision, radix, scale]) = (lengths(ty), numeric_facts(ty));
+    match fact {
+        TypeFact::Length => length,
+        TypeFact::Octets => octets,
+        TypeFact::Precision => precision,
+        TypeFact::Radix => radix,
+        TypeFact::Scale => scale,
+        TypeFact::SecondDigits => digits(ty),
+    }
+}
+
 /// Most characters and most bytes of a string.
 fn lengths(ty: &Type) -> [Value; 2] {
     match ty {
@@ -107,7 +120,7 @@ fn collation(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
 pub fn data_type(ty: &Type) -> Value {
     match ty {
         Type::Array(_) => text("ARRAY"),
-        ty if Type::from_oid(ty.oid(), -1).is_none() || is_citext(ty) => text("USER-DEFINED"),
+        ty if Type::from_oid(ty.oid(), -1).is_none() || ty.extension().is_some() => text("USER-DEFINED"),
         ty => text(ty.sql_name()),
     }
 }
@@ -115,7 +128,7 @@ pub fn data_type(ty: &Type) -> Value {
 /// Database, schema and name of a type.
 pub fn qualified(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
     let facts = &rows.env.facts;
-    let extension = facts.catalog.extension(facts.database_id, "citext").filter(|_| is_citext(ty));
+    let extension = ty.extension().and_then(|name| facts.catalog.extension(facts.database_id, name));
     let schema = extension.map_or_else(|| facts.catalog.schema_of_type(ty), |extension| extension.schema);
     [catalog(rows), text(schema_name(rows.env, schema)), text(ty.internal_name())]
 }

@@ -16,6 +16,7 @@ mod routines;
 use super::rights::owner_name;
 use super::{Rows, schema_name, text, yes_no};
 use columns::numeric_facts;
+pub use columns::type_fact;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::system;
 use quorate_types::Value;

@@ -276,6 +276,9 @@ impl Binder<'_> {
     }
 
     fn unweighed_factor(&mut self, factor: &TableFactor, outside: Option<&mut Scope>) -> Result<Source> {
+        if let Some(sampled) = self.sampled(factor)? {
+            return Ok(sampled);
+        }
         self.refuse_factor(factor)?;
         let TableFactor::NestedJoin { table_with_joins, alias } = factor else {
             return self.visible(outside.filter(|_| is_lateral(factor)), |binder| binder.single(factor));
@@ -312,10 +315,9 @@ impl Binder<'_> {
                         Ok((crate::binder::partition::only(rel, inheritance.as_ref()), scope))
                     }
                     Some(ast::TableFunctionArgs { args, settings: _ })
-                        if args.is_empty() && name_parts(name)?.last().is_some_and(|name| name == ALL_SETTINGS) =>
+                        if let Some(view) = view_behind(&name_parts(name)?).filter(|_| args.is_empty()) =>
                     {
-                        let (name, of_function) = settings_view(name.span());
-                        self.named_table(&name, Some(alias.as_ref().unwrap_or(&of_function)))
+                        self.view_as_function(view, alias.as_ref(), name.span())
                     }
                     Some(ast::TableFunctionArgs { args, settings: _ }) => {
                         self.function_source(name, args, alias.as_ref(), *with_ordinality)
@@ -493,16 +495,35 @@ impl Binder<'_> {
         }
         Ok((super::select::extended(query.rel, copies), scope))
     }
+
+    fn view_as_function(&mut self, view: ViewFunction, alias: Option<&Alias>, span: Span) -> Result<Source> {
+        let name = ["pg_catalog", view.view].map(|part| ast::Ident::with_span(span, part));
+        let own = Alias { name: view.function.to_owned(), columns: Vec::new(), types: Vec::new(), span };
+        let (rel, scope) = self.named_table(&ast::ObjectName::from(name.to_vec()), None)?;
+        let columns = scope.columns.into_iter().filter(|column| !view.without.contains(&&*column.name)).collect();
+        Ok((rel, self.aliased(None, "", columns, Some(alias.unwrap_or(&own)))?))
+    }
 }
 
-/// The function behind the view `pg_settings` in PostgreSQL. Here it is implemented by the view.
-const ALL_SETTINGS: &str = "pg_show_all_settings";
+/// A function that is behind a system view in PostgreSQL. Here the view implements it.
+#[derive(Clone, Copy)]
+struct ViewFunction {
+    function: &'static str,
+    view: &'static str,
+    /// The columns that only the view has.
+    without: &'static [&'static str],
+}
 
-/// The view, and the name that its rows have when they come from the function.
-fn settings_view(span: Span) -> (ast::ObjectName, Alias) {
-    let name = ["pg_catalog", "pg_settings"].map(|part| ast::Ident::with_span(span, part));
-    let alias = Alias { name: ALL_SETTINGS.to_owned(), columns: Vec::new(), types: Vec::new(), span };
-    (ast::ObjectName::from(name.to_vec()), alias)
+fn view_behind(name: &[String]) -> Option<ViewFunction> {
+    const ALL: [ViewFunction; 2] = [
+        ViewFunction { function: "pg_show_all_settings", view: "pg_settings", without: &[] },
+        ViewFunction {
+            function: "pg_available_extensions",
+            view: "pg_available_extensions",
+            without: &["installed_version"],
+        },
+    ];
+    ALL.into_iter().find(|known| name.last().is_some_and(|name| name == known.function))
 }
 
 /// Whether something in an item may see those to its left.

@@ -1,0 +1,149 @@
+//! Objects in words, such as `constraint positive on table app.t`: for messages, and for `pg_describe_object`.
+
+use super::classes::default_oid;
+use crate::eval::Env;
+use quorate_planner::catalog::{
+    CatalogView, ColumnId, IndexId, Object, OperatorClass, Part, Shared, TableId, quote_ident, system,
+};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Collation, ObjectKind, Value};
+
+/// Describes the objects of a catalog by the names that a session knows them by.
+pub struct Describer<'d> {
+    pub view: &'d CatalogView,
+    pub env: &'d Env,
+}
+
+impl Describer<'_> {
+    /// The kind and name of a relation or of an object with a descriptor, such as `table app.t`.
+    pub fn holder(&self, id: u32) -> String {
+        if let Some(routine) = self.view.routine(id) {
+            return format!("function {}", self.view.routine_signature(&self.env.facts.search_path, routine));
+        }
+        if let Some((table, trigger)) = self.view.trigger(id) {
+            return format!("trigger {} on {}", trigger.name, self.holder(table.id.0));
+        }
+        match (self.view.relation(id), self.view.descriptor(id)) {
+            (Some(relation), _) => {
+                let name = self.name(ObjectKind::Relation, id).unwrap_or_else(|| quote_ident(relation.name()));
+                format!("{} {name}", relation.kind())
+            }
+            (None, Some(other)) => {
+                let name = other.schema().and_then(|_| self.name(ObjectKind::Type, id));
+                format!("{} {}", other.noun(), name.unwrap_or_else(|| other.name().text))
+            }
+            (None, None) => format!("object {id}"),
+        }
+    }
+
+    /// The kind and name of any object or part.
+    pub fn object(&self, Object { id, part }: Object) -> String {
+        match part {
+            Part::Column(column) => self.column(id, column),
+            Part::Default(column) => format!("default value for {}", self.column(id, column)),
+            Part::Whole => self.policy(id).or_else(|| self.constraint(id)).unwrap_or_else(|| self.holder(id)),
+        }
+    }
+
+    /// `policy p on table t`, if this is the id of a policy.
+    pub fn policy(&self, id: u32) -> Option<String> {
+        let table = self.view.table_of_constraint(id)?;
+        Some(format!("policy {} on {}", table.security.policy(id)?.name, self.holder(table.id.0)))
+    }
+
+    /// The object with an OID in a system table, or a column of it; `None` if there is none.
+    pub fn address(&self, class: u32, id: u32, column: u32) -> Result<Option<String>> {
+        let Some(class) = system::by_oid(class) else {
+            return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("unrecognized object class: {class}")));
+        };
+        let named = |noun: &str, name: Option<String>| Some(format!("{noun} {}", name?));
+        let fixed = |column| Some(system::fixed_value(class.name, id, column)?.as_str()?.to_owned());
+        let own = |noun| self.view.descriptor(id).filter(|it| it.noun() == noun).map(|_| self.holder(id));
+        Ok(match class.name {
+            "pg_class" => self.relation(id, ColumnId(column)),
+            "pg_attrdef" => self.default(id),
+            "pg_rewrite" => {
+                let view = self.view.table(TableId(id)).filter(|table| table.view.is_some());
+                view.map(|_| format!("rule {} on {}", super::user_views::RULE, self.holder(id)))
+            }
+            "pg_constraint" => self.constraint(id).filter(|_| self.policy(id).is_none()),
+            "pg_policy" => self.policy(id),
+            "pg_trigger" => self.view.trigger(id).map(|_| self.holder(id)),
+            "pg_proc" => named("function", self.env.types.names.as_ref().and_then(|names| names.signature_of(id))),
+            "pg_type" => named("type", self.name(ObjectKind::Type, id)),
+            "pg_namespace" => {
+                named("schema", self.view.schema_name(quorate_planner::catalog::SchemaId(id)).map(str::to_owned))
+            }
+            "pg_authid" => {
+                named("role", self.view.role(quorate_planner::catalog::RoleId(id)).map(|it| it.name.clone()))
+            }
+            "pg_database" => own("database"),
+            "pg_extension" => {
+                own("extension").or_else(|| (id == system::EXTENSION).then(|| "extension plpgsql".into()))
+            }
+            "pg_collation" => own("collation")
+                .or_else(|| named("collation", Collation::from_oid(id).map(|it| quote_ident(it.name())))),
+            "pg_language" => named("language", fixed("lanname")),
+            "pg_am" => named("access method", fixed("amname")),
+            "pg_opclass" => named("operator class", index_class(id, class.name, ("opcname", "opcmethod"))),
+            "pg_opfamily" => named("operator family", index_class(id, class.name, ("opfname", "opfmethod"))),
+            other => {
+                let message = format!("pg_describe_object is not supported for the objects of {other}");
+                return Err(Error::unsupported(message, "Query that table."));
+            }
+        })
+    }
+
+    fn name(&self, kind: ObjectKind, id: u32) -> Option<String> {
+        self.env.types.names.as_ref()?.name_of(kind, id)
+    }
+
+    fn relation(&self, id: u32, column: ColumnId) -> Option<String> {
+        let composite = self.view.composite_of_class(id);
+        match (composite, column.0) {
+            (Some(composite), 0) => Some(format!("composite {}", self.holder(composite.id))),
+            (Some(composite), _) => composite.as_table()?.column(column).map(|_| self.column(composite.id, column)),
+            (None, 0) => self.view.relation(id).map(|_| self.holder(id)),
+            (None, _) => self.view.table(TableId(id))?.column(column).map(|_| self.column(id, column)),
+        }
+    }
+
+    fn default(&self, oid: u32) -> Option<String> {
+        self.view.tables_of(self.env.facts.database_id).find_map(|table| {
+            let column = table.columns.iter().find(|it| it.default.is_some() && default_oid(table, it.id) == oid)?;
+            Some(self.object(Object::default_of(table.id.0, column.id)))
+        })
+    }
+
+    fn column(&self, id: u32, column: ColumnId) -> String {
+        if let Some(composite) = self.view.user_type(id).and_then(|it| it.as_table()) {
+            let name = composite.column(column).map_or("", |it| &it.name);
+            return format!("column {name} of composite {}", self.holder(id));
+        }
+        let name = self.view.table(TableId(id)).and_then(|table| table.column(column));
+        format!("column {} of {}", name.map_or_else(|| column.to_string(), |it| it.name.clone()), self.holder(id))
+    }
+
+    fn constraint(&self, id: u32) -> Option<String> {
+        let holder = self.view.holder(id)?;
+        let of_index = match holder {
+            Shared::Table(table) => table.index(IndexId(id)).filter(|index| index.constraint),
+            _ => None,
+        };
+        let of_others = || holder.constraints().into_iter().find(|(own, _)| *own == id).map(|(_, name)| name);
+        let name = of_index.map(|index| index.name.as_str()).or_else(of_others)?;
+        Some(format!("constraint {name} on {}", self.holder(holder.id())))
+    }
+}
+
+/// An operator class or family with its access method. The facts have it in these columns of `table`, unless it is inverted.
+fn index_class(id: u32, table: &str, (name, method): (&str, &str)) -> Option<String> {
+    let (name, method) = match OperatorClass::all().iter().find(|class| class.oid == id) {
+        Some(class) => (class.name.as_str(), class.method.oid()),
+        None => match (system::fixed_value(table, id, name)?.as_str()?, system::fixed_value(table, id, method)?) {
+            (name, Value::Oid(method)) => (name, *method),
+            _ => return None,
+        },
+    };
+    Some(format!("{name} for access method {}", system::fixed_value("pg_am", method, "amname")?.as_str()?))
+}
