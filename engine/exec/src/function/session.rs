@@ -36,6 +36,8 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::GenRandomUuid => Ok(random_uuid(call)),
         F::TimeUuid => Ok(quorate_function::extension::uuid::of_time(call.env.clock(), facts.runtime.random_bytes())),
         F::RandomBytes => random_bytes(call),
+        F::Salt => quorate_function::extension::password::salt(call.text(0), call.int(1), facts.runtime.random_bytes())
+            .map(Value::from),
         F::NextVal => next_value(call),
         F::CurrVal => current_value(call),
         F::SetVal => set_value(call),

@@ -1,4 +1,4 @@
-//! The part of `pgcrypto` that is implemented: digests, their keyed forms, and random bytes.
+//! The part of `pgcrypto` that is implemented: digests, their keyed forms, password hashes and random bytes.
 
 use crate::Volatility::{Immutable, Volatile};
 use crate::hosted::{SessionFn, session};
@@ -18,6 +18,10 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("pgcrypto.hmac(text, text, text) -> bytea; pgcrypto.hmac(bytea, bytea, text) -> bytea", Immutable, |c| {
         hash(c, Some(c.bytes(1)), c.text(2))
     }),
+    builtin("pgcrypto.crypt(text, text) -> text", Immutable, |c| {
+        Ok(super::password::crypt(c.text(0), c.text(1))?.into())
+    }),
+    session("pgcrypto.gen_salt(text, int4?) -> text", Volatile, SessionFn::Salt),
     session("pgcrypto.gen_random_bytes(int4) -> bytea", Volatile, SessionFn::RandomBytes),
     session("pgcrypto.gen_random_uuid() -> uuid", Volatile, SessionFn::GenRandomUuid),
 ];

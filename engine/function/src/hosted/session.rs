@@ -15,6 +15,7 @@ pub enum SessionFn {
     GenRandomUuid,
     TimeUuid,
     RandomBytes,
+    Salt,
     NextVal,
     CurrVal,
     SetVal,
