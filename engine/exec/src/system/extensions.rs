@@ -6,7 +6,7 @@ use quorate_function::extension::{self, AVAILABLE};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{OperatorClass, SchemaId, system};
 use quorate_types::collation::{HAS_LOCALES, KEY_VERSION};
-use quorate_types::named::base::citext::CITEXT;
+use quorate_types::named::base::OF_EXTENSIONS;
 use quorate_types::search::Configuration;
 use quorate_types::{Collation, Type, Value};
 
@@ -44,7 +44,7 @@ pub fn fill(rows: &mut Rows<'_>) {
         "pg_available_extensions" => available(rows),
         "pg_description" => comments(rows),
         "pg_depend" => members(rows),
-        "pg_type" => citext(rows),
+        "pg_type" => base_types(rows),
         "pg_opclass" | "pg_opfamily" => operator_classes(rows),
         "pg_collation" => collations(rows),
         "pg_ts_config" | "pg_ts_dict" => Configuration::all().for_each(|config| configuration(rows, config)),
@@ -117,7 +117,7 @@ fn members(rows: &mut Rows<'_>) {
     for Installed { id, name, schema } in installed(rows) {
         let classes = OperatorClass::all().iter().filter(|class| class.extension == Some(name));
         let classes = classes.flat_map(|class| [(OPERATOR_CLASS, class.oid), (OPERATOR_FAMILY, class.oid)]);
-        let types = [CITEXT.ty().oid(), CITEXT.ty().array_oid()].into_iter().filter(|_| name == "citext");
+        let types = types_of(name).flat_map(|ty| [ty.oid(), ty.array_oid()]);
         for (class, member) in classes.chain(types.map(|ty| (TYPE, ty))) {
             super::depend::depends(rows, (class, member, 0), (EXTENSION, id, 0), 'e');
         }
@@ -127,15 +127,29 @@ fn members(rows: &mut Rows<'_>) {
     }
 }
 
-fn citext(rows: &mut Rows<'_>) {
-    let facts = &rows.env.facts;
-    let Some(schema) = facts.catalog.extension(facts.database_id, "citext").map(|known| known.schema) else { return };
-    let (id, array, form) = (CITEXT.ty().oid(), CITEXT.ty().array_oid(), system::form(&Type::Text));
-    let owner = Owner { id, class: ObjectClass::Type, name: "citext", schema };
-    let base = || Derived { kind: 'b', form, ..Derived::default() };
-    types::push(rows, &owner, Derived { id, name: "citext".into(), category: 'S', array, ..base() });
-    let name = "_citext".into();
-    types::push(rows, &owner, Derived { id: array, name, category: 'A', element: id, functions: "array", ..base() });
+fn types_of(extension: &str) -> impl Iterator<Item = Type> {
+    OF_EXTENSIONS.iter().filter(move |(name, _)| *name == extension).map(|(_, base)| base.ty())
+}
+
+fn base_types(rows: &mut Rows<'_>) {
+    for Installed { name, schema, .. } in installed(rows) {
+        for ty in types_of(name) {
+            let (id, array, name, form) = (ty.oid(), ty.array_oid(), ty.internal_name(), system::form(&ty));
+            let owner = Owner { id, class: ObjectClass::Type, name: &name, schema };
+            let base = || Derived { kind: 'b', form, ..Derived::default() };
+            types::push(
+                rows,
+                &owner,
+                Derived { id, name: name.clone(), category: ty.category_letter(), array, ..base() },
+            );
+            let name = format!("_{name}");
+            types::push(
+                rows,
+                &owner,
+                Derived { id: array, name, category: 'A', element: id, functions: "array", ..base() },
+            );
+        }
+    }
 }
 
 /// Each class has a family of its own, with the same OID.

@@ -19,6 +19,8 @@ static OPERATORS: &[&[(&str, &str)]] = &[
     macaddr::OPERATORS,
     crate::search::OPERATORS,
     crate::extension::trigram::OPERATORS,
+    crate::extension::hstore::OPERATORS,
+    crate::extension::ltree::OPERATORS,
 ];
 
 /// The signatures of the functions behind an operator.

@@ -5,9 +5,16 @@
 
 pub(crate) mod citext;
 pub(crate) mod crypto;
+pub(crate) mod fuzzy;
+pub mod hstore;
+pub(crate) mod ltree;
+pub mod password;
 pub mod trigram;
 pub(crate) mod unaccent;
 pub mod uuid;
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 /// A row of `pg_available_extensions`.
 #[derive(Debug, PartialEq, Eq)]
@@ -23,9 +30,14 @@ const fn available(name: &'static str, version: &'static str, comment: &'static 
 }
 
 /// All extensions, by name.
-pub static AVAILABLE: [Available; 8] = [
+pub static AVAILABLE: [Available; 13] = [
+    available("bloom", "1.0", "bloom access method - signature file based index"),
     available("btree_gin", "1.3", "support for indexing common datatypes in GIN"),
+    available("btree_gist", "1.7", "support for indexing common datatypes in GiST"),
     available("citext", "1.6", "data type for case-insensitive character strings"),
+    available("fuzzystrmatch", "1.1", "determine similarities and distance between strings"),
+    available("hstore", "1.8", "data type for storing sets of (key, value) pairs"),
+    available("ltree", "1.2", "data type for hierarchical tree-like structures"),
     available("pg_stat_statements", "1.10", "track planning and execution statistics of all SQL statements executed"),
     available("pg_trgm", "1.6", "text similarity measurement and index searching based on trigrams"),
     available("pgcrypto", "1.3", "cryptographic functions"),
@@ -41,8 +53,12 @@ pub fn named(name: &str) -> Option<&'static Available> {
 
 /// The extension that has a function of this bare name, and the name under which it is declared.
 pub fn declaring(name: &str) -> Option<(&'static Available, &'static str)> {
-    AVAILABLE.iter().find_map(|extension| {
-        let signatures = crate::signatures(&format!("{}.{name}", extension.name))?;
-        Some((extension, signatures.first()?.name))
-    })
+    static BY_BARE_NAME: LazyLock<BTreeMap<&str, (&Available, &str)>> = LazyLock::new(|| {
+        let of = |declared: &'static str| {
+            let (extension, bare) = declared.split_once('.')?;
+            Some((bare, (named(extension)?, declared)))
+        };
+        crate::names().filter_map(of).collect()
+    });
+    BY_BARE_NAME.get(name).copied()
 }

@@ -5,12 +5,14 @@
 
 use super::acl::ObjectClass;
 use super::codec::tagged;
+use super::routine::Routine;
 use super::{
     CatalogView, ColumnId, DatabaseId, Dependency, Described, Name, NameKind, Object, SchemaId, SearchPath, Stored,
     Table, Tie, UserType, quote_ident,
 };
 use crate::parser::Outline;
 use quorate_types::Type;
+use quorate_types::named::base::of_extension;
 use std::sync::Arc;
 
 /// An installed extension. It belongs to the owner of its database.
@@ -59,6 +61,9 @@ impl Extension {
         let mut users = Vec::new();
         catalog.tables_of(self.database).for_each(|table| self.users_in_table(table, &mut users));
         catalog.user_types(self.database).for_each(|known| self.users_in_type(known, &mut users));
+        users.extend(
+            catalog.routines(self.database).filter(|it| self.is_used_by_routine(it)).map(|it| Object::whole(it.id)),
+        );
         users.into_iter().map(|user| user.uses(Object::whole(self.id), Tie::Normal)).collect()
     }
 
@@ -101,26 +106,26 @@ impl Extension {
         users.extend(known.checks.iter().filter(|it| self.is_named_in(&it.condition)).map(|it| Object::whole(it.id)));
     }
 
-    fn has_type(&self, ty: &Type) -> bool {
-        self.name == "citext" && ty.element().unwrap_or(ty).uncollated().base_type().is_some_and(|_| is_citext(ty))
+    fn is_used_by_routine(&self, routine: &Routine) -> bool {
+        let mut types = routine.parameters.iter().map(|parameter| parameter.ty).chain([routine.result]);
+        types.any(|oid| Type::from_oid(oid, -1).is_some_and(|ty| self.has_type(&ty)))
     }
 
-    /// Whether a text calls one of its functions, or casts to its type.
+    fn has_type(&self, ty: &Type) -> bool {
+        ty.extension() == Some(&self.name)
+    }
+
+    /// Whether a text calls one of its functions, or casts to one of its types.
     fn is_named_in(&self, text: &Stored) -> bool {
-        let outline = Outline::of(text.written());
-        (0..outline.pieces.len()).any(|at| match outline.name(at) {
-            Some(name) if outline.is(at + 1, "(") && quorate_function::signatures(&name).is_none() => {
-                quorate_function::extension::declaring(&name).is_some_and(|(extension, _)| extension.name == self.name)
-            }
-            name => self.name == "citext" && name.as_deref() == Some("citext"),
+        let text = text.without_references();
+        let outline = Outline::of(&text);
+        (0..outline.pieces.len()).any(|at| {
+            let Some(name) = outline.name(at) else { return false };
+            let is_call = outline.is(at + 1, "(") && quorate_function::signatures(&name).is_none();
+            of_extension(&name).is_some_and(|(extension, _)| extension == self.name)
+                || is_call && quorate_function::extension::declaring(&name).is_some_and(|(it, _)| it.name == self.name)
         })
     }
-}
-
-/// Whether a type is `citext` or an array of it.
-pub fn is_citext(ty: &Type) -> bool {
-    let own = quorate_types::named::base::citext::CITEXT.ty();
-    [own.oid(), own.array_oid()].contains(&ty.oid())
 }
 
 impl CatalogView {
@@ -146,7 +151,7 @@ impl CatalogView {
 
     /// The type that an extension has put into a schema under this name.
     pub(super) fn extension_type(&self, schema: SchemaId, name: &str) -> Option<Type> {
-        let database = Some(name).filter(|name| *name == "citext").and_then(|_| self.schema(schema))?.database;
-        (self.extension(database, name)?.schema == schema).then(|| quorate_types::named::base::citext::CITEXT.ty())
+        let (extension, ty) = of_extension(name)?;
+        (self.extension(self.schema(schema)?.database, extension)?.schema == schema).then_some(ty)
     }
 }

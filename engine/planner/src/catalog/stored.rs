@@ -226,6 +226,21 @@ impl Used {
 }
 
 impl Stored {
+    /// The text with `0` for each column, relation, type and function that users made, so that only built-in names remain.
+    pub(super) fn without_references(&self) -> String {
+        let (mut text, mut done) = (String::new(), 0);
+        for place in self
+            .places
+            .iter()
+            .flatten()
+            .filter(|place| !matches!(place.name, Name::Type(oid) | Name::Cast(oid) if oid < FIRST_USER_OID))
+        {
+            text.extend([self.sql.get(done..place.bytes.start).unwrap_or_default(), " 0 "]);
+            done = place.bytes.end;
+        }
+        text + self.sql.get(done..).unwrap_or_default()
+    }
+
     /// A text with the meanings of its names.
     pub fn new(sql: String, mut places: Vec<NameRef>) -> Stored {
         places.sort_by_key(|place| place.bytes.start);

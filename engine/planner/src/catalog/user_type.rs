@@ -284,7 +284,7 @@ impl CatalogView {
     pub fn is_type_visible(&self, path: &SearchPath, ty: &Type) -> bool {
         let ty = if let Type::Array(element) = ty { element } else { ty };
         if Type::from_oid(ty.oid(), -1).is_some() {
-            return !super::extension::is_citext(ty) || self.qualifier(path, "citext").is_empty();
+            return ty.extension().is_none_or(|extension| self.qualifier(path, extension).is_empty());
         }
         let name = ty.internal_name();
         Type::by_name(&name).is_none() && self.resolve_type(path, None, &name).is_some_and(|found| found.same_base(ty))
@@ -301,8 +301,8 @@ impl CatalogView {
 
     /// A type as SQL with its modifiers, and with its schema unless `path` finds it without.
     pub fn spelled_type(&self, path: Option<&SearchPath>, ty: &Type) -> String {
-        if let Some(path) = path.filter(|_| super::extension::is_citext(ty)) {
-            return format!("{}{ty}", self.qualifier(path, "citext"));
+        if let Some((path, extension)) = path.zip(ty.extension()) {
+            return format!("{}{ty}", self.qualifier(path, extension));
         }
         if Type::from_oid(ty.oid(), -1).is_some() || path.is_some_and(|path| self.is_type_visible(path, ty)) {
             return ty.to_string();

@@ -32,7 +32,10 @@ impl Binder<'_> {
     /// of domains.
     pub(in crate::binder) fn checked_call(&mut self, call: Expr) -> Result<Expr> {
         match &call {
-            Expr::Call { function, args: _, ty } if ty.has_domain() && function.name().starts_with("json") => {
+            Expr::Call { function, args: _, ty }
+                if ty.has_domain()
+                    && (function.name().starts_with("json") || function.name().ends_with(".populate_record")) =>
+            {
                 let ty = ty.clone();
                 self.checked(call, &ty)
             }

@@ -12,6 +12,7 @@ use crate::parser::ExtensionStatement;
 use crate::plan::{Ddl, Expr, Need, Operator};
 use quorate_function::extension::{self, AVAILABLE, Available};
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::named::base::{OF_EXTENSIONS, of_extension};
 use quorate_types::{CastKind, Type};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
@@ -89,8 +90,11 @@ impl Binder<'_> {
         };
         self.need_to_create();
         self.need_on_schema(schema, if schema == system::PG_CATALOG_ID { Rights::USAGE } else { Rights::CREATE });
-        if available.name == "citext" && catalog.type_in(schema, "citext").is_some() {
-            return self.fail(SqlState::DUPLICATE_OBJECT, "type \"citext\" already exists".to_owned(), span);
+        let own = OF_EXTENSIONS.iter().filter(|(extension, _)| *extension == available.name);
+        if let Some(name) =
+            own.map(|(_, base)| base.ty().internal_name()).find(|name| catalog.type_in(schema, name).is_some())
+        {
+            return self.fail(SqlState::DUPLICATE_OBJECT, format!("type \"{name}\" already exists"), span);
         }
         Ok(Ddl::CreateExtension(Extension { id: 0, database, schema, name: available.name.to_owned() }))
     }
@@ -152,7 +156,7 @@ impl Binder<'_> {
                 self.coerce(set, &Type::Float4, CastKind::Explicit, span).map(Some)
             }
             (bare, _) if is_cipher(bare) && self.has_extension("pgcrypto") => {
-                let hint = "pgcrypto has digest, hmac and gen_random_bytes here. Hash passwords and encrypt in the application.";
+                let hint = "Encrypt in the application.";
                 Err(self.at(Error::unsupported(format!("function {bare} is not supported"), hint), span))
             }
             _ => Ok(None),
@@ -166,7 +170,7 @@ impl Binder<'_> {
 
     /// The type of this name from an extension whose schema is not on the search path.
     pub(in crate::binder) fn extension_type(&self, name: &str) -> Option<Type> {
-        (name == "citext" && self.has_extension(name)).then(|| quorate_types::named::base::citext::CITEXT.ty())
+        of_extension(name).filter(|(extension, _)| self.has_extension(extension)).map(|(_, ty)| ty)
     }
 
     /// The function to call for `name`, which ignores case if it searches a `citext`.
@@ -196,10 +200,9 @@ impl Binder<'_> {
     }
 }
 
-/// Whether a name is that of one of pgcrypto's functions for passwords and encryption.
+/// Whether a name is that of one of pgcrypto's functions for encryption.
 fn is_cipher(name: &str) -> bool {
-    name.starts_with("pgp_")
-        || matches!(name.trim_end_matches("_iv"), "crypt" | "gen_salt" | "encrypt" | "decrypt" | "armor" | "dearmor")
+    name.starts_with("pgp_") || matches!(name.trim_end_matches("_iv"), "encrypt" | "decrypt" | "armor" | "dearmor")
 }
 
 /// The position of the flags argument of a regular expression function that `citext` overloads.

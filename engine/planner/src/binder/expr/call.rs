@@ -130,8 +130,7 @@ impl Binder<'_> {
     /// A scalar function by name over bound arguments.
     pub(in crate::binder) fn call(&mut self, name: &str, mut args: Vec<Expr>, span: Span) -> Result<Expr> {
         // These return the type of their first argument, also if that is a domain.
-        let populated =
-            args.first().filter(|_| name.ends_with("_populate_record")).map(|row| row.declared_ty().clone());
+        let populated = args.first().filter(|_| name.ends_with("populate_record")).map(|row| row.declared_ty().clone());
         let Some(choice) = self.resolve_call(name, &mut args, span)? else {
             let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
             if let Some(cast) = self.cast_call(name, &args, span)? {

@@ -3,6 +3,7 @@
 //! ```text
 //!  a[1]  a[2:3]  a[:2][1]       with one slice among them, a plain subscript n means 1:n
 //!  j['a'][0]                    as j #> '{a,0}'
+//!  h['a']                       as h -> 'a', for an hstore
 //!  SET a[2] = 9, a[4] = 1       a becomes f(f(a, 2, 9), 4, 1)
 //! ```
 //! sqlparser knows no subscripts on the left of an assignment. The front parser writes `a[2] = 9` as `a = target[2] = 9`,
@@ -70,6 +71,10 @@ impl Binder<'_> {
                 ty: Type::Jsonb,
             });
         }
+        if value.ty().is_hstore() {
+            let key = self.hstore_key(chain, span)?;
+            return self.call("hstore.fetchval", vec![value, key], span);
+        }
         if let (Type::Name, [AccessExpr::Subscript(Subscript::Index { index })]) = (value.ty(), chain) {
             // A name is an array of characters from 0.
             let (index, one) = (self.array_subscript(index)?, Expr::literal(Value::Int4(1), Type::Int4));
@@ -118,6 +123,14 @@ impl Binder<'_> {
         self.coerce(bound, &Type::Int4, CastKind::Assignment, index.span())
     }
 
+    fn hstore_key(&mut self, chain: &[AccessExpr], span: Span) -> Result<Expr> {
+        let [AccessExpr::Subscript(Subscript::Index { index })] = chain else {
+            return Err(self.at(Error::unsupported("hstore allows only one subscript", "Write h['key']."), span));
+        };
+        let key = self.expr(index)?;
+        self.coerce(key, &Type::Text, CastKind::Assignment, index.span())
+    }
+
     /// Steps into jsonb as texts: a number means an element, or a member of that name.
     fn jsonb_path(&mut self, chain: &[AccessExpr], span: Span) -> Result<Vec<Expr>> {
         let mut path = Vec::with_capacity(chain.len());
@@ -154,6 +167,15 @@ impl Binder<'_> {
             let path = Expr::Array { elements: path, ty: Type::array_of(Type::Text) };
             let part = self.assign_named(bound, &Type::Jsonb, Some(column), span)?;
             return Ok(Expr::Call { function: &syntax::JSONB_ASSIGN, args: vec![old, path, part], ty });
+        }
+        if ty.is_hstore() {
+            let (key, part) =
+                (self.hstore_key(chain, span)?, self.assign_named(bound, &Type::Text, Some(column), span)?);
+            return Ok(Expr::Call {
+                function: &quorate_function::extension::hstore::ASSIGN,
+                args: vec![old, key, part],
+                ty,
+            });
         }
         let Some(element) = ty.element().cloned() else {
             let message = format!("cannot subscript type {} because it does not support subscripting", ty.sql_name());
