@@ -195,7 +195,16 @@ fn elements(
     let separators = separators(tokens).filter(|_| opens).unwrap_or_default();
     for pair in separators.windows(2) {
         let mut element = cursor.over(&tokens[pair[0] + 1..pair[1]]);
-        if ["constraint", "check", "unique", "primary", "foreign"].iter().any(|word| element.is_word(0, word)) {
+        // EXCLUDE is not reserved, so it may name a column.
+        let has_list = tokens[pair[0] + 1..pair[1]]
+            .iter()
+            .filter(|it| crate::error::is_significant(it))
+            .nth(1)
+            .is_some_and(|it| it.token == Token::LParen);
+        let excludes = element.is_word(0, "exclude") && (element.is_word(1, "using") || has_list);
+        if excludes
+            || ["constraint", "check", "unique", "primary", "foreign"].iter().any(|word| element.is_word(0, word))
+        {
             kept.extend_from_slice(&tokens[pair[0] + usize::from(kept.len() == 1)..pair[1]]);
             continue;
         }
