@@ -140,10 +140,12 @@ impl Planner {
         condition
     }
 
-    fn compare_as_keys(&mut self, condition: &mut Expr) {
-        if self.allows(Rule::TidKeys) && super::tids::compare_as_keys(condition) {
+    fn compare_as_keys(&mut self, condition: &mut Expr) -> bool {
+        let found = self.allows(Rule::TidKeys) && super::tids::compare_as_keys(condition);
+        if found {
             self.fire(Rule::TidKeys);
         }
+        found
     }
 
     /// Makes joins of the conditions that are EXISTS or IN.
@@ -159,9 +161,11 @@ impl Planner {
                 other => (Rule::SemiJoin, Err(other)),
             };
             match joined {
-                Ok((query, mut on, kind)) => {
+                Ok((mut query, mut on, kind)) => {
                     self.fire(rule);
-                    self.compare_as_keys(&mut on);
+                    if self.compare_as_keys(&mut on) {
+                        query = super::tids::with_keys(query, &mut on, &mut || self.new_col());
+                    }
                     rel = Rel::Join { left: Box::new(rel), right: Box::new(query), kind, on, lateral: false };
                 }
                 Err(conjunct) => rest.push(conjunct),

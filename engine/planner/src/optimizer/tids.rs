@@ -7,7 +7,7 @@
 //! ```
 //! The new forms may be NULL where the old ones are false, so only whole conjuncts are rewritten.
 
-use crate::plan::logical::SubqueryKind;
+use crate::plan::logical::{Col, ColId, Rel, SubqueryKind, columns_of};
 use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr};
 use quorate_function::{Function, tid};
@@ -27,6 +27,19 @@ pub(super) fn compare_as_keys(condition: &mut Expr) -> bool {
         return parts.iter_mut().fold(false, |found, part| compare_as_keys(part) | found);
     }
     rewritten(condition).map(|new| *condition = new).is_some()
+}
+
+/// Lets the subquery of a semi join compute the keys of its tids: only plain columns are looked up in the other side.
+pub(super) fn with_keys(query: Rel, on: &mut Expr, new_col: &mut dyn FnMut() -> ColId) -> Rel {
+    let (own, mut columns) = (query.visible(), Vec::new());
+    on.transform(&mut |part| {
+        let is_key = matches!(part, Expr::Call { function, .. } if [&tid::INTEGER, &tid::FIELD].contains(function));
+        if is_key && columns_of(part).is_subset(&own) {
+            let col = Col { id: new_col(), ty: part.ty().clone() };
+            columns.push((col.clone(), std::mem::replace(part, col.expr())));
+        }
+    });
+    Rel::Extend { input: Box::new(query), columns }
 }
 
 fn rewritten(conjunct: &Expr) -> Option<Expr> {
