@@ -107,6 +107,14 @@ pub trait ObjectNames: Send + Sync {
     fn signature_of(&self, _oid: Oid) -> Option<String> {
         None
     }
+    /// The OID of the operator with this symbol and these types of operands, such as `-(NONE,integer)`.
+    fn oid_of_operator(&self, _signature: &str) -> Option<Oid> {
+        None
+    }
+    /// The symbol of an operator with the types of its operands.
+    fn operator_signature(&self, _oid: Oid) -> Option<String> {
+        None
+    }
 }
 
 /// Settings and facts of a session that the text forms of values depend on.

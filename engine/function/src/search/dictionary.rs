@@ -88,6 +88,11 @@ fn dictionary_of(config: Configuration, kind: Kind) -> Option<Configuration> {
     }
 }
 
+/// The numbers of the kinds of tokens that a configuration searches for, each with the OID of its dictionary.
+pub fn dictionaries(config: Configuration) -> impl Iterator<Item = (i32, u32)> {
+    Kind::all().into_iter().filter_map(move |kind| Some((kind as i32, dictionary_of(config, kind)?.dictionary_oid())))
+}
+
 /// The normal form of a word; `None` for a stop word.
 fn normal_form(dictionary: Configuration, word: &str) -> Option<Text> {
     let lower: Cow<'_, str> = match word.bytes().all(|byte| byte.is_ascii() && !byte.is_ascii_uppercase()) {

@@ -15,7 +15,7 @@ mod parser;
 mod rank;
 
 pub use convert::to_vector;
-pub use dictionary::configuration;
+pub use dictionary::{configuration, dictionaries};
 
 use crate::Volatility::{Immutable, Stable};
 use crate::{Builtin, Call, builtin};

@@ -63,6 +63,36 @@ pub const KINDS: [(&str, &str); 23] = [
 ];
 
 impl Kind {
+    /// All kinds, in order.
+    pub fn all() -> [Kind; KINDS.len()] {
+        use Kind as K;
+        [
+            K::AsciiWord,
+            K::Word,
+            K::NumWord,
+            K::Email,
+            K::Url,
+            K::Host,
+            K::Scientific,
+            K::Version,
+            K::NumPart,
+            K::Part,
+            K::AsciiPart,
+            K::Blank,
+            K::Tag,
+            K::Protocol,
+            K::NumHyphenated,
+            K::AsciiHyphenated,
+            K::Hyphenated,
+            K::UrlPath,
+            K::File,
+            K::Float,
+            K::Int,
+            K::Unsigned,
+            K::Entity,
+        ]
+    }
+
     /// Whether the tokens that follow repeat its text.
     pub fn is_compound(self) -> bool {
         matches!(self, Kind::Url | Kind::NumHyphenated | Kind::AsciiHyphenated | Kind::Hyphenated)

@@ -5,7 +5,7 @@ use super::rights::Actor;
 use super::{CatalogView, SchemaId, SearchPath, system};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::identifier::quote_ident;
-use quorate_types::{ObjectKind, ObjectNames, Type};
+use quorate_types::{ObjectKind, ObjectNames, Type, Value};
 use std::sync::Arc;
 
 /// The parts of a possibly qualified, possibly quoted name in a string; `None` if it is not one.
@@ -154,11 +154,8 @@ impl ObjectNames for CatalogNames {
 
     fn oid_of_signature(&self, signature: &str) -> Option<u32> {
         let (name, list) = signature.trim_end().strip_suffix(')')?.split_once('(')?;
-        let type_oid = |name: &str| {
-            Type::by_spelling(name).map(|ty| ty.oid()).or_else(|| self.oid_of(ObjectKind::Type, name.trim()))
-        };
-        let wanted: Vec<u32> =
-            list.split(',').filter(|_| !list.trim().is_empty()).map(type_oid).collect::<Option<_>>()?;
+        let types = list.split(',').filter(|_| !list.trim().is_empty());
+        let wanted: Vec<u32> = types.map(|name| self.type_oid(name)).collect::<Option<_>>()?;
         let parts = parse_qualified(name)?;
         let (name, schema) = parts.split_last()?;
         let mut known =
@@ -172,14 +169,46 @@ impl ObjectNames for CatalogNames {
         if let Some(routine) = self.view.routine(oid) {
             return Some(self.view.routine_signature(&self.path, routine));
         }
-        let type_name =
-            |oid| Type::from_oid(oid, -1).map(|ty| ty.sql_name()).or_else(|| self.name_of(ObjectKind::Type, oid));
-        let types: Vec<String> = system::argument_types(oid).into_iter().map(type_name).collect::<Option<_>>()?;
+        let types = system::argument_types(oid).into_iter().map(|oid| self.type_name(oid));
+        let types: Vec<String> = types.collect::<Option<_>>()?;
         Some(format!("{}({})", quote_ident(system::function_name(oid)?), types.join(",")))
+    }
+
+    fn oid_of_operator(&self, signature: &str) -> Option<u32> {
+        let (symbol, list) = signature.trim().strip_suffix(')')?.split_once('(')?;
+        let (symbol, (left, right)) = (symbol.trim().trim_start_matches("pg_catalog."), list.split_once(',')?);
+        let left = if left.trim().eq_ignore_ascii_case("none") { 0 } else { self.type_oid(left)? };
+        let wanted = Some((symbol, left, self.type_oid(right)?));
+        let mut all = system::fixed_rows("pg_operator").iter().filter_map(|row| as_oid(row.first()?));
+        all.find(|oid| operator(*oid) == wanted)
+    }
+
+    fn operator_signature(&self, oid: u32) -> Option<String> {
+        let (symbol, left, right) = operator(oid)?;
+        let left = if left == 0 { "NONE".to_owned() } else { self.type_name(left)? };
+        Some(format!("{symbol}({left},{})", self.type_name(right)?))
     }
 }
 
+/// The symbol of a built-in operator and the types of its operands; the first is 0 for a prefix.
+fn operator(oid: u32) -> Option<(&'static str, u32, u32)> {
+    let column = |name| system::fixed_value("pg_operator", oid, name);
+    Some((column("oprname")?.as_str()?, as_oid(column("oprleft")?)?, as_oid(column("oprright")?)?))
+}
+
+fn as_oid(value: &Value) -> Option<u32> {
+    u32::try_from(value.as_i64()?).ok()
+}
+
 impl CatalogNames {
+    fn type_oid(&self, name: &str) -> Option<u32> {
+        Type::by_spelling(name).map(|ty| ty.oid()).or_else(|| self.oid_of(ObjectKind::Type, name.trim()))
+    }
+
+    fn type_name(&self, oid: u32) -> Option<String> {
+        Type::from_oid(oid, -1).map(|ty| ty.sql_name()).or_else(|| self.name_of(ObjectKind::Type, oid))
+    }
+
     fn is_current(&self, database: &str) -> bool {
         self.view.database(self.path.database).is_some_and(|current| current.name == database)
     }

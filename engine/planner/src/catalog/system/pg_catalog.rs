@@ -261,6 +261,8 @@ pub(super) const TABLES: &[&str] = &[
      tgattr:int2vector tgargs:bytea tgqual:text tgoldtable:name tgnewtable:name",
     "pg_ts_config 3602 r \
      oid:oid cfgname:name cfgnamespace:oid cfgowner:oid cfgparser:oid",
+    "pg_ts_config_map 3603 r \
+     mapcfg:oid maptokentype:int4 mapseqno:int4 mapdict:oid",
     "pg_ts_dict 3600 r \
      oid:oid dictname:name dictnamespace:oid dictowner:oid dicttemplate:oid dictinitoption:text",
     "pg_ts_parser 3601 r \

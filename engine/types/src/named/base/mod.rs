@@ -12,6 +12,7 @@ pub mod ltxtquery;
 pub mod macaddr;
 pub mod money;
 pub mod range;
+mod regoperator;
 mod regprocedure;
 pub mod search;
 pub mod tid;
@@ -36,6 +37,7 @@ pub static ALL: &[&BaseType] = &[
     &timetz::TIMETZ,
     &tid::TID,
     &regprocedure::REGPROCEDURE,
+    &regoperator::REGOPERATOR,
     &search::TSVECTOR,
     &search::TSQUERY,
     &search::REGCONFIG,
