@@ -18,7 +18,7 @@ pub fn plan(statement: &Statement, context: BindContext<'_>, options: Options) -
 
 /// Wraps a plan in one that explains it.
 pub fn explained(plan: Plan, options: ExplainOptions) -> Plan {
-    let ty = if options.json { Type::Json } else { Type::Text };
+    let ty = if options.is_json() { Type::Json } else { Type::Text };
     Plan {
         room: plan.room,
         wants_values: plan.wants_values,

@@ -38,10 +38,13 @@ pub use front::{no_parameter, parse, parse_expr};
 pub use lex::depth::most_room;
 pub use lex::fingerprint::{Fingerprint, Literal, LiteralKind, fingerprint};
 pub use lex::lexer::{Lexeme, Lexer, Rare, Token as LexemeKind};
+pub use lex::long_names::cut_long_names;
 pub use lex::outline::{Outline, PieceKind};
 pub use lex::place::{Places, bytes_of};
 pub use lex::shape::shape;
 pub use statement::access::{Access, Grant, Granted, GrantedOn, RoleOption, RoleSpec, SettingChange};
+pub use statement::aggregate::{AggregateOptions, CreateAggregate};
+pub use statement::collation::CollationStatement;
 pub use statement::definition::{Change, Commented, Definition, TableAction};
 pub use statement::extension::ExtensionStatement;
 pub use statement::maintenance;
@@ -55,6 +58,6 @@ pub use statement::trigger::{CreateTrigger, TriggerEvents, TriggerTiming};
 pub use statement::user_type::{Attribute, AttributeAction, DomainClause, TypeAction, TypeStatement};
 pub use statement::view::{CreateView, Options, Refresh};
 pub use statement::{
-    AsOf, Copy, CopyFormat, CopySource, Direction, Discard, ExplainOptions, IsolationLevel, Statement, StatementKind,
-    TableLock, TransactionModes,
+    AsOf, Copy, CopyFormat, CopySource, Direction, Discard, ExplainFormat, ExplainOptions, IsolationLevel, Statement,
+    StatementKind, TableLock, TransactionModes,
 };

@@ -100,6 +100,16 @@ fn row(values: &[Option<String>], null: &str) -> String {
     values.iter().map(|value| value.as_deref().unwrap_or(null)).collect::<Vec<_>>().join(" | ")
 }
 
+/// A line of a plan with its estimated rows alone, so that a change of the optimizer's prices rewrites no script.
+fn without_costs(line: String) -> String {
+    let short = || {
+        let (operator, rest) = line.split_once("  (cost=")?;
+        let (rows, rest) = rest.split_once(' ')?.1.split_once(" width=")?;
+        Some(format!("{operator}  ({rows}){}", rest.split_once(')')?.1))
+    };
+    short().unwrap_or(line)
+}
+
 /// The text as lines of a script. An empty line would end the answer, so it is shown as `(blank)`.
 fn lines(text: &str) -> String {
     text.split('\n').flat_map(|line| [if line.is_empty() { "(blank)" } else { line }, "\n"]).collect()
@@ -122,7 +132,7 @@ impl fmt::Display for Reply {
         for item in &self.0 {
             let text = match item {
                 Item::Header(text, _) | Item::Tag(text) | Item::Notice(text) => lines(text.trim_end()),
-                Item::Row(values) => lines(row(values, "NULL").trim_end()),
+                Item::Row(values) => lines(without_costs(row(values, "NULL")).trim_end()),
                 Item::Data(text) => lines(text.strip_suffix('\n').unwrap_or(text)),
                 Item::Error(state, text) => lines(&format!("ERROR {state}: {text}")),
             };

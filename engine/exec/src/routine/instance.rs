@@ -122,7 +122,7 @@ pub(super) struct Instance {
 
 impl Instance {
     pub(super) fn new(facts: &Facts, call: &Arc<RoutineCall>) -> Result<Instance> {
-        let code = call.code()?;
+        let code = call.code(&facts.catalog)?;
         let (types, validity) =
             Validity::of(facts, |context| binder::variable_types(call, &code, context)).map_err(|error| {
                 error.with_context(format!("compilation of PL/pgSQL function \"{}\"", call.routine.name))

@@ -394,7 +394,8 @@ async fn special(run: &mut Run, txn: &mut Transaction, client: &Client, most: us
         PlanBody::Explain { options, plan } => {
             let lines = explain::explain(plan, *options);
             done.count = lines.len() as u64;
-            let value = |line: String| if options.json { Value::Json(line.into()) } else { Value::Text(line.into()) };
+            let value =
+                |line: String| if options.is_json() { Value::Json(line.into()) } else { Value::Text(line.into()) };
             done.rows = lines.into_iter().take(most).map(|line| vec![value(line)]).collect();
         }
         PlanBody::LockTables { mode, tables, no_wait } => {

@@ -3,6 +3,7 @@
 use super::acl::ObjectClass;
 use super::catalog_view::CatalogView;
 use super::codec::{parts_of, tagged};
+use super::collation::UserCollation;
 use super::depend;
 use super::descriptor::{Database, DatabaseId, Schema, SchemaId, Sequence, Table};
 use super::extension::Extension;
@@ -52,6 +53,13 @@ macro_rules! kinds {
             pub fn stored(&self) -> Vec<&Stored> {
                 match self {
                     $(Shared::$variant(it) => parts_of(it)),+
+                }
+            }
+
+            /// Visits the parts that [`Field::visit`](super::codec::Field::visit) does.
+            pub(super) fn visit<'s>(&'s self, see: &mut dyn FnMut(&'s dyn std::any::Any)) {
+                match self {
+                    $(Shared::$variant(it) => super::codec::Field::visit(it, see)),+
                 }
             }
 
@@ -110,6 +118,7 @@ kinds! {
     6 Type(UserType),
     7 Routine(Routine),
     12 Extension(Extension),
+    13 Collation(UserCollation),
 }
 
 /// The struct of one kind of descriptor, for [`CatalogView::get`] and [`CatalogView::all`].
@@ -212,11 +221,13 @@ pub enum NameKind {
     Extension,
     /// Functions and procedures of a schema, each with its types.
     Routine,
+    /// Collations of a schema.
+    Collation,
 }
 
 impl NameKind {
     /// The kinds whose parent is a schema.
-    pub const IN_SCHEMA: [NameKind; 3] = [NameKind::Relation, NameKind::Type, NameKind::Routine];
+    pub const IN_SCHEMA: [NameKind; 4] = [NameKind::Relation, NameKind::Type, NameKind::Routine, NameKind::Collation];
 }
 
 /// A name, which is unique among those of its kind and parent.

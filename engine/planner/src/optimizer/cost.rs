@@ -121,6 +121,7 @@ impl Cost {
 
 /// The cost of one run of a node that runs `runs` times: the parts that are kept between runs are paid once.
 pub fn of(node: &Node, runs: f64) -> Cost {
+    quorate_types::meter::step(1);
     descend(|| with_inputs(node, runs))
 }
 

@@ -24,8 +24,8 @@ pub struct RoutineCall {
 }
 
 impl RoutineCall {
-    /// Parses the body.
-    pub fn code(&self) -> Result<Code> {
+    /// Parses the body. The catalog tells which long names are cut.
+    pub fn code(&self, catalog: &crate::catalog::CatalogView) -> Result<Code> {
         let routine = &*self.routine;
         let is_sql = routine.language == Language::Sql;
         let parameters = routine.parameters.iter().filter(|parameter| !is_sql || parameter.mode.is_input());
@@ -43,10 +43,11 @@ impl RoutineCall {
             returns_set: routine.returns_set,
             returns_void: routine.result == Type::Void.oid(),
         };
+        let (body, _) = catalog.cut_names(&routine.body);
         if !is_sql {
-            return plpgsql::parse(&routine.body, &heading);
+            return plpgsql::parse(&body, &heading);
         }
-        let mut code = plpgsql::parse_sql(&routine.body, routine.is_standard, &heading)?;
+        let mut code = plpgsql::parse_sql(&body, routine.is_standard, &heading)?;
         code.sql.iter_mut().zip(&routine.statements).for_each(|(sql, kept)| kept.written().clone_into(&mut sql.text));
         Ok(code)
     }
@@ -83,6 +84,21 @@ impl Expr {
             part => matches!(part, Expr::Routine { .. }),
         })
     }
+}
+
+/// The way from one state of a user's aggregate to the next. The optimizer does not look inside.
+#[derive(Debug, PartialEq)]
+pub struct Transition {
+    /// The name of the aggregate.
+    pub name: String,
+    /// The state before any row.
+    pub initial: Expr,
+    /// The next state, over a row of the state and the arguments.
+    pub next: Expr,
+    /// A row with a NULL argument is left out, and a state that is NULL stays so.
+    pub is_strict: bool,
+    /// The first argument of the first row becomes the state.
+    pub takes_first: bool,
 }
 
 /// The triggers of one table that a statement may fire.

@@ -7,7 +7,8 @@ use serde_json::Value as Json;
 
 const TEXT: &str = "SELECT query FROM pg_stat_statements WHERE queryid::text = $1";
 /// The keys of an operator that its heading shows.
-const HEADING: [&str; 5] = ["Node Type", "Relation Name", "Index Name", "Plan Rows", "Plans"];
+const HEADING: [&str; 8] =
+    ["Node Type", "Relation Name", "Index Name", "Startup Cost", "Total Cost", "Plan Rows", "Plan Width", "Plans"];
 
 pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let (mut sql, id) = (page.fields.get("sql").trim().to_owned(), page.fields.get("id").to_owned());

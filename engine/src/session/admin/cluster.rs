@@ -34,6 +34,15 @@ impl Session {
         (!names.is_empty()).then(|| format!("{} (rows are guesses until ANALYZE)", names.join(", ")))
     }
 
+    /// The settings that shape plans and do not have their built-in values, each as `name = 'value'`.
+    fn planner_settings(&self) -> impl Iterator<Item = String> {
+        let counts = |name: &str| {
+            name.starts_with("enable_") || ["optimizer_rules_off", "search_path", "work_mem"].contains(&name)
+        };
+        let changed = self.settings.all().filter(move |(it, value)| counts(it.name) && *value != it.default);
+        changed.map(|(it, value)| format!("{} = '{value}'", it.name))
+    }
+
     /// EXPLAIN; with ANALYZE, after running the statement.
     pub(in crate::session) async fn explain(
         &mut self,
@@ -43,6 +52,9 @@ impl Session {
     ) -> Result<Attempted, Error> {
         let guessed = self.without_statistics(plan).filter(|_| !options.no_costs);
         let (mut measured, mut actuals) = (Vec::from_iter(guessed.map(|tables| ("No Statistics", tables))), None);
+        if options.settings {
+            measured.extend(self.planner_settings().map(|setting| (explain::SETTINGS, setting)));
+        }
         if options.analyze {
             let begin = self.gateway.runtime.now();
             let program = Arc::new(Program::new(plan.clone())?);
@@ -82,7 +94,7 @@ impl Session {
         })?;
         let rows: Vec<Row> = lines
             .into_iter()
-            .map(|line| vec![if options.json { Value::Json(line.into()) } else { Value::Text(line.into()) }])
+            .map(|line| vec![if options.is_json() { Value::Json(line.into()) } else { Value::Text(line.into()) }])
             .collect();
         Ok(Attempted::Finished(CommandTag::new("EXPLAIN"), rows))
     }

@@ -62,7 +62,11 @@ impl Session {
                 return Ok(Execution::with_rows(CommandTag::new("SHOW"), Some(commit_trace::columns()), rows));
             }
             K::Prepare { name, types, statement } => self.prepare_named(name, types, statement, sql).await?,
-            K::Execute { name, args } => {
+            K::Execute { name, args, into: Some(into) } => {
+                let call = ExecuteCall { name, args: args.len(), statement, sql };
+                return Box::pin(self.execute_into(into, call, mode)).await;
+            }
+            K::Execute { name, args, into: None } => {
                 return self.execute_named(ExecuteCall { name, args: args.len(), statement, sql }, mode).await;
             }
             K::ExplainExecute { options, name, args } => {
@@ -93,7 +97,9 @@ impl Session {
             StatementKind::ShowCommitTrace => Some(commit_trace::columns()),
             StatementKind::Fetch { name, skip: false, .. } => self.cursor_columns(name),
             StatementKind::ExplainExecute { options, .. } => Some(plan_columns(*options)),
-            StatementKind::Execute { name, .. } => self.kept_statement(name).and_then(|it| it.columns.clone()),
+            StatementKind::Execute { name, into: None, .. } => {
+                self.kept_statement(name).and_then(|it| it.columns.clone())
+            }
             _ => None,
         }
     }
@@ -102,7 +108,7 @@ impl Session {
     pub(super) fn session_declared(&self, kind: &StatementKind) -> crate::session::Declared {
         match kind {
             StatementKind::Fetch { name, skip: false, .. } => self.cursor_declared(name),
-            StatementKind::Execute { name, .. } => self.kept_statement(name)?.declared.clone(),
+            StatementKind::Execute { name, into: None, .. } => self.kept_statement(name)?.declared.clone(),
             _ => None,
         }
     }
@@ -144,6 +150,26 @@ impl Session {
         let prepared = self.named(call.name)?;
         let params = self.arguments_of(&prepared, call).await?;
         self.execute_planned(&prepared, params, mode).await
+    }
+
+    /// CREATE TABLE ... AS EXECUTE: runs CREATE TABLE ... AS with the text of the prepared query.
+    async fn execute_into(
+        &mut self,
+        (head, tail): &(String, String),
+        call: ExecuteCall<'_>,
+        mode: ExecuteMode,
+    ) -> Result<Execution, Error> {
+        let prepared = self.named(call.name)?;
+        let Statement { kind, start, end, .. } = &prepared.statement;
+        if !matches!(kind, StatementKind::Sql(tree) if matches!(**tree, sqlparser::ast::Statement::Query(_))) {
+            return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, "prepared statement is not a SELECT"));
+        }
+        let params = self.arguments_of(&prepared, call).await?;
+        let sql = format!("{head} {} {tail}", prepared.sql.get(*start..*end).unwrap_or_default());
+        let statement = self.parse(&sql).map_err(Error::without_span)?.pop().unwrap_or_else(Statement::nothing);
+        let given = self.parameter_types(&prepared).iter().cloned().map(Some).collect();
+        let create = self.analyse(sql.into(), statement, given, false).await.map_err(Error::without_span)?;
+        self.execute_planned(&create, params, mode).await
     }
 
     /// EXPLAIN EXECUTE: shows the plan that EXECUTE would run.
@@ -259,6 +285,6 @@ impl Session {
 
 /// The column of EXPLAIN.
 fn plan_columns(options: ExplainOptions) -> Arc<[ColumnDesc]> {
-    let ty = if options.json { Type::Json } else { Type::Text };
+    let ty = if options.is_json() { Type::Json } else { Type::Text };
     describe(&[OutputColumn { name: "QUERY PLAN".into(), ty, origin: None }])
 }

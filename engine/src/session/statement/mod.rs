@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `simple.rs` | runs the statements of a text in turn |
 //! | `controls.rs` | the parsed texts of BEGIN, COMMIT and ROLLBACK |
+//! | `long_names.rs` | cuts names to 63 bytes |
 //! | `prepared.rs`, `named.rs` | prepared statements, and their names |
 //! | `plans.rs`, `plan_cache.rs` | chooses the plan that runs; the node's cache of prepared statements |
 //! | `attempt.rs`, `execution.rs`, `stream.rs` | retries; rows and tags; rows that are not fetched yet |
@@ -25,6 +26,7 @@ pub(super) mod declared;
 mod effects;
 pub(super) mod environment;
 pub(crate) mod execution;
+mod long_names;
 pub(super) mod named;
 pub(super) mod plan_cache;
 mod plans;

@@ -220,7 +220,10 @@ impl Session {
             self.refuse_in_failed(&known.statement.kind)?;
             return Ok(known);
         }
-        let result = self.prepare_anew(sql, param_types).await;
+        let text = self.cut_names_aloud(sql);
+        // Each preparation of a text with long names has its notices.
+        let key = key.filter(|_| matches!(text, std::borrow::Cow::Borrowed(_)));
+        let result = self.prepare_anew(&text, param_types).await;
         if let Err(error) = &result
             && !(self.block.as_ref().is_some_and(|block| block.explicit) && is_harmless(error))
         {
@@ -537,7 +540,7 @@ impl Session {
         let prepared = match known {
             Some(known) => known,
             None => {
-                let text = fingerprint.sql();
+                let text = Some(fingerprint.sql()).filter(|text| self.cut_names(text).1.is_empty())?;
                 let statement = self.parse(text).ok()?.pop()?;
                 let given = fingerprint.literals.iter().map(|literal| literal.kind.ty()).collect();
                 // A text that fails is planned again as it was written, which gives errors their positions.

@@ -57,6 +57,7 @@ impl Session {
                 Err(error) => return Err(error),
             }
         }
+        let sql = &*self.cut_names_aloud(sql);
         let statements = match self.parse(sql) {
             Ok(statements) => statements,
             Err(error) => {

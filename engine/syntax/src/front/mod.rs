@@ -12,8 +12,7 @@ use crate::lex::tokens::{tokenize, tokenize_at};
 use crate::statement::copy::copy;
 use crate::statement::transaction::transaction;
 use crate::statement::{
-    Discard, ExplainOptions, Statement, StatementKind, access, as_of, cursor as cursor_statement, definition, routine,
-    settings,
+    Discard, Statement, StatementKind, access, as_of, cursor as cursor_statement, definition, routine, settings,
 };
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::meter;
@@ -211,7 +210,7 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "reset" => after(cursor, settings::reset),
         "show" => after(cursor, settings::show),
         "copy" => after(cursor, copy),
-        "explain" => after(cursor, explain),
+        "explain" => after(cursor, crate::statement::explain::explain),
         "prepare" => after(cursor, prepare),
         "execute" => after(cursor, execute),
         "deallocate" => after(cursor, deallocate),
@@ -235,8 +234,10 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
             crate::statement::user_type::statement(cursor)
         }
         "create" | "alter" | "drop" if cursor.is_word(1, "policy") => crate::statement::policy::statement(cursor),
+        "create" if let Some(at) = executed_at(cursor) => execute_into(cursor, at),
         "create" if crate::statement::partition::is_create(cursor) => crate::statement::partition::create(cursor),
         "create" | "alter" | "drop" if cursor.is_word(1, "extension") => crate::statement::extension::statement(cursor),
+        "create" | "alter" | "drop" if cursor.is_word(1, "collation") => crate::statement::collation::statement(cursor),
         "reindex" => after(cursor, crate::statement::extension::reindex),
         "alter" if is_split(cursor) => split(cursor),
         "create" | "alter" | "drop" if routine::is_about_routines(cursor) => routine::statement(cursor),
@@ -331,92 +332,6 @@ fn select_into(mut query: Box<ast::Query>) -> ast::Statement {
     ast::Statement::CreateTable(table.unlogged(into.unlogged).query(Some(query)).build())
 }
 
-/// Parses the rest of an EXPLAIN.
-fn explain(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
-    let mut options = ExplainOptions::default();
-    // A parenthesis begins options, unless it begins a query.
-    let has_options = cursor.peek().is_some_and(|token| token.token == Token::LParen)
-        && !["select", "with", "values", "table"].iter().any(|word| cursor.is_word(1, word))
-        && cursor.peek_nth(1).is_some_and(|token| token.token != Token::LParen);
-    if has_options {
-        cursor.take();
-        loop {
-            explain_option(cursor, &mut options)?;
-            if !cursor.eat_token(&Token::Comma) {
-                break;
-            }
-        }
-        cursor.expect_token(&Token::RParen)?;
-    } else {
-        options.analyze = cursor.eat("analyze") || cursor.eat("analyse");
-        options.verbose = cursor.eat("verbose");
-    }
-    if options.json && options.txn {
-        return Err(Error::unsupported(
-            "EXPLAIN option TXN is not supported with FORMAT JSON",
-            "Leave one of them out.",
-        ));
-    }
-    let statement = inner(cursor)?;
-    match &statement.kind {
-        StatementKind::Sql(_) => Ok(StatementKind::Explain { options, statement }),
-        StatementKind::Execute { name, args } => {
-            Ok(StatementKind::ExplainExecute { options, name: name.clone(), args: args.clone() })
-        }
-        _ => Err(Error::unsupported(
-            "EXPLAIN of this statement is not supported",
-            "EXPLAIN takes SELECT, INSERT, UPDATE, DELETE, VALUES and EXECUTE.",
-        )),
-    }
-}
-
-fn explain_option(cursor: &mut Cursor<'_>, options: &mut ExplainOptions) -> Result<()> {
-    let name = cursor.name()?;
-    if name == "format" {
-        return match cursor.name()?.as_str() {
-            "text" => Ok(()),
-            "json" => {
-                options.json = true;
-                Ok(())
-            }
-            "xml" | "yaml" => {
-                Err(Error::unsupported("EXPLAIN knows the formats TEXT and JSON only", "Use FORMAT JSON."))
-            }
-            other => {
-                let message = format!("unrecognized value for EXPLAIN option \"format\": \"{other}\"");
-                Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
-            }
-        };
-    }
-    let on = match cursor.peek().map(|token| &token.token) {
-        Some(Token::Comma | Token::RParen) | None => true,
-        Some(token) => {
-            let off = is_word(token, "off") || is_word(token, "false") || token == &Token::Number("0".into(), false);
-            cursor.take();
-            !off
-        }
-    };
-    match name.as_str() {
-        "analyze" => options.analyze = on,
-        "verbose" => options.verbose = on,
-        "costs" => options.no_costs = !on,
-        "txn" => options.txn = on,
-        "summary" => options.no_summary = !on,
-        "timing" => options.no_timing = !on,
-        "buffers" | "settings" | "wal" if !on => {}
-        "buffers" | "settings" | "wal" => {
-            return Err(Error::unsupported(
-                format!("EXPLAIN option {} is not supported", name.to_uppercase()),
-                "Supported are ANALYZE, VERBOSE, COSTS, TIMING, SUMMARY and TXN.",
-            ));
-        }
-        _ => {
-            return Err(Error::new(SqlState::SYNTAX_ERROR, format!("unrecognized EXPLAIN option \"{name}\"")));
-        }
-    }
-    Ok(())
-}
-
 /// Parses what follows PREPARE.
 fn prepare(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     if cursor.is_word(0, "transaction") && !cursor.is_word(1, "as") {
@@ -438,7 +353,29 @@ fn execute(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let name = cursor.name()?;
     let has_args = cursor.peek().is_some_and(|token| token.token == Token::LParen);
     let args = if has_args { cursor.exprs()? } else { Vec::new() };
-    Ok(StatementKind::Execute { name, args })
+    Ok(StatementKind::Execute { name, args, into: None })
+}
+
+/// The index of the EXECUTE in `CREATE TABLE ... AS EXECUTE`.
+fn executed_at(cursor: &Cursor<'_>) -> Option<usize> {
+    let tokens = (1..4).any(|ahead| cursor.is_word(ahead, "table")).then(|| cursor.rest())?;
+    let outer = adapter::elements::with_depths(tokens).filter(|(_, depth)| *depth == 0).map(|(at, _)| at);
+    outer.skip_while(|at| !is_word(&tokens[*at].token, "as")).nth(1).filter(|at| is_word(&tokens[*at].token, "execute"))
+}
+
+/// Parses `CREATE TABLE ... AS EXECUTE`. The clauses of the table are read when the session has put the query in their midst.
+fn execute_into(cursor: &mut Cursor<'_>, at: usize) -> Result<StatementKind> {
+    let left = cursor.left() - at;
+    let ((), head) = cursor.with_text(|cursor| {
+        while cursor.left() > left && cursor.take().is_some() {}
+        Ok(())
+    })?;
+    let mut kind = after(cursor, execute)?;
+    let tail = ["with data", "with no data"].into_iter().find(|words| cursor.eat(words)).unwrap_or_default();
+    if let StatementKind::Execute { into, .. } = &mut kind {
+        *into = Some((head.to_owned(), tail.to_owned()));
+    }
+    Ok(kind)
 }
 
 /// Parses what follows DEALLOCATE.

@@ -237,7 +237,7 @@ impl<'a> Lexer<'a> {
     }
 }
 
-fn begins_word(byte: u8) -> bool {
+pub(super) fn begins_word(byte: u8) -> bool {
     byte.is_ascii_alphabetic() || byte == b'_' || !byte.is_ascii()
 }
 

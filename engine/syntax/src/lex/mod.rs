@@ -6,11 +6,13 @@
 //!   depth         bounds the nesting of trees       weight            charges their memory in advance
 //!   fingerprint   the key of the plan cache         shape             the key of statement statistics
 //!   outline       tokens of stored SQL, for edits that keep the rest of the text
+//!   long_names    cuts names to 63 bytes
 //! ```
 
 pub(crate) mod depth;
 pub(crate) mod fingerprint;
 pub(crate) mod lexer;
+pub(crate) mod long_names;
 pub(crate) mod outline;
 pub(crate) mod place;
 pub(crate) mod shape;

@@ -6,11 +6,14 @@
 //! data.
 
 pub(crate) mod access;
+pub(crate) mod aggregate;
 pub(crate) mod as_of;
+pub(crate) mod collation;
 pub(crate) mod constraint;
 pub(crate) mod copy;
 pub(crate) mod cursor;
 pub(crate) mod definition;
+pub(crate) mod explain;
 pub(crate) mod extension;
 pub(crate) mod history;
 mod listings;
@@ -252,6 +255,8 @@ pub enum StatementKind {
         name: String,
         /// Arguments, bound by `binder::bind_arguments`.
         args: Vec<ast::Expr>,
+        /// In CREATE TABLE ... AS EXECUTE: the text before EXECUTE, and that after the arguments.
+        into: Option<(String, String)>,
     },
     /// DEALLOCATE; `None` is ALL.
     Deallocate(Option<String>),
@@ -363,7 +368,7 @@ pub struct ExplainOptions {
     pub analyze: bool,
     /// Show output columns.
     pub verbose: bool,
-    /// Leave out row estimates (`COSTS OFF`).
+    /// Leave out estimates (`COSTS OFF`).
     pub no_costs: bool,
     /// Leave out the times of operators (`TIMING OFF`).
     pub no_timing: bool,
@@ -371,8 +376,26 @@ pub struct ExplainOptions {
     pub no_summary: bool,
     /// Show how the transaction would commit.
     pub txn: bool,
-    /// JSON rather than lines.
-    pub json: bool,
+    /// Show the settings of the planner that differ from their defaults.
+    pub settings: bool,
+    pub format: ExplainFormat,
+}
+
+impl ExplainOptions {
+    /// Whether the plan is one value of the type `json`, and not of `text`.
+    pub fn is_json(self) -> bool {
+        self.format == ExplainFormat::Json
+    }
+}
+
+/// The notation of a plan.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum ExplainFormat {
+    #[default]
+    Text,
+    Json,
+    Xml,
+    Yaml,
 }
 
 #[derive(Clone, Debug)]

@@ -146,8 +146,8 @@ pub(crate) fn options(cursor: &mut Cursor<'_>) -> Result<Options> {
     }
 }
 
-fn option_value(cursor: &mut Cursor<'_>) -> Result<String> {
-    let sign = if cursor.eat_token(&Token::Minus) { "-" } else { "" };
+pub(super) fn option_value(cursor: &mut Cursor<'_>) -> Result<String> {
+    let sign = if !cursor.eat_token(&Token::Plus) && cursor.eat_token(&Token::Minus) { "-" } else { "" };
     match cursor.peek().map(|token| &token.token) {
         Some(Token::Number(digits, _)) => {
             cursor.take();

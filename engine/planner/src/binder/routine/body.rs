@@ -34,7 +34,7 @@ fn resolve(routine: &Routine, context: BindContext<'_>, is_in_use: bool) -> Resu
 fn resolve_statements(routine: &Routine, context: BindContext<'_>, is_in_use: bool) -> Result<Vec<Stored>> {
     let routine = Arc::new(Routine { statements: Vec::new(), ..routine.clone() });
     let call = typed(context.catalog, &routine, &[Type::Unknown, Type::Unknown])?;
-    let (code, mut kept) = (call.code()?, Vec::new());
+    let (code, mut kept) = (call.code(context.catalog)?, Vec::new());
     let types: Vec<Option<Type>> = call.given_types().into_iter().map(Some).collect();
     let parse = |text: &str| parser::parse(text).map(|mut all| all.pop().unwrap_or_else(Statement::nothing));
     for sql in &code.sql {

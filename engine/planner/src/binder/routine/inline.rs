@@ -74,7 +74,7 @@ impl Binder<'_> {
 
     /// The body as one expression over its parameters, with the rights that it needs.
     fn body_value(&self, call: &RoutineCall) -> Option<(Expr, crate::plan::Needs)> {
-        let code = call.code().ok()?;
+        let code = call.code(self.context.catalog).ok()?;
         let [sql] = code.sql.as_slice() else { return None };
         let statement = parser::parse(&sql.text).ok()?.pop().filter(|it| it.room <= Room::new(4, 16))?;
         let types: Vec<Option<Type>> = call.given_types().into_iter().map(Some).collect();

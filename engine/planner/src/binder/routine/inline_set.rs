@@ -106,7 +106,7 @@ impl Binder<'_> {
         columns: &[Col],
         inlining: &mut Inlining,
     ) -> Option<Rel> {
-        let code = call.code().ok()?;
+        let code = call.code(self.context.catalog).ok()?;
         let [sql] = code.sql.as_slice() else { return None };
         let statement = parser::parse(&sql.text).ok()?.pop().filter(is_query)?;
         let types: Vec<Option<Type>> = call.given_types().into_iter().map(Some).collect();

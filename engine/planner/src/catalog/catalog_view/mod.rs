@@ -3,6 +3,7 @@
 //! Tables, views, indexes and sequences of a schema share one set of names. `changes.rs` compares two versions.
 
 mod changes;
+mod long_names;
 
 use super::basis::{Lookup, Trace};
 use super::depend::Graph;
@@ -15,6 +16,7 @@ use super::role::{Ownership, Role};
 use super::{Descriptor, Record, SearchPath, VirtualTable, links, system};
 use crate::parser;
 use imbl::{OrdMap, OrdSet};
+use quorate_types::identifier::{MAX_NAME, cut_name};
 use quorate_types::stack::Room;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -86,6 +88,8 @@ pub struct CatalogView {
     holders: OrdMap<u32, u32>,
     /// The names of constraints that are no indexes, with their schema and id.
     constraint_names: OrdSet<(SchemaId, String, u32)>,
+    /// The hashes of names of more than 63 bytes, each with the descriptor that has it.
+    long_names: OrdSet<(u64, u32)>,
     graph: Graph,
     /// The sequences that belong to columns, as pairs of table id and sequence id.
     owned_sequences: OrdSet<(u32, u32)>,
@@ -247,6 +251,7 @@ impl CatalogView {
         self.constraint_names.extend(constraint_names(&*descriptor));
         let shared = Shared::new(descriptor);
         self.owned_sequences.extend(owned_sequence(&shared));
+        self.long_names.extend(long_names::entries_of(&shared));
         self.descriptors.insert((shared.tag(), id), shared);
     }
 
@@ -266,6 +271,9 @@ impl CatalogView {
         }
         for name in constraint_names(&*descriptor) {
             self.constraint_names.remove(&name);
+        }
+        for entry in long_names::entries_of(&descriptor) {
+            self.long_names.remove(&entry);
         }
         if let Some(owned) = owned_sequence(&descriptor) {
             self.owned_sequences.remove(&owned);
@@ -466,10 +474,14 @@ impl CatalogView {
 
 /// Objects by name.
 impl CatalogView {
-    /// The id of the object with this name in a schema or database (or 0).
+    /// The id of the object with this name in a schema or database (or 0). A long name that was not cut, as in a string or at a
+    /// login, also finds the object with its first 63 bytes.
     pub fn id_named(&self, kind: NameKind, parent: u32, name: &str) -> Option<u32> {
         self.note(|| Lookup::Name(kind, parent, name.to_owned()));
-        self.names.get(&(kind, parent))?.get(name).copied()
+        let found = self.names.get(&(kind, parent))?.get(name).copied();
+        // The name of a routine ends with its argument types.
+        let is_long = name.len() > MAX_NAME && kind != NameKind::Routine;
+        found.or_else(|| is_long.then(|| self.id_named(kind, parent, cut_name(name)))?)
     }
 
     /// The ids of the routines with this name in a schema.

@@ -30,10 +30,10 @@ pub trait Field: Sized {
     /// another width. Parts that are shared with another value are left as they are.
     fn renumber(&mut self, _new_oid: &mut dyn FnMut(u32) -> u32) {}
 
-    /// Visits each `Type` and each `Stored` in the value, so that no kind of descriptor can forget one.
+    /// Visits each `Type`, `Stored` and `String` in the value, so that no kind of descriptor can forget one.
     fn visit<'f>(&'f self, _see: &mut dyn FnMut(&'f dyn Any)) {}
 
-    /// Like [`Field::visit`], to change them. Parts that are shared with another value are copied.
+    /// Like [`Field::visit`], to change the first two. Parts that are shared with another value are copied.
     fn visit_mut(&mut self, _change: &mut dyn FnMut(&mut dyn Any)) {}
 }
 
@@ -359,6 +359,10 @@ impl Field for String {
 
     fn read(bytes: &[u8]) -> Result<String, Unreadable> {
         str::from_utf8(bytes).map(str::to_owned).map_err(|_| Unreadable)
+    }
+
+    fn visit<'f>(&'f self, see: &mut dyn FnMut(&'f dyn Any)) {
+        see(self);
     }
 }
 

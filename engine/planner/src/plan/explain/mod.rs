@@ -1,30 +1,33 @@
 //! Plans as text, in the manner of PostgreSQL's EXPLAIN.
 //!
 //! ```text
-//!  Limit  (rows=1)
-//!    ->  Index Scan using new_orders_pkey on new_orders  (rows=68)
+//!  Limit  (cost=0.00..0.25 rows=1 width=4)
+//!    ->  Index Scan using new_orders_pkey on new_orders  (cost=0.00..6.95 rows=68 width=4)
 //!          Index Cond: ((no_w_id = $1) AND (no_d_id = $2))
 //!          Lock: FOR UPDATE
 //! ```
 //! Slots have no names; the names of a row are found by walking down to the tables that its values come from.
 //!
-//! The operators are collected first, then written as lines or as JSON (`json.rs`). `show.rs` prints expressions, and
-//! `actual.rs` has the figures of EXPLAIN ANALYZE.
+//! The operators are collected first, then written as lines or in another format (`structured.rs`). `show.rs` prints
+//! expressions, `estimate.rs` has the optimizer's figures, and `actual.rs` those of EXPLAIN ANALYZE.
 
 pub mod actual;
-mod json;
+mod estimate;
 pub(super) mod show;
+mod structured;
 
 use super::fragment::{Fragment, Grouping};
 use super::{Ddl, Delete, Expr, Insert, Node, NodeKind, Plan, PlanBody, Scan, SortKey, Update};
-use crate::parser::ExplainOptions;
+use crate::parser::{ExplainFormat, ExplainOptions};
 use actual::{Actual, Actuals};
-use json as explain_json;
+use estimate::Estimate;
 use quorate_base::{LockMode, LockWait};
 use quorate_types::meter;
 use quorate_types::stack::descend;
 use show::{Names, show, show_index_condition};
 
+/// The name under which each `name = 'value'` of the option SETTINGS is passed among the measured figures.
+pub const SETTINGS: &str = "Settings";
 /// Blanks for each level.
 const INDENT: usize = 6;
 /// A text is held as an entry, as a line and as a row.
@@ -38,8 +41,7 @@ pub(super) struct Entry {
     pub name: String,
     /// The name in parts, for JSON: `Node Type`, `Index Name`, ...
     pub parts: Vec<(&'static str, String)>,
-    /// Estimated rows.
-    pub rows: Option<f64>,
+    pub estimate: Option<Estimate>,
     /// `Filter`, `Output`, ... with their texts.
     pub facts: Vec<(&'static str, Vec<String>)>,
     /// Identifies its node, if it has one.
@@ -74,11 +76,14 @@ pub fn explain_run(
     let rules = (!rules.is_empty() && !options.no_costs).then(|| ("Rules", rules.join(", ")));
     let measured: Vec<(&'static str, String)> = rules.into_iter().chain(measured.iter().cloned()).collect();
     let measured = measured.as_slice();
-    if options.json {
+    if let [first, input, ..] = entries.as_mut_slice() {
+        first.estimate = first.estimate.or(input.estimate.map(Estimate::without_output));
+    }
+    if options.format != ExplainFormat::Text {
         // Subqueries that run before the plan are shown inside of it.
         let own = entries.iter().skip(1).take_while(|entry| entry.depth > 0).count();
         entries.iter_mut().skip(1 + own).for_each(|entry| entry.depth += 1);
-        return vec![explain_json::write(&entries, measured)];
+        return vec![structured::write(options.format, &entries, measured)];
     }
     let mut lines = Vec::new();
     for entry in &entries {
@@ -86,7 +91,7 @@ pub fn explain_run(
             0 => String::new(),
             depth => format!("{}->  ", " ".repeat(INDENT * (depth - 1) + 2)),
         };
-        let rows = entry.rows.map(|rows| format!("  (rows={rows:.0})")).unwrap_or_default();
+        let rows = entry.estimate.and_then(Estimate::headline).unwrap_or_default();
         let actual = entry.actual.as_ref().map(|actual| format!(" {}", actual.headline())).unwrap_or_default();
         lines.push(format!("{indent}{}{rows}{actual}", entry.name));
         let indent = if entry.depth == 0 { 2 } else { INDENT * entry.depth + 2 };
@@ -95,7 +100,10 @@ pub fn explain_run(
         );
         lines.extend(entry.actual.iter().flat_map(Actual::lines).map(|line| format!("{}{line}", " ".repeat(indent))));
     }
-    lines.extend(measured.iter().map(|(name, value)| format!("{name}: {value}")));
+    for figures in measured.chunk_by(|one, next| one.0 == next.0) {
+        let values: Vec<&str> = figures.iter().map(|(_, value)| value.as_str()).collect();
+        lines.push(format!("{}: {}", figures[0].0, values.join(", ")));
+    }
     lines
 }
 
@@ -168,7 +176,7 @@ impl Text<'_> {
         let name = name.into();
         meter::keep(size_of::<Entry>() + COPIES * (name.len() + INDENT * depth));
         let parts = vec![("Node Type", name.clone())];
-        self.entries.push(Entry { depth, name, parts, rows: None, facts: Vec::new(), origin: None, actual: None });
+        self.entries.push(Entry { depth, name, parts, estimate: None, facts: Vec::new(), origin: None, actual: None });
     }
 
     /// A fact about the last operator.
@@ -186,7 +194,7 @@ impl Text<'_> {
     fn operator(&mut self, depth: usize, name: impl Into<String>, node: &Node) {
         self.line(depth, name);
         if let Some(entry) = self.entries.last_mut() {
-            entry.rows = (!self.options.no_costs).then_some(node.rows);
+            entry.estimate = (!self.options.no_costs).then(|| Estimate::of(node));
             entry.origin = Some(actual::origin(node));
         }
     }

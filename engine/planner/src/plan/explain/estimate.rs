@@ -1,0 +1,45 @@
+//! The optimizer's figures for an operator, as EXPLAIN shows them: `(cost=0.00..12.50 rows=100 width=36)`.
+
+use crate::optimizer::cost;
+use crate::plan::Node;
+
+/// The bytes that a value of variable length is taken to have.
+const VARIABLE_WIDTH: usize = 32;
+
+#[derive(Clone, Copy)]
+pub(in crate::plan) struct Estimate {
+    /// Microseconds to the first row and to the last.
+    costs: [f64; 2],
+    /// The rows, and the bytes of one; `None` for the line of a write, which has the costs of its input.
+    output: Option<(f64, usize)>,
+}
+
+impl Estimate {
+    pub(super) fn of(node: &Node) -> Estimate {
+        let cost = cost::of(node, 1.0);
+        let width = node.types.iter().map(|ty| usize::try_from(ty.type_len()).unwrap_or(VARIABLE_WIDTH)).sum();
+        let costs = [cost.first, cost.all].map(|nanoseconds| nanoseconds.min(f64::MAX) / 1_000.0);
+        Estimate { costs, output: Some((node.rows, width)) }
+    }
+
+    pub(super) fn without_output(self) -> Estimate {
+        Estimate { output: None, ..self }
+    }
+
+    /// The part of the operator's first line.
+    pub(super) fn headline(self) -> Option<String> {
+        let ([first, all], (rows, width)) = (self.costs, self.output?);
+        Some(format!("  (cost={first:.2}..{all:.2} rows={rows:.0} width={width})"))
+    }
+
+    /// The numbers under PostgreSQL's names.
+    pub(super) fn fields(self) -> [(&'static str, String); 4] {
+        let ([first, all], (rows, width)) = (self.costs, self.output.unwrap_or_default());
+        [
+            ("Startup Cost", format!("{first:.2}")),
+            ("Total Cost", format!("{all:.2}")),
+            ("Plan Rows", format!("{rows:.0}")),
+            ("Plan Width", width.to_string()),
+        ]
+    }
+}
