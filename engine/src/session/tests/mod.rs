@@ -24,6 +24,7 @@ mod sequences;
 mod shapes;
 mod spilling;
 mod statistics;
+mod templates;
 mod timeout;
 mod two_phase;
 

@@ -5,11 +5,11 @@
 
 use super::{IndexKey, Restoration, RowSource};
 use crate::backup::image::Image;
-use crate::backup::records::reading;
-use crate::catalog::store::{NameKind, sequence_key};
+use crate::catalog::store::NameKind;
 use crate::ddl::writer::{Writer, name_taken};
 use crate::ddl::{CatalogChange, DdlContext, object};
-use crate::sequence::SequenceState;
+use crate::eval::Facts;
+use crate::sequence::{self, SequenceState};
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_planner::catalog::acl::ObjectClass;
@@ -44,9 +44,12 @@ pub async fn copy_database(ddl: &mut DdlContext<'_>, new: &NewDatabase, template
     }
     must_keep_locale(&new.locale, &template.locale)?;
     let mut rows = Rows { txn: context.client.begin_as_of(context.txn.read_id()).await?, spans: Vec::new() };
-    let image = Image::of_catalog(catalog.clone(), counters(context.client, catalog, &mut rows.txn, template).await?);
+    let image = Image::of_catalog(catalog.clone(), counters(context.client, &facts, &mut rows.txn, template).await?);
     let selection = Selection::Database { name: template.name.clone(), rename: Some(new.name.clone()) };
+    // The build of indexes leaves the environment with the catalog and the search path of their tables.
+    let (settings, types) = (context.env.settings.clone(), context.env.types.clone());
     let loaded = Restoration::load(context, &image, &selection, &[], &mut rows).await;
+    (context.env.facts, context.env.settings, context.env.types) = (facts.clone(), settings, types);
     let mut restoration = loaded.inspect_err(|_| crate::eval::abandon(context.env))?;
     restoration.start_afresh(catalog, owner, new.is_template);
     restoration.publish(context).await
@@ -63,21 +66,24 @@ fn must_keep_locale(wanted: &Locale, kept: &Locale) -> Result<()> {
     Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint("Leave the locale out, or use template0."))
 }
 
-/// The states of the template's sequences at the snapshot and now: a row can commit at a lower ID than the allocation of the
-/// block of values that it used.
+/// The states of the template's sequences, by their counters. They are those of now, since a row can commit at a lower ID
+/// than the allocation of the block of values that it used.
 async fn counters(
     client: &Client,
-    catalog: &CatalogView,
-    then: &mut Transaction,
+    facts: &Facts,
+    snapshot: &mut Transaction,
     template: &Database,
 ) -> Result<BTreeMap<u32, Vec<SequenceState>>> {
-    let own = catalog.sequences_of(template.id);
-    let (ids, keys): (Vec<u32>, Vec<Vec<u8>>) = own.map(|it| (it.counter().0, sequence_key(it.counter()))).unzip();
-    let mut counters = BTreeMap::<u32, Vec<SequenceState>>::new();
-    for txn in [then, &mut reading(client).await?] {
-        for (id, stored) in ids.iter().zip(txn.get_many(keys.clone(), None).await?) {
-            counters.entry(*id).or_default().extend(stored.map(|it| SequenceState::from_bytes(&it)).transpose()?);
-        }
+    let sequences = Vec::from_iter(facts.catalog.sequences_of(template.id));
+    let now = sequence::last_states(client, facts, sequences.iter().map(|it| it.id).collect()).await?;
+    let mut counters = BTreeMap::new();
+    for own in sequences {
+        let state = match now.get(&own.id) {
+            Some(state) => *state,
+            // It has been dropped or restarted since.
+            None => sequence::state(snapshot, own).await?,
+        };
+        counters.insert(own.counter().0, vec![state]);
     }
     Ok(counters)
 }

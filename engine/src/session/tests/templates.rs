@@ -1,0 +1,40 @@
+//! CREATE DATABASE ... TEMPLATE.
+
+use super::{answer, connect, node, run_all};
+
+#[tokio::test]
+async fn a_copy_has_the_objects_of_its_template_and_a_life_of_its_own() {
+    let node = node().await;
+    let mut admin = connect(node.gateway(), "postgres").await.unwrap();
+    run_all(&mut admin, &["CREATE ROLE maker CREATEDB", "CREATE ROLE keeper", "CREATE DATABASE first"]).await;
+    let mut first = connect(node.gateway(), "first").await.unwrap();
+    let objects = [
+        "CREATE TABLE t (id serial PRIMARY KEY, r int4range, EXCLUDE USING gist (r WITH &&))",
+        "INSERT INTO t (r) VALUES ('[1,3)'); ALTER TABLE t OWNER TO keeper; CREATE TEMP TABLE gone (a int)",
+        "COMMENT ON DATABASE first IS 'its own'; REVOKE CONNECT ON DATABASE first FROM PUBLIC",
+        "BEGIN",
+        "INSERT INTO t VALUES (9, '[8,9)')",
+    ];
+    run_all(&mut first, &objects).await;
+
+    let copy = "CREATE DATABASE second TEMPLATE first";
+    run_all(&mut admin, &["SET ROLE maker"]).await;
+    assert!(answer(&mut admin, copy).await.contains("42501"));
+    run_all(&mut admin, &["RESET ROLE", "ALTER DATABASE first IS_TEMPLATE true", "SET ROLE maker", "BEGIN"]).await;
+    assert!(answer(&mut admin, copy).await.contains("25001"));
+    run_all(&mut admin, &["ROLLBACK", copy, "RESET ROLE"]).await;
+    assert!(answer(&mut admin, "DROP DATABASE first").await.contains("42809"));
+    run_all(&mut first, &["COMMIT"]).await;
+    first.end().await;
+    run_all(&mut admin, &["ALTER DATABASE first IS_TEMPLATE false", "DROP DATABASE first"]).await;
+
+    let mut second = connect(node.gateway(), "second").await.unwrap();
+    assert!(answer(&mut second, "INSERT INTO t VALUES (5, '[2,4)')").await.contains("23P01"));
+    run_all(&mut second, &["INSERT INTO t (r) VALUES ('[8,9)')"]).await;
+    let state = "SELECT concat_ws(' ', array(SELECT id FROM t ORDER BY id), (SELECT tableowner FROM pg_tables WHERE tablename = 't'), \
+        datdba::regrole, datacl, shobj_description(oid, 'pg_database')) AS state FROM pg_database WHERE datname = 'second'";
+    assert_eq!(answer(&mut second, state).await, "state\n{1,2} keeper maker\nSELECT 1\n");
+    second.end().await;
+    drop((admin, first, second));
+    node.shutdown().await.unwrap();
+}
