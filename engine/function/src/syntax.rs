@@ -117,9 +117,9 @@ pub static JSONB_SUBSCRIPT: Builtin =
 pub static JSONB_ASSIGN: Builtin =
     builtin("jsonb_assign(jsonb, text[], jsonb) -> jsonb", Immutable, json::assign).takes_nulls();
 
-/// The sort key of a string in the collation with this OID.
-pub static SORT_KEY: Builtin = builtin("sort_key(any, oid) -> bytea", Immutable, |c| {
-    let collation = u32::try_from(c.int(1)).ok().and_then(quorate_types::Collation::from_oid);
+/// The sort key of a string in a collation.
+pub static SORT_KEY: Builtin = builtin("sort_key(any, any) -> bytea", Immutable, |c| {
+    let collation = quorate_types::Collation::of_value(c.arg(1));
     let _budget = quorate_types::budget::Budget::of(4 * c.text(0).len())?;
     let Some(collation) = collation else { return Ok(Value::Null) };
     match c.arg(0) {

@@ -20,6 +20,7 @@ const ROW: i32 = 2;
 const ENUM: i32 = 3;
 const DOMAIN: i32 = 4;
 const COLLATED: i32 = 5;
+const COLLATED_BY_USER: i32 = 6;
 
 /// Bounds the stack that damaged bytes can ask for.
 const MAX_DEPTH: u8 = 64;
@@ -34,6 +35,9 @@ impl Encode for Type {
                 match &named.form {
                     Form::Enum(labels) => (0u32, ENUM, head, labels).encode(encoder),
                     Form::Domain(base) => (0u32, DOMAIN, head, base).encode(encoder),
+                    Form::Collated(base, collation) if !collation.is_built_in() => {
+                        (0u32, COLLATED_BY_USER, collation.oid(), collation.rules().0, base).encode(encoder)
+                    }
                     Form::Collated(base, collation) => (0u32, COLLATED, collation.oid(), base).encode(encoder),
                     Form::Base(_, typmod) => (named.oid, typmod).encode(encoder),
                 }
@@ -65,6 +69,10 @@ fn decode<D: Decoder>(decoder: &mut D, depth: u8) -> Result<Type, DecodeError> {
             let collation =
                 Collation::from_oid(u32::decode(decoder)?).ok_or(DecodeError::Other("unknown collation"))?;
             Ok(decode(decoder, depth + 1)?.collated(collation))
+        }
+        (0, COLLATED_BY_USER) => {
+            let (oid, rules) = <(u32, u64)>::decode(decoder)?;
+            Ok(decode(decoder, depth + 1)?.collated(Collation::defined(oid, crate::collation::Rules(rules))))
         }
         (0, ROW) => {
             let (table, oids, count) = <(Option<String>, Option<(u32, u32)>, u64)>::decode(decoder)?;

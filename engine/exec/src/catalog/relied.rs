@@ -150,7 +150,11 @@ fn named(need: &Need) -> Option<u32> {
         Need::Object { class, id, .. } | Need::Owner(class, id) => {
             let has_descriptor = matches!(
                 class,
-                ObjectClass::Table | ObjectClass::Sequence | ObjectClass::Schema | ObjectClass::Database
+                ObjectClass::Table
+                    | ObjectClass::Sequence
+                    | ObjectClass::Schema
+                    | ObjectClass::Database
+                    | ObjectClass::Collation
             ) || *class == ObjectClass::Type && *id >= quorate_planner::catalog::FIRST_USER_OID;
             has_descriptor.then_some(*id)
         }

@@ -75,6 +75,7 @@ pub fn name_key(kind: NameKind, parent: u32, name: &str) -> Vec<u8> {
         NameKind::Type => b't',
         NameKind::Routine => b'f',
         NameKind::Role => b'u',
+        NameKind::Collation => b'c',
         NameKind::Extension => b'x',
     };
     let mut key = vec![CATALOG_PREFIX, CATALOG, b'n', letter];

@@ -247,6 +247,8 @@ pub fn default_letter(class: ObjectClass) -> char {
         ObjectClass::Sequence => 'S',
         ObjectClass::Function => 'f',
         ObjectClass::Type => 'T',
+        // No default rights have this letter.
+        ObjectClass::Collation => 'C',
         ObjectClass::Schema => 'n',
         _ => 'r',
     }

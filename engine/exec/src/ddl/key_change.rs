@@ -52,11 +52,12 @@ pub async fn apply(writer: &mut Writer<'_, '_>, id: TableId, change: &KeyChange)
     writer.put_table(table).await
 }
 
-/// ADD PRIMARY KEY. A deferrable one cannot hold the rows, since two of them may have one key for a while.
+/// ADD PRIMARY KEY. One that cannot hold the rows becomes a secondary index.
 pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, key: &Index) -> Result<()> {
-    if !key.deferral.is_deferrable() {
+    if key.can_hold_rows() {
         return alter::add_primary_key(writer, id, &Index { primary_key: false, ..key.clone() }).await;
     }
+    let key = &Index { primary_key: true, ..key.clone() };
     for column in &key.columns {
         alter::set_not_null(writer, id, column.column).await?;
     }

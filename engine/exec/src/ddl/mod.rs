@@ -140,6 +140,10 @@ async fn run_plainly(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cata
 
 /// Outside a block, a statement may take steps in transactions of their own.
 async fn change_alone(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
+    if let Ddl::ReindexConcurrently(indexes) = ddl {
+        Box::pin(online::reindex(&mut ddl_context.context, indexes)).await?;
+        return Ok(CatalogChange::default());
+    }
     if let Ddl::CreateIndex { table, index, concurrently } = ddl
         && (*concurrently && !ddl_context.context.env.facts.catalog.is_temporary(table.schema)
             || !closing::is_quick(&mut ddl_context.context, table).await?)
@@ -190,6 +194,7 @@ async fn change_in(
         Ddl::SetTemplate { database, is_template } => {
             object::set_template(&mut writer, database.id, *is_template).await?
         }
+        Ddl::CreateCollation(collation) => object::create_collation(&mut writer, collation).await?,
         Ddl::CreateExtension(extension) => object::create_extension(&mut writer, extension).await?,
         Ddl::DropDatabase { database, force } => object::drop_database(&mut writer, database, *force).await?,
         Ddl::OnCommit { schema } => temporary::before_commit(&mut writer, *schema).await?,
@@ -231,6 +236,10 @@ async fn change_in(
         Ddl::Undo { id, skip_changed } => {
             rows = Some(Box::pin(crate::history::undo(writer.context, id.as_ref(), *skip_changed)).await?);
         }
+        Ddl::ReindexConcurrently(_) => {
+            let message = "REINDEX CONCURRENTLY cannot run inside a transaction block";
+            return Err(Error::new(quorate_types::error::SqlState::ACTIVE_SQL_TRANSACTION, message));
+        }
         Ddl::Undrop { schemas, name, new_name } => {
             Box::pin(undrop::undrop(&mut writer, schemas, name, new_name)).await?
         }
@@ -256,8 +265,12 @@ async fn change_in(
 async fn keep_named(writer: &mut Writer<'_, '_>) -> Result<()> {
     let mut named = crate::catalog::wholly_relied(&writer.context.program.plan);
     // Nearly every statement names a schema, and only a rename or a drop changes that.
-    named
-        .retain(|id| matches!(writer.view.holder(*id), Some(Shared::Table(_) | Shared::Sequence(_) | Shared::Type(_))));
+    named.retain(|id| {
+        matches!(
+            writer.view.holder(*id),
+            Some(Shared::Table(_) | Shared::Sequence(_) | Shared::Type(_) | Shared::Collation(_))
+        )
+    });
     if writer.context.client.version().has(Feature::Reliance) {
         for id in named {
             writer.rely_on(id).await?;

@@ -1,4 +1,4 @@
-//! Databases, schemas, extensions and sequences.
+//! Databases, schemas, extensions, collations and sequences.
 
 use super::drop;
 use super::role::role_of;
@@ -10,7 +10,7 @@ use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::rights::DATABASE_OWNER;
 use quorate_planner::catalog::{
     ColumnId, Database, DatabaseId, Descriptor, Extension, Locale, Object, RoleId, Schema, SchemaId, Sequence,
-    SequenceId, SequenceOptions, TableId,
+    SequenceId, SequenceOptions, TableId, UserCollation,
 };
 use quorate_planner::parser::RoleSpec;
 use quorate_planner::plan::ddl::{NewDatabase, SequenceChange};
@@ -93,6 +93,12 @@ async fn put_schema(writer: &mut Writer<'_, '_>, database: DatabaseId, name: &st
 pub async fn create_extension(writer: &mut Writer<'_, '_>, extension: &Extension) -> Result<()> {
     let id = writer.id().await?;
     writer.put(Descriptor::Extension(Extension { id, ..extension.clone() })).await
+}
+
+/// CREATE COLLATION.
+pub async fn create_collation(writer: &mut Writer<'_, '_>, collation: &UserCollation) -> Result<()> {
+    let (schema, id) = (writer.schema(collation.schema).await?, writer.id().await?);
+    writer.put(Descriptor::Collation(UserCollation { id, schema, ..collation.clone() })).await
 }
 
 /// CREATE SEQUENCE.

@@ -509,6 +509,7 @@ pub fn name_taken(kind: NameKind, name: &str) -> Error {
         NameKind::Type => (SqlState::DUPLICATE_OBJECT, "type"),
         NameKind::Routine => (SqlState::DUPLICATE_FUNCTION, "function"),
         NameKind::Role => (SqlState::DUPLICATE_OBJECT, "role"),
+        NameKind::Collation => (SqlState::DUPLICATE_OBJECT, "collation"),
         NameKind::Extension => (SqlState::DUPLICATE_OBJECT, "extension"),
     };
     let name = name.split('\0').next().unwrap_or_default();

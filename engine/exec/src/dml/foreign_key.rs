@@ -314,10 +314,13 @@ pub(super) async fn find_children(
 ) -> Result<Vec<Vec<Row>>> {
     let index = layout.index(link.child_index);
     let (mut places, mut prefixes) = (table::<Vec<usize>>(), BTreeMap::<Vec<u8>, Vec<usize>>::new());
+    // The keys of rows hold the bytes of strings, so they cannot narrow a search by a nondeterministic collation.
+    let narrows = link.child_index.is_some() || link.types().all(|(_, parent)| parent.inexact_collation().is_none());
+    let searched = if narrows { link.child_columns.as_slice() } else { &[] };
     for (at, key) in keys.iter().enumerate() {
         let Some(key) = as_child(env, link, key) else { continue };
-        prefixes.entry(index.key_from(&link.child_columns, &key)).or_default().push(at);
-        places.entry(key).or_default().push(at);
+        prefixes.entry(index.key_from(searched, &key)).or_default().push(at);
+        places.entry(link.compared(key)).or_default().push(at);
     }
     // The spans left to scan, each with the positions of its keys.
     let mut open: Vec<(Span, Vec<usize>)> = prefixes.into_iter().map(|(key, at)| (Span::prefix(&key), at)).collect();
@@ -344,7 +347,7 @@ pub(super) async fn find_children(
         for value in values {
             interrupt::turn(8).await?;
             let row = layout.decode(&value)?;
-            let key: Row = link.child_columns.iter().map(|place| row[*place].clone()).collect();
+            let key = link.compared(link.child_columns.iter().map(|place| row[*place].clone()));
             for at in places.get(&key).into_iter().flatten() {
                 if found[*at].len() < most {
                     env.memory.charge(&row, LISTED)?;

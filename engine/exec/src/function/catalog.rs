@@ -83,6 +83,9 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
             Some(routine) => Value::Bool(catalog(call).is_routine_visible(&call.env.facts.search_path, routine)),
             None => system::fixed_value("pg_proc", oid(call, 0), "oid").map(|_| true).into(),
         }),
+        F::CollationIsVisible => {
+            Ok(catalog(call).is_collation_visible(&call.env.facts.search_path, oid(call, 0)).into())
+        }
         F::ObjectIsVisible => Ok(Value::Bool(true)),
         F::IsOtherTempSchema => {
             let schema = quorate_planner::catalog::SchemaId(u32::try_from(call.int(0)).unwrap_or(0));

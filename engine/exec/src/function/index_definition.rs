@@ -4,7 +4,7 @@ use super::definition::{column_list, column_name, relation_name, shown_expressio
 use crate::eval::Env;
 use quorate_planner::binder::{ShownExpression, bind_indexes};
 use quorate_planner::catalog::{CatalogView, Index, IndexColumn, Stored, Table, quote_ident, system};
-use quorate_types::{Collation, Type, Value};
+use quorate_types::{Type, Value};
 
 /// `CREATE UNIQUE INDEX name ON schema.table USING btree (a, b DESC)`; `pretty` names the table as the session would.
 pub fn index_definition(env: &Env, table: &Table, index: &Index, pretty: bool) -> String {
@@ -22,6 +22,7 @@ pub fn index_definition(env: &Env, table: &Table, index: &Index, pretty: bool) -
         included(table, index),
         nulls_clause(index),
     );
+    text.push_str(&with_clause(index));
     if let Some(predicate) = &index.predicate {
         text.push_str(&format!(" WHERE {}", shown_stored(env, table, predicate, pretty)));
     }
@@ -44,7 +45,7 @@ pub fn exclusion_definition(env: &Env, table: &Table, index: &Index, pretty: boo
         "EXCLUDE USING {} ({}){}{}{}",
         index.method.name(),
         Vec::from_iter(keys).join(", "),
-        included(table, index),
+        included(table, index) + &with_clause(index),
         predicate.unwrap_or_default(),
         index.deferral.clause(),
     )
@@ -105,8 +106,9 @@ fn key_order(env: &Env, key: &IndexColumn) -> String {
         Some(class) => (!class.is_default).then(|| class.extension.map(schema).unwrap_or_default() + &class.name),
         None => system::fixed_value("pg_opclass", key.class, "opcname").and_then(Value::as_str).map(str::to_owned),
     };
-    let collation = Collation::from_oid(key.collation).filter(|_| key.collate);
-    let collation = collation.map(|it| format!(" COLLATE {}", quote_ident(it.name()))).unwrap_or_default();
+    let collation =
+        key.collate.then(|| env.facts.catalog.spelled_collation(Some(&env.facts.search_path), key.collation));
+    let collation = collation.flatten().map(|name| format!(" COLLATE {name}")).unwrap_or_default();
     let order = match (key.descending, key.nulls_flipped) {
         (false, false) => "",
         (false, true) => " NULLS FIRST",
@@ -121,6 +123,15 @@ fn included(table: &Table, index: &Index) -> String {
         return String::new();
     }
     format!(" INCLUDE ({})", column_list(table, index.include.iter().copied()))
+}
+
+fn with_clause(index: &Index) -> String {
+    let option = |(name, value): &(String, String)| match quote_ident(value) == *value {
+        true => format!("{name}={value}"),
+        false => format!("{name}='{value}'"),
+    };
+    let options: Vec<String> = index.options.iter().map(option).collect();
+    if options.is_empty() { String::new() } else { format!(" WITH ({})", options.join(", ")) }
 }
 
 fn nulls_clause(index: &Index) -> &'static str {

@@ -54,6 +54,7 @@ pub fn fill(rows: &mut Rows<'_>) {
     let schemas = facts.catalog.schemas(facts.database_id);
     let others = schemas.flat_map(|schema| facts.catalog.ids_in(NameKind::Type, schema.id.0));
     let others = others.chain(facts.catalog.routines(facts.database_id).map(|routine| routine.id));
+    let others = others.chain(facts.catalog.user_collations(facts.database_id).map(|collation| collation.id));
     for id in sequences.chain(relations.tables.iter().map(|table| table.id.0)).chain(others) {
         of_descriptor(rows, &facts.catalog, id);
     }
@@ -77,6 +78,7 @@ fn address(catalog: &CatalogView, Object { id, part }: Object) -> Option<Address
         _ if catalog.relation(id).is_some() => (CLASS, id, 0),
         _ if super::policies::is_policy(catalog, id) => (super::policies::PG_POLICY, id, 0),
         _ if catalog.trigger(id).is_some() => (super::routines::PG_TRIGGER, id, 0),
+        (_, Some(Shared::Collation(_))) => (super::collations::PG_COLLATION, id, 0),
         (_, Some(Shared::Routine(_))) => (super::routines::PG_PROC, id, 0),
         (_, Some(holder)) if holder.id() != id => (CONSTRAINT, id, 0),
         _ => (TYPE, id, 0),
@@ -123,7 +125,12 @@ fn of_table(rows: &mut Rows<'_>, table: &Table) {
         depends(rows, (REWRITE, table.id.0, 0), (CLASS, table.id.0, 0), 'i');
         // A dump must make a primary key before a view that groups by it.
         for source in view.query.sources().filter(|source| source.by_key) {
-            if let Some(key) = rows.env.facts.catalog.table(TableId(source.relation)).map(|source| source.primary.id.0)
+            if let Some(key) = rows
+                .env
+                .facts
+                .catalog
+                .table(TableId(source.relation))
+                .and_then(|source| Some(source.primary_key()?.id.0))
             {
                 depends(rows, (REWRITE, table.id.0, 0), (CONSTRAINT, key, 0), 'n');
             }

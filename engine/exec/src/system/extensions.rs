@@ -1,14 +1,13 @@
-//! Extensions, collations, the operator classes of inverted indexes and the configurations of text search in `pg_catalog`.
+//! Extensions, the operator classes of inverted indexes and the configurations of text search in `pg_catalog`.
 
 use super::types::{self, Derived, Owner};
 use super::{OWNER, Rows, letter, oid, rights, text};
 use quorate_function::extension::{self, AVAILABLE};
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{OperatorClass, SchemaId, system};
-use quorate_types::collation::{HAS_LOCALES, KEY_VERSION};
+use quorate_planner::catalog::{IndexMethod, OperatorClass, SchemaId, system};
 use quorate_types::named::base::OF_EXTENSIONS;
 use quorate_types::search::Configuration;
-use quorate_types::{Collation, Type, Value};
+use quorate_types::{Type, Value};
 
 /// OIDs of catalogs.
 const CONFIGURATION: u32 = 3_602;
@@ -45,9 +44,24 @@ pub fn fill(rows: &mut Rows<'_>) {
         "pg_description" => comments(rows),
         "pg_depend" => members(rows),
         "pg_type" => base_types(rows),
+        "pg_am" if installed(rows).iter().any(|it| it.name == "bloom") => {
+            let (id, name) = (oid(IndexMethod::Bloom.oid()), text(IndexMethod::Bloom.name()));
+            rows.push([("oid", id), ("amname", name), ("amhandler", oid(0)), ("amtype", letter('i'))]);
+        }
         "pg_opclass" | "pg_opfamily" => operator_classes(rows),
-        "pg_collation" => collations(rows),
+        "pg_collation" => super::collations::fill(rows),
         "pg_ts_config" | "pg_ts_dict" => Configuration::all().for_each(|config| configuration(rows, config)),
+        "pg_ts_config_map" => Configuration::all().for_each(|config| {
+            for (kind, dictionary) in quorate_function::search::dictionaries(config) {
+                let (kind, first) = (Value::Int4(kind), Value::Int4(1));
+                rows.push([
+                    ("mapcfg", oid(config.oid())),
+                    ("maptokentype", kind),
+                    ("mapseqno", first),
+                    ("mapdict", oid(dictionary)),
+                ]);
+            }
+        }),
         "pg_ts_parser" => {
             let schema = oid(system::PG_CATALOG_ID.0);
             rows.push([("oid", oid(DEFAULT_PARSER)), ("prsname", text("default")), ("prsnamespace", schema)]);
@@ -179,28 +193,6 @@ fn operator_classes(rows: &mut Rows<'_>) {
             ("opcintype", oid(class.input)),
             ("opcdefault", Value::Bool(class.is_default)),
             ("opckeytype", oid(0)),
-        ]);
-    }
-}
-
-/// The collations that are not among the built-in facts.
-fn collations(rows: &mut Rows<'_>) {
-    let is_listed = |it: &Collation| system::collations().any(|(known, _)| known == it.oid());
-    for collation in Collation::all().filter(|it| if it.is_linguistic() { HAS_LOCALES } else { !is_listed(it) }) {
-        let (name, is_icu) = (collation.name(), collation.name().ends_with("-x-icu"));
-        let of_libc = Value::from((!is_icu).then_some(name));
-        rows.push([
-            ("oid", oid(collation.oid())),
-            ("collname", text(name)),
-            ("collnamespace", oid(system::PG_CATALOG_ID.0)),
-            ("collowner", oid(OWNER)),
-            ("collprovider", letter(if is_icu { 'i' } else { 'c' })),
-            ("collisdeterministic", Value::Bool(true)),
-            ("collencoding", Value::Int4(if is_icu { -1 } else { 6 })),
-            ("collcollate", of_libc.clone()),
-            ("collctype", of_libc),
-            ("colliculocale", collation.locale().filter(|_| is_icu).into()),
-            ("collversion", collation.is_linguistic().then(|| KEY_VERSION.to_string()).into()),
         ]);
     }
 }

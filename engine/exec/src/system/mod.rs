@@ -12,7 +12,8 @@
 //!   monitor/        pg_stat_*, pg_locks, quorate.events, ...: from all nodes
 //!   partitions.rs   pg_partitioned_table, pg_inherits             policies.rs  pg_policy, pg_policies
 //!   comments.rs     pg_description, pg_shdescription              session.rs   pg_cursors, pg_prepared_statements
-//!   extensions.rs   extensions, collations, operator classes      zones.rs     pg_timezone_names, pg_timezone_abbrevs
+//!   extensions.rs   extensions, operator classes                  zones.rs     pg_timezone_names, pg_timezone_abbrevs
+//!   collations.rs   pg_collation
 //! ```
 //! Built-in functions, operators, types and the like are facts (`catalog::system::facts`). Tables of things that do not
 //! exist here (foreign tables, publications, ...) are empty, as they would be in a fresh PostgreSQL database.
@@ -21,6 +22,7 @@
 
 mod asked;
 mod classes;
+mod collations;
 mod comments;
 mod depend;
 mod describe;

@@ -35,6 +35,7 @@ pub enum CatalogFn {
     TypeIsVisible,
     FunctionIsVisible,
     ObjectIsVisible,
+    CollationIsVisible,
     IsOtherTempSchema,
     MyTempSchema,
     RelationIsPublishable,
@@ -115,10 +116,11 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     catalog("shobj_description(oid, name) -> text", Stable, F::ShobjDescription),
     catalog("pg_table_is_visible(oid) -> bool", Stable, F::TableIsVisible),
     catalog("pg_type_is_visible(oid) -> bool", Stable, F::TypeIsVisible),
+    catalog("pg_collation_is_visible(oid) -> bool", Stable, F::CollationIsVisible),
     catalog("pg_function_is_visible(oid) -> bool", Stable, F::FunctionIsVisible),
     catalog(
         "pg_operator_is_visible(oid) -> bool; pg_opclass_is_visible(oid) -> bool; \
-         pg_opfamily_is_visible(oid) -> bool; pg_collation_is_visible(oid) -> bool; \
+         pg_opfamily_is_visible(oid) -> bool; \
          pg_conversion_is_visible(oid) -> bool; pg_statistics_obj_is_visible(oid) -> bool; \
          pg_ts_config_is_visible(oid) -> bool; pg_ts_dict_is_visible(oid) -> bool; \
          pg_ts_parser_is_visible(oid) -> bool; pg_ts_template_is_visible(oid) -> bool",

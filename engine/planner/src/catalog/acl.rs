@@ -116,6 +116,8 @@ pub enum ObjectClass {
     Tablespace,
     /// A setting.
     Parameter,
+    /// A collation, which has an owner but no rights.
+    Collation,
 }
 
 impl ObjectClass {
@@ -132,6 +134,7 @@ impl ObjectClass {
             ObjectClass::Type => "type",
             ObjectClass::Tablespace => "tablespace",
             ObjectClass::Parameter => "parameter",
+            ObjectClass::Collation => "collation",
         }
     }
 
@@ -146,6 +149,7 @@ impl ObjectClass {
             ObjectClass::Schema => Rights::USAGE.and(Rights::CREATE),
             ObjectClass::Function => Rights::EXECUTE,
             ObjectClass::Language | ObjectClass::Type => Rights::USAGE,
+            ObjectClass::Collation => Rights::NONE,
             ObjectClass::Tablespace => Rights::CREATE,
             ObjectClass::Parameter => Rights::SET.and(Rights::ALTER_SYSTEM),
         }

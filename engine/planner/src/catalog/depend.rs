@@ -52,7 +52,9 @@ impl Graph {
 /// The edges from an object to those that its stored SQL names.
 pub fn uses_of_sql(user: Object, stored: &Stored) -> impl Iterator<Item = Dependency> {
     stored.uses().into_iter().map(move |used| match used {
-        Used::Relation(id) | Used::Type(id) | Used::Routine(id) => user.uses(Object::whole(id), Tie::Normal),
+        Used::Relation(id) | Used::Type(id) | Used::Routine(id) | Used::Collation(id) => {
+            user.uses(Object::whole(id), Tie::Normal)
+        }
         Used::Column(id, column) => user.uses(Object::column(id, column), Tie::Normal),
     })
 }
@@ -79,7 +81,7 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
     for (_, column) in table.visible_columns() {
         // A view is dropped as a whole.
         let holder = if table.view.is_some() { Object::whole(table.id.0) } else { own(column.id) };
-        edges.extend(holder.uses_type(&column.ty));
+        edges.extend(holder.uses_type(&column.ty).into_iter().chain(holder.uses_collation_of(&column.ty)));
         let Some(text) = column.shown_default() else { continue };
         let default = Object::default_of(table.id.0, column.id);
         // A generated column cannot exist without its expression.
@@ -97,6 +99,9 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
     for index in table.all_indexes().skip(usize::from(!table.has_primary_key())) {
         let user = Object::whole(index.id.0);
         edges.extend(index.used_columns().into_iter().map(|id| user.uses(own(id), Tie::Auto)));
+        edges.extend(
+            index.columns.iter().filter(|key| key.collate).filter_map(|key| user.uses_collation(key.collation)),
+        );
         edges.extend(index.texts().flat_map(|text| of_text(user, text)));
     }
     edges.extend(table.security.uses());
@@ -130,7 +135,7 @@ impl CatalogView {
             Some(Shared::Table(table)) if table.id.0 != object.id => {
                 let keys = self.keys_relying_on(table, IndexId(object.id), |it| is_dropped(Object::whole(it.id.0)));
                 edges.extend(keys.map(|key| edge(key.id, Tie::Normal)));
-                if table.primary.id.0 == object.id {
+                if table.primary_key().is_some_and(|key| key.id.0 == object.id) {
                     edges.extend(self.views_grouping_by_key(table).into_iter().map(|view| edge(view, Tie::Normal)));
                 }
             }

@@ -144,13 +144,17 @@ pub struct Table {
     /// Set for a view or materialized view.
     pub view: Option<Arc<View>>,
     pub triggers: Vec<super::trigger::Trigger>,
+    pub options: StorageOptions,
 }
+
+/// Names and values from WITH (...), in the order of `pg_class.reloptions`. They have no effect.
+pub type StorageOptions = Vec<(String, String)>;
 
 tagged! {
     struct Table {
         1 id, 2 schema, 3 name, 4 columns, 5 next_column, 6 primary,
         7 indexes, 8 checks, 9 foreign_keys, 10 referenced_by, 11 closed, 12 persistence,
-        40 partitioning, 41 partition_of, 42 security, 43 links,
+        40 partitioning, 41 partition_of, 42 security, 43 links, 44 options,
         20 view, 30 triggers,
     }
 }
@@ -270,13 +274,14 @@ pub struct Index {
     pub has_shapes: bool,
     /// EXCLUDE: an operator for each key. No two rows have keys for which all of them hold.
     pub exclusion: Vec<super::index::Clash>,
+    pub options: StorageOptions,
 }
 
 tagged! {
     struct Index {
         1 id, 2 name, 3 columns, 4 unique, 5 constraint, 6 ready, 7 nulls_equal,
         8 expressions, 9 predicate, 10 include, 11 deferral, 12 primary_key, 13 method, 40 key_version,
-        30 parent, 41 has_shapes, 42 exclusion,
+        30 parent, 41 has_shapes, 42 exclusion, 43 options,
     }
 }
 
@@ -295,9 +300,13 @@ pub struct IndexColumn {
     pub collation: u32,
     /// The collation was named with COLLATE, and is not that of the value.
     pub collate: bool,
+    /// The number of the rules of its collation, if a user has made that.
+    pub rules: u64,
+    /// Other strings are equal in its collation than in that of its value.
+    pub has_own_equality: bool,
 }
 
-tagged! { struct IndexColumn { 1 column, 2 descending, 3 nulls_flipped, 4 class, 30 collation, 31 collate } }
+tagged! { struct IndexColumn { 1 column, 2 descending, 3 nulls_flipped, 4 class, 30 collation, 31 collate, 32 rules, 33 has_own_equality } }
 
 impl IndexColumn {
     /// A key column in the default order.
@@ -471,6 +480,12 @@ impl Table {
         let id = ColumnId(ROWID_COLUMN.max(self.next_column));
         self.columns.push(Column { id, nullable: false, hidden: true, ..Column::new(ROWID, Type::Int8) });
         id
+    }
+
+    /// Replaces the storage options of the table, or of one of its indexes.
+    pub fn set_options(&mut self, index: Option<IndexId>, options: &StorageOptions) {
+        let own = std::iter::once(&mut self.primary).chain(&mut self.indexes).find(|own| Some(own.id) == index);
+        own.map_or(&mut self.options, |index| &mut index.options).clone_from(options);
     }
 
     /// The position in `columns` of the column with this id.

@@ -139,7 +139,20 @@ impl IndexColumn {
 
     /// The collation whose sort keys stand for the values in entries. The classes for LIKE order by bytes.
     pub fn language(&self) -> Option<Collation> {
-        Collation::from_oid(self.collation).filter(|collation| collation.is_linguistic() && self.class == 0)
+        let defined = || Collation::defined(self.collation, collation::Rules(self.rules));
+        let collation = if self.rules == 0 { Collation::from_oid(self.collation)? } else { defined() };
+        Some(collation).filter(|collation| collation.is_linguistic() && self.class == 0)
+    }
+
+    /// The key in another collation; without one, it orders by bytes.
+    pub fn in_collation(self, collation: Option<Collation>) -> IndexColumn {
+        let rules = collation.filter(|collation| !collation.is_built_in()).map_or(0, |collation| collation.rules().0);
+        IndexColumn { collation: collation.map_or(0, Collation::oid), rules, ..self }
+    }
+
+    /// Whether strings that differ may have the same key.
+    pub fn is_inexact(&self) -> bool {
+        !collation::Rules(self.rules).is_deterministic()
     }
 
     /// Whether NULLs come before all values.
@@ -188,6 +201,12 @@ impl Index {
     pub fn is_of_version_4(&self) -> bool {
         self.exclusion.is_empty()
             && self.columns.iter().filter_map(IndexColumn::operator_class).all(|it| it.is_of_version_4())
+    }
+
+    /// Whether it can hold the rows as their primary key. Two rows may share a deferrable key for a while, and the keys of rows
+    /// must not depend on the version of a collation. Otherwise the rows get a hidden id.
+    pub fn can_hold_rows(&self) -> bool {
+        !self.deferral.is_deferrable() && !self.columns.iter().any(IndexColumn::is_inexact)
     }
 
     /// Whether entries hold sort keys.
@@ -241,7 +260,10 @@ impl Index {
 
     /// Whether a foreign key to these columns, in any order, can rely on it.
     pub fn is_unique_over(&self, columns: &[ColumnId]) -> bool {
-        self.identifies_rows() && self.ready && self.has_keys(columns)
+        self.identifies_rows()
+            && self.ready
+            && self.has_keys(columns)
+            && !self.columns.iter().any(|key| key.has_own_equality)
     }
 
     /// Whether its keys are exactly these columns, in any order.

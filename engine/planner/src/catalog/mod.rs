@@ -25,6 +25,7 @@ pub mod acl;
 mod basis;
 mod catalog_view;
 pub mod codec;
+mod collation;
 pub mod definition;
 pub mod depend;
 mod descriptor;
@@ -57,10 +58,12 @@ pub use crate::parser::PolicyCommand;
 pub use basis::Basis;
 pub use catalog_view::{CatalogView, Entries, Relation};
 pub use codec::Record;
+pub use collation::UserCollation;
 pub use descriptor::{
     Check, Column, ColumnId, Database, DatabaseId, FIRST_USER_OID, ForeignKey, ForeignKeyRule, Identity, Index,
     IndexColumn, IndexId, Locale, OF_CONSTRAINT, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, Persistence,
-    ROOT_ROLE, ROWID, Reference, RoleId, Schema, SchemaId, Sequence, SequenceId, SequenceOptions, Table, TableId,
+    ROOT_ROLE, ROWID, Reference, RoleId, Schema, SchemaId, Sequence, SequenceId, SequenceOptions, StorageOptions,
+    Table, TableId,
 };
 pub use extension::Extension;
 pub use index::{Clash, Deferral, Grouping, IndexMethod, KeyExpression};

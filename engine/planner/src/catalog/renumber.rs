@@ -56,7 +56,13 @@ pub(super) fn renumber_type(ty: &mut Type, new_oid: &mut dyn FnMut(u32) -> u32) 
             named.array_oid.renumber(new_oid);
             match &mut named.form {
                 Form::Enum(labels) => labels.oids_mut().for_each(|oid| oid.renumber(new_oid)),
-                Form::Domain(base) | Form::Collated(base, _) => renumber_type(base, new_oid),
+                Form::Domain(base) => renumber_type(base, new_oid),
+                Form::Collated(base, collation) => {
+                    if !collation.is_built_in() {
+                        *collation = quorate_types::Collation::defined(new_oid(collation.oid()), collation.rules());
+                    }
+                    renumber_type(base, new_oid);
+                }
                 Form::Base(..) => {}
             }
         }

@@ -173,6 +173,7 @@ impl CatalogView {
                 Relation::Index(table, _) => return self.owner(class, table.id.0),
                 _ => true,
             },
+            ObjectClass::Collation => self.collation_name(id).is_some(),
             ObjectClass::Function => id < FIRST_USER_OID || self.routine(id).is_some(),
             ObjectClass::Type => id_within(id) < FIRST_USER_OID || self.holder(id_within(id)).is_some(),
             ObjectClass::Language | ObjectClass::Tablespace | ObjectClass::Parameter => true,

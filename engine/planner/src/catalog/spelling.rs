@@ -88,6 +88,7 @@ impl Name {
                 Some(quoted(&constant_of(&ty, names.collect::<Option<_>>()?)))
             }
             Name::Type(oid) | Name::Cast(oid) => spelled_name(catalog, path, ObjectKind::Type, *oid),
+            Name::Collation(id) => catalog.spelled_collation(path, *id),
             Name::Routine(id) => catalog.routine(*id).map(|routine| catalog.spelled_call(path, routine)),
             Name::Attribute(holder, id) => catalog.attribute_name(*holder, *id).map(quote_ident),
             Name::RowEnd(holder, count) => {

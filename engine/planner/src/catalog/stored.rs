@@ -137,13 +137,15 @@ pub enum Name {
     RowEnd(u32, usize),
     /// A string that the session has yet to read as this type: see [`Stored::settled`].
     Unsettled(Type),
+    /// A collation that a user made.
+    Collation(u32),
 }
 
 tagged! {
     enum Name {
         0 Column(id), 1 Constant(id), 2 Type(id), 3 Source(source), 4 Field(source, id), 10 Labels(ty, value), 20 Routine(id),
         30 Attribute(holder, id), 31 Attributes(holder, all), 32 Objects(ty, ids), 33 OwnRow, 34 Cast(ty), 35 Variable(slot),
-        36 Target(id, alias), 37 Unsettled(ty), 38 RowEnd(holder, count),
+        36 Target(id, alias), 37 Unsettled(ty), 38 RowEnd(holder, count), 39 Collation(id),
     }
 }
 
@@ -203,6 +205,8 @@ pub enum Used {
     Type(u32),
     /// A function that a user made.
     Routine(u32),
+    /// A collation that a user made.
+    Collation(u32),
 }
 
 impl Used {
@@ -220,7 +224,8 @@ impl Used {
 
     /// The id of the relation or type.
     pub fn id(self) -> u32 {
-        let (Used::Relation(id) | Used::Column(id, _) | Used::Type(id) | Used::Routine(id)) = self;
+        let (Used::Relation(id) | Used::Column(id, _) | Used::Type(id) | Used::Routine(id) | Used::Collation(id)) =
+            self;
         id
     }
 }
@@ -440,6 +445,7 @@ impl Stored {
         for place in self.places() {
             match &place.name {
                 Name::Constant(oid) | Name::Target(oid, _) => used.push(Used::Relation(*oid)),
+                Name::Collation(id) => used.push(Used::Collation(*id)),
                 Name::Routine(id) => used.push(Used::Routine(*id)),
                 Name::Type(oid) | Name::Cast(oid) => used.extend(definer(*oid).map(Used::Type)),
                 Name::Attribute(holder, id) => used.push(Used::Column(*holder, *id)),

@@ -180,8 +180,10 @@ impl Described for UserType {
     fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
         let whole = Object::whole(self.id);
         let mut uses: Vec<Dependency> = self.domain_base().and_then(|base| whole.uses_type(base)).into_iter().collect();
+        uses.extend(self.domain_base().and_then(|base| whole.uses_collation_of(base)));
         for ((_, ty), number) in self.attributes().unwrap_or_default().iter().zip(1..) {
             uses.extend(Object::column(self.id, ColumnId(number)).uses_type(ty));
+            uses.extend(Object::column(self.id, ColumnId(number)).uses_collation_of(ty));
         }
         let checks = self.checks.iter().map(|check| (Object::whole(check.id), &check.condition));
         for (user, text) in checks.chain(self.default.iter().map(|default| (whole, default))) {

@@ -6,7 +6,7 @@
 use super::Expr;
 use quorate_function::syntax;
 use quorate_types::named::Form;
-use quorate_types::{CastKind, Collation, Type, Value};
+use quorate_types::{CastKind, Collation, Type};
 
 /// The outcome for an expression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,7 +98,7 @@ impl Expr {
     /// The value that sorts bytewise as this string does in a collation.
     pub fn sort_key(self, collation: Collation) -> Expr {
         let ty = if self.ty().element().is_some() { Type::array_of(Type::Bytea) } else { Type::Bytea };
-        let args = vec![self, Expr::literal(Value::Oid(collation.oid()), Type::Oid)];
+        let args = vec![self, Expr::literal(collation.to_value(), Type::of(&collation.to_value()))];
         Expr::Call { function: &syntax::SORT_KEY, args, ty }
     }
 

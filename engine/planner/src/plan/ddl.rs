@@ -32,6 +32,7 @@ pub enum Ddl {
         is_template: bool,
     },
     CreateExtension(crate::catalog::Extension),
+    CreateCollation(crate::catalog::UserCollation),
     /// DROP DATABASE with everything in it.
     DropDatabase {
         database: Arc<Database>,
@@ -181,6 +182,8 @@ pub enum Ddl {
         name: String,
         new_name: String,
     },
+    /// REINDEX CONCURRENTLY: the indexes to build anew, in the order of their tables.
+    ReindexConcurrently(Vec<(Arc<Table>, NewIndex)>),
 }
 
 /// A database to be made.
@@ -222,6 +225,7 @@ pub struct CreateTable {
     /// Set for a view or materialized view.
     pub view: Option<Arc<View>>,
     pub copied: Copied,
+    pub options: crate::catalog::StorageOptions,
     /// PARTITION BY.
     pub partitioning: Option<Arc<crate::catalog::Partitioning>>,
 }
@@ -276,8 +280,8 @@ pub type NewIndex = Index;
 impl AlterAction {
     /// Whether it leaves the partitions of its table as they are.
     pub fn spares_partitions(&self) -> bool {
-        use AlterAction::{EnableRowSecurity, ForceRowSecurity, SetLogged, SetOwner};
-        matches!(self, EnableRowSecurity(_) | ForceRowSecurity(_) | SetLogged(_) | SetOwner(_))
+        use AlterAction::{EnableRowSecurity, ForceRowSecurity, SetLogged, SetOptions, SetOwner};
+        matches!(self, EnableRowSecurity(_) | ForceRowSecurity(_) | SetLogged(_) | SetOptions { .. } | SetOwner(_))
     }
 }
 
@@ -413,6 +417,8 @@ pub enum AlterAction {
     AddUnique(NewIndex),
     /// REINDEX: rebuilds the index with this id.
     Reindex(NewIndex),
+    /// Replaces the storage options of the table, or of one of its indexes.
+    SetOptions { index: Option<crate::catalog::IndexId>, options: crate::catalog::StorageOptions },
     /// ADD CHECK; rows that exist are checked unless `not_valid`.
     AddCheck {
         check: NewCheck,

@@ -54,7 +54,7 @@ pub enum Need {
     Column(u32),
     /// To be the owner of a schema or database.
     Owner(ObjectClass, u32),
-    /// To be the owner of a type or of its schema.
+    /// To be the owner of a type or collation, or of its schema.
     DropType(u32),
     /// To make databases; the message if it may not.
     CreateDatabases(&'static str),
@@ -320,12 +320,13 @@ impl Need {
                 let name = object_name(view, ObjectClass::Table, *table);
                 denied(format!("must be owner of relation {name}"))
             }
-            Need::DropType(id)
-                if view.user_type(*id).is_some_and(|it| actor.owns(view, ObjectClass::Schema, it.schema.0)) =>
-            {
-                Ok(())
+            Need::DropType(id) => {
+                let known = view.descriptor(*id);
+                if known.and_then(|it| it.schema()).is_some_and(|it| actor.owns(view, ObjectClass::Schema, it.0)) {
+                    return Ok(());
+                }
+                Need::Owner(known.and_then(|it| it.class()).unwrap_or(ObjectClass::Type), *id).check(view, actor)
             }
-            Need::DropType(id) => Need::Owner(ObjectClass::Type, *id).check(view, actor),
             Need::Owner(class, id) if actor.owns(view, *class, *id) => Ok(()),
             Need::Owner(class, id) => denied_owner(view, *class, *id),
             Need::CreateDatabases(_) if view.role(actor.role).is_some_and(|role| role.record.create_db) => Ok(()),

@@ -2,7 +2,7 @@
 
 use super::dml::TableCheck;
 use super::expr::Expr;
-use crate::catalog::{CatalogView, ForeignKey, Index, IndexId, Table};
+use crate::catalog::{CatalogView, ForeignKey, Index, IndexColumn, IndexId, Table};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result};
 use std::sync::Arc;
@@ -156,7 +156,16 @@ impl ForeignKeyLink {
     pub fn of_child(catalog: &CatalogView, child: &Arc<Table>, key: &ForeignKey) -> Result<ForeignKeyLink> {
         let missing = || Error::internal("a foreign key points to a table or key that does not exist");
         let parent = catalog.table(key.parent).ok_or_else(missing)?;
-        let leads = |index: &Index| index.ready && index.begins_with(&key.columns);
+        let equality = |own: &IndexColumn| {
+            let (_, other) = key.columns.iter().zip(&key.parent_columns).find(|(column, _)| **column == own.column)?;
+            parent.column(*other)?.ty.inexact_collation()
+        };
+        let leads = |index: &Index| {
+            let mut first = index.columns.iter().take(key.columns.len());
+            index.ready
+                && index.begins_with(&key.columns)
+                && first.all(|own| equality(own).is_none_or(|it| it.rules().0 == own.rules))
+        };
         let mut link = ForeignKeyLink {
             child_columns: key.columns.iter().filter_map(|column| child.place(*column)).collect(),
             parent_columns: key.parent_columns.iter().filter_map(|column| parent.place(*column)).collect(),
@@ -183,6 +192,15 @@ impl ForeignKeyLink {
             parent: partition.clone(),
             ..self.clone()
         })
+    }
+
+    /// A key of either side in the form in which it is compared. As in PostgreSQL, the collations of the parent decide.
+    pub fn compared(&self, key: impl IntoIterator<Item = quorate_types::Value>) -> Vec<quorate_types::Value> {
+        let collations = self.types().map(|(_, parent)| parent.inexact_collation());
+        key.into_iter()
+            .zip(collations)
+            .map(|(value, collation)| collation.map(|it| it.key(&value)).unwrap_or(value))
+            .collect()
     }
 
     /// The types of each referencing column and of the column that it refers to.

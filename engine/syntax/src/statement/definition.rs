@@ -85,12 +85,15 @@ pub enum Definition {
     Access(Access),
     /// Enums, domains and composite types.
     Type(crate::TypeStatement),
+    Collation(crate::CollationStatement),
     Extension(crate::ExtensionStatement),
     /// REINDEX of an index, or of all of a table.
     Reindex {
         name: ObjectName,
         of_table: bool,
+        concurrently: bool,
     },
+    DropAbsent(crate::DropAbsent),
     /// Routines and triggers, CALL and DO.
     Routine(crate::RoutineStatement),
     /// COMMENT ON.
@@ -137,6 +140,7 @@ pub enum Commented {
     Schema(ast::Ident),
     /// A database.
     Database(ast::Ident),
+    Collation(ObjectName),
     Extension(ast::Ident),
     /// A role.
     Role(ast::Ident),
@@ -259,21 +263,25 @@ pub(crate) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
             }
             definition(Definition::AlterSequence { name, if_exists, clauses }).map(Some)
         }
-        _ if cursor.eat("set") || cursor.eat("reset") => {
-            let is_hint = cursor.peek().is_some_and(|token| token.token == Token::LParen);
-            if !is_hint {
-                return Err(Error::unsupported("this form of ALTER INDEX is not supported", "Use RENAME TO."));
+        _ if cursor.is_word(0, "set") || cursor.is_word(0, "reset") => {
+            let mut actions = Vec::new();
+            while actions.is_empty() || cursor.eat_token(&Token::Comma) {
+                let refusal = || {
+                    Error::unsupported(
+                        "this form of ALTER INDEX is not supported",
+                        "Use RENAME TO, SET (...) or RESET (...).",
+                    )
+                };
+                actions.push(options_action(cursor)?.ok_or_else(refusal)?);
             }
-            skip_parentheses(cursor)?;
-            let actions = vec![TableAction::StorageHint(None)];
-            definition(Definition::AlterTable { kind: "TABLE", name, if_exists, only, actions }).map(Some)
+            definition(Definition::AlterTable { kind, name, if_exists, only, actions }).map(Some)
         }
         _ => Err(cursor.unexpected()),
     }
 }
 
 /// RENAME TO, SET SCHEMA, OWNER TO, if one of them comes next and ends the statement.
-fn change(cursor: &mut Cursor<'_>) -> Result<Option<Change>> {
+pub(super) fn change(cursor: &mut Cursor<'_>) -> Result<Option<Change>> {
     if cursor.eat("rename to") {
         return ident(cursor).map(Change::Rename).map(Some);
     }
@@ -287,15 +295,23 @@ fn change(cursor: &mut Cursor<'_>) -> Result<Option<Change>> {
     Ok(None)
 }
 
+/// SET (...) or RESET (...), if one comes next.
+fn options_action(cursor: &mut Cursor<'_>) -> Result<Option<TableAction>> {
+    let resets = cursor.is_word(0, "reset");
+    if !(resets || cursor.is_word(0, "set")) || cursor.peek_nth(1).is_none_or(|token| token.token != Token::LParen) {
+        return Ok(None);
+    }
+    cursor.take();
+    Ok(Some(TableAction::Options { options: super::view::options(cursor)?, resets }))
+}
+
 fn table_action(cursor: &mut Cursor<'_>) -> Result<TableAction> {
     let other = |cursor: &mut Cursor<'_>| {
         let operation = cursor.parse(|parser| parser.parse_alter_table_operation())?;
         Ok(TableAction::Sql(Box::new(operation)))
     };
-    let resets = cursor.is_word(0, "reset");
-    if (resets || cursor.is_word(0, "set")) && cursor.peek_nth(1).is_some_and(|token| token.token == Token::LParen) {
-        cursor.take();
-        return Ok(TableAction::Options { options: super::view::options(cursor)?, resets });
+    if let Some(action) = options_action(cursor)? {
+        return Ok(action);
     }
     if cursor.eat("cluster on") {
         ident(cursor)?;
@@ -488,12 +504,14 @@ pub(crate) fn comment(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
             cursor.expect("on")?;
             Commented::Policy(name, cursor.object_name()?)
         }
+        "aggregate" => Commented::Routine(super::routine::name(cursor, "aggregate")?),
         "function" => Commented::Routine(super::routine::name(cursor, "function")?),
         "procedure" => Commented::Routine(super::routine::name(cursor, "procedure")?),
         "routine" => Commented::Routine(super::routine::name(cursor, "routine")?),
         "trigger" => Commented::Trigger(ident(cursor)?, cursor.expect("on").and_then(|()| cursor.object_name())?),
         "schema" => Commented::Schema(ident(cursor)?),
         "database" => Commented::Database(ident(cursor)?),
+        "collation" => Commented::Collation(cursor.object_name()?),
         "extension" => Commented::Extension(ident(cursor)?),
         "role" => Commented::Role(ident(cursor)?),
         "type" | "domain" => Commented::Type(cursor.object_name()?, kind == "domain"),

@@ -4,12 +4,19 @@
 //!   default                           that of the database
 //!   C  POSIX  ucs_basic  C.utf8       by bytes
 //!   de-AT-x-icu  de_AT  de_AT.utf8    by ICU4X, for each tag in locales.txt
+//!   from CREATE COLLATION             by its Rules
 //! ```
 //! Values never know their collation. A string is ordered by its sort key: the key that ICU4X makes, a zero byte, and the string.
 //! `locales.txt` lists the ICU locales of PostgreSQL 15. A tag's position decides the OIDs of its collations, which
 //! descriptors store, so new tags are appended.
 //!
-//! Invariant: sort keys are equal exactly if their strings are, so equality, hashing and grouping need no collation.
+//! The sort keys of a nondeterministic collation lack the string. The binder compares and groups by them, and indexes hold them.
+//!
+//! Invariant: sort keys are equal exactly if their strings are equal in the collation, so operators need no collation.
+
+mod rules;
+
+pub use rules::Rules;
 
 use crate::Value;
 use crate::compare::significant;
@@ -52,28 +59,70 @@ static LOCALES: LazyLock<Vec<Entry>> = LazyLock::new(|| {
     entries
 });
 
-/// A collation, by its OID in `pg_collation`.
+/// A collation: its OID in `pg_collation`, and its rules if a user has made it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Collation(Oid);
+pub struct Collation(Oid, Rules);
 
 impl Collation {
     /// Stands for the collation of the database.
-    pub const DEFAULT: Collation = Collation(100);
+    pub const DEFAULT: Collation = Collation::built_in(100);
     /// The order of bytes.
-    pub const C: Collation = Collation(950);
+    pub const C: Collation = Collation::built_in(950);
 
-    /// All collations.
+    const fn built_in(oid: Oid) -> Collation {
+        Collation(oid, Rules(0))
+    }
+
+    /// A collation that a user has made.
+    pub fn defined(oid: Oid, rules: Rules) -> Collation {
+        Collation(oid, rules)
+    }
+
+    /// The way in which it compares strings.
+    pub fn rules(self) -> Rules {
+        if self.entry().is_some() { Rules::of_language((self.0 - FIRST_LOCALE) as usize) } else { self.1 }
+    }
+
+    /// Whether it is no user's, so that its OID is enough to find it.
+    pub fn is_built_in(self) -> bool {
+        Collation::from_oid(self.0).is_some()
+    }
+
+    /// Whether strings are equal only if their bytes are.
+    pub fn is_deterministic(self) -> bool {
+        self.1.is_deterministic()
+    }
+
+    /// The same order, with the bytes as the last criterion, so that [`text_of_key`] reads its keys.
+    pub fn deterministic(self) -> Collation {
+        Collation(self.0, self.1.with_determinism(true))
+    }
+
+    /// The collation as an argument of a function.
+    pub fn to_value(self) -> Value {
+        if self.is_built_in() { Value::Oid(self.0) } else { Value::Int8(self.1.0.cast_signed()) }
+    }
+
+    /// A collation that makes the same keys as the one behind [`Collation::to_value`].
+    pub fn of_value(value: &Value) -> Option<Collation> {
+        match value {
+            Value::Oid(oid) => Collation::from_oid(*oid),
+            other => other.as_i64().map(|rules| Collation(0, Rules(rules.cast_unsigned()))),
+        }
+    }
+
+    /// All built-in collations.
     pub fn all() -> impl Iterator<Item = Collation> {
-        BYTEWISE.into_iter().map(|(oid, _)| oid).chain((FIRST_LOCALE..).take(LOCALES.len())).map(Collation)
+        BYTEWISE.into_iter().map(|(oid, _)| oid).chain((FIRST_LOCALE..).take(LOCALES.len())).map(Collation::built_in)
     }
 
-    /// The collation with this OID.
+    /// The built-in collation with this OID.
     pub fn from_oid(oid: Oid) -> Option<Collation> {
-        let is_known = BYTEWISE.iter().any(|(known, _)| *known == oid) || Collation(oid).entry().is_some();
-        is_known.then_some(Collation(oid))
+        let is_known = BYTEWISE.iter().any(|(known, _)| *known == oid) || Collation::built_in(oid).entry().is_some();
+        is_known.then_some(Collation::built_in(oid))
     }
 
-    /// The collation of this name. The encoding after a dot may be spelled in any of the usual ways.
+    /// The built-in collation of this name. The encoding after a dot may be spelled in any of the usual ways.
     pub fn named(name: &str) -> Option<Collation> {
         let name = match name.split_once('.') {
             Some((locale, encoding)) if encoding.replace('-', "").eq_ignore_ascii_case("utf8") => {
@@ -83,7 +132,7 @@ impl Collation {
             _ if name == "unicode" => "und-x-icu".to_owned(),
             _ => name.to_owned(),
         };
-        let bytewise = BYTEWISE.iter().find(|(_, known)| *known == name).map(|(oid, _)| Collation(*oid));
+        let bytewise = BYTEWISE.iter().find(|(_, known)| *known == name).map(|(oid, _)| Collation::built_in(*oid));
         bytewise.or_else(|| Collation::all().find(|collation| collation.name() == name))
     }
 
@@ -91,7 +140,7 @@ impl Collation {
         self.0
     }
 
-    /// The name in `pg_collation`.
+    /// The name in `pg_collation`, if it is built in.
     pub fn name(self) -> &'static str {
         match BYTEWISE.iter().find(|(oid, _)| *oid == self.0) {
             Some((_, name)) => name,
@@ -106,7 +155,7 @@ impl Collation {
 
     /// Whether it orders strings otherwise than by their bytes.
     pub fn is_linguistic(self) -> bool {
-        self.0 >= FIRST_LOCALE
+        self.rules() != Rules::default()
     }
 
     fn entry(self) -> Option<&'static Entry> {
@@ -125,14 +174,16 @@ impl Collation {
         };
         let mut key = Vec::with_capacity(2 * text.len() + 16);
         self.append_weights(text, &mut key);
-        key.push(0);
-        key.extend_from_slice(text.as_bytes());
+        if self.is_deterministic() {
+            key.push(0);
+            key.extend_from_slice(text.as_bytes());
+        }
         Value::Bytea(key.into())
     }
 
     #[cfg(feature = "icu")]
     fn append_weights(self, text: &str, key: &mut Vec<u8>) {
-        let Some(entry) = self.entry() else { return };
+        let Some(entry) = self.entry() else { return self.1.append_weights(text, key) };
         let collator = entry.collator.get_or_init(|| {
             let locale = icu_locale_core::Locale::try_from_str(entry.tag).ok()?;
             let options = icu_collator::options::CollatorOptions::default();
@@ -146,6 +197,13 @@ impl Collation {
     /// Never reached: without the feature, the binder refuses what needs a language.
     #[cfg(not(feature = "icu"))]
     fn append_weights(self, _text: &str, _key: &mut [u8]) {}
+}
+
+impl crate::Type {
+    /// The collation of the type, if values that differ may be equal in it.
+    pub fn inexact_collation(&self) -> Option<Collation> {
+        self.collation().filter(|collation| !collation.is_deterministic())
+    }
 }
 
 /// The string of a sort key.

@@ -2,7 +2,7 @@
 //! of object.
 //!
 //! ```text
-//!   before the rows   schemas; extensions; types, routines, sequences, tables with their keys and checks, views: each behind those
+//!   before the rows   schemas; extensions; collations; types, routines, sequences, tables with their keys and checks, views: each behind those
 //!                     that it needs
 //!   after the rows    identities, owners of sequences, indexes, foreign keys and NOT VALID checks, triggers, comments, REFRESH
 //! ```
@@ -18,6 +18,14 @@ use crate::repl::shell::Shell;
 use std::collections::{BTreeMap, BTreeSet};
 
 const RELATIONS: &str = "pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace";
+/// The name of the collation `k` as SQL writes it.
+const COLLATION: &str = "concat(CASE WHEN NOT pg_collation_is_visible(k.oid) THEN k.collnamespace::regnamespace || '.' END, quote_ident(k.collname))";
+
+/// The storage options that no definition shows: those of tables, and of the indexes of their keys.
+const OPTIONS: &str = "SELECT coalesce(k.conrelid, c.oid)::regclass::text, format('ALTER %s %s SET (%s)', \
+        CASE c.relkind WHEN 'r' THEN 'TABLE' ELSE 'INDEX' END, c.oid::regclass::text, array_to_string(c.reloptions, ', ')) \
+    FROM pg_class c LEFT JOIN pg_constraint k ON k.conindid = c.oid AND k.contype IN ('p', 'u') \
+    WHERE c.reloptions IS NOT NULL AND (c.relkind = 'r' OR c.relkind = 'i' AND k.oid IS NOT NULL) ORDER BY 2";
 
 #[derive(Default)]
 pub(super) struct Definitions {
@@ -57,6 +65,7 @@ impl Definitions {
         let dependencies = Dependencies::read(shell)?;
         all.routines(shell, &dependencies, patterns.is_empty())?;
         all.types(shell, &dependencies, patterns.is_empty())?;
+        all.append(shell, OPTIONS)?;
         all.comments(shell)?;
         all.views(shell, &dependencies)?;
         all.append(shell, super::partitions::POLICIES)?;
@@ -65,7 +74,8 @@ impl Definitions {
         all.before_rows = sorted.into_iter().filter_map(|name| all.created.get(name).cloned()).collect();
         let schemas = all.schemas(shell, patterns.is_empty())?;
         let extensions = extensions(shell, &schemas)?;
-        all.before_rows.splice(..0, schemas.into_iter().chain(extensions));
+        let collations = all.collations(shell, &schemas, patterns.is_empty())?;
+        all.before_rows.splice(..0, schemas.into_iter().chain(extensions).chain(collations));
         all.before_rows.splice(..0, (!all.routines.is_empty()).then(|| routines::UNCHECKED.to_owned()));
         Ok(all)
     }
@@ -131,6 +141,27 @@ impl Definitions {
         );
         let used = texts(shell, &sql)?.into_iter().filter(|[_, relation]| with_empty || self.has(relation));
         Ok(used.map(|[schema, _]| format!("CREATE SCHEMA IF NOT EXISTS {schema}")).collect())
+    }
+
+    /// All collations of users, or those that the statements so far name.
+    fn collations(&self, shell: &mut Shell, schemas: &BTreeSet<String>, all: bool) -> Result<Vec<String>, SqlError> {
+        let sql = format!(
+            "SELECT quote_ident(n.nspname), {COLLATION}, CASE collprovider \
+                 WHEN 'i' THEN format('provider = icu, locale = %L, deterministic = %s', colliculocale, collisdeterministic::text) \
+                 ELSE format('lc_collate = %L, lc_ctype = %L', collcollate, collctype) END, \
+                 coalesce(quote_literal(obj_description(k.oid, 'pg_collation')), '') \
+             FROM pg_collation k JOIN pg_namespace n ON n.oid = collnamespace WHERE {OURS} ORDER BY 1, 2"
+        );
+        let mut statements = Vec::new();
+        for [schema, name, options, comment] in texts(shell, &sql)? {
+            let (create, clause) = (format!("CREATE SCHEMA IF NOT EXISTS {schema}"), format!("COLLATE {name}"));
+            if all || self.before_rows.iter().chain(&self.after_rows).any(|statement| statement.contains(&clause)) {
+                statements.extend((schema != "public" && !schemas.contains(&create)).then_some(create));
+                statements.push(format!("CREATE COLLATION {name} ({options})"));
+                statements.extend((!comment.is_empty()).then(|| format!("COMMENT ON COLLATION {name} IS {comment}")));
+            }
+        }
+        Ok(statements)
     }
 
     fn columns(&self, shell: &mut Shell) -> Result<Bodies, SqlError> {
@@ -249,7 +280,7 @@ impl Definitions {
 
     fn indexes(&mut self, shell: &mut Shell) -> Result<(), SqlError> {
         let sql = "SELECT indrelid::regclass, pg_get_indexdef(indexrelid) FROM pg_index WHERE indisvalid \
-                   AND indexrelid NOT IN (SELECT conindid FROM pg_constraint WHERE contype IN ('p', 'u')) ORDER BY 2";
+                   AND indexrelid NOT IN (SELECT conindid FROM pg_constraint WHERE contype IN ('p', 'u', 'x')) ORDER BY 2";
         self.append(shell, sql)
     }
 
@@ -313,7 +344,7 @@ fn extensions(shell: &mut Shell, schemas: &BTreeSet<String>) -> Result<Vec<Strin
 /// SQL for the COLLATE clause of a column or domain, which is NULL if it has the collation of its type.
 fn collate(collation: &str, ty: &str) -> String {
     format!(
-        "(SELECT 'COLLATE ' || quote_ident(collname) FROM pg_collation WHERE oid = {collation} \
+        "(SELECT 'COLLATE ' || {COLLATION} FROM pg_collation k WHERE oid = {collation} \
          AND oid <> (SELECT typcollation FROM pg_type WHERE oid = {ty}))"
     )
 }

@@ -36,6 +36,7 @@ kinds! {
         Type => Made(&["CREATE TYPE % AS ENUM", "CREATE TYPE % AS (", "CREATE DOMAIN"]),
         Routine => Made(&["CREATE FUNCTION % LANGUAGE sql", "CREATE FUNCTION % LANGUAGE plpgsql", "CREATE PROCEDURE"]),
         Extension => Made(&["CREATE EXTENSION"]),
+        Collation => Made(&["CREATE COLLATION"]),
     }
     Ddl {
         Nothing => Made(&["DROP TABLE IF EXISTS missing"]),
@@ -43,6 +44,7 @@ kinds! {
         Routine => Made(&["CREATE OR REPLACE FUNCTION", "ALTER FUNCTION", "CREATE TRIGGER", "CREATE CONSTRAINT TRIGGER"]),
         CreateDatabase => EVERY_STORY,
         CreateExtension => Made(&["CREATE EXTENSION"]),
+        CreateCollation => Made(&["CREATE COLLATION"]),
         DropDatabase => EVERY_STORY,
         OnCommit => Made(&["CREATE TEMP TABLE % ON COMMIT"]),
         DiscardTemporary => Made(&["DISCARD TEMP"]),
@@ -67,6 +69,7 @@ kinds! {
         SetOwner => Made(&["ALTER ROUTINE % OWNER TO"]),
         Undo => Made(&["UNDO"]),
         Undrop => Made(&["UNDROP"]),
+        ReindexConcurrently => Made(&["REINDEX % CONCURRENTLY"]),
     }
     AlterAction {
         SetLogged => Made(&["ALTER TABLE % SET %LOGGED"]),
@@ -78,6 +81,7 @@ kinds! {
         Keys => Made(&["ALTER TABLE % ALTER CONSTRAINT", "ALTER TABLE %ABLE TRIGGER", "ALTER TABLE % USING INDEX"]),
         AddUnique => Made(&["ALTER TABLE % ADD UNIQUE ("]),
         Reindex => Made(&["REINDEX"]),
+        SetOptions => Made(&["ALTER TABLE % SET (fillfactor"]),
         AddCheck => Made(&["ALTER TABLE % ADD %CHECK"]),
         AddForeignKey => Made(&["ALTER TABLE % ADD %FOREIGN KEY"]),
         DropConstraint => Made(&["ALTER TABLE % DROP CONSTRAINT"]),

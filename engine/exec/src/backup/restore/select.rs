@@ -314,6 +314,9 @@ impl<'a> Choice<'a> {
         {
             return Err(differs(used));
         }
+        if matches!((used, here), (Shared::Collation(old), Shared::Collation(new)) if old.rules != new.rules) {
+            return Err(differs(used));
+        }
         self.found.insert(used.id(), here.id());
         for (id, name) in used.indexes() {
             self.found.extend(here.indexes().iter().find(|it| it.1.text == name.text).map(|it| (id, it.0)));

@@ -113,8 +113,8 @@ fn digits(ty: &Type) -> Value {
 /// Database, schema and name of a collation that is not the default one.
 fn collation(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
     let own = system::form(ty).collation;
-    let found = Collation::from_oid(own).filter(|collation| *collation != Collation::DEFAULT);
-    found.map(|collation| [catalog(rows), text(system::PG_CATALOG), text(collation.name())]).unwrap_or_default()
+    let found = rows.env.facts.catalog.collation_name(own).filter(|_| own != Collation::DEFAULT.oid());
+    found.map(|(schema, name)| [catalog(rows), text(schema_name(rows.env, schema)), text(name)]).unwrap_or_default()
 }
 
 pub fn data_type(ty: &Type) -> Value {

@@ -126,10 +126,13 @@ fn character_sets(rows: &mut Rows<'_>) {
 }
 
 fn collations(rows: &mut Rows<'_>) {
-    for (_, name) in system::collations() {
+    let facts = &rows.env.facts;
+    let own = facts.catalog.user_collations(facts.database_id);
+    let own = own.filter_map(|known| Some((facts.catalog.schema_name(known.schema)?, known.name.as_str())));
+    for (schema, name) in own.chain(system::collations().map(|(_, name)| (system::PG_CATALOG, name))) {
         rows.push([
             ("collation_catalog", catalog(rows)),
-            ("collation_schema", text(system::PG_CATALOG)),
+            ("collation_schema", text(schema)),
             ("collation_name", text(name)),
             ("pad_attribute", text("NO PAD")),
         ]);

@@ -5,7 +5,7 @@ use crate::binder::Binder;
 use crate::binder::deparse::ShownExpression;
 use crate::binder::scope::ident;
 use crate::binder::stored::Names;
-use crate::catalog::{Column, ColumnId, Stored, Table};
+use crate::catalog::{Column, ColumnId, Object, Stored, Table};
 use crate::parser::SequenceClauses;
 use crate::plan::ddl::{AlterAction, Conversion};
 use crate::plan::rules::may_refer;
@@ -40,6 +40,7 @@ impl Binder<'_> {
             super::generated::refuse_new_type(table, &table.columns[place])?;
             let id = table.columns[place].id;
             values.extend(self.conversion(table, place, &ty, *using, name)?.map(|value| (id, value)));
+            self.check_new_equality(table, &table.columns[place], &ty, name)?;
             after.columns[place].ty = ty.clone();
             types.push((id, ty.clone()));
             places.push(place);
@@ -75,6 +76,33 @@ impl Binder<'_> {
             }
         }
         Ok(std::iter::once(AlterAction::SetTypes { types, convert }).chain(following).collect())
+    }
+
+    /// Fails if a change of the values that count as equal would need another way to store the rows, or could leave children
+    /// without a parent.
+    fn check_new_equality(&self, table: &Table, column: &Column, ty: &Type, name: &ast::Ident) -> Result<()> {
+        let holds_rows = table.primary.columns.iter().any(|key| key.column == column.id);
+        let is_inexact = ty.any_part(&|part| part.inexact_collation().is_some());
+        let what = "a change of the primary key to a nondeterministic collation";
+        self.refuse(
+            holds_rows && is_inexact,
+            what,
+            "Drop the key, change the column, and add the key again.",
+            name.span,
+        )?;
+        let [old, new] = [&column.ty, ty].map(|ty| ty.inexact_collation().map(quorate_types::Collation::rules));
+        let is_parent = self.context.catalog.users_of(Object::column(table.id.0, column.id)).any(|edge| {
+            let child = self.context.catalog.table_of_constraint(edge.user.id);
+            let key = child.and_then(|child| child.foreign_keys.iter().find(|key| key.id == edge.user.id));
+            key.is_some_and(|key| key.parent == table.id && key.parent_columns.contains(&column.id))
+        });
+        let what = "a change of the nondeterministic collation of a referenced column";
+        self.refuse(
+            old.is_some() && old != new && is_parent,
+            what,
+            "Drop the foreign key, and add it again afterwards.",
+            name.span,
+        )
     }
 
     /// The texts of the checks and indexes that read a converted column. As in PostgreSQL, they are written out with the types that

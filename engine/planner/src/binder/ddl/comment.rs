@@ -51,6 +51,7 @@ impl Binder<'_> {
                 self.need(Need::Owner(ObjectClass::Type, domain.id));
                 (domain.checks[super::domain::place_of(&domain, name)?].id, 0)
             }
+            Commented::Collation(name) => (self.owned_collation(name)?.id, 0),
             Commented::Routine(name) => (self.owned_routine(name)?.id, 0),
             Commented::Trigger(name, table) => {
                 let (table, at) = self.owned_trigger(name, table)?;

@@ -105,7 +105,7 @@ impl Binder<'_> {
             constraints: _,
             hive_distribution,
             hive_formats,
-            table_options,
+            table_options: _, // see `create_any_table`
             file_format,
             location,
             query: _,
@@ -201,53 +201,7 @@ impl Binder<'_> {
             (multiset.is_some() || fallback.is_some(), "MULTISET or FALLBACK"),
             (warehouses, "this clause"),
         ];
-        self.refuse_foreign("CREATE TABLE", &foreign, span)?;
-        match table_options {
-            ast::CreateTableOptions::None => Ok(()),
-            ast::CreateTableOptions::With(options) | ast::CreateTableOptions::Plain(options) => {
-                options.iter().try_for_each(|option| self.storage_option(option, span))
-            }
-            ast::CreateTableOptions::Options(_) | ast::CreateTableOptions::TableProperties(_) => {
-                self.refuse(true, "this kind of table options", "Use WITH (fillfactor = n).", span)
-            }
-        }
-    }
-
-    /// Storage hints of PostgreSQL's that mean nothing here are accepted, so that its tools run.
-    pub(super) fn storage_option(&self, option: &ast::SqlOption, span: Span) -> Result<()> {
-        let name = match option {
-            ast::SqlOption::KeyValue { key, value: _ } => key.to_string(),
-            ast::SqlOption::Ident(name) => name.to_string(),
-            ast::SqlOption::TableSpace(ast::TablespaceOption { name, storage: None }) => {
-                let hint = "There is one place for data: leave TABLESPACE out.";
-                return self.refuse(name != "pg_default", &format!("tablespace \"{name}\""), hint, span);
-            }
-            other => {
-                let hint = "Use WITH (fillfactor = n).";
-                return self.refuse(true, &format!("the table option {other}"), hint, span);
-            }
-        };
-        self.storage_hint(&name, span)
-    }
-
-    /// The storage hints that are accepted without effect, by name.
-    pub(in crate::binder) fn storage_hint(&self, name: &str, span: Span) -> Result<()> {
-        const HINTS: [&str; 9] = [
-            "fillfactor",
-            "oids",
-            "parallel_workers",
-            "user_catalog_table",
-            "vacuum_truncate",
-            "vacuum_index_cleanup",
-            "log_autovacuum_min_duration",
-            "deduplicate_items",
-            "buffering",
-        ];
-        let name = name.to_lowercase();
-        if HINTS.contains(&name.as_str()) || name.starts_with("autovacuum_") || name.starts_with("toast") {
-            return Ok(());
-        }
-        self.fail(SqlState::INVALID_PARAMETER_VALUE, format!("unrecognized parameter \"{name}\""), span)
+        self.refuse_foreign("CREATE TABLE", &foreign, span)
     }
 
     /// One column with its type, default and NOT NULL; keys and checks of it are looked at later.
@@ -259,7 +213,7 @@ impl Binder<'_> {
     ) -> Result<(Column, Option<Serial>)> {
         let ast::ColumnDef { name, data_type, options } = definition;
         let (name, span) = (ident(name), name.span);
-        if table.columns.iter().any(|column| column.name == name) {
+        if table.place_of_name(&name).is_some() {
             let message = format!("column \"{name}\" specified more than once");
             return self.fail(SqlState::DUPLICATE_COLUMN, message, span);
         }
@@ -459,7 +413,7 @@ impl Binder<'_> {
                 table.columns[place].nullable = false;
             }
         }
-        if key.deferral.is_deferrable() {
+        if !key.can_hold_rows() {
             made.unique.push(key);
             return Ok(());
         }

@@ -25,7 +25,7 @@ pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
             table.indexes.retain(|index| !index.used_columns().contains(column));
         }
         AlterAction::Keys(change) => super::key_change::foresee(table, change),
-        AlterAction::AddPrimaryKey(key) if key.deferral.is_deferrable() => table.indexes.push(key.clone()),
+        AlterAction::AddPrimaryKey(key) if !key.can_hold_rows() => table.indexes.push(key.clone()),
         AlterAction::AddPrimaryKey(key) => {
             table.columns.retain(|column| !column.hidden);
             table.primary = key.clone();
@@ -66,6 +66,7 @@ pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
             change(table, column, &|column| column.name.clone_from(name));
             table.rewrite_checks(checks);
         }
+        AlterAction::SetOptions { index, options } => table.set_options(*index, options),
         AlterAction::SetView(view) => table.view = Some(view.clone()),
         AlterAction::RenameConstraint { from: _, to: _ }
         | AlterAction::SetLogged(_)

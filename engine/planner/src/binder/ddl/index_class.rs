@@ -1,5 +1,6 @@
 //! The operator classes of inverted indexes, the collations of ordered ones, and the version of the keys that these give.
 
+use crate::binder::expr::collation::nondeterministic;
 use crate::binder::scope::{name_parts, name_span};
 use crate::binder::{BindContext, Binder};
 use crate::catalog::{
@@ -64,13 +65,13 @@ impl Binder<'_> {
         let named =
             self.collation_for(value.ty(), collation).map_err(|error| self.at(error, key.column.expr.span()))?;
         if let (Some(key), Some(named)) = (index.columns.last_mut(), named.filter(|named| *named != own)) {
-            (key.collation, key.collate) = (self.effective(named).oid(), true);
+            *key = IndexColumn { collate: true, ..key.in_collation(Some(self.effective(named))) };
         }
         Ok(())
     }
 
     /// Fits the classes and collations of an index to the types of its keys, and records the version that its entries
-    /// will have. The indexes of constraints only test equality, for which the bytes are enough.
+    /// will have. The indexes of constraints only test equality, for which the bytes are enough in a deterministic collation.
     pub(super) fn fit_keys(&mut self, table: &Table, index: &mut Index, span: Span) -> Result<()> {
         let bound = self.bound_index(table, index)?;
         let mut expressions = bound.keys.iter().cloned();
@@ -81,10 +82,20 @@ impl Binder<'_> {
                 let name = (!class.is_default).then_some(class.name.as_str());
                 key.class = self.inverted_class(index.method, name, value.ty(), span)?;
             }
+            let (own, is_inverted) = (self.equality_of_key(&value, span)?, index.method.is_inverted());
             if !key.collate || !value.ty().is_collatable() {
                 let is_ordered = index.method == IndexMethod::Btree && key.class == 0 && !index.constraint;
-                let language = if is_ordered { self.language_of(&[&value], span)? } else { None };
-                *key = IndexColumn { collation: language.map_or(0, Collation::oid), collate: false, ..*key };
+                let language =
+                    if is_ordered { self.language_of(&[&value], span)? } else { own.filter(|_| !is_inverted) };
+                *key = IndexColumn { collate: false, ..key.in_collation(language) };
+            }
+            key.has_own_equality = key.collate && own.map(|it| it.rules().0) != key.is_inexact().then_some(key.rules);
+            let is_inexact = key.is_inexact() || own.is_some() && !key.collate;
+            if is_inexact && !index.exclusion.is_empty() {
+                return Err(self.at(nondeterministic("exclusion constraints"), span));
+            }
+            if is_inexact && !is_inverted && key.class != 0 {
+                return Err(self.at(nondeterministic("the operator classes of patterns"), span));
             }
         }
         self.check_clashes(index, span)?;
@@ -95,6 +106,14 @@ impl Binder<'_> {
             false => 0,
         };
         Ok(())
+    }
+
+    /// The nondeterministic collation of a value that is to be a key.
+    pub(in crate::binder) fn equality_of_key(&self, value: &Expr, span: Span) -> Result<Option<Collation>> {
+        if !value.ty().is_collatable() && self.compares_by_keys(&[value], span)? {
+            return Err(self.at(nondeterministic("keys that are rows"), span));
+        }
+        self.inexact_collation(&[value], span)
     }
 
     /// Fails if a table has an index whose entries this build would make differently.
@@ -138,5 +157,38 @@ impl Binder<'_> {
             Some(_) => Ddl::Partition(Box::new(PartitionDdl::Alter { steps, only: false })),
             None => Ddl::AlterTable { table, actions: steps.into_iter().flat_map(|(_, actions)| actions).collect() },
         })
+    }
+
+    /// Turns a REINDEX into one with CONCURRENTLY. No other session writes a temporary table, so that one stays as it is.
+    pub(super) fn beside_writers(&mut self, reindex: Ddl, of_table: bool) -> Result<Ddl> {
+        let steps = match reindex {
+            Ddl::AlterTable { table, actions } if !self.context.catalog.is_temporary(table.schema) => {
+                vec![(table, actions)]
+            }
+            Ddl::Partition(change) => match *change {
+                PartitionDdl::Alter { steps, .. }
+                    if steps.iter().all(|(it, _)| !self.context.catalog.is_temporary(it.schema)) =>
+                {
+                    steps
+                }
+                other => return Ok(Ddl::Partition(Box::new(other))),
+            },
+            other => return Ok(other),
+        };
+        let mut indexes = Vec::new();
+        for (table, actions) in steps {
+            for action in actions {
+                let AlterAction::Reindex(index) = action else { continue };
+                // The second index would be checked like a constraint, but at another time than the first.
+                let fits = index.exclusion.is_empty() && !index.deferral.is_deferrable();
+                let message = format!("index \"{}\" cannot be rebuilt concurrently", index.name);
+                match (fits, of_table) {
+                    (true, _) if index.ready || !of_table => indexes.push((table.clone(), index)),
+                    (_, true) => self.notices.push((SqlState::FEATURE_NOT_SUPPORTED, format!("{message}, skipping"))),
+                    (_, false) => return Err(Error::unsupported(message, "Leave CONCURRENTLY out.")),
+                }
+            }
+        }
+        Ok(Ddl::ReindexConcurrently(indexes))
     }
 }

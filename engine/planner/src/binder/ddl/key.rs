@@ -5,13 +5,11 @@ use crate::binder::scope::{ident, name_parts, name_span};
 use crate::catalog::{ColumnId, IndexColumn, SchemaId, Table};
 use crate::plan::ddl::NewIndex;
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::identifier::MAX_NAME;
 use quorate_types::meter;
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 use std::cell::Cell;
-
-/// Longest name, in bytes.
-const MOST_NAME: usize = 63;
 
 /// The kind of index or constraint that a list of key columns belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +39,7 @@ impl Key {
 impl Binder<'_> {
     /// A constraint of a column: `id int PRIMARY KEY`.
     pub(super) fn column_key(
-        &self,
+        &mut self,
         table: &Table,
         column: &ast::Ident,
         option: &ast::ColumnOptionDef,
@@ -54,17 +52,20 @@ impl Binder<'_> {
             _ => return Ok(None),
         };
         key.name = name.as_ref().map(ident).or(key.name);
+        self.options_of_key(&mut key.index, key.kind == KeyKind::Primary, key.span)?;
         Ok(Some(key))
     }
 
     /// A constraint of a table: `PRIMARY KEY (a, b)`.
     pub(super) fn table_key(&mut self, table: &Table, constraint: &ast::TableConstraint) -> Result<Option<Key>> {
-        match constraint {
-            ast::TableConstraint::PrimaryKey(key) => self.primary_key(table, key, None, constraint.span()).map(Some),
-            ast::TableConstraint::Unique(key) => self.unique_key(table, key, None, constraint.span()).map(Some),
-            ast::TableConstraint::Exclude(key) => self.exclusion_key(table, key, constraint.span()).map(Some),
-            _ => Ok(None),
-        }
+        let mut key = match constraint {
+            ast::TableConstraint::PrimaryKey(key) => self.primary_key(table, key, None, constraint.span())?,
+            ast::TableConstraint::Unique(key) => self.unique_key(table, key, None, constraint.span())?,
+            ast::TableConstraint::Exclude(key) => self.exclusion_key(table, key, constraint.span())?,
+            _ => return Ok(None),
+        };
+        self.options_of_key(&mut key.index, key.kind == KeyKind::Primary, key.span)?;
+        Ok(Some(key))
     }
 
     fn primary_key(
@@ -131,7 +132,7 @@ impl Binder<'_> {
             }
         });
         taken.push(name.clone());
-        NewIndex { name, primary_key: kind == KeyKind::Primary && index.deferral.is_deferrable(), ..index }
+        NewIndex { name, primary_key: kind == KeyKind::Primary && !index.can_hold_rows(), ..index }
     }
 
     /// The index of a PRIMARY KEY or UNIQUE.
@@ -156,7 +157,12 @@ impl Binder<'_> {
                 return self.fail(SqlState::DUPLICATE_COLUMN, message, name.span);
             }
             // The rows themselves are ordered by a primary key, whose columns have no NULLs.
-            index.columns.push(IndexColumn { nulls_flipped: false, class: 0, ..key });
+            let value = table.column(key.column).map(|column| crate::plan::Expr::null(column.ty.clone()));
+            let collation = value.map(|value| self.equality_of_key(&value, name.span)).transpose()?.flatten();
+            index.columns.push(IndexColumn { nulls_flipped: false, class: 0, ..key }.in_collation(collation));
+        }
+        if index.is_collated() {
+            index.key_version = quorate_types::collation::KEY_VERSION;
         }
         index.include = self.included(table, include, kind)?;
         index.deferral = self.deferral(characteristics.as_ref())?;
@@ -207,11 +213,14 @@ impl Binder<'_> {
 
     fn is_constraint_name(&self, table: &Table, name: &str, taken: &[String]) -> bool {
         let catalog = self.context.catalog;
+        // `table` is as the earlier actions of the statement have left it.
+        let has = |table: &Table| has_constraint(table, name) || table.all_indexes().any(|index| index.name == name);
+        let is_dropped = || catalog.table(table.id).is_some_and(|before| has(before)) && !has(table);
         meter::step(1 + taken.len() + table.checks.len() + table.foreign_keys.len());
         taken.iter().any(|known| known == name)
-            || catalog.relation_in(table.schema, name).is_some()
             || has_constraint(table, name)
-            || catalog.has_constraint(table.schema, name)
+            || (catalog.relation_in(table.schema, name).is_some() || catalog.has_constraint(table.schema, name))
+                && !is_dropped()
     }
 
     /// Fails if a relation of this name exists.
@@ -296,7 +305,7 @@ fn numbered(first: &str, second: Option<&str>, label: &str, is_taken: &dyn Fn(&s
 
 /// `first_second_label`. If that is too long for a name, the longer of the first two parts is shortened.
 fn object_name(first: &str, second: Option<&str>, label: &str) -> String {
-    let most = MOST_NAME - label.len() - 1 - second.map_or(0, |_| 1);
+    let most = MAX_NAME - label.len() - 1 - second.map_or(0, |_| 1);
     let (mut a, mut b) = (first.len(), second.map_or(0, str::len));
     while a + b > most {
         if a > b { a -= 1 } else { b -= 1 }

@@ -5,7 +5,7 @@
 //!   columns       generated.rs, identity.rs
 //!   constraints   key.rs (PRIMARY KEY, UNIQUE), key_change.rs, constraint.rs (CHECK, foreign keys)
 //!   indexes       index.rs, index_keys.rs, index_class.rs (operator classes, collations, REINDEX)
-//!   other kinds   sequence.rs, user_type.rs, domain.rs, extension.rs
+//!   other kinds   sequence.rs, user_type.rs, domain.rs, extension.rs, collation.rs
 //!   any object    drop.rs (DROP and TRUNCATE), comment.rs
 //! ```
 //! **Accepted without effect**, because there is nothing here that they could change: storage hints (UNLOGGED, fillfactor and
@@ -14,8 +14,10 @@
 //!
 //! Invariant: patterns over sqlparser's tree name every field, so that a new one does not compile until it is handled.
 
+mod absent;
 mod alter;
 mod alter_type;
+mod collation;
 mod comment;
 pub(super) mod constraint;
 mod create;
@@ -34,6 +36,7 @@ pub(super) mod key;
 mod key_change;
 mod like;
 mod sequence;
+mod storage;
 mod temporary;
 mod user_type;
 
@@ -121,8 +124,13 @@ impl Binder<'_> {
             Definition::DropDatabase { name, if_exists, force } => self.drop_database(name, *if_exists, *force)?,
             Definition::Undo { id, skip_changed } => self.undo(id.as_deref(), *skip_changed)?,
             Definition::Undrop { name, new_name } => self.undrop(name, new_name.as_ref())?,
+            Definition::Collation(statement) => self.collation_statement(statement)?,
             Definition::Extension(statement) => self.extension_statement(statement)?,
-            Definition::Reindex { name, of_table } => self.reindex(name, *of_table)?,
+            Definition::Reindex { name, of_table, concurrently } => {
+                let ddl = self.reindex(name, *of_table)?;
+                if *concurrently { self.beside_writers(ddl, *of_table)? } else { ddl }
+            }
+            Definition::DropAbsent(statement) => self.drop_absent(statement)?,
             Definition::Access(statement) => self.access(statement)?,
             Definition::Comment { object, text } => self.comment(object, text.as_deref())?,
         };

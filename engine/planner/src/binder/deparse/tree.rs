@@ -160,7 +160,9 @@ impl Binder<'_> {
             E::CompoundFieldAccess { root, access_chain } => self.shown_parts(root, access_chain),
             E::Function(function) => self.shown_call(function, expr),
             E::Collate { expr: input, collation } => {
-                let (input, name) = (self.shown(input)?, quote_ident(self.collation(collation)?.name()));
+                let name =
+                    self.context.catalog.spelled_collation(Some(self.context.path), self.collation(collation)?.oid());
+                let (input, name) = (self.shown(input)?, name.ok_or_else(without_form)?);
                 let ty = if input.1 == Type::Unknown { Type::Text } else { input.1.clone() };
                 let left = Some(Box::new(self.as_type(input, &ty)));
                 Ok((Tree::Operator { left, symbol: "COLLATE".to_owned(), right: Box::new(Tree::Word(name)) }, ty))

@@ -120,6 +120,7 @@ impl Binder<'_> {
         let Some(choice) = choice.filter(|choice| !is_spread || choice.takes_variadic) else { return Ok(None) };
         self.need_function(name, &choice.args);
         *args = self.cast_args(&choice, std::mem::take(args), span)?;
+        self.collate_search(name, args, span)?;
         if let Some(setting) = choice.function.setting() {
             args.push(self.call("current_setting", vec![Expr::literal(setting.into(), Type::Text)], span)?);
         }

@@ -22,6 +22,7 @@ use std::borrow::Cow;
 /// The supported parts of a call.
 pub(in crate::binder) struct Call<'a> {
     pub(in crate::binder) name: String,
+    pub(in crate::binder) written: &'a ast::ObjectName,
     /// Without parentheses, as `current_date`.
     bare: bool,
     pub(in crate::binder) args: Vec<Cow<'a, ast::Expr>>,
@@ -44,6 +45,15 @@ impl Binder<'_> {
             };
         }
         let call = self.call_parts(function)?;
+        if !call.bare
+            && function.over.is_none()
+            && function.within_group.is_empty()
+            && let Some((mut bound, finish)) = self.defined_aggregate(&call)?
+        {
+            self.collate_aggregate(&mut bound, call.span)?;
+            let state = self.gather_aggregate(bound, call.span)?;
+            return self.finished(state, finish, call.span);
+        }
         if let Some(value) = self.routine_in_expression(function, &call)? {
             return Ok(value);
         }
@@ -109,6 +119,19 @@ impl Binder<'_> {
     fn nullif(&mut self, call: &Call<'_>) -> Result<Expr> {
         let [left, right] = [&call.args[0], &call.args[1]];
         let (left, right) = (self.expr(left)?, self.expr(right)?);
+        if self.compares_by_keys(&[&left, &right], call.span)? {
+            let (left, span) = (self.decided(left)?, call.span);
+            let ty = Derivation::of([&left, &right]).carried_by(left.ty());
+            self.pin(&left);
+            return Expr::share(left, |left| {
+                let is_equal = self.compare(crate::plan::CompareOp::Eq, left.clone(), right, span)?;
+                Ok(Expr::Case {
+                    branches: vec![(is_equal, Expr::null(ty.base().clone()))],
+                    otherwise: Some(Box::new(left.clone())),
+                    ty,
+                })
+            });
+        }
         let given = left.ty().without_modifiers();
         let has_own_operator =
             [Type::is_integer, is_float, is_moment].iter().any(|kind| kind(&given) && kind(right.ty()))
@@ -279,9 +302,8 @@ impl Binder<'_> {
         Ok(home)
     }
 
-    pub(super) fn aggregate_call(&mut self, function: AggregateFunction, call: &Call<'_>) -> Result<AggregateCall> {
-        self.check_star(function, call)?;
-        let args = self.args(call)?;
+    /// The ORDER BY and the FILTER of an aggregate.
+    pub(in crate::binder) fn aggregate_clauses(&mut self, call: &Call<'_>) -> Result<(Vec<SortKey>, Option<Expr>)> {
         let mut order_by = Vec::with_capacity(call.order_by.len());
         for SortBy { expr, descending, nulls_first } in &call.order_by {
             let expr = self.expr(expr)?;
@@ -295,6 +317,13 @@ impl Binder<'_> {
             }
             None => None,
         };
+        Ok((order_by, filter))
+    }
+
+    pub(super) fn aggregate_call(&mut self, function: AggregateFunction, call: &Call<'_>) -> Result<AggregateCall> {
+        self.check_star(function, call)?;
+        let args = self.args(call)?;
+        let (order_by, filter) = self.aggregate_clauses(call)?;
         let function = if call.star { AggregateFunction::CountRows } else { function };
         let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
         let Some((targets, ty)) = function.typing(&types) else {
@@ -304,22 +333,42 @@ impl Binder<'_> {
         for (arg, target) in args.into_iter().zip(&targets) {
             cast.push(self.coerce(arg, target, CastKind::Implicit, call.span)?);
         }
-        if call.distinct && order_by.iter().any(|key| !cast.contains(&key.expr)) {
+        let distinct = call.distinct;
+        let mut bound = AggregateCall { function, args: cast, distinct, order_by, filter, ty, transition: None };
+        self.order_distinct(&mut bound, call.span).map(|()| bound)
+    }
+
+    /// Checks the ORDER BY of a call with DISTINCT, or gives it one.
+    pub(in crate::binder) fn order_distinct(&self, call: &mut AggregateCall, span: Span) -> Result<()> {
+        if call.distinct && call.order_by.iter().any(|key| !call.args.contains(&key.expr)) {
             let message =
                 "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list".to_string();
-            return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, call.span);
+            return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, span);
         }
         use AggregateFunction as A;
-        let collects = matches!(function, A::ArrayAgg | A::StringAgg | A::JsonAgg | A::JsonbAgg);
-        if collects && call.distinct && order_by.is_empty() && cast.first().is_some_and(|arg| arg.ty().is_orderable()) {
+        let keys = match call.function {
+            A::ArrayAgg | A::StringAgg | A::JsonAgg | A::JsonbAgg => 1,
+            A::Defined => call.args.len(),
+            _ => 0,
+        };
+        if call.distinct && call.order_by.is_empty() {
             // PostgreSQL finds distinct values by sorting, and many applications rely on the order.
-            order_by.extend(cast.first().map(|arg| SortKey {
-                expr: arg.clone(),
-                descending: false,
-                nulls_first: false,
-            }));
+            let keys = call.args.iter().take(keys).filter(|arg| arg.ty().is_orderable());
+            call.order_by.extend(keys.map(|arg| SortKey { expr: arg.clone(), descending: false, nulls_first: false }));
         }
-        Ok(AggregateCall { function, args: cast, distinct: call.distinct, order_by, filter, ty })
+        Ok(())
+    }
+
+    /// The operator with this symbol.
+    pub(in crate::binder) fn symbol_operator(
+        &mut self,
+        symbol: &str,
+        left: Expr,
+        right: Expr,
+        span: Span,
+    ) -> Result<Expr> {
+        let op = super::named_operator(symbol).unwrap_or_else(|| ast::BinaryOperator::Custom(symbol.to_owned()));
+        self.apply_operator(&op, left, right, span)
     }
 
     /// A set-returning function in the select list becomes a column of `ExtendSet`.
@@ -383,6 +432,7 @@ impl Binder<'_> {
         }
         let mut call = Call {
             name,
+            written: &function.name,
             bare: false,
             args: Vec::new(),
             names: Vec::new(),

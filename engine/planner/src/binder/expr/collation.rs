@@ -4,12 +4,15 @@
 //!   a < b, ORDER BY a      sort_key(a) < sort_key(b), ORDER BY sort_key(a)
 //!   max(a), greatest(a, b)     sorted_text(max(sort_key(a)))
 //! ```
-//! Nothing is added where the collation orders by bytes.
+//! Nothing is added where the collation orders by bytes. In a nondeterministic collation equality goes by sort keys too, and what
+//! could only compare bytes is refused.
 
 use super::whole_row::{anonymous, field_at};
 use crate::binder::Binder;
 use crate::binder::scope::{name_parts, name_span};
-use crate::catalog::Locale;
+use crate::catalog::acl::Rights;
+use crate::catalog::stored::Name;
+use crate::catalog::{Locale, system};
 use crate::plan::collation::Derivation;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, SortKey};
 use quorate_function::syntax;
@@ -34,11 +37,17 @@ pub(super) fn from_sort_key(key: Expr, ty: Option<Type>) -> Expr {
     }
 }
 
-fn usable(collation: Collation) -> Result<Collation> {
+/// The refusal of something that would compare strings by their bytes.
+pub(in crate::binder) fn nondeterministic(what: &str) -> Error {
+    let message = format!("nondeterministic collations are not supported for {what}");
+    Error::unsupported(message, "Give the strings another collation with COLLATE.")
+}
+
+pub(in crate::binder) fn usable(collation: Collation) -> Result<Collation> {
     if HAS_LOCALES || !collation.is_linguistic() {
         return Ok(collation);
     }
-    let message = format!("collation \"{}\" is not supported by this build", collation.name());
+    let message = "the collations of languages are not supported by this build";
     Err(Error::unsupported(message, "Enable the feature \"icu\" of the crate quorate."))
 }
 
@@ -72,17 +81,43 @@ pub(in crate::binder) fn database_locale(options: &[(String, Option<String>)]) -
 impl Binder<'_> {
     /// The collation after COLLATE.
     pub(in crate::binder) fn collation(&self, name: &ast::ObjectName) -> Result<Collation> {
-        let bare = name_parts(name)?.pop().unwrap_or_default();
-        let missing = format!("collation \"{bare}\" for encoding \"UTF8\" does not exist");
-        let found = Collation::named(&bare).ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, missing));
-        found.and_then(usable).map_err(|error| self.at(error, name_span(name)))
+        let (catalog, path, span) = (self.context.catalog, self.context.path, name_span(name));
+        let mut parts = name_parts(name)?;
+        let (bare, schema) = (parts.pop().unwrap_or_default(), parts.pop());
+        let found = match (self.placed(span), schema.as_deref()) {
+            (Some(Name::Collation(id)), _) => catalog.user_collation(*id).map(|known| known.collation()),
+            _ if self.is_stored() => None,
+            (_, None) => catalog.collation_on(path, &bare),
+            (_, Some(schema)) => {
+                let schema = catalog.schema_on(path, schema).filter(|schema| *schema != system::PG_CATALOG_ID);
+                schema
+                    .and_then(|it| catalog.collation_in(it, &bare).inspect(|_| self.need_on_schema(it, Rights::USAGE)))
+            }
+        };
+        if let Some(found) = found.filter(|found| !found.is_built_in()) {
+            self.note_name(span, Name::Collation(found.oid()));
+        }
+        // Earlier releases found the built-in collations in any schema.
+        let found = found.or_else(|| Collation::named(&bare)).ok_or_else(|| match schema {
+            Some(schema) if catalog.schema_on(path, &schema).is_none() => {
+                Error::new(SqlState::INVALID_SCHEMA_NAME, format!("schema \"{schema}\" does not exist"))
+            }
+            _ => {
+                let name = schema.map_or(bare.clone(), |schema| format!("{schema}.{bare}"));
+                Error::new(
+                    SqlState::UNDEFINED_OBJECT,
+                    format!("collation \"{name}\" for encoding \"UTF8\" does not exist"),
+                )
+            }
+        });
+        found.and_then(usable).map_err(|error| self.at(error, span))
     }
 
     /// The collation after COLLATE for a value of a type. Earlier releases allowed a bytewise one on any type, where it
     /// means nothing and gives `None`.
     pub(in crate::binder) fn collation_for(&self, ty: &Type, name: &ast::ObjectName) -> Result<Option<Collation>> {
         let collation = self.collation(name)?;
-        if !ty.is_collatable() && collation.is_linguistic() {
+        if !ty.is_collatable() && (collation.is_linguistic() || !collation.is_built_in()) {
             let message = format!("collations are not supported by type {}", ty.sql_name());
             return self.fail(SqlState::DATATYPE_MISMATCH, message, name_span(name));
         }
@@ -129,7 +164,8 @@ impl Binder<'_> {
             // Earlier releases dropped the clauses that order by bytes, and so let them differ.
             _ if !strings.iter().any(|string| self.names_language(string)) => Collation::C,
             Derivation::Mismatch(one, other) => {
-                let (one, other) = (one.name(), other.name());
+                let [one, other] =
+                    [one, other].map(|it| self.context.catalog.collation_name(it.oid()).unwrap_or_default().1);
                 let message = format!("collation mismatch between explicit collations \"{one}\" and \"{other}\"");
                 return self.fail(SqlState::COLLATION_MISMATCH, message, span);
             }
@@ -146,16 +182,88 @@ impl Binder<'_> {
         string.any(&mut |part| part.declared_ty().collation().is_some_and(|it| self.effective(it).is_linguistic()))
     }
 
+    /// The nondeterministic collation in which strings are compared with each other, if there is one.
+    pub(in crate::binder) fn inexact_collation(&self, strings: &[&Expr], span: Span) -> Result<Option<Collation>> {
+        match Derivation::of(strings.iter().copied()) {
+            Derivation::Default => Ok(None),
+            Derivation::Implicit(it) | Derivation::Explicit(it) => {
+                Some(it).filter(|it| !it.is_deterministic()).map(usable).transpose()
+            }
+            _ if !strings.iter().any(|string| names_inexact(string)) => Ok(None),
+            // This reports the conflict.
+            _ => self.language_of(&Vec::from_iter(strings.iter().copied().filter(|it| it.ty().is_collatable())), span),
+        }
+    }
+
+    /// Fails if strings have a nondeterministic collation.
+    pub(in crate::binder) fn refuse_inexact(&self, what: &str, strings: &[&Expr], span: Span) -> Result<()> {
+        self.inexact_collation(strings, span)?.map_or(Ok(()), |_| Err(self.at(nondeterministic(what), span)))
+    }
+
+    /// Whether the equality of some values goes by sort keys.
+    pub(in crate::binder) fn compares_by_keys(&self, values: &[&Expr], span: Span) -> Result<bool> {
+        Ok(!matches!(self.order_of(values, true, span)?, Order::Bytes))
+    }
+
+    /// Values of one type, each replaced by one whose bytes decide their equality.
+    pub(super) fn equality_keys(&self, values: Vec<Expr>, span: Span) -> Result<Vec<Expr>> {
+        Ok(match self.order_of(&Vec::from_iter(&values), true, span)? {
+            Order::Bytes => values,
+            order => values.into_iter().map(|value| order.key(value)).collect(),
+        })
+    }
+
+    /// The value whose bytes decide which rows belong together.
+    pub(in crate::binder) fn equality_key(&self, value: Expr) -> Result<Expr> {
+        Ok(match self.order_of(&[&value], true, Span::empty())? {
+            Order::Bytes => value,
+            order => order.key(value),
+        })
+    }
+
+    /// Applies a nondeterministic collation to the arguments of a function that searches them, or refuses it.
+    pub(super) fn collate_search(&self, name: &str, args: &mut [Expr], span: Span) -> Result<()> {
+        let what = match (name.rsplit('.').next().unwrap_or(name), &mut *args) {
+            ("array_position" | "array_positions", [array, wanted, ..]) => {
+                if self.compares_by_keys(&[array, wanted], span)? {
+                    (*array, *wanted) = self.compared("=", array.clone(), wanted.clone(), span)?;
+                }
+                return Ok(());
+            }
+            ("array_remove" | "array_replace" | "width_bucket", _) => {
+                let is_inexact = self.compares_by_keys(&Vec::from_iter(&*args), span)?;
+                return if is_inexact { Err(self.at(nondeterministic(name), span)) } else { Ok(()) };
+            }
+            ("position" | "strpos" | "replace" | "split_part" | "starts_with", _) => "substring searches",
+            ("string_to_array" | "string_to_table", _) => "substring searches",
+            ("substring", [_, pattern, ..]) if pattern.ty().is_string() => "regular expressions",
+            (name, _) if name.starts_with("regexp_") => "regular expressions",
+            _ => return Ok(()),
+        };
+        self.refuse_inexact(what, &Vec::from_iter(&*args), span)
+    }
+
     /// Two values of one type as an operator compares them.
     pub(super) fn compared(&self, symbol: &str, left: Expr, right: Expr, span: Span) -> Result<(Expr, Expr)> {
-        let order = if matches!(symbol, "=" | "<>") { Order::Bytes } else { self.order_of(&[&left, &right], span)? };
+        let order = self.order_of(&[&left, &right], matches!(symbol, "=" | "<>"), span)?;
         Ok((order.key(left), order.key(right)))
     }
 
-    /// The order of values of one type among each other.
-    fn order_of(&self, values: &[&Expr], span: Span) -> Result<Order> {
+    /// The order of values of one type among each other. With `for_equality`, any order in which the same values are equal.
+    fn order_of(&self, values: &[&Expr], for_equality: bool, span: Span) -> Result<Order> {
         if !values.iter().all(|value| matches!(value.ty(), Type::Row(_))) {
-            return Ok(self.language_of(values, span)?.map_or(Order::Bytes, Order::Language));
+            if values
+                .iter()
+                .any(|value| value.ty().element().unwrap_or(value.ty()).base().is_row() && names_inexact(value))
+            {
+                return Err(self.at(nondeterministic("arrays of rows, and rows of different types"), span));
+            }
+            let language =
+                if for_equality { self.inexact_collation(values, span) } else { self.language_of(values, span) };
+            return Ok(language?.map_or(Order::Bytes, Order::Language));
+        }
+        if for_equality && !values.iter().any(|value| names_inexact(value)) {
+            return Ok(Order::Bytes);
         }
         // A row that is not a constructor is judged by its type alone, so the expression need not be copied for each
         // field.
@@ -164,7 +272,9 @@ impl Binder<'_> {
         };
         let (rows, mut orders) = (Vec::from_iter(values.iter().map(typed)), Vec::new());
         for at in 0..rows.iter().map(Vec::len).min().unwrap_or(0) {
-            orders.push(stack::descend(|| self.order_of(&Vec::from_iter(rows.iter().map(|row| &row[at])), span))?);
+            orders.push(stack::descend(|| {
+                self.order_of(&Vec::from_iter(rows.iter().map(|row| &row[at])), for_equality, span)
+            })?);
         }
         Ok(if orders.iter().all(|order| matches!(order, Order::Bytes)) { Order::Bytes } else { Order::Fields(orders) })
     }
@@ -172,7 +282,7 @@ impl Binder<'_> {
     /// Makes keys sort in the collations of their expressions.
     pub(in crate::binder) fn collate_keys(&self, keys: &mut [SortKey]) -> Result<()> {
         for key in keys {
-            let order = self.order_of(&[&key.expr], Span::empty())?;
+            let order = self.order_of(&[&key.expr], false, Span::empty())?;
             key.expr = order.key(std::mem::replace(&mut key.expr, Expr::bool(false)));
         }
         Ok(())
@@ -180,12 +290,17 @@ impl Binder<'_> {
 
     /// Replaces strings of which the least or greatest is wanted by their sort keys; then returns the type of the strings.
     pub(super) fn collate_candidates(&self, args: &mut Vec<Expr>, ty: &mut Type, span: Span) -> Result<Option<Type>> {
-        let Some(language) = self.language_of(&Vec::from_iter(&*args), span)? else { return Ok(None) };
+        let candidates = Vec::from_iter(&*args);
+        if !ty.is_collatable() && self.compares_by_keys(&candidates, span)? {
+            return Err(self.at(nondeterministic("the least or greatest of rows"), span));
+        }
+        let Some(language) = self.language_of(&candidates, span)? else { return Ok(None) };
         // A key has no padding: the cast to the candidates' own type brings it back.
         let shared =
             args.first().map(Expr::ty).filter(|first| first.same_base(ty) && args.iter().all(|it| it.ty() == *first));
         let of_strings = Derivation::of(&*args).carried_by(shared.unwrap_or(ty));
-        *args = std::mem::take(args).into_iter().map(|arg| Order::Language(language).key(arg)).collect();
+        *args =
+            std::mem::take(args).into_iter().map(|arg| Order::Language(language.deterministic()).key(arg)).collect();
         *ty = args.first().map_or(Type::Bytea, |key| key.ty().clone());
         Ok(Some(of_strings))
     }
@@ -194,10 +309,22 @@ impl Binder<'_> {
     pub(super) fn collate_aggregate(&self, call: &mut AggregateCall, span: Span) -> Result<Option<Type>> {
         self.collate_keys(&mut call.order_by)?;
         if !matches!(call.function, AggregateFunction::Min | AggregateFunction::Max) {
+            for arg in call.args.iter_mut().filter(|_| call.distinct) {
+                if call.function != AggregateFunction::Count && self.compares_by_keys(&[arg], span)? {
+                    let error = nondeterministic("DISTINCT in this aggregate");
+                    return Err(self.at(error.with_hint("Aggregate the rows of a SELECT DISTINCT."), span));
+                }
+                *arg = self.equality_key(std::mem::replace(arg, Expr::bool(false)))?;
+            }
             return Ok(None);
         }
         self.collate_candidates(&mut call.args, &mut call.ty, span)
     }
+}
+
+/// Whether a nondeterministic collation occurs anywhere in an expression or its types.
+fn names_inexact(value: &Expr) -> bool {
+    value.any(&mut |part| part.declared_ty().any_part(&|ty| ty.inexact_collation().is_some()))
 }
 
 /// The way in which values are ordered.

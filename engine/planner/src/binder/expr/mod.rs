@@ -429,6 +429,7 @@ impl Binder<'_> {
         if !input.ty().is_string() || !pattern.ty().is_string() {
             return Err(self.no_operator(symbol, input.ty(), pattern.ty(), span));
         }
+        self.refuse_inexact(if symbol == "~" { "regular expressions" } else { "LIKE" }, &[&input, &pattern], span)?;
         let input = match input.ty() {
             Type::Char(_) => input,
             _ => self.coerce(input, &Type::Text, CastKind::Implicit, span)?,

@@ -84,6 +84,8 @@ impl Binder<'_> {
         let kind = if op == Operator::Concat { CastKind::Assignment } else { CastKind::Implicit };
         let left = self.coerce(left, &left_type, kind, span)?;
         let right = self.coerce(right, &right_type, kind, span)?;
+        let is_search = matches!(op, Operator::Contains | Operator::ContainedBy | Operator::Overlaps);
+        let (left, right) = if is_search { self.compared("=", left, right, span)? } else { (left, right) };
         Ok(Expr::Binary { op, left: Box::new(left), right: Box::new(right), ty })
     }
 

@@ -216,7 +216,10 @@ impl Binder<'_> {
         for (candidate, source) in candidates.into_iter().zip(list) {
             values.push(self.coerce(candidate, &ty, CastKind::Implicit, source.span())?);
         }
-        Ok(Expr::InList { input: Box::new(bound), list: values, negated })
+        values.push(bound);
+        let mut list = self.equality_keys(values, span)?;
+        let input = Box::new(list.pop().ok_or_else(|| Error::internal("IN has lost its left side"))?);
+        Ok(Expr::InList { input, list, negated })
     }
 
     /// Gives two or more constants of an IN list the type that they have in common with its left side, as PostgreSQL does.
@@ -347,6 +350,7 @@ impl Binder<'_> {
         }
         let input =
             self.operand_in_schema(op, input, (patterns.ty().element().unwrap_or(&Type::Unknown), Some(array)), span)?;
+        self.refuse_inexact(if matching.regex { "regular expressions" } else { "LIKE" }, &[&input, &patterns], span)?;
         let matching = ArrayMatch { fold: matching.fold || input.ty().is_citext(), ..matching };
         let input = match input.ty() {
             Type::Char(_) if keeps_padding(left) => without_marks(input.uncollated()),

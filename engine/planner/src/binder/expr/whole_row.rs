@@ -232,6 +232,10 @@ pub(super) fn field_at(row: &Expr, at: usize, ty: Type) -> Expr {
 
 /// The type of `ROW(...)`: fields are called `f1`, `f2` and so on.
 pub(in crate::binder) fn anonymous(fields: &[Expr]) -> Type {
-    let named = fields.iter().enumerate().map(|(at, field)| (format!("f{}", at + 1), field.ty().clone()));
+    // A field keeps a collation that decides which rows are equal.
+    let ty = |field: &Expr| {
+        Some(field.collated_ty()).filter(|ty| ty.inexact_collation().is_some()).unwrap_or_else(|| field.ty().clone())
+    };
+    let named = fields.iter().enumerate().map(|(at, field)| (format!("f{}", at + 1), ty(field)));
     Type::Row(Arc::new(RowType { table: None, oids: None, fields: named.collect() }))
 }

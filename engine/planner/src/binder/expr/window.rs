@@ -8,6 +8,7 @@
 use super::call::Call;
 use crate::binder::Binder;
 use crate::binder::query::select::extended;
+use crate::binder::routine::Finish;
 use crate::binder::scope::ident;
 use crate::plan::logical::{Col, ColId, Rel};
 use crate::plan::window::{Frame, WindowCall, WindowFunction};
@@ -144,7 +145,8 @@ impl Binder<'_> {
             );
         };
         (level.windows.allowed, level.clause) = (false, "a window function call");
-        let bound = self.window_function(call).and_then(|function| match over {
+        let mut finish = Finish::default();
+        let bound = self.window_function(call, &mut finish).and_then(|function| match over {
             ast::WindowType::NamedWindow(name) => Ok((function, self.named_window(name)?)),
             ast::WindowType::WindowSpec(specification) => Ok((function, self.specification(specification)?)),
         });
@@ -153,14 +155,16 @@ impl Binder<'_> {
         }
         let ((mut function, args, mut ty), Specification { partition, mut order, frame }) = bound?;
         self.collate_keys(&mut order)?;
+        let partition = partition.into_iter().map(|key| self.equality_key(key)).collect::<Result<_>>()?;
         let mut of_strings = None;
         if let WindowFunction::Aggregate(aggregate) = &mut function {
             of_strings = self.collate_aggregate(aggregate, call.span)?;
             ty = aggregate.ty.clone();
         }
+        let span = call.span;
         let call = WindowCall { function, args, frame: frame.unwrap_or_default(), ty };
         let value = self.gather_window(Window { partition, order, calls: Vec::new() }, call)?;
-        Ok(super::collation::from_sort_key(value, of_strings))
+        self.finished(super::collation::from_sort_key(value, of_strings), finish, span)
     }
 
     /// The column of a call, which joins those of the same window.
@@ -183,13 +187,20 @@ impl Binder<'_> {
         Ok(col.expr())
     }
 
-    /// The function of a call with OVER, its arguments and its type.
-    fn window_function(&mut self, call: &Call<'_>) -> Result<(WindowFunction, Vec<Expr>, Type)> {
+    /// The function of a call with OVER, its arguments and its type. A user's aggregate also sets `finish`.
+    fn window_function(&mut self, call: &Call<'_>, finish: &mut Finish) -> Result<(WindowFunction, Vec<Expr>, Type)> {
         let hint = "Aggregate in a subquery.";
         self.refuse(call.distinct, "DISTINCT in a window function", hint, call.span)?;
         self.refuse(!call.order_by.is_empty(), "aggregate ORDER BY in a window function", hint, call.span)?;
-        if let Some(function) = AggregateFunction::named(&call.name).filter(|it| *it != AggregateFunction::Grouping) {
-            let mut bound = self.aggregate_call(function, call)?;
+        let built_in = AggregateFunction::named(&call.name).filter(|it| *it != AggregateFunction::Grouping);
+        let aggregate = match self.defined_aggregate(call)? {
+            Some((bound, own)) => {
+                *finish = own;
+                Some(bound)
+            }
+            None => built_in.map(|function| self.aggregate_call(function, call)).transpose()?,
+        };
+        if let Some(mut bound) = aggregate {
             self.refuse_sets_in_window(&bound.args, call.span)?;
             // Arguments are computed before the window, and must not fail for rows that FILTER leaves out.
             if let Some(filter) = bound.filter.as_ref().filter(|filter| !filter.is_volatile()) {

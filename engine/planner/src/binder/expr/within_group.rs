@@ -74,9 +74,13 @@ impl Binder<'_> {
             return Err(self.no_function(&call.name, &types, call.span));
         };
         let args = args.into_iter().zip(&takes).map(|(arg, ty)| self.coerce(arg, ty, CastKind::Implicit, call.span));
-        let args = args.collect::<Result<_>>()?;
+        let args: Vec<Expr> = args.collect::<Result<_>>()?;
+        if function == AggregateFunction::Mode && self.compares_by_keys(&Vec::from_iter(&args), call.span)? {
+            return Err(self.at(super::collation::nondeterministic("mode"), call.span));
+        }
         self.collate_keys(&mut order_by)?;
-        self.gather_aggregate(AggregateCall { function, args, distinct: false, order_by, filter, ty }, call.span)
+        let bound = AggregateCall { function, args, distinct: false, order_by, filter, ty, transition: None };
+        self.gather_aggregate(bound, call.span)
     }
 
     fn hypothetical(
@@ -87,7 +91,8 @@ impl Binder<'_> {
         filter: Option<Expr>,
         call: &Call<'_>,
     ) -> Result<Expr> {
-        let row = Expr::Row { fields: keys.iter().map(|key| key.expr.clone()).collect(), ty: Type::Record };
+        let fields = keys.iter().map(|key| self.equality_key(key.expr.clone())).collect::<Result<_>>()?;
+        let row = Expr::Row { fields, ty: Type::Record };
         let mut branches = Vec::with_capacity(keys.len());
         for (key, value) in keys.iter().zip(direct) {
             let (both, _) = self.unify(vec![key.expr.clone(), value], "WITHIN GROUP", call.span)?;
@@ -109,6 +114,7 @@ impl Binder<'_> {
                 order_by: Vec::new(),
                 filter,
                 ty: Type::Int8,
+                transition: None,
             };
             self.gather_aggregate(count, call.span)
         };

@@ -1,5 +1,6 @@
 //! PARTITION BY, PARTITION OF, ATTACH and DETACH PARTITION.
 
+use super::super::expr::collation::nondeterministic;
 use super::super::scope::{ident, name_span};
 use super::super::{Binder, Bound};
 use crate::catalog::{ColumnId, IndexId, PartitionKey, PartitionStrategy, Partitioning, Relation, Table};
@@ -177,8 +178,14 @@ impl Binder<'_> {
             if sql.columns().is_empty() {
                 return invalid("cannot use constant expression as partition key");
             }
+            if self.compares_by_keys(&[&bound], tree.span())? {
+                return Err(self.at(nondeterministic("partition keys"), tree.span()));
+            }
             PartitionKey { column: ColumnId(0), expression: Some(sql), ty: bound.ty().clone() }
         };
+        if key.ty.any_part(&|part| part.inexact_collation().is_some()) {
+            return Err(self.at(nondeterministic("partition keys"), tree.span()));
+        }
         if matches!(key.ty, Type::Json) {
             let message = "data type json has no default operator class for access method \"btree\"".to_owned();
             return self.fail(SqlState::UNDEFINED_OBJECT, message, tree.span());

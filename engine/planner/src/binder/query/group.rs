@@ -6,7 +6,7 @@
 
 use super::grouping::Grouping;
 use crate::binder::Binder;
-use crate::plan::logical::{Col, Rel, SubqueryKind, columns_of};
+use crate::plan::logical::{Col, Rel, SubqueryKind, columns_of, renumber};
 use crate::plan::{AggregateCall, AggregateFunction, Expr};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
@@ -23,10 +23,14 @@ impl Binder<'_> {
     ) -> Result<Rel> {
         let Grouping { keys, mut sets, items } = grouping;
         let mut groups: Vec<(Col, Expr)> = Vec::with_capacity(keys.len());
+        let mut inexact = Vec::new();
         for (place, key) in keys.into_iter().enumerate() {
-            // Equal strings are equal in every collation.
-            let key = if items.get(place).is_some_and(Option::is_some) { key } else { key.uncollated() };
+            let is_inexact = self.compares_by_keys(&[&key], sqlparser::tokenizer::Span::empty())?;
+            inexact.extend(is_inexact.then_some(place));
+            // Equal strings are equal in every deterministic collation.
+            let key = if is_inexact || items.get(place).is_some_and(Option::is_some) { key } else { key.uncollated() };
             let col = match &key {
+                other if is_inexact => self.new_col(other.derivation().carried_by(other.declared_ty())),
                 Expr::Column { slot, ty }
                     if !self.is_outside(*slot) && groups.iter().all(|(col, _)| col.id != *slot) =>
                 {
@@ -54,6 +58,12 @@ impl Binder<'_> {
         for expr in &mut over {
             let mut wrong = None;
             replace(expr, &groups, &merged);
+            // Subqueries still read the column of FROM.
+            for (col, key) in inexact.iter().map(|place| &groups[*place]) {
+                if let Expr::Column { slot, .. } = key {
+                    renumber(expr, &|id| if id == *slot { col.id } else { id });
+                }
+            }
             let fine = |id: usize| !inside.contains(&id) || groups.iter().any(|(col, _)| col.id == id);
             columns_in(expr, &mut |id, ty| {
                 if !fine(id) {
@@ -78,8 +88,7 @@ impl Binder<'_> {
                 groups.push((col, expr));
             }
         }
-        let rel = self.routines_first(rel, &mut groups, &mut aggregates);
-        Ok(Rel::Aggregate { input: Box::new(rel), groups, aggregates, sets })
+        self.aggregated(rel, (groups, &inexact), aggregates, sets)
     }
 
     /// Replaces the arguments of `grouping`, which are keys, by their positions.
@@ -134,14 +143,18 @@ impl Binder<'_> {
             };
             let Some((id, _)) = table.columns.first().and_then(origin) else { continue };
             let Some(descriptor) = self.context.catalog.table(id) else { continue };
-            let keyed = descriptor.has_primary_key()
-                && descriptor.primary.columns.iter().all(|key| {
-                    let is_key = |(col, _): &(Col, Expr)| {
-                        self.facts.get(&col.id).and_then(|facts| facts.origin) == Some((id, key.column))
-                            && table.columns.iter().any(|column| column.col.id == col.id)
+            let primary = descriptor.primary_key().filter(|key| key.is_always_unique());
+            let keyed = primary.is_some_and(|primary| {
+                primary.columns.iter().all(|key| {
+                    let is_key = |(_, value): &(Col, Expr)| {
+                        let is_read = |column: &&crate::binder::scope::ScopeColumn| {
+                            matches!(value, Expr::Column { slot, .. } if *slot == column.col.id)
+                        };
+                        table.columns.iter().find(is_read).and_then(origin) == Some((id, key.column))
                     };
                     groups.iter().any(is_key)
-                });
+                })
+            });
             if keyed {
                 found.extend(table.columns.iter().map(|column| column.col.id));
             }

@@ -8,6 +8,7 @@
 //!   syntax     refuse.rs (extracts the supported clauses, and refuses the others)
 //! ```
 
+mod by_keys;
 pub(super) mod column_name;
 pub(super) mod from;
 pub(super) mod from_function;
@@ -134,6 +135,12 @@ impl Binder<'_> {
             SetOperation::Intersect => "INTERSECT",
         };
         let (left, right, columns) = self.in_common_types(name, left, right, span)?;
+        if !all || operation != SetOperation::Union {
+            let inexact = self.inexact_places(&left.columns, &right.columns, span)?;
+            if !inexact.is_empty() {
+                return self.set_operation_by_keys((operation, all), [left, right], (columns, &inexact));
+            }
+        }
         let rel = Rel::SetOp { operation, all, left: Box::new(left), right: Box::new(right), columns: columns.clone() };
         Ok(Query { rel, columns })
     }

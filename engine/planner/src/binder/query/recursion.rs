@@ -94,6 +94,10 @@ impl Binder<'_> {
                 self.at(error.with_hint("Cast the output of the non-recursive term to the correct type."), span)
             );
         }
+        if !all && !self.inexact_places(&start.columns, &step.columns, span)?.is_empty() {
+            let error = crate::binder::expr::collation::nondeterministic("a recursive UNION without ALL");
+            return Err(self.at(error, span));
+        }
         let rel = Rel::Recursive { start: Box::new(start), step: Box::new(step), all, work, columns: columns.clone() };
         Ok(Query { rel, columns })
     }

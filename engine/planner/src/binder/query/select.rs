@@ -256,7 +256,7 @@ impl Binder<'_> {
         let on: Vec<Expr> = on.into_iter().map(|key| self.stable_key(key.expr(&columns), &mut computed)).collect();
         rel = extended(rel, computed);
         if is_distinct {
-            rel = Rel::Distinct { input: Box::new(rel), columns: columns.clone(), on: None };
+            rel = self.distinct_rows_of(rel, columns.clone())?;
         }
         if !on.is_empty() {
             self.check_distinct_on(&on, &mut sort, order_by)?;
@@ -269,6 +269,7 @@ impl Binder<'_> {
             let made =
                 |col: &&Col| later.iter().all(|(waiting, _)| waiting.id != col.id) && !reads_set(&col.expr(), &sets);
             let columns = columns.iter().filter(made).cloned().collect();
+            let on = on.into_iter().map(|key| self.equality_key(key)).collect::<Result<_>>()?;
             rel = Rel::Distinct { input: Box::new(rel), columns, on: Some(on) };
         }
         Ok((Query { rel: extended(multiplied(rel, sets), later), columns }, names))
@@ -295,11 +296,13 @@ impl Binder<'_> {
 
     /// DISTINCT ON needs rows sorted by its expressions first: ORDER BY must begin with them, or they are added.
     fn check_distinct_on(&self, on: &[Expr], sort: &mut Vec<SortKey>, order_by: &[SortBy<'_>]) -> Result<()> {
-        if let Some(wrong) = sort
-            .iter()
-            .take(on.len())
-            .position(|key| !on.contains(&key.expr) && !on.contains(&key.expr.clone().uncollated()))
-        {
+        // Equal strings are neighbours in the order of any deterministic collation.
+        let is_exact = |key: &Expr| self.compares_by_keys(&[key], Span::empty()).is_ok_and(|by_keys| !by_keys);
+        let fits = |key: &Expr| {
+            let plain = key.clone().uncollated();
+            on.contains(key) || on.contains(&plain) && is_exact(key) && is_exact(&plain)
+        };
+        if let Some(wrong) = sort.iter().take(on.len()).position(|key| !fits(&key.expr)) {
             let message = "SELECT DISTINCT ON expressions must match initial ORDER BY expressions".to_string();
             return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, order_by[wrong].expr.span());
         }

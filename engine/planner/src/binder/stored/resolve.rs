@@ -31,6 +31,7 @@ pub fn resolve_again(
         | Descriptor::Schema(_)
         | Descriptor::Sequence(_)
         | Descriptor::Role(_)
+        | Descriptor::Collation(_)
         | Descriptor::Extension(_) => {}
     }
 }

@@ -10,13 +10,12 @@ const BASE_TYPES: &str = "bit cidr citext inet regconfig regdictionary regproced
 const EXTENSIONS: &str = "btree_gin citext pg_stat_statements pg_trgm pgcrypto plpgsql unaccent uuid-ossp";
 const POLYMORPHIC: [u32; 7] = [2_277, 2_283, 2_776, 3_500, 5_077, 5_078, 5_079];
 
-/// Whether these nodes know all types and extensions that a descriptor names.
+/// Whether these nodes know all types, extensions and kinds of routines that a descriptor names.
 pub(super) fn knows_all_of(descriptor: &Descriptor) -> bool {
     let knows_own = match descriptor {
+        Descriptor::Collation(_) => false,
         Descriptor::Extension(extension) => is_listed(EXTENSIONS, &extension.name),
-        Descriptor::Routine(routine) => {
-            routine.parameters.iter().map(|it| it.ty).chain([routine.result]).all(knows_oid)
-        }
+        Descriptor::Routine(routine) => routine.aggregate.is_none() && routine.types().all(knows_oid),
         _ => true,
     };
     knows_own && parts_of::<Type>(descriptor).into_iter().all(knows_type)
@@ -35,4 +34,31 @@ fn knows_oid(oid: u32) -> bool {
 
 fn is_listed(list: &str, name: &str) -> bool {
     list.split(' ').any(|known| known == name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::catalog::routine::{Language, Routine};
+    use crate::catalog::{DatabaseId, Extension, SchemaId};
+
+    #[test]
+    fn later_types_and_extensions_are_unknown() {
+        let returning = |result| {
+            let routine = Routine::new(SchemaId::default(), "f".to_owned(), Language::Sql, String::new());
+            Descriptor::Routine(Routine { result, ..routine })
+        };
+        for (name, is_known) in [("int4", true), ("inet[]", true), ("money", false), ("tsrange[]", false)] {
+            let ty = Type::by_name(name).unwrap();
+            assert_eq!([knows_type(&ty), returning(ty.oid()).limit_to_version_4()], [is_known; 2], "{name}");
+        }
+        for (name, oid) in crate::catalog::routine::own_types() {
+            assert_eq!(returning(oid).limit_to_version_4(), !name.ends_with("range"), "{name}");
+        }
+        for (name, is_known) in [("citext", true), ("hstore", false)] {
+            let extension =
+                Extension { id: 0, database: DatabaseId(5), schema: SchemaId::default(), name: name.into() };
+            assert_eq!(Descriptor::Extension(extension).limit_to_version_4(), is_known, "{name}");
+        }
+    }
 }

@@ -188,6 +188,14 @@ impl Computed {
         self.collated.iter().find(is_own).map_or(place, |known| known.2)
     }
 
+    /// The positions of the values whose equality an index serves. In a nondeterministic collation these are the sort keys.
+    fn compared_places(&self, index: &Index, mut places: Vec<usize>) -> Vec<usize> {
+        for (key, place) in index.columns.iter().zip(&mut places).filter(|(key, _)| key.is_inexact()) {
+            *place = self.ordered_place(key, *place);
+        }
+        places
+    }
+
     /// Whether different values of the key at position `place` may share their bytes in an index, as arrays do in an
     /// old one. The index then finds more rows than an equality asks for, and provides no order.
     pub(super) fn is_blurred(&self, columns: &[Col], index: &Index, place: usize) -> bool {
@@ -220,7 +228,11 @@ impl Computed {
     /// `None` if the index may lack rows for which the facts hold.
     pub(super) fn usable(&self, table: &Table, index: &Index, facts: &[Expr]) -> Option<Usable> {
         if !index.is_computed() {
-            return Some(Usable { places: table.key_places(index), implied: Vec::new(), share: 1.0 });
+            return Some(Usable {
+                places: self.compared_places(index, table.key_places(index)),
+                implied: Vec::new(),
+                share: 1.0,
+            });
         }
         let ComputedIndex { id: _, places, predicate } = self.indexes.iter().find(|known| known.id == index.id)?;
         if !predicate.iter().all(|wanted| facts.iter().any(|fact| implies(fact, wanted))) {
@@ -229,7 +241,7 @@ impl Computed {
         let mut places = places.iter().copied();
         let places = index.columns.iter().filter_map(|key| table.place(key.column).or_else(|| places.next()));
         Some(Usable {
-            places: places.collect(),
+            places: self.compared_places(index, places.collect()),
             implied: (0..facts.len()).filter(|at| predicate.contains(&facts[*at])).collect(),
             share: if predicate.is_empty() { 1.0 } else { crate::optimizer::cost::FILTERED },
         })

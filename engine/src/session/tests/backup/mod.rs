@@ -87,6 +87,18 @@ fn files(store: &Path, folder: &str) -> Vec<PathBuf> {
 #[tokio::test]
 async fn every_kind_of_object_comes_back() {
     let (folder, mut old) = (tempfile::tempdir().unwrap(), Site::with(OBJECTS).await);
+    let locale = if cfg!(feature = "icu") {
+        "provider = icu, locale = 'und-u-ks-level2', deterministic = false"
+    } else {
+        "locale = 'C'"
+    };
+    old.run(&format!(
+        "CREATE COLLATION shop.any_case ({locale}); CREATE EXTENSION hstore;
+         CREATE TABLE shop.brands (name text COLLATE shop.any_case PRIMARY KEY, facts hstore);
+         INSERT INTO shop.brands VALUES ('Acme', 'since=>1920');
+         CREATE VIEW shop.fans AS SELECT name COLLATE shop.any_case FROM shop.customers"
+    ))
+    .await;
     if cfg!(feature = "icu") {
         old.run("CREATE INDEX ON shop.customers (name COLLATE \"en-x-icu\")").await;
     }
@@ -102,7 +114,7 @@ async fn every_kind_of_object_comes_back() {
 
     // The copy has new ids. After the original is dropped, a reference that was not renumbered would dangle.
     new.run(&format!("RESTORE DATABASE postgres FROM '{store}' AS copy")).await;
-    new.run("DROP SCHEMA shop CASCADE; DROP EXTENSION citext; DROP EXTENSION pg_trgm").await;
+    new.run("DROP SCHEMA shop CASCADE; DROP EXTENSION citext, hstore, pg_trgm").await;
     let after = new.catalog().await;
     let contents = |catalog: &CatalogView, name| objects_in(catalog, catalog.database_named(name).unwrap().id.0);
     assert_eq!(contents(&after, "copy"), contents(&before, "postgres"));
