@@ -121,6 +121,7 @@ async fn change(writer: &mut Writer<'_, '_>, id: TableId, action: &AlterAction) 
         }
         AlterAction::EnableRowSecurity(enabled) => table.security.enabled = *enabled,
         AlterAction::ForceRowSecurity(forced) => table.security.forced = *forced,
+        AlterAction::SetOptions { index, options } => table.set_options(*index, options),
         AlterAction::SetLogged(logged) => super::temporary::set_logged(writer, &mut table, *logged)?,
         AlterAction::RenameConstraint { from, to } => rename_constraint(&mut table, from, to)?,
         other => return Err(Error::internal(format!("{other:?} is more than a change of the descriptor"))),

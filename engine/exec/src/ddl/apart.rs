@@ -2,7 +2,7 @@
 //! statement continues.
 
 use super::writer::name_taken;
-use crate::catalog::store::{NameKind, descriptor_key, encode, name_key, names_of};
+use crate::catalog::store::{NameKind, comment_key, descriptor_key, encode, name_key, names_of};
 use crate::catalog::{await_turn_to_stamp, stamp};
 use quorate_planner::catalog::{Descriptor, Table, TableId};
 use quorate_txn::{Client, Error as TxnError, LockMode, LockWait, RetryReason, Transaction, TxnOptions};
@@ -21,11 +21,35 @@ pub async fn change_table(
     client: &Client,
     id: TableId,
     wait: LockWait,
+    change: impl FnMut(&mut Table) -> Result<()> + Send,
+) -> Result<()> {
+    change_with_comments(client, id, wait, MovedComments::default(), change).await
+}
+
+/// The comments of a part of a table that gets a new id.
+#[derive(Clone, Copy, Default)]
+pub struct MovedComments<'c> {
+    pub from: u32,
+    pub to: u32,
+    pub comments: &'c [(u32, String)],
+}
+
+/// Like [`change_table`], and moves comments in the same transaction.
+pub async fn change_with_comments(
+    client: &Client,
+    id: TableId,
+    wait: LockWait,
+    moved: MovedComments<'_>,
     mut change: impl FnMut(&mut Table) -> Result<()> + Send,
 ) -> Result<()> {
     let mut options = TxnOptions::default();
     for _ in 0..ATTEMPTS {
         let mut txn = client.begin(options).await?;
+        for (part, text) in moved.comments {
+            txn.delete(comment_key(moved.from, *part));
+            txn.put(comment_key(moved.to, *part), text.as_bytes().to_vec());
+            [moved.from, moved.to].into_iter().for_each(|id| stamp(client, &mut txn, id));
+        }
         let done = match write(client, &mut txn, id, wait, &mut change).await {
             Ok(()) => txn.commit().await.map(drop).map_err(Error::from),
             Err(error) => {

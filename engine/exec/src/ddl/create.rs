@@ -49,6 +49,8 @@ pub async fn make_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Re
         checks: Vec::new(),
         foreign_keys: Vec::new(),
         referenced_by: Vec::new(),
+        // PostgreSQL could not load the dump of a partitioned table with options.
+        options: if create.partitioning.is_some() { Vec::new() } else { create.options.clone() },
         ..Table::default()
     };
     if let Some(partitioning) = &create.partitioning {

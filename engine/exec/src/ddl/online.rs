@@ -1,4 +1,4 @@
-//! CREATE INDEX under concurrent writes.
+//! CREATE INDEX and REINDEX under concurrent writes.
 //!
 //! ```text
 //!   1  the index exists but is not ready: writers maintain it, queries do not use it
@@ -14,8 +14,10 @@
 //!
 //! If the statement fails or its client disconnects, the index is dropped. If the node is lost, the index stays, not
 //! ready: `\d` shows it as invalid, and it can be dropped. CREATE INDEX IF NOT EXISTS resumes the build.
+//!
+//! REINDEX builds a second index in the same way, which takes the place of the first in step 3.
 
-use super::apart::change_table;
+use super::apart::{MovedComments, change_table, change_with_comments};
 use super::build::{LOOKUPS, compute, not_unique, write_unread};
 use crate::Row;
 use crate::catalog::{GATE_OF_WRITES, store};
@@ -35,6 +37,7 @@ use quorate_txn::{
     TxnOptions, WriteBatch,
 };
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::identifier::MAX_NAME;
 use quorate_types::interrupt;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -59,6 +62,53 @@ pub async fn create_index(
     index: &NewIndex,
     concurrently: bool,
 ) -> Result<()> {
+    let (unfinished, index) = build(context, table, index, concurrently).await?;
+    unfinished.finish(&index.name).await
+}
+
+/// REINDEX CONCURRENTLY: replaces the indexes one by one.
+pub async fn reindex(context: &mut Context<'_>, indexes: &[(Arc<Table>, NewIndex)]) -> Result<()> {
+    let (client, catalog) = (context.client, context.env.facts.catalog.clone());
+    let mut changed: Option<Arc<Table>> = None;
+    for (planned, index) in indexes {
+        let table = changed.take().filter(|table| table.id == planned.id).unwrap_or_else(|| planned.clone());
+        let (mut new, mut unfinished) = (super::create::for_cluster(client, index), None);
+        // A partitioned index has no entries, and the partitions refer to it by id.
+        if table.partitioning.is_none() {
+            let stem = &index.name[..index.name.floor_char_boundary(MAX_NAME - "_ccnew999".len())];
+            let mut names = std::iter::once(String::new())
+                .chain((1..).map(|number: u32| number.to_string()))
+                .map(|end| format!("{stem}_ccnew{end}"));
+            let name = names.find(|name| catalog.relation_in(table.schema, name).is_none()).unwrap_or_default();
+            let second = Index { id: IndexId(0), name, constraint: false, parent: None, ..index.clone() };
+            let (guard, built) = build(context, &table, &second, true).await?;
+            (new.id, new.ready, unfinished) = (built.id, true, Some(guard));
+        }
+        let comments: Vec<_> = catalog.comments_on(index.id.0).map(|(part, text)| (part, text.to_owned())).collect();
+        let moved = MovedComments { from: index.id.0, to: new.id.0, comments: &comments };
+        change_with_comments(client, table.id, LockWait::Wait, moved, |now| {
+            // Any other change of either index would be lost.
+            if now.index(index.id) != table.index(index.id) || now.index(new.id).is_none() {
+                return Err(TxnError::Retry(RetryReason::CatalogChanged).into());
+            }
+            now.indexes.retain(|own| own.id != new.id || own.id == index.id);
+            now.indexes.iter_mut().filter(|own| own.id == index.id).for_each(|own| own.clone_from(&new));
+            changed = Some(Arc::new(now.clone()));
+            Ok(())
+        })
+        .await?;
+        unfinished.iter_mut().for_each(|guard| guard.ready = true);
+    }
+    Ok(())
+}
+
+/// Steps 1 and 2.
+async fn build(
+    context: &mut Context<'_>,
+    table: &Arc<Table>,
+    index: &NewIndex,
+    concurrently: bool,
+) -> Result<(Unfinished, Index)> {
     let (client, facts) = (context.client, context.env.facts.clone());
     let is_new = table.index(index.id).is_none();
     let index = if is_new { unready(context, index).await? } else { index.clone() };
@@ -82,7 +132,7 @@ pub async fn create_index(
         unfinished.remove().await?;
         return Err(row.map_or(error, |row| not_unique(context.env, &layout, Some(0), &row)));
     }
-    unfinished.finish(&index.name).await
+    Ok((unfinished, index))
 }
 
 /// The descriptor of an index whose build begins.

@@ -90,6 +90,7 @@ fn serves(before: &Arc<Table>, after: &Arc<Table>, used: Use) -> bool {
         closed: _,
         persistence: _,
         links: _,
+        options: _,
         // These take effect from the next statement on.
         referenced_by: _,
         security: _,

@@ -45,6 +45,17 @@ fn persistence(catalog: &CatalogView, class: Class<'_>) -> char {
     if table.is_some_and(|table| table.persistence == Persistence::Unlogged) { 'u' } else { 'p' }
 }
 
+/// `reloptions`
+fn options(catalog: &CatalogView, id: u32) -> Value {
+    let relation = catalog.relation(id);
+    let options = match &relation {
+        Some(Relation::Table(table)) => Some(table.plain_view().map_or(&table.options, |view| &view.options)),
+        Some(Relation::Index(table, id)) => table.index(*id).map(|index| &index.options),
+        _ => None,
+    };
+    options.map_or(Value::Null, |options| user_views::options(options))
+}
+
 fn class(rows: &mut Rows<'_>, class: Class<'_>) {
     let composite = rows.env.facts.catalog.composite_of_class(class.id).map(|it| it.id);
     let class = if composite.is_some() { Class { kind: 'c', ..class } } else { class };
@@ -77,6 +88,7 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
     let acl = view.ownership(object, class.id).and_then(|known| known.acl.as_ref());
     let access = acl.map_or(Value::Null, |acl| acl_value(view, acl));
     let owner = rights::owner(rows, composite.map_or(object, |_| ObjectClass::Type), composite.unwrap_or(class.id));
+    let options = if rows.wants("reloptions") { options(view, class.id) } else { Value::Null };
     rows.push([
         ("oid", oid(class.id)),
         ("relname", text(class.name)),
@@ -103,7 +115,7 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
         ("relrowsecurity", Value::Bool(table.is_some_and(|table| table.security.enabled))),
         ("relforcerowsecurity", Value::Bool(table.is_some_and(|table| table.security.forced))),
         ("relispopulated", Value::Bool(class.view.is_none_or(|view| !view.unpopulated))),
-        ("reloptions", user_views::options(class.view)),
+        ("reloptions", options),
         ("relreplident", letter(if matches!(class.kind, 'r' | 'm') { 'd' } else { 'n' })),
         ("relispartition", Value::Bool(partition::parent(view, class.id).is_some())),
         ("relpartbound", bound.map_or(Value::Null, text)),

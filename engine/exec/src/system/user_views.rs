@@ -5,7 +5,7 @@
 use super::information::visible_tables;
 use super::{Rows, letter, oid, rights, schema_name, text, yes_no};
 use crate::eval::Env;
-use quorate_planner::binder::{updatable_columns, view_text};
+use quorate_planner::binder::{updatable_columns, view_origins, view_text};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::stored::Source;
 use quorate_planner::catalog::trigger::Events;
@@ -43,9 +43,11 @@ pub fn kind(table: &Table) -> char {
 }
 
 /// `pg_class.reloptions`.
-pub fn options(view: Option<&View>) -> Value {
-    let Some(view) = view.filter(|view| !view.options.is_empty()) else { return Value::Null };
-    let options = view.options.iter().map(|(name, value)| text(format!("{name}={value}")));
+pub fn options(options: &[(String, String)]) -> Value {
+    if options.is_empty() {
+        return Value::Null;
+    }
+    let options = options.iter().map(|(name, value)| text(format!("{name}={value}")));
     Value::Array(Arc::new(Array::new(Type::Text, options.collect())))
 }
 
@@ -93,7 +95,7 @@ fn materialized(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
     }
 }
 
-fn rule(rows: &mut Rows<'_>, table: &Arc<Table>, _: &View) {
+fn rule(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
     rows.push([
         ("oid", oid(table.id.0)),
         ("rulename", text(RULE)),
@@ -102,8 +104,18 @@ fn rule(rows: &mut Rows<'_>, table: &Arc<Table>, _: &View) {
         ("ev_enabled", letter('O')),
         ("is_instead", Value::Bool(true)),
         ("ev_qual", text("<>")),
-        ("ev_action", definition(rows, "ev_action", table)),
+        ("ev_action", rows.if_wanted("ev_action", || query_tree(rows.env, view))),
     ]);
+}
+
+/// The part of PostgreSQL's tree of a query that says where its columns come from. PostgREST finds the keys of views by it.
+fn query_tree(env: &Env, view: &View) -> Value {
+    let Ok(origins) = view_origins(&env.facts.catalog, &env.facts.search_path, view) else { return Value::Null };
+    let entries = origins.into_iter().zip(1..).map(|(origin, place): (_, usize)| {
+        let (table, column) = origin.map_or((0, 0), |(table, column)| (table.0, column.0));
+        format!("{{TARGETENTRY :resno {place} :resorigtbl {table} :resorigcol {column}}}")
+    });
+    text(format!("({{QUERY :commandType 1 :targetList ({})}})", entries.collect::<Vec<_>>().join(" ")))
 }
 
 fn owns(rows: &Rows<'_>, relation: u32) -> bool {

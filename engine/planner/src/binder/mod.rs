@@ -43,7 +43,7 @@ pub use dml::current_of::add_keys;
 use crate::catalog::acl::Rights;
 use crate::catalog::system;
 use crate::catalog::{Actor, CatalogView, ColumnId, SearchPath, TableId};
-use crate::parser::{CopySource, DeleteSets, ExpressionTexts, Places, Statement, StatementKind};
+use crate::parser::{CopySource, DeleteSets, ExpressionTexts, KeyOptions, Places, Statement, StatementKind};
 use crate::plan::bound::{Bound, BoundStatement};
 use crate::plan::logical::{Col, ColId, Query, Rel};
 use crate::plan::{self, Expr, Needs, OutputColumn};
@@ -65,7 +65,7 @@ pub use history::{UndoRules, bind_undo_rules};
 pub use partition::{bind_condition, splits_above};
 pub use routine::{Variables, bind_in_routine, bind_triggers, body_text, resolve_body, rules_of, variable_types};
 pub use stored::resolve::resolve_again;
-pub use view::{condition_text, updatable_columns, view_text};
+pub use view::{condition_text, updatable_columns, view_origins, view_text};
 
 /// The protocol counts the columns of a result in 16 bits.
 const MAX_RESULT_COLUMNS: usize = u16::MAX as usize;
@@ -159,6 +159,7 @@ struct Binder<'a> {
     notices: Vec<(SqlState, String)>,
     /// Columns of ON DELETE SET NULL, by foreign key.
     delete_sets: Vec<DeleteSets>,
+    key_options: Vec<KeyOptions>,
     needs: RefCell<Needs>,
     /// Whether the SQL being bound is stored in the catalog.
     of_catalog: bool,
@@ -205,6 +206,7 @@ impl<'a> Binder<'a> {
             tag: "SELECT",
             notices: Vec::new(),
             delete_sets: Vec::new(),
+            key_options: Vec::new(),
             needs: RefCell::default(),
             of_catalog: false,
             domains: Vec::new(),
@@ -274,11 +276,13 @@ impl<'a> Binder<'a> {
         match &statement.kind {
             StatementKind::Sql(sql) => {
                 self.delete_sets.clone_from(&statement.delete_sets);
+                self.key_options.clone_from(&statement.key_options);
                 let bound = self.sql(sql)?;
                 Ok(self.with_changes(bound))
             }
             StatementKind::Definition(definition) => {
                 self.delete_sets.clone_from(&statement.delete_sets);
+                self.key_options.clone_from(&statement.key_options);
                 self.definition(definition)
             }
             StatementKind::Copy(copy) => match &copy.source {

@@ -184,8 +184,16 @@ impl Session {
         let (start, end) = (prepared.statement.start, prepared.statement.end);
         let kind = StatementKind::Explain { options, statement: Box::new(prepared.statement.clone()) };
         let room = prepared.statement.room;
-        let statement =
-            Statement { kind, start, end, as_of: None, delete_sets: Vec::new(), room, footprint: Default::default() };
+        let statement = Statement {
+            kind,
+            start,
+            end,
+            as_of: None,
+            delete_sets: Vec::new(),
+            key_options: Vec::new(),
+            room,
+            footprint: Default::default(),
+        };
         if matches!(prepared.statement.kind, StatementKind::Sql(_)) && prepared.statement.as_of.is_none() {
             let explained = Arc::new(Prepared::explaining(prepared.clone(), prepared.sql.clone(), statement));
             return self.execute_planned(&explained, params, mode).await;

@@ -36,6 +36,9 @@ fn standalone(kind: &StatementKind) -> Option<&'static str> {
         StatementKind::CommitPrepared(_) => Some("COMMIT PREPARED"),
         StatementKind::RollbackPrepared(_) => Some("ROLLBACK PREPARED"),
         StatementKind::Definition(it) if matches!(**it, Definition::DropDatabase { .. }) => Some("DROP DATABASE"),
+        StatementKind::Definition(it) if matches!(**it, Definition::Reindex { concurrently: true, .. }) => {
+            Some("REINDEX CONCURRENTLY")
+        }
         StatementKind::Sql(tree) => match &**tree {
             Tree::CreateIndex(index) if index.concurrently => Some("CREATE INDEX CONCURRENTLY"),
             _ => None,

@@ -20,6 +20,7 @@ use crate::error::is_significant;
 use crate::lex::lexer::is_operator;
 use crate::lex::place::{Extents, bytes_of};
 use crate::lex::token_cursor::is_word;
+use crate::statement::merge;
 use sqlparser::ast::{BinaryOperator, DateTimeField, Expr, Ident, Interval, Spanned, UnaryOperator};
 use sqlparser::dialect::{Dialect, PostgreSqlDialect, Precedence};
 use sqlparser::keywords::Keyword as K;
@@ -215,7 +216,11 @@ impl Dialect for Postgres {
     }
 
     fn parse_statement(&self, parser: &mut Parser) -> Option<Parsed<sqlparser::ast::Statement>> {
-        (keyword(token(parser, 0)) == K::MERGE).then(|| crate::statement::merge::merge(parser))
+        match keyword(token(parser, 0)) {
+            K::MERGE => Some(merge::merge(parser)),
+            K::WITH if merge::follows_with(parser) => Some(merge::with_merge(parser)),
+            _ => None,
+        }
     }
 
     fn parse_infix(&self, parser: &mut Parser, left: &Expr, precedence: u8) -> Option<Parsed<Expr>> {

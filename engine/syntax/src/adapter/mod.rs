@@ -28,17 +28,16 @@ use crate::lex::place::Places;
 use quorate_types::error::Result;
 use sqlparser::tokenizer::TokenWithSpan;
 use std::borrow::Cow;
-use table::DeleteSets;
+use table::{DeleteSets, KeyOptions};
 
-/// Returns the tokens of one statement as sqlparser can parse them, and the column lists that were taken out of its foreign keys.
-pub(crate) fn rewrite<'t>(
-    places: Places<'_>,
-    tokens: &'t [TokenWithSpan],
-    depth: Depth,
-) -> Result<(Cow<'t, [TokenWithSpan]>, Vec<DeleteSets>)> {
-    let (delete_sets, tokens) = match table::take(places, tokens, depth)? {
+type Rewritten<'t> = (Cow<'t, [TokenWithSpan]>, Vec<DeleteSets>, Vec<KeyOptions>);
+
+/// Returns the tokens of one statement as sqlparser can parse them, and the clauses that were taken out of its keys.
+pub(crate) fn rewrite<'t>(places: Places<'_>, tokens: &'t [TokenWithSpan], depth: Depth) -> Result<Rewritten<'t>> {
+    let (delete_sets, mut tokens) = match table::take(places, tokens, depth)? {
         Some((sets, rest)) => (sets, Cow::Owned(rest)),
         None => (Vec::new(), Cow::Borrowed(tokens)),
     };
-    Ok((conflict::pack_conflict_keys(places, &tokens).map_or(tokens, Cow::Owned), delete_sets))
+    let key_options = table::take_key_options(places, &mut tokens, depth)?;
+    Ok((conflict::pack_conflict_keys(places, &tokens).map_or(tokens, Cow::Owned), delete_sets, key_options))
 }

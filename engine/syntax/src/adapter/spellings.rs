@@ -36,7 +36,9 @@ pub const MAX_ROWS_FROM: usize = 100;
 /// Applies all replacements of this file and of `targets` to the tokens of a text.
 pub(crate) fn respell(tokens: &mut Vec<TokenWithSpan>) {
     for window in places(tokens).windows(3) {
-        if let [Token::RParen, Token::Period, Token::Mul] = [0, 1, 2].map(|at| &tokens[window[at]].token) {
+        if let [Token::RParen | Token::RBracket | Token::Placeholder(_), Token::Period, Token::Mul] =
+            [0, 1, 2].map(|at| &tokens[window[at]].token)
+        {
             tokens[window[2]].token = Token::make_word("*", Some('"'));
         }
     }

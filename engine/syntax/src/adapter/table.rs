@@ -3,18 +3,23 @@
 //!
 //! ```text
 //!   ON DELETE SET NULL (a)            the list goes into `Statement::delete_sets`
+//!   UNIQUE (a) WITH (fillfactor = 70) the options go into `Statement::key_options`
 //!   CREATE TABLE t (a, b) AS          names get a type, which is not looked at
 //!   a int AUTOINCREMENT               a syntax error: sqlparser reads the word, and drops it
 //! ```
 
+use super::elements::with_depths;
 use super::spellings::{at_end_of, insert_all};
 use crate::error;
 use crate::lex::depth::Depth;
 use crate::lex::place::Places;
 use crate::lex::token_cursor::{Cursor, is_word};
+use crate::statement::view::{Options, options};
 use quorate_types::error::{Error, Result};
 use sqlparser::ast;
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan, Whitespace};
+use std::borrow::Cow;
+use std::ops::Range;
 
 /// The columns that ON DELETE SET NULL or SET DEFAULT changes.
 #[derive(Clone, Debug)]
@@ -23,6 +28,53 @@ pub struct DeleteSets {
     pub parent: Location,
     /// The columns to set.
     pub columns: Vec<ast::Ident>,
+}
+
+/// The storage options of a PRIMARY KEY, UNIQUE or EXCLUDE.
+#[derive(Clone, Debug)]
+pub struct KeyOptions {
+    /// The extent of the column or constraint, up to the options.
+    pub place: Range<Location>,
+    /// A column may have both a PRIMARY KEY and a UNIQUE.
+    pub is_primary: bool,
+    pub options: Options,
+}
+
+/// Takes the storage options out of the keys of CREATE TABLE or ALTER TABLE.
+pub(super) fn take_key_options(
+    places: Places<'_>,
+    tokens: &mut Cow<'_, [TokenWithSpan]>,
+    depth: Depth,
+) -> Result<Vec<KeyOptions>> {
+    let head = Cursor::new(places, tokens, depth);
+    let level = match (1..4).any(|at| head.is_word(at, "table")) {
+        true if head.is_word(0, "create") => 1,
+        true if head.is_word(0, "alter") => 0,
+        _ => return Ok(Vec::new()),
+    };
+    let (mut found, mut taken, mut start, mut is_primary) = (Vec::new(), Vec::new(), Location::empty(), None);
+    for (at, own) in with_depths(tokens).filter(|(_, own)| *own <= level) {
+        let TokenWithSpan { token, span } = &tokens[at];
+        let mut cursor = Cursor::new(places, &tokens[at + 1..], depth);
+        match (token, is_primary) {
+            _ if own < level && is_word(token, "as") => break,
+            _ if own < level || *token == Token::Comma => (start, is_primary) = (span.start, None),
+            _ if ["primary", "unique", "exclude"].iter().any(|word| is_word(token, word)) => {
+                is_primary = Some(is_word(token, "primary"));
+            }
+            (_, Some(is_primary))
+                if is_word(token, "with") && cursor.peek().is_some_and(|it| it.token == Token::LParen) =>
+            {
+                found.push(KeyOptions { place: start..span.start, is_primary, options: options(&mut cursor)? });
+                taken.push(at..tokens.len() - cursor.left());
+            }
+            _ => {}
+        }
+    }
+    for at in taken.into_iter().flatten() {
+        tokens.to_mut()[at].token = Token::Whitespace(Whitespace::Space);
+    }
+    Ok(found)
 }
 
 /// Returns the column lists that were removed and the remaining tokens; `None` if nothing needs to change.
@@ -87,6 +139,8 @@ fn refuse_swallowed(places: &Places<'_>, tokens: &[TokenWithSpan], words: &[usiz
         match token(at) {
             Some(Token::LParen) => depth += 1,
             Some(Token::RParen) => depth -= 1,
+            // A query follows, or the options that come after the columns.
+            _ if is_create && depth == 0 && ["as", "with", "for", "by"].iter().any(|word| is(at, word)) => break,
             _ => {}
         }
         let ends = matches!(token(at + 1), None | Some(Token::Comma | Token::RParen));
@@ -115,7 +169,10 @@ fn with_types(tokens: &[TokenWithSpan], words: &[usize]) -> Option<Vec<TokenWith
         1 => matches!(token(at), Some(Token::Word(_))),
         _ => token(at) == Some(&Token::Comma),
     });
-    if !is_list || !token(close + 1).is_some_and(|token| is_word(token, "as")) {
+    let has =
+        |mut within: Range<usize>, word: &str| within.any(|at| token(at).is_some_and(|token| is_word(token, word)));
+    let is_columns = has(0..1, "create") && !has(0..open, "as") && !has(0..open, "with") && !has(0..open, "of");
+    if !is_list || !is_columns || !has(close..words.len(), "as") {
         return None;
     }
     let (mut typed, text) = (tokens.to_vec(), Token::make_keyword("TEXT"));

@@ -12,7 +12,7 @@ use crate::lex::tokens::{tokenize, tokenize_at};
 use crate::statement::copy::copy;
 use crate::statement::transaction::transaction;
 use crate::statement::{
-    Discard, Statement, StatementKind, access, as_of, cursor as cursor_statement, definition, routine, settings,
+    Discard, Statement, StatementKind, absent, access, as_of, cursor as cursor_statement, definition, routine, settings,
 };
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::meter;
@@ -167,11 +167,20 @@ fn statement_of(places: Places<'_>, tokens: &[TokenWithSpan], depth: Depth) -> R
     let (start, end) = (first.map_or(0, |(start, _)| start), last.map_or(0, |(_, end)| end));
     let taken = as_of::take(places, tokens)?;
     let (as_of, tokens) = taken.as_ref().map_or((None, tokens), |(as_of, rest)| (Some(*as_of), rest.as_slice()));
-    let (tokens, delete_sets) = adapter::rewrite(places, tokens, depth)?;
+    let (tokens, delete_sets, key_options) = adapter::rewrite(places, tokens, depth)?;
     let mut cursor = Cursor::new(places, &tokens, depth);
     let kind = read(&mut cursor)?;
     cursor.expect_end()?;
-    Ok(Statement { kind, start, end, as_of, delete_sets, room: depth.room(), footprint: Default::default() })
+    Ok(Statement {
+        kind,
+        start,
+        end,
+        as_of,
+        delete_sets,
+        key_options,
+        room: depth.room(),
+        footprint: Default::default(),
+    })
 }
 
 /// The rest of the cursor as a statement of its own (EXPLAIN, PREPARE).
@@ -188,6 +197,7 @@ pub(crate) fn inner(cursor: &mut Cursor<'_>) -> Result<Box<Statement>> {
         end,
         as_of: None,
         delete_sets: Vec::new(),
+        key_options: Vec::new(),
         room,
         footprint: Default::default(),
     }))
@@ -230,6 +240,7 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "listen" => after(cursor, crate::statement::notify::listen),
         "unlisten" => after(cursor, crate::statement::notify::unlisten),
         "notify" => after(cursor, crate::statement::notify::notify),
+        "drop" if let Some(kind) = absent::dropped_kind(cursor) => absent::drop(cursor, kind),
         "create" | "alter" | "drop" if crate::statement::user_type::is_about_types(cursor) => {
             crate::statement::user_type::statement(cursor)
         }

@@ -10,6 +10,8 @@
 //!
 //! Invariant: the work is bounded; a statement that exceeds the bound counts as not valid.
 
+#[cfg(test)]
+mod generator;
 mod rules;
 
 use crate::adapter::marks;
@@ -285,6 +287,17 @@ mod tests {
             "0A000 CREATE TRANSFORM is not supported"
         );
         assert_eq!(outcome("SELECT xmlelement(name a)"), "0A000 the syntax at or near \"a\" is not supported");
+    }
+
+    #[test]
+    fn what_the_grammar_derives_is_read() {
+        let seeds: [&[&str]; 3] = [&["a", "b"], &["a", "\"B\""], &["a", "interval", "top", "trim", "format", "anti"]];
+        let statements = (0..).zip(seeds).flat_map(|(seed, names)| super::generator::statements(seed, names));
+        let is_unread = |(_, outcome): &(String, String)| {
+            outcome.starts_with("42601 syntax error") || outcome.starts_with("0A000 the syntax")
+        };
+        let unread: Vec<_> = statements.map(|sql| (sql.clone(), outcome(&sql))).filter(is_unread).collect();
+        assert!(unread.is_empty(), "{unread:#?}");
     }
 
     #[test]

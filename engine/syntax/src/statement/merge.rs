@@ -6,10 +6,13 @@
 //!  INSERT OVERRIDING SYSTEM VALUE     the predicate of the INSERT is the identifier SYSTEM, or USER
 //! ```
 
+use crate::adapter::dialect::keyword;
+use crate::error::is_significant;
 use sqlparser::ast::helpers::attached_token::AttachedToken;
 use sqlparser::ast::{self, MergeAction, MergeClauseKind};
 use sqlparser::keywords::Keyword as K;
 use sqlparser::parser::{IsOptional, Parser, ParserError};
+use sqlparser::tokenizer::Token;
 
 type Parsed<T> = Result<T, ParserError>;
 
@@ -39,6 +42,37 @@ pub(crate) fn merge(parser: &mut Parser<'_>) -> Parsed<ast::Statement> {
         clauses,
         output: None,
     }))
+}
+
+/// Whether the WITH that comes next belongs to a MERGE.
+pub(crate) fn follows_with(parser: &Parser<'_>) -> bool {
+    let tokens = (parser.index()..).map(|at| parser.token_at(at)).take_while(|found| found.token != Token::EOF);
+    let (mut depth, mut last) = (0, &Token::EOF);
+    tokens.filter(|found| is_significant(found)).any(|found| {
+        depth += i32::from(found.token == Token::LParen) - i32::from(found.token == Token::RParen);
+        keyword(std::mem::replace(&mut last, &found.token)) == K::MERGE
+            && keyword(&found.token) == K::INTO
+            && depth == 0
+    })
+}
+
+/// `WITH ... MERGE`, for which sqlparser would not ask the dialect.
+pub(crate) fn with_merge(parser: &mut Parser<'_>) -> Parsed<ast::Statement> {
+    let with_token = AttachedToken(parser.expect_keyword(K::WITH)?);
+    let recursive = parser.parse_keyword(K::RECURSIVE);
+    let with = Some(ast::With { with_token, recursive, cte_tables: parser.parse_comma_separated(Parser::parse_cte)? });
+    Ok(ast::Statement::Query(Box::new(ast::Query {
+        with,
+        body: Box::new(ast::SetExpr::Merge(merge(parser)?)),
+        order_by: None,
+        limit_clause: None,
+        fetch: None,
+        locks: Vec::new(),
+        for_clause: None,
+        settings: None,
+        format_clause: None,
+        pipe_operators: Vec::new(),
+    })))
 }
 
 fn clause(parser: &mut Parser<'_>) -> Parsed<ast::MergeClause> {

@@ -5,6 +5,7 @@
 //! neighbours) and the statements of the session (transactions, settings, cursors, COPY) are parsed here into plain
 //! data.
 
+pub(crate) mod absent;
 pub(crate) mod access;
 pub(crate) mod aggregate;
 pub(crate) mod as_of;
@@ -31,7 +32,7 @@ pub(crate) mod user_type;
 pub(crate) mod vacuum;
 pub(crate) mod view;
 
-use crate::adapter::table::DeleteSets;
+use crate::adapter::table::{DeleteSets, KeyOptions};
 use definition::Definition;
 use quorate_types::Encoding;
 use quorate_types::stack::Room;
@@ -50,6 +51,8 @@ pub struct Statement {
     pub as_of: Option<AsOf>,
     /// Columns of ON DELETE SET NULL and SET DEFAULT, of foreign keys that have such a list.
     pub delete_sets: Vec<DeleteSets>,
+    /// Storage options, of the keys that have some.
+    pub key_options: Vec<KeyOptions>,
     /// The stack that walks of its trees may need.
     pub room: Room,
     /// The memory charged for all statements of the same text.
@@ -66,6 +69,7 @@ impl Statement {
             end: 0,
             as_of: None,
             delete_sets: Vec::new(),
+            key_options: Vec::new(),
             room: Room::default(),
             footprint: Default::default(),
         }
@@ -74,7 +78,7 @@ impl Statement {
 
 impl Clone for Statement {
     fn clone(&self) -> Statement {
-        let Statement { kind, start, end, as_of, delete_sets, room, footprint } = self;
+        let Statement { kind, start, end, as_of, delete_sets, key_options, room, footprint } = self;
         let kind = room.provide(|| kind.clone());
         Statement {
             kind,
@@ -82,6 +86,7 @@ impl Clone for Statement {
             end: *end,
             as_of: *as_of,
             delete_sets: delete_sets.clone(),
+            key_options: key_options.clone(),
             room: *room,
             footprint: footprint.clone(),
         }
@@ -90,9 +95,10 @@ impl Clone for Statement {
 
 impl std::fmt::Debug for Statement {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Statement { kind, start, end, as_of, delete_sets, room, footprint: _ } = self;
+        let Statement { kind, start, end, as_of, delete_sets, key_options, room, footprint: _ } = self;
         let mut shown = f.debug_struct("Statement");
         shown.field("place", &(start..end)).field("as_of", as_of).field("delete_sets", delete_sets);
+        shown.field("key_options", key_options);
         room.provide(|| shown.field("kind", kind).finish())
     }
 }

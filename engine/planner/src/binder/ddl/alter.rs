@@ -54,15 +54,24 @@ impl Binder<'_> {
         self.tag = tag_of(kind);
         let Some(relation) = self.relation_to_alter(name, if_exists)? else { return Ok(Ddl::Nothing) };
         if kind != "TABLE" && !kind.eq_ignore_ascii_case(relation.kind()) {
-            let message = format!("\"{}\" is not a {}", relation.name(), kind.to_lowercase());
+            let article = if kind == "INDEX" { "an" } else { "a" };
+            let message = format!("\"{}\" is not {article} {}", relation.name(), kind.to_lowercase());
             return self.fail(SqlState::WRONG_OBJECT_TYPE, message, name_span(name));
         }
-        let is_hint = |action: &TableAction| match action {
-            TableAction::Options { .. } => matches!(relation, Relation::Index(..)),
-            other => matches!(other, TableAction::StorageHint(None)),
-        };
-        if actions.iter().all(is_hint) {
+        if actions.iter().all(|action| matches!(action, TableAction::StorageHint(None))) {
             return Ok(Ddl::Nothing);
+        }
+        if let Relation::Index(table, id) = &relation
+            && actions.iter().all(|action| matches!(action, TableAction::Options { .. }))
+        {
+            let (mut seen, mut planned) = (Table::clone(table), Vec::new());
+            for action in actions {
+                let TableAction::Options { options, resets } = action else { continue };
+                let change = self.alter_storage((&seen, seen.index(*id)), options, *resets)?;
+                foresee(&mut seen, &change);
+                planned.push(change);
+            }
+            return Ok(Ddl::AlterTable { table: table.clone(), actions: planned });
         }
         let Relation::Table(table) = relation else {
             let message = format!("\"{}\" is not a table", relation.name());
@@ -238,7 +247,7 @@ impl Binder<'_> {
     fn rename_column(&mut self, table: &Table, old: &ast::Ident, new: &ast::Ident) -> Result<AlterAction> {
         let place = self.altered(table, old)?;
         let name = ident(new);
-        if table.columns.iter().any(|column| column.name == name) {
+        if table.place_of_name(&name).is_some() {
             let message = format!("column \"{name}\" of relation \"{}\" already exists", table.name);
             return self.fail(SqlState::DUPLICATE_COLUMN, message, new.span);
         }

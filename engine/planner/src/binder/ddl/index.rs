@@ -3,17 +3,14 @@
 use super::index_keys::lacking;
 use super::key::{KeyKind, index_column_names};
 use crate::binder::Binder;
-use crate::binder::scope::{ident, name_span};
+use crate::binder::scope::name_span;
 use crate::catalog::acl::Rights;
 use crate::catalog::{IndexMethod, Relation};
 use crate::plan::Ddl;
 use crate::plan::ddl::NewIndex;
 use quorate_types::error::{Error, Result, SqlState};
-use sqlparser::ast::{self, Spanned};
+use sqlparser::ast;
 use sqlparser::tokenizer::Span;
-
-/// Storage hints that only indexes have.
-const OF_INDEXES: [&str; 4] = ["pages_per_range", "autosummarize", "fastupdate", "gin_pending_list_limit"];
 
 impl Binder<'_> {
     pub(super) fn create_index(&mut self, create: &ast::CreateIndex) -> Result<Ddl> {
@@ -43,7 +40,7 @@ impl Binder<'_> {
             (!alter_options.is_empty(), "ALGORITHM or LOCK"),
         ];
         self.refuse_foreign("CREATE INDEX", &foreign, span)?;
-        with.iter().try_for_each(|option| self.index_option(option))?;
+        let options = self.written_options(with).and_then(|written| self.index_options(method, &written))?;
         let table = self.table_or_view(table_name)?;
         if table.plain_view().is_some() {
             return self.fail(
@@ -81,7 +78,7 @@ impl Binder<'_> {
             }
         };
         let nulls_equal = *nulls_distinct == Some(false);
-        let mut index = NewIndex { unique: *unique, ready: true, nulls_equal, method, ..NewIndex::default() };
+        let mut index = NewIndex { unique: *unique, ready: true, nulls_equal, method, options, ..NewIndex::default() };
         index.predicate = predicate.as_ref().map(|tree| self.index_predicate(&table, tree)).transpose()?;
         index.include = self.included(&table, include, KeyKind::Index)?;
         for key in columns {
@@ -94,19 +91,6 @@ impl Binder<'_> {
             self.choose_name(table.schema, &table.name, Some(&names), "idx", &[])
         });
         Ok(Ddl::CreateIndex { table, index, concurrently: *concurrently })
-    }
-
-    /// `fillfactor = 70`: a storage hint.
-    fn index_option(&self, option: &ast::Expr) -> Result<()> {
-        let name = match option {
-            ast::Expr::BinaryOp { left, op: ast::BinaryOperator::Eq, right: _ } => left,
-            name => name,
-        };
-        match name {
-            ast::Expr::Identifier(name) if OF_INDEXES.contains(&ident(name).as_str()) => Ok(()),
-            ast::Expr::Identifier(name) => self.storage_hint(&name.value, name.span),
-            other => Err(self.at(Error::new(SqlState::SYNTAX_ERROR, "an index option has a name"), other.span())),
-        }
     }
 
     pub(super) fn method_named(&self, name: &str, span: Span) -> Result<IndexMethod> {

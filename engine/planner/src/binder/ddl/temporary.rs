@@ -47,9 +47,11 @@ impl Binder<'_> {
 
     /// CREATE TABLE in any of its forms, with ON COMMIT and UNLOGGED.
     pub(in crate::binder) fn create_any_table(&mut self, create: &ast::CreateTable, likes: &[Like]) -> Result<Bound> {
+        let options = self.options_of_create(&create.table_options, crate::binder::scope::name_span(&create.name))?;
         let mut bound = self.create_table(create, likes)?;
         let Bound::Ddl(ddl, _) = &mut bound else { return Ok(bound) };
         let Ddl::CreateTable(made) = &mut **ddl else { return Ok(bound) };
+        made.options = self.table_options(Vec::new(), &options, false)?;
         let invalid = |message: &'static str| Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, message));
         made.persistence = match (self.context.catalog.is_temporary(made.schema), create.on_commit, create.unlogged) {
             (true, _, true) => return invalid("only temporary relations may be created in temporary schemas"),

@@ -32,7 +32,10 @@ impl Binder<'_> {
         let ddl = match self.context.catalog.relation_in(schema, &name) {
             None => {
                 self.tag = if fills { "SELECT" } else { self.tag };
-                let table = CreateTable { view: Some(Arc::new(view)), ..CreateTable::plain(schema, name, columns) };
+                let mut table = CreateTable { view: Some(Arc::new(view)), ..CreateTable::plain(schema, name, columns) };
+                if create.materialized {
+                    table.options = self.table_options(Vec::new(), &create.options, false)?;
+                }
                 return Ok(Bound::Ddl(Box::new(Ddl::CreateTable(Box::new(table))), fills.then_some(query)));
             }
             Some(relation) if create.or_replace => self.replace_view(&relation, columns, view, span)?,
@@ -66,7 +69,7 @@ impl Binder<'_> {
         let (materialized, unpopulated) = (create.materialized, create.materialized && !fills);
         let mut view =
             View { query: self.keep_query(&create.sql)?, names, materialized, unpopulated, options: Vec::new() };
-        self.set_options(&mut view, &create.options, name_span(&create.name))?;
+        Self::set_options(&mut view, &create.options)?;
         refuse_check_option(&view, obstacle)?;
         if !fills {
             self.cte_queries.truncate(ctes);
@@ -140,10 +143,10 @@ impl Binder<'_> {
         Some(query.ok()?.columns.get(place)?.ty.clone())
     }
 
-    /// Sets options of a view. Those of a materialized view are storage hints.
-    fn set_options(&self, view: &mut View, options: &Options, span: Span) -> Result<()> {
+    /// Sets options of a view. Those of a materialized view belong to its table.
+    fn set_options(view: &mut View, options: &Options) -> Result<()> {
         if view.materialized {
-            return options.iter().try_for_each(|(name, _)| self.storage_hint(name, span));
+            return Ok(());
         }
         for (at, (name, value)) in options.iter().enumerate() {
             let value = value.as_deref().unwrap_or("true");
@@ -175,12 +178,12 @@ impl Binder<'_> {
         resets: bool,
     ) -> Result<Option<AlterAction>> {
         let Some(mut view) = table.plain_view().cloned() else {
-            return options.iter().try_for_each(|(name, _)| self.storage_hint(name, Span::empty())).map(|()| None);
+            return self.alter_storage((table, None), options, resets).map(Some);
         };
         if resets {
             view.options.retain(|(known, _)| options.iter().all(|(name, _)| name != known));
         } else {
-            self.set_options(&mut view, options, Span::empty())?;
+            Self::set_options(&mut view, options)?;
             self.views.only_defines = true;
             let needs = self.needs.take();
             let expanded = self.expand(&Arc::new(table.clone()));

@@ -114,6 +114,8 @@ impl Descriptor {
             _ => {}
         }
         let Descriptor::Table(table) = self else { return true };
+        table.options.clear();
+        std::iter::once(&mut table.primary).chain(&mut table.indexes).for_each(|index| index.options.clear());
         let (columns, mut is_possible) = (&table.columns, true);
         for index in std::iter::once(&mut table.primary).chain(&mut table.indexes).filter(|index| index.has_shapes) {
             let is_plain = |id| columns.iter().any(|it| it.id == id && !quorate_types::row::has_shapes(&it.ty));
