@@ -234,7 +234,7 @@ impl Session {
             let Some(&(number, fields)) = origins.get(copy.inserter.place) else { return error };
             match error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR) {
                 SqlState::NOT_NULL_VIOLATION | SqlState::CHECK_VIOLATION => copy.decoder.at_line(error, number, fields),
-                SqlState::UNIQUE_VIOLATION => copy.decoder.at_line(error, number, None),
+                SqlState::UNIQUE_VIOLATION | SqlState::EXCLUSION_VIOLATION => copy.decoder.at_line(error, number, None),
                 _ => error,
             }
         })

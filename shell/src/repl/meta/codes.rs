@@ -55,6 +55,7 @@ const PAGES: &[(&str, &str, &str)] = &[
     ),
     ("23505", "A row with this key exists.", "Use another key, UPDATE, or INSERT ... ON CONFLICT."),
     ("23514", "A row does not satisfy a CHECK constraint.", "Change the values, or the constraint."),
+    ("23P01", "A row clashes with another under an EXCLUDE constraint.", "Change the values, or remove the other row."),
     ("24", "The cursor is not on a row of this table.", "FETCH a row first, from a plain scan of the table."),
     ("25", "The transaction is not in a state for this.", "ROLLBACK and begin again."),
     ("25006", "The transaction only reads.", "Begin one that writes: BEGIN READ WRITE."),

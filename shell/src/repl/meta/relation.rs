@@ -29,6 +29,7 @@ pub(super) fn describe(shell: &mut Shell, name: &str) -> Result<(), SqlError> {
         };
         let definition = row[3].clone().unwrap_or_default();
         let columns = definition.split_once(" USING ").map_or(definition.as_str(), |(_, columns)| columns);
+        let columns = row[4].as_deref().unwrap_or(columns);
         format!("\"{}\" {marks}{columns}", row[0].clone().unwrap_or_default())
     })?;
     let constraint =
@@ -123,7 +124,8 @@ fn show_columns(shell: &mut Shell, found: &Found) -> Result<(), SqlError> {
 
 fn indexes(oid: &str) -> String {
     format!(
-        "SELECT c.relname, i.indisprimary, i.indisunique, pg_get_indexdef(i.indexrelid) \
+        "SELECT c.relname, i.indisprimary, i.indisunique, pg_get_indexdef(i.indexrelid), \
+         (SELECT pg_get_constraintdef(x.oid) FROM pg_constraint x WHERE x.conrelid = i.indrelid AND x.conindid = c.oid AND x.contype = 'x') \
          FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid \
          WHERE i.indrelid = {}::oid ORDER BY i.indisprimary DESC, c.relname",
         literal(oid)

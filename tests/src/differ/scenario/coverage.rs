@@ -43,6 +43,7 @@ kinds! {
         Type => Made(&["ALTER TYPE % ADD VALUE", "ALTER TYPE % RENAME VALUE", "ALTER TYPE % ATTRIBUTE", "ALTER DOMAIN"]),
         Routine => Made(&["CREATE OR REPLACE FUNCTION", "ALTER FUNCTION", "CREATE TRIGGER", "CREATE CONSTRAINT TRIGGER"]),
         CreateDatabase => EVERY_STORY,
+        SetTemplate => Excused("the tester could not drop a database that a story has made a template"),
         CreateExtension => Made(&["CREATE EXTENSION"]),
         CreateCollation => Made(&["CREATE COLLATION"]),
         DropDatabase => EVERY_STORY,
