@@ -117,12 +117,12 @@ abs(integer) | 1299 | NULL | numeric | timestamp without time zone | character v
 SELECT 1
 
 -- differs: Quorate does not have this, and refuses it with 0A000.
-SELECT '1'::money
+SELECT '(1,2)'::point
 ----
-ERROR 0A000: type money is not supported
-POSITION: 13
+ERROR 0A000: type point is not supported
+POSITION: 17
 HINT: Supported are smallint, integer, bigint, numeric, real, double precision, boolean, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, tsvector, tsquery, enums, domains, composite types, and arrays of these.
 ---- PostgreSQL
-money  [790]
-$1.00
+point  [600]
+(1,2)
 SELECT 1

@@ -43,8 +43,7 @@ impl Output {
     fn text_value(&mut self, value: &Value, ty: &Type, ctx: &TypeContext) {
         match value {
             Value::Null => self.buffer.extend_from_slice(&(-1i32).to_be_bytes()),
-            Value::Text(text) | Value::Json(text) => self.sized(text),
-            Value::Bpchar(text) if ty.form().is_none() => self.sized(text),
+            Value::Text(text) | Value::Json(text) | Value::Bpchar(text) if ty.form().is_none() => self.sized(text),
             _ => {
                 let mut text = std::mem::take(&mut self.scratch);
                 text.clear();

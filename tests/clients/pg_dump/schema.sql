@@ -86,6 +86,15 @@ CREATE INDEX ON shop.article (title, author COLLATE "C" DESC);
 CREATE INDEX ON shop.article USING gin (words);
 CREATE INDEX ON shop.article USING gin (stock, tags) WHERE stock > 0;
 CREATE INDEX ON shop.article USING gin (facts jsonb_path_ops);
+CREATE EXTENSION hstore;
+CREATE EXTENSION ltree WITH SCHEMA shop;
+CREATE COLLATION shop.any_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+CREATE COLLATION bytewise FROM "C";
+COMMENT ON COLLATION shop.any_case IS 'ignores case';
+CREATE TABLE shop.brand (name text COLLATE shop.any_case PRIMARY KEY, facts hstore CHECK (facts ? 'since'), shelf shop.ltree);
+INSERT INTO shop.brand VALUES ('Acme', 'since=>1920', 'tools.heavy');
+CREATE INDEX ON shop.brand (name COLLATE bytewise);
+CREATE VIEW shop.founded AS SELECT facts -> 'since' AS year FROM shop.brand WHERE facts -> 'city' = 'x' COLLATE shop.any_case;
 CREATE INDEX by_part ON shop.article USING gin (title shop.gin_trgm_ops);
 CREATE INDEX by_title ON shop.article USING gist (to_tsvector('simple', title));
 INSERT INTO shop.article VALUES
@@ -108,6 +117,12 @@ CREATE TRIGGER edited BEFORE UPDATE OF title ON shop.note FOR EACH ROW WHEN (OLD
 CREATE TRIGGER in_bulk AFTER DELETE ON shop.note REFERENCING OLD TABLE AS gone EXECUTE FUNCTION shop.edited();
 CREATE CONSTRAINT TRIGGER late AFTER UPDATE ON shop.note INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION shop.edited();
 ALTER TABLE shop.note DISABLE TRIGGER in_bulk;
+CREATE FUNCTION shop.latest(anyelement, anyelement) RETURNS anyelement LANGUAGE sql STRICT AS 'SELECT $2';
+CREATE AGGREGATE shop.last(anyelement) (SFUNC = shop.latest, STYPE = anyelement, PARALLEL = safe);
+CREATE AGGREGATE shop.joined(part text) (SFUNC = textcat, STYPE = text, INITCOND = '', FINALFUNC = upper);
+COMMENT ON AGGREGATE shop.joined(text) IS 'shouts';
+CREATE TABLE shop.offer (valid tstzrange, sizes int4multirange DEFAULT '{[36,47)}', price money, scanner macaddr, leaflet xml);
+INSERT INTO shop.offer VALUES ('[2024-01-01 00:00+00,)', DEFAULT, 1999.5, '08:00:2b:01:02:03', '<b>new</b>');
 COMMENT ON FUNCTION shop.slug IS 'for links';
 COMMENT ON TRIGGER edited ON shop.note IS 'counts';
 REVOKE EXECUTE ON FUNCTION shop.notes FROM PUBLIC;

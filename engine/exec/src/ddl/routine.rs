@@ -8,9 +8,10 @@ use crate::eval::{Env, derive};
 use crate::routine::check_body;
 use crate::settings::{canonical, joined, unknown_setting};
 use quorate_planner::binder::bind_triggers;
-use quorate_planner::catalog::routine::Routine;
+use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::routine::{Aggregate, Routine};
 use quorate_planner::catalog::trigger::{Events, Timing, Trigger};
-use quorate_planner::catalog::{CatalogView, Descriptor, Table};
+use quorate_planner::catalog::{CatalogView, Descriptor, Table, system};
 use quorate_planner::plan::{Ddl, RoutineCall, RoutineChange};
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
@@ -45,7 +46,7 @@ async fn put(
     settings: &[(String, Option<Vec<String>>)],
     check: Option<&RoutineCall>,
 ) -> Result<()> {
-    if let Some(known) = writer.view.routine(routine.id).filter(|_| check.is_none()) {
+    if let Some(known) = writer.view.routine(routine.id).filter(|_| check.is_none() && routine.aggregate.is_none()) {
         // The plan may predate the name references that the body has just been given.
         (routine.parameters, routine.statements) = (known.parameters.clone(), known.statements.clone());
     }
@@ -53,6 +54,7 @@ async fn put(
     if routine.is_leakproof && !was_leakproof && !writer.actor().superuser {
         return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "only superuser can define a leakproof function"));
     }
+    check_functions(writer, &routine)?;
     add_settings(writer.context.env, &mut routine, settings)?;
     routine.schema = writer.schema(routine.schema).await?;
     if routine.id == 0 {
@@ -83,6 +85,17 @@ async fn put(
         Err(error) if is_checked && !sets_path || is_final(&error) => Err(error),
         _ => Ok(()),
     }
+}
+
+/// The role must be allowed to call the functions that it gives to an aggregate.
+fn check_functions(writer: &Writer<'_, '_>, routine: &Routine) -> Result<()> {
+    let known = writer.view.routine(routine.id).and_then(|known| known.aggregate.as_ref());
+    let mut given = routine.aggregate.iter().filter(|it| Some(*it) != known).flat_map(Aggregate::functions);
+    let is_denied = |id: &u32| !writer.actor().rights_on(&writer.view, ObjectClass::Function, *id).has(Rights::EXECUTE);
+    let Some(id) = given.find(is_denied) else { return Ok(()) };
+    let name = writer.view.routine(id).map(|it| it.name.as_str()).or_else(|| system::function_name(id));
+    let message = format!("permission denied for function {}", name.unwrap_or_default());
+    Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message))
 }
 
 /// The role must be allowed to set each of them itself.

@@ -11,10 +11,10 @@ use quorate_planner::catalog::{Deferral, Table, quote_ident};
 use quorate_planner::plan::Volatility;
 use quorate_types::{ObjectKind, Type};
 
-/// A part of the definition of a routine; a procedure has no result.
+/// A part of the definition of a routine; a procedure has no result, and an aggregate no CREATE FUNCTION.
 pub fn routine_definition(env: &Env, routine: &Routine, part: FunctionPart) -> Option<String> {
     match part {
-        FunctionPart::Definition => Some(definition(env, routine)),
+        FunctionPart::Definition => routine.aggregate.is_none().then(|| definition(env, routine)),
         FunctionPart::Arguments => Some(parameters(env, routine, false, true)),
         FunctionPart::Identity => Some(parameters(env, routine, false, false)),
         FunctionPart::Result => (!routine.is_procedure).then(|| result(env, routine)),

@@ -37,8 +37,8 @@ impl Invocation {
     pub fn new(caller: &mut Env, call: &Arc<RoutineCall>, args: Vec<Value>) -> Result<Invocation> {
         caller.before_call()?;
         let call = newest_if_definer(&caller.facts, call)?;
-        // A trigger's function was checked at CREATE TRIGGER, and a DO is in no catalog.
-        if call.routine.result != TRIGGER && call.routine.id != 0 {
+        // A trigger's function was checked at CREATE TRIGGER and an aggregate's by the binder. A DO is in no catalog.
+        if call.routine.result != TRIGGER && call.routine.id != 0 && !call.of_aggregate {
             caller.may_call(call.routine.id)?;
         }
         Invocation::of(caller, call, args)

@@ -1,4 +1,4 @@
-//! Routines and triggers of users in `pg_proc` and `pg_trigger`, and PL/pgSQL in `pg_language`.
+//! Routines and triggers of users in `pg_proc`, `pg_aggregate` and `pg_trigger`, and PL/pgSQL in `pg_language`.
 
 use super::classes::number;
 use super::indexes::vector;
@@ -20,6 +20,7 @@ const PG_LANGUAGE: u32 = 2_612;
 const PG_EXTENSION: u32 = 3_079;
 
 /// OIDs of languages.
+const INTERNAL: u32 = 12;
 const SQL: u32 = 14;
 const PLPGSQL: u32 = 13_800;
 
@@ -28,6 +29,7 @@ pub fn fill(rows: &mut Rows<'_>) {
     let facts = &rows.env.facts;
     match rows.name() {
         "pg_proc" => facts.catalog.routines(facts.database_id).for_each(|routine| routine_row(rows, routine)),
+        "pg_aggregate" => facts.catalog.routines(facts.database_id).for_each(|routine| aggregate_row(rows, routine)),
         "pg_trigger" => {
             for table in rows.asked.relations(rows.env).tables {
                 table.triggers.iter().for_each(|trigger| trigger_row(rows, &table, trigger));
@@ -95,17 +97,22 @@ fn routine_row(rows: &mut Rows<'_>, routine: &Routine) {
         Volatility::Volatile => 'v',
     };
     let settings = routine.settings.iter().map(|(name, value)| text(format!("{name}={value}")));
+    let (language, cost, source) = match routine.language {
+        _ if routine.aggregate.is_some() => (INTERNAL, 1.0, "aggregate_dummy"),
+        Language::Sql => (SQL, 100.0, if routine.is_standard { "" } else { &routine.body }),
+        Language::Plpgsql => (PLPGSQL, 100.0, routine.body.as_str()),
+    };
     rows.push([
         ("oid", oid(routine.id)),
         ("proname", text(&routine.name)),
         ("pronamespace", oid(routine.schema.0)),
         ("proowner", oid(rights::owner(rows, ObjectClass::Function, routine.id).0)),
-        ("prolang", oid(if routine.language == Language::Sql { SQL } else { PLPGSQL })),
-        ("procost", estimate(&routine.cost, 100.0)),
+        ("prolang", oid(language)),
+        ("procost", estimate(&routine.cost, cost)),
         ("prorows", estimate(&routine.rows, if routine.returns_set { 1000.0 } else { 0.0 })),
         ("provariadic", oid(gathered(rows, routine))),
         ("prosupport", oid(0)),
-        ("prokind", letter(if routine.is_procedure { 'p' } else { 'f' })),
+        ("prokind", text(&routine.kind()[..1])),
         ("prosecdef", Value::Bool(routine.is_definer)),
         ("proleakproof", Value::Bool(routine.is_leakproof)),
         ("proisstrict", Value::Bool(routine.is_strict)),
@@ -120,7 +127,7 @@ fn routine_row(rows: &mut Rows<'_>, routine: &Routine) {
         ("proargmodes", list_if(has_modes, Type::InternalChar, all.iter().map(mode))),
         ("proargnames", list_if(has_names, Type::Text, all.iter().map(|it| text(&it.name)))),
         ("proargdefaults", defaults),
-        ("prosrc", text(if routine.is_standard { "" } else { &routine.body })),
+        ("prosrc", text(source)),
         (
             "prosqlbody",
             routine
@@ -130,6 +137,33 @@ fn routine_row(rows: &mut Rows<'_>, routine: &Routine) {
         ),
         ("proconfig", list_if(!routine.settings.is_empty(), Type::Text, settings)),
         ("proacl", rights::written(rows, ObjectClass::Function, routine.id)),
+    ]);
+}
+
+fn aggregate_row(rows: &mut Rows<'_>, routine: &Routine) {
+    let Some(aggregate) = &routine.aggregate else { return };
+    rows.push([
+        ("aggfnoid", oid(routine.id)),
+        ("aggkind", letter('n')),
+        ("aggnumdirectargs", int2(0)),
+        ("aggtransfn", oid(aggregate.transition)),
+        ("aggfinalfn", oid(aggregate.finish)),
+        ("aggcombinefn", oid(aggregate.combine)),
+        ("aggserialfn", oid(0)),
+        ("aggdeserialfn", oid(0)),
+        ("aggmtransfn", oid(0)),
+        ("aggminvtransfn", oid(0)),
+        ("aggmfinalfn", oid(0)),
+        ("aggfinalextra", Value::Bool(aggregate.has_extra)),
+        ("aggmfinalextra", Value::Bool(false)),
+        ("aggfinalmodify", letter(aggregate.modifies)),
+        ("aggmfinalmodify", letter('r')),
+        ("aggsortop", oid(0)),
+        ("aggtranstype", oid(aggregate.state)),
+        ("aggtransspace", Value::Int4(aggregate.space as i32)),
+        ("aggmtranstype", oid(0)),
+        ("aggmtransspace", Value::Int4(0)),
+        ("agginitval", aggregate.initial.as_deref().into()),
     ]);
 }
 

@@ -19,7 +19,7 @@ use crate::base::{money, range};
 use collect::{Elements, Joined, JsonText, JsonTree};
 use numbers::{spread, sum};
 use ordered::{Pick, Sorted};
-use plain::{Best, Combined, Count};
+use plain::{Best, Combined, Count, Latest};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Type, TypeContext, Value, arith};
 use statistics::{Pairs, Statistic};
@@ -49,6 +49,9 @@ macro_rules! aggregates {
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         pub enum AggregateFunction {
             $($(#[$doc])* $variant,)+
+            /// One that a user has defined, which [`AggregateFunction::ALL`] leaves out. The executor computes each state,
+            /// and steps with it.
+            Defined,
         }
 
         impl AggregateFunction {
@@ -58,6 +61,7 @@ macro_rules! aggregates {
             pub fn names(self) -> &'static [&'static str] {
                 match self {
                     $(AggregateFunction::$variant => &[$($name),*],)+
+                    AggregateFunction::Defined => &["aggregate"],
                 }
             }
 
@@ -66,6 +70,7 @@ macro_rules! aggregates {
             pub fn keeps_nulls(self) -> bool {
                 Nulls::Kept == match self {
                     $(AggregateFunction::$variant => Nulls::$nulls,)+
+                    AggregateFunction::Defined => Nulls::Kept,
                 }
             }
 
@@ -73,6 +78,7 @@ macro_rules! aggregates {
             pub fn typing(self, args: &[Type]) -> Typing {
                 let typing: fn(&[Type]) -> Typing = match self {
                     $(AggregateFunction::$variant => $typing,)+
+                    AggregateFunction::Defined => |_| None,
                 };
                 typing(args)
             }
@@ -81,6 +87,7 @@ macro_rules! aggregates {
             pub fn start(self, shape: &Shape<'_>) -> State {
                 let start: fn(&Shape<'_>) -> State = match self {
                     $(AggregateFunction::$variant => $start,)+
+                    AggregateFunction::Defined => |_| State::of(Latest(None)),
                 };
                 start(shape)
             }
@@ -241,6 +248,12 @@ impl State {
     /// The value for the rows so far. More rows may follow.
     pub fn finish(&self, types: &TypeContext) -> Result<Value> {
         self.0.any_finish(types)
+    }
+
+    /// The last value that a state of [`AggregateFunction::Defined`] has taken.
+    pub fn latest(&self) -> Option<&Value> {
+        let fold: &dyn Any = &*self.0;
+        fold.downcast_ref::<Latest>()?.0.as_ref()
     }
 
     /// Bytes in memory.

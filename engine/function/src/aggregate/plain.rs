@@ -1,6 +1,6 @@
 //! Aggregates whose state is one value: counts, extremes, and operators applied in turn.
 
-use super::{Fold, State};
+use super::{Fold, State, misfit};
 use quorate_types::error::Result;
 use quorate_types::{TypeContext, Value};
 
@@ -104,6 +104,34 @@ impl Fold for Combined {
     }
 
     fn size(&self) -> usize {
-        self.value.as_ref().map(Value::heap_size).filter(|bytes| *bytes > 0).map_or(0, usize::next_power_of_two)
+        rounded_size(self.value.as_ref())
     }
+}
+
+/// The state of a user's aggregate. Nothing says how two of these would merge.
+#[derive(Clone)]
+pub(super) struct Latest(pub(super) Option<Value>);
+
+impl Fold for Latest {
+    fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
+        self.0 = args.first().cloned();
+        Ok(())
+    }
+
+    fn merge(&mut self, _: &Latest) -> Result<()> {
+        Err(misfit())
+    }
+
+    fn finish(&self, _: &TypeContext) -> Result<Value> {
+        Ok(self.0.clone().unwrap_or_default())
+    }
+
+    fn size(&self) -> usize {
+        rounded_size(self.0.as_ref())
+    }
+}
+
+/// Rounded up like the size of [`Best`].
+fn rounded_size(value: Option<&Value>) -> usize {
+    value.map(Value::heap_size).filter(|bytes| *bytes > 0).map_or(0, usize::next_power_of_two)
 }

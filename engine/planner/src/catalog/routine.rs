@@ -1,4 +1,4 @@
-//! User-defined functions and procedures.
+//! User-defined functions, procedures and aggregates.
 //!
 //! A routine keeps the OIDs of its types and the text of its body. Both are looked up when it is called, so it follows changes
 //! of the types, and a body in a string sees the tables of that moment. The statements of a standard body are stored SQL.
@@ -9,8 +9,8 @@ use super::acl::ObjectClass;
 use super::codec::tagged;
 use super::user_type::definer;
 use super::{
-    CatalogView, DatabaseId, Dependency, Described, Name, NameKind, Object, SchemaId, SearchPath, Stored, Tie,
-    quote_ident, system,
+    CatalogView, DatabaseId, Dependency, Described, FIRST_USER_OID, Name, NameKind, Object, SchemaId, SearchPath,
+    Stored, Tie, quote_ident, system,
 };
 use quorate_function::Volatility;
 use quorate_types::Type;
@@ -75,7 +75,7 @@ pub fn own_types() -> impl Iterator<Item = (&'static str, u32)> {
     POLYMORPHIC.into_iter().map(|it| (it.name, it.oid)).chain([("trigger", TRIGGER), ("refcursor", REFCURSOR)])
 }
 
-/// A function or a procedure.
+/// A function, a procedure or an aggregate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Routine {
     /// Its OID in `pg_proc`; 0 until the executor gives it one, and for the code of a DO.
@@ -105,13 +105,47 @@ pub struct Routine {
     pub parallel: char,
     pub cost: Option<String>,
     pub rows: Option<String>,
+    /// Long names in its body are cut to 63 bytes. Before cluster version 5 they were not, and such a body keeps its meaning.
+    pub cuts_names: bool,
+    /// An aggregate has this in place of a body.
+    pub aggregate: Option<Aggregate>,
 }
 
 tagged! {
     struct Routine {
         1 id, 2 schema, 3 name, 4 is_procedure, 5 parameters, 6 result, 7 returns_set, 8 language, 9 body, 10 is_standard,
         11 volatility, 12 is_strict, 13 is_definer, 14 settings, 15 is_leakproof, 16 parallel, 17 cost, 18 rows,
-        19 statements,
+        19 statements, 20 aggregate, 21 cuts_names,
+    }
+}
+
+/// The definition of an aggregate. Its functions are OIDs in `pg_proc`, of users or built in; 0 is none.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Aggregate {
+    /// Gives the next state from a state and the arguments of a row.
+    pub transition: u32,
+    /// The OID of the type of the state.
+    pub state: u32,
+    /// The first state as text; `None` is NULL.
+    pub initial: Option<String>,
+    /// Gives the result from the last state.
+    pub finish: u32,
+    /// The final function also gets a NULL of the type of each argument.
+    pub has_extra: bool,
+    /// FINALFUNC_MODIFY (as its letter in `pg_aggregate`), COMBINEFUNC and SSPACE are kept to be shown.
+    pub modifies: char,
+    pub combine: u32,
+    pub space: i64,
+}
+
+tagged! {
+    struct Aggregate { 1 transition, 2 state, 3 initial, 4 finish, 5 has_extra, 6 modifies, 7 combine, 8 space }
+}
+
+impl Aggregate {
+    /// The OIDs of its functions.
+    pub fn functions(&self) -> impl Iterator<Item = u32> {
+        [self.transition, self.finish, self.combine].into_iter().filter(|id| *id != 0)
     }
 }
 
@@ -170,9 +204,11 @@ impl Routine {
             is_definer: false,
             settings: Vec::new(),
             is_leakproof: false,
+            cuts_names: true,
             parallel: 'u',
             cost: None,
             rows: None,
+            aggregate: None,
         }
     }
 
@@ -189,6 +225,17 @@ impl Routine {
     /// The OIDs of its input types, which distinguish it from its overloads.
     pub fn input_types(&self) -> Vec<u32> {
         self.inputs().map(|parameter| parameter.ty).collect()
+    }
+
+    /// The OIDs of all types that it declares.
+    pub fn types(&self) -> impl Iterator<Item = u32> {
+        let state = self.aggregate.as_ref().map(|aggregate| aggregate.state);
+        self.parameters.iter().map(|parameter| parameter.ty).chain([self.result]).chain(state)
+    }
+
+    /// `function`, `procedure` or `aggregate`.
+    pub fn kind(&self) -> &'static str {
+        if self.aggregate.is_some() { "aggregate" } else { self.noun() }
     }
 
     /// Whether a statement of its own calls it: CALL or DO.
@@ -250,8 +297,9 @@ impl Described for Routine {
 
     fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
         let whole = Object::whole(self.id);
-        let types = self.parameters.iter().map(|parameter| parameter.ty).chain([self.result]).filter_map(definer);
-        let mut uses: Vec<Dependency> = types.map(|id| whole.uses(Object::whole(id), Tie::Normal)).collect();
+        let functions = self.aggregate.iter().flat_map(Aggregate::functions).filter(|id| *id >= FIRST_USER_OID);
+        let used = self.types().filter_map(definer).chain(functions);
+        let mut uses: Vec<Dependency> = used.map(|id| whole.uses(Object::whole(id), Tie::Normal)).collect();
         for text in self.parameters.iter().filter_map(|parameter| parameter.default.as_ref()).chain(&self.statements) {
             uses.extend(super::depend::uses_of_sql(whole, text).filter(|edge| edge.used != whole));
         }
@@ -325,6 +373,11 @@ impl CatalogView {
             return name;
         }
         format!("{}.{name}", quote_ident(self.schema_name(routine.schema).unwrap_or_default()))
+    }
+
+    /// A text of a routine, with its long names cut unless the routine is from an earlier release.
+    pub fn text_in<'t>(&self, routine: &Routine, text: &'t str) -> std::borrow::Cow<'t, str> {
+        if routine.cuts_names { self.cut_names(text).0 } else { text.into() }
     }
 
     /// The name of a routine with its input types, as `regprocedure` shows it.

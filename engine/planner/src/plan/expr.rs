@@ -254,6 +254,8 @@ pub struct AggregateCall {
     pub filter: Option<Expr>,
     /// Type of the result.
     pub ty: Type,
+    /// Present if the function is [`AggregateFunction::Defined`].
+    pub transition: Option<std::sync::Arc<super::Transition>>,
 }
 
 impl Expr {

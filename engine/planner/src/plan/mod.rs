@@ -68,7 +68,7 @@ pub use function::{
 pub use needs::{Need, Needs};
 pub use node::{ApplyKind, Bound, CteId, IndexSpan, JoinKind, Lock, Node, NodeKind, Scan, SetOperation};
 pub use operator::{CompareOp, Operator};
-pub use routine::{BoundTrigger, RoutineCall, RoutineChange, Triggers};
+pub use routine::{BoundTrigger, RoutineCall, RoutineChange, Transition, Triggers};
 pub use rules::{BoundIndex, ForeignKeyAction, ForeignKeyLink, WriteRules};
 pub use window::Window;
 

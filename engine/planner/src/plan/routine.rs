@@ -21,6 +21,8 @@ pub struct RoutineCall {
     pub tables: Vec<String>,
     /// Whether it is declared immutable although its body names a table.
     pub names_table: bool,
+    /// Whether an aggregate makes the call. The right to make it is then that of the aggregate's owner.
+    pub of_aggregate: bool,
 }
 
 impl RoutineCall {
@@ -43,7 +45,7 @@ impl RoutineCall {
             returns_set: routine.returns_set,
             returns_void: routine.result == Type::Void.oid(),
         };
-        let (body, _) = catalog.cut_names(&routine.body);
+        let body = catalog.text_in(routine, &routine.body);
         if !is_sql {
             return plpgsql::parse(&body, &heading);
         }

@@ -1,6 +1,7 @@
-//! CREATE, ALTER and DROP of functions and procedures; CALL and DO.
+//! CREATE, ALTER and DROP of functions, procedures and aggregates; CALL and DO.
 
 use super::StatementKind;
+use super::aggregate::{self, CreateAggregate};
 use super::definition::{Change, Definition};
 use super::trigger::{self, CreateTrigger};
 use crate::error::is_significant;
@@ -14,6 +15,7 @@ use sqlparser::tokenizer::{Token, TokenWithSpan};
 #[derive(Clone, Debug)]
 pub enum RoutineStatement {
     Create(Box<CreateRoutine>),
+    CreateAggregate(Box<CreateAggregate>),
     /// ALTER with RENAME TO, SET SCHEMA or OWNER TO.
     Move(RoutineName, Change),
     Alter(RoutineName, Vec<Trait>),
@@ -59,7 +61,7 @@ pub struct CreateRoutine {
 /// A reference to an existing routine.
 #[derive(Clone, Debug)]
 pub struct RoutineName {
-    /// `function`, `procedure` or `routine`.
+    /// `function`, `procedure`, `aggregate` or `routine`.
     pub kind: &'static str,
     pub name: ObjectName,
     pub parameters: Option<Vec<ParameterClause>>,
@@ -126,7 +128,7 @@ const KINDS: [&str; 3] = ["function", "procedure", "routine"];
 pub(crate) fn is_about_routines(cursor: &Cursor<'_>) -> bool {
     let mut at = if cursor.is_word(1, "or") { 3 } else { 1 };
     at += usize::from(cursor.is_word(at, "constraint"));
-    cursor.is_word(at, "trigger") || KINDS.iter().any(|kind| cursor.is_word(at, kind))
+    KINDS.iter().chain(&["aggregate", "trigger"]).any(|kind| cursor.is_word(at, kind))
 }
 
 /// The whole statement, also of CALL and DO.
@@ -139,10 +141,13 @@ pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         _ if cursor.is_word(0, "trigger") || cursor.is_word(0, "constraint") => {
             trigger::statement(cursor, &verb, or_replace)?
         }
+        "create" if cursor.eat("aggregate") => {
+            RoutineStatement::CreateAggregate(Box::new(aggregate::create(cursor, or_replace)?))
+        }
         "create" => RoutineStatement::Create(Box::new(create(cursor, or_replace)?)),
         "alter" => alter(cursor)?,
         _ => {
-            let kind = kind(cursor).ok_or_else(|| cursor.unexpected())?;
+            let kind = kind_or_aggregate(cursor)?;
             let if_exists = cursor.eat("if exists");
             let mut names = vec![name(cursor, kind)?];
             while cursor.eat_token(&Token::Comma) {
@@ -159,9 +164,16 @@ pub(crate) fn kind(cursor: &mut Cursor<'_>) -> Option<&'static str> {
     KINDS.into_iter().find(|kind| cursor.eat(kind))
 }
 
+fn kind_or_aggregate(cursor: &mut Cursor<'_>) -> Result<&'static str> {
+    kind(cursor).map_or_else(|| cursor.expect("aggregate").map(|()| "aggregate"), Ok)
+}
+
 /// `name` or `name(parameter, ...)`.
 pub(crate) fn name(cursor: &mut Cursor<'_>, kind: &'static str) -> Result<RoutineName> {
     let name = cursor.object_name()?;
+    if kind == "aggregate" {
+        return Ok(RoutineName { kind, name, parameters: Some(aggregate::parameters(cursor)?) });
+    }
     let has_list = cursor.peek().is_some_and(|token| token.token == Token::LParen);
     Ok(RoutineName { kind, name, parameters: has_list.then(|| parameters(cursor)).transpose()? })
 }
@@ -277,11 +289,12 @@ fn parameters(cursor: &mut Cursor<'_>) -> Result<Vec<ParameterClause>> {
     Ok(parameters)
 }
 
-fn parameter(cursor: &mut Cursor<'_>) -> Result<ParameterClause> {
+pub(super) fn parameter(cursor: &mut Cursor<'_>) -> Result<ParameterClause> {
     let before = mode(cursor);
     let mut ahead = cursor.over(cursor.rest());
     let ends = |token: &TokenWithSpan| {
-        matches!(token.token, Token::Comma | Token::RParen | Token::Eq) || is_word(&token.token, "default")
+        matches!(token.token, Token::Comma | Token::RParen | Token::Eq)
+            || ["default", "order"].iter().any(|word| is_word(&token.token, word))
     };
     let is_nameless = type_clause(&mut ahead).is_ok() && ahead.peek().is_some_and(ends);
     let name = if is_nameless { String::new() } else { cursor.name()? };
@@ -317,10 +330,13 @@ pub(crate) fn type_clause(cursor: &mut Cursor<'_>) -> Result<TypeClause> {
 }
 
 fn alter(cursor: &mut Cursor<'_>) -> Result<RoutineStatement> {
-    let kind = kind(cursor).ok_or_else(|| cursor.unexpected())?;
+    let kind = kind_or_aggregate(cursor)?;
     let name = name(cursor, kind)?;
     if let Some(change) = super::user_type::change(cursor)? {
         return Ok(RoutineStatement::Move(name, change));
+    }
+    if kind == "aggregate" {
+        return Err(cursor.unexpected());
     }
     let mut traits = Vec::new();
     add_trait(cursor, &mut traits)?;

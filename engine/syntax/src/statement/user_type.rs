@@ -157,8 +157,8 @@ fn create_type(cursor: &mut Cursor<'_>) -> Result<TypeStatement> {
         return Ok(TypeStatement::CreateEnum { name, labels: list(cursor, |cursor| cursor.string())? });
     }
     if !cursor.eat("as") || cursor.is_word(0, "range") {
-        let hint = "Make an enum, a composite type or a domain.";
-        return Err(Error::unsupported("base types and range types are not supported", hint));
+        let hint = "Make an enum, a composite type or a domain, which may be over a built-in range type.";
+        return Err(Error::unsupported("defining base types and range types is not supported", hint));
     }
     Ok(TypeStatement::CreateComposite { name, attributes: list(cursor, attribute)? })
 }
@@ -177,9 +177,13 @@ fn typed(cursor: &mut Cursor<'_>, name: Ident) -> Result<Attribute> {
 fn create_domain(cursor: &mut Cursor<'_>) -> Result<TypeStatement> {
     let name = cursor.object_name()?;
     cursor.eat("as");
-    let base = typed(cursor, Ident::new("value"))?;
+    let mut base = typed(cursor, Ident::new("value"))?;
     let mut clauses = Vec::new();
     while !cursor.at_end() {
+        if base.collation.is_none() && cursor.eat("collate") {
+            base.collation = Some(cursor.object_name()?);
+            continue;
+        }
         clauses.push(if cursor.eat("default") { default(cursor)? } else { constraint(cursor)? });
     }
     Ok(TypeStatement::CreateDomain { name, base, clauses })
@@ -222,7 +226,7 @@ pub(super) fn change(cursor: &mut Cursor<'_>) -> Result<Option<Change>> {
 
 fn domain_action(cursor: &mut Cursor<'_>) -> Result<TypeAction> {
     Ok(if cursor.eat("set default") {
-        TypeAction::Domain(default(cursor)?)
+        TypeAction::Domain(DomainClause::Default(Some(Box::new(cursor.parse(|parser| parser.parse_expr())?))))
     } else if cursor.eat("drop default") {
         TypeAction::Domain(DomainClause::Default(None))
     } else if cursor.eat("set not null") {

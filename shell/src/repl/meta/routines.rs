@@ -1,5 +1,4 @@
-//! Functions, procedures and triggers in lists and dumps. A dump has triggers after the rows, so that loading does not
-//! fire them.
+//! Routines and triggers in lists and dumps. A dump has triggers after the rows, so that loading does not fire them.
 
 use super::definitions::texts;
 use super::describe::{OURS, filter};
@@ -24,10 +23,20 @@ pub(super) const AFTER_ROWS: &str = "SELECT name, statement FROM ( \
     UNION ALL SELECT 3, objoid::regprocedure::text, format('COMMENT ON ROUTINE %s IS %L', objoid::regprocedure::text, description) \
       FROM pg_description WHERE classoid = 'pg_proc'::regclass AND objoid >= 16384) parts ORDER BY turn, statement";
 
+/// The CREATE of the routine `p`. The server writes none for an aggregate.
+const CREATE: &str = "COALESCE((SELECT format('CREATE AGGREGATE %s.%I(%s) (%s)', p.pronamespace::regnamespace, p.proname, \
+      COALESCE(NULLIF(pg_get_function_arguments(p.oid), ''), '*'), concat_ws(', ', \
+        'SFUNC = ' || aggtransfn::text, 'STYPE = ' || format_type(aggtranstype, NULL), 'INITCOND = ' || quote_literal(agginitval), \
+        'FINALFUNC = ' || NULLIF(aggfinalfn::text, '-'), CASE WHEN aggfinalextra THEN 'FINALFUNC_EXTRA' END, \
+        'FINALFUNC_MODIFY = ' || CASE aggfinalmodify WHEN 's' THEN 'SHAREABLE' WHEN 'w' THEN 'READ_WRITE' END, \
+        'COMBINEFUNC = ' || NULLIF(aggcombinefn::text, '-'), 'SSPACE = ' || NULLIF(aggtransspace, 0), \
+        'PARALLEL = ' || CASE p.proparallel WHEN 's' THEN 'SAFE' WHEN 'r' THEN 'RESTRICTED' END)) \
+    FROM pg_aggregate WHERE p.prokind = 'a' AND aggfnoid = p.oid), pg_get_functiondef(p.oid))";
+
 /// The CREATE of each routine, by its signature.
 pub(super) fn created(shell: &mut Shell) -> Result<BTreeMap<String, String>, SqlError> {
     let sql = format!(
-        "SELECT p.oid::regprocedure, pg_get_functiondef(p.oid) FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace \
+        "SELECT p.oid::regprocedure, {CREATE} FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace \
          WHERE p.oid >= 16384 AND {OURS} AND n.nspname !~ '^pg_'"
     );
     Ok(texts(shell, &sql)?.into_iter().map(|[name, create]| (name, create.trim_end().to_owned())).collect())
@@ -42,7 +51,7 @@ pub(super) fn of_triggers(shell: &mut Shell) -> Result<Vec<[String; 2]>, SqlErro
 pub(super) fn list(shell: &mut Shell, pattern: Option<&str>) -> Result<(), SqlError> {
     let sql = format!(
         "SELECT n.nspname AS schema, p.proname AS name, pg_get_function_arguments(p.oid) AS arguments, \
-                pg_get_function_result(p.oid) AS result, CASE p.prokind WHEN 'p' THEN 'procedure' ELSE 'function' END AS kind \
+                pg_get_function_result(p.oid) AS result, CASE p.prokind WHEN 'p' THEN 'procedure' WHEN 'a' THEN 'aggregate' ELSE 'function' END AS kind \
          FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace WHERE {OURS}{} ORDER BY 1, 2, 3",
         filter(pattern, "p.proname"),
     );
@@ -52,7 +61,7 @@ pub(super) fn list(shell: &mut Shell, pattern: Option<&str>) -> Result<(), SqlEr
 /// `\sf`: the CREATE of one routine.
 pub(super) fn show(shell: &mut Shell, name: &str) -> Result<(), SqlError> {
     let ty = if name.contains('(') { "regprocedure" } else { "regproc" };
-    let found = texts(shell, &format!("SELECT pg_get_functiondef({}::{ty})", literal(name)))?;
+    let found = texts(shell, &format!("SELECT {CREATE} FROM pg_proc p WHERE p.oid = {}::{ty}", literal(name)))?;
     found.iter().try_for_each(|[create]| shell.say(create.trim_end()))
 }
 

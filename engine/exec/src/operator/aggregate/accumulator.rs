@@ -6,19 +6,53 @@
 //!   ORDER BY   rows are kept with their sort keys, and go into the state at the end
 //! ```
 
+use crate::eval::{Context, Env};
 use crate::memory::{HASHED, MemoryCharge};
 use crate::operator::{SORTED, sorted};
 use ahash::RandomState;
 use quorate_function::aggregate::{Shape, State};
-use quorate_planner::plan::{AggregateCall, Expr};
+use quorate_planner::plan::{AggregateCall, Expr, Transition};
 use quorate_types::error::Result;
-use quorate_types::{Type, TypeContext, Value, interrupt};
+use quorate_types::{Type, Value, interrupt};
 use std::collections::HashSet;
 
 /// The state of a call over no rows.
 pub fn start(call: &AggregateCall) -> State {
     let args = [0, 1].map(|at| call.args.get(at).map_or(&Type::Unknown, Expr::ty));
     call.function.start(&Shape { args, result: &call.ty })
+}
+
+/// Takes the arguments of a row into the state of a call, and returns the bytes by which that has grown.
+#[inline]
+pub fn advance(state: &mut State, call: &AggregateCall, args: &[Value], env: &Env) -> Result<usize> {
+    match &call.transition {
+        None => state.step(args, &env.types),
+        Some(transition) => advance_defined(state, transition, args, env),
+    }
+}
+
+fn advance_defined(state: &mut State, transition: &Transition, args: &[Value], env: &Env) -> Result<usize> {
+    if transition.is_strict && args.iter().any(Value::is_null) {
+        return Ok(0);
+    }
+    let known = match state.latest() {
+        Some(known) => known.clone(),
+        None if transition.takes_first => return state.step(args, &env.types),
+        None => env.eval(&transition.initial, &[])?,
+    };
+    if transition.is_strict && known.is_null() {
+        return Ok(0);
+    }
+    let row: Vec<Value> = std::iter::once(known).chain(args.iter().cloned()).collect();
+    state.step(&[env.eval(&transition.next, &row)?], &env.types)
+}
+
+/// The value of a call for the rows that its state has taken.
+pub fn result(state: &State, call: &AggregateCall, env: &Env) -> Result<Value> {
+    match &call.transition {
+        Some(transition) if state.latest().is_none() => env.eval(&transition.initial, &[]),
+        _ => state.finish(&env.types),
+    }
 }
 
 /// The running state of one aggregate call for one group.
@@ -40,15 +74,9 @@ impl Accumulator {
     }
 
     /// Takes the argument of a row, when there is one argument and no order.
-    pub fn add_one(
-        &mut self,
-        value: &Value,
-        call: &AggregateCall,
-        types: &TypeContext,
-        memory: &mut MemoryCharge,
-    ) -> Result<()> {
+    pub fn add_one(&mut self, value: &Value, call: &AggregateCall, env: &Env, memory: &mut MemoryCharge) -> Result<()> {
         let args = std::slice::from_ref(value);
-        if self.admits(args, call, memory)? { self.step(args, types, memory) } else { Ok(()) }
+        if self.admits(args, call, memory)? { self.step(args, call, env, memory) } else { Ok(()) }
     }
 
     /// Takes the arguments of a row with its sort keys.
@@ -57,14 +85,14 @@ impl Accumulator {
         args: Vec<Value>,
         order: Vec<Value>,
         call: &AggregateCall,
-        types: &TypeContext,
+        env: &Env,
         memory: &mut MemoryCharge,
     ) -> Result<()> {
         if !self.admits(&args, call, memory)? {
             return Ok(());
         }
         if call.order_by.is_empty() {
-            return self.step(&args, types, memory);
+            return self.step(&args, call, env, memory);
         }
         // The state will hold the arguments once more.
         memory.charge(order.iter().chain(&args), SORTED + args.iter().map(Value::size).sum::<usize>())?;
@@ -81,12 +109,12 @@ impl Accumulator {
     }
 
     /// The value for the rows taken.
-    pub async fn finish(mut self, call: &AggregateCall, types: &TypeContext) -> Result<Value> {
+    pub async fn finish(mut self, call: &AggregateCall, context: &mut Context<'_>) -> Result<Value> {
         for (_, args) in sorted(self.ordered, &call.order_by).await? {
             interrupt::turn(1).await?;
-            self.state.step(&args, types)?;
+            advance(&mut self.state, call, &args, context.env)?;
         }
-        self.state.finish(types)
+        result(&self.state, call, context.env)
     }
 
     /// Whether a call with DISTINCT would take these arguments.
@@ -112,8 +140,8 @@ impl Accumulator {
 
     /// Takes arguments without asking whether they are distinct.
     #[inline]
-    pub fn step(&mut self, args: &[Value], types: &TypeContext, memory: &mut MemoryCharge) -> Result<()> {
-        if self.state.step(args, types)? > 0 { self.charge(memory) } else { Ok(()) }
+    pub fn step(&mut self, args: &[Value], call: &AggregateCall, env: &Env, memory: &mut MemoryCharge) -> Result<()> {
+        if advance(&mut self.state, call, args, env)? > 0 { self.charge(memory) } else { Ok(()) }
     }
 
     fn charge(&mut self, memory: &mut MemoryCharge) -> Result<()> {

@@ -52,7 +52,7 @@ impl Group {
         for (state, call) in self.states.into_iter().zip(shape.calls) {
             row.push(match call.function {
                 AggregateFunction::Grouping => missing_keys(call, shape.sets.get(self.set)),
-                _ => state.finish(call, &context.env.types).await?,
+                _ => state.finish(call, context).await?,
             });
         }
         Ok(row)
@@ -141,11 +141,11 @@ impl Groups {
                     sorter.push(&parts, 0, &parts)?;
                 }
             } else if let ([arg], true) = (call.args.as_slice(), call.order_by.is_empty()) {
-                state.add_one(&*env.look(arg, row)?, call, &env.types, &mut self.memory)?;
+                state.add_one(&*env.look(arg, row)?, call, env, &mut self.memory)?;
             } else {
                 let args = env.eval_all(&call.args, row)?;
                 let order = call.order_by.iter().map(|key| env.eval(&key.expr, row)).collect::<Result<_>>()?;
-                state.add(args, order, call, &env.types, &mut self.memory)?;
+                state.add(args, order, call, env, &mut self.memory)?;
             }
         }
         Ok(())
@@ -167,14 +167,14 @@ impl Groups {
     }
 
     /// Ends the input: folds the arguments that DISTINCT calls have spilled.
-    pub async fn settle(&mut self, context: &mut Context<'_>) -> Result<()> {
+    pub async fn settle(&mut self, calls: &[AggregateCall], context: &mut Context<'_>) -> Result<()> {
         let Some(sorter) = self.unseen.take() else { return Ok(()) };
         let mut sorted = sorter.finish().await?;
         while let Some(key) = sorted.key().map(<[u8]>::to_vec) {
             let row = sorted.take(&key).await?.map(|(_, row)| row).unwrap_or_default();
             let [Value::Int8(place), Value::Int8(call), args @ ..] = &row[..] else { return Err(misshapen()) };
             let state = &mut self.list[*place as usize].states[*call as usize];
-            state.step(args, &context.env.types, &mut self.memory)?;
+            state.step(args, &calls[*call as usize], context.env, &mut self.memory)?;
             sorted.skip(&key).await?;
         }
         Ok(())
@@ -198,7 +198,7 @@ pub async fn fold(shape: Shape<'_>, overflow: RowSorter, context: &mut Context<'
             one.feed(shape, 0, input, context.env)?;
             one.make_room().await?;
         }
-        one.settle(context).await?;
+        one.settle(shape.calls, context).await?;
         let row = one.list.pop().ok_or_else(misshapen)?.finish(shape, context).await?;
         one.memory.clear();
         finished.push_at(first, &row).await?;

@@ -106,7 +106,7 @@ async fn gather(input: &Arc<Tree>, keys: &[Expr], shape: Shape<'_>, context: &mu
         }
     }
     if found.spills() {
-        boxed(|| found.settle(context)).await?;
+        boxed(|| found.settle(shape.calls, context)).await?;
     }
     Ok(found)
 }

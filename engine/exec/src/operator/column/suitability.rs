@@ -59,7 +59,7 @@ const JOINS: [JoinKind; 6] =
     [JoinKind::Inner, JoinKind::Left, JoinKind::Right, JoinKind::Full, JoinKind::Semi, JoinKind::Anti];
 
 fn is_unordered(call: &AggregateCall) -> bool {
-    call.order_by.is_empty() && call.function != AggregateFunction::Grouping
+    call.order_by.is_empty() && !matches!(call.function, AggregateFunction::Grouping | AggregateFunction::Defined)
 }
 
 /// System tables count as effects too: their row operators ask for just the rows that a join needs.

@@ -3,7 +3,7 @@
 use super::frame::Frames;
 use super::sliding::Sliding;
 use super::{Env, Partition};
-use crate::operator::aggregate::accumulator::start;
+use crate::operator::aggregate::accumulator::{result, start};
 use quorate_planner::plan::Window;
 use quorate_planner::plan::window::{WindowCall, WindowFunction};
 use quorate_types::Value;
@@ -72,7 +72,7 @@ impl<'p> Function<'p> {
                 for (sliding, part) in self.parts.iter_mut().zip(frame) {
                     sliding.add_to(&mut whole, part, partition.rows, env)?;
                 }
-                whole.finish(&env.types)?
+                result(&whole, aggregate, env)?
             }
             W::Aggregate(aggregate) => {
                 let frame = self.frames.of(place, partition, env)?;

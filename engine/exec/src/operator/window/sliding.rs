@@ -7,9 +7,11 @@
 //! ```
 //! A row enters at the back and leaves from the front; the value merges two states. When the front is used up, the cut moves to
 //! the end of the frame. Nothing is ever subtracted, so sums of floats do not drift.
+//!
+//! The states of a user's aggregate cannot merge, so it starts anew whenever the start of its frame moves.
 
 use super::{Env, MemoryCharge, RowBuffer};
-use crate::operator::aggregate::accumulator::start;
+use crate::operator::aggregate::accumulator::{advance, result, start};
 use quorate_function::aggregate::State;
 use quorate_planner::plan::AggregateCall;
 use quorate_types::error::Result;
@@ -43,7 +45,7 @@ impl<'p> Sliding<'p> {
         }
         self.move_to(frame, rows, env)?;
         let value = match self.front.last() {
-            None => self.back.finish(&env.types)?,
+            None => result(&self.back, self.call, env)?,
             Some(front) => {
                 let mut whole = front.clone();
                 whole.merge(&self.back)?;
@@ -55,6 +57,11 @@ impl<'p> Sliding<'p> {
 
     /// Merges the state of these rows into that of earlier ones.
     pub fn add_to(&mut self, whole: &mut State, frame: Range<usize>, rows: &RowBuffer, env: &Env) -> Result<()> {
+        if self.call.transition.is_some() {
+            return frame
+                .into_iter()
+                .try_for_each(|at| rows.look(at, |row| step(whole, self.call, row, env)).map(drop));
+        }
         self.move_to(frame, rows, env)?;
         self.front.last().into_iter().chain([&self.back]).try_for_each(|state| whole.merge(state).map(drop))
     }
@@ -78,7 +85,8 @@ impl<'p> Sliding<'p> {
         self.front.clear();
         self.memory.clear();
         self.back = start(self.call);
-        self.frame = frame.start..if frame.len() > SHORT { frame.end } else { frame.start };
+        self.frame =
+            frame.start..if frame.len() > SHORT && self.call.transition.is_none() { frame.end } else { frame.start };
         for place in self.frame.clone().rev() {
             let mut state = start(self.call);
             rows.look(place, |row| step(&mut state, self.call, row, env))?;
@@ -104,5 +112,5 @@ fn step(state: &mut State, call: &AggregateCall, row: &[Value], env: &Env) -> Re
     if args.first().is_some_and(Value::is_null) && !call.function.keeps_nulls() {
         return Ok(0);
     }
-    state.step(&args, &env.types)
+    advance(state, call, &args, env)
 }

@@ -53,7 +53,7 @@ fn routine_row(rows: &mut Rows<'_>, routine: &Routine, is_own: bool) {
         ("routine_catalog", catalog(rows)),
         ("routine_schema", schema),
         ("routine_name", text(&routine.name)),
-        ("routine_type", text(if is_function { "FUNCTION" } else { "PROCEDURE" })),
+        ("routine_type", routine.aggregate.is_none().then(|| routine.kind().to_uppercase()).into()),
         ("data_type", ty),
         ("type_udt_catalog", database),
         ("type_udt_schema", of_type),

@@ -7,7 +7,7 @@ use super::tree::{Tree, Typed, negated, strip};
 use super::without_form;
 use crate::binder::Binder;
 use crate::binder::expr::functions;
-use crate::binder::expr::operator_schema::is_of_citext;
+use crate::binder::expr::operator_schema::{comparison_extension, is_of_citext};
 use crate::binder::scope::{ident, name_parts};
 use crate::catalog::quote_ident;
 use crate::catalog::stored::quoted;
@@ -78,6 +78,7 @@ impl Binder<'_> {
     /// `(left IN (query))` and its relatives.
     fn shown_against(&mut self, left: &ast::Expr, symbol: String, word: &str, query: &ast::Query) -> Result<Tree> {
         let (left, ty) = self.shown_left(left, &symbol)?;
+        let compared = comparison_extension(&ty).filter(|it| *it != "citext" && !is_other(&symbol, &ty));
         let symbol = match is_other(&symbol, &ty) {
             true => {
                 let right = self.subquery(query)?.0.columns.pop().ok_or_else(without_form)?;
@@ -93,7 +94,7 @@ impl Binder<'_> {
             (None, _) if ty.is_citext() || matches!(ty, Type::Varchar(_)) => self.as_type((left, ty), &Type::Text),
             _ => loose(left),
         };
-        let symbol = self.shown_symbol(symbol, right.map(|_| "citext"));
+        let symbol = self.shown_symbol(symbol, right.map(|_| "citext").or(compared));
         let words = if (symbol.as_str(), word) == ("=", "ANY") { "IN".to_owned() } else { format!("{symbol} {word}") };
         let (open, close) = match left {
             Tree::Operator { .. } | Tree::Chain { .. } | Tree::Not(_) | Tree::Test { .. } | Tree::Quantified { .. } => {
@@ -129,7 +130,12 @@ impl Binder<'_> {
             null_treatment: _,
             over,
         } = function;
-        let is_routine = !self.routines_called(name)?.is_empty();
+        let routines = self.routines_called(name)?;
+        // The form of a routine's call has no clauses.
+        if routines.iter().any(|routine| routine.aggregate.is_some()) {
+            return Err(without_form());
+        }
+        let is_routine = !routines.is_empty();
         let name = name_parts(name)?.pop().unwrap_or_default();
         let list = match args {
             FunctionArguments::None => return Ok(None),
@@ -141,7 +147,12 @@ impl Binder<'_> {
         };
         let is_spelled = matches!(name.as_str(), "coalesce" | "greatest" | "least" | "nullif");
         let is_aggregate = functions::aggregate(&name).is_some();
-        if is_spelled || is_routine || over.is_none() && !is_aggregate && functions::scalar(&name).is_some() {
+        if is_spelled
+            || is_routine
+            || over.is_none()
+                && !is_aggregate
+                && functions::scalar(self.extension_function(None, &name).unwrap_or(&name)).is_some()
+        {
             return Ok(None);
         }
         // These are syntax, not names of functions.

@@ -136,7 +136,9 @@ impl Binder<'_> {
         }
         let message = format!("function {name} is not supported");
         let hint = "The page \"Functions\" of the manual lists the functions that exist.";
-        quorate_function::is_in_postgres(name).then(|| self.at(Error::unsupported(message, hint), span))
+        // These are syntax in PostgreSQL, and so not among its functions.
+        let is_of_xml = matches!(name, "xmlconcat" | "xmlforest" | "xmlparse");
+        (is_of_xml || quorate_function::is_in_postgres(name)).then(|| self.at(Error::unsupported(message, hint), span))
     }
 }
 

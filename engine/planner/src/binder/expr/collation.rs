@@ -265,10 +265,11 @@ impl Binder<'_> {
         if for_equality && !values.iter().any(|value| names_inexact(value)) {
             return Ok(Order::Bytes);
         }
-        // A row that is not a constructor is judged by its type alone, so the expression need not be copied for each
-        // field.
-        let typed = |row: &&Expr| {
-            if let Expr::Row { .. } = row { fields_of(row) } else { fields_of(&Expr::null(row.ty().clone())) }
+        // Only the fields of an anonymous constructor have collations of their own. Any other row is judged by its type
+        // alone, so the expression need not be copied for each field.
+        let typed = |row: &&Expr| match row {
+            Expr::Row { ty, .. } if !ty.is_composite() => fields_of(row),
+            _ => fields_of(&Expr::null(row.ty().clone())),
         };
         let (rows, mut orders) = (Vec::from_iter(values.iter().map(typed)), Vec::new());
         for at in 0..rows.iter().map(Vec::len).min().unwrap_or(0) {

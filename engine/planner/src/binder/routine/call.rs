@@ -117,7 +117,12 @@ impl Binder<'_> {
         Ok(Some((catalog.spelled_call(Some(self.context.path), &fit.routine), fit.places.iter().map(wanted).collect())))
     }
 
-    fn routine_arguments(&mut self, trees: &[&ast::Expr], names: &[String], span: Span) -> Result<Arguments> {
+    pub(super) fn routine_arguments(
+        &mut self,
+        trees: &[&ast::Expr],
+        names: &[String],
+        span: Span,
+    ) -> Result<Arguments> {
         if let Some((_, twice)) = names.iter().enumerate().find(|(at, name)| names[..*at].contains(name)) {
             return self.fail(SqlState::SYNTAX_ERROR, format!("argument name \"{twice}\" used more than once"), span);
         }
@@ -148,7 +153,7 @@ impl Binder<'_> {
     }
 
     /// The function that a call means; `None` if that is a built-in one.
-    fn best_function(
+    pub(super) fn best_function(
         &self,
         candidates: &[Arc<Routine>],
         name: &ast::ObjectName,
@@ -240,6 +245,17 @@ impl Binder<'_> {
                 span,
             );
         }
+        if routine.aggregate.is_some() {
+            return self.fail(SqlState::GROUPING_ERROR, "aggregate functions are not allowed here".into(), span);
+        }
+        self.need(Need::Object { class: ObjectClass::Function, id: routine.id, rights: Rights::EXECUTE, any: false });
+        self.note_name(span, Name::Routine(routine.id));
+        self.routine_rows(fit, arguments, span)
+    }
+
+    /// Like [`Self::rows_of_routine`], for a function that the statement does not name itself.
+    pub(super) fn routine_rows(&mut self, fit: &Fit, arguments: Arguments, span: Span) -> Result<Rows> {
+        let routine = &fit.routine;
         let mut call = fit.call(self.context.catalog).map_err(|error| self.at(error, span))?;
         let args = self.inputs(fit, &call, arguments.values, span)?;
         let collation = Derivation::of(&args);
@@ -247,13 +263,11 @@ impl Binder<'_> {
         if !routine.is_standard {
             call.parameters.iter_mut().for_each(|ty| *ty = collation.carried_by(ty));
         }
-        self.need(Need::Object { class: ObjectClass::Function, id: routine.id, rights: Rights::EXECUTE, any: false });
-        self.note_name(span, Name::Routine(routine.id));
         let ty = collation.carried_by(&call.result);
         let (function, value) = match routine.returns_set {
             true => (TableFunction::Elements { name: "function", fields: None }, self.calling(call, args)),
             false => {
-                let inlined = self.inlined(&call, &args);
+                let inlined = self.inlined(&call, &args).map(|body| body.with_equality_of(&ty));
                 (TableFunction::Scalar { fields: None }, inlined.unwrap_or_else(|| self.calling(call, args)))
             }
         };
@@ -289,7 +303,7 @@ impl Binder<'_> {
     }
 
     /// One value for each input: given, gathered into an array, or the default.
-    fn inputs(&mut self, fit: &Fit, call: &RoutineCall, values: Vec<Expr>, span: Span) -> Result<Vec<Expr>> {
+    pub(super) fn inputs(&mut self, fit: &Fit, call: &RoutineCall, values: Vec<Expr>, span: Span) -> Result<Vec<Expr>> {
         let mut given: Vec<Vec<Expr>> = vec![Vec::new(); call.parameters.len()];
         values.into_iter().zip(&fit.places).for_each(|(value, place)| given[*place].push(value));
         let mut inputs = Vec::with_capacity(given.len());
@@ -440,6 +454,7 @@ impl Binder<'_> {
             result: Type::Void,
             tables: Vec::new(),
             names_table: false,
+            of_aggregate: false,
         };
         Ok(self.query_of_call(vec![self.calling(call, Vec::new())], &Type::Void))
     }

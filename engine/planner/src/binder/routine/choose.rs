@@ -60,26 +60,32 @@ impl Fit {
             && arguments.declared().zip(&self.places).all(|(ty, place)| self.routine.parameters[*place].ty == ty.oid())
     }
 
+    /// The type that a declared one is in this call.
+    pub fn resolved(&self, catalog: &CatalogView, oid: u32) -> Result<Type> {
+        resolved(catalog, oid, &self.elements)
+    }
+
     /// The routine with the types that it has in this call.
     pub fn call(&self, catalog: &CatalogView) -> Result<RoutineCall> {
         typed(catalog, &self.routine, &self.elements)
     }
 }
 
+/// The type that a declared one is with `elements` for the polymorphic types.
+pub(super) fn resolved(catalog: &CatalogView, oid: u32, elements: &[Type; 2]) -> Result<Type> {
+    let Some(kind) = polymorphic(oid) else { return Ok(catalog.declared_type(oid).unwrap_or(Type::Record)) };
+    match (&elements[usize::from(kind.is_compatible)], kind.shape) {
+        (Type::Unknown, _) => Err(undetermined()),
+        (element, Shape::Array) => Ok(Type::array_of(element.clone())),
+        (element, Shape::Range) => RangeType::over(element).map(|it| it.range.ty()).ok_or_else(undetermined),
+        (element, Shape::Multirange) => RangeType::over(element).map(|it| it.multirange.ty()).ok_or_else(undetermined),
+        (element, Shape::Element | Shape::NonArray) => Ok(element.clone()),
+    }
+}
+
 /// A routine with `elements` for its polymorphic types.
 pub(super) fn typed(catalog: &CatalogView, routine: &Arc<Routine>, elements: &[Type; 2]) -> Result<RoutineCall> {
-    let resolve = |oid: u32| match polymorphic(oid) {
-        None => Ok(catalog.declared_type(oid).unwrap_or(Type::Record)),
-        Some(kind) => match (&elements[usize::from(kind.is_compatible)], kind.shape) {
-            (Type::Unknown, _) => Err(undetermined()),
-            (element, Shape::Array) => Ok(Type::array_of(element.clone())),
-            (element, Shape::Range) => RangeType::over(element).map(|it| it.range.ty()).ok_or_else(undetermined),
-            (element, Shape::Multirange) => {
-                RangeType::over(element).map(|it| it.multirange.ty()).ok_or_else(undetermined)
-            }
-            (element, Shape::Element | Shape::NonArray) => Ok(element.clone()),
-        },
-    };
+    let resolve = |oid: u32| resolved(catalog, oid, elements);
     let parameters = routine.parameters.iter().map(|parameter| resolve(parameter.ty)).collect::<Result<Vec<_>>>()?;
     let mut fields = Vec::new();
     for (parameter, ty) in routine.parameters.iter().zip(&parameters).filter(|(it, _)| it.mode.is_output()) {
@@ -91,7 +97,14 @@ pub(super) fn typed(catalog: &CatalogView, routine: &Arc<Routine>, elements: &[T
         true => Type::Row(Arc::new(RowType { table: None, oids: None, fields })),
         false => resolve(routine.result)?,
     };
-    Ok(RoutineCall { routine: routine.clone(), parameters, result, tables: Vec::new(), names_table: false })
+    Ok(RoutineCall {
+        routine: routine.clone(),
+        parameters,
+        result,
+        tables: Vec::new(),
+        names_table: false,
+        of_aggregate: false,
+    })
 }
 
 fn undetermined() -> Error {

@@ -1,4 +1,4 @@
-//! CREATE, ALTER and DROP of functions and procedures.
+//! CREATE, ALTER and DROP of routines.
 
 use super::super::Binder;
 use super::super::scope::{ident, name_parts, name_span};
@@ -21,7 +21,7 @@ use std::sync::Arc;
 /// Maximum inputs of a routine, as in PostgreSQL.
 const MAX_INPUTS: usize = 100;
 
-fn invalid<T>(message: impl Into<String>) -> Result<T> {
+pub(super) fn invalid<T>(message: impl Into<String>) -> Result<T> {
     Err(Error::new(SqlState::INVALID_FUNCTION_DEFINITION, message.into()))
 }
 
@@ -35,24 +35,26 @@ pub(super) fn language_named(name: &str) -> Result<Language> {
     }
 }
 
-/// Picks the command tag for a function, a procedure or a routine.
-fn tag_of(kind: &str, tags: [&'static str; 3]) -> &'static str {
-    tags[["function", "procedure"].iter().position(|known| *known == kind).unwrap_or(2)]
+/// Picks the command tag for a function, a procedure, an aggregate or a routine.
+fn tag_of(kind: &str, tags: [&'static str; 4]) -> &'static str {
+    tags[["function", "procedure", "aggregate"].iter().position(|known| *known == kind).unwrap_or(3)]
 }
 
 impl Binder<'_> {
     pub(in crate::binder) fn routine_statement(&mut self, statement: &RoutineStatement) -> Result<Bound> {
         use RoutineStatement as S;
         if let S::Move(name, _) | S::Alter(name, _) = statement {
-            self.tag = tag_of(name.kind, ["ALTER FUNCTION", "ALTER PROCEDURE", "ALTER ROUTINE"]);
+            self.tag = tag_of(name.kind, ["ALTER FUNCTION", "ALTER PROCEDURE", "ALTER AGGREGATE", "ALTER ROUTINE"]);
         }
         let ddl = match statement {
             S::Call(function) => return self.call_procedure(function),
             S::Do { language, body } => return self.anonymous_block(language, body),
             S::Create(create) => self.create_routine(create)?,
+            S::CreateAggregate(create) => self.create_aggregate(create)?,
             S::Move(name, change) => self.move_routine(name, change)?,
             S::Alter(name, traits) => {
                 let mut routine = Routine::clone(&*self.owned_routine(name)?);
+                refuse_aggregate(&routine)?;
                 let settings = apply_traits(&mut routine, traits)?;
                 Ddl::Routine(Box::new(RoutineChange::Put { routine: Box::new(routine), settings, check: None }))
             }
@@ -103,7 +105,7 @@ impl Binder<'_> {
     }
 
     /// The OID of the type of a parameter or result.
-    fn clause_oid(&self, clause: &TypeClause) -> Result<u32> {
+    pub(super) fn clause_oid(&self, clause: &TypeClause) -> Result<u32> {
         own_type(clause)
             .map_or_else(|| self.clause_type(clause).inspect(|ty| self.need_type(ty)).map(|ty| ty.oid()), Ok)
     }
@@ -127,10 +129,17 @@ impl Binder<'_> {
         routine.result = self.result_of(&routine, create.result.as_ref())?;
         let settings = apply_traits(&mut routine, &create.traits)?;
         check_types(&routine)?;
-        match self.rival(&routine) {
-            Some(known) if create.or_replace => {
+        self.take_place(&mut routine, create.or_replace)?;
+        let check = Some(typed(self.context.catalog, &Arc::new(routine.clone()), &[Type::Int4, Type::Int4])?);
+        Ok(Ddl::Routine(Box::new(RoutineChange::Put { routine: Box::new(routine), settings, check })))
+    }
+
+    /// Gives a new routine the id of the one that it replaces, if any.
+    pub(super) fn take_place(&self, routine: &mut Routine, or_replace: bool) -> Result<()> {
+        match self.rival(routine) {
+            Some(known) if or_replace => {
                 self.need(Need::Owner(ObjectClass::Function, known.id));
-                self.check_replacement(&known, &routine)?;
+                self.check_replacement(&known, routine)?;
                 routine.id = known.id;
             }
             Some(_) => {
@@ -139,8 +148,7 @@ impl Binder<'_> {
             }
             None => {}
         }
-        let check = Some(typed(self.context.catalog, &Arc::new(routine.clone()), &[Type::Int4, Type::Int4])?);
-        Ok(Ddl::Routine(Box::new(RoutineChange::Put { routine: Box::new(routine), settings, check })))
+        Ok(())
     }
 
     /// The routine that has the same name and inputs.
@@ -150,7 +158,7 @@ impl Binder<'_> {
     }
 
     /// A parameter that follows those which the routine has.
-    fn new_parameter(&mut self, routine: &Routine, clause: &ParameterClause) -> Result<Parameter> {
+    pub(super) fn new_parameter(&mut self, routine: &Routine, clause: &ParameterClause) -> Result<Parameter> {
         let ParameterClause { name, mode, ty, default } = clause;
         let (oid, mode) = (self.clause_oid(ty)?, *mode);
         let ty = self.context.catalog.declared_type(oid);
@@ -209,9 +217,9 @@ impl Binder<'_> {
 
     /// Stored SQL and callers rely on the result of a routine, on the names of its parameters and on their defaults.
     fn check_replacement(&self, old: &Routine, new: &Routine) -> Result<()> {
-        if old.is_procedure != new.is_procedure {
+        if old.kind() != new.kind() {
             let error = Error::new(SqlState::WRONG_OBJECT_TYPE, "cannot change routine kind");
-            return Err(error.with_detail(format!("\"{}\" is a {}.", old.name, old.noun())));
+            return Err(error.with_detail(format!("\"{}\" is {}.", old.name, with_article(old.kind()))));
         }
         let columns = |routine: &Routine| routine.outputs().map(|it| (it.name.clone(), it.ty)).collect::<Vec<_>>();
         let defaults = |routine: &Routine| routine.inputs().filter(|input| input.default.is_some()).count();
@@ -227,7 +235,7 @@ impl Binder<'_> {
             None => return Ok(()),
         };
         let signature = self.context.catalog.routine_signature(self.context.path, old);
-        let hint = format!("Use DROP {} {signature} first.", old.noun().to_uppercase());
+        let hint = format!("Use DROP {} {signature} first.", old.kind().to_uppercase());
         invalid(message).map_err(|error| error.with_hint(hint))
     }
 
@@ -243,8 +251,8 @@ impl Binder<'_> {
     pub(in crate::binder) fn named_routine(&self, name: &RoutineName) -> Result<Arc<Routine>> {
         let (mut found, types) = (self.routines_named(&name.name)?, self.listed_types(name)?);
         let (bare, span) = (name_parts(&name.name)?.join("."), name_span(&name.name));
-        let noun = if name.kind == "procedure" { "procedure" } else { "function" };
-        let is_of_kind = |routine: &Arc<Routine>| name.kind == "routine" || routine.noun() == name.kind;
+        let noun = if name.kind == "routine" { "function" } else { name.kind };
+        let is_of_kind = |routine: &Arc<Routine>| ["routine", routine.noun(), routine.kind()].contains(&name.kind);
         let Some(types) = types else {
             found.retain(is_of_kind);
             return match found.as_slice() {
@@ -266,7 +274,7 @@ impl Binder<'_> {
             |it: &&Arc<Routine>| it.is_procedure && it.parameters.iter().map(|it| it.ty).eq(types.iter().copied());
         match found.iter().find(|routine| routine.input_types() == types).or_else(|| found.iter().find(has_all)) {
             Some(routine) if is_of_kind(routine) => Ok(routine.clone()),
-            Some(_) => self.fail(SqlState::WRONG_OBJECT_TYPE, format!("{shown} is not a {noun}"), span),
+            Some(_) => self.fail(SqlState::WRONG_OBJECT_TYPE, format!("{shown} is not {}", with_article(noun)), span),
             None => self.fail(SqlState::UNDEFINED_FUNCTION, format!("{noun} {shown} does not exist"), span),
         }
     }
@@ -279,8 +287,9 @@ impl Binder<'_> {
     fn drop_routines(&mut self, names: &[RoutineName], if_exists: bool, cascade: bool) -> Result<Ddl> {
         let mut ids = Vec::new();
         for name in names {
-            self.tag = tag_of(name.kind, ["DROP FUNCTION", "DROP PROCEDURE", "DROP ROUTINE"]);
+            self.tag = tag_of(name.kind, ["DROP FUNCTION", "DROP PROCEDURE", "DROP AGGREGATE", "DROP ROUTINE"]);
             match self.owned_routine(name) {
+                Ok(routine) if name.kind == "function" => refuse_aggregate(&routine).map(|()| ids.push(routine.id))?,
                 Ok(routine) => ids.push(routine.id),
                 Err(error) => match error.sqlstate() {
                     Some(SqlState::UNDEFINED_FUNCTION | SqlState::UNDEFINED_OBJECT | SqlState::INVALID_SCHEMA_NAME)
@@ -330,6 +339,18 @@ impl Binder<'_> {
     }
 }
 
+fn with_article(kind: &str) -> String {
+    format!("{} {kind}", if kind == "aggregate" { "an" } else { "a" })
+}
+
+fn refuse_aggregate(routine: &Routine) -> Result<()> {
+    if routine.aggregate.is_none() {
+        return Ok(());
+    }
+    let error = Error::new(SqlState::WRONG_OBJECT_TYPE, format!("\"{}\" is an aggregate function", routine.name));
+    Err(error.with_hint("Use DROP AGGREGATE or CREATE OR REPLACE AGGREGATE."))
+}
+
 /// The OID of a type that only routines can have.
 fn own_type(clause: &TypeClause) -> Option<u32> {
     let TypeClause::Named(data_type) = clause else { return None };
@@ -337,7 +358,7 @@ fn own_type(clause: &TypeClause) -> Option<u32> {
     own_types().find(|(name, _)| *name == written.trim_start_matches("pg_catalog.")).map(|(_, oid)| oid)
 }
 
-fn check_types(routine: &Routine) -> Result<()> {
+pub(super) fn check_types(routine: &Routine) -> Result<()> {
     for kind in routine.outputs().map(|output| output.ty).chain([routine.result]).filter_map(polymorphic) {
         let decides = |input: Polymorphic| {
             input.is_compatible == kind.is_compatible && (input.shape.is_ranged() || !kind.shape.is_ranged())

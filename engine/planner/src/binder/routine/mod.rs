@@ -4,19 +4,22 @@
 //!   define     CREATE, ALTER and DROP of routines        trigger     the DDL of triggers, and those that fire
 //!   choose     the overload that a call means            call        calls in expressions and FROM; CALL and DO
 //!   variables  the SQL inside a body                     inline      a simple function as the expression that it returns
-//!   body       the statements of a standard body
+//!   body       the statements of a standard body         aggregate   calls of aggregates; their DDL is in define_aggregate
 //!   inline_set a function that returns rows as its query
 //! ```
 
+mod aggregate;
 mod body;
 mod call;
 mod choose;
 mod define;
+mod define_aggregate;
 mod inline;
 mod inline_set;
 mod trigger;
 mod variables;
 
+pub(super) use aggregate::Finish;
 pub(super) use body::statements_at_home;
 pub use body::{body_text, resolve_body};
 pub use trigger::bind_triggers;

@@ -83,6 +83,7 @@ impl Binder<'_> {
             result: Relation::Table(table.clone()).row_type().unwrap_or(Type::Record),
             tables: trigger.old_table.iter().chain(&trigger.new_table).cloned().collect(),
             names_table: false,
+            of_aggregate: false,
         });
         let mut condition = None;
         if let Some(stored) = &trigger.condition {

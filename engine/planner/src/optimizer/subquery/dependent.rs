@@ -188,7 +188,8 @@ impl<'p> Pushdown<'p> {
         }
     }
 
-    /// An aggregate without GROUP BY has a row also for the outer values that find none. Its counts are 0, and all else is NULL.
+    /// An aggregate without GROUP BY has a row also for the outer values that find none. Its counts are 0, a user's
+    /// aggregate has its initial state, and all else is NULL.
     fn with_empty_groups(&mut self, mut groups: Rel, number: &Col) -> Pushed {
         use AggregateFunction::{Count, CountRows, RegrCount};
         let mut columns = Vec::new();
@@ -198,6 +199,13 @@ impl<'p> Pushdown<'p> {
                 let count = std::mem::replace(col, self.new_col(Type::Int8));
                 let args = vec![col.expr(), Expr::literal(Value::Int8(0), Type::Int8)];
                 columns.push((count, Expr::Coalesce { args, ty: Type::Int8 }));
+            }
+            for (col, call) in aggregates {
+                let Some(transition) = &call.transition else { continue };
+                let state = std::mem::replace(col, self.new_col(call.ty.clone()));
+                let is_empty = Expr::IsNull { input: Box::new(number.expr()), negated: false };
+                let (branches, otherwise) = (vec![(is_empty, transition.initial.clone())], Some(Box::new(col.expr())));
+                columns.push((state, Expr::Case { branches, otherwise, ty: call.ty.clone() }));
             }
         }
         let values = self.outer_values();

@@ -114,7 +114,8 @@ fn show_aggregate(call: &crate::plan::AggregateCall, names: &Names) -> String {
     let args: Vec<String> = call.args.iter().map(|arg| show(arg, names, &[])).collect();
     let args = if call.args.is_empty() { "*".to_string() } else { args.join(", ") };
     let distinct = if call.distinct { "DISTINCT " } else { "" };
-    format!("{}({distinct}{args})", call.function.name())
+    let name = call.transition.as_ref().map_or(call.function.name(), |transition| &transition.name);
+    format!("{name}({distinct}{args})")
 }
 
 /// The condition that the spans of a scan stand for; empty for the whole index.

@@ -99,6 +99,12 @@ async fn every_kind_of_object_comes_back() {
          CREATE VIEW shop.fans AS SELECT name COLLATE shop.any_case FROM shop.customers"
     ))
     .await;
+    old.run(
+        "CREATE FUNCTION shop.widen(int4range, int) RETURNS int4range LANGUAGE sql RETURN range_merge($1, int4range($2, $2 + 1));
+         CREATE AGGREGATE shop.span(int) (SFUNC = shop.widen, STYPE = int4range, INITCOND = 'empty');
+         CREATE MATERIALIZED VIEW shop.spans AS SELECT shop.span(n) FROM generate_series(2, 4) AS n",
+    )
+    .await;
     if cfg!(feature = "icu") {
         old.run("CREATE INDEX ON shop.customers (name COLLATE \"en-x-icu\")").await;
     }
@@ -119,6 +125,10 @@ async fn every_kind_of_object_comes_back() {
     let contents = |catalog: &CatalogView, name| objects_in(catalog, catalog.database_named(name).unwrap().id.0);
     assert_eq!(contents(&after, "copy"), contents(&before, "postgres"));
     new.assert_usable("copy").await;
+    let mut copy = connect(new.node.gateway(), "copy").await.unwrap();
+    let spans = answer(&mut copy, "SELECT *, (SELECT shop.span(7)) AS again FROM shop.spans").await;
+    assert!(spans.contains("[2,5) | [7,8)"), "{spans}");
+    copy.end().await;
 
     let alone = new.ask(&format!("RESTORE TABLE postgres.shop.customers FROM '{store}'")).await;
     for needed in ["schema \"shop\"", "type \"mood\"", "function \"twice\"", "extension \"citext\""] {

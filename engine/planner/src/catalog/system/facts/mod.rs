@@ -162,6 +162,12 @@ pub fn has_operator(symbol: &str, left: &Type, right: &Type) -> bool {
     OPERATORS.contains_key(&(symbol, left.oid(), right.oid()))
 }
 
+/// The symbol of the operator that a built-in function implements.
+pub fn operator_of(function: u32) -> Option<&'static str> {
+    let [name, code] = ["oprname", "oprcode"].map(|name| column("pg_operator", name));
+    fixed_rows("pg_operator").iter().find(|row| oid_at(row, code) == function)?.get(name)?.as_str()
+}
+
 /// The operator by which keys of a type are compared; 0 if there is none.
 pub fn equal_operator(ty: &Type) -> u32 {
     own_operator("=", ty)
