@@ -39,7 +39,7 @@ trap finish EXIT
 start_servers() {
   install -d -o postgres "$work/pg"
   as_postgres "$pg/initdb -D $work/pg -N -A trust -U root --locale=C -E UTF8" >/dev/null
-  local options="-p $postgres_port -h 127.0.0.1 -k $work/pg -c fsync=off"
+  local options="-p $postgres_port -h 127.0.0.1 -k $work/pg -c fsync=off -c max_prepared_transactions=10"
   as_postgres "$pg/pg_ctl -D $work/pg -l $work/pg/log -o '$options' -w start" >/dev/null
   "$quorate" start "$work/quorate" --sql-addr "127.0.0.1:$quorate_port" --node-addr "127.0.0.1:$((quorate_port + 1))" \
     >"$work/quorate.log" 2>&1 &
@@ -94,6 +94,13 @@ python_client() { # REQUIREMENT...
   PATH=$cache/venv/bin:$PATH
 }
 
+python_source() { # PACKAGE VERSION: unpacks its source package as $cache/source
+  [ ! -d "$cache/source" ] || return 0
+  "$cache/venv/bin/pip" download --quiet --disable-pip-version-check --no-deps --no-binary "$1" -d "$work/source" "$1==$2"
+  tar xf "$work"/source/*.tar.gz -C "$work/source"
+  mv "$work"/source/*/ "$cache/source"
+}
+
 on() { # postgres|quorate DATABASE COMMAND...
   local port=$postgres_port
   if [ "$1" = quorate ]; then port=$quorate_port; fi
@@ -111,3 +118,12 @@ compare() { # COMMAND...: must succeed in an empty database of each server, and 
   echo "${here##*/}: $(wc -l <"$work/quorate.out") lines, the same on PostgreSQL and on Quorate"
 }
 runs=0
+
+compare_suite() { # COMMAND...: runs a client's own tests on each server, and writes a JUnit report to $REPORT; see suite.py
+  start_servers
+  local server
+  for server in postgres quorate; do
+    (REPORT=$work/$server.xml on "$server" postgres "$@") >"$work/$server.out" 2>&1 || true
+  done
+  python3 "$here/../suite.py" "$work/postgres.xml" "$work/quorate.xml" "$here/known.txt"
+}
