@@ -22,7 +22,7 @@ use super::stored::Names;
 use super::{BindContext, Binder, ColumnFacts};
 use crate::catalog::acl::Rights;
 use crate::catalog::stored::Name;
-use crate::catalog::{Stored, Table, TableId, View};
+use crate::catalog::{CatalogView, ColumnId, SearchPath, Stored, Table, TableId, View};
 use crate::parser::{self, StatementKind};
 use crate::plan::Expr;
 use crate::plan::logical::{Col, ColId, Query, Rel};
@@ -98,6 +98,17 @@ pub(super) fn with_room<'a, T>(
         }
         given = wanted.plus(wanted);
     }
+}
+
+/// For each column of a view, the column of a table or another view that it shows unchanged, if any.
+pub fn view_origins(catalog: &CatalogView, path: &SearchPath, view: &View) -> Result<Vec<Option<(TableId, ColumnId)>>> {
+    let context = BindContext { catalog, path, sql: "", parameters: &[], literals: false, actor: None };
+    with_room(context, Room::default(), |mut binder| {
+        binder.views.only_defines = true;
+        let bound = with_query(view.query.written(), |tree, room| binder.own_query(&view.query, tree, room));
+        let origin = |col: &Col| binder.facts.get(&col.id)?.origin;
+        (bound.map(|(query, _)| query.columns.iter().map(origin).collect()), binder.views.most_room)
+    })
 }
 
 /// Runs `bind` on the tree of a stored query, and passes it the stack that the tree takes.

@@ -227,6 +227,10 @@ pub(super) const TABLES: &[&str] = &[
      n_mod_since_analyze:int8 n_ins_since_vacuum:int8 last_vacuum:timestamptz last_autovacuum:timestamptz \
      last_analyze:timestamptz last_autoanalyze:timestamptz vacuum_count:int8 autovacuum_count:int8 \
      analyze_count:int8 autoanalyze_count:int8",
+    "pg_stat_wal_receiver 12236 v \
+     pid:int4 status:text receive_start_lsn:text receive_start_tli:int4 written_lsn:text flushed_lsn:text \
+     received_tli:int4 last_msg_send_time:timestamptz last_msg_receipt_time:timestamptz latest_end_lsn:text \
+     latest_end_time:timestamptz slot_name:text sender_host:text sender_port:int4 conninfo:text",
     "pg_statio_all_tables 12070 v \
      relid:oid schemaname:name relname:name heap_blks_read:int8 heap_blks_hit:int8 idx_blks_read:int8 \
      idx_blks_hit:int8 toast_blks_read:int8 toast_blks_hit:int8 tidx_blks_read:int8 tidx_blks_hit:int8",
