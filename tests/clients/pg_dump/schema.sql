@@ -156,3 +156,10 @@ ALTER TABLE shop.visit ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
 CREATE POLICY own_branch ON shop.visit TO clerk USING (branch = current_setting('shop.branch'));
 CREATE POLICY short ON shop.visit AS RESTRICTIVE FOR UPDATE USING (true) WITH CHECK (minutes < 600);
 COMMENT ON POLICY short ON shop.visit IS 'ten hours at most';
+CREATE EXTENSION btree_gist;
+CREATE TABLE shop.booking (
+    room int, during tsrange, net inet, holds bool,
+    EXCLUDE USING gist (room WITH =, during WITH &&) WHERE (holds) DEFERRABLE
+);
+CREATE INDEX ON shop.booking USING gist (net inet_ops);
+INSERT INTO shop.booking VALUES (1, '[2026-01-01,2026-01-03)', '10.0.0.1', true), (1, '[2026-01-02,2026-01-04)', NULL, false);

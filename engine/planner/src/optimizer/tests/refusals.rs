@@ -92,7 +92,7 @@ fn grouping() {
 #[test]
 fn what_is_missing_is_refused() {
     let world = World::new(SCHEMA);
-    for sql in ["select * from t tablesample system (10)", "create index on t using spgist (a)"] {
+    for sql in ["create table c () inherits (t)", "create index on t using hash (a desc)"] {
         let error = world.plan(sql, &[]).expect_err(sql);
         assert_eq!(error.sqlstate().map(|state| state.to_string()).as_deref(), Some("0A000"), "{sql}: {error:?}");
         assert!(error.hint().is_some(), "{sql}");
