@@ -121,7 +121,7 @@ SELECT '(1,2)'::point
 ----
 ERROR 0A000: type point is not supported
 POSITION: 17
-HINT: Supported are smallint, integer, bigint, numeric, real, double precision, boolean, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, tsvector, tsquery, enums, domains, composite types, and arrays of these.
+HINT: Supported are smallint, integer, bigint, numeric, real, double precision, boolean, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, tsvector, tsquery, macaddr, money, xml, ranges, enums, domains, composite types, and arrays of these.
 ---- PostgreSQL
 point  [600]
 (1,2)
