@@ -137,15 +137,22 @@ impl Binder<'_> {
             let types: Vec<Type> = arguments.values.iter().map(|value| value.ty().clone()).collect();
             return Err(self.no_function(&function.name, &types, span));
         };
-        let value = self.routine_rows(&fit, arguments, span)?.args.pop();
+        let mut value = self.routine_rows(&fit, arguments, span)?.args.pop();
+        if let Some(Expr::Routine { call, .. }) = &mut value {
+            // An inlined body may be the call of another function.
+            let is_own = call.routine.id == function.id;
+            Arc::make_mut(call).of_aggregate = is_own;
+        }
         value.ok_or_else(|| Error::internal("a call has no expression"))
     }
 
-    /// Many built-in functions, such as `int4pl`, exist only as their operators.
+    /// Many built-in functions, such as `int4pl`, exist only as their operators, and `int4larger` and its kin as syntax.
     pub(super) fn built_in_call(&mut self, function: &Routine, args: Vec<Expr>, span: Span) -> Result<Expr> {
         let symbol = system::operator_of(function.id).filter(|_| functions::scalar(&function.name).is_none());
         match (symbol, args.as_slice()) {
             (Some(symbol), [left, right]) => self.symbol_operator(symbol, left.clone(), right.clone(), span),
+            _ if function.name.ends_with("larger") => self.call("greatest", args, span),
+            _ if function.name.ends_with("smaller") => self.call("least", args, span),
             _ => self.call(&function.name, args, span),
         }
     }
