@@ -211,14 +211,11 @@ CREATE TABLE no (a text COLLATE "xx_YY")
 ERROR 42704: collation "xx_YY" for encoding "UTF8" does not exist
 POSITION: 33
 
--- differs: Quorate refuses the clause with 0A000; PostgreSQL has another error.
 CREATE INDEX ON made USING spgist (x)
 ----
-ERROR 0A000: USING spgist is not supported
-POSITION: 17
-HINT: Use btree, hash, brin, gin or gist.
----- PostgreSQL
-ERROR 42704
+ERROR 42704: data type integer has no default operator class for access method "spgist"
+POSITION: 36
+HINT: You must specify an operator class for the index or define a default operator class for the data type.
 
 ALTER TABLE made OWNER TO nobody
 ----

@@ -154,14 +154,11 @@ CREATE UNIQUE INDEX ON d USING gin (a)
 ERROR 0A000: access method "gin" does not support unique indexes
 HINT: Use btree.
 
--- differs: Quorate refuses the clause with 0A000; PostgreSQL has another error.
 CREATE INDEX ON d USING gist (j)
 ----
-ERROR 0A000: USING gist is not supported for type jsonb
+ERROR 42704: data type jsonb has no default operator class for access method "gist"
 POSITION: 31
-HINT: It takes tsvector, and text with gist_trgm_ops. Use gin or btree.
----- PostgreSQL
-ERROR 42704
+HINT: You must specify an operator class for the index or define a default operator class for the data type.
 
 DROP EXTENSION pg_trgm
 ----

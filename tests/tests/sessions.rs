@@ -539,3 +539,51 @@ fn the_deletion_of_a_parent_minds_only_the_keys_of_the_children() {
         }
     });
 }
+
+const BOOKINGS: &str = "CREATE EXTENSION btree_gist; \
+    CREATE TABLE booking (room INT, during INT4RANGE, EXCLUDE USING gist (room WITH =, during WITH &&))";
+
+fn book(room: i32, during: &str) -> String {
+    format!("INSERT INTO booking VALUES ({room}, '{during}')")
+}
+
+/// The second writer takes no locks, so at READ COMMITTED too only the validation of the first one's reads is left.
+#[test]
+fn a_room_is_not_booked_twice() {
+    let play = async |_: &Arc<World>, mut first: Session, mut second: Session| {
+        first.run(BOOKINGS).await;
+        let mut commits = Vec::new();
+        for (room, level) in (0..).zip(["SERIALIZABLE", "REPEATABLE READ", "READ COMMITTED"]) {
+            first.run(&format!("BEGIN ISOLATION LEVEL {level}; {}", book(room, "[500,502)"))).await;
+            second.run(&book(room, "[0,1000)")).await;
+            commits.push(first.code("COMMIT").await);
+        }
+        commits
+    };
+    assert_eq!(["exclusion-unread", ""].map(|bug| scene(bug, play)), [["", "", ""], ["40001"; 3]]);
+}
+
+#[test]
+fn bookings_at_read_committed_wait_for_their_neighbours_alone() {
+    scene("", async |_, mut first, mut second| {
+        first.run(BOOKINGS).await;
+        second.run("SET default_transaction_isolation = 'read committed'; SET lock_timeout = '10s'").await;
+        let delete = "DELETE FROM booking WHERE room = 1 AND during && '[100,101)'".to_owned();
+        for (written, end, then, answer) in [
+            (book(1, "[100,110)"), "ROLLBACK", book(1, "[105,106)"), ""),
+            (book(1, "[100,105)"), "COMMIT", book(1, "[-5000,101)"), "23P01"),
+            (book(1, "[106,110)"), "COMMIT", book(1, "[110,112)"), ""),
+            (delete, "COMMIT", book(1, "[-5000,101)"), ""),
+        ] {
+            first.run(&format!("BEGIN ISOLATION LEVEL READ COMMITTED; {written}")).await;
+            second.run(&format!("BEGIN; {}; {}; ROLLBACK", book(2, "[100,110)"), book(1, "[9000000,9000001)"))).await;
+            let later = async {
+                sleep(Duration::from_secs(1)).await;
+                first.run(end).await;
+            };
+            let in_block = format!("BEGIN; {then}");
+            let (code, ()) = tokio::join!(second.code(&in_block), later);
+            assert_eq!((code.as_str(), second.code("COMMIT").await.as_str()), (answer, ""), "{written}");
+        }
+    });
+}

@@ -25,6 +25,7 @@
 //!   notify       counters that notify of each value   listeners hear every value once, in order
 //!   batch        many spans in one request            they show what one scan shows, and enter the read set
 //!   search       inverted indexes that come and go    a search shows what a scan shows, and enters the read set
+//!   bookings     rooms under exclusion constraints    none is booked twice
 //! ```
 //! A workload talks SQL to a [`Target`], simulated or real. Everything that the check needs it keeps itself.
 
@@ -32,6 +33,7 @@ mod advisory;
 mod append;
 mod bank;
 mod batch;
+mod bookings;
 mod changes;
 mod clients;
 mod counter;
@@ -60,7 +62,7 @@ use quorate_bench::target::{Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 25] = [
+pub const NAMES: [&str; 26] = [
     "bank",
     "list-append",
     "register",
@@ -86,6 +88,7 @@ pub const NAMES: [&str; 25] = [
     "notify",
     "search",
     "triggers",
+    "bookings",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -139,6 +142,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "notify" => Arc::new(notify::Notify::default()),
         "search" => Arc::new(search::Search::default()),
         "triggers" => Arc::new(triggers::Triggers::default()),
+        "bookings" => Arc::new(bookings::Bookings::default()),
         "tpcc" => Arc::new(tpcc::Tpcc),
         _ => Arc::new(bank::Bank::default()),
     }

@@ -19,6 +19,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Seed { workload: "notify", seed: 1, within: Some(10) },
     },
     Mutation {
+        name: "exclusion-unread",
+        what: "the check of an exclusion constraint need not hold at the commit",
+        finder: Finder::Test("a_room_is_not_booked_twice"),
+    },
+    Mutation {
         name: "descriptor-unrelied",
         what: "a change of a table undoes another one that came first",
         finder: Finder::Test("a_change_of_a_table_keeps_the_one_that_it_waited_for"),
