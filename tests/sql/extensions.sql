@@ -8,7 +8,7 @@ CREATE EXTENSION postgis
 ----
 ERROR 0A000: extension "postgis" is not supported
 POSITION: 18
-HINT: These extensions are built in: btree_gin, citext, pg_stat_statements, pg_trgm, pgcrypto, plpgsql, unaccent, uuid-ossp.
+HINT: These extensions are built in: bloom, btree_gin, btree_gist, citext, fuzzystrmatch, hstore, ltree, pg_stat_statements, pg_trgm, pgcrypto, plpgsql, unaccent, uuid-ossp.
 
 CREATE SCHEMA tools; CREATE EXTENSION pg_trgm SCHEMA tools; CREATE EXTENSION citext; CREATE EXTENSION "uuid-ossp"; CREATE EXTENSION unaccent; CREATE EXTENSION pgcrypto; CREATE EXTENSION IF NOT EXISTS plpgsql
 ----
@@ -41,9 +41,14 @@ SELECT 6
 SELECT name FROM pg_available_extensions WHERE installed_version IS NULL
 ----
 name
+bloom
 btree_gin
+btree_gist
+fuzzystrmatch
+hstore
+ltree
 pg_stat_statements
-SELECT 2
+SELECT 7
 
 SELECT tools.similarity('word', 'two words'), tools.word_similarity('word', 'two words'), 'word' OPERATOR(tools.%) 'words', tools.show_trgm('Cat')
 ----
@@ -70,11 +75,11 @@ SELECT 1
 ERROR 42883
 
 -- Quorate only: PostgreSQL has this function, and its answer is random.
-SELECT gen_salt('bf')
+SELECT pgp_sym_encrypt('a', 'b') IS NULL
 ----
-ERROR 0A000: function gen_salt is not supported
+ERROR 0A000: function pgp_sym_encrypt is not supported
 POSITION: 8
-HINT: pgcrypto has digest, hmac and gen_random_bytes here. Hash passwords and encrypt in the application.
+HINT: Encrypt in the application.
 
 CREATE TABLE person (mail citext PRIMARY KEY); INSERT INTO person VALUES ('Ann@X.org'), ('bob@x.org'), ('Zed')
 ----

@@ -52,9 +52,9 @@ pub fn write(value: &Value, ty: &Type, types: &TypeContext, pretty: bool, out: &
     }
 }
 
-/// Whether values of a type become their text form, whatever they are stored as.
+/// Whether values of a type become their text form, whatever they are stored as. An `hstore` becomes an object.
 fn is_text(ty: &Type) -> bool {
-    ty.base().base_type().is_some()
+    ty.base().base_type().is_some() && !ty.is_hstore()
 }
 
 /// The rows of the first dimension, and the dimensions of each.
@@ -100,7 +100,9 @@ pub fn named_field(ty: &Type, at: usize, field: &Value) -> (String, Type) {
 pub fn key(value: &Value, ty: &Type, types: &TypeContext) -> Result<String> {
     match value {
         _ if is_text(ty) => budget::text_of(value, ty, types),
-        Value::Array(_) | Value::Record(_) | Value::Json(_) | Value::Jsonb(_) => {
+        _ if ty.is_hstore()
+            || matches!(value, Value::Array(_) | Value::Record(_) | Value::Json(_) | Value::Jsonb(_)) =>
+        {
             let message = "key value must be scalar, not array, composite, or json";
             Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
         }

@@ -136,15 +136,17 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
             "clusterable" | "bitmap_scan" => Value::Bool(false),
             _ => Value::Null,
         }),
-        F::IndexamHasProperty => Ok(match call.text(1) {
-            "can_order" | "can_unique" | "can_multi_col" => Value::Bool(true),
-            "can_exclude" => {
-                let name = system::fixed_value("pg_am", oid(call, 0), "amname").and_then(Value::as_str);
-                name.map(|name| matches!(name, "btree" | "hash" | "gist")).into()
-            }
-            "can_include" => Value::Bool(false),
-            _ => Value::Null,
-        }),
+        F::IndexamHasProperty => {
+            let able: &[&str] = match call.text(1) {
+                "can_order" | "can_unique" => &["btree"],
+                "can_multi_col" => &["btree", "gist", "gin", "brin"],
+                "can_exclude" => &["btree", "hash", "gist", "spgist"],
+                "can_include" => &["btree", "gist", "spgist"],
+                _ => return Ok(Value::Null),
+            };
+            let method = system::fixed_value("pg_am", oid(call, 0), "amname").and_then(Value::as_str);
+            Ok(method.filter(|name| *name != "heap").map(|name| able.contains(&name)).into())
+        }
         F::SequenceLastValue => Ok(Value::Null),
         // One bit each for UPDATE, INSERT and DELETE.
         F::IsUpdatable => {
@@ -156,6 +158,11 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         }
         F::OfType(fact) => {
             Ok(Type::from_oid(oid(call, 0), call.int(1) as i32).map_or(Value::Null, |ty| type_fact(fact, &ty)))
+        }
+        F::IndexPosition => {
+            let index = index_of(catalog(call), oid(call, 0));
+            let place = index.and_then(|(_, index)| index.columns.iter().position(|key| key.column.0 == oid(call, 1)));
+            Ok(place.map(|place| place as i32 + 1).into())
         }
         F::DescribeObject if oid(call, 0) == 0 => Ok(Value::Null),
         F::DescribeObject => {

@@ -190,7 +190,7 @@ impl Machine<'_, '_> {
         types.extend_from_slice(&instance.types[tables..]);
         let (code, in_text) =
             (Code::of_parameters(using.len()), |error: Error| error.with_context(format!("SQL statement \"{text}\"")));
-        let (text, _) = self.env.facts.catalog.cut_names(text);
+        let text = self.env.facts.catalog.text_in(&self.instance.call.routine, text);
         let text = &*text;
         let mut statements = parser::parse(text).map_err(in_text)?.into_iter();
         let mut next = statements.next().unwrap_or_else(Statement::nothing);

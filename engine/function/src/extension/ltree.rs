@@ -7,29 +7,33 @@ use quorate_types::named::base::ltree::{bytes, from_labels, labels, parse, to_te
 use quorate_types::named::base::{lquery, ltxtquery};
 use quorate_types::{Value, interrupt};
 
-/// Symbols with their functions. Each also has a form with `^` in front, which in PostgreSQL uses no index.
-macro_rules! operators {
-    ($($symbol:literal: $($name:literal)+;)+) => {
-        &[
-            $($(($symbol, concat!("ltree.", $name)), (concat!("^", $symbol), concat!("ltree.", $name)),)+)+
-            ("||", "ltree.ltree_addltree"),
-            ("||", "ltree.ltree_addtext"),
-            ("||", "ltree.ltree_textadd"),
-            ("?@>", "ltree._ltree_extract_isparent"),
-            ("?<@", "ltree._ltree_extract_risparent"),
-            ("?~", "ltree._ltq_extract_regex"),
-            ("?@", "ltree._ltxtq_extract_exec"),
-        ]
-    };
-}
-
-pub(crate) const OPERATORS: &[(&str, &str)] = operators! {
-    "@>": "ltree_isparent" "_ltree_isparent" "_ltree_r_risparent";
-    "<@": "ltree_risparent" "_ltree_risparent" "_ltree_r_isparent";
-    "~": "ltq_regex" "ltq_rregex" "_ltq_regex" "_ltq_rregex";
-    "?": "lt_q_regex" "lt_q_rregex" "_lt_q_regex" "_lt_q_rregex";
-    "@": "ltxtq_exec" "ltxtq_rexec" "_ltxtq_exec" "_ltxtq_rexec";
-};
+pub(crate) const OPERATORS: &[(&str, &str)] = &[
+    ("@>", "ltree.ltree_isparent"),
+    ("@>", "ltree._ltree_isparent"),
+    ("@>", "ltree._ltree_r_risparent"),
+    ("<@", "ltree.ltree_risparent"),
+    ("<@", "ltree._ltree_risparent"),
+    ("<@", "ltree._ltree_r_isparent"),
+    ("~", "ltree.ltq_regex"),
+    ("~", "ltree.ltq_rregex"),
+    ("~", "ltree._ltq_regex"),
+    ("~", "ltree._ltq_rregex"),
+    ("?", "ltree.lt_q_regex"),
+    ("?", "ltree.lt_q_rregex"),
+    ("?", "ltree._lt_q_regex"),
+    ("?", "ltree._lt_q_rregex"),
+    ("@", "ltree.ltxtq_exec"),
+    ("@", "ltree.ltxtq_rexec"),
+    ("@", "ltree._ltxtq_exec"),
+    ("@", "ltree._ltxtq_rexec"),
+    ("||", "ltree.ltree_addltree"),
+    ("||", "ltree.ltree_addtext"),
+    ("||", "ltree.ltree_textadd"),
+    ("?@>", "ltree._ltree_extract_isparent"),
+    ("?<@", "ltree._ltree_extract_risparent"),
+    ("?~", "ltree._ltq_extract_regex"),
+    ("?@", "ltree._ltxtq_extract_exec"),
+];
 
 /// One row for each name, since an index and a definition's text know an operator by the first name of its row.
 pub(crate) static BUILTINS: &[Builtin] = &[

@@ -74,6 +74,19 @@ impl Expr {
         self.derivation().carried_by(self.ty())
     }
 
+    /// Its type below all domains, with its collation only if that decides which strings are equal.
+    pub fn compared_ty(&self) -> Type {
+        Some(self.collated_ty()).filter(|ty| ty.inexact_collation().is_some()).unwrap_or_else(|| self.ty().clone())
+    }
+
+    /// The value with the collation of a type that it stands for, if other strings would be equal in its own.
+    pub fn with_equality_of(self, ty: &Type) -> Expr {
+        if self.collated_ty().inexact_collation() == ty.inexact_collation() {
+            return self;
+        }
+        Expr::Share { value: Box::new(self), body: Box::new(Expr::Shared { ty: ty.clone() }) }
+    }
+
     /// `self COLLATE collation`
     pub fn collate(self, collation: Collation) -> Expr {
         let input = self.uncollated();

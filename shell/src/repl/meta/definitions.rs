@@ -228,7 +228,7 @@ impl Definitions {
 
     /// All types of users, or those that the chosen relations need.
     fn types(&mut self, shell: &mut Shell, dependencies: &Dependencies, all: bool) -> Result<(), SqlError> {
-        let collate = collate("t.typcollation", "t.typbasetype");
+        let (of_attribute, collate) = (collate("attcollation", "atttypid"), collate("t.typcollation", "t.typbasetype"));
         let sql = format!(
             "SELECT format_type(t.oid, NULL), t.typtype, CASE t.typtype \
                 WHEN 'e' THEN concat('ENUM (', (SELECT string_agg(quote_literal(enumlabel), ', ' ORDER BY enumsortorder) \
@@ -237,7 +237,7 @@ impl Definitions {
                     CASE WHEN t.typnotnull THEN 'NOT NULL' END, \
                     (SELECT string_agg(format('CONSTRAINT %I %s', conname, pg_get_constraintdef(oid)), ' ' ORDER BY conname) \
                     FROM pg_constraint WHERE contypid = t.oid AND convalidated)) \
-                ELSE concat('(', (SELECT string_agg(format('%I %s', attname, format_type(atttypid, atttypmod)), ', ' \
+                ELSE concat('(', (SELECT string_agg(concat_ws(' ', quote_ident(attname), format_type(atttypid, atttypmod), {of_attribute}), ', ' \
                     ORDER BY attnum) FROM pg_attribute WHERE attrelid = t.typrelid AND attnum > 0 AND NOT attisdropped), ')') END \
             FROM pg_type t JOIN pg_namespace n ON n.oid = t.typnamespace LEFT JOIN pg_class c ON c.oid = t.typrelid \
             WHERE {OURS} AND (t.typtype IN ('e', 'd') OR c.relkind = 'c')"

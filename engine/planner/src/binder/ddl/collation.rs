@@ -47,7 +47,10 @@ impl Binder<'_> {
                         Ok(known) => ids.push(known.id),
                         Err(error) => match error.sqlstate() {
                             Some(SqlState::UNDEFINED_OBJECT | SqlState::INVALID_SCHEMA_NAME) if *if_exists => {
-                                self.skip(SqlState::SUCCESSFUL_COMPLETION, error.message().to_owned());
+                                self.skip(
+                                    SqlState::SUCCESSFUL_COMPLETION,
+                                    error.message().replace(" for encoding \"UTF8\"", ""),
+                                );
                             }
                             _ => return Err(error),
                         },

@@ -41,7 +41,11 @@ impl Binder<'_> {
     fn shown_subscripts(&mut self, chain: &[AccessExpr], of_array: &Type) -> Result<Vec<Tree>> {
         let has_slice =
             chain.iter().any(|access| !matches!(access, AccessExpr::Subscript(Subscript::Index { index: _ })));
-        let to = if *of_array == Type::Jsonb { Type::Unknown } else { Type::Int4 };
+        let to = match of_array {
+            Type::Jsonb => Type::Unknown,
+            map if map.is_hstore() => Type::Text,
+            _ => Type::Int4,
+        };
         let mut bound = |expr: &ast::Expr| self.shown(expr).map(|shown| Box::new(self.as_type(shown, &to)));
         let subscript = |access: &AccessExpr| match access {
             AccessExpr::Subscript(Subscript::Index { index }) if has_slice => {

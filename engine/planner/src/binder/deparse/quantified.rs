@@ -2,7 +2,7 @@
 
 use super::tree::{Tree, Typed, like_symbol, operand_types, strip, symbol_of};
 use crate::binder::Binder;
-use crate::binder::expr::operator_schema::{is_of_citext, is_pattern};
+use crate::binder::expr::operator_schema::{comparison_extension, is_of_citext, is_pattern};
 use crate::binder::expr::quantified_pattern;
 use crate::binder::expr::row_ops::{compares_unlike_text, keeps_padding};
 use crate::plan::Expr;
@@ -157,7 +157,7 @@ impl Binder<'_> {
         } else {
             (left.1.clone(), Type::Text)
         };
-        let symbol = self.shown_symbol(symbol, left_type.is_citext().then_some("citext"));
+        let symbol = self.shown_symbol(symbol, comparison_extension(&left_type));
         let left = Box::new(self.as_type(left, &left_type));
         let array = Box::new(self.as_type(array, &Type::array_of(element)));
         Tree::Quantified { left, symbol, word, array }

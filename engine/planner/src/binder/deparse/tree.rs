@@ -4,6 +4,7 @@ use super::cast::constant;
 use super::quantified::Quantified;
 use super::without_form;
 use crate::binder::Binder;
+use crate::binder::expr::operator_schema::comparison_extension;
 use crate::binder::expr::{functions, operator, symmetric_bound};
 use crate::binder::scope::ident;
 use crate::catalog::{quote_ident, system};
@@ -159,6 +160,14 @@ impl Binder<'_> {
             }
             E::CompoundFieldAccess { root, access_chain } => self.shown_parts(root, access_chain),
             E::Function(function) => self.shown_call(function, expr),
+            E::Prefixed { prefix, value } if let Some(mut name) = crate::parser::prefix_operator_name(prefix) => {
+                let Expr::Call { function, args, ty } = self.expr(expr)? else { return Err(without_form()) };
+                let extension = function.name().split_once('.').map(|(extension, _)| extension);
+                let (symbol, input) =
+                    (self.shown_symbol(name.pop().unwrap_or_default(), extension), self.shown(value)?);
+                let right = Box::new(self.as_type(input, args.first().map_or(&Type::Unknown, Expr::ty)));
+                Ok((Tree::Operator { left: None, symbol, right }, ty))
+            }
             E::Collate { expr: input, collation } => {
                 let name =
                     self.context.catalog.spelled_collation(Some(self.context.path), self.collation(collation)?.oid());
@@ -240,7 +249,8 @@ impl Binder<'_> {
         let (left_type, right_type) = operand_types(&symbol, &left.1, &right.1, &bound);
         let extension = match &bound {
             Expr::Call { function, args: _, ty: _ } => function.name().split_once('.').map(|(extension, _)| extension),
-            _ => left_type.is_citext().then_some("citext"),
+            _ => comparison_extension(&left_type)
+                .filter(|_| left_type.is_citext() || matches!(bound, Expr::Compare { .. })),
         };
         let symbol = self.shown_symbol(symbol, extension);
         let (left, right) = (self.as_type(left, &left_type), self.as_type(right, &right_type));
@@ -462,7 +472,7 @@ pub(super) fn operand_types(symbol: &str, left: &Type, right: &Type, bound: &Exp
             return (left, right);
         }
     }
-    if symbol == "||" && (left.is_string() != right.is_string()) {
+    if symbol == "||" && left.is_string() != right.is_string() && !matches!(bound, Expr::Call { .. }) {
         return (text(left), text(right));
     }
     match bound {

@@ -242,7 +242,7 @@ impl Binder<'_> {
         let is_of_texts = matches!(op, B::Modulo | B::AtAt | B::Custom(_) | B::PGCustomBinaryOperator(_))
             && left.ty().is_string()
             && right.ty().is_string();
-        let is_special = |ty: &Type| ty.base_type().is_some() || ty.extension().is_some();
+        let is_special = |ty: &Type| ty.base_type().is_some() || ty.extension().is_some() || ty.is_row();
         if is_of_texts || is_special(left.ty()) || is_special(right.ty()) {
             let operands = [left.clone(), right.clone()];
             if let Some(call) = self.base_operator(&op.to_string(), &operands, span)? {

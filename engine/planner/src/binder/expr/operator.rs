@@ -94,15 +94,27 @@ impl Binder<'_> {
         let qualified =
             written.strip_prefix("OPERATOR(").and_then(|name| name.trim_end_matches(')').rsplit('.').next());
         let types: Vec<Type> = operands.iter().map(|operand| operand.ty().clone()).collect();
-        let Some(function) = self.operator_function(qualified.unwrap_or(written), &types) else { return Ok(None) };
-        self.call(function, operands.to_vec(), span).map(Some)
+        let Some(choice) = self.chosen_operator(qualified.unwrap_or(written), &types) else { return Ok(None) };
+        // A call by the name alone would rather take an operand without a type as text.
+        let mut args = Vec::with_capacity(operands.len());
+        for (operand, ty) in operands.iter().cloned().zip(&choice.args) {
+            args.push(match ty.as_ref().filter(|_| *operand.ty() == Type::Unknown) {
+                Some(ty) => self.coerce(operand, ty, CastKind::Implicit, span)?,
+                None => operand,
+            });
+        }
+        self.call(choice.name, args, span).map(Some)
     }
 
     /// The name of the function behind an operator that [`Binder::base_operator`] binds.
     pub(super) fn operator_function(&self, symbol: &str, types: &[Type]) -> Option<&'static str> {
+        self.chosen_operator(symbol, types).map(|choice| choice.name)
+    }
+
+    fn chosen_operator(&self, symbol: &str, types: &[Type]) -> Option<super::functions::Choice> {
         let signatures = quorate_function::base::operator_signatures(symbol);
         let signatures: Vec<_> = signatures.filter(|signature| self.has_function(signature.name)).cloned().collect();
-        super::functions::choose_operator(&signatures, types).map(|choice| choice.name)
+        super::functions::choose_operator(&signatures, types)
     }
 
     /// Unary minus; of a constant number, the constant.

@@ -54,6 +54,10 @@ impl Binder<'_> {
         let is_of_citext = is_of_citext(symbol, left.ty(), right);
         let function = self.operator_function(symbol, &[left.ty().clone(), right.clone()]);
         let extension = if is_of_citext { Some("citext") } else { function.and_then(|it| Some(it.split_once('.')?.0)) };
+        let compared =
+            || comparison_extension(&super::operator::comparison_type(left.ty(), right)?).filter(|it| *it != "citext");
+        let extension =
+            extension.or_else(|| named_operator(symbol).and_then(|op| compare_op(&op)).and_then(|_| compared()));
         let extension = extension.and_then(|name| self.context.catalog.extension(self.context.path.database, name));
         if named == extension.map_or(system::PG_CATALOG_ID, |extension| extension.schema) {
             return Ok(left);
@@ -83,6 +87,11 @@ impl Binder<'_> {
             None => Ok(left),
         }
     }
+}
+
+/// The extension that has the comparisons of a type. Those of arrays are built in.
+pub(in crate::binder) fn comparison_extension(ty: &Type) -> Option<&'static str> {
+    ty.base().extension().filter(|_| ty.element().is_none())
 }
 
 /// Whether an operator matches a text with a pattern.

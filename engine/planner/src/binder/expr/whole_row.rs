@@ -224,7 +224,7 @@ pub(super) fn field_at(row: &Expr, at: usize, ty: Type) -> Expr {
     if let Expr::Row { fields, .. } = row
         && let Some(field) = fields.get(at)
     {
-        return field.clone();
+        return if row.ty().is_composite() { field.clone().with_equality_of(&ty) } else { field.clone() };
     }
     let place = Expr::literal(Value::Int4(at as i32), Type::Int4);
     Expr::Call { function: &syntax::ROW_FIELD, args: vec![row.clone(), place], ty }
@@ -232,10 +232,6 @@ pub(super) fn field_at(row: &Expr, at: usize, ty: Type) -> Expr {
 
 /// The type of `ROW(...)`: fields are called `f1`, `f2` and so on.
 pub(in crate::binder) fn anonymous(fields: &[Expr]) -> Type {
-    // A field keeps a collation that decides which rows are equal.
-    let ty = |field: &Expr| {
-        Some(field.collated_ty()).filter(|ty| ty.inexact_collation().is_some()).unwrap_or_else(|| field.ty().clone())
-    };
-    let named = fields.iter().enumerate().map(|(at, field)| (format!("f{}", at + 1), ty(field)));
+    let named = fields.iter().enumerate().map(|(at, field)| (format!("f{}", at + 1), field.compared_ty()));
     Type::Row(Arc::new(RowType { table: None, oids: None, fields: named.collect() }))
 }

@@ -217,10 +217,18 @@ impl Binder<'_> {
             // The column has the type that both sides have in common, whichever it comes from.
             let (args, ty) = self.unify(vec![a.expr(), b.expr()], "JOIN/USING", span)?;
             sides.push((a.expr(), b.expr()));
+            // Equal strings may differ in a nondeterministic collation, so the side matters.
+            let inexact = self.inexact_collation(&Vec::from_iter(&args), span)?;
+            let ty = match (inexact, kind) {
+                (None, _) => ty,
+                (Some(collation), JoinKind::Full) => ty.collated(collation),
+                (Some(_), _) => args[usize::from(kind == JoinKind::Right)].derivation().carried_by(ty.base()),
+            };
             let shown: &[&Col] = match kind {
                 JoinKind::Right => &[&b],
                 JoinKind::Full => &[],
                 JoinKind::Left => &[&a],
+                _ if inexact.is_some() => &[&a],
                 _ => &[&a, &b],
             };
             let col = match shown.iter().find(|col| col.ty == ty) {

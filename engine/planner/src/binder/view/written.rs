@@ -222,6 +222,7 @@ impl Binder<'_> {
             (matches!(select.distinct, Some(ast::Distinct::Distinct | ast::Distinct::On(_))), "containing DISTINCT"),
             (!select.group_by.is_empty(), "containing GROUP BY"),
             (select.having.is_some(), "containing HAVING"),
+            (select.from.iter().any(|it| crate::parser::Sample::of(&it.relation).is_some()), "containing TABLESAMPLE"),
             (clauses.with.is_some(), "containing WITH"),
             (!matches!(clauses.limit, Limit::All) || clauses.offset.is_some(), "containing LIMIT or OFFSET"),
             (matches!(bottom, Some(Rel::Aggregate { .. })), "that return aggregate functions"),

@@ -484,11 +484,15 @@ impl CatalogView {
         found.or_else(|| is_long.then(|| self.id_named(kind, parent, cut_name(name)))?)
     }
 
-    /// The ids of the routines with this name in a schema.
+    /// The ids of the routines with this name in a schema. A long name is cut as in [`CatalogView::id_named`].
     pub(super) fn overloads(&self, schema: u32, name: &str) -> Vec<u32> {
         self.note(|| Lookup::Overloads(schema, name.to_owned()));
         let names = self.names.get(&(NameKind::Routine, schema)).into_iter();
-        names.flat_map(|names| names.range(format!("{name}\0")..format!("{name}\u{1}"))).map(|(_, id)| *id).collect()
+        let found: Vec<u32> = names
+            .flat_map(|names| names.range(format!("{name}\0")..format!("{name}\u{1}")))
+            .map(|(_, id)| *id)
+            .collect();
+        if found.is_empty() && name.len() > MAX_NAME { self.overloads(schema, cut_name(name)) } else { found }
     }
 
     /// The database of this name.

@@ -109,7 +109,7 @@ impl Descriptor {
             return false;
         }
         match self {
-            Descriptor::Routine(routine) => routine.statements.clear(),
+            Descriptor::Routine(routine) => (routine.statements, routine.cuts_names) = (Vec::new(), false),
             Descriptor::Type(known) => known.layout = 0,
             _ => {}
         }
