@@ -200,6 +200,7 @@ impl Index {
     /// Whether nodes of cluster version 4 make the same entries and checks.
     pub fn is_of_version_4(&self) -> bool {
         self.exclusion.is_empty()
+            && (self.include.is_empty() || !self.method.is_inverted())
             && self.columns.iter().filter_map(IndexColumn::operator_class).all(|it| it.is_of_version_4())
     }
 

@@ -2,18 +2,20 @@
 //! refused beside such nodes without being named here.
 
 use super::parts_of;
-use crate::catalog::Descriptor;
 use crate::catalog::routine::polymorphic;
+use crate::catalog::{Descriptor, Index};
 use quorate_types::Type;
 
 const BASE_TYPES: &str = "bit cidr citext inet regconfig regdictionary regprocedure timetz tsquery tsvector varbit";
 const EXTENSIONS: &str = "btree_gin citext pg_stat_statements pg_trgm pgcrypto plpgsql unaccent uuid-ossp";
 const POLYMORPHIC: [u32; 7] = [2_277, 2_283, 2_776, 3_500, 5_077, 5_078, 5_079];
 
-/// Whether these nodes know all types, extensions and kinds of routines that a descriptor names.
+/// Whether these nodes know all types, extensions, and kinds of routines and indexes that a descriptor names.
 pub(super) fn knows_all_of(descriptor: &Descriptor) -> bool {
     let knows_own = match descriptor {
         Descriptor::Collation(_) => false,
+        Descriptor::Database(database) => !database.is_template,
+        Descriptor::Table(table) => table.indexes.iter().all(Index::is_of_version_4),
         Descriptor::Extension(extension) => is_listed(EXTENSIONS, &extension.name),
         Descriptor::Routine(routine) => routine.aggregate.is_none() && routine.types().all(knows_oid),
         _ => true,
@@ -40,7 +42,18 @@ fn is_listed(list: &str, name: &str) -> bool {
 mod tests {
     use super::*;
     use crate::catalog::routine::{Language, Routine};
-    use crate::catalog::{DatabaseId, Extension, SchemaId};
+    use crate::catalog::{Clash, ColumnId, Database, DatabaseId, Extension, IndexMethod, SchemaId, Table};
+
+    #[test]
+    fn later_indexes_and_templates_are_unknown() {
+        let is_known =
+            |index| Descriptor::Table(Table { indexes: vec![index], ..Table::default() }).limit_to_version_4();
+        assert!(is_known(Index::default()));
+        assert!(!is_known(Index { exclusion: vec![Clash::Equal], ..Index::default() }));
+        assert!(!is_known(Index { method: IndexMethod::Gist, include: vec![ColumnId(1)], ..Index::default() }));
+        let template = Database { id: DatabaseId(5), name: "t".into(), locale: Default::default(), is_template: true };
+        assert!(!Descriptor::Database(template).limit_to_version_4());
+    }
 
     #[test]
     fn later_types_and_extensions_are_unknown() {
