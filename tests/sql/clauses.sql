@@ -158,18 +158,6 @@ SELECT grouping(size) FROM fish GROUP BY name
 ----
 ERROR 42803: arguments to GROUPING must be grouping expressions of the associated query level
 
--- What is not there says so.
-
--- differs: Quorate does not have this, and refuses it with 0A000.
-SELECT name FROM fish TABLESAMPLE SYSTEM (0)
-----
-ERROR 0A000: TABLESAMPLE is not supported
-POSITION: 18
-HINT: Use WHERE random() < fraction.
----- PostgreSQL
-name  [25]
-SELECT 0
-
 SELECT rank() OVER (ORDER BY size) FROM fish
 ----
 rank

@@ -310,24 +310,9 @@ id
 8
 SELECT 1
 
--- differs: Storage parameters have no effect in Quorate, and are not kept.
 SELECT indexdef FROM pg_indexes WHERE tablename IN ('member', 'city') ORDER BY indexname
 ----
 indexdef
-CREATE INDEX city_area_id_idx ON public.city USING brin (area, id)
-CREATE INDEX city_like ON public.city USING btree (name varchar_pattern_ops)
-CREATE UNIQUE INDEX city_name_people_area_key ON public.city USING btree (name) INCLUDE (people, area)
-CREATE INDEX city_people_idx ON public.city USING hash (people)
-CREATE UNIQUE INDEX city_pkey ON public.city USING btree (id)
-CREATE INDEX member_first ON public.member USING btree (address NULLS FIRST)
-CREATE INDEX member_k ON public.member USING btree (((data ->> 'k'::text)))
-CREATE UNIQUE INDEX member_mail ON public.member USING btree (lower((address)::text)) WHERE ((state)::text = 'open'::text)
-CREATE UNIQUE INDEX member_pkey ON public.member USING btree (id)
-CREATE INDEX member_share ON public.member USING btree (((100 / score))) WHERE (score > 0)
-CREATE INDEX member_top ON public.member USING btree (score DESC NULLS LAST)
-SELECT 11
----- PostgreSQL
-indexdef  [25]
 CREATE INDEX city_area_id_idx ON public.city USING brin (area, id) WITH (pages_per_range='4')
 CREATE INDEX city_like ON public.city USING btree (name varchar_pattern_ops)
 CREATE UNIQUE INDEX city_name_people_area_key ON public.city USING btree (name) INCLUDE (people, area)

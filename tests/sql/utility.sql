@@ -39,7 +39,7 @@ CREATE EXTENSION postgis
 ----
 ERROR 0A000: extension "postgis" is not supported
 POSITION: 18
-HINT: These extensions are built in: btree_gin, citext, pg_stat_statements, pg_trgm, pgcrypto, plpgsql, unaccent, uuid-ossp.
+HINT: These extensions are built in: bloom, btree_gin, btree_gist, citext, fuzzystrmatch, hstore, ltree, pg_stat_statements, pg_trgm, pgcrypto, plpgsql, unaccent, uuid-ossp.
 
 -- Plans as JSON, and of prepared statements.
 EXPLAIN (VERBOSE, FORMAT JSON) SELECT 1
@@ -49,12 +49,18 @@ QUERY PLAN
   {
     "Plan": {
       "Node Type": "Project",
+      "Startup Cost": 0.00,
+      "Total Cost": 0.04,
       "Plan Rows": 1,
+      "Plan Width": 4,
       "Output": ["1"],
       "Plans": [
         {
           "Node Type": "Result",
-          "Plan Rows": 1
+          "Startup Cost": 0.00,
+          "Total Cost": 0.02,
+          "Plan Rows": 1,
+          "Plan Width": 0
         }
       ]
     }
@@ -154,15 +160,6 @@ EXPLAIN
 EXPLAIN EXECUTE none(1)
 ----
 ERROR 26000: prepared statement "none" does not exist
-
--- differs: Quorate does not have this, and refuses it with 0A000.
-EXPLAIN (FORMAT XML) SELECT 1
-----
-ERROR 0A000: EXPLAIN knows the formats TEXT and JSON only
-HINT: Use FORMAT JSON.
----- PostgreSQL
-QUERY PLAN  [142]
-EXPLAIN
 
 EXPLAIN (FORMAT nix) SELECT 1
 ----

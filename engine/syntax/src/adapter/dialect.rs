@@ -3,6 +3,7 @@
 //! ```text
 //!  a ISNULL                            IsNull
 //!  a LIKE SOME (b)                     Like, as for ANY
+//!  a LIKE ALL (SELECT b)               AllOp, as for OPERATOR(~~)
 //!  a OPERATOR(s.=) ANY (b)             AnyOp, with the operator as between two values
 //!  a @> ANY (b)                        AnyOp, as for OPERATOR(@>)
 //!  %% a, OPERATOR(s.-) a               Prefixed, see `prefix_operator_name`
@@ -241,7 +242,13 @@ impl Dialect for Postgres {
         }
         let at = usize::from(keyword(token(parser, 0)) == K::NOT);
         let is_like = matches!(keyword(token(parser, at)), K::LIKE | K::ILIKE);
-        (is_like && keyword(token(parser, at + 1)) == K::SOME).then(|| like_some(parser, left, precedence))
+        match keyword(token(parser, at + 1)) {
+            K::SOME if is_like => Some(like_some(parser, left, precedence)),
+            K::ALL if is_like && matches!(keyword(token(parser, at + 3)), K::SELECT | K::WITH) => {
+                Some(like_all(parser, left))
+            }
+            _ => None,
+        }
     }
 }
 
@@ -352,7 +359,11 @@ fn begins_unusual_query(parser: &Parser<'_>, ahead: usize) -> bool {
     }
     let goes_on =
         |word| matches!(word, K::UNION | K::INTERSECT | K::EXCEPT | K::ORDER | K::LIMIT | K::OFFSET | K::FETCH);
-    rest.next().map(keyword).is_some_and(goes_on)
+    match rest.next().map(keyword) {
+        // SUBSTRING has a FOR too.
+        Some(K::FOR) => matches!(rest.next().map(keyword), Some(K::UPDATE | K::SHARE)),
+        word => word.is_some_and(goes_on),
+    }
 }
 
 fn subquery(parser: &mut Parser<'_>) -> Parsed<Expr> {
@@ -493,6 +504,12 @@ fn quantified(parser: &mut Parser<'_>, left: &Expr, name: Vec<String>) -> Parsed
         K::ALL => Expr::AllOp { left, compare_op, right },
         _ => Expr::AnyOp { left, compare_op, right, is_some: word == K::SOME },
     })
+}
+
+fn like_all(parser: &mut Parser<'_>, left: &Expr) -> Parsed<Expr> {
+    let not = if parser.parse_keyword(K::NOT) { "!" } else { "" };
+    let star = if keyword(&parser.next_token().token) == K::ILIKE { "*" } else { "" };
+    quantified(parser, left, vec![format!("{not}~~{star}")])
 }
 
 fn like_some(parser: &mut Parser<'_>, left: &Expr, precedence: u8) -> Parsed<Expr> {

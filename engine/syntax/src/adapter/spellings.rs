@@ -35,13 +35,8 @@ pub const MAX_ROWS_FROM: usize = 100;
 
 /// Applies all replacements of this file and of `targets` to the tokens of a text.
 pub(crate) fn respell(tokens: &mut Vec<TokenWithSpan>) {
-    for window in places(tokens).windows(3) {
-        if let [Token::RParen | Token::RBracket | Token::Placeholder(_), Token::Period, Token::Mul] =
-            [0, 1, 2].map(|at| &tokens[window[at]].token)
-        {
-            tokens[window[2]].token = Token::make_word("*", Some('"'));
-        }
-    }
+    all_fields(tokens);
+    calls_of_top(tokens);
     enclose_rows(tokens);
     weak_locks(tokens);
     super::targets::respell(tokens);
@@ -49,6 +44,35 @@ pub(crate) fn respell(tokens: &mut Vec<TokenWithSpan>) {
     nameless_aliases(tokens);
     plain_drop_index(tokens);
     samples(tokens);
+}
+
+/// Makes a name of the TOP in `SELECT top(a)`. Without a parenthesis it gets an error that points to LIMIT.
+fn calls_of_top(tokens: &mut [TokenWithSpan]) {
+    let mut is_called = false;
+    for TokenWithSpan { token, span: _ } in tokens.iter_mut().rev().filter(|token| is_significant(token)) {
+        match token {
+            Token::Word(word) if is_called && word.keyword == Keyword::TOP => word.keyword = Keyword::NoKeyword,
+            _ => {}
+        }
+        is_called = *token == Token::LParen;
+    }
+}
+
+/// Quotes the star at the end of a chain of fields that does not begin with a name.
+fn all_fields(tokens: &mut [TokenWithSpan]) {
+    let (mut is_value, mut follows_period) = (false, false);
+    for TokenWithSpan { token, span: _ } in tokens.iter_mut().filter(|token| is_significant(token)) {
+        if is_value && follows_period && *token == Token::Mul {
+            *token = Token::make_word("*", Some('"'));
+        }
+        is_value = match token {
+            Token::RParen | Token::RBracket | Token::Placeholder(_) => true,
+            Token::Period => is_value,
+            Token::Word(_) => is_value && follows_period,
+            _ => false,
+        };
+        follows_period = *token == Token::Period;
+    }
 }
 
 /// `TABLESAMPLE method (arguments) REPEATABLE (seed)`. sqlparser takes only a number as the seed, and an OFFSET that follows as a
@@ -61,7 +85,7 @@ fn samples(tokens: &mut Vec<TokenWithSpan>) {
     let token = |at: usize| places.get(at).map(|place| &tokens[*place].token);
     let (mut added, mut replaced) = (Vec::new(), Vec::new());
     for at in (0..places.len()).filter(|at| token(*at).map(keyword) == Some(Keyword::TABLESAMPLE)) {
-        let open = if token(at + 2) == Some(&Token::Period) { at + 4 } else { at + 2 };
+        let open = (at + 2..).step_by(2).find(|at| token(*at) != Some(&Token::Period)).unwrap_or_default();
         let closed = |open: usize| (token(open) == Some(&Token::LParen)).then(|| behind(&token, open)).flatten();
         // As a label, the word may stand before FROM (...).
         let is_method = matches!(token(at + 1), Some(Token::Word(word))
@@ -201,11 +225,14 @@ fn rows_from(tokens: &mut [TokenWithSpan]) {
         let token = |at: usize| places.get(at).map(|place| &tokens[*place].token);
         let is =
             |at: usize, words: &[&str]| token(at).is_some_and(|token| words.iter().any(|word| is_word(token, word)));
-        let begins_item = || is(at - 1, &["from", "join", "lateral", "using"]) || token(at - 1) == Some(&Token::Comma);
+        // `substring(rows FROM (f(a)))` has a name before its parenthesis.
+        let before = || (0..at).rfind(|at| token(*at) != Some(&Token::LParen)).unwrap_or_default();
+        let begins_item =
+            || is(before(), &["from", "join", "lateral", "using"]) || token(before()) == Some(&Token::Comma);
         if !is(at, &["rows"]) || !is(at + 1, &["from"]) || token(at + 2) != Some(&Token::LParen) || !begins_item() {
             continue;
         }
-        let open = if token(at + 4) == Some(&Token::Period) { at + 6 } else { at + 4 };
+        let open = (at + 4..).step_by(2).find(|at| token(*at) != Some(&Token::Period)).unwrap_or_default();
         let is_call = matches!(token(at + 3), Some(Token::Word(_)))
             && !is(at + 3, &["select", "values", "lateral", "only"])
             && token(open) == Some(&Token::LParen);

@@ -85,6 +85,11 @@ pub(super) fn take(
 ) -> Result<Option<(Vec<DeleteSets>, Vec<TokenWithSpan>)>> {
     let words: Vec<usize> = (0..tokens.len()).filter(|at| error::is_significant(&tokens[*at])).collect();
     let is = |at: usize, word: &str| words.get(at).is_some_and(|token| is_word(&tokens[*token].token, word));
+    if is(0, "explain") {
+        let verbs = ["create", "select", "values", "with", "table", "insert", "update", "delete", "merge", "execute"];
+        let first = (1..words.len()).find(|at| verbs.iter().any(|verb| is(*at, verb)));
+        return Ok(first.and_then(|first| with_types(tokens, &words[first..])).map(|typed| (Vec::new(), typed)));
+    }
     if !(is(0, "create") || is(0, "alter")) {
         return Ok(None);
     }

@@ -291,8 +291,12 @@ mod tests {
 
     #[test]
     fn what_the_grammar_derives_is_read() {
-        let seeds: [&[&str]; 3] = [&["a", "b"], &["a", "\"B\""], &["a", "interval", "top", "trim", "format", "anti"]];
-        let statements = (0..).zip(seeds).flat_map(|(seed, names)| super::generator::statements(seed, names));
+        let keywords = ["a", "interval", "top", "trim", "format", "anti"];
+        let seeds: [(u64, &[&str]); 3] = [(0, &["a", "b"]), (2, &keywords), (4, &["a", "\"B\""])];
+        let statements = seeds.into_iter().flat_map(|(seed, names)| super::generator::statements(seed, names));
+        // PostgreSQL refuses an option of a sequence that is given twice.
+        let options = ["CACHE", "CYCLE", "INCREMENT", "MAXVALUE", "MINVALUE", "OWNED", "START"];
+        let statements = statements.filter(|sql| options.iter().all(|option| sql.matches(option).count() < 2));
         let is_unread = |(_, outcome): &(String, String)| {
             outcome.starts_with("42601 syntax error") || outcome.starts_with("0A000 the syntax")
         };

@@ -17,6 +17,7 @@ use quorate_types::error::{Error, Result};
 use quorate_types::named::base::tid::TID;
 use quorate_types::{Type, Value};
 use sqlparser::tokenizer::Span;
+use std::sync::Arc;
 
 /// The name of the hidden column that RETURNING of INSERT has in its scope.
 const XMAX: &str = "\0xmax";
@@ -46,6 +47,8 @@ impl Binder<'_> {
             && let Some(column) = table.columns.iter().find(|column| column.name == XMAX)
         {
             self.need_rows(relation, Rights::SELECT);
+            // The policies of SELECT apply, as to any other column.
+            table.columns.iter().for_each(|column| self.note_read(column.col.id));
             return Some(Ok(column.col.expr()));
         }
         if name == "ctid"
@@ -53,7 +56,14 @@ impl Binder<'_> {
             && let Some(own) = self.context.catalog.table(TableId(relation))
         {
             // Views, subqueries and joins have no such column.
-            return self.ctid(table, own).filter(|_| own.view.is_none() && table.row_type.is_none()).map(Ok);
+            let ctid = self.ctid(table, own).filter(|_| own.plain_view().is_none() && table.row_type.is_none())?;
+            // The rows of such a partition have no row id.
+            let is_keyed = |leaf: &Arc<Table>| leaf.has_primary_key();
+            if !own.has_primary_key() && self.context.catalog.leaves_of(own).iter().any(is_keyed) {
+                let message = "ctid is not supported where only the partitions of a table have a primary key";
+                return Some(Err(self.at(Error::unsupported(message, "Name the partition, or its key."), span)));
+            }
+            return Some(Ok(ctid));
         }
         let hint = match name {
             "xmax" => "It exists only in RETURNING of INSERT, where it is 0 unless the row was updated.",

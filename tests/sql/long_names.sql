@@ -1,0 +1,61 @@
+-- Names are cut to 63 bytes, with a notice.
+CREATE TABLE tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_0123456789 (cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc_0123456789 serial CONSTRAINT kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk_0123456789 CHECK (cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc_0123456789 > 0), "ÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉ" int)
+----
+NOTICE: identifier "tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_0123456789" will be truncated to "tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_01"
+NOTICE: identifier "cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc_0123456789" will be truncated to "cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc_01"
+NOTICE: identifier "kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk_0123456789" will be truncated to "kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk_01"
+NOTICE: identifier "cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc_0123456789" will be truncated to "cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc_01"
+NOTICE: identifier "ÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉ" will be truncated to "ÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉÉ"
+CREATE TABLE
+
+SELECT octet_length(attname) FROM pg_attribute WHERE attrelid = 'tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_0123456789'::regclass AND attnum > 0 ORDER BY attnum
+----
+octet_length
+63
+62
+SELECT 2
+
+-- Another ending means the same name.
+ALTER TABLE tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_0123456789 DROP CONSTRAINT kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk_0123456789_other; INSERT INTO tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_0123456789 VALUES (0, 1)
+----
+NOTICE: identifier "tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_0123456789" will be truncated to "tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_01"
+NOTICE: identifier "kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk_0123456789_other" will be truncated to "kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk_01"
+NOTICE: identifier "tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_0123456789" will be truncated to "tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_01"
+ALTER TABLE
+INSERT 0 1
+
+SELECT cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc_0123456789 + 1 AS aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa_0123456789 FROM tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_0123456789
+----
+aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa_01
+1
+NOTICE: identifier "cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc_0123456789" will be truncated to "cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc_01"
+NOTICE: identifier "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa_0123456789" will be truncated to "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa_01"
+NOTICE: identifier "tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_0123456789" will be truncated to "tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_01"
+SELECT 1
+
+-- The body of a routine is cut when it runs, and so is a text that it executes.
+CREATE FUNCTION counted(pppppppppppppppppppppppppppppppppppppppppppppppppppppppppppp_0123456789 int) RETURNS bigint LANGUAGE plpgsql SET client_min_messages = warning AS $$
+DECLARE n bigint;
+BEGIN
+    EXECUTE 'SELECT count(cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc_0123456789) FROM tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_0123456789' INTO n;
+    RETURN n + pppppppppppppppppppppppppppppppppppppppppppppppppppppppppppp_0123456789 + (SELECT max(cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc_0123456789) FROM tttttttttttttttttttttttttttttttttttttttttttttttttttttttttttt_0123456789);
+END $$
+----
+NOTICE: identifier "pppppppppppppppppppppppppppppppppppppppppppppppppppppppppppp_0123456789" will be truncated to "pppppppppppppppppppppppppppppppppppppppppppppppppppppppppppp_01"
+CREATE FUNCTION
+
+SELECT counted(1)
+----
+counted
+2
+SELECT 1
+
+-- A name in a string is cut too, without a notice.
+CREATE FUNCTION ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff_0123456789(int) RETURNS int LANGUAGE sql RETURN 1;
+SELECT octet_length('ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff_0123456789'::regproc::text), has_function_privilege('ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff_0123456789(int)', 'EXECUTE')
+----
+NOTICE: identifier "ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff_0123456789" will be truncated to "ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff_01"
+CREATE FUNCTION
+octet_length | has_function_privilege
+63 | t
+SELECT 1
