@@ -152,11 +152,16 @@ Top
 Top.Science.Astronomy.Stars
 SELECT 2
 
-SELECT q, array_agg(path ORDER BY path) FROM unnest('{*.Astronomy.*,*.!Sci*.*{1},"*.astro%@*","Top.Sci|Hobbies.*{,1}","Top.!Hobbies{2,}",*{1}}'::lquery[]::text[]) q JOIN node ON path ~ q::lquery GROUP BY q ORDER BY q
+SELECT q, array_agg(path ORDER BY path) FROM unnest(ARRAY['*.Astronomy.*', '*.!Sci*.*{1}', '*.astro%@*', 'Top.Sci|Hobbies.*{,1}', 'Top.!Hobbies{2,}', '*{1}']) q JOIN node ON path ~ q::lquery GROUP BY q ORDER BY q
 ----
-ERROR 22P02: malformed array literal: "{*.Astronomy.*,*.!Sci*.*{1},"*.astro%@*","Top.Sci|Hobbies.*{,1}","Top.!Hobbies{2,}",*{1}}"
-POSITION: 53
-DETAIL: Unexpected "{" character.
+q | array_agg
+*.!Sci*.*{1} | {Top.Hobbies.Amateurs_Astronomy,Top.Sci,Top.Science,Top.Science.Astronomy.Stars,Top.Science_Fiction}
+*.Astronomy.* | {Top.Science.Astronomy,Top.Science.Astronomy.Stars}
+*.astro%@* | {Top.Hobbies.Amateurs_Astronomy,Top.Science.Astronomy}
+*{1} | {Top}
+Top.!Hobbies{2,} | {Top.Science.Astronomy,Top.Science.Astronomy.Stars}
+Top.Sci|Hobbies.*{,1} | {Top.Hobbies.Amateurs_Astronomy,Top.Sci}
+SELECT 6
 
 SELECT path, path @ 'astro%*@ & !Stars', path ? '{*.Sci,*.Stars}', path ~ ANY ('{Top,*.Sci}'::lquery[]), path <@ ANY ('{Top.Science}'::ltree[]) FROM node ORDER BY 1
 ----
