@@ -189,6 +189,10 @@ impl Session {
         })?;
         self.may_connect(&view, &role, database.id)?;
         self.database_id = database.id;
+        if *self.database != *database.name {
+            // The client's name was longer than names can be.
+            self.database = database.name.as_str().into();
+        }
         self.cancel.belongs_to(database.id);
         self.identity = Identity::of(&role, &view, database.id);
         let version = self.gateway.client.version().reached().to_string();
