@@ -115,6 +115,7 @@ impl Planner {
             Bound::Query(query) => PlanBody::Query(self.plan(query)?),
             Bound::Insert(mut insert, query) => {
                 insert.source = self.plan(query)?;
+                insert.on_conflict.iter_mut().try_for_each(|clause| self.indexes.choose_arbiters(clause))?;
                 if let Some((cte, outside)) =
                     insert.on_conflict.as_ref().and_then(|it| it.update.as_ref()?.query.clone())
                     && let Some(query) = self.cte_queries[cte.0].take()

@@ -12,11 +12,14 @@
 
 use super::Plan;
 use super::expr::Expr;
+use super::implication::{Constants, as_condition, implies};
 use super::logical::ColId;
 use super::node::{CteId, Node};
 use super::rules::WriteRules;
 use crate::catalog::{IndexId, Table};
 use quorate_base::LockMode;
+use quorate_types::Value;
+use quorate_types::error::{Error, SqlState};
 use std::sync::Arc;
 
 #[derive(Clone, Debug)]
@@ -38,8 +41,32 @@ pub struct Insert {
 pub struct OnConflict {
     /// The primary and unique indexes whose conflicts are meant; `None`: all (DO NOTHING only).
     pub arbiters: Option<Vec<IndexId>>,
+    /// Set until the optimizer has chosen among the arbiters.
+    pub open: Option<Box<OpenTarget>>,
     /// DO UPDATE; `None` is DO NOTHING.
     pub update: Option<ConflictUpdate>,
+}
+
+/// `ON CONFLICT (a) WHERE b = $1`: the values of the parameters decide which partial index is meant.
+#[derive(Clone, Debug)]
+pub struct OpenTarget {
+    pub condition: Expr,
+    /// The indexes with the target's keys, and their predicates.
+    pub predicates: Vec<(IndexId, Expr)>,
+}
+
+impl OpenTarget {
+    /// The indexes whose predicates follow from the condition with these values.
+    pub(crate) fn arbiters(&self, values: &[Value]) -> Vec<IndexId> {
+        let fact = as_condition(&self.condition, Constants::Given(values));
+        self.predicates.iter().filter(|(_, predicate)| implies(&fact, predicate)).map(|(id, _)| *id).collect()
+    }
+
+    /// The error of a target that names no index.
+    pub(crate) fn no_match() -> Error {
+        let message = "there is no unique or exclusion constraint matching the ON CONFLICT specification";
+        Error::new(SqlState::INVALID_COLUMN_REFERENCE, message)
+    }
 }
 
 /// DO UPDATE; expressions see the existing row (slots 0..n) and `excluded` (slots n..2n).

@@ -57,7 +57,7 @@ pub mod walk;
 pub mod window;
 
 pub use ddl::Ddl;
-pub use dml::{Delete, Insert, Merge, MergeAction, OnConflict, Part, TableCheck, Update};
+pub use dml::{Delete, Insert, Merge, MergeAction, OnConflict, OpenTarget, Part, TableCheck, Update};
 pub use domain::{TypeChange, Validation, ValueRule};
 pub use equality::is_identical;
 pub use explain::actual;

@@ -6,8 +6,8 @@ use crate::binder::stored::notes::Casts;
 use crate::catalog::acl::Rights;
 use crate::catalog::{Index, IndexId, Table};
 use crate::parser;
-use crate::plan::Expr;
 use crate::plan::implication::{Constants, as_condition, comparable, implies};
+use crate::plan::{Expr, OpenTarget};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
@@ -16,17 +16,19 @@ use sqlparser::tokenizer::Span;
 const AS_WRITTEN: Constants<'static> = Constants::Stored;
 
 impl Binder<'_> {
-    /// The indexes that a target names; without one, all that keep rows out.
+    /// The indexes that a target names; without one, all that keep rows out. If parameters decide between them, they are
+    /// candidates, and the second result has their conditions.
     pub(in crate::binder) fn arbiters(
         &mut self,
         table: &Table,
         alias: &str,
         target: Option<&ast::ConflictTarget>,
-    ) -> Result<Vec<IndexId>> {
+    ) -> Result<(Vec<IndexId>, Option<OpenTarget>)> {
+        let mut open = None;
         let found = match target {
             None => table.all_indexes().filter(|index| index.keeps_rows_out()).collect(),
             Some(ast::ConflictTarget::Columns { columns, predicate }) => {
-                self.inferred(table, alias, columns, predicate.as_ref())?
+                self.inferred(table, alias, columns, predicate.as_ref(), &mut open)?
             }
             Some(ast::ConflictTarget::OnConstraint(name)) => vec![self.named_arbiter(table, name)?],
         };
@@ -38,7 +40,7 @@ impl Binder<'_> {
         for column in found.iter().filter(|_| target.is_some()).flat_map(|index| index.used_columns()) {
             self.need_column(table.id.0, Rights::SELECT, column);
         }
-        Ok(found.iter().map(|index| index.id).collect())
+        Ok((found.iter().map(|index| index.id).collect(), open))
     }
 
     /// The indexes that match a target. One that repeats an index of an earlier release is read as the text of that index is.
@@ -48,20 +50,19 @@ impl Binder<'_> {
         alias: &str,
         keys: &[ast::Ident],
         predicate: Option<&ast::Expr>,
+        open: &mut Option<OpenTarget>,
     ) -> Result<Vec<&'t Index>> {
         let mut casts = Casts::default();
         self.note(|notes| casts = notes.casts.clone());
-        let mut found = self.matching(table, alias, keys, predicate)?;
+        let mut found = self.matching(table, alias, keys, predicate, open)?;
         if found.is_empty() && self.is_new_text() {
             self.note(|notes| notes.casts = casts);
             self.reads_as_stored = true;
-            found = self.matching(table, alias, keys, predicate).unwrap_or_default();
+            found = self.matching(table, alias, keys, predicate, open).unwrap_or_default();
             self.reads_as_stored = false;
         }
         if found.is_empty() {
-            let message = "there is no unique or exclusion constraint matching the ON CONFLICT specification";
-            let span = keys.first().map_or(Span::empty(), |key| key.span);
-            return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message.to_owned(), span);
+            return Err(self.at(OpenTarget::no_match(), keys.first().map_or(Span::empty(), |key| key.span)));
         }
         Ok(found)
     }
@@ -73,24 +74,30 @@ impl Binder<'_> {
         alias: &str,
         keys: &[ast::Ident],
         predicate: Option<&ast::Expr>,
+        open: &mut Option<OpenTarget>,
     ) -> Result<Vec<&'t Index>> {
         let wanted = keys.iter().map(|key| self.target_key(table, key)).collect::<Result<Vec<Expr>>>()?;
         let aliased = |table: &Table| Table { name: alias.to_owned(), ..table.clone() };
-        let fact = match predicate {
-            Some(tree) => as_condition(&self.row_condition(&aliased(table), tree)?, AS_WRITTEN),
-            None => Expr::bool(true),
-        };
-        let mut found = Vec::new();
+        let written = predicate.map_or(Ok(Expr::bool(true)), |tree| self.row_condition(&aliased(table), tree))?;
+        let fact = as_condition(&written, AS_WRITTEN);
+        let (mut found, mut others) = (Vec::new(), Vec::new());
         for index in table.all_indexes().filter(|index| index.unique && index.ready) {
             let bound = self.bound_index(table, index)?;
             let columns = table.key_places(index).into_iter().map(|place| column_at(table, place));
             let own: Vec<Expr> = columns.chain(bound.keys.iter().map(|key| comparable(key, AS_WRITTEN))).collect();
-            if own.iter().all(|key| wanted.contains(key))
-                && wanted.iter().all(|key| own.contains(key))
-                && bound.predicate.is_none_or(|predicate| implies(&fact, &as_condition(&predicate, AS_WRITTEN)))
-            {
-                found.push(index);
+            if own.iter().all(|key| wanted.contains(key)) && wanted.iter().all(|key| own.contains(key)) {
+                match bound.predicate.map(|predicate| as_condition(&predicate, AS_WRITTEN)) {
+                    Some(predicate) if !implies(&fact, &predicate) => others.push((index, predicate)),
+                    _ => found.push(index),
+                }
             }
+        }
+        // The statements of routines are not planned with their values, and literals are bound again as such.
+        let has_values = self.variables.is_none() && !self.context.literals;
+        if found.is_empty() && has_values && written.any(&mut |part| matches!(part, Expr::Parameter { .. })) {
+            found.extend(others.iter().map(|(index, _)| *index));
+            let predicates = others.into_iter().map(|(index, predicate)| (index.id, predicate)).collect();
+            *open = Some(OpenTarget { condition: written, predicates });
         }
         Ok(found)
     }

@@ -52,7 +52,7 @@ impl Binder<'_> {
 
     pub(super) fn on_conflict(&mut self, table: &Table, alias: &str, conflict: &ast::OnConflict) -> Result<OnConflict> {
         let ast::OnConflict { conflict_target, action } = conflict;
-        let arbiters = self.arbiters(table, alias, conflict_target.as_ref())?;
+        let (arbiters, open) = self.arbiters(table, alias, conflict_target.as_ref())?;
         let update = match action {
             ast::OnConflictAction::DoNothing => None,
             ast::OnConflictAction::DoUpdate(update) => Some(self.conflict_update(table, alias, update)?),
@@ -66,7 +66,7 @@ impl Binder<'_> {
             let message = "ON CONFLICT DO UPDATE not supported with exclusion constraints";
             return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, message));
         }
-        Ok(OnConflict { arbiters: conflict_target.as_ref().map(|_| arbiters), update })
+        Ok(OnConflict { arbiters: conflict_target.as_ref().map(|_| arbiters), open: open.map(Box::new), update })
     }
 
     fn conflict_update(&mut self, table: &Table, alias: &str, update: &ast::DoUpdate) -> Result<ConflictUpdate> {
@@ -260,7 +260,7 @@ impl Binder<'_> {
                 Expr::Column { slot, .. } => self.facts.get(slot).and_then(|facts| facts.origin),
                 _ => None,
             };
-            columns.push(OutputColumn { name: item.name, ty: expr.ty().clone(), origin });
+            columns.push(OutputColumn { name: item.name, ty: expr.compared_ty(), origin });
             exprs.push(expr);
         }
         self.result = Some(columns);

@@ -17,7 +17,8 @@ use crate::optimizer::build::Planner;
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::plan::implication::{Constants, as_condition, comparable, implies};
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
-use crate::plan::{BoundIndex, Expr, Lock, SortKey};
+use crate::plan::{BoundIndex, Expr, Lock, OnConflict, OpenTarget, SortKey};
+use quorate_types::error::Result;
 use quorate_types::{Collation, Value};
 use std::sync::Arc;
 
@@ -34,6 +35,14 @@ pub(in crate::optimizer) struct Indexes {
 impl Indexes {
     pub(in crate::optimizer) fn new(bound: Vec<BoundIndex>, values: &[Value]) -> Indexes {
         Indexes { bound, values: values.into(), orders: Vec::new(), wants_values: false }
+    }
+
+    /// Decides a target of ON CONFLICT that depends on parameters. A plan without values has no arbiter, and does not run.
+    pub(in crate::optimizer) fn choose_arbiters(&mut self, clause: &mut OnConflict) -> Result<()> {
+        let Some(open) = clause.open.take() else { return Ok(()) };
+        let arbiters = clause.arbiters.insert(open.arbiters(&self.values));
+        self.wants_values = true;
+        if arbiters.is_empty() && !self.values.is_empty() { Err(OpenTarget::no_match()) } else { Ok(()) }
     }
 }
 
