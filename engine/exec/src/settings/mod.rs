@@ -25,7 +25,8 @@ use memory::{Kept, Memory};
 pub use privilege::{Setter, is_of_superusers, may_set, needs_rights};
 use quorate_planner::catalog::closest;
 use quorate_planner::optimizer;
-use quorate_txn::{CommitProtocol, Isolation};
+use quorate_planner::parser::IsolationLevel;
+use quorate_txn::CommitProtocol;
 use quorate_types::error::{Error, SqlState};
 use quorate_types::{TextStyle, Zone};
 use std::collections::{BTreeMap, BTreeSet};
@@ -83,7 +84,7 @@ pub struct Derived {
     /// `search_path`, as written: `$user` is not replaced yet.
     pub search_path: Vec<String>,
     /// `default_transaction_isolation`
-    pub isolation: Isolation,
+    pub isolation: IsolationLevel,
     /// `default_transaction_read_only`
     pub read_only: bool,
     /// `optimizer`, `optimizer_rules_off`, `optimizer_seed`, `enable_hashjoin`
@@ -156,7 +157,7 @@ impl Settings {
                 temp_file_limit: None,
                 txn_token: false,
                 search_path: vec!["$user".into(), "public".into()],
-                isolation: Isolation::Serializable,
+                isolation: IsolationLevel::Serializable,
                 read_only: false,
                 planning: optimizer::Options::default(),
                 refreshes_statistics: true,
@@ -365,12 +366,12 @@ impl Settings {
     }
 }
 
-fn isolation(name: &str) -> Isolation {
-    match name {
-        "repeatable read" => Isolation::Snapshot,
-        "read committed" | "read uncommitted" => Isolation::ReadCommitted,
-        _ => Isolation::Serializable,
-    }
+fn isolation(name: &str) -> IsolationLevel {
+    use IsolationLevel as L;
+    [L::RepeatableRead, L::ReadCommitted, L::ReadUncommitted]
+        .into_iter()
+        .find(|level| level.name() == name)
+        .unwrap_or(L::Serializable)
 }
 
 /// A size whose unit is the kilobyte; `None` for -1.

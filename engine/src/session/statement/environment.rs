@@ -7,7 +7,7 @@
 
 use crate::error::Error;
 use crate::session::Session;
-use crate::session::transaction::block::{Block, level_name};
+use crate::session::transaction::block::Block;
 use crate::sql::types::{TypeContext, Value};
 use parking_lot::Mutex;
 use quorate_exec::{Env, Facts, wall_to_pg};
@@ -133,7 +133,7 @@ impl Session {
         lists.clone_from(&self.lists);
         (*login, *session, *database_id) = (self.identity.login, self.identity.session_role(), self.database_id);
         *deferrable = block.deferrable;
-        (*read_only, *isolation, *is_as_of) = (block.read_only, level_name(block.isolation), block.as_of.is_some());
+        (*read_only, *isolation, *is_as_of) = (block.read_only, block.level().name(), block.as_of.is_some());
         Arc::clone(shared)
     }
 

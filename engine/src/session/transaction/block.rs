@@ -35,6 +35,8 @@ pub struct Block {
     pub failed: bool,
     /// The isolation level.
     pub isolation: Isolation,
+    /// READ COMMITTED was asked for as READ UNCOMMITTED, and is shown so.
+    is_named_uncommitted: bool,
     /// Whether writes are refused.
     pub read_only: bool,
     /// DEFERRABLE or NOT DEFERRABLE, if one was given. It is only shown: no read-only transaction has to wait for a safe snapshot.
@@ -86,12 +88,15 @@ pub fn isolation_of(level: IsolationLevel) -> Isolation {
     }
 }
 
-/// An isolation as SHOW prints it.
-pub(in crate::session) fn level_name(isolation: Isolation) -> &'static str {
-    match isolation {
-        Isolation::Serializable => "serializable",
-        Isolation::Snapshot => "repeatable read",
-        Isolation::ReadCommitted => "read committed",
+impl Block {
+    /// Its isolation level, by the name that it was given.
+    pub(in crate::session) fn level(&self) -> IsolationLevel {
+        match self.isolation {
+            Isolation::Serializable => IsolationLevel::Serializable,
+            Isolation::Snapshot => IsolationLevel::RepeatableRead,
+            Isolation::ReadCommitted if self.is_named_uncommitted => IsolationLevel::ReadUncommitted,
+            Isolation::ReadCommitted => IsolationLevel::ReadCommitted,
+        }
     }
 }
 
@@ -117,11 +122,13 @@ impl Session {
     /// Opens a block, or an implicit transaction; no request is sent yet.
     pub(in crate::session) fn open_block(&mut self, explicit: bool, modes: TransactionModes) {
         self.serial += 1;
+        let level = modes.isolation.unwrap_or(self.settings.derived().isolation);
         self.block = Some(Block {
             explicit,
             alone: false,
             failed: false,
-            isolation: modes.isolation.map_or(self.settings.derived().isolation, isolation_of),
+            isolation: isolation_of(level),
+            is_named_uncommitted: level == IsolationLevel::ReadUncommitted,
             read_only: modes.read_only.unwrap_or(self.settings.derived().read_only) || modes.as_of.is_some(),
             deferrable: modes.deferrable,
             as_of: modes.as_of,
@@ -434,7 +441,7 @@ impl Session {
                     "SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction",
                 ));
             }
-            block.isolation = isolation;
+            (block.isolation, block.is_named_uncommitted) = (isolation, level == IsolationLevel::ReadUncommitted);
         }
         if modes.as_of.is_some() {
             self.read_as_of(modes.as_of)?;
@@ -471,7 +478,7 @@ impl Session {
     /// The isolation of the open transaction, or of the next.
     pub(in crate::session) fn isolation_name(&self) -> &str {
         match &self.block {
-            Some(block) => level_name(block.isolation),
+            Some(block) => block.level().name(),
             None => self.settings.get("default_transaction_isolation").unwrap_or_default(),
         }
     }
@@ -483,11 +490,6 @@ impl Session {
 }
 
 fn chained_modes(block: &Block) -> TransactionModes {
-    let isolation = match block.isolation {
-        Isolation::Serializable => IsolationLevel::Serializable,
-        Isolation::Snapshot => IsolationLevel::RepeatableRead,
-        Isolation::ReadCommitted => IsolationLevel::ReadCommitted,
-    };
     let read_only = Some(block.read_only && block.as_of.is_none());
-    TransactionModes { isolation: Some(isolation), read_only, deferrable: block.deferrable, as_of: None }
+    TransactionModes { isolation: Some(block.level()), read_only, deferrable: block.deferrable, as_of: None }
 }

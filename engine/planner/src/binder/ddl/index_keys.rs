@@ -20,6 +20,9 @@ use std::collections::BTreeSet;
 const PATTERN_CLASSES: [(&str, u32); 3] =
     [("text_pattern_ops", 4_217), ("varchar_pattern_ops", 4_218), ("bpchar_pattern_ops", 4_219)];
 
+/// `cidr_ops`, which orders like the default class of its types.
+const CIDR_CLASS: u32 = 10_009;
+
 /// The expressions and predicates of all indexes of a table that have any, in their order.
 pub fn bind_indexes(catalog: &CatalogView, table: &Table) -> Result<Vec<BoundIndex>> {
     if !table.indexes.iter().any(Index::is_computed) {
@@ -172,6 +175,9 @@ impl Binder<'_> {
             return if is_string { Ok(*oid) } else { self.fail(SqlState::DATATYPE_MISMATCH, message, span) };
         }
         let own = ty.base().internal_name();
+        if name == "cidr_ops" && ["inet", "cidr"].contains(&&*own) {
+            return Ok(CIDR_CLASS);
+        }
         let default = system::fixed_value("pg_opclass", system::btree_class(ty), "opcname");
         let is_default = [format!("{own}_ops"), format!("{own}_minmax_ops")].iter().any(|known| known == name)
             || default.is_some_and(|known| known.as_str() == Some(name))
