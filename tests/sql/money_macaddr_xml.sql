@@ -147,3 +147,7 @@ HINT: The page "Functions" of the manual lists the functions that exist.
 xmlconcat  [142]
 <a/><b/>
 SELECT 1
+
+-- differs: a type that a user has made keeps its name from the releases without the built-in one
+CREATE SCHEMA older; CREATE DOMAIN older.money AS numeric(6, 2); SET search_path = older; SELECT 1.5::money AS own, 1.5::pg_catalog.money AS built_in
+----

@@ -8,7 +8,7 @@
 
 pub mod fields;
 mod format1;
-mod version4;
+pub(crate) mod version4;
 
 use super::Descriptor;
 use super::role::{Ownership, RoleRecord};

@@ -23,7 +23,8 @@ pub(super) fn knows_all_of(descriptor: &Descriptor) -> bool {
     knows_own && parts_of::<Type>(descriptor).into_iter().all(knows_type)
 }
 
-fn knows_type(ty: &Type) -> bool {
+/// Whether these nodes have a type, and all that it is made of.
+pub(crate) fn knows_type(ty: &Type) -> bool {
     !ty.any_part(&|part| part.base_type().is_some() && !is_listed(BASE_TYPES, &part.internal_name()))
 }
 
