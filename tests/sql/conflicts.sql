@@ -587,3 +587,39 @@ HINT: The transaction might succeed if retried. An application that cannot retry
 ROLLBACK
 ----
 ROLLBACK
+
+-- A worker does not lock the jobs of a queue that is closed to it.
+a:
+CREATE TABLE lane (id int PRIMARY KEY, is_open bool); INSERT INTO lane VALUES (1, false), (2, true); CREATE TABLE errand (id int PRIMARY KEY, lane int); INSERT INTO errand VALUES (1, 1), (2, 1), (3, 2), (4, NULL)
+----
+CREATE TABLE
+INSERT 0 2
+CREATE TABLE
+INSERT 0 4
+
+BEGIN; SELECT id FROM errand WHERE lane IS NULL OR lane IN (SELECT id FROM lane WHERE is_open FOR UPDATE SKIP LOCKED) ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED
+----
+BEGIN
+id
+3
+SELECT 1
+
+SELECT id FROM errand WHERE lane NOT IN (SELECT id FROM lane WHERE NOT is_open) ORDER BY id FOR UPDATE SKIP LOCKED
+----
+id
+3
+SELECT 1
+
+b:
+SELECT id FROM errand ORDER BY id FOR UPDATE SKIP LOCKED
+----
+id
+1
+2
+4
+SELECT 3
+
+a:
+ROLLBACK
+----
+ROLLBACK

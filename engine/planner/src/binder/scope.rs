@@ -266,6 +266,15 @@ impl Binder<'_> {
         {
             return column;
         }
+        for level in self.levels.iter().rev() {
+            let of_table = |table| self.system_column(table, &wanted, name.span)?.ok();
+            let mut found = level.scope.tables.iter().filter(|table| table.row_type.is_none()).filter_map(of_table);
+            match (found.next(), found.next()) {
+                (Some(only), None) => return Ok(only),
+                (Some(_), Some(_)) => break,
+                (None, _) => {}
+            }
+        }
         Err(self.no_column(None, &wanted, name.span))
     }
 

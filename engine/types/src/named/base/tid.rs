@@ -163,7 +163,8 @@ impl Tid<'_> {
 
 fn parse(text: &str, _: &TypeContext) -> Result<Value> {
     let read = || {
-        let mut parts = text.trim().strip_prefix('(')?.strip_suffix(')')?.splitn(3, ',').map(str::trim_start);
+        // PostgreSQL ignores the text around the parentheses, and DuckDB sends quotes there.
+        let mut parts = text.split_once('(')?.1.split_once(')')?.0.splitn(3, ',').map(str::trim_start);
         let place = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
         let key = parts.next().map(crate::bytea::parse_hex).transpose().ok()?.unwrap_or_default();
         Some(Tid { place, key: &key }).filter(Tid::is_valid).map(Tid::checked)
