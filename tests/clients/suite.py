@@ -20,8 +20,8 @@ def outcomes(report: str) -> dict[str, str]:
     """Maps each test to why it did not pass, or to the empty string."""
     found: dict[str, str] = {}
     for case in ElementTree.parse(report).iter("testcase"):
-        # Django reports a failed subtest under the name of its test, followed by its parameters.
-        name = f"{case.get('classname')}.{case.get('name', '').split(' ')[0]}"
+        # SQLAlchemy names a class after the driver and the server's version. Django adds the parameters of a failed subtest.
+        name = re.sub(r"_postgresql\+\w+$", "", case.get("classname", "")) + "." + re.sub(r"^(\w+) .*", r"\1", case.get("name", ""))
         faults = [f"{it.tag}: {it.get('message', '')}" for it in case if it.tag in ("failure", "error", "skipped")]
         found[name] = found.get(name) or "".join(faults[:1])
     return found
