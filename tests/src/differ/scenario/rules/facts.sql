@@ -68,5 +68,7 @@ WITH rel AS (
     UNION ALL SELECT kind, signature FROM routine, unnest(ARRAY['routine', 'signature of ' || name]) AS kind
     UNION ALL SELECT 'schema', nspname::text FROM pg_namespace WHERE oid >= 16384 AND nspname !~ '^pg_'
     UNION ALL SELECT 'extension', extname::text FROM pg_extension WHERE oid >= 16384
+    UNION ALL SELECT 'text extension', extname::text FROM pg_extension WHERE extname = 'citext'
+    UNION ALL SELECT 'collation', collname::text FROM pg_collation WHERE oid >= 16384
 )
 SELECT name, template FROM facts WHERE name IS NOT NULL ORDER BY name COLLATE "C", template COLLATE "C"
