@@ -329,7 +329,9 @@ impl Node {
 
     /// Resolves when the node has stopped itself after a failure.
     pub async fn failed(&self) -> Error {
-        start::storage::storage_error(self.inner.running.store.failed().await)
+        let failure = self.inner.running.store.failed().await;
+        self.inner.gate.linger().await;
+        start::storage::storage_error(failure)
     }
 
     /// Whether the node has stopped itself in order to rejoin its cluster, because it has lost data that it had acknowledged.

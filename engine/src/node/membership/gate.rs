@@ -162,6 +162,13 @@ impl Gate {
         }
     }
 
+    /// Stays for one more greeting if a peer was found to be an old copy: only an answer to its own tells it so.
+    pub(in crate::node) async fn linger(&self) {
+        if matches!(self.store.failure(), Some(Error::Diverged(_))) {
+            self.tasks.runtime().sleep(GREETINGS + PAUSE).await;
+        }
+    }
+
     /// Whether a node has said that it has forgotten.
     pub(in crate::node) fn has_forgotten(&self, node: NodeId) -> bool {
         self.peers.lock().forgetful.contains(&node)
