@@ -36,7 +36,7 @@ pub async fn apply(writer: &mut Writer<'_, '_>, id: TableId, change: &KeyChange)
         }
         KeyChange::Adopt(name, key) if !change.builds() => {
             for index in table.indexes.iter_mut().filter(|index| index.name == *name) {
-                *index = Index { id: index.id, ..key.clone() };
+                *index = Index { id: index.id, ..Index::clone(key) };
             }
         }
         KeyChange::Adopt(name, key) => {

@@ -64,7 +64,7 @@ enum Rivals {
 #[derive(Clone, Copy)]
 struct Reading {
     lock: Option<(LockMode, LockWait)>,
-    /// Nobody else writes the index, or the result need not last.
+    /// No other transaction writes the index, or the result need not last.
     looks_only: bool,
 }
 

@@ -8,12 +8,13 @@
 //! Invariant: the rows of a `Built` satisfy all conjuncts that were passed in.
 //! Invariant: a layout holds every wanted column that the relation makes.
 
+use super::Options;
 use super::estimate::Estimator;
 use super::rewrite::conjuncts_of;
 use super::scan::access::{self, Order};
 use super::scan::{locking_scan, relaid};
-use super::{Options, cost};
 use crate::plan::choices::{Rule, RuleSet};
+use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Query, Rel, collect_columns, columns_of};
 use crate::plan::node::SetOperation;
 use crate::plan::safety::has_subquery;

@@ -5,9 +5,9 @@
 //! that for a table's own conditions. Without statistics, estimates are guessed from the table's keys.
 
 use super::Options;
-use super::cost::{self, Prices};
 use crate::catalog::{Index, Table, TableId};
 use crate::plan::choices::{Choices, RuleSet, Varying};
+use crate::plan::cost::{self, Prices};
 use crate::plan::logical::{Col, ColId, columns_of, renumber};
 use crate::plan::{CompareOp, Expr};
 use crate::statistics::{ColumnStatistics, ColumnTests, Knowledge, TableStatistics, Test, constant};

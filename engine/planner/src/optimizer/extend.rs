@@ -1,8 +1,8 @@
 //! Computed columns and set-returning functions of the select list.
 
 use super::build::{Built, Planner, Want};
-use super::cost;
 use super::limit::first_rows;
+use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Rel, columns_of, subqueries_of};
 use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, Node, NodeKind, TableFunction};

@@ -14,7 +14,7 @@
 //!        ─► constants expressions that read no row are computed once
 //!        ─► Node      columns become slots, unused ones are gone
 //! ```
-//! `estimate` derives row counts from statistics, and `cost` time from row counts. A table without statistics counts as
+//! `estimate` derives row counts from statistics, and `plan::cost` time from row counts. A table without statistics counts as
 //! `cost::TABLE_ROWS` rows, of which each fixed key column leaves a tenth, so point access and long key prefixes win.
 //!
 //! Each step that is not needed for a correct answer is a [`Rule`](crate::plan::choices::Rule): it asks
@@ -27,7 +27,6 @@
 mod aggregate;
 mod build;
 mod constants;
-pub(crate) mod cost;
 mod dates;
 mod derive;
 mod estimate;

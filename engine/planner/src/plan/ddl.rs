@@ -295,7 +295,7 @@ pub enum KeyChange {
     /// ENABLE or DISABLE of the trigger with this id, or of all that users made.
     Triggers(Option<u32>, crate::catalog::trigger::Firing),
     /// ADD CONSTRAINT ... USING INDEX: the name of the index, and the index as it will be. Its id may change before.
-    Adopt(String, Index),
+    Adopt(String, Box<Index>),
 }
 
 impl KeyChange {

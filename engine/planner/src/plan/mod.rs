@@ -19,7 +19,7 @@
 //!   their properties       equality.rs, implication.rs, safety.rs, volatility.rs
 //!   changes                dml.rs, rules.rs, partition.rs, ddl.rs, domain.rs, routine.rs
 //!   access                 needs.rs (privileges), security.rs (policies)
-//!   about a plan           choices.rs (rules and statistics), explain/
+//!   about a plan           choices.rs (rules and statistics), cost.rs, explain/
 //! ```
 //!
 //! Invariant: expressions in a plan contain no subqueries and no names; every cast is explicit.
@@ -30,6 +30,7 @@ pub mod bound;
 pub mod choices;
 pub mod collation;
 mod copy;
+pub(crate) mod cost;
 pub mod ddl;
 pub mod dml;
 mod domain;

@@ -19,21 +19,21 @@ pub struct CreateAggregate {
 pub struct AggregateOptions {
     /// BASETYPE, by which the old form of the statement gives the only parameter.
     base: Option<TypeClause>,
-    /// SFUNC
+    /// SFUNC: takes a row into the state.
     pub transition: Option<ObjectName>,
-    /// STYPE
+    /// STYPE: the type of the state.
     pub state: Option<TypeClause>,
-    /// INITCOND
+    /// INITCOND: the state before the first row.
     pub initial: Option<String>,
-    /// FINALFUNC
+    /// FINALFUNC: makes the result of the last state.
     pub finish: Option<ObjectName>,
-    /// FINALFUNC_EXTRA
+    /// FINALFUNC_EXTRA: the final function also gets a NULL for each argument.
     pub has_extra: bool,
     /// FINALFUNC_MODIFY, as its letter in `pg_aggregate`.
     pub modifies: Option<char>,
-    /// COMBINEFUNC
+    /// COMBINEFUNC: merges two states.
     pub combine: Option<ObjectName>,
-    /// SSPACE
+    /// SSPACE: the expected bytes of a state.
     pub space: i32,
     /// PARALLEL, as its letter in `pg_proc`.
     pub parallel: Option<char>,

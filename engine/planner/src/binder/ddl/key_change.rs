@@ -88,7 +88,7 @@ impl Binder<'_> {
         }
         let deferral = self.deferral(characteristics.as_ref())?;
         let key = Index { name, constraint: true, deferral, primary_key, ..index.clone() };
-        Ok(AlterAction::Keys(KeyChange::Adopt(index.name.clone(), key)))
+        Ok(AlterAction::Keys(KeyChange::Adopt(index.name.clone(), Box::new(key))))
     }
 
     /// The index of this name, if a constraint could have made it.

@@ -5,11 +5,11 @@
 
 use super::{derived, drops_lonely_rows, shares};
 use crate::optimizer::build::{Built, Planner, Want};
-use crate::optimizer::cost::{self, Cost};
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::optimizer::scan::TableSource;
 use crate::optimizer::scan::access::{self, Order};
 use crate::plan::choices::{Rule, RuleSet};
+use crate::plan::cost::{self, Cost};
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr, JoinKind, Node, NodeKind, SortKey};

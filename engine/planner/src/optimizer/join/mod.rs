@@ -23,11 +23,11 @@ mod search;
 mod shares;
 
 use super::build::{Built, Planner, Want};
-use super::cost;
 use super::rewrite::{conjuncts_of, rejects_null};
 use super::scan::access::{self, Order};
 use super::subquery::memoize::Shareable;
 use crate::plan::choices::Rule;
+use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
 use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr, JoinKind};

@@ -6,9 +6,9 @@
 use super::graph::{Access, Graph, Leaf, Set, members, single};
 use super::pairs::{connected_pairs, neighbours};
 use crate::optimizer::build::{Planner, Want};
-use crate::optimizer::cost::{self, Cost};
 use crate::optimizer::scan::access;
 use crate::plan::choices::Rule;
+use crate::plan::cost::{self, Cost};
 use crate::plan::{Expr, JoinKind, Node, NodeKind, Scan};
 use quorate_types::error::{Error, Result};
 use quorate_types::meter;

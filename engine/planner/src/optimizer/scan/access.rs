@@ -9,9 +9,9 @@
 use super::computed::{Computed, Usable};
 use super::keyset::Alternatives;
 use crate::catalog::{Index, IndexId, Table};
-use crate::optimizer::cost;
 use crate::optimizer::estimate::{Estimator, Profile};
 use crate::plan::choices::{Rule, RuleSet};
+use crate::plan::cost;
 use crate::plan::implication::keeps_values;
 use crate::plan::logical::{Col, ColId, columns_of};
 use crate::plan::safety::has_subquery;

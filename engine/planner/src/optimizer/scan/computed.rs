@@ -252,7 +252,7 @@ impl Computed {
         Some(Usable {
             places: self.compared_places(index, places.collect()),
             implied: (0..facts.len()).filter(|at| predicate.contains(&facts[*at])).collect(),
-            share: if predicate.is_empty() { 1.0 } else { crate::optimizer::cost::FILTERED },
+            share: if predicate.is_empty() { 1.0 } else { crate::plan::cost::FILTERED },
         })
     }
 

@@ -19,9 +19,9 @@ mod union;
 mod virtual_scan;
 
 use super::build::{Built, Planner, Want, put_in};
-use super::cost;
 use crate::catalog::Table;
 use crate::plan::choices::Rule;
+use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, columns_of};
 use crate::plan::safety::has_subquery;
 use crate::plan::{Bound, Expr, IndexSpan, JoinKind, Lock, Node, NodeKind, Scan, SortKey};

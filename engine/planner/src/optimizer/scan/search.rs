@@ -7,7 +7,7 @@ use super::access::{self, Path, Wish, is_known, key_column};
 use super::{TableAccess, TableSource};
 use crate::catalog::{Clash, Grouping, Index, IndexId};
 use crate::optimizer::build::{Built, Planner, Want};
-use crate::optimizer::cost;
+use crate::plan::cost;
 use crate::plan::logical::ColId;
 use crate::plan::search::{KeySearch, Search};
 use crate::plan::{CompareOp, Expr, NodeKind, Operator};

@@ -9,9 +9,9 @@
 use super::access::{self, Order, Path};
 use super::{TableAccess, TableSource};
 use crate::optimizer::build::{Built, Planner, Want, leaf};
-use crate::optimizer::cost;
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::plan::choices::Rule;
+use crate::plan::cost;
 use crate::plan::logical::{Col, ColId};
 use crate::plan::{Expr, NodeKind};
 use quorate_types::error::Result;

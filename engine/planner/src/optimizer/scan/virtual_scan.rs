@@ -3,7 +3,7 @@
 use super::access::Order;
 use crate::catalog::VirtualTable;
 use crate::optimizer::build::{Built, Planner, Want};
-use crate::optimizer::cost;
+use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, columns_of};
 use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr, Node, NodeKind};

@@ -9,10 +9,10 @@
 //! ahead.
 
 use crate::optimizer::build::{Built, Planner, Want, no_row};
-use crate::optimizer::cost;
 use crate::optimizer::join::equal_sides;
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::plan::choices::Rule;
+use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
 use crate::plan::safety::has_subquery;
 use crate::plan::{AggregateCall, AggregateFunction, ApplyKind, CompareOp, Expr, JoinKind, Node};

@@ -12,8 +12,8 @@
 
 use super::dependent::{Pushdown, has_rule};
 use crate::optimizer::build::{Built, Planner};
-use crate::optimizer::cost;
 use crate::plan::choices::{Rule, RuleSet};
+use crate::plan::cost;
 use crate::plan::logical::{Col, Query, Rel, SubqueryKind, subqueries_of};
 use crate::plan::node::Memoize;
 use crate::plan::{Expr, Node, NodeKind, TableFunction};

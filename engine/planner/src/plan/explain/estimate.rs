@@ -1,7 +1,7 @@
 //! The optimizer's figures for an operator, as EXPLAIN shows them: `(cost=0.00..12.50 rows=100 width=36)`.
 
-use crate::optimizer::cost;
 use crate::plan::Node;
+use crate::plan::cost;
 
 /// The bytes that a value of variable length is taken to have.
 const VARIABLE_WIDTH: usize = 32;
