@@ -57,8 +57,14 @@ fn nothing_is_violated_second_half() {
 
 #[test]
 #[ignore = "slow: .ci/run runs it"]
-fn nothing_is_violated_with_further_seeds() {
-    check_all(100..200);
+fn nothing_is_violated_with_further_seeds_first_half() {
+    check_all(100..150);
+}
+
+#[test]
+#[ignore = "slow: .ci/run runs it"]
+fn nothing_is_violated_with_further_seeds_second_half() {
+    check_all(150..200);
 }
 
 #[test]
