@@ -151,3 +151,16 @@ SELECT 1
 -- differs: a type that a user has made keeps its name from the releases without the built-in one
 CREATE SCHEMA older; CREATE DOMAIN older.money AS numeric(6, 2); SET search_path = older; SELECT 1.5::money AS own, 1.5::pg_catalog.money AS built_in
 ----
+CREATE SCHEMA
+CREATE DOMAIN
+SET
+own | built_in
+1.50 | $1.50
+SELECT 1
+---- PostgreSQL
+CREATE SCHEMA
+CREATE DOMAIN
+SET
+own | built_in  [790, 790]
+$1.50 | $1.50
+SELECT 1

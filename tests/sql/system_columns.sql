@@ -170,8 +170,10 @@ HINT: The table's primary key does not fit into six bytes. Name the row by that 
 
 INSERT INTO line VALUES (40000, 5), (40001, 5) ON CONFLICT (id) DO UPDATE SET n = excluded.n RETURNING line, xmax = 0 AS is_new, (SELECT xmax::text <> '0') AS is_old
 ----
-ERROR 42703: column "xmax" does not exist
-POSITION: 138
+line | is_new | is_old
+(40000,5) | f | t
+(40001,5) | t | f
+INSERT 0 2
 
 INSERT INTO visit VALUES (9) RETURNING *, xmax
 ----
@@ -181,6 +183,7 @@ INSERT 0 1
 
 DELETE FROM line USING unnest(ARRAY[40001]) AS gone WHERE id = gone AND (SELECT ctid) IS NOT NULL
 ----
+DELETE 1
 
 -- differs: 0 would claim that the row is not locked
 SELECT count(xmax) FROM line
@@ -190,7 +193,7 @@ POSITION: 14
 HINT: It exists only in RETURNING of INSERT, where it is 0 unless the row was updated.
 ---- PostgreSQL
 count  [20]
-7
+6
 SELECT 1
 
 CREATE ROLE counter; GRANT SELECT (n) ON word TO counter; SET ROLE counter

@@ -11,8 +11,8 @@ INSERT INTO customer SELECT n, 'c' || n, daterange('2031-01-01', '2031-01-01'::d
 INSERT INTO sale SELECT n * 100, n % 20 + 1, n / 4.0 FROM generate_series(1, 1000) n;
 END
   local remote=(-v "port=$PGPORT" -v "database=$PGDATABASE")
-  on postgres postgres psql -Xq -c "CREATE DATABASE near_$SERVER"
-  on postgres "near_$SERVER" psql -XA -v ON_ERROR_STOP=1 "${remote[@]}" <<'END'
+  on postgres postgres psql -Xq -c "CREATE DATABASE near$PGPORT"
+  on postgres "near$PGPORT" psql -XA -v ON_ERROR_STOP=1 "${remote[@]}" <<'END'
 CREATE EXTENSION postgres_fdw;
 CREATE SERVER far FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port :'port', dbname :'database', batch_size '50');
 CREATE USER MAPPING FOR root SERVER far OPTIONS (user 'root');
