@@ -125,7 +125,8 @@ impl Workload for Bookings {
                 found.extend(rows.iter().map(|row| format!("{table} {} {wrong}", row[0].int())));
             }
             let findings = connection.query(&format!("CHECK TABLE {table}")).await?;
-            let failed = findings.iter().filter(|row| row[2].text() != "ok");
+            // Replicas of a range that is electing its leader are "not checked", which is no damage.
+            let failed = findings.iter().filter(|row| row[2].text() == "failed");
             found.extend(failed.map(|row| format!("{table}, {}: {}", row[1].text(), row[3].text())));
         }
         Ok(found)
