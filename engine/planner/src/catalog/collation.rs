@@ -16,7 +16,7 @@ use std::sync::Arc;
 /// The result of CREATE COLLATION.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UserCollation {
-    /// Its OID in `pg_collation`; 0 until the executor gives it one.
+    /// The OID in `pg_collation`; 0 in a plan, because the executor assigns it.
     pub id: u32,
     pub schema: SchemaId,
     pub name: String,

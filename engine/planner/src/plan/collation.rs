@@ -69,12 +69,12 @@ impl Expr {
         }
     }
 
-    /// Its type below all domains, with its collation.
+    /// The expression's base type, with its collation.
     pub fn collated_ty(&self) -> Type {
         self.derivation().carried_by(self.ty())
     }
 
-    /// Its type below all domains, with its collation only if that decides which strings are equal.
+    /// The expression's base type, with the collation only if that changes which strings are equal.
     pub fn compared_ty(&self) -> Type {
         Some(self.collated_ty()).filter(|ty| ty.inexact_collation().is_some()).unwrap_or_else(|| self.ty().clone())
     }

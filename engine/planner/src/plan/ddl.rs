@@ -190,7 +190,7 @@ pub enum Ddl {
 #[derive(Clone, Debug)]
 pub struct NewDatabase {
     pub name: String,
-    /// Its owner, if that is another role than the one that makes it.
+    /// The role of the OWNER clause; without one, the creator owns the database.
     pub owner: Option<RoleSpec>,
     pub locale: crate::catalog::Locale,
     pub is_template: bool,

@@ -89,7 +89,7 @@ pub fn isolation_of(level: IsolationLevel) -> Isolation {
 }
 
 impl Block {
-    /// Its isolation level, by the name that it was given.
+    /// The isolation level as the user named it, which SHOW reports.
     pub(in crate::session) fn level(&self) -> IsolationLevel {
         match self.isolation {
             Isolation::Serializable => IsolationLevel::Serializable,

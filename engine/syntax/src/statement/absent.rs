@@ -46,7 +46,7 @@ pub struct DropAbsent {
 pub struct AbsentObject {
     /// As it was written.
     pub text: String,
-    /// Its name, if its kind has plain names.
+    /// The object's name; `None` for a kind of object that no plain name identifies.
     pub name: Option<ObjectName>,
     /// The symbol of an operator.
     pub symbol: String,
