@@ -4,7 +4,7 @@ use crate::binder::Binder;
 use crate::binder::expr::collation::usable;
 use crate::binder::scope::{ident, name_span};
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::{SchemaId, UserCollation, system};
+use crate::catalog::{SchemaId, UserCollation};
 use crate::parser::{Change, CollationStatement, Options};
 use crate::plan::{Ddl, Need};
 use quorate_types::Collation;
@@ -112,11 +112,7 @@ impl Binder<'_> {
                 Ok(Ddl::Rename { id: known.id, name: ident(new) })
             }
             Some(Change::SetSchema(new)) => {
-                let schema = self.context.catalog.schema_named(self.context.path.database, &ident(new));
-                let Some(schema) = schema.filter(|schema| system::schema_name(*schema).is_none()) else {
-                    let message = format!("schema \"{}\" does not exist", ident(new));
-                    return self.fail(SqlState::INVALID_SCHEMA_NAME, message, new.span);
-                };
+                let schema = self.destination_schema(new)?;
                 if schema == known.schema {
                     return Ok(Ddl::Nothing);
                 }

@@ -224,6 +224,16 @@ impl Binder<'_> {
         }
     }
 
+    /// The schema that SET SCHEMA names for a type or a collation. System schemas take no objects of users.
+    fn destination_schema(&self, name: &ast::Ident) -> Result<SchemaId> {
+        let schema = self.context.catalog.schema_named(self.context.path.database, &ident(name));
+        let Some(schema) = schema.filter(|schema| system::schema_name(*schema).is_none()) else {
+            let message = format!("schema \"{}\" does not exist", ident(name));
+            return self.fail(SqlState::INVALID_SCHEMA_NAME, message, name.span);
+        };
+        Ok(schema)
+    }
+
     /// The sequence of a column stays in the schema of its table.
     fn refuse_moving_owned(&self, relation: &Relation) -> Result<()> {
         let Relation::Sequence(sequence) = relation else { return Ok(()) };

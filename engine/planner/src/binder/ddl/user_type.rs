@@ -3,7 +3,7 @@
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_span};
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::{Object, SchemaId, Table, UserType, system};
+use crate::catalog::{Object, SchemaId, Table, UserType};
 use crate::parser::{Attribute, AttributeAction, Change, TypeAction, TypeStatement};
 use crate::plan::{Ddl, Need, TypeChange};
 use quorate_types::Type;
@@ -131,11 +131,7 @@ impl Binder<'_> {
                 Ok(Ddl::Rename { id: known.id, name: ident(new) })
             }
             Change::SetSchema(new) => {
-                let schema = self.context.catalog.schema_named(self.context.path.database, &ident(new));
-                let Some(schema) = schema.filter(|schema| system::schema_name(*schema).is_none()) else {
-                    let message = format!("schema \"{}\" does not exist", ident(new));
-                    return self.fail(SqlState::INVALID_SCHEMA_NAME, message, new.span);
-                };
+                let schema = self.destination_schema(new)?;
                 if schema == known.schema {
                     return Ok(Ddl::Nothing);
                 }
