@@ -32,5 +32,6 @@ impl Volatility {
 fn has_stable_text(ty: &Type) -> bool {
     matches!(ty.category(), Category::Array | Category::DateTime | Category::Timespan | Category::Pseudo)
         || ty.labels().is_some()
+        || ty.range_type().is_some()
         || ty.is_oid() && !matches!(ty, Type::Oid | Type::Xid)
 }

@@ -2,6 +2,7 @@
 
 use super::datetime::Zone;
 use super::oid::Oid;
+use super::ty::Type;
 use std::fmt;
 use std::sync::Arc;
 
@@ -99,6 +100,11 @@ pub trait ObjectNames: Send + Sync {
     fn escapes_bytea(&self) -> bool {
         false
     }
+    /// The OID of the user's type that has the bare name of a built-in one, and comes before it.
+    #[doc(hidden)]
+    fn type_hiding(&self, _built_in: &Type) -> Option<Oid> {
+        None
+    }
     /// The OID of the function with this name and these types of arguments, such as `abs(integer)`.
     fn oid_of_signature(&self, _signature: &str) -> Option<Oid> {
         None
@@ -115,6 +121,13 @@ pub trait ObjectNames: Send + Sync {
     fn operator_signature(&self, _oid: Oid) -> Option<String> {
         None
     }
+}
+
+/// The OID of the type that a text names, as `regtype` reads it.
+pub fn type_oid(text: &str, names: Option<&dyn ObjectNames>) -> Option<Oid> {
+    let Some(built_in) = Type::by_spelling(text) else { return names?.oid_of(ObjectKind::Type, text) };
+    let own = names.filter(|_| !text.contains('.')).and_then(|names| names.type_hiding(&built_in));
+    Some(own.unwrap_or(built_in.oid()))
 }
 
 /// Settings and facts of a session that the text forms of values depend on.

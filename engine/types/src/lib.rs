@@ -61,7 +61,7 @@ pub use array::{Array, Dimension};
 pub use cast::{CastKind, can_cast, cast};
 pub use coerce::{common_type, is_binary_coercible};
 pub use collation::Collation;
-pub use context::{DateOrder, DateStyle, IntervalStyle, ObjectKind, ObjectNames, TextStyle, TypeContext};
+pub use context::{DateOrder, DateStyle, IntervalStyle, ObjectKind, ObjectNames, TextStyle, TypeContext, type_oid};
 pub use datetime::{Interval, IntervalFields, Zone};
 pub use encoding::Encoding;
 pub use json::{Json, write_string as write_json_string};

@@ -141,10 +141,8 @@ fn parse_object(text: &str, ty: &Type, ctx: &TypeContext) -> Result<u32> {
     }
     let (kind, sqlstate, what) = match ty {
         Type::Regtype => {
-            let named = Type::by_spelling(text);
             let missing = || Error::new(SqlState::UNDEFINED_OBJECT, format!("type \"{text}\" does not exist"));
-            let of_table = || ctx.names.as_ref()?.oid_of(ObjectKind::Type, text);
-            return named.map(|ty| ty.oid()).or_else(of_table).ok_or_else(missing);
+            return crate::type_oid(text, ctx.names.as_deref()).ok_or_else(missing);
         }
         Type::Regclass => (ObjectKind::Relation, SqlState::UNDEFINED_TABLE, "relation"),
         Type::Regproc => (ObjectKind::Function, SqlState::UNDEFINED_FUNCTION, "function"),

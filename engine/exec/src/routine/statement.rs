@@ -243,8 +243,8 @@ pub(super) async fn run(
     let txn = match &mut host.txn {
         Some(txn) => &mut **txn,
         None if compiled.has_tables => {
-            let hint =
-                "In an index, a generated column or a partition key, a function can only compute. Use a trigger.";
+            let hint = "In an index, a generated column, a partition key or the SFUNC of an aggregate, a function can \
+                        only compute. Use a trigger, or pass the values as arguments.";
             return Err(Error::unsupported("a function that uses tables cannot be called here", hint));
         }
         None => unused.insert(host.client.begin_unused()),

@@ -161,7 +161,26 @@ fn of_hulls(call: &Call<'_>, holds: fn(Range<'_>, Range<'_>) -> bool) -> Result<
 
 /// `&&` between ranges or multiranges.
 pub(crate) fn overlaps(left: &Value, right: &Value) -> Result<bool> {
-    Ok(shared(left, right).next().transpose()?.is_some())
+    let (few, many) = if listed(left).len() <= listed(right).len() { (left, right) } else { (right, left) };
+    for part in ranges(few) {
+        interrupt::spend(1)?;
+        if first_ending(many, |upper| upper > part.lower).is_some_and(|next| next.lower < part.upper) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// The stored ranges of a multirange, or a range itself.
+fn listed(value: &Value) -> &[Value] {
+    members(value).unwrap_or(std::slice::from_ref(value))
+}
+
+/// The first range of a range or multirange whose upper edge is high enough.
+fn first_ending(whole: &Value, is_high: impl Fn(Edge<'_>) -> bool) -> Option<Range<'_>> {
+    let members = listed(whole);
+    let is_below = |member: &Value| Range::of(member).is_none_or(|range| !is_high(range.upper));
+    members.get(members.partition_point(is_below)).and_then(Range::of)
 }
 
 /// `-|-` between ranges or multiranges.
@@ -183,12 +202,9 @@ fn point(value: &Value) -> [Range<'_>; 1] {
 
 /// Whether each of the `parts` lies in a range of `whole`.
 fn contains<'a>(whole: &Value, parts: impl IntoIterator<Item = Range<'a>>) -> Result<Value> {
-    let members = members(whole).unwrap_or(std::slice::from_ref(whole));
     for part in parts {
         interrupt::spend(1)?;
-        let ends_below = |member: &Value| Range::of(member).is_none_or(|range| range.upper < part.upper);
-        let around = members.get(members.partition_point(ends_below)).and_then(Range::of);
-        if around.is_none_or(|around| around.lower > part.lower) {
+        if first_ending(whole, |upper| upper >= part.upper).is_none_or(|around| around.lower > part.lower) {
             return Ok(false.into());
         }
     }

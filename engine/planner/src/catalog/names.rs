@@ -152,6 +152,10 @@ impl ObjectNames for CatalogNames {
         }
     }
 
+    fn type_hiding(&self, built_in: &Type) -> Option<u32> {
+        self.view.type_hiding(&self.path, built_in).map(|own| own.oid())
+    }
+
     fn oid_of_signature(&self, signature: &str) -> Option<u32> {
         let (name, list) = signature.trim_end().strip_suffix(')')?.split_once('(')?;
         let types = list.split(',').filter(|_| !list.trim().is_empty());
@@ -202,7 +206,7 @@ fn as_oid(value: &Value) -> Option<u32> {
 
 impl CatalogNames {
     fn type_oid(&self, name: &str) -> Option<u32> {
-        Type::by_spelling(name).map(|ty| ty.oid()).or_else(|| self.oid_of(ObjectKind::Type, name.trim()))
+        quorate_types::type_oid(name.trim(), Some(self))
     }
 
     fn type_name(&self, oid: u32) -> Option<String> {

@@ -40,6 +40,8 @@ pub struct Stored {
     places: Option<Vec<NameRef>>,
     /// The attributes that it means by their positions, as `ROW(1, 2)::pair` does. `None` in the forms before version 5.
     positional: Option<Vec<(u32, ColumnId)>>,
+    /// Nodes of cluster version 4 cannot bind it. Only a text that was just bound knows this: it is not stored.
+    has_addition: bool,
 }
 
 /// Texts with the same meanings are equal, in whichever form they are stored.
@@ -188,7 +190,7 @@ pub struct Source {
     pub columns: Vec<(ColumnId, String)>,
     /// The columns that the query reads.
     pub read: Vec<ColumnId>,
-    /// The query groups by its primary key, and shows other columns of it.
+    /// The query needs its primary key: it groups by that and shows other columns, or uses `ctid`.
     pub by_key: bool,
 }
 
@@ -250,12 +252,21 @@ impl Stored {
     pub fn new(sql: String, mut places: Vec<NameRef>) -> Stored {
         places.sort_by_key(|place| place.bytes.start);
         places.dedup_by(|next, first| next.bytes.start < first.bytes.end);
-        Stored { sql, places: Some(places), positional: Some(Vec::new()) }
+        Stored { sql, places: Some(places), positional: Some(Vec::new()), has_addition: false }
     }
 
     /// The text with the attributes that it means by their positions.
     pub fn with_positional(self, positional: Vec<(u32, ColumnId)>) -> Stored {
         Stored { positional: Some(positional), ..self }
+    }
+
+    /// The text with the mark that it uses a built-in type or function that cluster version 4 lacks.
+    pub fn with_addition(self, has_addition: bool) -> Stored {
+        Stored { has_addition, ..self }
+    }
+
+    pub(super) fn has_addition(&self) -> bool {
+        self.has_addition
     }
 
     fn positional(&self) -> &[(u32, ColumnId)] {
@@ -275,7 +286,7 @@ impl Stored {
 
     /// A text whose names are looked up each time.
     pub fn bare(sql: impl Into<String>) -> Stored {
-        Stored { sql: sql.into(), places: None, positional: None }
+        Stored { sql: sql.into(), places: None, positional: None, has_addition: false }
     }
 
     /// Whether the text has no name references.
@@ -349,7 +360,7 @@ impl Stored {
             sql.push_str(&text);
             copied = bytes.end;
         }
-        Stored { sql, places, positional: self.positional.clone() }
+        Stored { sql, places, positional: self.positional.clone(), has_addition: self.has_addition }
     }
 
     /// The text with its constants fixed: parsed as the session does, and printed independently of it. Constants that

@@ -6,6 +6,7 @@
 
 use super::acl::ObjectClass;
 use super::codec::tagged;
+use super::codec::version4::knows_type;
 use super::{
     CatalogView, Column, ColumnId, DatabaseId, Dependency, Described, FIRST_USER_OID, IndexColumn, Name, NameKind,
     Object, Part, Relation, SchemaId, SearchPath, Stored, Table, TableId, Tie, quote_ident, system,
@@ -267,6 +268,26 @@ impl CatalogView {
         }
     }
 
+    /// The schemas whose objects keep a name that a built-in one has taken since cluster version 4. A definer must be able to
+    /// keep them out, so they are not temporary, and the path does not name `pg_catalog` before them.
+    pub fn schemas_before_additions(&self, path: &SearchPath) -> Vec<SchemaId> {
+        let names = path.schemas.iter().take_while(|name| *name != system::PG_CATALOG);
+        names.filter_map(|name| self.schema_on(path, name)).filter(|schema| !self.is_temporary(*schema)).collect()
+    }
+
+    /// The type of a user that the bare name of a built-in type means, as it did in the releases without that one.
+    pub fn type_hiding(&self, path: &SearchPath, built_in: &Type) -> Option<Type> {
+        if let Type::Array(element) = built_in {
+            return self.type_hiding(path, element).map(Type::array_of);
+        }
+        if built_in.base_type().is_none() || knows_type(built_in) {
+            return None;
+        }
+        let name = built_in.internal_name();
+        let within = |schema: SchemaId| self.user_type(self.id_named(NameKind::Type, schema.0, &name)?);
+        self.schemas_before_additions(path).into_iter().find_map(within).map(|own| own.ty.clone())
+    }
+
     /// The type that a user made, or the row type, of this name in this schema.
     pub fn type_in(&self, schema: SchemaId, name: &str) -> Option<Type> {
         match self.id_named(NameKind::Type, schema.0, name) {
@@ -286,7 +307,10 @@ impl CatalogView {
     pub fn is_type_visible(&self, path: &SearchPath, ty: &Type) -> bool {
         let ty = if let Type::Array(element) = ty { element } else { ty };
         if Type::from_oid(ty.oid(), -1).is_some() {
-            return ty.extension().is_none_or(|extension| self.qualifier(path, extension).is_empty());
+            return match ty.extension() {
+                Some(extension) => self.qualifier(path, extension).is_empty(),
+                None => self.type_hiding(path, ty).is_none(),
+            };
         }
         let name = ty.internal_name();
         Type::by_name(&name).is_none() && self.resolve_type(path, None, &name).is_some_and(|found| found.same_base(ty))
@@ -306,7 +330,7 @@ impl CatalogView {
         if let Some((path, extension)) = path.zip(ty.extension()) {
             return format!("{}{ty}", self.qualifier(path, extension));
         }
-        if Type::from_oid(ty.oid(), -1).is_some() || path.is_some_and(|path| self.is_type_visible(path, ty)) {
+        if path.map_or_else(|| Type::from_oid(ty.oid(), -1).is_some(), |path| self.is_type_visible(path, ty)) {
             return ty.to_string();
         }
         format!("{}.{ty}", quote_ident(self.schema_name(self.schema_of_type(ty)).unwrap_or_default()))

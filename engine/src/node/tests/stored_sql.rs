@@ -58,6 +58,41 @@ async fn texts_of_version_4_get_their_places_before_a_rename() {
 }
 
 #[tokio::test]
+async fn texts_of_version_4_keep_the_names_that_built_ins_take() {
+    let script = "CREATE DOMAIN money AS numeric(6, 2); CREATE FUNCTION int4range(int, int) RETURNS text RETURN 'own';
+        CREATE VIEW shown AS SELECT concat_ws(' ', money(7), 8::money, int4range(1, 2)) AS line";
+    let directory = tempfile::tempdir().unwrap();
+    let node = upgraded(directory.path(), 4, script).await;
+    let db = node.db();
+    assert_eq!(db.query_one::<String>("TABLE shown", ()).await.unwrap(), "7.00 8.00 own");
+    db.batch("ALTER DOMAIN money RENAME TO amount").await.unwrap();
+    assert_eq!(db.query_one::<String>("TABLE shown", ()).await.unwrap(), "7.00 8.00 own");
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn version_4_stores_no_text_that_its_nodes_cannot_bind() {
+    let directory = tempfile::tempdir().unwrap();
+    let (options, memory) = (NodeOptions::directory(directory.path()), crate::node::MemoryBudget::of_machine());
+    let node = start_release(options, memory, 4, Runtime::real()).await.unwrap();
+    let db = node.db();
+    db.batch("CREATE EXTENSION pgcrypto; CREATE TABLE t (n int, money text CHECK (lower(money) <> ''))").await.unwrap();
+    for sql in [
+        "ALTER TABLE t ADD CHECK (int4range(1, 9) @> n)",
+        "ALTER TABLE t ADD CHECK (to_jsonb(n) <@ ANY (ARRAY['[1]'::jsonb]))",
+        "ALTER TABLE t ALTER money SET DEFAULT gen_salt('md5')",
+        "CREATE INDEX ON t (lower(int4range(n, NULL)))",
+        "CREATE POLICY p ON t USING (money(n) > '1')",
+        "CREATE DOMAIN d AS text CHECK (VALUE::xml IS NOT NULL)",
+        "CREATE VIEW v AS SELECT n::money::text FROM t",
+    ] {
+        let refused = db.batch(sql).await.unwrap_err();
+        assert_eq!(refused.sqlstate(), Some(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE), "{sql}");
+    }
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
 async fn calls_in_bare_text_are_built_in() {
     let directory = tempfile::tempdir().unwrap();
     let node = upgraded(directory.path(), 3, "CREATE TABLE t (a varchar(9) CHECK (lower(a) <> 'it''''s'))").await;

@@ -132,7 +132,8 @@ impl Session {
 
     /// The type of a parameter of PREPARE; modifiers do not count.
     async fn parameter_type(&mut self, written: &str) -> Result<Type, Error> {
-        if let Some(ty) = Type::by_spelling(written) {
+        // A user's type may hide a named one.
+        if let Some(ty) = Type::by_spelling(written).filter(|ty| !ty.has_named()) {
             return Ok(ty);
         }
         self.read_catalog().await?;

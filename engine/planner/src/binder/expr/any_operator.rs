@@ -58,6 +58,7 @@ impl Binder<'_> {
 
     /// `left op ANY (right)`, or ALL, over an array or a subquery.
     pub(super) fn against(&mut self, left: Expr, op: &B, right: &ast::Expr, all: bool, span: Span) -> Result<Expr> {
+        self.note_addition();
         let ast::Expr::Subquery(query) = unnest(right) else {
             let array = self.expr(right)?;
             return self.against_array((left, op, array), right, all, span);

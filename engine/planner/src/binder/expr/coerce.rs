@@ -6,6 +6,7 @@
 
 use crate::binder::Binder;
 use crate::binder::scope::Level;
+use crate::catalog::codec::version4::knows_type;
 use crate::plan::Expr;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{
@@ -201,7 +202,10 @@ pub(in crate::binder) fn is_foldable(value: &Value, from: &Type, to: &Type) -> b
         Type::Timestamptz(_) | Type::Time(_) | Type::Row(_) => false,
         _ if [from, to].iter().any(|ty| ty.base_type().is_some_and(|base| base.needs_session)) => false,
         Type::Named(_) if to.is_oid() && from.is_string() => true,
-        Type::Regtype if from.is_string() => value.as_str().and_then(Type::by_spelling).is_some(),
+        // A user's type may have the name of a later built-in one.
+        Type::Regtype if from.is_string() => {
+            value.as_str().and_then(Type::by_spelling).is_some_and(|it| knows_type(&it))
+        }
         Type::Array(element) => is_foldable(value, from, element),
         _ if to.is_oid() && !from.is_number() => *to == Type::Oid || *to == Type::Regtype,
         _ if to.is_oid() => *to == Type::Oid,

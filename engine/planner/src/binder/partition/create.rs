@@ -186,8 +186,9 @@ impl Binder<'_> {
         if key.ty.any_part(&|part| part.inexact_collation().is_some()) {
             return Err(self.at(nondeterministic("partition keys"), tree.span()));
         }
-        if matches!(key.ty, Type::Json) {
-            let message = "data type json has no default operator class for access method \"btree\"".to_owned();
+        if key.ty == Type::Json || key.ty.is_incomparable() {
+            let name = key.ty.sql_name();
+            let message = format!("data type {name} has no default operator class for access method \"btree\"");
             return self.fail(SqlState::UNDEFINED_OBJECT, message, tree.span());
         }
         Ok(key)

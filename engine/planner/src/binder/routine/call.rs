@@ -8,6 +8,7 @@ use crate::binder::expr::functions;
 use crate::binder::query::from_function::Rows;
 use crate::catalog::SchemaId;
 use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::codec::version4::knows_type;
 use crate::catalog::routine::{Language, Mode, Routine, TRIGGER, is_syntax};
 use crate::catalog::stored::Name;
 use crate::parser::Outline;
@@ -177,6 +178,7 @@ impl Binder<'_> {
         let is_beaten = |wanted: &[Option<Type>]| {
             self.is_new_text() && fits.iter().any(|fit| fit.is_for_domains(arguments) || hides(fit, wanted))
         };
+        let rival = rival.filter(|choice| !self.keeps_name(&fits, choice, &types));
         let rival = rival.filter(|choice| arguments.names.is_empty() && !is_beaten(&choice.args)).map(|choice| {
             choice.args.iter().zip(&types).all(|(wanted, given)| wanted.as_ref().is_some_and(|it| it.same_base(given)))
         });
@@ -184,6 +186,14 @@ impl Binder<'_> {
             Some(is_exact) if is_exact || !fits.iter().any(Fit::is_exact) => Ok(None),
             _ => self.only_fit(fits, name, arguments, false).map(Some),
         }
+    }
+
+    /// Whether a call still means a user's function, as it did in the releases without the built-in `rival`.
+    fn keeps_name(&self, fits: &[Fit], rival: &functions::Choice, given: &[Type]) -> bool {
+        let schemas = || self.context.catalog.schemas_before_additions(self.context.path);
+        rival.is_addition()
+            && given.iter().all(knows_type)
+            && fits.first().is_some_and(|fit| schemas().contains(&fit.routine.schema))
     }
 
     /// The routine of a stored call. Other overloads in its schema are considered only if a column has got a type that

@@ -1,6 +1,7 @@
 //! SQL that the catalog stores ([`Stored`]): how an expression is stored, and how any text is bound again.
 //!
 //! `notes.rs` collects the name references of a new text. `resolve.rs` records them for existing definitions.
+//! `additions.rs` has the rules for built-in names that earlier releases lacked.
 //!
 //! A text is bound in isolation ([`Binder::apart`]): it sees no name of the statement that uses it.
 //!
@@ -21,6 +22,7 @@
 //!
 //! Invariant: while a stored text is bound, no name is looked for on the search path.
 
+mod additions;
 pub(super) mod notes;
 pub(super) mod resolve;
 

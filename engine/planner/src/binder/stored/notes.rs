@@ -31,7 +31,7 @@ pub(in crate::binder) struct Notes {
     pub(in crate::binder) derived: BTreeSet<ColId>,
     /// The columns that are read, by name or by a star.
     pub(in crate::binder) read: BTreeSet<ColId>,
-    /// The columns that are shown because their table's primary key is grouped by.
+    /// The columns that are shown because their table's primary key is grouped by, or that make up a `ctid`.
     pub(in crate::binder) by_key: BTreeSet<ColId>,
     /// Relations in FROM: where they are named, and the ids of their columns.
     pub(in crate::binder) sources: Vec<(Span, Source, Vec<(ColId, ColumnId)>)>,
@@ -58,6 +58,8 @@ pub(in crate::binder) struct Notes {
     pub(in crate::binder) casts: Casts,
     /// The columns of `old` and `new` in the condition of a trigger.
     pub(in crate::binder) trigger_rows: BTreeSet<ColId>,
+    /// The text uses a built-in type or function that cluster version 4 lacks.
+    pub(super) has_addition: bool,
     /// Attributes that are meant by their positions.
     positional: BTreeSet<(u32, ColumnId)>,
     /// All other names.
@@ -432,6 +434,7 @@ impl Notes {
         places.retain(|place| outline.text.get(place.bytes.clone()).is_some());
         edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
         edits.dedup();
-        Stored::new(outline.text.to_owned(), places).with_positional(positional.into_iter().collect()).edited(edits)
+        let stored = Stored::new(outline.text.to_owned(), places).with_positional(positional.into_iter().collect());
+        stored.with_addition(self.has_addition).edited(edits)
     }
 }

@@ -1,16 +1,20 @@
-//! The built-in types and extensions that nodes of cluster version 4 have. The lists are closed, so each later addition is
-//! refused beside such nodes without being named here.
+//! The built-in types, extensions and functions that nodes of cluster version 4 have. The lists of types and extensions are
+//! closed, so each later one, and each function over it, is refused beside such nodes without being named here.
 
 use super::parts_of;
 use crate::catalog::routine::polymorphic;
-use crate::catalog::{Descriptor, Index};
+use crate::catalog::{Descriptor, Index, Stored};
 use quorate_types::Type;
 
 const BASE_TYPES: &str = "bit cidr citext inet regconfig regdictionary regprocedure timetz tsquery tsvector varbit";
 const EXTENSIONS: &str = "btree_gin citext pg_stat_statements pg_trgm pgcrypto plpgsql unaccent uuid-ossp";
 const POLYMORPHIC: [u32; 7] = [2_277, 2_283, 2_776, 3_500, 5_077, 5_078, 5_079];
+/// The functions that these nodes lack although they have their types and extensions.
+const LATER_FUNCTIONS: &str = "_pg_char_octet_length _pg_datetime_precision _pg_index_position _pg_numeric_precision \
+    _pg_numeric_precision_radix _pg_numeric_scale _pg_truetypid _pg_truetypmod has_parameter_privilege \
+    pg_describe_object pgcrypto.crypt pgcrypto.gen_salt";
 
-/// Whether these nodes know all types, extensions, and kinds of routines and indexes that a descriptor names.
+/// Whether these nodes know all types, extensions, functions, and kinds of routines and indexes that a descriptor names.
 pub(super) fn knows_all_of(descriptor: &Descriptor) -> bool {
     let knows_own = match descriptor {
         Descriptor::Collation(_) => false,
@@ -20,7 +24,13 @@ pub(super) fn knows_all_of(descriptor: &Descriptor) -> bool {
         Descriptor::Routine(routine) => routine.aggregate.is_none() && routine.types().all(knows_oid),
         _ => true,
     };
-    knows_own && parts_of::<Type>(descriptor).into_iter().all(knows_type)
+    let knows_texts = !parts_of::<Stored>(descriptor).into_iter().any(Stored::has_addition);
+    knows_own && knows_texts && parts_of::<Type>(descriptor).into_iter().all(knows_type)
+}
+
+/// Whether these nodes have the function that is declared under this name, provided that they have its types.
+pub(crate) fn knows_function(name: &str) -> bool {
+    !is_listed(LATER_FUNCTIONS, name)
 }
 
 /// Whether these nodes have a type, and all that it is made of.

@@ -165,6 +165,11 @@ pub fn of_extension(name: &str) -> Option<(&'static str, Type)> {
 }
 
 impl Type {
+    /// Whether the type is or holds a base type without equality, such as `xml`.
+    pub fn is_incomparable(&self) -> bool {
+        self.any_part(&|part| part.base_type().is_some_and(|base| INCOMPARABLE.contains(&base)))
+    }
+
     /// The extension that brings the type or its elements. A domain belongs to none.
     pub fn extension(&self) -> Option<&'static str> {
         let oid = self.oid();

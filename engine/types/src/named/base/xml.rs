@@ -8,6 +8,9 @@ use crate::{Type, Value, binary, interrupt};
 use std::collections::BTreeSet;
 use xmlparser::{ElementEnd, Reference, Stream, Token, Tokenizer};
 
+/// Bounds the memory for the names of open elements.
+const MAX_DEPTH: usize = 1_000;
+
 /// XML content.
 pub static XML: BaseType = BaseType {
     oid: 142,
@@ -83,6 +86,9 @@ impl<'t> Checker<'t> {
             Token::ProcessingInstruction { target, .. } if target.as_str().eq_ignore_ascii_case("xml") => {
                 return Err(invalid("The XML declaration must stand at the start, and begin with the version."));
             }
+            Token::ElementStart { .. } if self.open.len() == MAX_DEPTH => {
+                return Err(invalid(format!("Elements are nested more than {MAX_DEPTH} levels deep.")));
+            }
             Token::ElementStart { prefix, local, .. } => {
                 self.open.push((prefix.as_str(), local.as_str()));
                 self.attributes.clear();
@@ -112,12 +118,22 @@ impl<'t> Checker<'t> {
                 Ok(Reference::Entity(name)) if !self.has_external_dtd && !self.entities.contains(name) => {
                     return Err(invalid(format!("The entity \"{name}\" is not declared.")));
                 }
+                // The tokenizer reads each number that is no character as this one.
+                Ok(Reference::Char(char::REPLACEMENT_CHARACTER)) if !names_replacement(&text[at..]) => {
+                    return Err(invalid("A reference has the number of no character."));
+                }
                 Ok(_) => {}
                 Err(_) => return Err(invalid("An ampersand must begin a reference, such as &amp;.")),
             }
         }
         Ok(())
     }
+}
+
+/// Whether a text begins with a reference to U+FFFD.
+fn names_replacement(text: &str) -> bool {
+    let digits = text.trim_start_matches(['&', '#', 'x', '0']).split(';').next().unwrap_or_default();
+    digits.eq_ignore_ascii_case("fffd") || digits == "65533"
 }
 
 /// The declaration loses its encoding, which need not be the client's. If it then says only what holds anyway, it is left out.

@@ -2,6 +2,7 @@
 //!
 //! Of several signatures the one with the fewest casts is taken; untyped literals prefer text.
 
+use crate::catalog::codec::version4::{knows_function, knows_type};
 use crate::plan::{AggregateFunction as A, Function as F};
 use quorate_function::{Param, Signature};
 use quorate_types::named::base::range::RangeType;
@@ -23,6 +24,13 @@ pub(in crate::binder) struct Choice {
     pub(in crate::binder) column: Option<&'static str>,
     /// Whether the last argument is the first of those that may be repeated.
     pub(super) takes_variadic: bool,
+}
+
+impl Choice {
+    /// Whether cluster version 4 lacks the function.
+    pub(in crate::binder) fn is_addition(&self) -> bool {
+        !knows_function(self.name) || !self.args.iter().flatten().chain([&self.result]).all(knows_type)
+    }
 }
 
 /// Names and defaults of a function's parameters; `None` if it takes positional arguments only.

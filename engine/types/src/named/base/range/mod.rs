@@ -262,20 +262,24 @@ pub fn hull(value: &Value) -> Option<Range<'_>> {
 
 /// The multirange of all values in some ranges.
 pub fn multirange<'a>(ranges: impl IntoIterator<Item = Range<'a>>) -> Result<Value> {
-    // A heap sorts in small steps, between which a statement can be cancelled.
-    let (mut waiting, mut budget) = (BinaryHeap::new(), Budget::default());
+    let (mut given, mut budget) = (Vec::new(), Budget::default());
     for range in ranges {
         interrupt::spend(1)?;
         budget.grow(size_of::<Range<'_>>())?;
-        waiting.push(Reverse(range));
+        given.push(range);
     }
+    // A heap sorts in small steps, between which a statement can be cancelled.
+    let mut unsorted = BinaryHeap::new();
+    if !given.is_sorted() {
+        unsorted = std::mem::take(&mut given).into_iter().map(Reverse).collect();
+    }
+    let mut ascending = given.into_iter().chain(std::iter::from_fn(|| Some(unsorted.pop()?.0))).peekable();
     let mut fields = ListBuilder::default();
     fields.push(MULTIRANGE)?;
-    while let Some(Reverse(mut merged)) = waiting.pop() {
-        while let Some(Reverse(next)) = waiting.peek().copied().filter(|next| merged.touches(next.0)) {
+    while let Some(mut merged) = ascending.next() {
+        while let Some(next) = ascending.next_if(|next| merged.touches(*next)) {
             interrupt::spend(1)?;
             merged = merged.spanning(next);
-            waiting.pop();
         }
         fields.push(merged.value())?;
     }
