@@ -110,3 +110,66 @@ CREATE ROLE guest; SET ROLE guest; CREATE EXTENSION btree_gin
 CREATE ROLE
 SET
 ERROR 42501: permission denied for database postgres
+
+-- The names of an extension need USAGE on its schema, except in definitions that another role has made.
+CREATE SCHEMA locked; CREATE EXTENSION hstore SCHEMA locked; CREATE EXTENSION fuzzystrmatch SCHEMA locked;
+CREATE TABLE note (body text CHECK (locked.soundex(body) <> 'Z000'), tags locked.hstore DEFAULT 'a=>1');
+CREATE VIEW sound AS SELECT locked.soundex(body), tags OPERATOR(locked.->) 'a' AS a FROM note;
+CREATE ROLE guest; GRANT ALL ON note, sound TO guest; ALTER TABLE note OWNER TO guest; GRANT CREATE ON SCHEMA public TO guest; SET ROLE guest
+----
+
+INSERT INTO note VALUES ('Ann') RETURNING tags['a']; SELECT * FROM sound
+----
+
+SELECT locked.soundex('Ann')
+----
+
+SELECT * FROM note, locked.skeys(tags)
+----
+
+SELECT tools.set_limit(0.5)
+----
+
+CREATE INDEX ON note USING gin (body tools.gin_trgm_ops)
+----
+
+-- differs: PostgreSQL does not find a bare name in such a schema.
+SELECT soundex('Ann')
+----
+
+-- differs: as above.
+SELECT tags -> 'a' FROM note
+----
+
+-- differs: as above.
+SELECT NULL::hstore
+----
+
+RESET ROLE; GRANT USAGE ON SCHEMA locked TO guest; SET ROLE guest; SELECT locked.soundex('Ann'); RESET ROLE
+----
+
+-- The name of an extension is no schema.
+SELECT fuzzystrmatch.soundex('Ann')
+----
+
+SELECT "ltree.nlevel"('a.b')
+----
+
+-- Each kind of stored SQL depends on the extensions that it names.
+DROP TABLE note CASCADE
+----
+
+CREATE TABLE word (w text); CREATE POLICY sounds ON word USING (locked.soundex(w) = 'A500');
+CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+CREATE TRIGGER sounds BEFORE INSERT ON word FOR EACH ROW WHEN (locked.soundex(NEW.w) = 'A500') EXECUTE FUNCTION pass();
+CREATE TABLE by_sound (w text) PARTITION BY LIST (locked.soundex(w));
+CREATE FUNCTION in_body(w text) RETURNS text RETURN locked.soundex(w);
+CREATE FUNCTION in_default(w text DEFAULT locked.soundex('a')) RETURNS text RETURN w
+----
+
+DROP EXTENSION fuzzystrmatch CASCADE
+----
+
+INSERT INTO word VALUES ('Ann');
+SELECT to_regclass('by_sound'), (SELECT count(*) FROM pg_policy), (SELECT count(*) FROM pg_proc WHERE proname IN ('in_body', 'in_default'))
+----

@@ -42,7 +42,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("hstore.hstore(hstore) -> hstore", Immutable, |c| Ok(c.arg(0).clone())),
     builtin("hstore.hstore(record) -> hstore", Immutable, of_record).takes_nulls(),
     builtin("hstore.populate_record(elem, hstore) -> elem", Immutable, populate).takes_nulls(),
-    builtin("hstore.fetchval(hstore, text) -> text", Immutable, |c| Ok(map(c, 0).get(c.text(1)).flatten().into())),
+    FETCH_VALUE,
     builtin("hstore.slice_array(hstore, text[]) -> text[]", Immutable, |c| {
         let Some(keys) = as_array(c.arg(1)) else { return Ok(Value::Null) };
         let found = keys.values().iter().map(|key| Ok(key.as_str().and_then(|key| map(c, 0).get(key)?).into()));
@@ -109,6 +109,12 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         Ok(Value::Jsonb(Arc::new(Json::parse(&loose_json(map(c, 0))?)?)))
     }),
 ];
+
+const FETCH_VALUE: Builtin =
+    builtin("hstore.fetchval(hstore, text) -> text", Immutable, |c| Ok(map(c, 0).get(c.text(1)).flatten().into()));
+
+/// `h['key']`, which is the same function as `h -> 'key'` so that one index serves both.
+pub static FETCH: Builtin = FETCH_VALUE;
 
 /// The map after `SET h['key'] = value`.
 pub static ASSIGN: Builtin = builtin("hstore_assign(hstore, text, text) -> hstore", Immutable, |c| {

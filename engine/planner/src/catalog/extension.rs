@@ -76,7 +76,13 @@ impl Extension {
 
     fn users_in_table(&self, table: &Table, users: &mut Vec<Object>) {
         let id = table.id.0;
-        users.extend(table.view.iter().filter(|view| self.is_named_in(&view.query)).map(|_| Object::whole(id)));
+        let keys = table.partitioning.iter().flat_map(|it| &it.keys).flat_map(|key| &key.expression);
+        if keys.chain(table.view.iter().map(|view| &view.query)).any(|text| self.is_named_in(text)) {
+            users.push(Object::whole(id));
+        }
+        let triggers = table.triggers.iter().filter(|it| it.condition.iter().any(|text| self.is_named_in(text)));
+        let policies = table.security.policies.iter().filter(|it| it.texts().any(|text| self.is_named_in(text)));
+        users.extend(triggers.map(|it| it.id).chain(policies.map(|it| it.id)).map(Object::whole));
         for column in table.columns.iter().filter(|_| table.view.is_none()) {
             let has_default = column.default.as_ref().is_some_and(|text| self.is_named_in(text));
             if self.has_type(&column.ty) || has_default && column.generated {
@@ -107,8 +113,9 @@ impl Extension {
     }
 
     fn is_used_by_routine(&self, routine: &Routine) -> bool {
-        let mut types = routine.parameters.iter().map(|parameter| parameter.ty).chain([routine.result]);
-        types.any(|oid| Type::from_oid(oid, -1).is_some_and(|ty| self.has_type(&ty)))
+        let defaults = routine.parameters.iter().flat_map(|parameter| &parameter.default);
+        routine.types().any(|oid| Type::from_oid(oid, -1).is_some_and(|ty| self.has_type(&ty)))
+            || defaults.chain(&routine.statements).any(|text| self.is_named_in(text))
     }
 
     fn has_type(&self, ty: &Type) -> bool {

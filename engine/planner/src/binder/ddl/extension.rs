@@ -1,7 +1,7 @@
 //! Statements about extensions, and the names that extensions bring.
 //!
 //! A bare name is found if the database has the extension, whether or not its schema is on the search path. So stored
-//! SQL needs no name references for these names.
+//! SQL needs no name references for these names. A new text needs USAGE on that schema, however it spells them.
 
 use crate::binder::Binder;
 use crate::binder::expr::functions;
@@ -140,6 +140,40 @@ impl Binder<'_> {
             .then_some(declared)
     }
 
+    /// Like [`Binder::extension_function`], for a call that is being bound. A schema before the name must exist and be usable.
+    pub(in crate::binder) fn called_in_extension(
+        &self,
+        schema: Option<&str>,
+        name: &str,
+        span: Span,
+    ) -> Result<Option<&'static str>> {
+        if let Some(schema) = schema.filter(|_| !self.is_stored() && extension::declaring(name).is_some()) {
+            let Some(id) = self.context.catalog.schema_on(self.context.path, schema) else {
+                return self.fail(SqlState::INVALID_SCHEMA_NAME, format!("schema \"{schema}\" does not exist"), span);
+            };
+            self.need_on_schema(id, Rights::USAGE);
+        }
+        Ok(self.extension_function(schema, name))
+    }
+
+    /// Records that a new text names something of an extension. The author of a stored text has had the right.
+    pub(in crate::binder) fn need_extension(&self, name: Option<&str>) {
+        let (catalog, database) = (self.context.catalog, self.context.path.database);
+        if let Some(known) = name.filter(|_| !self.is_stored()).and_then(|name| catalog.extension(database, name)) {
+            self.need_on_schema(known.schema, Rights::USAGE);
+        }
+    }
+
+    /// Whether the function that is declared under a name may be called; records the right if it is an extension's. An overload of a
+    /// built-in function needs none, since the same call would work without the extension.
+    pub(in crate::binder) fn admits_function(&self, declared: &str) -> bool {
+        let Some((name, bare)) = declared.split_once('.').filter(|(name, _)| extension::named(name).is_some()) else {
+            return true;
+        };
+        self.need_extension(functions::scalar(bare).is_none().then_some(name));
+        self.is_stored() || self.has_extension(name)
+    }
+
     /// The call of a function that an installed extension has in PostgreSQL, and that has no declaration here.
     pub(in crate::binder) fn undeclared_in_extension(
         &mut self,
@@ -149,6 +183,7 @@ impl Binder<'_> {
     ) -> Result<Option<Expr>> {
         match (name.rsplit('.').next().unwrap_or(name), args) {
             ("set_limit", [limit]) if self.has_extension("pg_trgm") => {
+                self.need_extension(Some("pg_trgm"));
                 let limit = self.coerce(limit.clone(), &Type::Float4, CastKind::Implicit, span)?;
                 let limit = self.coerce(limit, &Type::Text, CastKind::Explicit, span)?;
                 let setting = Expr::literal("pg_trgm.similarity_threshold".into(), Type::Text);

@@ -164,7 +164,9 @@ impl Binder<'_> {
         };
         let descending = matches!(sort, Some(ast::OrderBySort::Desc));
         let nulls_flipped = nulls_first.is_some_and(|it| it != descending);
-        Ok(IndexColumn { descending, nulls_flipped, class, ..IndexColumn::ascending(column) })
+        let made = IndexColumn { descending, nulls_flipped, class, ..IndexColumn::ascending(column) };
+        self.need_extension(made.operator_class().filter(|_| operator_class.is_some()).and_then(|it| it.extension));
+        Ok(made)
     }
 
     /// The OID of an operator class that has to be shown; 0 for a default one. All must order as ORDER BY does.

@@ -117,8 +117,10 @@ impl Binder<'_> {
         let types: Vec<Type> = args.iter().map(|arg| spread(arg).unwrap_or_else(|| arg.ty().clone())).collect();
         let choice = functions::scalar(name).and_then(|found| functions::choose(found, &types));
         let is_spread = args.last().is_some_and(Expr::is_variadic);
-        let Some(choice) = choice.filter(|choice| !is_spread || choice.takes_variadic) else { return Ok(None) };
+        let choice = choice.filter(|choice| (!is_spread || choice.takes_variadic) && self.admits_function(name));
+        let Some(choice) = choice else { return Ok(None) };
         self.need_function(name, &choice.args);
+        self.note_built_in(&choice);
         *args = self.cast_args(&choice, std::mem::take(args), span)?;
         self.collate_search(name, args, span)?;
         if let Some(setting) = choice.function.setting() {

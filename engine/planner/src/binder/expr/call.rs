@@ -185,7 +185,8 @@ impl Binder<'_> {
     /// `text(x)`, `int4(x)`: a type's name called like a function is a cast.
     fn cast_call(&mut self, name: &str, args: &[Expr], span: Span) -> Result<Option<Expr>> {
         let [arg] = args else { return Ok(None) };
-        let Some(ty) = Type::by_name(name).or_else(|| self.called_type(name, span)) else { return Ok(None) };
+        let built_in = Type::by_name(name).map(|ty| self.cast_type(ty, name, span));
+        let Some(ty) = built_in.or_else(|| self.called_type(name, span)) else { return Ok(None) };
         self.coerce(arg.clone(), &ty, CastKind::Explicit, span).map(Some)
     }
 
@@ -200,6 +201,7 @@ impl Binder<'_> {
         if schema.is_some() && !self.is_stored() {
             self.need_on_schema(self.context.catalog.schema_of_type(&ty), Rights::USAGE);
         }
+        self.need_extension(ty.extension());
         self.note_name(span, Name::Cast(ty.oid()));
         Some(ty)
     }
@@ -484,10 +486,10 @@ impl Binder<'_> {
 
     /// The name of a function, with its schema unless that is one of PostgreSQL's own.
     fn function_name(&self, name: &ast::ObjectName) -> Result<String> {
-        let mut parts = scope::name_parts(name)?;
+        let (mut parts, span) = (scope::name_parts(name)?, scope::name_span(name));
         let name = parts.pop().unwrap_or_default();
         match parts.pop().as_deref() {
-            schema if let Some(declared) = self.extension_function(schema, &name) => Ok(declared.to_owned()),
+            schema if let Some(declared) = self.called_in_extension(schema, &name, span)? => Ok(declared.to_owned()),
             None | Some("pg_catalog" | "information_schema") => Ok(name),
             Some(QUORATE) => Ok(format!("{QUORATE}.{name}")),
             Some(schema) => Ok(format!("{schema}.{name}")),

@@ -2,7 +2,6 @@
 
 use crate::binder::{Binder, scope};
 use crate::catalog::acl::Rights;
-use crate::catalog::codec::version4::knows_type;
 use crate::catalog::written_type::builtin;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{IntervalFields, Type};
@@ -72,7 +71,7 @@ impl Binder<'_> {
         }
         let found = information_schema_type(bare).or_else(|| Type::by_name(bare));
         let found = found.filter(|_| !self.has_placed_type(scope::name_span(name)));
-        let found = found.filter(|ty| parts.len() > 1 || !self.is_taken_by_user(ty, bare));
+        let found = found.map(|ty| self.written_type(ty, parts.len() > 1, scope::name_span(name)));
         match found.map_or_else(|| self.type_of_catalog(name), |ty| Ok(Some(ty)))? {
             Some(ty) => ty.with_modifiers(&numbers),
             None if LACKING.split(' ').any(|lacking| lacking == bare.trim_start_matches('_')) => {
@@ -85,13 +84,6 @@ impl Binder<'_> {
                 Err(self.at(error, scope::name_span(name)))
             }
         }
-    }
-
-    /// Whether the bare name of a built-in type still means a user's type, as it did in the releases that lacked the built-in one.
-    fn is_taken_by_user(&self, built_in: &Type, name: &str) -> bool {
-        let catalog = self.context.catalog;
-        let own = || catalog.resolve_type(self.context.path, None, name);
-        !knows_type(built_in) && !self.is_stored() && own().is_some_and(|own| catalog.user_type(own.oid()).is_some())
     }
 
     fn type_of_catalog(&self, name: &ast::ObjectName) -> Result<Option<Type>> {
@@ -110,6 +102,7 @@ impl Binder<'_> {
         }
         let found = catalog.resolve_type(path, schema.as_deref(), &bare);
         let found = found.or_else(|| self.extension_type(&bare).filter(|_| schema.is_none()));
+        self.need_extension(found.as_ref().and_then(Type::extension));
         Ok(found.inspect(note))
     }
 }

@@ -12,6 +12,7 @@
 use crate::binder::Binder;
 use crate::parser::TARGET;
 use crate::plan::{Expr, Operator};
+use quorate_function::extension::hstore;
 use quorate_function::syntax;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, Value};
@@ -73,7 +74,7 @@ impl Binder<'_> {
         }
         if value.ty().is_hstore() {
             let key = self.hstore_key(chain, span)?;
-            return self.call("hstore.fetchval", vec![value, key], span);
+            return Ok(Expr::Call { function: &hstore::FETCH, args: vec![value, key], ty: Type::Text });
         }
         if let (Type::Name, [AccessExpr::Subscript(Subscript::Index { index })]) = (value.ty(), chain) {
             // A name is an array of characters from 0.
@@ -171,11 +172,7 @@ impl Binder<'_> {
         if ty.is_hstore() {
             let (key, part) =
                 (self.hstore_key(chain, span)?, self.assign_named(bound, &Type::Text, Some(column), span)?);
-            return Ok(Expr::Call {
-                function: &quorate_function::extension::hstore::ASSIGN,
-                args: vec![old, key, part],
-                ty,
-            });
+            return Ok(Expr::Call { function: &hstore::ASSIGN, args: vec![old, key, part], ty });
         }
         let Some(element) = ty.element().cloned() else {
             let message = format!("cannot subscript type {} because it does not support subscripting", ty.sql_name());

@@ -75,7 +75,7 @@ impl Binder<'_> {
         let name = match name_parts(name)?.as_slice() {
             [schema, name] if schema == QUORATE => format!("{QUORATE}.{name}"),
             [schema @ .., name]
-                if let Some(declared) = self.extension_function(schema.last().map(String::as_str), name) =>
+                if let Some(declared) = self.called_in_extension(schema.last().map(String::as_str), name, span)? =>
             {
                 declared.to_owned()
             }
