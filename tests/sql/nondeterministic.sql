@@ -441,3 +441,26 @@ SELECT count(*) FROM small, unnest(ARRAY[w], ARRAY[n]) WITH ORDINALITY u (e) WHE
 count
 1
 SELECT 1
+
+-- COLLATE in the target of ON CONFLICT chooses among the indexes.
+CREATE TABLE login (w text COLLATE ci UNIQUE); INSERT INTO login VALUES ('a')
+----
+
+INSERT INTO login VALUES ('A') ON CONFLICT (w COLLATE "C") DO NOTHING
+----
+
+CREATE UNIQUE INDEX ON login (w COLLATE "C"); INSERT INTO login VALUES ('A') ON CONFLICT (w COLLATE ci) DO NOTHING
+----
+
+INSERT INTO login VALUES ('A') ON CONFLICT (w COLLATE "C") DO NOTHING
+----
+
+CREATE VIEW logins AS SELECT w FROM login; CREATE OR REPLACE VIEW logins AS SELECT w, 1 AS n FROM login
+----
+
+CREATE OR REPLACE VIEW logins AS SELECT w COLLATE "C" AS w, 1 AS n FROM login
+----
+
+-- differs: the hash of the bytes would tell equal strings apart.
+SELECT hashtext(w) = hashtext(upper(w)) FROM login
+----

@@ -221,7 +221,7 @@ impl Binder<'_> {
         })
     }
 
-    /// Applies a nondeterministic collation to the arguments of a function that searches them, or refuses it.
+    /// Applies a nondeterministic collation to the arguments of a function that searches or hashes them, or refuses it.
     pub(super) fn collate_search(&self, name: &str, args: &mut [Expr], span: Span) -> Result<()> {
         let what = match (name.rsplit('.').next().unwrap_or(name), &mut *args) {
             ("array_position" | "array_positions", [array, wanted, ..]) => {
@@ -234,6 +234,7 @@ impl Binder<'_> {
                 let is_inexact = self.compares_by_keys(&Vec::from_iter(&*args), span)?;
                 return if is_inexact { Err(self.at(nondeterministic(name), span)) } else { Ok(()) };
             }
+            (name @ ("hashtext" | "hashtextextended"), _) => name,
             ("position" | "strpos" | "replace" | "split_part" | "starts_with", _) => "substring searches",
             ("string_to_array" | "string_to_table", _) => "substring searches",
             ("substring", [_, pattern, ..]) if pattern.ty().is_string() => "regular expressions",
@@ -251,6 +252,12 @@ impl Binder<'_> {
 
     /// The order of values of one type among each other. With `for_equality`, any order in which the same values are equal.
     fn order_of(&self, values: &[&Expr], for_equality: bool, span: Span) -> Result<Order> {
+        // Earlier releases sorted and grouped `json` by its text, so that is not refused.
+        if let Some(value) = values.iter().find(|value| value.ty().is_incomparable()) {
+            let operator = if for_equality { "an equality" } else { "an ordering" };
+            let message = format!("could not identify {operator} operator for type {}", value.ty().sql_name());
+            return self.fail(SqlState::UNDEFINED_FUNCTION, message, span);
+        }
         if !values.iter().all(|value| matches!(value.ty(), Type::Row(_))) {
             if values
                 .iter()

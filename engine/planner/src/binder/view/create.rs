@@ -128,6 +128,9 @@ impl Binder<'_> {
                 let (name, old, new) = (&old.name, &old.ty, &new.ty);
                 return Err(invalid(format!("cannot change data type of view column \"{name}\" from {old} to {new}")));
             }
+            if old.ty.inexact_collation() != new.ty.inexact_collation() {
+                return Err(invalid(format!("cannot change collation of view column \"{}\"", old.name)));
+            }
         }
         let added =
             columns.into_iter().skip(known).map(|column| AlterAction::AddColumn { column, serial: None, fill: None });
