@@ -129,3 +129,6 @@ SELECT 1
 crypt  [25]
 $22XjkTaaGJ1Y
 SELECT 1
+
+SELECT gen_salt('md5', 5)
+----

@@ -17,18 +17,20 @@ const MD5_DIGITS: &[u8; 64] = b"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghij
 /// The logarithms of the numbers of rounds.
 const COSTS: RangeInclusive<i64> = 4..=31;
 const DEFAULT_COST: i64 = 6;
+const MD5_ROUNDS: i64 = 1_000;
 /// bcrypt ignores the rest of a password.
 const KEY_BYTES: usize = 72;
 
 /// A new salt for an algorithm. A `cost` of 0 means the default.
 pub fn salt(algorithm: &str, cost: i64, random: [u8; 16]) -> Result<String> {
     let invalid = |why: &str| Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("gen_salt: {why}")));
-    match (algorithm.to_ascii_lowercase().as_str(), if cost == 0 { DEFAULT_COST } else { cost }) {
-        ("bf", cost) if COSTS.contains(&cost) => Ok(format!("$2a${cost:02}${}", bcrypt_text(&random))),
-        ("bf", _) => invalid("Incorrect number of rounds"),
-        ("md5", _) => {
+    match (algorithm.to_ascii_lowercase().as_str(), cost) {
+        ("bf", 0) => salt(algorithm, DEFAULT_COST, random),
+        ("bf", _) if COSTS.contains(&cost) => Ok(format!("$2a${cost:02}${}", bcrypt_text(&random))),
+        ("md5", 0 | MD5_ROUNDS) => {
             Ok("$1$".chars().chain(random[..8].iter().map(|byte| digit(MD5_DIGITS, (*byte).into()))).collect())
         }
+        ("bf" | "md5", _) => invalid("Incorrect number of rounds"),
         ("des" | "xdes", _) => Err(no_des()),
         _ => invalid("Unknown salt algorithm"),
     }
@@ -116,7 +118,7 @@ fn md5_crypt(password: &[u8], salt: &str) -> Result<String> {
         std::iter::successors(Some(password.len()), |length| Some(length / 2)).take_while(|length| *length > 0);
     let bits = lengths.map(|length| if length % 2 == 1 { &[0][..] } else { &password[..1] });
     let mut hash = digest(&mut [password, &b"$1$"[..], salt.as_bytes()].into_iter().chain(repeated).chain(bits))?;
-    for round in 0..1_000 {
+    for round in 0..MD5_ROUNDS {
         let (first, last) = if round % 2 == 1 { (password, &hash[..]) } else { (&hash[..], password) };
         let middle =
             [(3, salt.as_bytes()), (7, password)].map(|(period, part)| if round % period == 0 { &[] } else { part });

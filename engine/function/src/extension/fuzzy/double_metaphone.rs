@@ -14,8 +14,11 @@ const fn both(sound: &'static str, letters: isize) -> Sound {
 }
 
 pub(super) fn codes(word: &Letters) -> Result<(String, String)> {
-    let is_slavic_or_germanic =
-        (0..word.length).any(|at| matches!(word.rest(at), [b'W' | b'K', ..] | [b'C', b'Z', ..]));
+    let mut is_slavic_or_germanic = false;
+    for at in 0..word.length {
+        interrupt::spend(1)?;
+        is_slavic_or_germanic |= matches!(word.rest(at), [b'W' | b'K', ..] | [b'C', b'Z', ..]);
+    }
     let mut place = Place { word, at: word.has(0, "GN|KN|PN|WR|PS").into(), is_slavic_or_germanic };
     let (mut usual, mut other) = (String::new(), String::new());
     while place.at < word.length && usual.len().min(other.len()) < LENGTH {

@@ -11,6 +11,8 @@ use quorate_types::{Value, interrupt};
 
 /// The most characters of an argument of `levenshtein`, and the most bytes of an argument or result of `metaphone`.
 const MAX_LENGTH: usize = 255;
+/// Some spellings end with a blank, which the end of a word counts as.
+const BLANKS: &[u8] = b"     ";
 
 pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("fuzzystrmatch.soundex(text) -> text; fuzzystrmatch.text_soundex(text) -> text", Immutable, |c| {
@@ -65,7 +67,11 @@ struct Letters {
 impl Letters {
     fn of(text: &str) -> Result<Letters> {
         let budget = Budget::of(text.len())?;
-        let bytes = text.bytes().map(|byte| byte.to_ascii_uppercase()).chain(*b"     ").collect();
+        let mut bytes = Vec::with_capacity(text.len() + BLANKS.len());
+        for piece in text.as_bytes().chunks(4 << 10).chain([BLANKS]) {
+            interrupt::spend(piece.len() / 4)?;
+            bytes.extend(piece.iter().map(u8::to_ascii_uppercase));
+        }
         Ok(Letters { bytes, length: text.len() as isize, _budget: budget })
     }
 

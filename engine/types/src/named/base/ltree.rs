@@ -131,6 +131,7 @@ impl<'a> Reader<'a> {
     pub(super) fn word(&mut self) -> Result<Word<'a>> {
         let mut word = Word { text: self.label()?, by_parts: false, ignores_case: false, is_prefix: false };
         loop {
+            interrupt::spend(1)?;
             match () {
                 () if self.eat('%') => word.by_parts = true,
                 () if self.eat('@') => word.ignores_case = true,
