@@ -212,3 +212,9 @@ DETAIL: Key (name)=(x) already exists.
 EXECUTE note ('c', 'c')
 ----
 ERROR 42P10: there is no unique or exclusion constraint matching the ON CONFLICT specification
+
+SELECT pg_describe_object(1259, 1259, 0), pg_describe_object(1259, 1259, 2), pg_describe_object(1259, 'tag'::regclass, -1), pg_describe_object(2617, 96, 0)
+----
+
+SET transaction_deferrable = DEFAULT
+----

@@ -153,7 +153,8 @@ fn transaction_setting(name: &str, value: Option<&[String]>) -> Result<Transacti
     if name != "transaction_isolation" {
         let flag = if name == "transaction_read_only" { &mut modes.read_only } else { &mut modes.deferrable };
         let message = || refuse(format!("parameter \"{name}\" requires a Boolean value"));
-        *flag = Some(boolean(&text).ok_or_else(message)?);
+        // DEFAULT is off.
+        *flag = Some(value.is_some() && boolean(&text).ok_or_else(message)?);
         return Ok(modes);
     }
     let levels = [L::Serializable, L::RepeatableRead, L::ReadCommitted, L::ReadUncommitted];

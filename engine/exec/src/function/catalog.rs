@@ -119,10 +119,10 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
             let found = call.types.names.as_ref().and_then(|names| names.oid_of_signature(call.text(0)));
             Ok(found.map_or(Value::Null, Value::Oid))
         }
-        F::ToRegtype => Ok(match Type::by_spelling(call.text(0)) {
-            Some(ty) => Value::Oid(ty.oid()),
-            None => named(call, ObjectKind::Type),
-        }),
+        F::ToRegtype if Type::by_spelling(call.text(0)).is_some() => {
+            Value::parse(call.text(0), &Type::Regtype, call.types)
+        }
+        F::ToRegtype => Ok(named(call, ObjectKind::Type)),
         F::StatGet => Ok(Value::Int8(0)),
         F::StatLive => monitor::live_rows(call),
         F::StatScans => monitor::count(call, Counter::Scans),
@@ -137,7 +137,7 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
             _ => Value::Null,
         }),
         F::IndexamHasProperty => {
-            let able: &[&str] = match call.text(1) {
+            let able: &[&str] = match call.text(1).to_ascii_lowercase().as_str() {
                 "can_order" | "can_unique" => &["btree"],
                 "can_multi_col" => &["btree", "gist", "gin", "brin"],
                 "can_exclude" => &["btree", "hash", "gist", "spgist"],
@@ -167,7 +167,7 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         F::DescribeObject if oid(call, 0) == 0 => Ok(Value::Null),
         F::DescribeObject => {
             let describer = Describer { view: catalog(call), env: call.env };
-            describer.address(oid(call, 0), oid(call, 1), oid(call, 2)).map(Value::from)
+            describer.address(oid(call, 0), oid(call, 1), call.int(2)).map(Value::from)
         }
     }
 }

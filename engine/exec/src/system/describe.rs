@@ -3,10 +3,13 @@
 use super::classes::default_oid;
 use crate::eval::Env;
 use quorate_planner::catalog::{
-    CatalogView, ColumnId, IndexId, Object, OperatorClass, Part, Shared, TableId, quote_ident, system,
+    CatalogView, ColumnId, IndexId, Object, OperatorClass, Part, RoleId, SchemaId, Shared, TableId, quote_ident, system,
 };
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Collation, ObjectKind, Value};
+
+/// The columns with the numbers -1, -2 and so on.
+const SYSTEM_COLUMNS: [&str; 6] = ["ctid", "xmin", "cmin", "xmax", "cmax", "tableoid"];
 
 /// Describes the objects of a catalog by the names that a session knows them by.
 pub struct Describer<'d> {
@@ -52,7 +55,7 @@ impl Describer<'_> {
     }
 
     /// The object with an OID in a system table, or a column of it; `None` if there is none.
-    pub fn address(&self, class: u32, id: u32, column: u32) -> Result<Option<String>> {
+    pub fn address(&self, class: u32, id: u32, column: i64) -> Result<Option<String>> {
         let Some(class) = system::by_oid(class) else {
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("unrecognized object class: {class}")));
         };
@@ -60,7 +63,7 @@ impl Describer<'_> {
         let fixed = |column| Some(system::fixed_value(class.name, id, column)?.as_str()?.to_owned());
         let own = |noun| self.view.descriptor(id).filter(|it| it.noun() == noun).map(|_| self.holder(id));
         Ok(match class.name {
-            "pg_class" => self.relation(id, ColumnId(column)),
+            "pg_class" => self.relation(id, column),
             "pg_attrdef" => self.default(id),
             "pg_rewrite" => {
                 let view = self.view.table(TableId(id)).filter(|table| table.view.is_some());
@@ -70,13 +73,10 @@ impl Describer<'_> {
             "pg_policy" => self.policy(id),
             "pg_trigger" => self.view.trigger(id).map(|_| self.holder(id)),
             "pg_proc" => named("function", self.env.types.names.as_ref().and_then(|names| names.signature_of(id))),
+            "pg_operator" => named("operator", self.env.types.names.as_ref().and_then(|it| it.operator_signature(id))),
             "pg_type" => named("type", self.name(ObjectKind::Type, id)),
-            "pg_namespace" => {
-                named("schema", self.view.schema_name(quorate_planner::catalog::SchemaId(id)).map(str::to_owned))
-            }
-            "pg_authid" => {
-                named("role", self.view.role(quorate_planner::catalog::RoleId(id)).map(|it| it.name.clone()))
-            }
+            "pg_namespace" => named("schema", self.view.schema_name(SchemaId(id)).map(str::to_owned)),
+            "pg_authid" => named("role", self.view.role(RoleId(id)).map(|it| it.name.clone())),
             "pg_database" => own("database"),
             "pg_extension" => {
                 own("extension").or_else(|| (id == system::EXTENSION).then(|| "extension plpgsql".into()))
@@ -98,7 +98,20 @@ impl Describer<'_> {
         self.env.types.names.as_ref()?.name_of(kind, id)
     }
 
-    fn relation(&self, id: u32, column: ColumnId) -> Option<String> {
+    /// A relation, or its column with a number other than 0.
+    fn relation(&self, id: u32, number: i64) -> Option<String> {
+        let place = usize::try_from(number.unsigned_abs()).ok()?.checked_sub(1);
+        if let Some(place) = place.filter(|_| number < 0) {
+            let table = self.relation(id, 0).filter(|whole| whole.starts_with("table "))?;
+            return Some(format!("column {} of {table}", SYSTEM_COLUMNS.get(place)?));
+        }
+        if let Some(table) = system::by_oid(id) {
+            let whole =
+                format!("{} {}", if table.is_view { "view" } else { "table" }, self.name(ObjectKind::Relation, id)?);
+            let Some(place) = place else { return Some(whole) };
+            return Some(format!("column {} of {whole}", table.columns.get(place)?.0));
+        }
+        let column = ColumnId(u32::try_from(number).ok()?);
         let composite = self.view.composite_of_class(id);
         match (composite, column.0) {
             (Some(composite), 0) => Some(format!("composite {}", self.holder(composite.id))),

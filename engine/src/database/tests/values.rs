@@ -190,6 +190,12 @@ async fn named_types_are_text_to_a_program() {
     both_ways(&db, 5, "small", "5").await;
     both_ways(&db, "(sad,2)".to_owned(), "visit", "(sad,2)").await;
     both_ways(&db, "10.0.0.1/8".to_owned(), "inet", "10.0.0.1/8").await;
+    let added = "CREATE EXTENSION hstore; CREATE EXTENSION ltree; CREATE COLLATION plain FROM \"C\"";
+    db.batch(added).await.unwrap();
+    both_ways(&db, r#""a"=>NULL"#.to_owned(), "hstore", r#""a"=>NULL"#).await;
+    both_ways(&db, vec!["a.b".to_owned()], "ltree[]", "{a.b}").await;
+    let collated = db.prepare("SELECT $1::text COLLATE plain").await.unwrap();
+    assert_eq!(collated.columns()[0].ty, Type::Text);
     let later = db.prepare("SELECT $1::mood WHERE $1 > 'sad'::mood").await.unwrap();
     assert_eq!((later.param_types(), &later.columns()[0].ty), (&[Type::Text][..], &Type::Text));
     let unknown = db.execute(&later, ("glad",)).await.unwrap_err();
