@@ -254,6 +254,11 @@ UPDATE stay SET cancelled = false
 ERROR 23P01: conflicting key value violates exclusion constraint "stay_lower_daterange_note_excl"
 DETAIL: Key (lower(room), daterange(first, last))=(a, [2024-01-02,2024-01-03)) conflicts with existing key (lower(room), daterange(first, last))=(a, [2024-01-01,2024-01-05)).
 
+INSERT INTO stay VALUES ('c', '2024-01-01', NULL, false), ('C', '2024-02-01', NULL, false)
+----
+ERROR 23P01: conflicting key value violates exclusion constraint "stay_lower_daterange_note_excl"
+DETAIL: Key (lower(room), daterange(first, last))=(c, [2024-02-01,)) conflicts with existing key (lower(room), daterange(first, last))=(c, [2024-01-01,)).
+
 UPDATE stay SET first = first + 3, last = last + 3
 ----
 UPDATE 3
@@ -302,6 +307,29 @@ COMMIT
 ----
 ERROR 23P01: conflicting key value violates exclusion constraint "stay_lower_daterange_note_excl"
 DETAIL: Key (lower(room), daterange(first, last))=(a, [2024-01-04,2024-01-09)) conflicts with existing key (lower(room), daterange(first, last))=(a, [2024-01-08,2024-01-10)).
+
+-- A column that only an expression or the predicate uses does not take the constraint along.
+ALTER TABLE stay DROP cancelled
+----
+ERROR 2BP01: cannot drop column cancelled of table stay because other objects depend on it
+DETAIL: constraint stay_lower_daterange_note_excl on table stay depends on column cancelled of table stay
+HINT: Use DROP ... CASCADE to drop the dependent objects too.
+
+BEGIN; ALTER TABLE stay DROP last CASCADE; ROLLBACK
+----
+BEGIN
+NOTICE: drop cascades to constraint stay_lower_daterange_note_excl on table stay
+ALTER TABLE
+ROLLBACK
+
+BEGIN; ALTER TABLE stay DROP note; SELECT count(*) FROM pg_constraint WHERE conrelid = 'stay'::regclass; ROLLBACK
+----
+BEGIN
+ALTER TABLE
+count
+0
+SELECT 1
+ROLLBACK
 
 -- Other operators, types and methods.
 CREATE TABLE zoo (cage int, animal text, EXCLUDE USING gist (cage WITH =, animal WITH <>));
@@ -380,6 +408,20 @@ conname | pg_get_constraintdef
 hashed | EXCLUDE USING hash (b WITH =) DEFERRABLE INITIALLY DEFERRED
 pairs_a_b_excl | EXCLUDE USING btree (a WITH =, b WITH =) WHERE ((a > 0))
 SELECT 2
+
+-- Quorate only: PostgreSQL has no trigram class for this equality.
+CREATE EXTENSION citext; CREATE EXTENSION pg_trgm;
+CREATE TABLE desk (name citext, r int4range, EXCLUDE USING gist (name gist_trgm_ops WITH =, r WITH &&));
+INSERT INTO desk VALUES ('Ab', '[1,2)');
+SELECT name FROM desk WHERE name::text = 'Ab' AND r && '[1,2)'
+----
+CREATE EXTENSION
+CREATE EXTENSION
+CREATE TABLE
+INSERT 0 1
+name
+Ab
+SELECT 1
 
 -- Definitions that are refused.
 CREATE TABLE bad (r int4range, EXCLUDE (r WITH &&))

@@ -4,7 +4,7 @@
 //! Two transactions that insert the same key therefore write different entries, and only the check makes them conflict:
 //! it reads all entries of the key, and the commit validates that read.
 
-use super::events::{Cause, Check, Turn, Work, queue};
+use super::events::{Cause, Check, can_all_wait, queue_entry};
 use super::unique::{first_entries, waits};
 use super::{Row, TableLayout, violation};
 use crate::change::Change;
@@ -27,7 +27,7 @@ pub(super) async fn entries_written(
 ) -> Result<()> {
     let (index, entries) = (&layout.table.indexes[place], &layout.secondary[place]);
     let places: Vec<usize> = entries.columns.iter().map(|column| column.place).collect();
-    let all_wait = context.env.events.has_room(changes.len()) && context.env.facts.deferred.has_room(changes.len());
+    let all_wait = can_all_wait(context.env, changes.len());
     let mut keys = Vec::new();
     for (at, change) in changes.iter().enumerate() {
         let Some(row) = change.after().filter(|_| !change.keeps(&places)) else { continue };
@@ -43,9 +43,7 @@ pub(super) async fn entries_written(
         are_duplicates(context.txn, prefixes).await?
     };
     for ((at, values), _) in keys.into_iter().zip(queued).filter(|(_, is_queued)| *is_queued) {
-        let (table, constraint, deferral) = (layout.table.id, index.id.0, index.deferral);
-        let check = Check { table, constraint, deferral, values, cause: Cause::Entry };
-        queue(context.env, at, Turn::Key, Work::Check(check))?;
+        queue_entry(context.env, at, (&layout.table, index), values, Cause::Entry)?;
     }
     Ok(())
 }

@@ -17,7 +17,7 @@ use super::{Row, deferrable_key, exclusion, foreign_key};
 use crate::eval::{Context, Env};
 use crate::memory::LISTED;
 use quorate_net::runtime::boxed;
-use quorate_planner::catalog::{Deferral, IndexId, TableId};
+use quorate_planner::catalog::{Deferral, Index, IndexId, Table, TableId};
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_txn::Transaction;
 use quorate_types::Value;
@@ -168,6 +168,24 @@ pub(super) fn queue(env: &mut Env, row: usize, turn: Turn, work: Work) -> Result
     env.events.checks += usize::from(work.as_check().is_some());
     env.events.queue.push_back(Event { order: (row, Half::Whole, turn), work });
     Ok(())
+}
+
+/// Whether the checks of this many new entries of a deferrable index can all wait. Otherwise the entries are checked now,
+/// and only those that fail are queued.
+pub(super) fn can_all_wait(env: &Env, entries: usize) -> bool {
+    env.events.has_room(entries) && env.facts.deferred.has_room(entries)
+}
+
+/// Queues the check of a new entry of a deferrable index, for the row at this position in its batch.
+pub(super) fn queue_entry(
+    env: &mut Env,
+    row: usize,
+    (table, index): (&Table, &Index),
+    values: Row,
+    cause: Cause,
+) -> Result<()> {
+    let check = Check { table: table.id, constraint: index.id.0, deferral: index.deferral, values, cause };
+    queue(env, row, Turn::Key, Work::Check(check))
 }
 
 /// Ends a statement that has written rows: runs its events.

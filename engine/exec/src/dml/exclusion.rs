@@ -12,7 +12,7 @@
 //! Invariant: if two rows clash, the entry of each lies in a window of the other.
 //! Invariant: if an entry lies in a window of another, their writers take conflicting locks. That includes a writer that deletes.
 
-use super::events::{Cause, Check, Turn, Work, queue};
+use super::events::{Cause, Check, can_all_wait, queue_entry};
 use super::store::Store;
 use super::unique::{MANY, waits};
 use super::{Row, TableLayout, violation};
@@ -381,7 +381,7 @@ pub(super) async fn entries_written(
     }
     let (env, reading) = (&mut *context.env, Reading::of_writer(context.txn));
     let is_deferrable = index.deferral.is_deferrable();
-    let all_wait = is_deferrable && env.events.has_room(added.len()) && env.facts.deferred.has_room(added.len());
+    let all_wait = is_deferrable && can_all_wait(env, added.len());
     exclusion.lock(context.txn, removed.iter().chain(added.iter().filter(|_| !all_wait))).await?;
     if !is_deferrable {
         let Some(breach) = exclusion.first_breach(context.txn, &added, (Rivals::Earlier, reading)).await? else {
@@ -397,9 +397,7 @@ pub(super) async fn entries_written(
     };
     for (at, Entry { key, values, group: _ }) in added.into_iter().enumerate() {
         if clashing.as_ref().is_none_or(|clashing| clashing.contains_key(&at)) {
-            let (table, constraint, deferral) = (layout.table.id, index.id.0, index.deferral);
-            let check = Check { table, constraint, deferral, values, cause: Cause::Exclusion(key) };
-            queue(env, origins[at], Turn::Key, Work::Check(check))?;
+            queue_entry(env, origins[at], (&layout.table, index), values, Cause::Exclusion(key))?;
         }
     }
     Ok(())
@@ -426,7 +424,7 @@ pub(super) async fn verify(
             entries.extend(values.map(|values| exclusion.entry_at(key, values)));
         }
         exclusion.lock(txn, entries.iter()).await?;
-        let how = (Rivals::Others, Reading::of_writer(txn));
+        let how = (Rivals::Earlier, Reading::of_writer(txn));
         if let Some(breach) = exclusion.first_breach(txn, &entries, how).await? {
             return Err(violation::exclusion(env, table, index, &breach));
         }

@@ -98,7 +98,10 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
     }
     for index in table.all_indexes().skip(usize::from(!table.has_primary_key())) {
         let user = Object::whole(index.id.0);
-        edges.extend(index.used_columns().into_iter().map(|id| user.uses(own(id), Tie::Auto)));
+        // An exclusion constraint goes without CASCADE only with a column that it lists.
+        let is_listed = |id| index.columns.iter().any(|key| key.column == id) || index.include.contains(&id);
+        let tie = |id| if index.exclusion.is_empty() || is_listed(id) { Tie::Auto } else { Tie::Normal };
+        edges.extend(index.used_columns().into_iter().map(|id| user.uses(own(id), tie(id))));
         edges.extend(
             index.columns.iter().filter(|key| key.collate).filter_map(|key| user.uses_collation(key.collation)),
         );
@@ -136,7 +139,7 @@ impl CatalogView {
                 let keys = self.keys_relying_on(table, IndexId(object.id), |it| is_dropped(Object::whole(it.id.0)));
                 edges.extend(keys.map(|key| edge(key.id, Tie::Normal)));
                 if table.primary_key().is_some_and(|key| key.id.0 == object.id) {
-                    edges.extend(self.views_grouping_by_key(table).into_iter().map(|view| edge(view, Tie::Normal)));
+                    edges.extend(self.views_needing_key(table).into_iter().map(|view| edge(view, Tie::Normal)));
                 }
             }
             Some(Shared::Extension(extension)) => edges.extend(extension.users(self)),
@@ -153,7 +156,7 @@ impl CatalogView {
     }
 
     /// The views that need the primary key of a table. Its index changes its id, so they state no edge to it.
-    fn views_grouping_by_key(&self, table: &Table) -> std::collections::BTreeSet<u32> {
+    fn views_needing_key(&self, table: &Table) -> std::collections::BTreeSet<u32> {
         let users = self.users_of(Object::whole(table.id.0)).filter_map(|edge| self.get::<Table>(edge.user.id));
         let by_key =
             |view: &super::View| view.query.sources().any(|source| source.by_key && source.relation == table.id.0);

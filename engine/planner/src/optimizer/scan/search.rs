@@ -128,8 +128,10 @@ fn within_group(wish: &Wish<'_>, keys: &[Key], index: &Index) -> Option<Grouped>
     };
     let tests: Vec<(usize, KeySearch)> = wish.conjuncts.iter().enumerate().filter_map(of_key).collect();
     let equated = |key: &usize| {
-        let (at, search) =
-            tests.iter().find(|(_, it)| it.key == *key && it.test == Test::Equals && it.operands.len() == 1)?;
+        // Trigrams also serve a comparison as another type, whose operand is not the value that names the group.
+        let names_group =
+            |it: &KeySearch| it.test == Test::Equals && it.operands.len() == 1 && it.class != Class::Trigram;
+        let (at, search) = tests.iter().find(|(_, it)| it.key == *key && names_group(it))?;
         Some((*at, search.operands[0].clone()))
     };
     let (conjuncts, group): (Vec<usize>, Vec<Expr>) =
