@@ -94,6 +94,39 @@ DELETE FROM line a USING line b WHERE a.n = b.n AND a.ctid > b.ctid
 ----
 DELETE 7
 
+CREATE TABLE shaped (a int[] PRIMARY KEY); INSERT INTO shaped VALUES ('{1}'), ('[2:2]={1}'); SELECT count(DISTINCT ctid) FROM shaped
+----
+CREATE TABLE
+INSERT 0 2
+count
+2
+SELECT 1
+
+SELECT ctid FROM line, word
+----
+ERROR 42702: column reference "ctid" is ambiguous
+POSITION: 8
+
+CREATE VIEW places AS SELECT ctid AS place FROM shaped; CREATE TABLE loose (a int); CREATE VIEW row_ids AS SELECT ctid AS place FROM loose
+----
+CREATE VIEW
+CREATE TABLE
+CREATE VIEW
+
+-- Quorate only: the type of a ctid depends on whether its table has a key
+ALTER TABLE shaped DROP CONSTRAINT shaped_pkey
+----
+ERROR 2BP01: cannot drop constraint shaped_pkey on table shaped because other objects depend on it
+DETAIL: view places depends on index shaped_pkey
+HINT: Use DROP ... CASCADE to drop the dependent objects too.
+
+-- Quorate only: the view would reveal the key
+ALTER TABLE loose ADD PRIMARY KEY (a); SELECT * FROM row_ids
+----
+ALTER TABLE
+ERROR 0A000: view "row_ids" shows the ctid of a table that has got a primary key since
+HINT: Drop the view, and create it again.
+
 CREATE VIEW lines AS SELECT * FROM line
 ----
 CREATE VIEW

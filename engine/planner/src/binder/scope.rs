@@ -245,12 +245,15 @@ impl Binder<'_> {
     /// The column that a bare name means.
     pub(super) fn bare_column(&mut self, name: &ast::Ident) -> Result<Expr> {
         let wanted = self.attribute_named(name);
+        let ambiguous = || {
+            let message = format!("column reference \"{wanted}\" is ambiguous");
+            self.fail(SqlState::AMBIGUOUS_COLUMN, message, name.span)
+        };
         for level in self.levels.iter().rev() {
             let mut found = level.scope.columns.iter().filter(|column| column.name == wanted && !column.hidden);
             if let Some(first) = found.next() {
                 if found.next().is_some() {
-                    let message = format!("column reference \"{wanted}\" is ambiguous");
-                    return self.fail(SqlState::AMBIGUOUS_COLUMN, message, name.span);
+                    return ambiguous();
                 }
                 let col = first.col.clone();
                 self.reads(col.id);
@@ -271,7 +274,7 @@ impl Binder<'_> {
             let mut found = level.scope.tables.iter().filter(|table| table.row_type.is_none()).filter_map(of_table);
             match (found.next(), found.next()) {
                 (Some(only), None) => return Ok(only),
-                (Some(_), Some(_)) => break,
+                (Some(_), Some(_)) => return ambiguous(),
                 (None, _) => {}
             }
         }

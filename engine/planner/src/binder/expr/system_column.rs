@@ -12,6 +12,7 @@ use crate::binder::scope::{ScopeColumn, ScopeTable};
 use crate::catalog::acl::Rights;
 use crate::catalog::{Table, TableId, system};
 use crate::plan::Expr;
+use crate::plan::logical::Col;
 use quorate_function::tid;
 use quorate_types::error::{Error, Result};
 use quorate_types::named::base::tid::TID;
@@ -46,6 +47,7 @@ impl Binder<'_> {
         if name == "xmax"
             && let Some(column) = table.columns.iter().find(|column| column.name == XMAX)
         {
+            self.note_addition();
             self.need_rows(relation, Rights::SELECT);
             // The policies of SELECT apply, as to any other column.
             table.columns.iter().for_each(|column| self.note_read(column.col.id));
@@ -56,7 +58,10 @@ impl Binder<'_> {
             && let Some(own) = self.context.catalog.table(TableId(relation))
         {
             // Views, subqueries and joins have no such column.
-            let ctid = self.ctid(table, own).filter(|_| own.plain_view().is_none() && table.row_type.is_none())?;
+            if own.plain_view().is_some() || table.row_type.is_some() {
+                return None;
+            }
+            let ctid = self.ctid(table, own)?;
             // The rows of such a partition have no row id.
             let is_keyed = |leaf: &Arc<Table>| leaf.has_primary_key();
             if !own.has_primary_key() && self.context.catalog.leaves_of(own).iter().any(is_keyed) {
@@ -77,17 +82,21 @@ impl Binder<'_> {
         ScopeColumn { name: XMAX.to_owned(), col: self.new_col(Type::Xid), hidden: true }
     }
 
-    /// It reveals the key, so it needs the right to read that.
+    /// A `ctid` reveals the key, so it needs the right to read that, and a view that has one depends on the key.
     fn ctid(&self, scope: &ScopeTable, table: &Table) -> Option<Expr> {
         let column = |id| {
             let is_own =
                 |it: &&ScopeColumn| self.facts.get(&it.col.id).is_some_and(|it| it.origin == Some((table.id, id)));
-            scope.columns.iter().find(is_own).inspect(|it| self.reads(it.col.id)).map(|it| it.col.expr())
+            scope.columns.iter().find(is_own).map(|it| &it.col)
         };
-        let mut key: Vec<Expr> = table.primary.columns.iter().map(|key| column(key.column)).collect::<Option<_>>()?;
+        let cols: Vec<&Col> = table.primary.columns.iter().map(|key| column(key.column)).collect::<Option<_>>()?;
+        cols.iter().for_each(|col| self.reads(col.id));
+        let mut key = Vec::from_iter(cols.iter().map(|col| col.expr()));
         if !table.has_primary_key() {
             return key.pop();
         }
+        self.note_addition();
+        self.note(|notes| notes.by_key.extend(cols.iter().map(|col| col.id)));
         let function =
             if matches!(&key[..], [only] if only.ty().is_integer()) { &tid::OF_INTEGER } else { &tid::OF_KEY };
         Some(Expr::Call { function, args: key, ty: TID.ty() })

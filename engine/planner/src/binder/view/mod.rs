@@ -26,7 +26,9 @@ use crate::catalog::{CatalogView, ColumnId, SearchPath, Stored, Table, TableId, 
 use crate::parser::{self, StatementKind};
 use crate::plan::Expr;
 use crate::plan::logical::{Col, ColId, Query, Rel};
+use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::named::base::tid::TID;
 use quorate_types::stack::Room;
 use sqlparser::ast;
 use std::collections::BTreeMap;
@@ -158,6 +160,7 @@ impl Binder<'_> {
         let inner = self.needs.replace(outer_needs);
         self.needs.borrow_mut().add_of_view(inner, checked_as(table));
         let (query, obstacle) = bound?;
+        refuse_new_tids(table, &query.columns)?;
         let mut query = self.with_own_ids(query);
         if view.is_on(View::SECURITY_BARRIER) {
             query.rel = Rel::fence(query.rel);
@@ -251,6 +254,17 @@ impl Binder<'_> {
         }
         self.needs.borrow_mut().rows(locked.0, Rights::UPDATE);
     }
+}
+
+/// Fails if a column of a view is the `ctid` of a table that had no primary key at CREATE. It would now have another type,
+/// and reveal the key.
+fn refuse_new_tids(view: &Table, now: &[Col]) -> Result<()> {
+    let is_tid = |ty: &Type| ty.base_type() == Some(&TID);
+    if view.visible_columns().zip(now).all(|((_, column), col)| !is_tid(&col.ty) || is_tid(&column.ty)) {
+        return Ok(());
+    }
+    let message = format!("view \"{}\" shows the ctid of a table that has got a primary key since", view.name);
+    Err(Error::unsupported(message, "Drop the view, and create it again."))
 }
 
 /// The view whose owner needs the rights on the relations of `view`; `None` if the current role does.

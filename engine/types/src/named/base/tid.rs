@@ -78,7 +78,7 @@ pub fn of_key(key: &[Value]) -> Value {
 fn long(place: (u32, u16), values: &[Value]) -> Value {
     let mut key = Vec::new();
     for value in values {
-        row::encode_key(&mut key, value, false);
+        row::encode_key_with(&mut key, value, false, true);
     }
     Tid { place, key: &key }.value()
 }
