@@ -125,8 +125,10 @@ impl Workload for Bookings {
                 found.extend(rows.iter().map(|row| format!("{table} {} {wrong}", row[0].int())));
             }
             let findings = connection.query(&format!("CHECK TABLE {table}")).await?;
-            // Replicas of a range that is electing its leader are "not checked", which is no damage.
-            let failed = findings.iter().filter(|row| row[2].text() == "failed");
+            // A replica on a node that is lost is "not checked", which is no damage.
+            let is_silent = |subject: &str, status: &str| subject == "replicas" && status == "not checked";
+            let failed =
+                findings.iter().filter(|row| row[2].text() != "ok" && !is_silent(row[1].text(), row[2].text()));
             found.extend(failed.map(|row| format!("{table}, {}: {}", row[1].text(), row[3].text())));
         }
         Ok(found)

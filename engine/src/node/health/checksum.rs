@@ -4,10 +4,11 @@
 //!   Expect(token) to all replicas ─► Propose(token) to the leader ─► Digest(token) to all: each hashes the view that it kept
 //! ```
 //! A proposal may be repeated, and a replica that gets an image in between keeps its view at the second entry. So only digests of
-//! one index are compared, and the range gets another round.
+//! one index are compared, and the range gets another round. So does a range without a leader, after the time of an election.
 //!
 //! Invariant: a range that fails in one round is reported as failed, and stops no node. A replica without a digest is "not checked".
 
+use super::census::has_majority;
 use crate::error::Result;
 use crate::node::Inner;
 use crate::node::dispatch::CHECKSUM;
@@ -17,6 +18,7 @@ use quorate_exec::check::{Finding, Verdict};
 use quorate_storage::range::Admin;
 use quorate_storage::store::Captured;
 use quorate_storage::{Command, Feature, Keyspace, NodeId, Outcome, RangeDescriptor, RangeId, Role, Span, codec};
+use quorate_txn::timing::UNSTABLE_FOR;
 use ring::digest::{Context, SHA256};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -143,6 +145,10 @@ impl Inner {
             let has_split = digests.values().any(|it| matches!(it, Reply::Digest(span, _) if *span != range.span));
             judge(&range, &digests, &mut judged);
             if (digests.len() < expected || has_split) && round < ROUNDS {
+                // No node has taken the proposal, though enough of them run to elect a leader.
+                if digests.is_empty() && has_majority(&range, &census.answering) {
+                    self.runtime.sleep(UNSTABLE_FOR).await;
+                }
                 (census, round) = (self.census().await?, round + 1);
                 continue;
             }
