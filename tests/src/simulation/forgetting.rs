@@ -200,7 +200,8 @@ mod tests {
         // A log entry from the lagging node would reveal the loss too, but an image would not.
         world.network().set(LAGGARD as u64 + 1, WITNESS as u64 + 1, |weather| weather.cut = true);
         world.start(WITNESS).await.unwrap();
-        sleep(MINUTE / 6).await;
+        // A process ends as soon as this returns, so the copy must have had its answer by then.
+        tokio::time::timeout(MINUTE / 6, world.running(WITNESS).unwrap().0.failed()).await.unwrap();
         let failure = |at| world.running(at).unwrap().0.store().failure();
         assert!(matches!(failure(COPY), Some(Error::Forgotten(_))), "{:?}", failure(COPY));
         assert!(matches!(failure(WITNESS), Some(Error::Diverged(_))), "{:?}", failure(WITNESS));

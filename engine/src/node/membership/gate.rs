@@ -46,6 +46,9 @@ const HOLD: Duration = Duration::from_secs(3);
 const GREETINGS: Duration = Duration::from_secs(1);
 /// The least time between two greetings of one node.
 const PAUSE: Duration = Duration::from_millis(20);
+/// The time within which a connected peer greets and is answered: one greeting of its may have to time out, then the next
+/// becomes due, and then that one travels.
+const LINGER: Duration = GREETINGS.saturating_mul(3);
 
 #[derive(Clone, Copy, Debug, Default, Encode, Decode)]
 struct Greeting {
@@ -162,10 +165,10 @@ impl Gate {
         }
     }
 
-    /// Stays for one more greeting if a peer was found to be an old copy: only an answer to its own tells it so.
+    /// Keeps a node that has diverged from ending before an old copy has greeted it: only the answer tells the copy what it is.
     pub(in crate::node) async fn linger(&self) {
         if matches!(self.store.failure(), Some(Error::Diverged(_))) {
-            self.tasks.runtime().sleep(GREETINGS + PAUSE).await;
+            self.tasks.runtime().sleep(LINGER).await;
         }
     }
 
