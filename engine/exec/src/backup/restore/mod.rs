@@ -90,7 +90,8 @@ pub struct Restoration {
 }
 
 impl Restoration {
-    /// Plans a restore and loads its rows. The caller keeps a hold from before the call until it has published.
+    /// Plans a restore and loads its rows. The caller keeps a hold or an open transaction from before the call until it has
+    /// published.
     pub async fn load(
         context: &mut Context<'_>,
         image: &Image,

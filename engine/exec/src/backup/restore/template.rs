@@ -1,7 +1,8 @@
 //! CREATE DATABASE ... TEMPLATE: a restore from the snapshot of the statement's own transaction, which publishes it.
 //!
-//! It takes no hold. Like an index build, it cannot commit once the horizon has passed its snapshot, and the rows of a copy
-//! that failed are freed like those of a dropped table.
+//! It needs no hold: the horizon does not pass an open transaction, so the template's rows stay readable and the copied ones are
+//! not freed. If the node falls silent and the horizon passes, the transaction cannot commit, like that of an index build.
+//! The rows of a copy that failed are freed like those of a dropped table.
 
 use super::{IndexKey, Restoration, RowSource};
 use crate::backup::image::Image;
