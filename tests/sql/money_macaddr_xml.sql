@@ -148,6 +148,28 @@ xmlconcat  [142]
 <a/><b/>
 SELECT 1
 
+-- xml has neither equality nor an order.
+SELECT x FROM page ORDER BY x
+----
+
+SELECT count(*) FROM page GROUP BY x
+----
+
+SELECT DISTINCT ARRAY[x] FROM page
+----
+
+SELECT x FROM page UNION SELECT x FROM page
+----
+
+CREATE TABLE pages (x xml) PARTITION BY HASH (x)
+----
+
+SELECT '&#xFFFD;&#65533;'::xml AS characters; SELECT '&#xD800;'::xml
+----
+
+SELECT (repeat('<a>', 1001) || repeat('</a>', 1001))::xml
+----
+
 -- differs: a type that a user has made keeps its name from the releases without the built-in one
 CREATE SCHEMA older; CREATE DOMAIN older.money AS numeric(6, 2); SET search_path = older; SELECT 1.5::money AS own, 1.5::pg_catalog.money AS built_in
 ----
@@ -164,3 +186,11 @@ SET
 own | built_in  [790, 790]
 $1.50 | $1.50
 SELECT 1
+
+-- differs: so does a function, and the name means the same wherever it stands
+CREATE FUNCTION int4range(int, int) RETURNS text RETURN 'own'; CREATE VIEW both_kinds AS SELECT money(7) AS own, pg_catalog.money(7) AS built_in; SELECT *, int4range(1, 2), 'money'::regtype, 'pg_catalog.money'::regtype FROM both_kinds
+----
+
+-- A path that names pg_catalog first keeps them out, and a temporary type never hides a built-in one.
+CREATE DOMAIN pg_temp.money AS int; SET search_path = pg_catalog, older, pg_temp; SELECT 1.5::money, money(7), int4range(1, 2); SET search_path = public, pg_temp; SELECT 1.5::money
+----

@@ -291,3 +291,11 @@ tstzrange | timestamp with time zone | tstzmultirange | r | R | 3911
 daterange | date | datemultirange | r | R | 3913
 int8range | bigint | int8multirange | r | R | 3927
 SELECT 6
+
+-- The text of a range depends on settings, so it cannot be stored as a key.
+CREATE TABLE shown (r tstzrange, t text GENERATED ALWAYS AS (r::text) STORED)
+----
+
+-- An overlap is searched for from either side.
+SELECT n, m && int4range(n, n + 2) AS with_range, int4multirange(int4range(n, n + 1), int4range(n + 10, NULL)) && m AS with_multirange FROM (VALUES ('{[1,2),[4,6),[9,11)}'::int4multirange)) v(m), generate_series(-1, 11) n
+----

@@ -283,7 +283,7 @@ CREATE FUNCTION reads(bigint, int) RETURNS bigint LANGUAGE sql AS 'SELECT count(
 CREATE FUNCTION
 CREATE AGGREGATE
 ERROR 0A000: a function that uses tables cannot be called here
-HINT: In an index, a generated column or a partition key, a function can only compute. Use a trigger.
+HINT: In an index, a generated column, a partition key or the SFUNC of an aggregate, a function can only compute. Use a trigger, or pass the values as arguments.
 CONTEXT: SQL function "reads" statement 1
 ---- PostgreSQL
 CREATE FUNCTION

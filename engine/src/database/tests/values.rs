@@ -190,6 +190,10 @@ async fn named_types_are_text_to_a_program() {
     both_ways(&db, 5, "small", "5").await;
     both_ways(&db, "(sad,2)".to_owned(), "visit", "(sad,2)").await;
     both_ways(&db, "10.0.0.1/8".to_owned(), "inet", "10.0.0.1/8").await;
+    both_ways(&db, "{[1,3)}".to_owned(), "int4multirange", "{[1,3)}").await;
+    both_ways(&db, vec!["empty".to_owned()], "numrange[]", "{empty}").await;
+    both_ways(&db, "$1.50".to_owned(), "money", "$1.50").await;
+    both_ways(&db, "<a/>".to_owned(), "xml", "<a/>").await;
     let added = "CREATE EXTENSION hstore; CREATE EXTENSION ltree; CREATE COLLATION plain FROM \"C\"";
     db.batch(added).await.unwrap();
     both_ways(&db, r#""a"=>NULL"#.to_owned(), "hstore", r#""a"=>NULL"#).await;
