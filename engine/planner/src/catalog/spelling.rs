@@ -87,6 +87,12 @@ impl Name {
                 let names = oids.iter().map(|oid| catalog.spelled_object(path, ty.element().unwrap_or(&ty), *oid));
                 Some(quoted(&constant_of(&ty, names.collect::<Option<_>>()?)))
             }
+            // Without a path, only the written schema tells a built-in type from a user's of the same name.
+            Name::Cast(oid)
+                if path.is_none() && Type::from_oid(*oid, -1).is_some_and(|ty| ty.extension().is_none()) =>
+            {
+                None
+            }
             Name::Type(oid) | Name::Cast(oid) => spelled_name(catalog, path, ObjectKind::Type, *oid),
             Name::Collation(id) => catalog.spelled_collation(path, *id),
             Name::Routine(id) => catalog.routine(*id).map(|routine| catalog.spelled_call(path, routine)),
