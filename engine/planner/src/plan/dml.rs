@@ -51,15 +51,18 @@ pub struct OnConflict {
 #[derive(Clone, Debug)]
 pub struct OpenTarget {
     pub condition: Expr,
-    /// The indexes with the target's keys, and their predicates.
-    pub predicates: Vec<(IndexId, Expr)>,
+    /// The indexes that are meant whatever the values are.
+    pub certain: Vec<IndexId>,
+    /// The other indexes with the target's keys, and their predicates.
+    pub candidates: Vec<(IndexId, Expr)>,
 }
 
 impl OpenTarget {
     /// The indexes whose predicates follow from the condition with these values.
     pub(crate) fn arbiters(&self, values: &[Value]) -> Vec<IndexId> {
         let fact = as_condition(&self.condition, Constants::Given(values));
-        self.predicates.iter().filter(|(_, predicate)| implies(&fact, predicate)).map(|(id, _)| *id).collect()
+        let chosen = self.candidates.iter().filter(|(_, predicate)| implies(&fact, predicate));
+        self.certain.iter().chain(chosen.map(|(id, _)| id)).copied().collect()
     }
 
     /// The error of a target that names no index.

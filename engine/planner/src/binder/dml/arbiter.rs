@@ -8,6 +8,7 @@ use crate::catalog::{Index, IndexId, Table};
 use crate::parser;
 use crate::plan::implication::{Constants, as_condition, comparable, implies};
 use crate::plan::{Expr, OpenTarget};
+use quorate_types::Collation;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
@@ -77,29 +78,51 @@ impl Binder<'_> {
         open: &mut Option<OpenTarget>,
     ) -> Result<Vec<&'t Index>> {
         let wanted = keys.iter().map(|key| self.target_key(table, key)).collect::<Result<Vec<Expr>>>()?;
+        let mut collated = Vec::new();
+        for (key, value) in keys.iter().zip(&wanted) {
+            collated.extend(self.target_collation(key)?.map(|collation| (value, collation)));
+        }
         let aliased = |table: &Table| Table { name: alias.to_owned(), ..table.clone() };
         let written = predicate.map_or(Ok(Expr::bool(true)), |tree| self.row_condition(&aliased(table), tree))?;
         let fact = as_condition(&written, AS_WRITTEN);
         let (mut found, mut others) = (Vec::new(), Vec::new());
         for index in table.all_indexes().filter(|index| index.unique && index.ready) {
             let bound = self.bound_index(table, index)?;
-            let columns = table.key_places(index).into_iter().map(|place| column_at(table, place));
-            let own: Vec<Expr> = columns.chain(bound.keys.iter().map(|key| comparable(key, AS_WRITTEN))).collect();
-            if own.iter().all(|key| wanted.contains(key)) && wanted.iter().all(|key| own.contains(key)) {
+            let mut computed = bound.keys.iter().map(|key| comparable(key, AS_WRITTEN));
+            let columns = index.columns.iter().map(|key| table.place(key.column).map(|place| column_at(table, place)));
+            let own: Vec<Expr> = columns.filter_map(|column| column.or_else(|| computed.next())).collect();
+            let has_equality = |(value, collation): &(&Expr, Collation)| {
+                let rules = (!collation.is_deterministic()).then(|| collation.rules().0);
+                let mut keys = own.iter().zip(&index.columns);
+                keys.any(|(own, key)| own == *value && key.is_inexact().then_some(key.rules) == rules)
+            };
+            let has_keys = own.iter().all(|key| wanted.contains(key)) && wanted.iter().all(|key| own.contains(key));
+            if has_keys && collated.iter().all(has_equality) {
                 match bound.predicate.map(|predicate| as_condition(&predicate, AS_WRITTEN)) {
                     Some(predicate) if !implies(&fact, &predicate) => others.push((index, predicate)),
                     _ => found.push(index),
                 }
             }
         }
-        // The statements of routines are not planned with their values, and literals are bound again as such.
-        let has_values = self.variables.is_none() && !self.context.literals;
-        if found.is_empty() && has_values && written.any(&mut |part| matches!(part, Expr::Parameter { .. })) {
+        let is_open = !others.is_empty() && written.any(&mut |part| matches!(part, Expr::Parameter { .. }));
+        self.needs_literals(is_open)?;
+        // The statements of routines are not planned with their values.
+        if is_open && self.variables.is_none() {
+            let certain = found.iter().map(|index| index.id).collect();
             found.extend(others.iter().map(|(index, _)| *index));
-            let predicates = others.into_iter().map(|(index, predicate)| (index.id, predicate)).collect();
-            *open = Some(OpenTarget { condition: written, predicates });
+            let candidates = others.into_iter().map(|(index, predicate)| (index.id, predicate)).collect();
+            *open = Some(OpenTarget { condition: written, certain, candidates });
         }
         Ok(found)
+    }
+
+    /// The COLLATE of a key. It chooses among indexes in which different strings are equal.
+    fn target_collation(&self, key: &ast::Ident) -> Result<Option<Collation>> {
+        let Some(parsed) = parser::conflict_key(self.places, key)? else { return Ok(None) };
+        match crate::binder::deparse::strip(&parsed.column.expr) {
+            ast::Expr::Collate { expr: _, collation } => self.collation(collation).map(Some),
+            _ => Ok(None),
+        }
     }
 
     fn target_key(&mut self, table: &Table, key: &ast::Ident) -> Result<Expr> {
@@ -115,7 +138,7 @@ impl Binder<'_> {
             let message = format!("{words} is not allowed in ON CONFLICT clause");
             return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, key.span);
         }
-        // Operator classes and collations do not distinguish unique indexes here: all order alike.
+        // Operator classes do not distinguish unique indexes here: all order alike.
         let bound = self.key_tree(&parsed).and_then(|tree| self.row_expr(table, tree, "index expressions"));
         let bound = bound.and_then(|bound| self.decided(bound)).map_err(|error| match self.places.span(key.span) {
             Some((start, end)) => error.with_span(start, end),
