@@ -125,3 +125,7 @@ ERROR 22023: EXPLAIN option WAL requires ANALYZE
 EXPLAIN (COSTS maybe) SELECT 1
 ----
 ERROR 42601: costs requires a Boolean value
+
+-- Quorate only: A definition has no operators to measure.
+EXPLAIN ANALYZE CREATE TABLE measured AS SELECT 1
+----

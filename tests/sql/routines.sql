@@ -563,3 +563,11 @@ EXCEPTION WHEN numeric_value_out_of_range THEN RAISE NOTICE '% % %', n, sum, gap
 ----
 NOTICE: 1073741824 83333 <NULL>
 DO
+
+-- The objects of a utility statement are looked up when it runs.
+CREATE FUNCTION tidy_up() RETURNS void LANGUAGE sql AS $$ DROP SEQUENCE not_yet; TRUNCATE nor_this $$
+----
+CREATE FUNCTION
+
+CREATE SEQUENCE not_yet; CREATE TABLE nor_this (); SELECT tidy_up(); SELECT to_regclass('not_yet') IS NULL AS is_gone
+----

@@ -280,3 +280,19 @@ MERGE 1
 count
 1
 SELECT 1
+
+-- An object that is not built in does not exist, even if its name or its types are like those of one.
+SET client_min_messages = warning; DROP CAST IF EXISTS (varchar AS uuid); DROP OPERATOR CLASS IF EXISTS own_ops USING btree;
+DROP TEXT SEARCH CONFIGURATION IF EXISTS public.english; DROP OPERATOR IF EXISTS || (text, int), !!! (NONE, int); RESET client_min_messages
+----
+
+-- differs: Built-in objects exist, and cannot be dropped.
+DROP CAST IF EXISTS (int AS bigint)
+----
+
+REINDEX (CONCURRENTLY 0, VERBOSE 'off') TABLE copied
+----
+
+-- Quorate only: There are no rules.
+CREATE RULE quiet AS ON DELETE TO copied DO INSTEAD NOTHING
+----

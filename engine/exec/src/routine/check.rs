@@ -38,10 +38,11 @@ pub fn check_body(env: &Env, catalog: &Arc<CatalogView>, call: RoutineCall) -> R
 
 fn check_statements(env: &Env, instance: &Instance) -> Result<()> {
     let mut last = None;
-    for id in 0..instance.code.sql.len() {
+    for (id, sql) in instance.code.sql.iter().enumerate() {
         let planned = match instance.plan(env, id, &instance.types) {
             // Rights are those of the caller.
             Err(error) if error.is(SqlState::INSUFFICIENT_PRIVILEGE) => return Ok(()),
+            Err(error) if !instance.call.routine.is_standard && may_run_later(&sql.text, &error) => return Ok(()),
             planned => planned?,
         };
         let is_ddl = matches!(&planned.work, super::statement::Work::Program(it) if matches!(it.program.plan.body, PlanBody::Ddl(_)));
@@ -55,6 +56,14 @@ fn check_statements(env: &Env, instance: &Instance) -> Result<()> {
         Type::Void => Ok(()),
         _ => check_result(&instance.call, &last.unwrap_or(Type::Void)).map(drop),
     }
+}
+
+/// Whether a statement that cannot be planned now is accepted. A utility statement may name objects that will exist, or be gone, only
+/// when it runs.
+fn may_run_later(sql: &str, error: &Error) -> bool {
+    let is_final = [SqlState::FEATURE_NOT_SUPPORTED, SqlState::SYNTAX_ERROR, SqlState::QUERY_CANCELED];
+    !is_final.into_iter().any(|state| error.is(state))
+        && parser::parse(sql).is_ok_and(|parsed| parsed.iter().all(|statement| statement.kind.is_utility()))
 }
 
 /// Fails unless rows of this type can be the result of a body in SQL. True if their columns are the fields of the result; false if

@@ -56,6 +56,10 @@ impl Session {
             measured.extend(self.planner_settings().map(|setting| (explain::SETTINGS, setting)));
         }
         if options.analyze {
+            if matches!(plan.body, quorate_planner::plan::PlanBody::Ddl(_)) {
+                let message = "EXPLAIN ANALYZE of a definition is not supported";
+                return Err(Error::unsupported(message, "Explain the query alone."));
+            }
             let begin = self.gateway.runtime.now();
             let program = Arc::new(Program::new(plan.clone())?);
             if self.is_read_only() {

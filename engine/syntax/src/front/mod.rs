@@ -24,6 +24,8 @@ use sqlparser::tokenizer::{Token, TokenWithSpan};
 
 /// Longest text of one request.
 const MAX_BYTES: usize = 64 << 20;
+/// Enough tokens to tell the kind of a statement.
+const HEAD: usize = 8;
 
 /// The statements of a text; empty ones are left out. Positions of errors are byte offsets of the text.
 pub fn parse(sql: &str) -> Result<Vec<Statement>> {
@@ -77,17 +79,18 @@ pub(crate) fn parse_tokens(
 /// classified them.
 fn read_again(places: Places<'_>, tokens: &[TokenWithSpan], error: Error) -> Result<Statement> {
     match grammar::recognize(tokens).ok_or(error)? {
-        Valid::Absent(kind) => {
-            let hint = "The manual's page on SQL lists the statements that Quorate has.";
-            let error = Error::unsupported(format!("{kind} is not supported"), hint);
-            Err(error.or_span_of(&Cursor::new(places, tokens, Depth::default())))
-        }
+        Valid::Absent(kind) => Err(absent_kind(&kind).or_span_of(&Cursor::new(places, tokens, Depth::default()))),
         Valid::Tokens(mut tokens) => {
             respell(&mut tokens);
             statement(places, &tokens)
                 .map_err(|error| if error::is_unreadable(&error) { error::lacking(&error) } else { error })
         }
     }
+}
+
+fn absent_kind(kind: &str) -> Error {
+    let hint = "The manual's page on SQL lists the statements that Quorate has.";
+    Error::unsupported(format!("{kind} is not supported"), hint)
 }
 
 /// Parses an expression on its own, exactly as inside a statement.
@@ -249,7 +252,7 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "create" if crate::statement::partition::is_create(cursor) => crate::statement::partition::create(cursor),
         "create" | "alter" | "drop" if cursor.is_word(1, "extension") => crate::statement::extension::statement(cursor),
         "create" | "alter" | "drop" if cursor.is_word(1, "collation") => crate::statement::collation::statement(cursor),
-        "reindex" => after(cursor, crate::statement::extension::reindex),
+        "reindex" => after(cursor, crate::statement::reindex::reindex),
         "alter" if is_split(cursor) => split(cursor),
         "create" | "alter" | "drop" if routine::is_about_routines(cursor) => routine::statement(cursor),
         "call" | "do" => routine::statement(cursor),
@@ -318,10 +321,20 @@ fn unsupported(word: &str) -> Option<Error> {
 
 /// Queries, DML and DDL: the rest belongs to sqlparser.
 fn sql(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
-    let statement = cursor.parse_rest(|parser| parser.parse_statement())?;
-    let statement = match statement {
-        ast::Statement::Query(query) => select_into(query),
-        other => other,
+    use ast::Statement as S;
+    let start = cursor.over(cursor.rest());
+    let statement = match cursor.parse_rest(|parser| parser.parse_statement())? {
+        S::Query(query) => select_into(query),
+        usual @ (S::Insert(_) | S::Update(_) | S::Delete(_) | S::Merge(_) | S::Truncate(_)) => usual,
+        usual @ (S::CreateTable(_) | S::CreateIndex(_) | S::Drop { .. }) => usual,
+        // sqlparser also reads some statements on the kinds of objects that Quorate lacks.
+        other => {
+            let head = start.rest().iter().filter(|token| error::is_significant(token)).take(HEAD);
+            if let Some(Valid::Absent(kind)) = grammar::recognize(&head.cloned().collect::<Vec<_>>()) {
+                return Err(absent_kind(&kind).or_span_of(&start));
+            }
+            other
+        }
     };
     Ok(StatementKind::Sql(Box::new(statement)))
 }

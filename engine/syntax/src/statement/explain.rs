@@ -48,17 +48,26 @@ pub(crate) fn explain(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     }
 }
 
-fn option(cursor: &mut Cursor<'_>, options: &mut ExplainOptions, wal: &mut bool) -> Result<()> {
+/// The name and the value of an option in the parentheses of EXPLAIN or REINDEX.
+pub(super) fn utility_option(cursor: &mut Cursor<'_>) -> Result<(String, String)> {
     let name = cursor.name()?;
-    let value = match cursor.peek().map(|token| &token.token) {
-        Some(Token::Comma | Token::RParen) | None => "true".to_owned(),
-        _ => super::view::option_value(cursor)?.to_lowercase(),
-    };
-    let on = || match value.as_str() {
+    match cursor.peek().map(|token| &token.token) {
+        Some(Token::Comma | Token::RParen) | None => Ok((name, "true".to_owned())),
+        _ => Ok((name, super::view::option_value(cursor)?.to_lowercase())),
+    }
+}
+
+pub(super) fn boolean(name: &str, value: &str) -> Result<bool> {
+    match value {
         "true" | "on" | "1" | "t" | "yes" => Ok(true),
         "false" | "off" | "0" => Ok(false),
         _ => Err(Error::new(SqlState::SYNTAX_ERROR, format!("{name} requires a Boolean value"))),
-    };
+    }
+}
+
+fn option(cursor: &mut Cursor<'_>, options: &mut ExplainOptions, wal: &mut bool) -> Result<()> {
+    let (name, value) = utility_option(cursor)?;
+    let on = || boolean(&name, &value);
     match name.as_str() {
         "format" => options.format = format(&value)?,
         "analyze" | "analyse" => options.analyze = on()?,

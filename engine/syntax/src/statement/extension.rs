@@ -1,4 +1,4 @@
-//! CREATE, ALTER and DROP EXTENSION, and REINDEX.
+//! CREATE, ALTER and DROP EXTENSION.
 
 use super::StatementKind;
 use super::definition::Definition;
@@ -59,32 +59,4 @@ fn create(cursor: &mut Cursor<'_>) -> Result<ExtensionStatement> {
             return Ok(ExtensionStatement::Create { name, if_not_exists, schema, version: wanted });
         }
     }
-}
-
-/// Parses what follows REINDEX.
-pub(crate) fn reindex(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
-    let mut concurrently = false;
-    if cursor.eat_token(&Token::LParen) {
-        loop {
-            let (is_concurrently, option) = (cursor.is_word(0, "concurrently"), cursor.name()?);
-            if !is_concurrently && option != "verbose" {
-                return Err(Error::unsupported(
-                    format!("the option {option} of REINDEX is not supported"),
-                    "Leave it out.",
-                ));
-            }
-            let is_off = cursor.eat("false") || cursor.eat("off");
-            let _ = is_off || cursor.eat("true") || cursor.eat("on");
-            concurrently = if is_concurrently { !is_off } else { concurrently };
-            if !cursor.eat_token(&Token::Comma) {
-                break cursor.expect_token(&Token::RParen)?;
-            }
-        }
-    }
-    let of_table = cursor.eat("table");
-    if !of_table && !cursor.eat("index") {
-        return Err(Error::unsupported("this form of REINDEX is not supported", "Use REINDEX INDEX or REINDEX TABLE."));
-    }
-    concurrently |= cursor.eat("concurrently");
-    Ok(StatementKind::Definition(Box::new(Definition::Reindex { name: cursor.object_name()?, of_table, concurrently })))
 }

@@ -23,6 +23,7 @@ pub(crate) mod merge;
 pub(crate) mod notify;
 pub(crate) mod partition;
 pub(crate) mod policy;
+pub(crate) mod reindex;
 pub(crate) mod routine;
 pub(crate) mod sequence;
 pub(crate) mod settings;
@@ -284,6 +285,13 @@ impl StatementKind {
         use ast::Statement::{Delete, Insert, Update};
         matches!(self, StatementKind::Sql(statement) if matches!(**statement, Insert(..) | Update { .. } | Delete(..)))
             || matches!(self, StatementKind::Definition(it) if matches!(**it, Definition::Routine(super::RoutineStatement::Call(_))))
+    }
+
+    /// Whether it is anything but a query, INSERT, UPDATE, DELETE or MERGE.
+    pub fn is_utility(&self) -> bool {
+        use ast::Statement::{Delete, Insert, Merge, Query, Update};
+        let StatementKind::Sql(statement) = self else { return true };
+        !matches!(**statement, Query(..) | Insert(..) | Update { .. } | Delete(..) | Merge { .. })
     }
 
     /// Whether it is CALL or DO.

@@ -2,7 +2,7 @@
 
 use crate::binder::Binder;
 use crate::binder::scope::{name_parts, name_span};
-use crate::catalog::FIRST_USER_OID;
+use crate::catalog::{FIRST_USER_OID, OperatorClass, system};
 use crate::parser::{AbsentObject, DropAbsent};
 use crate::plan::Ddl;
 use quorate_types::error::{Error, Result, SqlState};
@@ -32,31 +32,51 @@ impl Binder<'_> {
     }
 
     fn may_be_built_in(&mut self, kind: &str, object: &AbsentObject) -> Result<bool> {
-        let name =
-            object.name.as_ref().map(name_parts).transpose()?.and_then(|mut parts| parts.pop()).unwrap_or_default();
-        let is_among = |names: &str| names.split(' ').any(|known| known == name);
-        let reads_as = |ty: &str| Type::by_spelling(ty).is_some_and(|ty| Value::parse(&name, &ty, &self.types).is_ok());
+        let mut parts = object.name.as_ref().map(name_parts).transpose()?.unwrap_or_default();
+        let name = parts.pop().unwrap_or_default();
+        // Only an extension puts a built-in object into another schema.
+        let in_catalog = parts.last().is_none_or(|schema| schema == system::PG_CATALOG);
+        let is_among = |names: &str| in_catalog && names.split(' ').any(|known| known == name);
+        let reads_as = |ty: &str| {
+            in_catalog && Type::by_spelling(ty).is_some_and(|ty| Value::parse(&name, &ty, &self.types).is_ok())
+        };
+        let is_class = |table, column| {
+            OperatorClass::all().iter().any(|class| class.name == name)
+                || in_catalog && values_of(table, [column]).any(|[known]| known.as_str() == Some(name.as_str()))
+        };
         Ok(match kind {
             "access method" => is_among("heap btree hash brin gin gist spgist bloom"),
             "language" => is_among("c internal sql plpgsql"),
             "tablespace" => is_among("pg_default pg_global"),
             "rule" => name == "_RETURN",
-            "operator class" | "operator family" => name.ends_with("_ops"),
+            "operator class" => is_class("pg_opclass", "opcname"),
+            "operator family" => is_class("pg_opfamily", "opfname"),
             "text search configuration" => reads_as("regconfig"),
-            "text search dictionary" => reads_as("regdictionary"),
-            "text search parser" => name == "default",
-            "text search template" => is_among("simple synonym ispell thesaurus snowball unaccent"),
+            "text search dictionary" => name == "unaccent" || reads_as("regdictionary"),
+            "text search parser" => is_among("default"),
+            "text search template" => name == "unaccent" || is_among("simple synonym ispell thesaurus snowball"),
             "cast" | "operator" => match self.built_in_types(object)?.as_deref() {
-                None => false,
-                Some([from, to]) if kind == "cast" => can_cast(from, to, CastKind::Explicit),
-                Some([left, right]) => {
-                    let op = BinaryOperator::PGCustomBinaryOperator(vec![object.symbol.clone()]);
-                    self.operator_over(&op, left, right, Span::empty()).is_ok()
+                Some([from, to]) if kind == "cast" => is_built_in_cast(from, to),
+                Some([left, right]) => self.is_built_in_operator(&object.symbol, left, right),
+                Some([operand]) => {
+                    let mut all = values_of("pg_operator", ["oprname", "oprleft"]);
+                    operand.extension().is_some()
+                        || all.any(|[symbol, left]| {
+                            symbol.as_str() == Some(object.symbol.as_str()) && left.as_i64() == Some(0)
+                        })
                 }
-                Some(_) => true,
+                _ => false,
             },
             _ => false,
         })
+    }
+
+    fn is_built_in_operator(&mut self, symbol: &str, left: &Type, right: &Type) -> bool {
+        if left.extension().or(right.extension()).is_none() {
+            return system::has_operator(symbol, left, right);
+        }
+        let op = BinaryOperator::PGCustomBinaryOperator(vec![symbol.to_owned()]);
+        self.operator_over(&op, left, right, Span::empty()).is_ok()
     }
 
     /// The types of a cast or an operator; `None` if one of them is missing, or is a user's.
@@ -67,4 +87,20 @@ impl Binder<'_> {
             Err(error) => Err(error),
         }
     }
+}
+
+/// A conversion through text, as from `varchar` to `uuid`, works without a cast in the catalog.
+fn is_built_in_cast(from: &Type, to: &Type) -> bool {
+    if from.extension().or(to.extension()).is_some() {
+        return can_cast(from, to, CastKind::Explicit);
+    }
+    let wanted = [from, to].map(|ty| Some(i64::from(ty.oid())));
+    values_of("pg_cast", ["castsource", "casttarget"]).any(|row| row.map(Value::as_i64) == wanted)
+}
+
+/// Some columns of the built-in rows of a system table.
+fn values_of<const N: usize>(table: &str, columns: [&str; N]) -> impl Iterator<Item = [&'static Value; N]> {
+    static NULL: Value = Value::Null;
+    let oids = system::fixed_rows(table).iter().filter_map(|row| u32::try_from(row.first()?.as_i64()?).ok());
+    oids.map(move |oid| columns.map(|column| system::fixed_value(table, oid, column).unwrap_or(&NULL)))
 }
