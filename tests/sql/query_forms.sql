@@ -463,3 +463,49 @@ ALTER TABLE
 CREATE POLICY
 SET
 ERROR 42501: new row violates row-level security policy for table "seen"
+
+-- Equal rows of a partitioned table without a key are sampled one by one.
+CREATE TABLE alike (n int) PARTITION BY LIST (n); CREATE TABLE all_alike PARTITION OF alike DEFAULT; INSERT INTO alike SELECT 1 FROM generate_series(1, 400);
+SELECT count(*) BETWEEN 100 AND 300 AS half FROM alike TABLESAMPLE BERNOULLI (50) REPEATABLE (1)
+----
+
+SELECT n FROM alike TABLESAMPLE SYSTEM (DISTINCT 100)
+----
+
+-- ALL and DISTINCT before keys that look like their operands.
+SELECT count(*) FROM (SELECT FROM sale GROUP BY DISTINCT GROUPING SETS ((shop, net), (net, shop), (shop, shop), shop)) s;
+SELECT count(*) FROM (SELECT FROM sale GROUP BY ALL GROUPING SETS (shop, shop)) s;
+SELECT count(*) FROM (SELECT FROM sale GROUP BY DISTINCT ~shop) s
+----
+
+-- The rows of an INSERT may begin with a parenthesis.
+CREATE TABLE taken (n int DEFAULT CASE WHEN 'a' COLLATE "C" NOTNULL THEN 7 END);
+INSERT INTO taken (WITH w AS (SELECT 1 AS n) SELECT n FROM w) EXCEPT SELECT 2; INSERT INTO taken ((VALUES (DEFAULT)));
+INSERT INTO taken (VALUES (3), (2)) ORDER BY 1 LIMIT 1; INSERT INTO taken (WITH w AS (SELECT 4) TABLE w) LIMIT 1;
+CREATE PROCEDURE take() LANGUAGE sql BEGIN ATOMIC INSERT INTO taken (VALUES (5)) UNION SELECT 6; END; CALL take();
+SELECT n, sum(n) OVER (ORDER BY n ROWS '0'::int + 1 PRECEDING) AS two, sum(n) OVER (ORDER BY n RANGE '2' PRECEDING EXCLUDE CURRENT ROW) AS before FROM taken ORDER BY n
+----
+
+-- Parameters may add a partial index to those that a target certainly means.
+CREATE TABLE badge (name text, is_shown bool, rank int); CREATE UNIQUE INDEX ON badge (name) WHERE is_shown; CREATE UNIQUE INDEX ON badge (name) WHERE rank = 1;
+INSERT INTO badge VALUES ('a', false, 1);
+PREPARE award (int) AS INSERT INTO badge VALUES ('a', true, 1) ON CONFLICT (name) WHERE is_shown AND rank = $1 DO NOTHING; EXECUTE award (1)
+----
+
+INSERT INTO badge VALUES ('a', true, 1) ON CONFLICT (name) WHERE is_shown AND rank = 1 DO NOTHING
+----
+
+EXECUTE award (2)
+----
+
+-- Of two clauses that lock a table, the stronger one counts, and NOWAIT goes before waiting.
+BEGIN; TABLE badge FOR UPDATE FOR KEY SHARE
+----
+
+b:
+SELECT name FROM badge FOR SHARE NOWAIT FOR KEY SHARE
+----
+
+a:
+ROLLBACK
+----

@@ -202,7 +202,6 @@ impl Dialect for Postgres {
             (Token::LParen, _) if begins_unusual_query(parser, 1) => subquery,
             (Token::Tilde | Token::AtSign | Token::PGSquareRoot | Token::PGCubeRoot, _) => prefix_operator,
             (_, K::OPERATOR) if named_symbol(parser).is_some() => other_prefix,
-            (Token::Word(_), K::DISTINCT) if keyword(last) == K::BY && is_read_as_operand(token(parser, 1)) => unread,
             (_, K::SYMMETRIC | K::ASYMMETRIC) if keyword(last) == K::BETWEEN => lower_bound,
             (_, K::CURRENT) if keyword(last) == K::WHERE && keyword(token(parser, 1)) == K::OF => current_of,
             (_, K::VARIADIC) if is_argument(parser) => variadic,
@@ -287,7 +286,7 @@ fn is_arithmetic(token: &Token) -> bool {
 }
 
 /// Whether a token is an operator that PostgreSQL's grammar does not name.
-fn is_other_operator(token: &Token) -> bool {
+pub(super) fn is_other_operator(token: &Token) -> bool {
     // The first test spares most tokens the making of their text.
     !matches!(token, Token::Word(_) | Token::LParen | Token::RArrow)
         && !is_comparison(token)
@@ -302,16 +301,6 @@ fn is_refused_before_any(token: &Token) -> bool {
 
 fn is_quantifier(token: &Token) -> bool {
     matches!(keyword(token), K::ANY | K::SOME | K::ALL)
-}
-
-/// Whether sqlparser would read the DISTINCT before this token as a function or a column.
-fn is_read_as_operand(next: &Token) -> bool {
-    matches!(next, Token::LParen | Token::Plus | Token::Minus)
-}
-
-/// Leaves a statement to the second attempt.
-fn unread(parser: &mut Parser<'_>) -> Parsed<Expr> {
-    parser.expected_ref("an expression", parser.peek_token_ref())
 }
 
 fn constant(parser: &mut Parser<'_>) -> Parsed<Expr> {

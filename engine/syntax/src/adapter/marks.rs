@@ -6,6 +6,7 @@
 //!  GROUP BY DISTINCT a                          GROUP BY $DISTINCT, a
 //!  OVER (ROWS 1 PRECEDING EXCLUDE GROUP)        OVER (PARTITION BY $EXCLUDE_GROUP ROWS 1 PRECEDING)
 //!  t TABLESAMPLE system (5) REPEATABLE (1)      t WITH ($SAMPLE, system (5), (1))
+//!  INSERT INTO t (VALUES (1)) LIMIT 1           INSERT INTO t WITH $SOURCE AS (SELECT) (VALUES (1)) LIMIT 1
 //! ```
 //! Invariant: no SQL text can contain a mark, since it begins with a NUL. One that the binder does not expect is an unknown column.
 
@@ -22,10 +23,12 @@ pub enum Mark {
     ExcludeGroup,
     ExcludeTies,
     Sample,
+    /// A WITH query without meaning. It keeps sqlparser from taking the parenthesis that follows for a list of columns.
+    Source,
 }
 
 impl Mark {
-    const NAMED: [(Mark, &str); 7] = [
+    const NAMED: [(Mark, &str); 8] = [
         (Mark::Ties, "TIES"),
         (Mark::Next, "NEXT"),
         (Mark::Distinct, "DISTINCT"),
@@ -33,6 +36,7 @@ impl Mark {
         (Mark::ExcludeGroup, "EXCLUDE_GROUP"),
         (Mark::ExcludeTies, "EXCLUDE_TIES"),
         (Mark::Sample, "SAMPLE"),
+        (Mark::Source, "SOURCE"),
     ];
 
     /// The mark that an expression is.

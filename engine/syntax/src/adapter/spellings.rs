@@ -10,11 +10,12 @@
 //!  FOR NO KEY UPDATE OF t             FOR UPDATE OF weak.t                see `binder::query`
 //!  FOR KEY SHARE                      FOR SHARE OF weak                   likewise
 //!  t TABLESAMPLE system (5)           t WITH (mark, system (5))           see `marks`
+//!  GROUP BY DISTINCT (a)              GROUP BY mark, (a)                  likewise
 //!  DROP INDEX CONCURRENTLY i          DROP INDEX i
 //! ```
 //! Added tokens get the span of a neighbour, so that errors still point into the text.
 
-use super::dialect::keyword;
+use super::dialect::{is_other_operator, keyword};
 use crate::error::is_significant;
 use crate::lex::token_cursor::is_word;
 use quorate_types::identifier::is_reserved_word;
@@ -44,6 +45,7 @@ pub(crate) fn respell(tokens: &mut Vec<TokenWithSpan>) {
     nameless_aliases(tokens);
     plain_drop_index(tokens);
     samples(tokens);
+    group_quantifiers(tokens);
 }
 
 /// Makes a name of the TOP in `SELECT top(a)`. Without a parenthesis it gets an error that points to LIMIT.
@@ -102,6 +104,32 @@ fn samples(tokens: &mut Vec<TokenWithSpan>) {
     }
     replaced.into_iter().for_each(|(place, new)| tokens[place].token = new);
     added.sort_by_key(|(place, _)| *place);
+    insert_all(tokens, added);
+}
+
+/// ALL or DISTINCT after GROUP BY, where sqlparser would misread the key that follows: as the arguments or an operand of a name
+/// `distinct`, or as a modifier of other databases. Before any other key it fails, and the second attempt applies.
+fn group_quantifiers(tokens: &mut Vec<TokenWithSpan>) {
+    if !tokens.iter().any(|token| keyword(&token.token) == Keyword::GROUP) {
+        return;
+    }
+    let mut added = Vec::new();
+    for window in places(tokens).windows(4) {
+        let [group, by, quantifier, next] = [0, 1, 2, 3].map(|at| &tokens[window[at]].token);
+        let is_misread = |next: &Token| {
+            matches!(next, Token::LParen | Token::Plus | Token::Minus)
+                || matches!(keyword(next), Keyword::GROUPING | Keyword::OPERATOR)
+                || is_other_operator(next)
+        };
+        tokens[window[2]].token = match [group, by, quantifier].map(keyword) {
+            [Keyword::GROUP, Keyword::BY, Keyword::ALL] if is_misread(next) => Token::Whitespace(Whitespace::Space),
+            [Keyword::GROUP, Keyword::BY, Keyword::DISTINCT] if is_misread(next) => {
+                added.push((window[2] + 1, at_end_of(&tokens[window[2]], Token::Comma)));
+                super::marks::token("DISTINCT")
+            }
+            _ => continue,
+        };
+    }
     insert_all(tokens, added);
 }
 

@@ -15,31 +15,33 @@ const LONG: usize = 40;
 pub(super) fn statements(seed: u64, names: &[&str]) -> Vec<String> {
     let rules = claimed();
     let (mut depths, mut places) = (BTreeMap::from([("statement", 0)]), Vec::new());
+    let mut uses: BTreeMap<&str, Vec<(&str, &Node)>> = BTreeMap::new();
     let mut open = std::collections::VecDeque::from(["statement"]);
     while let Some(rule) = open.pop_front() {
         let depth = depths[rule] + 1;
         walk(&rules[rule], &mut |node| {
             places.push((rule, node));
-            if let Node::Rule(used) = node
-                && !depths.contains_key(used)
-            {
+            let Node::Rule(used) = node else { return };
+            uses.entry(*used).or_default().push((rule, node));
+            if !depths.contains_key(used) {
                 depths.insert(*used, depth);
                 open.push_back(*used);
             }
         });
     }
     let mut generator = Generator { rules: &rules, lengths: BTreeMap::new(), names, state: seed, words: Vec::new() };
-    for _ in 0..rules.len() {
-        generator.lengths = rules.iter().map(|(name, node)| (*name, generator.length(node))).collect();
+    loop {
+        let lengths = rules.iter().map(|(name, node)| (*name, generator.length(node))).collect();
+        if std::mem::replace(&mut generator.lengths, lengths) == generator.lengths {
+            break;
+        }
     }
     let derive = |(mut rule, node)| {
         let mut chain = vec![node];
         while rule != "statement" {
             let may_stray = chain.len() < 12 && generator.below(2) == 0;
-            let leads_here = |(user, node): &&(&str, &Node)| {
-                matches!(node, Node::Rule(used) if *used == rule) && (may_stray || depths[user] < depths[rule])
-            };
-            let users: Vec<_> = places.iter().filter(leads_here).collect();
+            let users: Vec<_> =
+                uses[rule].iter().filter(|(user, _)| may_stray || depths[user] < depths[rule]).collect();
             let (user, node) = *users[generator.below(users.len())];
             rule = user;
             chain.push(node);

@@ -54,12 +54,18 @@ pub(crate) enum Valid {
 
 /// Recognizes the tokens of one statement; `None` if PostgreSQL would answer with a syntax error too.
 pub(crate) fn recognize(tokens: &[TokenWithSpan]) -> Option<Valid> {
-    let words: Vec<Word<'_>> = tokens
+    let mut words: Vec<Word<'_>> = tokens
         .iter()
         .filter(|token| is_significant(token))
         .map(|it| Word::new(&it.token))
         .take(MAX_STEPS / 20)
         .collect();
+    // `OPERATOR(*)` is never the call of a function.
+    for at in 1..words.len() {
+        if words[at].symbol == "(" && is_word(words[at - 1].token, "operator") {
+            words[at - 1].classes.retain(|class| *class != "function");
+        }
+    }
     let (statement, end) = (Node::Rule("statement"), tokens.iter().filter(|token| is_significant(token)).count());
     let mut recognizer = Recognizer { words, ..Recognizer::default() };
     if end > recognizer.words.len() || !recognizer.spans(&statement, 0, end) {
@@ -81,10 +87,6 @@ pub(crate) fn recognize(tokens: &[TokenWithSpan]) -> Option<Valid> {
             }
             (Some(Role::Table), _) => {
                 [Token::make_keyword("SELECT"), Token::Mul, Token::make_keyword("FROM")].into_iter().for_each(put);
-            }
-            // At the start of a window's bound, sqlparser takes a plain string for a whole interval.
-            (_, Token::SingleQuotedString(text)) if words.get(at + 1).is_some_and(|next| next.symbol == "::") => {
-                put(Token::EscapedStringLiteral(text.clone()));
             }
             _ => put(token.clone()),
         }
@@ -289,14 +291,17 @@ mod tests {
         assert_eq!(outcome("SELECT xmlelement(name a)"), "0A000 the syntax at or near \"a\" is not supported");
     }
 
+    /// Each seed gives a statement for every node of the grammar. `GRAMMAR_SEEDS=100..200` runs other seeds.
     #[test]
     fn what_the_grammar_derives_is_read() {
-        let keywords = ["a", "interval", "top", "trim", "format", "anti"];
-        let seeds: [(u64, &[&str]); 3] = [(0, &["a", "b"]), (2, &keywords), (4, &["a", "\"B\""])];
-        let statements = seeds.into_iter().flat_map(|(seed, names)| super::generator::statements(seed, names));
+        const NAMES: [&[&str]; 3] = [&["a", "b"], &["a", "interval", "top", "trim", "format", "anti"], &["a", "\"B\""]];
+        let seeds = std::env::var("GRAMMAR_SEEDS").unwrap_or_else(|_| "0..3".to_owned());
+        let [first, end] = <[&str; 2]>::from(seeds.split_once("..").unwrap()).map(|it| it.parse::<usize>().unwrap());
+        let statements = (first..end).flat_map(|seed| super::generator::statements(seed as u64, NAMES[seed % 3]));
         // PostgreSQL refuses an option of a sequence that is given twice.
         let options = ["CACHE", "CYCLE", "INCREMENT", "MAXVALUE", "MINVALUE", "OWNED", "START"];
         let statements = statements.filter(|sql| options.iter().all(|option| sql.matches(option).count() < 2));
+        let statements = statements.filter(|sql| !sql.contains("SEQUENCE") || sql.matches(" AS ").count() < 2);
         let is_unread = |(_, outcome): &(String, String)| {
             outcome.starts_with("42601 syntax error") || outcome.starts_with("0A000 the syntax")
         };

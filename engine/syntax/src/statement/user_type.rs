@@ -3,7 +3,7 @@
 use super::StatementKind;
 use super::definition::{Change, Definition};
 use crate::lex::token_cursor::Cursor;
-use quorate_types::error::{Error, Result};
+use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, DataType, Ident, ObjectName};
 use sqlparser::tokenizer::Token;
 
@@ -180,8 +180,10 @@ fn create_domain(cursor: &mut Cursor<'_>) -> Result<TypeStatement> {
     let mut base = typed(cursor, Ident::new("value"))?;
     let mut clauses = Vec::new();
     while !cursor.at_end() {
-        if base.collation.is_none() && cursor.eat("collate") {
-            base.collation = Some(cursor.object_name()?);
+        if cursor.eat("collate") {
+            if base.collation.replace(cursor.object_name()?).is_some() {
+                return Err(Error::new(SqlState::SYNTAX_ERROR, "multiple COLLATE clauses not allowed"));
+            }
             continue;
         }
         clauses.push(if cursor.eat("default") { default(cursor)? } else { constraint(cursor)? });

@@ -17,6 +17,9 @@ impl Binder<'_> {
         order: &[SortKey],
         exclusion: Option<FrameExclusion>,
     ) -> Result<Frame> {
+        if exclusion.is_some() {
+            self.note_addition();
+        }
         let ast::WindowFrame { units, start_bound: start, end_bound } = frame;
         let end = end_bound.as_ref().unwrap_or(&B::CurrentRow);
         let units = match units {

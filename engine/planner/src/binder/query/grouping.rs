@@ -58,6 +58,7 @@ impl Binder<'_> {
         // Where a set may lack a key, it matters whether an expression is that key or merely has its value.
         self.needs_literals(grouping.keys.iter().any(|key| (!is_plain || key.is_volatile()) && holds_constant(key)))?;
         if is_distinct {
+            self.note_addition();
             let mut seen = BTreeSet::new();
             sets.retain(|set| seen.insert(set.clone()));
         }

@@ -285,21 +285,25 @@ impl Binder<'_> {
     }
 
     fn lock(&mut self, rel: &mut Rel, clauses: &QueryClauses<'_>, span: Span) -> Result<()> {
-        if let SetExpr::Select(select) = clauses.body {
-            let select = self.select_clauses(select)?;
-            let grouped = !select.group_by.is_empty();
-            let what = match (grouped || is_below(rel, |rel| matches!(rel, Rel::Aggregate { .. })), select.distinct) {
-                (true, _) => Some(if grouped { "GROUP BY clause" } else { "aggregate functions" }),
-                (_, Some(ast::Distinct::Distinct | ast::Distinct::On(_))) => Some("DISTINCT clause"),
-                _ if is_below(rel, |rel| matches!(rel, Rel::Window { .. })) => Some("window functions"),
-                _ => None,
-            };
-            if let Some(what) = what {
-                let message = format!("FOR UPDATE is not allowed with {what}");
-                return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, span);
+        let (is_grouped, is_distinct) = match clauses.body {
+            SetExpr::Select(select) => {
+                let select = self.select_clauses(select)?;
+                let is_distinct = matches!(select.distinct, Some(ast::Distinct::Distinct | ast::Distinct::On(_)));
+                (!select.group_by.is_empty(), is_distinct)
             }
-        } else {
-            let message = "FOR UPDATE is not allowed with UNION/INTERSECT/EXCEPT".to_string();
+            _ => (false, false),
+        };
+        let obstacle = match clauses.body {
+            SetExpr::Values(_) => Some("VALUES"),
+            SetExpr::SetOperation { .. } => Some("UNION/INTERSECT/EXCEPT"),
+            _ if is_grouped => Some("GROUP BY clause"),
+            _ if is_below(rel, |rel| matches!(rel, Rel::Aggregate { .. })) => Some("aggregate functions"),
+            _ if is_distinct => Some("DISTINCT clause"),
+            _ if is_below(rel, |rel| matches!(rel, Rel::Window { .. })) => Some("window functions"),
+            _ => None,
+        };
+        if let Some(obstacle) = obstacle {
+            let message = format!("FOR UPDATE is not allowed with {obstacle}");
             return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, span);
         }
         for ast::LockClause { lock_type, of, nonblock } in &clauses.locks {
@@ -325,7 +329,11 @@ impl Binder<'_> {
             if names.is_empty() {
                 lock_tables(rel, None, lock);
             }
-            for wanted in names.split(|name| Mark::of_name(name) == Some(Mark::Next)).filter_map(<[_]>::last) {
+            let is_comma = |name: &String| Mark::of_name(name) == Some(Mark::Next);
+            if names.iter().any(is_comma) {
+                self.note_addition();
+            }
+            for wanted in names.split(is_comma).filter_map(<[_]>::last) {
                 if !lock_tables(rel, Some(wanted), lock) {
                     let message = format!("relation \"{wanted}\" in FOR UPDATE clause not found in FROM clause");
                     return self.fail(SqlState::UNDEFINED_TABLE, message, of.as_ref().map_or(span, name_span));
@@ -359,11 +367,17 @@ fn is_below(rel: &Rel, test: fn(&Rel) -> bool) -> bool {
     }
 }
 
+/// The lock on a table that two clauses name: the stronger mode, and NOWAIT before SKIP LOCKED before waiting.
+fn strictest(one: Lock, other: Lock) -> Lock {
+    let wait = [LockWait::NoWait, LockWait::SkipLocked].into_iter().find(|it| [one.wait, other.wait].contains(it));
+    Lock { mode: one.mode.max(other.mode), wait: wait.unwrap_or_default(), must_hold: true }
+}
+
 /// Marks the tables of FROM to be locked; says whether one was found.
 pub(super) fn lock_tables(rel: &mut Rel, of: Option<&str>, wanted: Lock) -> bool {
     match rel {
         Rel::Table { alias, lock, .. } if of.is_none_or(|of| of == alias) => {
-            *lock = Some(wanted);
+            *lock = Some(lock.filter(|_| wanted.must_hold).map_or(wanted, |known| strictest(known, wanted)));
             true
         }
         Rel::Filter { input, .. }

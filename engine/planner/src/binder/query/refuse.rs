@@ -202,6 +202,7 @@ impl Binder<'_> {
         if let Limit::Of(ast::Expr::BinaryOp { left, op: _, right }) = limit
             && Mark::of(left) == Some(Mark::Ties)
         {
+            self.note_addition();
             (limit, with_ties) = (Limit::Of(right), true);
         }
         if let Some(ast::Fetch { with_ties: ties, percent, quantity }) = fetch {
@@ -214,7 +215,9 @@ impl Binder<'_> {
         }
         let order_by = self.order_by(order_by.as_ref())?;
         let locks = locks.iter().collect();
-        Ok(QueryClauses { with: with.as_ref(), body, order_by, limit, with_ties, offset, locks })
+        let is_mark = |cte: &ast::Cte| Mark::of_name(&cte.alias.name.value) == Some(Mark::Source);
+        let with = with.as_ref().filter(|with| !with.cte_tables.iter().any(is_mark));
+        Ok(QueryClauses { with, body, order_by, limit, with_ties, offset, locks })
     }
 
     fn limit_clause<'a>(&self, clause: Option<&'a ast::LimitClause>) -> Result<(Limit<'a>, Option<&'a ast::Expr>)> {

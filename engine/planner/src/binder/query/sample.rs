@@ -19,6 +19,7 @@ impl Binder<'_> {
     /// Binds a table with TABLESAMPLE; `None` for any other item of FROM.
     pub(super) fn sampled(&mut self, factor: &TableFactor) -> Result<Option<Source>> {
         let Some(Sample { plain, name, method, seed }) = Sample::of(factor) else { return Ok(None) };
+        self.note_addition();
         let (rel, scope) = self.factor(&plain, None)?;
         let (table, columns) = match table_below(&rel) {
             Some((table, columns)) if self.is_named_directly(name, table)? => (table, columns),
@@ -65,6 +66,9 @@ impl Binder<'_> {
             return self.fail(SqlState::UNDEFINED_OBJECT, format!("tablesample method {name} does not exist"), span);
         }
         let percentage = match &method.args {
+            ast::FunctionArguments::List(list) if list.duplicate_treatment.is_some() || !list.clauses.is_empty() => {
+                return self.fail(SqlState::SYNTAX_ERROR, format!("tablesample method {name} is no aggregate"), span);
+            }
             ast::FunctionArguments::List(list) if let [only] = list.args.as_slice() => positional(only),
             _ => None,
         };
@@ -101,11 +105,13 @@ fn table_below(rel: &Rel) -> Option<(&Table, &[Col])> {
     }
 }
 
-/// The columns that tell rows apart. The partitions of a table without a key may each have another, so all values count.
+/// The columns that tell rows apart. In a partitioned table without a key, a partition has either row ids or a key of its own, so
+/// all columns count.
 fn identifying(table: &Table) -> impl Iterator<Item = (usize, &Column)> {
-    let has_key = table.partitioning.is_none() || !table.columns.iter().any(|column| column.hidden);
-    table.columns.iter().enumerate().filter(move |(_, column)| match has_key {
-        true => table.primary.columns.iter().any(|key| key.column == column.id),
-        false => !column.hidden,
-    })
+    let all_count = table.partitioning.is_some() && table.columns.iter().any(|column| column.hidden);
+    table
+        .columns
+        .iter()
+        .enumerate()
+        .filter(move |(_, column)| all_count || table.primary.columns.iter().any(|key| key.column == column.id))
 }
