@@ -144,3 +144,15 @@ SELECT * FROM children
 id | parent
 1 | 1
 SELECT 1
+
+-- A bigint is compared with an OID as an OID.
+SELECT 4000000000::oid = 4000000000 AS large, 1::int8 = ANY (ARRAY[1::oid]) AS listed, 1::oid IN (SELECT 1::int8) AS selected,
+  (SELECT relname FROM pg_class JOIN (VALUES (1259::int8)) AS v (id) ON oid = id) AS joined
+----
+large | listed | selected | joined
+t | t | t | pg_class
+SELECT 1
+
+SELECT 1::oid < 5000000000
+----
+ERROR 22003: OID out of range

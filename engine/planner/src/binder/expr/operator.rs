@@ -174,8 +174,8 @@ pub(in crate::binder) fn comparison_type(left: &Type, right: &Type) -> Option<Ty
             Some(composite.clone())
         }
         (left, right) if left.is_number() && right.is_number() => Some(number_type(left, right)),
-        (left, right) if left.is_oid() && (right.is_oid() || right.is_integer()) => Some(oid_or_int(left, right)),
-        (left, right) if right.is_oid() && left.is_integer() => Some(oid_or_int(right, left)),
+        (left, right) if left.is_oid() && (right.is_oid() || right.is_integer()) => Some(plain_oid(left)),
+        (left, right) if right.is_oid() && left.is_integer() => Some(plain_oid(right)),
         (T::Char(_), T::Varchar(_)) | (T::Varchar(_), T::Char(_)) => Some(T::BPCHAR),
         (left, right) if is_text(left) && is_text(right) => Some(T::Text),
         (T::Timestamptz(_), T::Date | T::Timestamp(_)) | (T::Date | T::Timestamp(_), T::Timestamptz(_)) => {
@@ -199,12 +199,9 @@ fn is_text(ty: &Type) -> bool {
     ty.category() == Category::String || *ty == Type::InternalChar
 }
 
-fn oid_or_int(oid: &Type, other: &Type) -> Type {
-    match other {
-        Type::Int8 => Type::Int8,
-        _ if *oid == Type::Xid => Type::Xid,
-        _ => Type::Oid,
-    }
+/// The type in which a kind of OID is compared with another kind, or with an integer.
+fn plain_oid(ty: &Type) -> Type {
+    if *ty == Type::Xid { Type::Xid } else { Type::Oid }
 }
 
 /// The type in which two numbers are added.
