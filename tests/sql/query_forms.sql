@@ -468,15 +468,32 @@ ERROR 42501: new row violates row-level security policy for table "seen"
 CREATE TABLE alike (n int) PARTITION BY LIST (n); CREATE TABLE all_alike PARTITION OF alike DEFAULT; INSERT INTO alike SELECT 1 FROM generate_series(1, 400);
 SELECT count(*) BETWEEN 100 AND 300 AS half FROM alike TABLESAMPLE BERNOULLI (50) REPEATABLE (1)
 ----
+CREATE TABLE
+CREATE TABLE
+INSERT 0 400
+half
+t
+SELECT 1
 
 SELECT n FROM alike TABLESAMPLE SYSTEM (DISTINCT 100)
 ----
+ERROR 42601: tablesample method system is no aggregate
+POSITION: 33
 
 -- ALL and DISTINCT before keys that look like their operands.
 SELECT count(*) FROM (SELECT FROM sale GROUP BY DISTINCT GROUPING SETS ((shop, net), (net, shop), (shop, shop), shop)) s;
 SELECT count(*) FROM (SELECT FROM sale GROUP BY ALL GROUPING SETS (shop, shop)) s;
 SELECT count(*) FROM (SELECT FROM sale GROUP BY DISTINCT ~shop) s
 ----
+count
+6
+SELECT 1
+count
+4
+SELECT 1
+count
+2
+SELECT 1
 
 -- The rows of an INSERT may begin with a parenthesis.
 CREATE TABLE taken (n int DEFAULT CASE WHEN 'a' COLLATE "C" NOTNULL THEN 7 END);
@@ -485,27 +502,57 @@ INSERT INTO taken (VALUES (3), (2)) ORDER BY 1 LIMIT 1; INSERT INTO taken (WITH 
 CREATE PROCEDURE take() LANGUAGE sql BEGIN ATOMIC INSERT INTO taken (VALUES (5)) UNION SELECT 6; END; CALL take();
 SELECT n, sum(n) OVER (ORDER BY n ROWS '0'::int + 1 PRECEDING) AS two, sum(n) OVER (ORDER BY n RANGE '2' PRECEDING EXCLUDE CURRENT ROW) AS before FROM taken ORDER BY n
 ----
+CREATE TABLE
+INSERT 0 1
+INSERT 0 1
+INSERT 0 1
+INSERT 0 1
+CREATE PROCEDURE
+CALL
+n | two | before
+1 | 1 | NULL
+2 | 3 | 1
+4 | 6 | 2
+5 | 9 | 4
+6 | 11 | 9
+7 | 13 | 11
+SELECT 6
 
 -- Parameters may add a partial index to those that a target certainly means.
 CREATE TABLE badge (name text, is_shown bool, rank int); CREATE UNIQUE INDEX ON badge (name) WHERE is_shown; CREATE UNIQUE INDEX ON badge (name) WHERE rank = 1;
 INSERT INTO badge VALUES ('a', false, 1);
 PREPARE award (int) AS INSERT INTO badge VALUES ('a', true, 1) ON CONFLICT (name) WHERE is_shown AND rank = $1 DO NOTHING; EXECUTE award (1)
 ----
+CREATE TABLE
+CREATE INDEX
+CREATE INDEX
+INSERT 0 1
+PREPARE
+INSERT 0 0
 
 INSERT INTO badge VALUES ('a', true, 1) ON CONFLICT (name) WHERE is_shown AND rank = 1 DO NOTHING
 ----
+INSERT 0 0
 
 EXECUTE award (2)
 ----
+ERROR 23505: duplicate key value violates unique constraint "badge_name_idx1"
+DETAIL: Key (name)=(a) already exists.
 
 -- Of two clauses that lock a table, the stronger one counts, and NOWAIT goes before waiting.
 BEGIN; TABLE badge FOR UPDATE FOR KEY SHARE
 ----
+BEGIN
+name | is_shown | rank
+a | f | 1
+SELECT 1
 
 b:
 SELECT name FROM badge FOR SHARE NOWAIT FOR KEY SHARE
 ----
+ERROR 55P03: could not obtain lock on row
 
 a:
 ROLLBACK
 ----
+ROLLBACK

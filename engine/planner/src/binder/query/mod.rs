@@ -295,7 +295,7 @@ impl Binder<'_> {
         };
         let obstacle = match clauses.body {
             SetExpr::Values(_) => Some("VALUES"),
-            SetExpr::SetOperation { .. } => Some("UNION/INTERSECT/EXCEPT"),
+            SetExpr::SetOperation { left: _, op: _, set_quantifier: _, right: _ } => Some("UNION/INTERSECT/EXCEPT"),
             _ if is_grouped => Some("GROUP BY clause"),
             _ if is_below(rel, |rel| matches!(rel, Rel::Aggregate { .. })) => Some("aggregate functions"),
             _ if is_distinct => Some("DISTINCT clause"),

@@ -12,7 +12,7 @@ use super::access::{self, Order};
 use super::prune::Pruner;
 use crate::catalog::{PartitionStrategy, Table};
 use crate::optimizer::build::{Built, Planner, Want, leaf};
-use crate::plan::logical::{Col, ColId, Rel};
+use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::partition::Split;
 use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, JoinKind, Node, NodeKind, SortKey};
@@ -93,13 +93,18 @@ impl Planner {
         let lacking = parent.columns.iter().filter(|col| !columns.contains(col));
         // A partition with a primary key of its own has no row id.
         let lacking: Vec<_> = lacking.map(|col| (col.clone(), Expr::literal(Value::Int8(0), col.ty.clone()))).collect();
+        let reads_lacking = |condition: &Expr| lacking.iter().any(|(col, _)| columns_of(condition).contains(&col.id));
+        let (above, conjuncts): (Vec<Expr>, Vec<Expr>) = conjuncts.iter().cloned().partition(reads_lacking);
         let alias = if parent.alias == parent.table.name { table.name.clone() } else { parent.alias.clone() };
         let mut rel = Rel::Table { table: table.clone(), columns, alias, lock: parent.lock };
         if !conjuncts.is_empty() {
-            rel = Rel::Filter { input: Box::new(rel), predicate: Expr::and(conjuncts.to_vec()) };
+            rel = Rel::Filter { input: Box::new(rel), predicate: Expr::and(conjuncts) };
         }
         if !lacking.is_empty() {
             rel = Rel::Extend { input: Box::new(rel), columns: lacking };
+        }
+        if !above.is_empty() {
+            rel = Rel::Filter { input: Box::new(rel), predicate: Expr::and(above) };
         }
         // Only the first rows of each partition are locked.
         let (Some(limit), Some(_)) = (&want.limit, parent.lock) else { return rel };
