@@ -215,6 +215,10 @@ ERROR 42P10: there is no unique or exclusion constraint matching the ON CONFLICT
 
 SELECT pg_describe_object(1259, 1259, 0), pg_describe_object(1259, 1259, 2), pg_describe_object(1259, 'tag'::regclass, -1), pg_describe_object(2617, 96, 0)
 ----
+pg_describe_object | pg_describe_object | pg_describe_object | pg_describe_object
+table pg_class | column relname of table pg_class | column ctid of table tag | operator =(integer,integer)
+SELECT 1
 
 SET transaction_deferrable = DEFAULT
 ----
+SET

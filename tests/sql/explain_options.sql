@@ -129,3 +129,5 @@ ERROR 42601: costs requires a Boolean value
 -- Quorate only: A definition has no operators to measure.
 EXPLAIN ANALYZE CREATE TABLE measured AS SELECT 1
 ----
+ERROR 0A000: EXPLAIN ANALYZE of a definition is not supported
+HINT: Explain the query alone.

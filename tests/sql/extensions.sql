@@ -117,47 +117,90 @@ CREATE TABLE note (body text CHECK (locked.soundex(body) <> 'Z000'), tags locked
 CREATE VIEW sound AS SELECT locked.soundex(body), tags OPERATOR(locked.->) 'a' AS a FROM note;
 CREATE ROLE guest; GRANT ALL ON note, sound TO guest; ALTER TABLE note OWNER TO guest; GRANT CREATE ON SCHEMA public TO guest; SET ROLE guest
 ----
+CREATE SCHEMA
+CREATE EXTENSION
+CREATE EXTENSION
+CREATE TABLE
+CREATE VIEW
+CREATE ROLE
+GRANT
+ALTER TABLE
+GRANT
+SET
 
 INSERT INTO note VALUES ('Ann') RETURNING tags['a']; SELECT * FROM sound
 ----
+tags
+1
+INSERT 0 1
+soundex | a
+A500 | 1
+SELECT 1
 
 SELECT locked.soundex('Ann')
 ----
+ERROR 42501: permission denied for schema locked
 
 SELECT * FROM note, locked.skeys(tags)
 ----
+ERROR 42501: permission denied for schema locked
 
 SELECT tools.set_limit(0.5)
 ----
+ERROR 42501: permission denied for schema tools
 
 CREATE INDEX ON note USING gin (body tools.gin_trgm_ops)
 ----
+ERROR 42501: permission denied for schema tools
 
 -- differs: PostgreSQL does not find a bare name in such a schema.
 SELECT soundex('Ann')
 ----
+ERROR 42501: permission denied for schema locked
+---- PostgreSQL
+ERROR 42883
 
 -- differs: as above.
 SELECT tags -> 'a' FROM note
 ----
+ERROR 42501: permission denied for schema locked
+---- PostgreSQL
+ERROR 42883
 
 -- differs: as above.
 SELECT NULL::hstore
 ----
+ERROR 42501: permission denied for schema locked
+---- PostgreSQL
+ERROR 42704
 
 RESET ROLE; GRANT USAGE ON SCHEMA locked TO guest; SET ROLE guest; SELECT locked.soundex('Ann'); RESET ROLE
 ----
+RESET
+GRANT
+SET
+soundex
+A500
+SELECT 1
+RESET
 
 -- The name of an extension is no schema.
 SELECT fuzzystrmatch.soundex('Ann')
 ----
+ERROR 3F000: schema "fuzzystrmatch" does not exist
+POSITION: 8
 
 SELECT "ltree.nlevel"('a.b')
 ----
+ERROR 42883: function ltree.nlevel(unknown) does not exist
+POSITION: 8
+HINT: No function matches the given name and argument types. You might need to add explicit type casts.
 
 -- Each kind of stored SQL depends on the extensions that it names.
 DROP TABLE note CASCADE
 ----
+NOTICE: drop cascades to view sound
+DROP TABLE
 
 CREATE TABLE word (w text); CREATE POLICY sounds ON word USING (locked.soundex(w) = 'A500');
 CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
@@ -166,10 +209,23 @@ CREATE TABLE by_sound (w text) PARTITION BY LIST (locked.soundex(w));
 CREATE FUNCTION in_body(w text) RETURNS text RETURN locked.soundex(w);
 CREATE FUNCTION in_default(w text DEFAULT locked.soundex('a')) RETURNS text RETURN w
 ----
+CREATE TABLE
+CREATE POLICY
+CREATE FUNCTION
+CREATE TRIGGER
+CREATE TABLE
+CREATE FUNCTION
+CREATE FUNCTION
 
 DROP EXTENSION fuzzystrmatch CASCADE
 ----
+NOTICE: drop cascades to 5 other objects
+DROP EXTENSION
 
 INSERT INTO word VALUES ('Ann');
 SELECT to_regclass('by_sound'), (SELECT count(*) FROM pg_policy), (SELECT count(*) FROM pg_proc WHERE proname IN ('in_body', 'in_default'))
 ----
+INSERT 0 1
+to_regclass | count | count
+NULL | 0 | 0
+SELECT 1

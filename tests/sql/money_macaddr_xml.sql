@@ -151,24 +151,39 @@ SELECT 1
 -- xml has neither equality nor an order.
 SELECT x FROM page ORDER BY x
 ----
+ERROR 42883: could not identify an ordering operator for type xml
 
 SELECT count(*) FROM page GROUP BY x
 ----
+ERROR 42883: could not identify an equality operator for type xml
 
 SELECT DISTINCT ARRAY[x] FROM page
 ----
+ERROR 42883: could not identify an equality operator for type xml[]
 
 SELECT x FROM page UNION SELECT x FROM page
 ----
+ERROR 42883: could not identify an equality operator for type xml
+POSITION: 26
 
 CREATE TABLE pages (x xml) PARTITION BY HASH (x)
 ----
+ERROR 42704: data type xml has no default operator class for access method "btree"
+POSITION: 47
 
 SELECT '&#xFFFD;&#65533;'::xml AS characters; SELECT '&#xD800;'::xml
 ----
+characters
+&#xFFFD;&#65533;
+SELECT 1
+ERROR 2200N: invalid XML content
+POSITION: 54
+DETAIL: A reference has the number of no character.
 
 SELECT (repeat('<a>', 1001) || repeat('</a>', 1001))::xml
 ----
+ERROR 2200N: invalid XML content
+DETAIL: Elements are nested more than 1000 levels deep.
 
 -- differs: a type that a user has made keeps its name from the releases without the built-in one
 CREATE SCHEMA older; CREATE DOMAIN older.money AS numeric(6, 2); SET search_path = older; SELECT 1.5::money AS own, 1.5::pg_catalog.money AS built_in
@@ -190,7 +205,27 @@ SELECT 1
 -- differs: so does a function, and the name means the same wherever it stands
 CREATE FUNCTION int4range(int, int) RETURNS text RETURN 'own'; CREATE VIEW both_kinds AS SELECT money(7) AS own, pg_catalog.money(7) AS built_in; SELECT *, int4range(1, 2), 'money'::regtype, 'pg_catalog.money'::regtype FROM both_kinds
 ----
+CREATE FUNCTION
+CREATE VIEW
+own | built_in | int4range | regtype | regtype
+7.00 | $7.00 | own | older.money | money
+SELECT 1
+---- PostgreSQL
+CREATE FUNCTION
+CREATE VIEW
+own | built_in | int4range | regtype | regtype  [790, 790, 3904, 2206, 2206]
+$7.00 | $7.00 | [1,2) | money | money
+SELECT 1
 
 -- A path that names pg_catalog first keeps them out, and a temporary type never hides a built-in one.
 CREATE DOMAIN pg_temp.money AS int; SET search_path = pg_catalog, older, pg_temp; SELECT 1.5::money, money(7), int4range(1, 2); SET search_path = public, pg_temp; SELECT 1.5::money
 ----
+CREATE DOMAIN
+SET
+money | money | int4range
+$1.50 | $7.00 | [1,2)
+SELECT 1
+SET
+money
+$1.50
+SELECT 1

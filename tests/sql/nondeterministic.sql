@@ -445,22 +445,40 @@ SELECT 1
 -- COLLATE in the target of ON CONFLICT chooses among the indexes.
 CREATE TABLE login (w text COLLATE ci UNIQUE); INSERT INTO login VALUES ('a')
 ----
+CREATE TABLE
+INSERT 0 1
 
 INSERT INTO login VALUES ('A') ON CONFLICT (w COLLATE "C") DO NOTHING
 ----
+ERROR 42P10: there is no unique or exclusion constraint matching the ON CONFLICT specification
+POSITION: 45
 
 CREATE UNIQUE INDEX ON login (w COLLATE "C"); INSERT INTO login VALUES ('A') ON CONFLICT (w COLLATE ci) DO NOTHING
 ----
+CREATE INDEX
+INSERT 0 0
 
 INSERT INTO login VALUES ('A') ON CONFLICT (w COLLATE "C") DO NOTHING
 ----
+ERROR 23505: duplicate key value violates unique constraint "login_w_key"
+DETAIL: Key (w)=(A) already exists.
 
 CREATE VIEW logins AS SELECT w FROM login; CREATE OR REPLACE VIEW logins AS SELECT w, 1 AS n FROM login
 ----
+CREATE VIEW
+CREATE VIEW
 
 CREATE OR REPLACE VIEW logins AS SELECT w COLLATE "C" AS w, 1 AS n FROM login
 ----
+ERROR 42P16: cannot change collation of view column "w"
 
 -- differs: the hash of the bytes would tell equal strings apart.
 SELECT hashtext(w) = hashtext(upper(w)) FROM login
 ----
+ERROR 0A000: nondeterministic collations are not supported for hashtext
+POSITION: 8
+HINT: Give the strings another collation with COLLATE.
+---- PostgreSQL
+?column?  [16]
+t
+SELECT 1

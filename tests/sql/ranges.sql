@@ -295,7 +295,24 @@ SELECT 6
 -- The text of a range depends on settings, so it cannot be stored as a key.
 CREATE TABLE shown (r tstzrange, t text GENERATED ALWAYS AS (r::text) STORED)
 ----
+ERROR 42P17: generation expression is not immutable
+POSITION: 62
 
 -- An overlap is searched for from either side.
 SELECT n, m && int4range(n, n + 2) AS with_range, int4multirange(int4range(n, n + 1), int4range(n + 10, NULL)) && m AS with_multirange FROM (VALUES ('{[1,2),[4,6),[9,11)}'::int4multirange)) v(m), generate_series(-1, 11) n
 ----
+n | with_range | with_multirange
+-1 | f | t
+0 | t | t
+1 | t | t
+2 | f | f
+3 | t | f
+4 | t | t
+5 | t | t
+6 | f | f
+7 | f | f
+8 | t | f
+9 | t | t
+10 | t | t
+11 | f | f
+SELECT 13

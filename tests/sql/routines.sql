@@ -571,3 +571,11 @@ CREATE FUNCTION
 
 CREATE SEQUENCE not_yet; CREATE TABLE nor_this (); SELECT tidy_up(); SELECT to_regclass('not_yet') IS NULL AS is_gone
 ----
+CREATE SEQUENCE
+CREATE TABLE
+tidy_up
+NULL
+SELECT 1
+is_gone
+t
+SELECT 1

@@ -132,3 +132,4 @@ SELECT 1
 
 SELECT gen_salt('md5', 5)
 ----
+ERROR 22023: gen_salt: Incorrect number of rounds

@@ -285,14 +285,29 @@ SELECT 1
 SET client_min_messages = warning; DROP CAST IF EXISTS (varchar AS uuid); DROP OPERATOR CLASS IF EXISTS own_ops USING btree;
 DROP TEXT SEARCH CONFIGURATION IF EXISTS public.english; DROP OPERATOR IF EXISTS || (text, int), !!! (NONE, int); RESET client_min_messages
 ----
+SET
+DROP CAST
+DROP OPERATOR CLASS
+DROP TEXT SEARCH CONFIGURATION
+DROP OPERATOR
+RESET
 
 -- differs: Built-in objects exist, and cannot be dropped.
 DROP CAST IF EXISTS (int AS bigint)
 ----
+ERROR 0A000: DROP CAST is not supported
+HINT: The object may be a built-in one.
+---- PostgreSQL
+ERROR 2BP01
 
-REINDEX (CONCURRENTLY 0, VERBOSE 'off') TABLE copied
+CREATE INDEX ON copied (n); REINDEX (CONCURRENTLY 0, VERBOSE 'off') TABLE copied
 ----
+CREATE INDEX
+REINDEX
 
 -- Quorate only: There are no rules.
 CREATE RULE quiet AS ON DELETE TO copied DO INSTEAD NOTHING
 ----
+ERROR 0A000: CREATE RULE is not supported
+POSITION: 1
+HINT: The manual's page on SQL lists the statements that Quorate has.
