@@ -28,46 +28,82 @@ pub(crate) fn output(command: &mut Command) -> Result<String, String> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// A PostgreSQL server in a temporary directory. It stops when this is dropped.
-pub struct Postgres {
-    port: u16,
+/// A temporary data directory of PostgreSQL.
+pub struct Directory {
     folder: TempDir,
     programs: PathBuf,
-    /// The user that runs the server if this process runs as root, which PostgreSQL refuses.
+    /// The user that owns it if this process runs as root, which PostgreSQL refuses.
     user: Option<u32>,
 }
 
-impl Postgres {
-    /// Starts a server on loopback, with the collation C, this character type, and further settings as `name=value`.
+impl Directory {
+    /// Makes one with the collation C and this character type.
     ///
     /// # Errors
-    /// A program of PostgreSQL fails.
-    pub fn start(programs: &Path, ctype: &str, settings: &[&str]) -> Result<Postgres, String> {
-        let failed = |error: std::io::Error| format!("starting PostgreSQL: {error}");
+    /// `initdb` fails.
+    pub fn create(programs: &Path, ctype: &str) -> Result<Directory, String> {
         let id = |user: &[&str]| output(Command::new("id").arg("-u").args(user)).ok()?.trim().parse::<u32>().ok();
         let user = if id(&[]) == Some(0) { id(&["postgres"]).or_else(|| id(&["nobody"])) } else { None };
-        let folder = tempfile::tempdir().map_err(failed)?;
-        std::os::unix::fs::chown(folder.path(), user, None).map_err(failed)?;
+        let directory = Directory::empty(programs, user)?;
+        let options = ["--username=postgres", "--auth=trust", "--no-locale", "--encoding=UTF8", "--no-sync"];
+        output(directory.command("initdb").args(options).args(["--lc-ctype", ctype]))?;
+        Ok(directory)
+    }
+
+    /// Copies it, which is faster than to make another.
+    ///
+    /// # Errors
+    /// The files cannot be copied.
+    pub fn copy(&self) -> Result<Directory, String> {
+        let copy = Directory::empty(&self.programs, self.user)?;
+        output(Command::new("cp").arg("-Rp").arg(self.data()).arg(copy.data()))?;
+        Ok(copy)
+    }
+
+    /// Starts a server on loopback, with further settings as `name=value`.
+    ///
+    /// # Errors
+    /// The server does not start.
+    pub fn start(self, settings: &[&str]) -> Result<Postgres, String> {
         let port = std::net::TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr()).map_err(failed)?.port();
-        let postgres = Postgres { port, folder, programs: programs.to_owned(), user };
-        postgres.run(
-            "initdb",
-            &[
-                "--username=postgres",
-                "--auth=trust",
-                "--no-locale",
-                "--lc-ctype",
-                ctype,
-                "--encoding=UTF8",
-                "--no-sync",
-            ],
-        )?;
+        let postgres = Postgres { port, directory: self };
         let options = format!("-p {port} -h 127.0.0.1 -k '' -F -c autovacuum=off -c jit=off");
         let options = settings.iter().fold(options, |options, setting| format!("{options} -c {setting}"));
-        postgres.run("pg_ctl", &["start", "--wait", "--log=log", "-o", &options])?;
+        output(postgres.directory.command("pg_ctl").args(["start", "--wait", "--log=log", "-o", &options]))?;
         Ok(postgres)
     }
 
+    fn empty(programs: &Path, user: Option<u32>) -> Result<Directory, String> {
+        let folder = tempfile::tempdir().map_err(failed)?;
+        std::os::unix::fs::chown(folder.path(), user, None).map_err(failed)?;
+        Ok(Directory { folder, programs: programs.to_owned(), user })
+    }
+
+    fn data(&self) -> PathBuf {
+        self.folder.path().join("data")
+    }
+
+    fn command(&self, program: &str) -> Command {
+        let mut command = Command::new(self.programs.join(program));
+        command.current_dir(self.folder.path()).env("PGDATA", self.data());
+        if let Some(user) = self.user {
+            command.uid(user);
+        }
+        command
+    }
+}
+
+fn failed(error: impl std::fmt::Display) -> String {
+    format!("starting PostgreSQL: {error}")
+}
+
+/// A running PostgreSQL server. It stops when this is dropped.
+pub struct Postgres {
+    port: u16,
+    directory: Directory,
+}
+
+impl Postgres {
     pub fn port(&self) -> u16 {
         self.port
     }
@@ -76,20 +112,11 @@ impl Postgres {
     pub fn address(&self) -> String {
         format!("host=127.0.0.1 port={} user=postgres", self.port)
     }
-
-    fn run(&self, program: &str, arguments: &[&str]) -> Result<String, String> {
-        let mut command = Command::new(self.programs.join(program));
-        command.args(arguments).current_dir(self.folder.path()).env("PGDATA", self.folder.path().join("data"));
-        if let Some(user) = self.user {
-            command.uid(user);
-        }
-        output(&mut command)
-    }
 }
 
 impl Drop for Postgres {
     fn drop(&mut self) {
-        if let Err(message) = self.run("pg_ctl", &["stop", "--mode=immediate"]) {
+        if let Err(message) = output(self.directory.command("pg_ctl").args(["stop", "--mode=immediate"])) {
             eprintln!("{message}");
         }
     }

@@ -18,7 +18,7 @@ use quorate_tests::differ::scene::Layout;
 use quorate_tests::differ::side::{Own, Side, WAYS};
 use quorate_tests::differ::stage::Stage;
 use quorate_tests::differ::tree::Text;
-use quorate_tests::postgres::{Postgres, programs_or_skip};
+use quorate_tests::postgres::{Directory, programs_or_skip};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_way_gives_the_same_answer() {
@@ -40,7 +40,7 @@ async fn every_way_gives_the_same_answer() {
 #[tokio::test(flavor = "multi_thread")]
 async fn postgresql_gives_the_same_answer() {
     let Some(programs) = programs_or_skip() else { return };
-    let postgres = Postgres::start(&programs, "C.UTF-8", &[]).unwrap();
+    let postgres = Directory::create(&programs, "C.UTF-8").unwrap().start(&[]).unwrap();
     let mut stage = Stage::open(Some(&postgres.address())).await.unwrap();
     let mut report = Report::default();
     for seed in 12..22 {

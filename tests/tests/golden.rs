@@ -6,19 +6,23 @@
 //! ```
 
 use libtest_mimic::{Arguments, Trial};
-use quorate_tests::{golden, postgres};
+use quorate_tests::golden;
+use quorate_tests::postgres::{self, Directory};
 use std::path::Path;
 use std::process::ExitCode;
+use std::sync::Arc;
 
 fn main() -> std::io::Result<ExitCode> {
-    let (programs, update) = (postgres::programs_or_skip(), std::env::var_os("UPDATE_GOLDEN").is_some());
+    let update = std::env::var_os("UPDATE_GOLDEN").is_some();
+    let template = postgres::programs_or_skip().map(|programs| Directory::create(&programs, "C.UTF-8"));
+    let template = template.transpose().map_err(std::io::Error::other)?.map(Arc::new);
     let mut trials = Vec::new();
     for entry in std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("sql"))? {
-        let (path, programs) = (entry?.path(), programs.clone());
+        let (path, template) = (entry?.path(), template.clone());
         let name = path.file_name().unwrap_or_default().display().to_string();
         trials.push(Trial::test(name, move || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            Ok(runtime.block_on(golden::check(&path, programs.as_deref(), update))?)
+            Ok(runtime.block_on(golden::check(&path, template.as_deref(), update))?)
         }));
     }
     trials.sort_by(|a, b| a.name().cmp(b.name()));

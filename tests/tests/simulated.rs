@@ -13,6 +13,9 @@ use quorate_tests::simulation::{Plan, Report, World, run, scale};
 use quorate_tests::workload;
 use std::time::Duration;
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn plan(seed: u64, kinds: &[Kind]) -> Plan {
     let at = usize::try_from(seed).unwrap() % workload::NAMES.len();
     Plan::of(seed, workload::NAMES[at], 5, 200, kinds)
@@ -45,14 +48,15 @@ fn a_seed_decides_everything_that_happens() {
     assert_ne!(check(&plan(0, &[])).hash, check(&plan(10, &[])).hash);
 }
 
+/// The test above checks the seeds below 20.
 #[test]
 fn nothing_is_violated_first_half() {
-    check_all(0..50);
+    check_all(20..60);
 }
 
 #[test]
 fn nothing_is_violated_second_half() {
-    check_all(50..100);
+    check_all(60..100);
 }
 
 #[test]

@@ -26,7 +26,7 @@ mod script;
 
 pub use reply::Reply;
 
-use crate::postgres::Postgres;
+use crate::postgres::Directory;
 use crate::wire::Socket;
 use quorate::node::{Node, NodeOptions};
 use quorate::server::{Listener, ServerOptions};
@@ -42,12 +42,12 @@ const OWN_SETTINGS: [&str; 4] = ["column_batch_rows", "operator_memory", "optimi
 const POSTGRES_SETTINGS: [&str; 3] =
     ["default_transaction_isolation=serializable", "max_prepared_transactions=10", "timezone=UTC"];
 
-/// Runs a script on Quorate, and on PostgreSQL if the folder of its `programs` is given. With `update`, the answers are
+/// Runs a script on Quorate, and on PostgreSQL in a copy of `template` if that is given. With `update`, the answers are
 /// written into the file instead of being checked against it.
 ///
 /// # Errors
 /// A report of all blocks with a wrong answer or a wrong mark, or the reason why a server could not be asked.
-pub async fn check(path: &Path, programs: Option<&Path>, update: bool) -> Result<(), String> {
+pub async fn check(path: &Path, template: Option<&Directory>, update: bool) -> Result<(), String> {
     let mut script = Script::read(&std::fs::read_to_string(path).map_err(|error| error.to_string())?);
     let replies = on_quorate(&script).await?;
     let mut faults = Vec::new();
@@ -59,8 +59,8 @@ pub async fn check(path: &Path, programs: Option<&Path>, update: bool) -> Result
             faults.push(format!("{}expected:\n{}actual:\n{actual}", block.heading(), block.expected));
         }
     }
-    if let Some(programs) = programs {
-        faults.extend(on_postgres(&mut script, &replies, programs, update).await?);
+    if let Some(template) = template {
+        faults.extend(on_postgres(&mut script, &replies, template, update).await?);
     }
     if update {
         std::fs::write(path, script.to_string()).map_err(|error| error.to_string())?;
@@ -88,10 +88,10 @@ async fn on_quorate(script: &Script) -> Result<Vec<Reply>, String> {
 async fn on_postgres(
     script: &mut Script,
     ours: &[Reply],
-    programs: &Path,
+    template: &Directory,
     update: bool,
 ) -> Result<Vec<String>, String> {
-    let postgres = Postgres::start(programs, "C.UTF-8", &POSTGRES_SETTINGS)?;
+    let postgres = template.copy()?.start(&POSTGRES_SETTINGS)?;
     let (mut sessions, mut faults) = (Sessions::on(postgres.port()), Vec::new());
     let is_shared = |block: &&mut Block| block.mark("Quorate only from here on").is_none();
     for (block, ours) in script.blocks.iter_mut().take_while(is_shared).zip(ours) {

@@ -3,10 +3,14 @@
 use super::{Finding, crate_folders, sources};
 use crate::simulation::{Finder, Mutation};
 use crate::workload;
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 const TABLE: &str = "tests/src/simulation/mutations";
+
+/// The name and the text of a file.
+type Source = (PathBuf, String);
 
 /// The mismatches between `bugs` and the sources below `root`.
 ///
@@ -31,18 +35,23 @@ pub fn unfound(root: &Path, bugs: &[Mutation]) -> std::io::Result<Vec<Finding>> 
             }
         }
     }
+    let mut naming: BTreeMap<&str, Vec<&Source>> = bugs.iter().map(|bug| (bug.name, Vec::new())).collect();
+    for file in &files {
+        for quoted in file.1.split('"') {
+            naming.entry(quoted).and_modify(|files| files.push(file));
+        }
+    }
     for (at, bug) in bugs.iter().enumerate() {
         let twice = bugs[..at].iter().any(|other| other.name == bug.name).then(|| "is listed twice".to_owned());
-        if let Some(flaw) = twice.or_else(|| flaw(bug, &files)) {
+        if let Some(flaw) = twice.or_else(|| flaw(bug, &naming[bug.name], &files)) {
             found.push(Finding { file: TABLE.into(), line: 1, message: format!("{} {flaw}", bug.name) });
         }
     }
     Ok(found)
 }
 
-fn flaw(bug: &Mutation, files: &[(PathBuf, String)]) -> Option<String> {
-    let quoted = format!("\"{}\"", bug.name);
-    let naming: Vec<_> = files.iter().filter(|(_, text)| text.contains(&quoted)).collect();
+/// `naming` are those of the `files` that have the name of the bug in quotes.
+fn flaw(bug: &Mutation, naming: &[&Source], files: &[Source]) -> Option<String> {
     if !naming.iter().any(|(file, text)| !file.starts_with("tests") && text.contains("planted(")) {
         return Some("is asked for nowhere in the code".to_owned());
     }

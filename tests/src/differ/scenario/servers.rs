@@ -2,7 +2,7 @@
 
 use super::connection::Connection;
 use crate::cluster::Cluster;
-use crate::postgres::{Postgres, RELEASE, programs};
+use crate::postgres::{Directory, Postgres, RELEASE, programs};
 use quorate::server::{Listener, ServerOptions};
 use std::path::PathBuf;
 use tokio_postgres::Config;
@@ -44,7 +44,8 @@ impl Servers {
     /// PostgreSQL 15 is not installed, an address is malformed, or a server does not start.
     pub async fn open(addresses: &Addresses) -> Result<Servers, String> {
         let programs = programs().ok_or(format!("PostgreSQL {RELEASE} is not installed"))?;
-        let scratch = if addresses.postgres.is_none() { Some(Postgres::start(&programs, "C", &[])?) } else { None };
+        let scratch =
+            addresses.postgres.is_none().then(|| Directory::create(&programs, "C")?.start(&[])).transpose()?;
         let postgres = addresses.postgres.clone().or(scratch.as_ref().map(Postgres::address));
         let postgres = config(&postgres.unwrap_or_default())?;
         let version = Connection::open(&postgres, "").await?.column("SHOW server_version").await?.concat();
