@@ -12,7 +12,7 @@
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
 //!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
 //!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex,
-//!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition, SchemaAdditions
+//!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition, SchemaAdditions, Replication
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -98,6 +98,8 @@ pub enum Feature {
     /// Descriptors with range types and the other base types of 0.4.0, `gist` classes, exclusion constraints or storage
     /// options, and those of collations and aggregates.
     SchemaAdditions,
+    /// Publications, replica identities, replication slots and subscriptions.
+    Replication,
 }
 
 impl Feature {
@@ -131,7 +133,8 @@ impl Feature {
             | Feature::Visits
             | Feature::MemoryUse
             | Feature::ImagePosition
-            | Feature::SchemaAdditions => 5,
+            | Feature::SchemaAdditions
+            | Feature::Replication => 5,
         }
     }
 }

@@ -81,6 +81,7 @@ pub static FAMILIES: &[(&str, &[Builtin])] = &[
     ("Network addresses", base::macaddr::BUILTINS),
     ("Ranges", base::range::BUILTINS),
     ("Money", base::money::BUILTINS),
+    ("Log sequence numbers", base::lsn::BUILTINS),
     ("Bit strings", base::bit::BUILTINS),
     ("Times with a zone", base::timetz::BUILTINS),
     ("JSON", json_rows::BUILTINS),

@@ -19,6 +19,8 @@ pub fn common_type(types: &[Type], context: &str) -> Result<Type> {
             if *next != common {
                 common = common.without_modifiers();
             }
+        } else if crate::named::base::xid8::is_with_bigint(next, &common) {
+            common = crate::named::base::xid8::XID8.ty();
         } else if next.category() != common.category() || next.labels().is_some() != common.labels().is_some() {
             return Err(Error::new(
                 SqlState::DATATYPE_MISMATCH,

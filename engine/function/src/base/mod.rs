@@ -2,6 +2,7 @@
 
 pub(crate) mod bit;
 pub(crate) mod inet;
+pub(crate) mod lsn;
 pub(crate) mod macaddr;
 pub(crate) mod money;
 pub(crate) mod range;
@@ -17,6 +18,7 @@ static OPERATORS: &[&[(&str, &str)]] = &[
     range::OPERATORS,
     money::OPERATORS,
     macaddr::OPERATORS,
+    lsn::OPERATORS,
     crate::search::OPERATORS,
     crate::extension::trigram::OPERATORS,
     crate::extension::hstore::OPERATORS,

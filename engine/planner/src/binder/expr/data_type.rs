@@ -108,8 +108,8 @@ impl Binder<'_> {
 }
 
 /// PostgreSQL's built-in types that Quorate does not have.
-const LACKING: &str = "aclitem box cid circle line lseg path pg_lsn pg_node_tree pg_snapshot point \
-    polygon refcursor regcollation regoper txid_snapshot xid8";
+const LACKING: &str = "aclitem box cid circle line lseg path pg_node_tree pg_snapshot point \
+    polygon refcursor regcollation regoper txid_snapshot";
 
 const SUPPORTED: &str = "Supported are smallint, integer, bigint, numeric, real, double precision, boolean, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, tsvector, tsquery, macaddr, money, xml, ranges, enums, domains, composite types, and arrays of these.";
 

@@ -7,6 +7,7 @@ pub mod citext;
 pub mod hstore;
 pub mod inet;
 pub mod lquery;
+pub mod lsn;
 pub mod ltree;
 pub mod ltxtquery;
 pub mod macaddr;
@@ -17,6 +18,7 @@ mod regprocedure;
 pub mod search;
 pub mod tid;
 pub mod timetz;
+pub mod xid8;
 pub mod xml;
 
 use super::{Form, NamedType};
@@ -58,6 +60,8 @@ pub static ALL: &[&BaseType] = &[
     &macaddr::MACADDR,
     &macaddr::MACADDR8,
     &xml::XML,
+    &lsn::PG_LSN,
+    &xid8::XID8,
 ];
 
 /// The base types that have neither equality nor an order.
@@ -269,6 +273,8 @@ mod tests {
             ("int4range", "[1,)", &[0x12, 0, 0, 0, 4, 0, 0, 0, 1]),
             ("int4multirange", "{(,)}", &[0, 0, 0, 1, 0, 0, 0, 1, 0x18]),
             ("money", "$2.58", &[0, 0, 0, 0, 0, 0, 1, 2]),
+            ("pg_lsn", "1/A0", &[0, 0, 0, 1, 0, 0, 0, 0xa0]),
+            ("xid8", "258", &[0, 0, 0, 0, 0, 0, 1, 2]),
             ("hstore", "a=>NULL, b=>c", b"\0\0\0\x02\0\0\0\x01a\xff\xff\xff\xff\0\0\0\x01b\0\0\0\x01c"),
             ("ltree", "a.b", b"\x01a.b"),
             ("lquery", "a.*{0,2}", b"\x01a.*{,2}"),
