@@ -34,15 +34,16 @@ const CRATES: &[(&str, &[&str])] = &[
     ("storage", &[]),
     ("txn/base", &["storage"]),
     ("txn", &["base", "net", "storage", "derive"]),
+    ("engine/pgclient", &["net"]),
     ("engine/types", &["base", "net", "storage"]),
     ("engine/function", &["types"]),
     ("engine/syntax", &["function", "types", "derive"]),
     ("engine/planner", &["syntax", "function", "types", "base", "derive"]),
-    ("engine/exec", &["planner", "function", "types", "net", "storage", "txn", "derive"]),
-    ("engine", &["quorate", "exec", "planner", "function", "types", "net", "storage", "txn", "derive"]),
+    ("engine/exec", &["planner", "function", "types", "pgclient", "net", "storage", "txn", "derive"]),
+    ("engine", &["quorate", "exec", "planner", "function", "types", "pgclient", "net", "storage", "txn", "derive"]),
     ("benches", &["quorate", "net", "storage", "txn"]),
-    ("shell", &["quorate", "bench", "cli"]),
-    ("tests", &["quorate", "net", "storage", "txn", "bench", "tests"]),
+    ("shell", &["quorate", "bench", "cli", "net", "pgclient"]),
+    ("tests", &["quorate", "net", "storage", "txn", "bench", "tests", "pgclient"]),
 ];
 
 /// Modules of a crate that must not name certain other modules: (folder, module, forbidden, remedy).

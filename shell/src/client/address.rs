@@ -1,6 +1,6 @@
 //! The TARGET argument of a command: memory, a directory or a server.
 
-use super::conninfo::is_conninfo;
+use quorate_pgclient::is_conninfo;
 use std::path::{Path, PathBuf};
 
 /// Where the database is.

@@ -14,20 +14,15 @@
 
 mod address;
 mod column;
-mod conninfo;
 mod embedded;
 mod error;
 mod local_node;
-mod login;
 mod remote;
 mod revocable;
-mod tls;
 mod wire;
-mod wire_io;
 
 pub use address::{Address, is_url};
 pub use column::{Column, Kind};
-pub use conninfo::Environment;
 pub use embedded::{Embedded, GatewaySource, LocalConnector};
 pub use error::{ErrorKind, SqlError};
 pub use local_node::{LocalNode, NodeFile};
@@ -38,6 +33,9 @@ pub use wire::Wire;
 use async_trait::async_trait;
 use quorate::session::CancelHandle;
 use std::io;
+
+/// Reads a variable of the environment.
+pub type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// One row: text as the server writes it; none for NULL.
 pub type Row = Vec<Option<String>>;

@@ -1,7 +1,7 @@
 //! A session behind a socket: the simple protocol of PostgreSQL, version 3.
 //!
 //! ```text
-//!   connect (remote.rs) ─► TLS (tls.rs) ─► StartupMessage ─► authentication (login.rs) ─► ReadyForQuery
+//!   connect ─► TLS, StartupMessage, authentication (quorate-pgclient) ─► ReadyForQuery
 //!   run     ─► Query ─► { RowDescription DataRow* CommandComplete | ErrorResponse | CopyIn.. | CopyOut.. }* ReadyForQuery
 //! ```
 //! `ReadyForQuery` says where the transaction stands, and each `RowDescription` the types, so that a statement costs
@@ -9,12 +9,11 @@
 //!
 //! Invariant: between two statements the server has answered ReadyForQuery, or the connection is closed.
 
-use super::login::Login;
-use super::wire_io::{Channel, Frame, Stream};
-use super::{Canceller, Connection, Flow, Notice, Receive, SqlError, Status};
+use super::{Canceller, Column, Connection, Flow, Notice, Receive, SqlError, Status};
 use async_trait::async_trait;
 use bytes::BytesMut;
 use postgres_protocol::message::frontend;
+use quorate_pgclient::{Client, Field, Frame};
 use std::io;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
@@ -46,8 +45,7 @@ impl CancelKey {
 /// One session.
 #[derive(Debug)]
 pub struct Wire {
-    channel: Channel,
-    key: CancelKey,
+    client: Client,
     status: Status,
     closed: bool,
     user: String,
@@ -59,44 +57,15 @@ pub struct Wire {
 }
 
 impl Wire {
-    pub(super) fn new(stream: Stream, place: String, user: &str, database: &str) -> Wire {
+    pub(super) fn new(client: Client, user: &str, database: &str) -> Wire {
         Wire {
-            channel: Channel::new(stream),
-            key: CancelKey { place, process_id: 0, secret: 0 },
+            client,
             status: Status::Idle,
             closed: false,
             user: user.to_owned(),
             database: database.to_owned(),
             sql: String::new(),
             token: None,
-        }
-    }
-
-    /// Asks for a session, and answers the server until it is ready.
-    pub(super) async fn start(&mut self, more: &[(&str, String)], mut login: Login<'_>) -> Result<(), SqlError> {
-        let own =
-            [("user", &*self.user), ("database", &*self.database), ("client_encoding", "UTF8"), ("txn_token", "on")];
-        let mut startup: Vec<(&str, &str)> = more.iter().map(|(name, value)| (*name, value.as_str())).collect();
-        startup.extend(own);
-        frontend::startup_message(startup, &mut self.channel.outgoing).map_err(lost)?;
-        loop {
-            self.channel.flush().await.map_err(lost)?;
-            let mut frame = self.channel.receive().await.map_err(lost)?;
-            match frame.tag {
-                b'R' => login.answer(&mut frame, &mut self.channel.outgoing)?,
-                b'K' => {
-                    self.key.process_id = frame.body.i32().map_err(lost)?;
-                    self.key.secret = frame.body.i32().map_err(lost)?;
-                }
-                b'E' => {
-                    let mut error = SqlError::of_fields(frame.body.fields().map_err(lost)?, "");
-                    error.kind = super::ErrorKind::Connection;
-                    return Err(error);
-                }
-                b'Z' if login.is_accepted() => return self.ready(frame),
-                b'Z' => return Err(SqlError::connection("the server has skipped authentication")),
-                _ => {}
-            }
         }
     }
 
@@ -114,10 +83,10 @@ impl Wire {
     }
 
     async fn try_exchange(&mut self, out: &mut dyn Receive) -> Result<Flow, SqlError> {
-        self.channel.flush().await.map_err(lost)?;
+        self.client.channel().flush().await.map_err(lost)?;
         let mut failed = None;
         loop {
-            let frame = self.channel.receive().await.map_err(lost)?;
+            let frame = self.client.channel().receive().await.map_err(lost)?;
             match frame.tag {
                 b'Z' => {
                     self.ready(frame)?;
@@ -141,7 +110,7 @@ impl Wire {
     /// Hands one message of a result over.
     fn pass(&mut self, mut frame: Frame, out: &mut dyn Receive) -> io::Result<Result<(), SqlError>> {
         let taken = match frame.tag {
-            b'T' => out.columns(frame.body.columns()?),
+            b'T' => out.columns(frame.body.columns()?.iter().map(column).collect()),
             b'D' => out.row(frame.body.row()?),
             b'C' => out.complete(&frame.body.text()?),
             b'd' => out.copy_out(&frame.body.rest()),
@@ -169,12 +138,16 @@ impl Wire {
     }
 }
 
+fn column(field: &Field) -> Column {
+    Column::of_wire(&field.name, field.type_oid, field.typmod)
+}
+
 fn notice(fields: Vec<(u8, String)>) -> Notice {
     let error = SqlError::of_fields(fields, "");
     Notice { severity: error.severity, message: error.message, detail: error.detail, hint: error.hint }
 }
 
-pub(super) fn lost(error: io::Error) -> SqlError {
+fn lost(error: io::Error) -> SqlError {
     SqlError::connection(format!("the connection to the server was lost: {error}"))
 }
 
@@ -182,23 +155,24 @@ pub(super) fn lost(error: io::Error) -> SqlError {
 impl Connection for Wire {
     async fn run(&mut self, sql: &str, out: &mut dyn Receive) -> Result<Flow, SqlError> {
         sql.clone_into(&mut self.sql);
-        frontend::query(sql, &mut self.channel.outgoing).map_err(|error| SqlError::usage(error.to_string()))?;
+        frontend::query(sql, &mut self.client.channel().outgoing)
+            .map_err(|error| SqlError::usage(error.to_string()))?;
         self.exchange(out).await
     }
 
     async fn copy_data(&mut self, data: &[u8]) -> Result<(), SqlError> {
         let message = frontend::CopyData::new(data).map_err(|error| SqlError::output(&error))?;
-        message.write(&mut self.channel.outgoing);
-        self.channel.flush().await.map_err(lost)
+        message.write(&mut self.client.channel().outgoing);
+        self.client.channel().flush().await.map_err(lost)
     }
 
     async fn copy_done(&mut self, out: &mut dyn Receive) -> Result<Flow, SqlError> {
-        frontend::copy_done(&mut self.channel.outgoing);
+        frontend::copy_done(&mut self.client.channel().outgoing);
         self.exchange(out).await
     }
 
     async fn copy_fail(&mut self, reason: &str) -> Result<(), SqlError> {
-        frontend::copy_fail(reason, &mut self.channel.outgoing).map_err(lost)?;
+        frontend::copy_fail(reason, &mut self.client.channel().outgoing).map_err(lost)?;
         match self.exchange(&mut super::Rows::default()).await {
             Ok(_) => Ok(()),
             Err(error) => Err(error),
@@ -210,11 +184,12 @@ impl Connection for Wire {
     }
 
     fn canceller(&self) -> Canceller {
-        Canceller::Remote(self.key.clone())
+        let (process_id, secret) = (self.client.process_id(), self.client.secret());
+        Canceller::Remote(CancelKey { place: self.client.place().to_owned(), process_id, secret })
     }
 
     fn process_id(&self) -> i32 {
-        self.key.process_id
+        self.client.process_id()
     }
 
     fn is_closed(&self) -> bool {
@@ -231,9 +206,6 @@ impl Connection for Wire {
 
     async fn close(&mut self) {
         self.closed = true;
-        frontend::terminate(&mut self.channel.outgoing);
-        if let Err(error) = self.channel.flush().await {
-            tracing::debug!(%error, "the server was gone before the end");
-        }
+        self.client.close().await;
     }
 }

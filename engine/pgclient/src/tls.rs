@@ -14,9 +14,9 @@
 //!
 //! Whatever is checked, a password proves that both sides see the same certificate ([`Secured::binding`]).
 
-use super::SqlError;
-use super::conninfo::{Conninfo, Environment, file_at_home};
-use super::wire_io::Stream;
+use crate::conninfo::{Conninfo, Environment, file_at_home};
+use crate::dial::Stream;
+use crate::error::{Error, ErrorKind};
 use postgres_protocol::message::frontend;
 use ring::digest::{Algorithm, SHA256, SHA384, SHA512, digest};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -26,12 +26,11 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
-use tokio_util::either::Either;
 
 const PROTOCOL: &[u8] = b"postgresql";
 
@@ -41,7 +40,7 @@ const SYSTEM_ROOTS: [&str; 3] =
 
 /// The TLS options of a connection string.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Tls {
+pub(crate) struct Tls {
     mode: Mode,
     direct: bool,
     root: Option<PathBuf>,
@@ -60,15 +59,15 @@ enum Mode {
 }
 
 /// A socket that is ready for the first message.
-pub(super) struct Secured {
-    pub(super) stream: Stream,
+pub(crate) struct Secured {
+    pub(crate) stream: Box<dyn Stream>,
     /// The hash of the server's certificate, which a password is bound to (RFC 5929, `tls-server-end-point`).
-    pub(super) binding: Option<Vec<u8>>,
+    pub(crate) binding: Option<Vec<u8>>,
 }
 
 impl Tls {
     /// Takes what concerns encryption from a connection string, and refuses demands that cannot be met.
-    pub(super) fn of(info: &Conninfo, environment: Environment<'_>) -> Result<Tls, String> {
+    pub(crate) fn of(info: &Conninfo, environment: Environment<'_>) -> Result<Tls, String> {
         let of_system = info.get("sslrootcert") == Some("system");
         let mode = match info.choice("sslmode", &Mode::WORDS)? {
             None | Some(Mode::VerifyFull) if of_system => Mode::VerifyFull,
@@ -92,7 +91,7 @@ impl Tls {
         let most = info.choice("ssl_max_protocol_version", &minors[2..])?.unwrap_or(3);
         let unmet = [
             (info.get("gssencmode") == Some("require"), "gssencmode=require: GSSAPI is not supported"),
-            (info.get("sslcertmode") == Some("require"), "sslcertmode=require: nodes know clients by their passwords"),
+            (info.get("sslcertmode") == Some("require"), "sslcertmode=require: client certificates are not supported"),
             (
                 mode >= Mode::Require && info.get("sslcrl").or(info.get("sslcrldir")).is_some(),
                 "sslcrl and sslcrldir: lists of revoked certificates are not supported",
@@ -105,15 +104,19 @@ impl Tls {
     }
 
     /// Whether plain text is ruled out.
-    pub(super) fn is_required(&self) -> bool {
+    pub(crate) fn is_required(&self) -> bool {
         self.mode >= Mode::Require
     }
 
     /// Performs the TLS handshake with `host`, if the mode asks for TLS and the server offers it.
-    pub(super) async fn secure(&self, mut socket: TcpStream, host: &str) -> Result<Secured, SqlError> {
-        let broken = |error: std::io::Error| SqlError::connection(format!("no TLS connection to {host}: {error}"));
+    pub(crate) async fn secure(&self, mut socket: Box<dyn Stream>, host: &str) -> Result<Secured, Error> {
+        let broken = |error: io::Error| {
+            // rustls reports a certificate or an alert as invalid data.
+            let kind = if error.kind() == io::ErrorKind::InvalidData { ErrorKind::Refused } else { ErrorKind::Lost };
+            Error::new(kind, format!("no TLS connection to {host}: {error}"))
+        };
         if self.mode == Mode::Disable {
-            return Ok(Secured { stream: Either::Left(socket), binding: None });
+            return Ok(Secured { stream: socket, binding: None });
         }
         if !self.direct {
             let mut request = bytes::BytesMut::new();
@@ -122,18 +125,21 @@ impl Tls {
             match socket.read_u8().await.map_err(broken)? {
                 b'S' => {}
                 // The error's text is not authenticated, so it is not shown.
-                b'E' => return Err(SqlError::connection(format!("{host} answers the question for TLS with an error"))),
-                _ if self.mode == Mode::Prefer => return Ok(Secured { stream: Either::Left(socket), binding: None }),
-                _ => return Err(SqlError::connection(format!("{host} does not offer TLS, which sslmode asks for"))),
+                b'E' => {
+                    let message = format!("{host} answers the question for TLS with an error");
+                    return Err(Error::new(ErrorKind::Lost, message));
+                }
+                _ if self.mode == Mode::Prefer => return Ok(Secured { stream: socket, binding: None }),
+                _ => return Err(Error::refused(format!("{host} does not offer TLS, which sslmode asks for"))),
             }
         }
-        let config = self.config().map_err(SqlError::connection)?;
+        let config = self.config().map_err(Error::refused)?;
         let name = ServerName::try_from(host.to_owned());
-        let name = name.map_err(|_| SqlError::connection(format!("\"{host}\" is no host name")))?;
+        let name = name.map_err(|_| Error::refused(format!("\"{host}\" is no host name")))?;
         let stream = TlsConnector::from(Arc::new(config)).connect(name, socket).await.map_err(broken)?;
         let shown = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let binding = shown.and_then(hash_of);
-        Ok(Secured { stream: Either::Right(Box::new(stream)), binding })
+        Ok(Secured { stream: Box::new(stream), binding })
     }
 
     fn config(&self) -> Result<ClientConfig, String> {
@@ -141,9 +147,8 @@ impl Tls {
         let trusted = match &self.root {
             Some(path) if self.mode >= Mode::Require => Some(read(path)?),
             None if self.mode >= Mode::VerifyCa => {
-                return Err(
-                    "sslmode=verify-ca and verify-full need sslrootcert=FILE; `quorate cluster ca` prints it".into()
-                );
+                let source = "`quorate cluster ca` prints that of a cluster";
+                return Err(format!("sslmode=verify-ca and verify-full need sslrootcert=FILE; {source}"));
             }
             _ => None,
         };
@@ -265,7 +270,7 @@ mod tests {
         for (options, why) in [
             ("sslmode=full", "one of: disable, allow"),
             ("sslnegotiation=direct", "needs sslmode=require"),
-            ("sslcertmode=require", "by their passwords"),
+            ("sslcertmode=require", "client certificates"),
             ("gssencmode=require", "GSSAPI"),
             ("sslmode=verify-ca sslcrl=list", "revoked"),
             ("sslrootcert=system sslmode=require", "needs sslmode=verify-full"),

@@ -1,73 +1,106 @@
-//! Messages of the PostgreSQL protocol as bytes: framing, and readers for the parts that a shell needs.
+//! Messages of the PostgreSQL protocol as bytes: framing, and readers for their parts.
 //!
 //! ```text
 //!   ┌────────┬───────────────────────────┬──────────┐
 //!   │ tag u8 │ length i32, itself counted │ body ... │
 //!   └────────┴───────────────────────────┴──────────┘
 //! ```
-//! Invariant: nothing a server sends makes this module panic or allocate more than [`MAX_MESSAGE`].
+//! Invariant: nothing a server sends makes this module panic or allocate more than the channel's limit.
 
-use super::{Column, Row};
+use crate::dial::Stream;
 use bytes::{Buf, Bytes, BytesMut};
-use std::io;
+use std::{fmt, io};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
-use tokio_rustls::client::TlsStream;
-use tokio_util::either::Either;
 
-/// Maximum size of a message, in bytes.
-const MAX_MESSAGE: usize = 1 << 30;
+/// Maximum size of a message in PostgreSQL, in bytes.
+pub(crate) const MAX_MESSAGE: usize = 1 << 30;
+/// The room for one read, in bytes. Without it, reads shrink while earlier messages keep the buffer alive.
+const READ_SIZE: usize = 64 << 10;
 
-/// A socket, perhaps with TLS around it.
-pub(super) type Stream = Either<TcpStream, Box<TlsStream<TcpStream>>>;
+/// One row: text as the server writes it; none for NULL.
+pub type Row = Vec<Option<String>>;
 
-/// A socket that carries messages.
-#[derive(Debug)]
-pub(super) struct Channel {
-    socket: Stream,
+/// A connection that carries messages.
+pub struct Channel {
+    socket: Box<dyn Stream>,
     incoming: BytesMut,
     /// Buffered messages, until [`Channel::flush`] sends them.
-    pub(super) outgoing: BytesMut,
+    pub outgoing: BytesMut,
+    max_message: usize,
 }
 
 /// One message of the server.
 #[derive(Debug)]
-pub(super) struct Frame {
-    pub(super) tag: u8,
-    pub(super) body: Body,
+pub struct Frame {
+    /// The letter that says which message it is.
+    pub tag: u8,
+    /// The bytes behind its length.
+    pub body: Body,
+}
+
+/// A column of a RowDescription.
+#[derive(Debug)]
+pub struct Field {
+    /// The column's name.
+    pub name: String,
+    /// The OID of its type.
+    pub type_oid: u32,
+    /// The modifier of its type, or -1.
+    pub typmod: i32,
 }
 
 impl Channel {
-    pub(super) fn new(socket: Stream) -> Channel {
-        Channel { socket, incoming: BytesMut::with_capacity(16 << 10), outgoing: BytesMut::new() }
+    pub(crate) fn new(socket: Box<dyn Stream>, max_message: usize) -> Channel {
+        Channel { socket, incoming: BytesMut::new(), outgoing: BytesMut::new(), max_message }
     }
 
-    /// Sends the buffered messages.
-    pub(super) async fn flush(&mut self) -> io::Result<()> {
-        self.socket.write_all(&self.outgoing).await?;
-        self.outgoing.clear();
+    /// Sends the buffered messages. If the future is dropped, the next call sends the rest.
+    pub async fn flush(&mut self) -> io::Result<()> {
+        self.socket.write_all_buf(&mut self.outgoing).await?;
         self.socket.flush().await
     }
 
-    /// The next message.
-    pub(super) async fn receive(&mut self) -> io::Result<Frame> {
+    /// The next message. Nothing is lost if the future is dropped.
+    pub async fn receive(&mut self) -> io::Result<Frame> {
         loop {
-            if let Some(frame) = take_frame(&mut self.incoming)? {
+            if let Some(frame) = take_frame(&mut self.incoming, self.max_message)? {
                 return Ok(frame);
+            }
+            if self.incoming.capacity() - self.incoming.len() < READ_SIZE / 8 {
+                self.incoming.reserve(READ_SIZE);
             }
             if self.socket.read_buf(&mut self.incoming).await? == 0 {
                 return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the server closed the connection"));
             }
         }
     }
+
+    /// The body of the next message, if it has this tag and has arrived. A wrong length is left for `receive`.
+    pub(crate) fn buffered(&mut self, tag: u8) -> Option<Bytes> {
+        if self.incoming.first() != Some(&tag) {
+            return None;
+        }
+        Some(take_frame(&mut self.incoming, self.max_message).ok()??.body.rest())
+    }
 }
 
-fn take_frame(incoming: &mut BytesMut) -> io::Result<Option<Frame>> {
+/// Shows no buffer: one may hold a password.
+impl fmt::Debug for Channel {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Channel").finish_non_exhaustive()
+    }
+}
+
+fn take_frame(incoming: &mut BytesMut, limit: usize) -> io::Result<Option<Frame>> {
     let Some(header) = incoming.first_chunk::<5>() else { return Ok(None) };
     let [tag, length @ ..] = *header;
     let length = usize::try_from(i32::from_be_bytes(length)).unwrap_or(0);
     if !(4..=MAX_MESSAGE).contains(&length) {
         return Err(broken("a message has an impossible length"));
+    }
+    if length > limit {
+        let message = format!("the server sends a message of {length} bytes, and the limit is {limit}");
+        return Err(io::Error::new(io::ErrorKind::FileTooLarge, message));
     }
     if incoming.len() < 1 + length {
         return Ok(None);
@@ -78,44 +111,44 @@ fn take_frame(incoming: &mut BytesMut) -> io::Result<Option<Frame>> {
 }
 
 fn broken(why: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("the server does not speak the protocol: {why}"))
+    io::Error::new(io::ErrorKind::Unsupported, format!("the server does not speak the protocol: {why}"))
 }
 
 /// The unread part of a message.
 #[derive(Debug)]
-pub(super) struct Body(Bytes);
+pub struct Body(Bytes);
 
 impl Body {
-    pub(super) fn u8(&mut self) -> io::Result<u8> {
+    pub fn u8(&mut self) -> io::Result<u8> {
         self.0.try_get_u8().map_err(|_| broken("a message is too short"))
     }
 
-    pub(super) fn i16(&mut self) -> io::Result<i16> {
+    pub fn i16(&mut self) -> io::Result<i16> {
         self.0.try_get_i16().map_err(|_| broken("a message is too short"))
     }
 
-    pub(super) fn i32(&mut self) -> io::Result<i32> {
+    pub fn i32(&mut self) -> io::Result<i32> {
         self.0.try_get_i32().map_err(|_| broken("a message is too short"))
     }
 
-    pub(super) fn bytes(&mut self, length: usize) -> io::Result<Bytes> {
+    pub fn bytes(&mut self, length: usize) -> io::Result<Bytes> {
         if length > self.0.len() {
             return Err(broken("a message is too short"));
         }
         Ok(self.0.split_to(length))
     }
 
-    pub(super) fn rest(self) -> Bytes {
+    pub fn rest(self) -> Bytes {
         self.0
     }
 
     /// The unread bytes, without consuming them.
-    pub(super) fn bytes_left(&self) -> Bytes {
+    pub fn bytes_left(&self) -> Bytes {
         self.0.clone()
     }
 
     /// A string with its zero byte.
-    pub(super) fn text(&mut self) -> io::Result<String> {
+    pub fn text(&mut self) -> io::Result<String> {
         let end = self.0.iter().position(|byte| *byte == 0).ok_or_else(|| broken("a string has no end"))?;
         let text = String::from_utf8_lossy(&self.bytes(end)?).into_owned();
         self.0.advance(1);
@@ -123,34 +156,35 @@ impl Body {
     }
 
     /// The fields of an ErrorResponse or NoticeResponse.
-    pub(super) fn fields(mut self) -> io::Result<Vec<(u8, String)>> {
+    pub fn fields(mut self) -> io::Result<Vec<(u8, String)>> {
         let mut fields = Vec::new();
         loop {
             match self.u8()? {
                 0 => return Ok(fields),
+                _ if fields.len() > usize::from(u8::MAX) => return Err(broken("an error repeats its fields")),
                 field => fields.push((field, self.text()?)),
             }
         }
     }
 
     /// A RowDescription.
-    pub(super) fn columns(mut self) -> io::Result<Vec<Column>> {
+    pub fn columns(mut self) -> io::Result<Vec<Field>> {
         let count = self.i16()?;
         (0..count)
             .map(|_| {
                 let name = self.text()?;
                 self.bytes(6)?;
-                let oid = self.i32()?.cast_unsigned();
+                let type_oid = self.i32()?.cast_unsigned();
                 self.bytes(2)?;
                 let typmod = self.i32()?;
                 self.bytes(2)?;
-                Ok(Column::of_wire(&name, oid, typmod))
+                Ok(Field { name, type_oid, typmod })
             })
             .collect()
     }
 
     /// A DataRow.
-    pub(super) fn row(mut self) -> io::Result<Row> {
+    pub fn row(mut self) -> io::Result<Row> {
         let count = self.i16()?;
         (0..count)
             .map(|_| match usize::try_from(self.i32()?) {
@@ -172,11 +206,11 @@ mod tests {
     #[test]
     fn frames_are_cut_where_they_end() {
         let mut incoming = BytesMut::from(&b"Z\0\0\0\x05IC\0\0\0"[..]);
-        let frame = take_frame(&mut incoming).unwrap().unwrap();
+        let frame = take_frame(&mut incoming, 5).unwrap().unwrap();
         assert_eq!((frame.tag, frame.body.rest().as_ref()), (b'Z', &b"I"[..]));
-        assert!(take_frame(&mut incoming).unwrap().is_none());
-        assert!(take_frame(&mut BytesMut::from(&b"Z\xff\xff\xff\xff"[..])).is_err());
-        assert!(take_frame(&mut BytesMut::from(&b"Z\0\0\0\x03"[..])).is_err());
+        assert!(take_frame(&mut incoming, 5).unwrap().is_none());
+        assert!(take_frame(&mut BytesMut::from(&b"Z\xff\xff\xff\xff"[..]), 5).is_err());
+        assert!(take_frame(&mut BytesMut::from(&b"Z\0\0\0\x03"[..]), 5).is_err());
     }
 
     #[test]
@@ -191,7 +225,7 @@ mod tests {
     fn columns_have_names_and_types() {
         let bytes = b"\0\x01id\0\0\0\0\0\0\0\0\0\0\x14\0\x08\xff\xff\xff\xff\0\0";
         let columns = body(bytes).columns().unwrap();
-        assert_eq!((columns[0].name.as_str(), columns[0].type_name.as_str()), ("id", "int8"));
+        assert_eq!((columns[0].name.as_str(), columns[0].type_oid), ("id", 20));
         assert!(body(b"\0\x01id").columns().is_err());
     }
 

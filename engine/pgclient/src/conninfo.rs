@@ -36,13 +36,12 @@ const KEYWORDS: [(&str, &str); 41] = [
     ("sslrootcert", "PGSSLROOTCERT"),
     ("ssl_min_protocol_version", "PGSSLMINPROTOCOLVERSION"),
     ("ssl_max_protocol_version", "PGSSLMAXPROTOCOLVERSION"),
-    // Refused if their value demands something that the shell cannot do.
+    // Refused if their value demands something that this client cannot do.
     ("sslcertmode", "PGSSLCERTMODE"),
     ("sslcrl", "PGSSLCRL"),
     ("sslcrldir", "PGSSLCRLDIR"),
     ("gssencmode", "PGGSSENCMODE"),
-    // Without effect: nodes ask for no client certificate and have no Unix socket, and the shell's sessions are in
-    // UTF-8.
+    // Without effect: this client shows no certificate and uses no Unix socket, and its sessions are in UTF-8.
     ("sslcert", ""),
     ("sslkey", ""),
     ("sslpassword", ""),
@@ -64,7 +63,7 @@ pub type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// The values of a connection string, by keyword.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(super) struct Conninfo(BTreeMap<&'static str, String>);
+pub struct Conninfo(BTreeMap<&'static str, String>);
 
 fn keyword(word: &str) -> Option<&'static str> {
     // The name that earlier releases took.
@@ -73,28 +72,46 @@ fn keyword(word: &str) -> Option<&'static str> {
 }
 
 /// Whether the text is meant as a connection string, even a malformed one.
-pub(super) fn is_conninfo(text: &str) -> bool {
+pub fn is_conninfo(text: &str) -> bool {
     let mut before_signs = text.split('=').rev().skip(1);
     text.contains("://") || before_signs.any(|part| part.split_whitespace().last().and_then(keyword).is_some())
 }
 
+/// A connection string as `keyword=value` pairs, without its passwords; empty if it is malformed.
+pub fn without_password(text: &str) -> String {
+    Conninfo::of_text(text).map(|info| info.without(&["password", "sslpassword"]).text()).unwrap_or_default()
+}
+
 impl Conninfo {
-    /// Reads a URL or pairs; what they leave open is taken from their service, then from the environment.
-    pub(super) fn read(text: &str, environment: Environment<'_>) -> Result<Conninfo, String> {
+    fn of_text(text: &str) -> Result<Conninfo, String> {
         let mut info = Conninfo::default();
         match text.split_once("://") {
             Some(("postgres" | "postgresql", rest)) => info.read_url(rest)?,
             Some((scheme, _)) if !scheme.contains('=') => return Err("a URL must begin with postgres://".to_owned()),
             _ => info.read_pairs(text)?,
         }
+        Ok(info)
+    }
+
+    /// Reads a URL or pairs that name no service and no password file.
+    pub fn read_alone(text: &str) -> Result<Conninfo, String> {
+        let info = Conninfo::of_text(text)?;
+        match ["service", "passfile"].into_iter().find(|keyword| info.get(keyword).is_some()) {
+            Some(keyword) => Err(format!("{keyword} is not supported here; give all values in the connection string")),
+            None => Ok(info),
+        }
+    }
+
+    /// Reads a URL or pairs; what they leave open is taken from their service, then from the environment.
+    pub fn read(text: &str, environment: Environment<'_>) -> Result<Conninfo, String> {
+        let mut info = Conninfo::of_text(text)?;
         if let Some(service) = info.get("service").map(str::to_owned).or_else(|| environment("PGSERVICE")) {
             let file = file_at_home(environment("PGSERVICEFILE"), ".pg_service.conf", environment);
             let text = file.and_then(|file| std::fs::read_to_string(file).ok()).unwrap_or_default();
             info.0 = Conninfo::of_service(&text, &service)?.0.into_iter().chain(info.0).collect();
         }
         for (keyword, variable) in KEYWORDS.iter().filter(|(_, variable)| !variable.is_empty()) {
-            let own = (*keyword == "password").then(|| environment("QUORATE_PASSWORD")).flatten();
-            if let Some(value) = own.or_else(|| environment(variable)) {
+            if let Some(value) = environment(variable) {
                 info.0.entry(keyword).or_insert(value);
             }
         }
@@ -102,12 +119,38 @@ impl Conninfo {
     }
 
     /// A value that is not empty.
-    pub(super) fn get(&self, keyword: &str) -> Option<&str> {
+    pub fn get(&self, keyword: &str) -> Option<&str> {
         self.0.get(keyword).map(String::as_str).filter(|value| !value.is_empty())
     }
 
+    /// Takes keywords out.
+    #[must_use]
+    pub fn without(mut self, keywords: &[&str]) -> Conninfo {
+        self.0.retain(|keyword, _| !keywords.contains(keyword));
+        self
+    }
+
+    /// Gives a keyword a value, unless it has one.
+    #[must_use]
+    pub fn or(mut self, keyword: &'static str, value: &str) -> Conninfo {
+        if self.get(keyword).is_none() {
+            self.0.insert(keyword, value.to_owned());
+        }
+        self
+    }
+
+    /// All values as `keyword=value` pairs, passwords among them.
+    pub fn text(&self) -> String {
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-.,:/".contains(c);
+        let pair = |(keyword, value): (&&str, &String)| match !value.is_empty() && value.chars().all(is_plain) {
+            true => format!("{keyword}={value}"),
+            false => format!("{keyword}='{}'", value.replace('\\', "\\\\").replace('\'', "\\'")),
+        };
+        self.0.iter().map(pair).collect::<Vec<_>>().join(" ")
+    }
+
     /// Maps the value of `keyword` to one of `words`.
-    pub(super) fn choice<T: Copy>(&self, keyword: &str, words: &[(&str, T)]) -> Result<Option<T>, String> {
+    pub(crate) fn choice<T: Copy>(&self, keyword: &str, words: &[(&str, T)]) -> Result<Option<T>, String> {
         let Some(value) = self.get(keyword) else { return Ok(None) };
         let found = words.iter().find(|(word, _)| *word == value).map(|(_, meaning)| Some(*meaning));
         found.ok_or_else(|| {
@@ -176,7 +219,7 @@ impl Conninfo {
 }
 
 /// The named file, or else the file `name` in the home directory.
-pub(super) fn file_at_home(named: Option<String>, name: &str, environment: Environment<'_>) -> Option<PathBuf> {
+pub(crate) fn file_at_home(named: Option<String>, name: &str, environment: Environment<'_>) -> Option<PathBuf> {
     named.map(PathBuf::from).or_else(|| Some(PathBuf::from(environment("HOME")?).join(name)))
 }
 
@@ -219,7 +262,7 @@ fn decoded(text: &str) -> Result<String, String> {
 }
 
 /// The password that the text of a password file has for host, port, database and user.
-pub(super) fn password_in(file: &str, wanted: [&str; 4]) -> Option<String> {
+pub(crate) fn password_in(file: &str, wanted: [&str; 4]) -> Option<String> {
     file.lines().filter(|line| !line.starts_with('#')).find_map(|line| {
         let (mut fields, mut chars) = (vec![String::new()], line.chars());
         while let Some(c) = chars.next() {
@@ -278,6 +321,17 @@ mod tests {
             assert!(is_conninfo(text) && !read(text).unwrap_err().contains("secret"), "{text}");
         }
         assert!(!["./bank", "year=2024", "host", "./host=a"].into_iter().any(is_conninfo));
+    }
+
+    #[test]
+    fn a_string_is_shown_without_its_password() {
+        assert_eq!(
+            without_password("postgres://ann:secret@a:1/b?sslpassword=secret"),
+            "dbname=b host=a port=1 user=ann"
+        );
+        assert_eq!(without_password("password='secret"), "");
+        let info = Conninfo::of_text(r"password='it\'s \\ =' user='' options=a://b").unwrap();
+        assert!(Conninfo::of_text(&info.text()).unwrap() == info);
     }
 
     #[test]

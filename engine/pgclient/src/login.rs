@@ -4,22 +4,20 @@
 //! is sent.
 //! Invariant: a server that began SCRAM has proved that it knows the password before its session is used.
 
-use super::SqlError;
-use super::conninfo::Conninfo;
-use super::wire::lost;
-use super::wire_io::Frame;
+use crate::channel::Frame;
+use crate::conninfo::Conninfo;
+use crate::error::{Error, ErrorKind};
 use bytes::BytesMut;
 use postgres_protocol::authentication::md5_hash;
 use postgres_protocol::authentication::sasl::{ChannelBinding, SCRAM_SHA_256, SCRAM_SHA_256_PLUS, ScramSha256};
 use postgres_protocol::message::frontend;
 use std::io;
 
-pub(super) const WANTS_PASSWORD: &str = "the server wants a password";
 const METHODS: [&str; 6] = ["none", "password", "md5", "scram-sha-256", "gss", "sspi"];
 
 /// The demands of a connection string on authentication.
 #[derive(Clone, Debug)]
-pub(super) struct Demands {
+pub(crate) struct Demands {
     binding: Binding,
     /// The methods that `require_auth` allows.
     methods: Vec<&'static str>,
@@ -33,7 +31,7 @@ enum Binding {
 }
 
 impl Demands {
-    pub(super) fn of(info: &Conninfo) -> Result<Demands, String> {
+    pub(crate) fn of(info: &Conninfo) -> Result<Demands, String> {
         let words = [("disable", Binding::Disable), ("prefer", Binding::Prefer), ("require", Binding::Require)];
         let binding = info.choice("channel_binding", &words)?.unwrap_or(Binding::Prefer);
         let listed: Vec<&str> = info.get("require_auth").into_iter().flat_map(|list| list.split(',')).collect();
@@ -45,20 +43,20 @@ impl Demands {
         Ok(Demands { binding, methods: METHODS.into_iter().filter(|word| named.contains(word) != excludes).collect() })
     }
 
-    fn allow(&self, method: &str, is_bound: bool) -> Result<(), SqlError> {
+    fn allow(&self, method: &str, is_bound: bool) -> Result<(), Error> {
         if self.binding == Binding::Require && !is_bound {
             let message = "channel_binding=require, but the server does not ask for a password that is bound to TLS";
-            return Err(SqlError::connection(message));
+            return Err(Error::refused(message));
         }
         if !self.methods.contains(&method) {
-            return Err(SqlError::connection(format!("require_auth does not allow the server's method \"{method}\"")));
+            return Err(Error::refused(format!("require_auth does not allow the server's method \"{method}\"")));
         }
         Ok(())
     }
 }
 
 /// The authentication of one connection.
-pub(super) struct Login<'a> {
+pub(crate) struct Login<'a> {
     demands: &'a Demands,
     user: &'a str,
     password: Option<Vec<u8>>,
@@ -75,7 +73,7 @@ enum Stage {
 }
 
 impl<'a> Login<'a> {
-    pub(super) fn new(
+    pub(crate) fn new(
         demands: &'a Demands,
         user: &'a str,
         password: Option<Vec<u8>>,
@@ -84,41 +82,41 @@ impl<'a> Login<'a> {
         Login { demands, user, password, certificate, stage: Stage::Unasked }
     }
 
-    pub(super) fn is_accepted(&self) -> bool {
+    pub(crate) fn is_accepted(&self) -> bool {
         matches!(self.stage, Stage::Accepted)
     }
 
     /// Takes an Authentication message, and writes the answer if it needs one.
-    pub(super) fn answer(&mut self, frame: &mut Frame, out: &mut BytesMut) -> Result<(), SqlError> {
-        let request = frame.body.i32().map_err(lost)?;
+    pub(crate) fn answer(&mut self, frame: &mut Frame, out: &mut BytesMut) -> Result<(), Error> {
+        let request = frame.body.i32()?;
         self.stage = match (request, std::mem::replace(&mut self.stage, Stage::Unasked)) {
             (0, Stage::Unasked) => self.demands.allow("none", false).map(|()| Stage::Accepted)?,
             (0, Stage::Answered) => Stage::Accepted,
             (3, Stage::Unasked) => {
-                frontend::password_message(self.password("password", false)?, out).map_err(lost)?;
+                frontend::password_message(self.password("password", false)?, out).map_err(failed)?;
                 Stage::Answered
             }
             (5, Stage::Unasked) => {
-                let salt = frame.body.i32().map_err(lost)?.to_be_bytes();
+                let salt = frame.body.i32()?.to_be_bytes();
                 let hash = md5_hash(self.user.as_bytes(), self.password("md5", false)?, salt);
-                frontend::password_message(hash.as_bytes(), out).map_err(lost)?;
+                frontend::password_message(hash.as_bytes(), out).map_err(failed)?;
                 Stage::Answered
             }
             (10, Stage::Unasked) => self.begin_scram(&frame.body.bytes_left(), out)?,
             (11, Stage::Scram(mut scram)) => {
-                scram.update(&frame.body.bytes_left()).map_err(lost)?;
-                frontend::sasl_response(scram.message(), out).map_err(lost)?;
+                scram.update(&frame.body.bytes_left()).map_err(failed)?;
+                frontend::sasl_response(scram.message(), out).map_err(failed)?;
                 Stage::Scram(scram)
             }
             (12, Stage::Scram(mut scram)) => {
-                scram.finish(&frame.body.bytes_left()).map(|()| Stage::Answered).map_err(lost)?
+                scram.finish(&frame.body.bytes_left()).map(|()| Stage::Answered).map_err(failed)?
             }
-            _ => return Err(lost(io::Error::other("the server's authentication is not supported, or out of order"))),
+            _ => return Err(Error::refused("the server's authentication is not supported, or out of order")),
         };
         Ok(())
     }
 
-    fn begin_scram(&self, offered: &[u8], out: &mut BytesMut) -> Result<Stage, SqlError> {
+    fn begin_scram(&self, offered: &[u8], out: &mut BytesMut) -> Result<Stage, Error> {
         let can_bind = offered.split(|byte| *byte == 0).any(|name| name == SCRAM_SHA_256_PLUS.as_bytes());
         let (name, binding) = match self.certificate.clone().filter(|_| self.demands.binding != Binding::Disable) {
             Some(hash) if can_bind => (SCRAM_SHA_256_PLUS, ChannelBinding::tls_server_end_point(hash)),
@@ -126,18 +124,19 @@ impl<'a> Login<'a> {
             None => (SCRAM_SHA_256, ChannelBinding::unsupported()),
         };
         let scram = ScramSha256::new(self.password("scram-sha-256", name == SCRAM_SHA_256_PLUS)?, binding);
-        frontend::sasl_initial_response(name, scram.message(), out).map_err(lost)?;
+        frontend::sasl_initial_response(name, scram.message(), out).map_err(failed)?;
         Ok(Stage::Scram(Box::new(scram)))
     }
 
     /// The password, if the connection string allows sending it by this method.
-    fn password(&self, method: &str, is_bound: bool) -> Result<&[u8], SqlError> {
+    fn password(&self, method: &str, is_bound: bool) -> Result<&[u8], Error> {
         self.demands.allow(method, is_bound)?;
-        self.password.as_deref().ok_or_else(|| {
-            let error = SqlError { sqlstate: Some("28P01".to_owned()), ..SqlError::connection(WANTS_PASSWORD) };
-            error.with_hint("Set QUORATE_PASSWORD or PGPASSWORD.")
-        })
+        self.password.as_deref().ok_or_else(|| Error::new(ErrorKind::NoPassword, "the server wants a password"))
     }
+}
+
+fn failed(error: io::Error) -> Error {
+    Error::refused(format!("authentication failed: {error}"))
 }
 
 #[cfg(test)]

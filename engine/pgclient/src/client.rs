@@ -1,0 +1,260 @@
+//! One session: simple queries, and the copies that a query can begin.
+//!
+//! ```text
+//!   query      Query ─► { DataRow* CommandComplete | ErrorResponse }* ReadyForQuery
+//!   copy_out   Query ─► CopyOutResponse,  then receive* up to CopyDone .. ReadyForQuery
+//!   copy_both  Query ─► CopyBothResponse, then receive* and send* up to a CopyDone of each side .. ReadyForQuery
+//! ```
+//! Invariant: a query is sent only after the ReadyForQuery of the one before, so no answer is taken for another's.
+
+use crate::channel::{Channel, Frame, Row};
+use crate::error::{Error, ErrorKind};
+use crate::login::Login;
+use bytes::Bytes;
+use postgres_protocol::message::frontend;
+
+/// Maximum memory for the rows of a query, in bytes. More is read through COPY.
+const MAX_RESULT: usize = 256 << 20;
+
+/// A session with a server. Dropping it closes the connection.
+#[derive(Debug)]
+pub struct Client {
+    channel: Channel,
+    place: String,
+    process_id: i32,
+    secret: i32,
+    server_version: u32,
+    state: State,
+    /// The first error of the query under way, which is reported at its ReadyForQuery.
+    failed: Option<Error>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    Ready,
+    /// An answer is incomplete. Between two calls, this means that the first was dropped or lost the connection.
+    Busy,
+    /// The server sends data. `sends`: the client may too.
+    Copying {
+        sends: bool,
+    },
+}
+
+impl Client {
+    /// Asks for a session, and answers the server until it is ready.
+    pub(crate) async fn start(
+        mut channel: Channel,
+        place: String,
+        parameters: Vec<(&str, &str)>,
+        mut login: Login<'_>,
+    ) -> Result<Client, Error> {
+        frontend::startup_message(parameters, &mut channel.outgoing).map_err(unsendable)?;
+        let (mut process_id, mut secret, mut server_version) = (0, 0, 0);
+        loop {
+            channel.flush().await?;
+            let mut frame = channel.receive().await?;
+            match frame.tag {
+                b'R' => login.answer(&mut frame, &mut channel.outgoing)?,
+                b'K' => (process_id, secret) = (frame.body.i32()?, frame.body.i32()?),
+                b'S' => {
+                    if frame.body.text()? == "server_version" {
+                        let major: String = frame.body.text()?.chars().take_while(char::is_ascii_digit).collect();
+                        server_version = major.parse().unwrap_or(0);
+                    }
+                }
+                b'E' => return Err(Error::of_fields(frame.body.fields()?)),
+                b'Z' if login.is_accepted() => break,
+                b'Z' => return Err(Error::refused("the server has skipped authentication")),
+                _ => {}
+            }
+        }
+        Ok(Client { channel, place, process_id, secret, server_version, state: State::Ready, failed: None })
+    }
+
+    /// Runs statements, and returns the rows of all of them as text.
+    pub async fn query(&mut self, sql: &str) -> Result<Vec<Row>, Error> {
+        self.ask(sql).await?;
+        let (mut rows, mut size) = (Vec::new(), 0);
+        while let Some(frame) = self.next().await? {
+            match frame.tag {
+                b'D' => {
+                    size += frame.body.bytes_left().len();
+                    let row = frame.body.row()?;
+                    size += (1 + row.len()) * size_of::<Row>();
+                    if size > MAX_RESULT {
+                        let message = format!("a result has more than {MAX_RESULT} bytes");
+                        return Err(Error::new(ErrorKind::TooLarge, message));
+                    }
+                    rows.push(row);
+                }
+                b'G' | b'H' | b'W' => return Err(Error::protocol("a query has begun a copy")),
+                _ => {}
+            }
+        }
+        Ok(rows)
+    }
+
+    /// Begins a `COPY TO STDOUT`, whose data [`Client::receive`] returns.
+    pub async fn copy_out(&mut self, sql: &str) -> Result<(), Error> {
+        self.begin_copy(sql, b'H').await
+    }
+
+    /// Begins a copy in both directions, as `START_REPLICATION` does.
+    pub async fn copy_both(&mut self, sql: &str) -> Result<(), Error> {
+        self.begin_copy(sql, b'W').await
+    }
+
+    async fn begin_copy(&mut self, sql: &str, response: u8) -> Result<(), Error> {
+        self.ask(sql).await?;
+        while let Some(frame) = self.next().await? {
+            match frame.tag {
+                tag if tag == response => {
+                    self.state = State::Copying { sends: response == b'W' };
+                    return Ok(());
+                }
+                b'G' | b'H' | b'W' => break,
+                _ => {}
+            }
+        }
+        Err(Error::protocol("a statement has not begun the expected copy"))
+    }
+
+    /// The content of the next CopyData; none once the copy has ended and the session takes queries again.
+    ///
+    /// Nothing is lost if the future is dropped.
+    pub async fn receive(&mut self) -> Result<Option<Bytes>, Error> {
+        loop {
+            match self.state {
+                State::Ready => return Ok(None),
+                State::Busy => return Err(out_of_step()),
+                // The server waits for the CopyDone, if one is buffered. It may not read while it sends data, though,
+                // so other messages are left to `send`.
+                State::Copying { sends: false } => self.channel.flush().await?,
+                State::Copying { sends: true } => {}
+            }
+            match self.next().await? {
+                Some(Frame { tag: b'd', body }) => return Ok(Some(body.rest())),
+                Some(Frame { tag: b'c', .. }) => self.stop_sending(),
+                // A server that shuts down completes the command without ending the copy.
+                Some(Frame { tag: b'C', .. }) => self.state = State::Copying { sends: false },
+                _ => {}
+            }
+        }
+    }
+
+    /// The content of the next CopyData, if it has arrived already.
+    pub fn receive_buffered(&mut self) -> Option<Bytes> {
+        matches!(self.state, State::Copying { .. }).then(|| self.channel.buffered(b'd')).flatten()
+    }
+
+    /// Sends one CopyData. If the future is dropped, the next call sends the rest.
+    pub async fn send(&mut self, data: &[u8]) -> Result<(), Error> {
+        match self.state {
+            State::Copying { sends: true } => {}
+            // The server is ending the copy, and `receive` tells why.
+            State::Copying { sends: false } => return Ok(()),
+            State::Ready | State::Busy => return Err(out_of_step()),
+        }
+        frontend::CopyData::new(data).map_err(unsendable)?.write(&mut self.channel.outgoing);
+        Ok(self.channel.flush().await?)
+    }
+
+    /// Ends a copy in both directions, and drops the data that is still on its way.
+    pub async fn end_copy(&mut self) -> Result<(), Error> {
+        self.stop_sending();
+        while self.receive().await?.is_some() {}
+        Ok(())
+    }
+
+    fn stop_sending(&mut self) {
+        if self.state == (State::Copying { sends: true }) {
+            frontend::copy_done(&mut self.channel.outgoing);
+            self.state = State::Copying { sends: false };
+        }
+    }
+
+    /// Tells the server that the session ends.
+    pub async fn close(&mut self) {
+        self.state = State::Busy;
+        frontend::terminate(&mut self.channel.outgoing);
+        if let Err(error) = self.channel.flush().await {
+            tracing::debug!(%error, "the server was gone before the end");
+        }
+    }
+
+    async fn ask(&mut self, sql: &str) -> Result<(), Error> {
+        if self.state != State::Ready {
+            return Err(out_of_step());
+        }
+        if sql.contains('\0') {
+            return Err(Error::refused("a statement holds a zero byte"));
+        }
+        self.state = State::Busy;
+        frontend::query(sql, &mut self.channel.outgoing).map_err(unsendable)?;
+        Ok(self.channel.flush().await?)
+    }
+
+    /// The next message of an answer; none at its end, which reports the answer's error.
+    async fn next(&mut self) -> Result<Option<Frame>, Error> {
+        loop {
+            let frame = match self.channel.receive().await {
+                Ok(frame) => frame,
+                Err(error) => {
+                    self.state = State::Busy;
+                    return Err(self.failed.take().unwrap_or_else(|| error.into()));
+                }
+            };
+            match frame.tag {
+                b'Z' => {
+                    self.state = State::Ready;
+                    return self.failed.take().map_or(Ok(None), Err);
+                }
+                b'E' => {
+                    let error = Error::of_fields(frame.body.fields()?);
+                    if error.is_fatal() {
+                        self.state = State::Busy;
+                        return Err(error);
+                    }
+                    if self.state != State::Busy {
+                        self.state = State::Copying { sends: false };
+                    }
+                    self.failed.get_or_insert(error);
+                }
+                _ => return Ok(Some(frame)),
+            }
+        }
+    }
+
+    /// The messages themselves, for a caller that reads whole answers, each up to its ReadyForQuery.
+    pub fn channel(&mut self) -> &mut Channel {
+        &mut self.channel
+    }
+
+    /// The server, as `host:port`.
+    pub fn place(&self) -> &str {
+        &self.place
+    }
+
+    /// The major version that the server names; 0 if it names none.
+    pub fn server_version(&self) -> u32 {
+        self.server_version
+    }
+
+    /// The number by which the server knows the session.
+    pub fn process_id(&self) -> i32 {
+        self.process_id
+    }
+
+    /// The number that a request to cancel must show.
+    pub fn secret(&self) -> i32 {
+        self.secret
+    }
+}
+
+fn out_of_step() -> Error {
+    Error::new(ErrorKind::Lost, "the connection to the server was given up in the middle of an answer")
+}
+
+fn unsendable(error: std::io::Error) -> Error {
+    Error::refused(format!("a message cannot be sent: {error}"))
+}

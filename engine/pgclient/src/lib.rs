@@ -1,0 +1,32 @@
+//! A client of PostgreSQL's protocol, version 3, for the shell and for subscriptions. Libraries of the kind cannot
+//! replicate, and bring sockets and timers that the simulator cannot replace.
+//!
+//! ```text
+//!   conninfo ─► config ─► dial ─► tls ─► login ─► client ─► channel
+//!   the string  servers   bytes          password queries   messages
+//!               in turn                           and COPY
+//! ```
+//! `replication` has the messages that travel inside the COPY of a replication connection.
+//!
+//! Invariant: no error, and no text made for display, holds a password.
+//! Invariant: nothing that a server sends causes a panic, or an allocation beyond the caller's limit.
+//! Invariant: connections come from a [`Dial`], and time from a [`quorate_net::Runtime`].
+
+mod channel;
+mod client;
+mod config;
+mod conninfo;
+mod dial;
+mod error;
+mod login;
+pub mod replication;
+#[cfg(test)]
+mod tests;
+mod tls;
+
+pub use channel::{Body, Channel, Field, Frame, Row};
+pub use client::Client;
+pub use config::{Config, Defaults};
+pub use conninfo::{Conninfo, Environment, is_conninfo, without_password};
+pub use dial::{Dial, Stream, Tcp};
+pub use error::{Error, ErrorKind};
