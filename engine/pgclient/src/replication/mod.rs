@@ -1,0 +1,24 @@
+//! The messages of PostgreSQL's logical replication, for both of its ends.
+//!
+//! ```text
+//!   CopyData, sender to consumer   FromSender::Data ─► one Message of pgoutput
+//!                                  FromSender::Keepalive
+//!   CopyData, consumer to sender   Status
+//! ```
+//! Times are microseconds since 2000-01-01 UTC. Transactions that are streamed before their commit, or in two phases, are
+//! not covered: a sender sends those only on request.
+//!
+//! Invariant: decoding never panics, and allocates in proportion to its input.
+//! Invariant: decoding what was encoded gives the same message.
+
+mod lsn;
+mod pgoutput;
+mod reader;
+mod stream;
+#[cfg(test)]
+mod tests;
+
+pub use lsn::Lsn;
+pub use pgoutput::{Change, Column, Datum, Identity, Message, OldRow, Relation, Tuple};
+pub use reader::Malformed;
+pub use stream::{FromSender, Status};
