@@ -69,7 +69,7 @@ pub use backup::restore::{IndexKey, Restoration, RowSource, copy_database};
 pub use broadcast::Broadcast;
 pub use catalog::need_named_locks;
 pub use ddl::{CatalogChange, DdlContext, open_abandoned, password, run_ddl};
-pub use dml::{Deferred, DeferredMark, Inserter, begin_copy, finish_copy};
+pub use dml::{Deferred, DeferredMark, Inserter, Replica, Streamed, begin_copy, finish_copy};
 pub use eval::{Authority, Context, Effects, Env, Facts, Notice, SessionSequences, Severity, pg_to_wall, wall_to_pg};
 pub use keys::ScanLayout;
 pub use locked_rows::LockedRows;

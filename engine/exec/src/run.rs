@@ -2,7 +2,6 @@
 
 use crate::Row;
 use crate::dml;
-use crate::eval::kept::Kept;
 use crate::eval::{Calls, Context, Env, abandon};
 use crate::operator::{Operator, Spool, run_init};
 use crate::program::Program;
@@ -70,8 +69,7 @@ impl Run {
 
     /// Replaces the parameters, as for the fields of each line of COPY.
     pub fn set_params(&mut self, params: Vec<Value>) {
-        self.env.params = params;
-        self.env.kept = Kept::default();
+        self.env.set_params(params);
     }
 
     /// Rows changed by INSERT, UPDATE or DELETE, or returned by a query so far.

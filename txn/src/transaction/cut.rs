@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 /// Maximum bytes of one key and its value. The rest of a proposal is left for the key's copies in guards, and for the
 /// plan.
-const MOST_WRITE_BYTES: usize = MAX_COMMAND_BYTES - (1 << 20);
+pub const MOST_WRITE_BYTES: usize = MAX_COMMAND_BYTES - (1 << 20);
 /// Bytes counted for every write in addition to key and value.
 pub(super) const WRITE_OVERHEAD: usize = 32;
 /// Maximum bytes of writes in all votes of a commit, which are sent at once. Parts beyond that count as large.

@@ -76,6 +76,7 @@ mod window;
 pub use batch::WriteBatch;
 pub use catalog::{Reliance, Relied};
 pub use client::{Client, Setup, WRITE_MEMORY};
+pub use cut::MOST_WRITE_BYTES;
 pub use detached::{Detach, Finish};
 pub use handle::Transaction;
 pub use named::{Claim, Gate, Keeper, Scope, Sharing};

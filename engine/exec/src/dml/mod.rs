@@ -11,7 +11,7 @@
 //!   or as promises.
 //!
 //! ```text
-//!   statements    insert.rs, conflict.rs, update.rs, delete.rs, merge.rs, parts.rs (WITH), changed_rows.rs
+//!   statements    insert.rs, conflict.rs, update.rs, delete.rs, merge.rs, parts.rs (WITH), changed_rows.rs, replica/ (subscriptions)
 //!   writing       writer.rs, partition.rs, store.rs, layout.rs, inverted.rs
 //!   constraints   unique.rs, deferrable_key.rs, exclusion.rs, foreign_key.rs, cascade.rs, check_option.rs, violation.rs (messages)
 //!   later work    events.rs, deferred.rs, trigger.rs
@@ -35,6 +35,7 @@ pub(super) mod layout;
 mod merge;
 mod partition;
 mod parts;
+mod replica;
 mod store;
 mod trigger;
 mod unique;
@@ -49,6 +50,7 @@ pub use foreign_key::{check_children, check_children_in, check_parents, check_pa
 pub use insert::Inserter;
 pub use layout::TableLayout;
 pub use partition::belongs;
+pub use replica::{Replica, Streamed};
 pub use trigger::fire_statement;
 pub use unique::{are_new, find_keys};
 pub use violation::{clashing_keys, duplicated_key};

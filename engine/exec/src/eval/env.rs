@@ -242,6 +242,12 @@ impl Env {
         }
     }
 
+    /// Replaces the parameters, and forgets the values that were computed from them.
+    pub(crate) fn set_params(&mut self, params: Vec<Value>) {
+        self.params = params;
+        self.kept = Kept::default();
+    }
+
     /// An empty reservation of memory for the running operator.
     pub fn reserve(&self, purpose: &'static str) -> MemoryCharge {
         let mut memory = self.facts.memory.reserve(purpose);

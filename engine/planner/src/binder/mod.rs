@@ -286,9 +286,7 @@ impl<'a> Binder<'a> {
                 self.definition(definition)
             }
             StatementKind::Copy(copy) => match &copy.source {
-                CopySource::Table { name, columns } if !copy.to => {
-                    self.copy_from(name, columns, copy.filter.as_deref(), &copy.format)
-                }
+                CopySource::Table { name, columns } if !copy.to => self.copy_from(name, columns, copy),
                 source => self.copy_to(source, &copy.format),
             },
             StatementKind::SplitAt { table, rows, unpins } => self.split_at(table, rows, *unpins),

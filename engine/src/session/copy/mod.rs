@@ -1,5 +1,7 @@
-//! COPY FROM STDIN: bytes to lines, lines to rows, rows in batches into the table. `out.rs` has COPY TO STDOUT.
+//! COPY FROM STDIN: bytes to lines, lines to rows, rows in batches into the table. `out.rs` has COPY TO STDOUT, and
+//! `apply.rs` the changes of a subscription.
 
+pub(super) mod apply;
 pub(super) mod out;
 
 use super::cancel::unless_stopped;

@@ -72,7 +72,7 @@ impl Session {
     }
 
     /// The plan of a statement for the catalog of the open transaction, made without values.
-    pub(super) fn plan_of(&self, prepared: &Prepared) -> Result<Arc<Planned>, Error> {
+    pub(in crate::session) fn plan_of(&self, prepared: &Prepared) -> Result<Arc<Planned>, Error> {
         let planned = self.kept_plan(prepared, None, Values::Unknown)?;
         // A kept plan may be that of an embedded session, for which such types are all text.
         if self.would_misread(prepared, &planned) { Err(replanned()) } else { Ok(planned) }

@@ -271,7 +271,7 @@ impl Session {
     }
 
     /// Plans a statement in a transaction, which is not kept if none was open.
-    pub(super) async fn analyse(
+    pub(in crate::session) async fn analyse(
         &mut self,
         sql: Arc<str>,
         statement: Statement,

@@ -61,7 +61,7 @@ pub(crate) fn copy(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     if !to && matches!(source, CopySource::Query(_)) {
         return Err(cursor.unexpected());
     }
-    Ok(StatementKind::Copy(Box::new(Copy { source, to, filter, format: format(options, to)? })))
+    Ok(StatementKind::Copy(Box::new(Copy { source, to, filter, format: format(options, to)?, is_replica: false })))
 }
 
 fn source(cursor: &mut Cursor<'_>) -> Result<CopySource> {

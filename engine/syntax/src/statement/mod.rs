@@ -422,6 +422,8 @@ pub struct Copy {
     pub filter: Option<Box<ast::Expr>>,
     /// How lines are written.
     pub format: CopyFormat,
+    /// The rows are the changes of a subscription, which also update and delete. SQL has no spelling for this.
+    pub is_replica: bool,
 }
 
 /// The table or query of a COPY.

@@ -5,7 +5,7 @@ use super::rules::Writes;
 use crate::binder::scope::{Level, Scope, ident};
 use crate::binder::{Binder, Bound};
 use crate::catalog::acl::Rights;
-use crate::parser::{CopyFormat, CopySource};
+use crate::parser::{Copy, CopyFormat, CopySource};
 use crate::plan::logical::{Query, Rel};
 use crate::plan::{self, Expr};
 use quorate_types::error::{Result, SqlState};
@@ -17,12 +17,12 @@ impl Binder<'_> {
         &mut self,
         name: &ast::ObjectName,
         columns: &[ast::Ident],
-        filter: Option<&ast::Expr>,
-        format: &CopyFormat,
+        copy: &Copy,
     ) -> Result<Bound> {
         self.tag = "COPY";
         let table = self.copied_table(name)?;
-        let places = self.copy_columns(&table, columns)?;
+        let places =
+            if copy.is_replica && columns.is_empty() { Vec::new() } else { self.copy_columns(&table, columns)? };
         self.secure_copy(&table)?;
         self.need_columns(&table, Rights::INSERT, &places);
         let mut row = self.defaults(&table, |place| !places.contains(&place))?;
@@ -33,23 +33,22 @@ impl Binder<'_> {
             types.push(column.ty.clone());
             names.push(column.name.clone());
         }
-        self.check_forced(&table, &names, format)?;
+        self.check_forced(&table, &names, &copy.format)?;
         let scope = self.row_scope(&table, &table.name, None);
         let mut rel = Rel::Values { rows: vec![row], columns: scope.cols.clone() };
-        if let Some(filter) = filter {
+        if let Some(filter) = &copy.filter {
             self.levels.push(Level::with_scope("COPY FROM WHERE conditions", Scope::of_table(scope.table)));
             let bound = self.expr(filter).and_then(|bound| self.condition(bound, "WHERE", filter.span()));
             self.levels.pop();
             rel = Rel::Filter { input: Box::new(rel), predicate: bound? };
         }
         let query = Query { rel, columns: scope.cols };
-        let insert = plan::Insert {
-            source: insert::no_source(),
-            on_conflict: None,
-            rules: self.write_rules(&table, Writes { inserts: true, updates: &[], deletes: false })?,
-            returning: None,
-            table,
+        let rules = if copy.is_replica {
+            self.replica_rules(&table, &places)?
+        } else {
+            self.write_rules(&table, Writes { inserts: true, updates: &[], deletes: false })?
         };
+        let insert = plan::Insert { source: insert::no_source(), on_conflict: None, rules, returning: None, table };
         Ok(Bound::CopyFrom(Box::new(insert), query, types, names))
     }
 

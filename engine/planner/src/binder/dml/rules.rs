@@ -2,6 +2,7 @@
 
 use crate::binder::Binder;
 use crate::binder::partition::outside;
+use crate::catalog::acl::Rights;
 use crate::catalog::trigger::Events;
 use crate::catalog::{ColumnId, ForeignKey, ForeignKeyRule, Table};
 use crate::plan::{Expr, ForeignKeyAction, ForeignKeyLink, Triggers, WriteRules};
@@ -27,6 +28,18 @@ impl Binder<'_> {
         if writes.deletes || !writes.updates.is_empty() {
             rules.referenced_by = self.actions(&rules, changed)?.into();
         }
+        Ok(Arc::new(rules))
+    }
+
+    /// The rules for all changes that a subscription makes to the columns at these positions. As in PostgreSQL, no
+    /// statement trigger fires and no foreign key acts.
+    pub(super) fn replica_rules(&mut self, table: &Arc<Table>, places: &[usize]) -> Result<Arc<WriteRules>> {
+        self.need_columns(table, Rights::SELECT, places);
+        self.need_columns(table, Rights::UPDATE, places);
+        self.need_rows(table.id.0, Rights::DELETE);
+        let writes = Writes { inserts: true, updates: places, deletes: true };
+        let mut rules = self.own_rules(table, writes, false)?;
+        rules.routing = self.routing(table, writes)?;
         Ok(Arc::new(rules))
     }
 

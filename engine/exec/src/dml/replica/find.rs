@@ -1,0 +1,140 @@
+//! Reads the stored rows that changes name, through the index that narrows them most.
+//!
+//! Keys that the index cannot tell apart share one scan, so a table without such an index is read once for a slice.
+
+use super::rows::Rows;
+use super::{Row, Target};
+use crate::dml::partition;
+use crate::dml::store::Store;
+use crate::eval::{Context, Env};
+use bytes::Bytes;
+use quorate_planner::plan::Expr;
+use quorate_planner::plan::partition::Route;
+use quorate_storage::Span;
+use quorate_txn::{Scan, Transaction};
+use quorate_types::error::Result;
+use quorate_types::{Value, interrupt};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The spans that are scanned together, and the entries in a page of each.
+const PAGE: usize = 1_024;
+
+/// Offers `rows` all stored rows that have a wanted key, and perhaps others.
+pub(super) async fn stored_rows(context: &mut Context<'_>, target: &Target<'_>, rows: &mut Rows<'_>) -> Result<()> {
+    let (rules, mut leaves) = (&target.plan.insert.rules, BTreeMap::<usize, Vec<Row>>::new());
+    for key in rows.wanted() {
+        let mut add = |leaf| leaves.entry(leaf).or_default().push(key.clone());
+        match &rules.routing {
+            Some(routing) => possible_leaves(context.env, target, &routing.root, key, &mut add)?,
+            None => add(0),
+        }
+    }
+    for (leaf, keys) in leaves {
+        read(context.txn, target, partition::store(target.layout, rules, leaf), &keys, rows).await?;
+    }
+    Ok(())
+}
+
+/// Visits the partitions that may have a row with this key: all below a table whose own key is not part of it.
+fn possible_leaves(
+    env: &Env,
+    target: &Target<'_>,
+    root: &Route,
+    key: &[Value],
+    visit: &mut dyn FnMut(usize),
+) -> Result<()> {
+    let mut row = vec![Value::Null; target.layout.table.columns.len()];
+    target.key_places.iter().zip(key).for_each(|(place, value)| row[*place] = value.clone());
+    let is_unknown = |part: &Expr| matches!(part, Expr::Column { slot, .. } if !target.key_places.contains(slot));
+    let mut open = vec![root];
+    while let Some(route) = open.pop() {
+        interrupt::spend(8)?;
+        match route {
+            Route::Leaf(leaf) => visit(*leaf),
+            Route::Split(split, ways) if split.keys.iter().any(|key| key.any(&mut |part| is_unknown(part))) => {
+                open.extend(ways);
+            }
+            Route::Split(split, ways) => {
+                let way = split.partitioning.route(&env.eval_all(&split.keys, &row)?);
+                open.extend(way.and_then(|way| ways.get(way)));
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn read(
+    txn: &mut Transaction,
+    target: &Target<'_>,
+    store: Store<'_>,
+    keys: &[Row],
+    rows: &mut Rows<'_>,
+) -> Result<()> {
+    let own = |place: &usize| match store.leaf {
+        Some(leaf) => leaf.places.iter().position(|above| *above == Some(*place)),
+        None => Some(*place),
+    };
+    let (layout, places) = (store.layout, Vec::from_iter(target.key_places.iter().filter_map(own)));
+    let (chosen, is_whole) = best_index(store, &places);
+    let index = layout.index(chosen);
+    let prefixes = BTreeSet::from_iter(keys.iter().map(|key| index.key_from(&places, key)));
+    if chosen.is_none() && is_whole {
+        let values = txn.get_many(prefixes.into_iter().collect(), None).await?;
+        return offer(target, store, values.into_iter().flatten(), rows).await;
+    }
+    let mut open: Vec<Span> = prefixes.iter().rev().map(|prefix| Span::prefix(prefix)).collect();
+    while !open.is_empty() && !rows.is_complete() {
+        let scan = |span| Scan { limit: Some(PAGE as u64), ..Scan::all(span) };
+        let scans: Vec<Scan> = open.drain(open.len().saturating_sub(PAGE)..).rev().map(scan).collect();
+        let mut values = Vec::new();
+        for page in txn.scan_many(&scans, &None).await? {
+            values.extend(page.pairs.into_iter().map(|(_, value)| value));
+            open.extend(page.resume);
+        }
+        if chosen.is_none() {
+            offer(target, store, values.into_iter(), rows).await?;
+            continue;
+        }
+        for entries in values.chunks(PAGE) {
+            let keys = entries.iter().map(|entry| index.row_key_of(&layout.primary.prefix, entry));
+            let values = txn.get_many(keys.collect::<Result<_>>()?, None).await?;
+            offer(target, store, values.into_iter().flatten(), rows).await?;
+        }
+    }
+    Ok(())
+}
+
+/// The index that begins with most of the columns at these positions, a unique one that has only these before all others,
+/// and whether it is such a one. `None` is the primary index.
+fn best_index(store: Store<'_>, places: &[usize]) -> (Option<usize>, bool) {
+    let layout = store.layout;
+    let is_usable = |index: &Option<usize>| {
+        let descriptor = layout.descriptor(*index);
+        index.is_none() || descriptor.ready && descriptor.predicate.is_none() && !layout.index(*index).is_inverted()
+    };
+    let rank = |index: Option<usize>| {
+        let columns = &layout.index(index).columns;
+        let leading = columns.iter().take_while(|column| places.contains(&column.place)).count();
+        let is_whole = leading == columns.len() && (index.is_none() || layout.index(index).unique);
+        (is_whole, if is_whole { 0 } else { leading }, std::cmp::Reverse(index))
+    };
+    let best = layout.indexes().filter(is_usable).map(rank).max();
+    best.map_or((None, false), |(is_whole, _, index)| (index.0, is_whole))
+}
+
+async fn offer(
+    target: &Target<'_>,
+    store: Store<'_>,
+    values: impl Iterator<Item = Bytes>,
+    rows: &mut Rows<'_>,
+) -> Result<()> {
+    for value in values {
+        interrupt::turn(8).await?;
+        let row = store.layout.decode(&value)?;
+        rows.offer(match store.leaf {
+            Some(leaf) => partition::row_above(&target.layout.table, &leaf.places, row),
+            None => row,
+        })?;
+    }
+    Ok(())
+}

@@ -1,0 +1,267 @@
+//! Applies the changes that a subscription receives to one table.
+//!
+//! ```text
+//!   a slice of changes ─► values ─► the stored rows that they name (find.rs) ─► net effect per row (rows.rs) ─► TableWriter
+//! ```
+//! So a slice costs a few requests, however many transactions of the source it has and however often they change a row.
+//! The plan is that of a COPY with the rules of all three kinds of writes: its fields are the columns that are sent.
+//!
+//! Invariant: the result is that of applying the changes one by one. A change whose row is missing is an error.
+
+mod find;
+mod rows;
+
+use super::{Row, TableLayout, TableWriter, finish_statement, layout};
+use crate::change::Change;
+use crate::eval::{Context, Env};
+use crate::program::Step;
+use quorate_pgclient::replication::{self as stream, Datum, Lsn, Relation, Tuple};
+use quorate_planner::catalog::Table;
+use quorate_planner::plan::{CopyFrom, Expr, PlanBody};
+use quorate_txn::transaction::MOST_WRITE_BYTES;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::identifier::quote_ident;
+use quorate_types::{Encoding, Type, Value, interrupt};
+use rows::Rows;
+
+/// The changes in a table's first slice, and the most in any. A change says nothing about the size of its stored row, so
+/// slices grow only while the rows are small.
+const SLICE: (usize, usize) = (16, 4_096);
+/// The bytes of stored rows that a slice aims at.
+const SLICE_BYTES: usize = 8 << 20;
+/// Characters of a value that an error shows.
+const MOST_SHOWN: usize = 64;
+
+/// A change with the position of its commit at the source.
+#[derive(Clone, Debug)]
+pub struct Streamed {
+    /// The position, for errors.
+    pub commit: Lsn,
+    /// The change.
+    pub change: stream::Change,
+}
+
+/// A table of the source, and the size of its next slice.
+#[derive(Debug)]
+pub struct Replica {
+    /// The source's description.
+    pub relation: Relation,
+    slice: usize,
+}
+
+/// The local table, and how the columns that are sent relate to it.
+struct Target<'t> {
+    relation: &'t Relation,
+    plan: &'t CopyFrom,
+    layout: &'t TableLayout,
+    /// The value of each column of a new row, over the fields as parameters.
+    values: &'t [Expr],
+    /// The position in the table of each field.
+    places: Vec<usize>,
+    /// The fields by which a row is found, and their positions in the table.
+    key_fields: Vec<usize>,
+    key_places: Vec<usize>,
+    /// Whether rows may be equal in those.
+    has_twins: bool,
+}
+
+impl Replica {
+    /// A table of which nothing has been applied yet.
+    pub fn new(relation: Relation) -> Replica {
+        Replica { relation, slice: SLICE.0 }
+    }
+
+    /// Applies inserts, updates and deletes as one statement, whose plan is the context's.
+    #[crate::boxed]
+    pub async fn apply(&mut self, context: &mut Context<'_>, mut changes: &[&Streamed]) -> Result<()> {
+        let (program, layout) = (context.program, layout(context)?);
+        let (PlanBody::CopyFrom(plan), Some(Step::Values(values))) =
+            (&program.plan.body, program.source.as_ref().map(|source| &source.step))
+        else {
+            return Err(Error::internal("changes are applied without their plan"));
+        };
+        let target = Target::new(&self.relation, plan, &layout, &values[0]);
+        while let Some(slice) = changes.split_off(..self.slice.min(changes.len())).filter(|slice| !slice.is_empty()) {
+            let mut blamed = None;
+            let written = async {
+                let (mut net, origins, bytes) = target.net_effect(context, slice, &mut blamed).await?;
+                let mut writer = TableWriter::new(layout.clone(), &plan.insert.rules);
+                let written = writer.apply(context, &mut net).await;
+                blamed = origins.get(writer.place).copied();
+                written.and(Ok(bytes))
+            };
+            let bytes = written.await.map_err(|error| target.located(error, blamed.map(|at| slice[at])))?;
+            let fitting = SLICE_BYTES.saturating_mul(slice.len()) / bytes.max(1);
+            self.slice = fitting.clamp(1, self.slice.max(4 * slice.len()).min(SLICE.1));
+        }
+        finish_statement(context).await.map_err(|error| target.located(error, None))
+    }
+}
+
+impl<'t> Target<'t> {
+    /// A row is found by a unique key among the columns of the source's identity, or else by all of these.
+    fn new(relation: &'t Relation, plan: &'t CopyFrom, layout: &'t TableLayout, values: &'t [Expr]) -> Target<'t> {
+        let table = &layout.table;
+        let place = |name: &String| table.visible_columns().find(|(_, column)| column.name == *name);
+        let places: Vec<usize> = plan.names.iter().filter_map(place).map(|(place, _)| place).collect();
+        let identity = places.iter().zip(&relation.columns).filter(|(_, column)| column.is_key);
+        let identity: Vec<usize> = identity.map(|(place, _)| *place).collect();
+        let unique = unique_within(table, &identity);
+        let (has_twins, key_places) = (unique.is_none(), unique.unwrap_or(identity));
+        let key_fields = key_places.iter().filter_map(|key| places.iter().position(|place| place == key)).collect();
+        Target { relation, plan, layout, values, places, key_fields, key_places, has_twins }
+    }
+
+    /// The writes of a slice, for each the position of its last change, and the bytes of the stored rows. On an error,
+    /// `blamed` is the position of the change that caused it, if one did.
+    async fn net_effect(
+        &self,
+        context: &mut Context<'_>,
+        slice: &[&Streamed],
+        blamed: &mut Option<usize>,
+    ) -> Result<(Vec<Change>, Vec<usize>, usize)> {
+        let (mut rows, mut keys) = (Rows::new(self, context.reserve("the rows of a subscription")), Vec::new());
+        for (at, streamed) in slice.iter().enumerate() {
+            *blamed = Some(at);
+            interrupt::turn(8).await?;
+            let key = old_tuple(&streamed.change).map(|old| self.key(context.env, old)).transpose()?;
+            key.iter().for_each(|key| rows.want(key));
+            keys.push(key);
+        }
+        *blamed = None;
+        find::stored_rows(context, self, &mut rows).await?;
+        let bytes = rows.bytes();
+        for (at, (streamed, key)) in slice.iter().zip(keys).enumerate() {
+            *blamed = Some(at);
+            interrupt::turn(16).await?;
+            let (origin, old) = key.map(|key| rows.take(&key).ok_or_else(missing_row)).transpose()?.unzip();
+            let new = match &streamed.change {
+                stream::Change::Insert { new, .. } | stream::Change::Update { new, .. } => {
+                    Some(self.new_row(context, old, new).await?)
+                }
+                _ => None,
+            };
+            new.as_deref().map_or(Ok(()), |new| self.check_size(new))?;
+            rows.put(origin, new, at);
+        }
+        let (changes, origins) = rows.into_changes();
+        Ok((changes, origins, bytes))
+    }
+
+    /// The values by which the row of an update or delete is found.
+    fn key(&self, env: &Env, old: &Tuple) -> Result<Row> {
+        self.check_width(old)?;
+        self.key_fields.iter().map(|field| self.value(env, *field, &old[*field])?.ok_or_else(unsent)).collect()
+    }
+
+    /// Columns that are not sent keep their value in an update, and get their default in an insert.
+    async fn new_row(&self, context: &mut Context<'_>, old: Option<Row>, new: &Tuple) -> Result<Row> {
+        self.check_width(new)?;
+        let mut fields = Vec::with_capacity(new.len());
+        for (field, (datum, place)) in new.iter().zip(&self.places).enumerate() {
+            let kept = || old.as_ref().map(|old| old[*place].clone());
+            fields.push(self.value(context.env, field, datum)?.or_else(kept).ok_or_else(unsent)?);
+        }
+        context.env.set_params(fields);
+        let Some(mut row) = old else { return context.evaluate(self.values, &[]).await };
+        for place in &self.places {
+            row[*place] = context.value(&self.values[*place], &[]).await?;
+        }
+        Ok(row)
+    }
+
+    /// The commit would refuse the row too, but could not say which one it is.
+    fn check_size(&self, row: &[Value]) -> Result<()> {
+        let limit = MOST_WRITE_BYTES;
+        if row.iter().map(Value::size).sum::<usize>() < limit / 4 {
+            return Ok(());
+        }
+        let (key, value) = self.layout.row_pair(row);
+        let size = key.len() + value.len();
+        if size > limit { Err(quorate_txn::Error::TooLarge { what: "a row", size, limit }.into()) } else { Ok(()) }
+    }
+
+    fn check_width(&self, tuple: &Tuple) -> Result<()> {
+        if tuple.len() == self.places.len() {
+            return Ok(());
+        }
+        let message = format!("the source sent {} values for {} columns", tuple.len(), self.places.len());
+        Err(Error::new(SqlState::PROTOCOL_VIOLATION, message))
+    }
+
+    /// `None` if the value is unchanged.
+    fn value(&self, env: &Env, field: usize, datum: &Datum) -> Result<Option<Value>> {
+        let ty: &Type = &self.plan.fields[field];
+        let value = match datum {
+            Datum::Unchanged => return Ok(None),
+            Datum::Null => Ok(Value::Null),
+            Datum::Text(text) => {
+                Encoding::Utf8.text(text.to_vec()).and_then(|text| Value::parse(&text, ty, &env.types))
+            }
+            Datum::Binary(_) => Err(Error::new(SqlState::PROTOCOL_VIOLATION, "the source sent a binary value unasked")),
+        };
+        value.map(Some).map_err(|error| error.with_context(format!("column {}", quote_ident(&self.plan.names[field]))))
+    }
+
+    /// Adds the table, the key and the position to an error that another attempt would meet again.
+    fn located(&self, error: Error, streamed: Option<&Streamed>) -> Error {
+        if error.is_retryable() {
+            return error;
+        }
+        let table = format!("{}.{}", quote_ident(&self.relation.schema), quote_ident(&self.relation.name));
+        let place = match streamed {
+            Some(Streamed { commit, change }) => {
+                let (kind, tuple) = match change {
+                    stream::Change::Insert { new, .. } => ("INSERT into", Some(new)),
+                    stream::Change::Update { .. } => ("UPDATE of", old_tuple(change)),
+                    _ => ("DELETE from", old_tuple(change)),
+                };
+                let key = tuple.map(|tuple| self.key_text(tuple)).unwrap_or_default();
+                format!("The {kind} {table} has the key {key}, and was committed at {commit}.")
+            }
+            None => format!("The changes are those of {table}."),
+        };
+        let detail = error.detail().map(|detail| format!("{detail}\n")).unwrap_or_default() + &place;
+        error.with_detail(detail)
+    }
+
+    /// The source's own text, since the error may be that it cannot be read. A table without an identity shows all columns.
+    fn key_text(&self, tuple: &Tuple) -> String {
+        let is_shown = |field: &usize| self.key_fields.is_empty() || self.key_fields.contains(field);
+        let shown = |datum: &Datum| match datum {
+            Datum::Null => "null".to_owned(),
+            Datum::Text(text) => String::from_utf8_lossy(text).chars().take(MOST_SHOWN).collect(),
+            Datum::Unchanged | Datum::Binary(_) => "?".to_owned(),
+        };
+        let fields = self.plan.names.iter().zip(tuple).enumerate().filter(|(field, _)| is_shown(field));
+        let (names, values): (Vec<_>, Vec<_>) =
+            fields.map(|(_, (name, datum))| (quote_ident(name), shown(datum))).unzip();
+        format!("({})=({})", names.join(", "), values.join(", "))
+    }
+}
+
+/// The positions of the columns of a key that no two rows share, if one lies within these.
+fn unique_within(table: &Table, places: &[usize]) -> Option<Vec<usize>> {
+    let keys = table.all_indexes().filter(|index| index.ready && index.identifies_rows());
+    let is_within = |place: &usize| places.contains(place) && !table.columns[*place].nullable;
+    keys.map(|index| table.key_places(index)).find(|key| key.iter().all(is_within))
+}
+
+/// The values that name the row of an update or a delete.
+fn old_tuple(change: &stream::Change) -> Option<&Tuple> {
+    match change {
+        stream::Change::Update { old: Some(old), .. } | stream::Change::Delete { old, .. } => Some(old.tuple()),
+        stream::Change::Update { old: None, new, .. } => Some(new),
+        stream::Change::Insert { .. } | stream::Change::Truncate { .. } => None,
+    }
+}
+
+fn missing_row() -> Error {
+    Error::new(SqlState::NO_DATA_FOUND, "a row that the source has changed does not exist here")
+        .with_hint("Insert the row as it was before the change.")
+}
+
+fn unsent() -> Error {
+    Error::new(SqlState::PROTOCOL_VIOLATION, "the source has left out a large value that is needed here")
+        .with_hint("Give the table REPLICA IDENTITY FULL at the source, and copy it again.")
+}

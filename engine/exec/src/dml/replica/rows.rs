@@ -1,0 +1,139 @@
+//! The rows that a slice of changes concerns, in memory: as they are stored, and as the changes so far have left them.
+
+use super::{Row, Target};
+use crate::change::Change;
+use crate::memory::{LISTED, MemoryCharge};
+use quorate_types::error::Result;
+use quorate_types::{TypeContext, Value};
+use std::collections::BTreeMap;
+
+pub(super) struct Rows<'t> {
+    target: &'t Target<'t>,
+    slots: Vec<Slot>,
+    /// The rows that exist, by their key and by its spelling. Of rows that are equal, such as those with 1.0 and with
+    /// 1.00, a change takes one that is spelled as its own if there is one.
+    present: BTreeMap<Row, Group>,
+    /// The number of changes whose own stored row has not been found.
+    lacking: usize,
+    memory: MemoryCharge,
+}
+
+struct Slot {
+    stored: Option<Row>,
+    now: Option<Row>,
+    /// The position of its last change.
+    changed_by: Option<usize>,
+}
+
+#[derive(Default)]
+struct Group {
+    /// The number of changes that name the key, and so of the stored rows of one spelling that can be of use.
+    wanted: usize,
+    spellings: BTreeMap<String, Spelled>,
+}
+
+#[derive(Default)]
+struct Spelled {
+    wanted: usize,
+    slots: Vec<usize>,
+}
+
+impl<'t> Rows<'t> {
+    pub(super) fn new(target: &'t Target<'t>, memory: MemoryCharge) -> Rows<'t> {
+        Rows { target, slots: Vec::new(), present: BTreeMap::new(), lacking: 0, memory }
+    }
+
+    /// Notes that a change names this key.
+    pub(super) fn want(&mut self, key: &Row) {
+        let spelling = self.spelling(key);
+        let group = self.present.entry(key.clone()).or_default();
+        group.wanted += 1;
+        group.spellings.entry(spelling).or_default().wanted += 1;
+        self.lacking += 1;
+    }
+
+    /// The keys that changes name, before any is applied.
+    pub(super) fn wanted(&self) -> impl Iterator<Item = &Row> {
+        self.present.keys()
+    }
+
+    /// Whether further stored rows are of no use.
+    pub(super) fn is_complete(&self) -> bool {
+        self.lacking == 0
+    }
+
+    /// Keeps a stored row if a change may need it.
+    pub(super) fn offer(&mut self, row: Row) -> Result<()> {
+        let key = self.key_of(&row);
+        if !self.present.contains_key(&key) {
+            return Ok(());
+        }
+        let spelling = self.spelling(&key);
+        let group = self.present.entry(key).or_default();
+        let spelled = group.spellings.entry(spelling).or_default();
+        if spelled.slots.len() < group.wanted {
+            self.memory.charge(&row, LISTED)?;
+            self.lacking -= usize::from(spelled.slots.len() < spelled.wanted);
+            spelled.slots.push(self.slots.len());
+            self.slots.push(Slot { now: Some(row.clone()), stored: Some(row), changed_by: None });
+        }
+        Ok(())
+    }
+
+    /// The memory of the stored rows.
+    pub(super) fn bytes(&self) -> usize {
+        self.memory.bytes()
+    }
+
+    /// Takes a row with this key out of its slot, the one that was written last first.
+    pub(super) fn take(&mut self, key: &Row) -> Option<(usize, Row)> {
+        let spelling = self.spelling(key);
+        let spellings = &mut self.present.get_mut(key)?.spellings;
+        let own = spellings.get_mut(&spelling).and_then(|spelled| spelled.slots.pop());
+        let slot = own.or_else(|| spellings.values_mut().find_map(|spelled| spelled.slots.pop()))?;
+        Some((slot, self.slots[slot].now.take()?))
+    }
+
+    /// Records the outcome of the change at `at` for the row of a slot, or for a new one.
+    pub(super) fn put(&mut self, slot: Option<usize>, row: Option<Row>, at: usize) {
+        let slot = slot.unwrap_or_else(|| {
+            self.slots.push(Slot { stored: None, now: None, changed_by: None });
+            self.slots.len() - 1
+        });
+        // A row under a key that no change names is not looked for again.
+        if let Some(key) = row.as_ref().filter(|_| !self.present.is_empty()).map(|row| self.key_of(row))
+            && self.present.contains_key(&key)
+        {
+            let spelling = self.spelling(&key);
+            self.present.entry(key).or_default().spellings.entry(spelling).or_default().slots.push(slot);
+        }
+        (self.slots[slot].now, self.slots[slot].changed_by) = (row, Some(at));
+    }
+
+    /// The net effect in the order of the last changes, and the positions of these.
+    pub(super) fn into_changes(mut self) -> (Vec<Change>, Vec<usize>) {
+        self.slots.sort_by_key(|slot| slot.changed_by);
+        let change = |slot: Slot| match (slot.stored, slot.now, slot.changed_by?) {
+            (Some(old), Some(new), at) => Some((Change::Update { old, new }, at)),
+            (Some(old), None, at) => Some((Change::Delete(old), at)),
+            (None, new, at) => Some((Change::Insert(new?), at)),
+        };
+        self.slots.into_iter().filter_map(change).unzip()
+    }
+
+    fn key_of(&self, row: &[Value]) -> Row {
+        self.target.key_places.iter().map(|place| row[*place].clone()).collect()
+    }
+
+    fn spelling(&self, key: &[Value]) -> String {
+        let mut text = String::new();
+        if self.target.has_twins {
+            let (columns, types) = (&self.target.layout.table.columns, TypeContext::default());
+            for (value, place) in key.iter().zip(&self.target.key_places) {
+                value.write_text(&columns[*place].ty, &types, &mut text);
+                text.push('\0');
+            }
+        }
+        text
+    }
+}

@@ -1,0 +1,182 @@
+//! Applies the changes that a subscription receives, in the session's open transaction.
+//!
+//! Between two truncations the changes are regrouped by table, and those of a table are one statement: a COPY that also
+//! updates and deletes. If a trigger fires for replicas, it must see the rows in their order, so each change is a statement.
+
+use super::CopyIn;
+use crate::error::{Error, Result, SqlState};
+use crate::session::cancel::unless_stopped;
+use crate::session::{ExecuteMode, Prepared, Session};
+use quorate_exec::{Replica, Streamed};
+use quorate_pgclient::replication::{Change, Relation};
+use quorate_planner::catalog::TableId;
+use quorate_planner::parser::StatementKind;
+use quorate_planner::plan::PlanBody;
+use quorate_types::identifier::quote_ident;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The tables of a stream, by their OIDs at the source. It outlasts transactions, also those that fail.
+#[derive(Default)]
+pub(crate) struct Applier {
+    targets: BTreeMap<u32, Target>,
+}
+
+struct Target {
+    table: TableId,
+    replica: Replica,
+    /// The statement, and the name of the table in it.
+    prepared: Option<(String, Arc<Prepared>)>,
+}
+
+impl Applier {
+    /// Takes the description of a table of the source, whose later changes go to `table`.
+    pub(crate) fn describe(&mut self, relation: Relation, table: TableId) {
+        self.targets.insert(relation.id, Target { table, replica: Replica::new(relation), prepared: None });
+    }
+
+    fn target(&mut self, relation: u32) -> Result<&mut Target> {
+        let unknown = || Error::new(SqlState::PROTOCOL_VIOLATION, "the source sent a change of an undescribed table");
+        self.targets.get_mut(&relation).ok_or_else(unknown)
+    }
+}
+
+impl Session {
+    /// Applies changes in a transaction block, which must be rolled back after an error.
+    #[crate::boxed]
+    pub(crate) async fn apply(&mut self, applier: &mut Applier, changes: &[Streamed]) -> Result<()> {
+        // A call may end within a statement of the source, while rows share a deferrable key.
+        self.run_plain("SET CONSTRAINTS ALL DEFERRED").await?;
+        let truncates = |streamed: &Streamed| matches!(streamed.change, Change::Truncate { .. });
+        for part in changes.chunk_by(|one, other| !truncates(one) && !truncates(other)) {
+            let applied = match &part[0].change {
+                Change::Truncate { relations, restarts_identity, .. } => {
+                    let truncated = self.truncate(applier, relations, *restarts_identity).await;
+                    truncated.map_err(|error| located(error, "TRUNCATE", &part[0]))
+                }
+                _ => self.change_rows(applier, part).await,
+            };
+            // Nobody reads the notices of triggers.
+            self.notices.clear();
+            applied?;
+        }
+        Ok(())
+    }
+
+    async fn change_rows(&mut self, applier: &mut Applier, changes: &[Streamed]) -> Result<()> {
+        let relation = |streamed: &Streamed| streamed.change.relations().first().copied().unwrap_or_default();
+        let mut groups = BTreeMap::<u32, (usize, Vec<&Streamed>)>::new();
+        for (at, streamed) in changes.iter().enumerate() {
+            groups.entry(relation(streamed)).or_insert_with(|| (at, Vec::new())).1.push(streamed);
+        }
+        let mut groups = Vec::from_iter(groups.into_values());
+        groups.sort_by_key(|(first, _)| *first);
+        let mut fires = false;
+        for (_, group) in &groups {
+            let target = applier.target(relation(group[0]))?;
+            let planned = self.fires_triggers(target).await;
+            fires |= planned.map_err(|error| located(error, &target.replica.relation.name, group[0]))?;
+        }
+        if fires {
+            groups = changes.iter().map(|streamed| vec![streamed]).enumerate().collect();
+        }
+        for (_, group) in &groups {
+            self.change_table(applier.target(relation(group[0]))?, group).await?;
+        }
+        Ok(())
+    }
+
+    async fn change_table(&mut self, target: &mut Target, changes: &[&Streamed]) -> Result<()> {
+        let prepared = self.statement_for(target).await?;
+        let copy = self.execute(&prepared, Vec::new(), ExecuteMode::Pipelined).await?.take_copy_in();
+        let CopyIn { mut run, .. } = copy.ok_or_else(|| Error::internal("a COPY takes no rows"))?;
+        let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
+        let txn = txn.ok_or_else(|| Error::internal("changes are applied outside of a transaction"))?;
+        let applied = {
+            let mut context = run.context(txn, &self.gateway.client);
+            let applying = std::pin::pin!(target.replica.apply(&mut context, changes));
+            unless_stopped(&self.cancel, &self.gateway.runtime, &mut None, applying).await
+        };
+        match &applied {
+            Ok(()) => {
+                self.take_effects(&mut run);
+                self.end_open(Ok(changes.len() as u64));
+            }
+            Err(error) => self.statement_failed(None, error).await,
+        }
+        applied
+    }
+
+    async fn fires_triggers(&mut self, target: &mut Target) -> Result<bool> {
+        let prepared = self.statement_for(target).await?;
+        let planned = self.plan_of(&prepared)?;
+        let PlanBody::CopyFrom(copy) = &planned.program.plan.body else { return Ok(false) };
+        let mut triggers = copy.insert.rules.all_triggers().flat_map(|triggers| &triggers.list);
+        Ok(triggers.any(|bound| bound.trigger.is_enabled(self.settings.derived().is_replica)))
+    }
+
+    async fn statement_for(&mut self, target: &mut Target) -> Result<Arc<Prepared>> {
+        let name = self.name_of(target.table).await?;
+        if let Some((_, prepared)) = target.prepared.as_ref().filter(|(known, _)| *known == name) {
+            return Ok(prepared.clone());
+        }
+        let columns = Vec::from_iter(target.replica.relation.columns.iter().map(|column| quote_ident(&column.name)));
+        let columns = if columns.is_empty() { String::new() } else { format!(" ({})", columns.join(", ")) };
+        let sql = format!("COPY {name}{columns} FROM STDIN");
+        let mut statement = self.parse(&sql)?.pop().ok_or_else(|| Error::internal("a COPY is empty"))?;
+        if let StatementKind::Copy(copy) = &mut statement.kind {
+            copy.is_replica = true;
+        }
+        let prepared = self.analyse(sql.into(), statement, Vec::new(), false).await?;
+        Ok(target.prepared.insert((name, prepared)).1.clone())
+    }
+
+    /// The qualified name that a table has in the open transaction.
+    async fn name_of(&mut self, table: TableId) -> Result<String> {
+        self.ensure_transaction().await?;
+        let view = self.view()?;
+        let gone = || Error::new(SqlState::UNDEFINED_TABLE, "a table of the subscription was dropped");
+        let table = view.table(table).ok_or_else(gone)?;
+        let schema = view.schema_name(table.schema).ok_or_else(gone)?;
+        Ok(format!("{}.{}", quote_ident(schema), quote_ident(&table.name)))
+    }
+
+    /// Foreign keys do not bind a replica. So if one points here from a table that is not truncated too, such as one that
+    /// was copied later, the rows are deleted instead.
+    async fn truncate(&mut self, applier: &mut Applier, relations: &[u32], restarts_identity: bool) -> Result<()> {
+        let mut names = Vec::new();
+        for relation in relations {
+            names.push(self.name_of(applier.target(*relation)?.table).await?);
+        }
+        if names.is_empty() {
+            return Ok(());
+        }
+        let restart = if restarts_identity { " RESTART IDENTITY" } else { "" };
+        self.run_plain("SAVEPOINT truncation").await?;
+        match self.run_plain(&format!("TRUNCATE {}{restart}", names.join(", "))).await {
+            Err(error) if error.is(SqlState::FEATURE_NOT_SUPPORTED) => {
+                self.run_plain("ROLLBACK TO truncation").await?;
+                for name in names {
+                    self.run_plain(&format!("DELETE FROM {name}")).await?;
+                }
+            }
+            truncated => truncated?,
+        }
+        self.run_plain("RELEASE truncation").await
+    }
+
+    /// Runs a statement without a result.
+    async fn run_plain(&mut self, sql: &str) -> Result<()> {
+        let prepared = self.prepare(sql, &[]).await?;
+        self.execute(&prepared, Vec::new(), ExecuteMode::Pipelined).await.map(drop)
+    }
+}
+
+/// Adds the position to an error that concerns no single row.
+fn located(error: Error, what: &str, streamed: &Streamed) -> Error {
+    if error.is_retryable() {
+        return error;
+    }
+    let detail = error.detail().map(|detail| format!("{detail}\n")).unwrap_or_default();
+    error.with_detail(format!("{detail}The change ({what}) was committed at {}.", streamed.commit))
+}
