@@ -22,6 +22,8 @@ mod front;
 mod grammar;
 mod lex;
 pub mod plpgsql;
+#[path = "statement/publication.rs"]
+mod publication;
 mod statement;
 mod words;
 
@@ -42,6 +44,7 @@ pub use lex::long_names::cut_long_names;
 pub use lex::outline::{Outline, PieceKind};
 pub use lex::place::{Places, bytes_of};
 pub use lex::shape::shape;
+pub use publication::{PublicationAction, PublicationStatement, PublishedObject, PublishedTable};
 pub use statement::absent::{AbsentObject, DropAbsent};
 pub use statement::access::{Access, Grant, Granted, GrantedOn, RoleOption, RoleSpec, SettingChange};
 pub use statement::aggregate::{AggregateOptions, CreateAggregate};

@@ -83,6 +83,7 @@ pub(crate) fn gate_of_change(before: &Table, after: &Table) -> Option<u8> {
 
 fn plain(before: &Table) -> Table {
     let mut table = Table { name: String::new(), closed: false, ..before.clone() };
+    table.set_identity(Default::default(), None);
     for column in &mut table.columns {
         column.name.clear();
         // Labels are names too, and no row that the plan can see has a new one.

@@ -155,10 +155,13 @@ fn named(need: &Need) -> Option<u32> {
                     | ObjectClass::Schema
                     | ObjectClass::Database
                     | ObjectClass::Collation
+                    | ObjectClass::Publication
             ) || *class == ObjectClass::Type && *id >= quorate_planner::catalog::FIRST_USER_OID;
             has_descriptor.then_some(*id)
         }
-        Need::CreateDatabases(_) | Need::Comment(_) | Need::StoredCall(_) | Need::Call { .. } => None,
+        Need::CreateDatabases(_) | Need::Superuser(_) | Need::Comment(_) | Need::StoredCall(_) | Need::Call { .. } => {
+            None
+        }
     }
 }
 

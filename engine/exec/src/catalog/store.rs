@@ -77,6 +77,7 @@ pub fn name_key(kind: NameKind, parent: u32, name: &str) -> Vec<u8> {
         NameKind::Role => b'u',
         NameKind::Collation => b'c',
         NameKind::Extension => b'x',
+        NameKind::Publication => b'p',
     };
     let mut key = vec![CATALOG_PREFIX, CATALOG, b'n', letter];
     key.extend_from_slice(&parent.to_be_bytes());

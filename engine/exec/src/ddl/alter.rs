@@ -122,6 +122,7 @@ async fn change(writer: &mut Writer<'_, '_>, id: TableId, action: &AlterAction) 
         AlterAction::EnableRowSecurity(enabled) => table.security.enabled = *enabled,
         AlterAction::ForceRowSecurity(forced) => table.security.forced = *forced,
         AlterAction::SetOptions { index, options } => table.set_options(*index, options),
+        AlterAction::SetReplicaIdentity { identity, index } => table.set_identity(*identity, index.as_deref()),
         AlterAction::SetLogged(logged) => super::temporary::set_logged(writer, &mut table, *logged)?,
         AlterAction::RenameConstraint { from, to } => rename_constraint(&mut table, from, to)?,
         other => return Err(Error::internal(format!("{other:?} is more than a change of the descriptor"))),
@@ -291,10 +292,15 @@ fn refuse_viewed(writer: &Writer<'_, '_>, id: TableId, types: &[(ColumnId, Type)
     let is_view =
         |user: Object| user.part == Part::Whole && (writer.view.table(TableId(user.id)).is_some() || is_routine(user));
     let is_trigger = |user: Object| writer.view.trigger(user.id).is_some();
-    let Some(edge) = edges.find(|edge| is_view(edge.user) || is_policy(edge.user) || is_trigger(edge.user)) else {
-        return Ok(());
-    };
+    let is_entry = |user: Object| writer.view.publication_of_entry(user.id).is_some();
+    let needs_type = |user: Object| is_view(user) || is_policy(user) || is_trigger(user) || is_entry(user);
+    let Some(edge) = edges.find(|edge| needs_type(edge.user)) else { return Ok(()) };
     let detail = format!("{} depends on {}", writer.describe_object(edge.user), writer.describe_object(edge.used));
+    if is_entry(edge.user) {
+        let message = "cannot alter type of a column used by a publication";
+        let hint = "Take the table out of the publication, and add it again in the same transaction.";
+        return Err(Error::unsupported(message, hint).with_detail(detail));
+    }
     if is_trigger(edge.user) {
         let message = "cannot alter type of a column used in a trigger definition";
         return Err(

@@ -248,7 +248,7 @@ pub fn default_letter(class: ObjectClass) -> char {
         ObjectClass::Function => 'f',
         ObjectClass::Type => 'T',
         // No default rights have this letter.
-        ObjectClass::Collation => 'C',
+        ObjectClass::Collation | ObjectClass::Publication => 'C',
         ObjectClass::Schema => 'n',
         _ => 'r',
     }

@@ -13,7 +13,7 @@
 //!   tables       create.rs, alter.rs, constraint.rs, key_change.rs, truncate.rs, refresh.rs, temporary.rs, partition/
 //!   rows         build.rs, online.rs, closing.rs, lull.rs
 //!   any object   name.rs, drop.rs, owner.rs
-//!   other kinds  object.rs, schema_elements.rs, routine.rs, user_type.rs
+//!   other kinds  object.rs, schema_elements.rs, routine.rs, user_type.rs, publication.rs
 //!   access       role.rs, password.rs, grant.rs, policy.rs
 //!   history      undrop/, readmit.rs (checks old rows; RESTORE in `backup` uses it too)
 //! ```
@@ -43,6 +43,7 @@ mod owner;
 mod partition;
 pub mod password;
 mod policy;
+mod publication;
 pub(crate) mod readmit;
 mod refresh;
 mod resolve;
@@ -196,6 +197,7 @@ async fn change_in(
         }
         Ddl::CreateCollation(collation) => object::create_collation(&mut writer, collation).await?,
         Ddl::CreateExtension(extension) => object::create_extension(&mut writer, extension).await?,
+        Ddl::Publication(changed) => Box::pin(publication::put(&mut writer, changed)).await?,
         Ddl::DropDatabase { database, force } => object::drop_database(&mut writer, database, *force).await?,
         Ddl::OnCommit { schema } => temporary::before_commit(&mut writer, *schema).await?,
         Ddl::DiscardTemporary { schema, whole } => temporary::discard(&mut writer, *schema, *whole).await?,

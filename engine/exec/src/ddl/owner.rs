@@ -40,6 +40,7 @@ pub async fn set(writer: &mut Writer<'_, '_>, (class, id): Owned, owner: &RoleSp
             return denied_object(&view, ObjectClass::Schema, schema.0);
         }
     }
+    super::publication::check_new_owner(writer, id, new.id)?;
     give(writer, (class, id), new.id).await
 }
 
@@ -69,10 +70,11 @@ async fn give(writer: &mut Writer<'_, '_>, (class, id): Owned, new: RoleId) -> R
     Ok(())
 }
 
-/// The schemas of a database and the objects in them.
+/// The schemas of a database, the objects in them, and its publications.
 fn objects_in(view: &CatalogView, database: DatabaseId) -> impl Iterator<Item = Owned> {
     let all = view.contents(database.0).flat_map(|schema| std::iter::once(schema).chain(view.contents(schema.id())));
-    all.filter_map(|it| Some((it.class()?, it.id())))
+    let publications = view.publications(database).map(|it| (ObjectClass::Publication, it.id));
+    all.filter_map(|it| Some((it.class()?, it.id()))).chain(publications)
 }
 
 /// All databases, and everything in the current one, by id.

@@ -94,6 +94,9 @@ pub fn set_logged(writer: &Writer<'_, '_>, table: &mut Table, logged: bool) -> R
         let message = format!("cannot change logged status of table \"{}\" because it is temporary", table.name);
         return Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, message));
     }
+    if !logged {
+        super::publication::refuse_listed(writer, table)?;
+    }
     table.persistence = writer.persistence(if logged { Persistence::Plain } else { Persistence::Unlogged });
     Ok(())
 }

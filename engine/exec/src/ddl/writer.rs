@@ -511,6 +511,7 @@ pub fn name_taken(kind: NameKind, name: &str) -> Error {
         NameKind::Role => (SqlState::DUPLICATE_OBJECT, "role"),
         NameKind::Collation => (SqlState::DUPLICATE_OBJECT, "collation"),
         NameKind::Extension => (SqlState::DUPLICATE_OBJECT, "extension"),
+        NameKind::Publication => (SqlState::DUPLICATE_OBJECT, "publication"),
     };
     let name = name.split('\0').next().unwrap_or_default();
     Error::new(code, format!("{what} \"{name}\" already exists"))

@@ -91,6 +91,7 @@ fn serves(before: &Arc<Table>, after: &Arc<Table>, used: Use) -> bool {
         persistence: _,
         links: _,
         options: _,
+        identity: _,
         // These take effect from the next statement on.
         referenced_by: _,
         security: _,

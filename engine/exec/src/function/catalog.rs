@@ -95,7 +95,9 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         F::MyTempSchema => {
             Ok(Value::Oid(catalog(call).temporary_schema(&call.env.facts.search_path).unwrap_or_default().0))
         }
-        F::RelationIsPublishable => Ok(Value::Bool(false)),
+        F::RelationIsPublishable => Ok(super::publication::is_publishable(call, oid(call, 0))),
+        F::GetPublicationTables => super::publication::tables(call),
+        F::GetReplicaIdentityIndex => Ok(super::publication::identity_index(call, oid(call, 0))),
         F::RelationSize | F::TableSize | F::IndexesSize | F::TotalRelationSize => {
             monitor::relation_size(call, function)
         }

@@ -10,6 +10,7 @@ mod index_definition;
 mod monitor;
 pub mod partition;
 mod privilege;
+pub mod publication;
 mod routine_definition;
 mod session;
 pub mod sets;

@@ -163,7 +163,11 @@ fn object(call: &Call<'_>, class: ObjectClass, place: usize) -> Result<Option<u3
         ObjectClass::Type => Value::parse(name, &Type::Regtype, call.types)?.as_i64().unwrap_or_default() as u32,
         ObjectClass::Language if name == "internal" || name == "sql" || name == "c" => 0,
         ObjectClass::Tablespace if name.starts_with("pg_") => 0,
-        ObjectClass::Collation | ObjectClass::Language | ObjectClass::Tablespace | ObjectClass::Parameter => {
+        ObjectClass::Collation
+        | ObjectClass::Publication
+        | ObjectClass::Language
+        | ObjectClass::Tablespace
+        | ObjectClass::Parameter => {
             return Err(missing(SqlState::UNDEFINED_OBJECT));
         }
         _ => {

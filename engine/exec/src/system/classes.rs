@@ -88,6 +88,11 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
     let acl = view.ownership(object, class.id).and_then(|known| known.acl.as_ref());
     let access = acl.map_or(Value::Null, |acl| acl_value(view, acl));
     let owner = rights::owner(rows, composite.map_or(object, |_| ObjectClass::Type), composite.unwrap_or(class.id));
+    let identity = match table {
+        _ if !matches!(class.kind, 'r' | 'm') => 'n',
+        Some(table) if rows.wants("relreplident") => view.replica_identity(table).letter(),
+        _ => 'd',
+    };
     let options = if rows.wants("reloptions") { options(view, class.id) } else { Value::Null };
     rows.push([
         ("oid", oid(class.id)),
@@ -116,7 +121,7 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
         ("relforcerowsecurity", Value::Bool(table.is_some_and(|table| table.security.forced))),
         ("relispopulated", Value::Bool(class.view.is_none_or(|view| !view.unpopulated))),
         ("reloptions", options),
-        ("relreplident", letter(if matches!(class.kind, 'r' | 'm') { 'd' } else { 'n' })),
+        ("relreplident", letter(identity)),
         ("relispartition", Value::Bool(partition::parent(view, class.id).is_some())),
         ("relpartbound", bound.map_or(Value::Null, text)),
         ("relrewrite", oid(0)),

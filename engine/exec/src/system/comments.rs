@@ -42,6 +42,9 @@ fn place(env: &Env, id: u32, column: u32) -> Option<(u32, u32)> {
     }
     match holder.class() {
         _ if matches!(holder, quorate_planner::catalog::Shared::Extension(_)) => None,
+        Some(ObjectClass::Publication) => {
+            (holder.name().parent == env.facts.database_id.0).then_some((super::publications::PG_PUBLICATION, 0))
+        }
         _ if column != OF_CONSTRAINT && catalog.relation(id).is_some() => Some((PG_CLASS, column)),
         _ if super::policies::is_policy(catalog, id) => Some((super::policies::PG_POLICY, 0)),
         _ if catalog.trigger(id).is_some() => Some((super::routines::PG_TRIGGER, 0)),

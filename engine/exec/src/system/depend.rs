@@ -58,6 +58,9 @@ pub fn fill(rows: &mut Rows<'_>) {
     for id in sequences.chain(relations.tables.iter().map(|table| table.id.0)).chain(others) {
         of_descriptor(rows, &facts.catalog, id);
     }
+    for publication in facts.catalog.publications(facts.database_id) {
+        of_descriptor(rows, &facts.catalog, publication.id);
+    }
 }
 
 /// Whether the query may ask for objects of this catalog.
@@ -79,6 +82,9 @@ fn address(catalog: &CatalogView, Object { id, part }: Object) -> Option<Address
         _ if super::policies::is_policy(catalog, id) => (super::policies::PG_POLICY, id, 0),
         _ if catalog.trigger(id).is_some() => (super::routines::PG_TRIGGER, id, 0),
         (_, Some(Shared::Collation(_))) => (super::collations::PG_COLLATION, id, 0),
+        (_, Some(Shared::Publication(it))) => (super::publications::class_of(it, id), id, 0),
+        (_, Some(Shared::Schema(_))) => (NAMESPACE, id, 0),
+        (_, Some(Shared::Database(_))) => return None,
         (_, Some(Shared::Routine(_))) => (super::routines::PG_PROC, id, 0),
         (_, Some(holder)) if holder.id() != id => (CONSTRAINT, id, 0),
         _ => (TYPE, id, 0),
@@ -104,6 +110,10 @@ fn of_descriptor(rows: &mut Rows<'_>, catalog: &CatalogView, id: u32) {
     match descriptor {
         Shared::Table(table) => of_table(rows, table),
         Shared::Type(known) => of_type(rows, known),
+        Shared::Publication(it) => {
+            let address = |id| (super::publications::class_of(it, id), id, 0);
+            descriptor.entries().into_iter().for_each(|entry| depends(rows, address(entry), address(id), 'a'));
+        }
         _ => {}
     }
 }

@@ -44,7 +44,10 @@ impl Describer<'_> {
         match part {
             Part::Column(column) => self.column(id, column),
             Part::Default(column) => format!("default value for {}", self.column(id, column)),
-            Part::Whole => self.policy(id).or_else(|| self.constraint(id)).unwrap_or_else(|| self.holder(id)),
+            Part::Whole => {
+                let member = self.policy(id).or_else(|| self.constraint(id)).or_else(|| self.publication_entry(id));
+                member.unwrap_or_else(|| self.holder(id))
+            }
         }
     }
 
@@ -52,6 +55,14 @@ impl Describer<'_> {
     pub fn policy(&self, id: u32) -> Option<String> {
         let table = self.view.table_of_constraint(id)?;
         Some(format!("policy {} on {}", table.security.policy(id)?.name, self.holder(table.id.0)))
+    }
+
+    /// `publication of table t in publication p`, if this is the id of such an entry.
+    fn publication_entry(&self, id: u32) -> Option<String> {
+        let publication = self.view.publication_of_entry(id)?;
+        let table = publication.tables.iter().find(|entry| entry.id == id).map(|entry| entry.table.0);
+        let schema = || publication.schemas.iter().find(|entry| entry.id == id).map(|entry| entry.schema.0);
+        Some(format!("publication of {} in {}", self.holder(table.or_else(schema)?), self.holder(publication.id)))
     }
 
     /// The object with an OID in a system table, or a column of it; `None` if there is none.
@@ -78,6 +89,8 @@ impl Describer<'_> {
             "pg_namespace" => named("schema", self.view.schema_name(SchemaId(id)).map(str::to_owned)),
             "pg_authid" => named("role", self.view.role(RoleId(id)).map(|it| it.name.clone())),
             "pg_database" => own("database"),
+            "pg_publication" => own("publication"),
+            "pg_publication_rel" | "pg_publication_namespace" => self.publication_entry(id),
             "pg_extension" => {
                 own("extension").or_else(|| (id == system::EXTENSION).then(|| "extension plpgsql".into()))
             }

@@ -5,7 +5,7 @@ use super::{Rows, int2, letter, named_indexes, oid, text};
 use crate::function::{check_columns, key_types, shown_stored};
 use quorate_planner::binder::ShownExpression;
 use quorate_planner::catalog::{
-    ColumnId, Deferral, ForeignKey, ForeignKeyRule, Index, IndexColumn, Stored, Table, system,
+    ColumnId, Deferral, ForeignKey, ForeignKeyRule, Index, IndexColumn, ReplicaIdentity, Stored, Table, system,
 };
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
@@ -26,6 +26,9 @@ pub fn vector(ty: Type, values: impl Iterator<Item = Value>) -> Value {
 }
 
 fn indexes(rows: &mut Rows<'_>, table: &Table) {
+    let catalog = &rows.env.facts.catalog;
+    let is_by_index = table.identity == ReplicaIdentity::Index
+        && catalog.table(table.id).is_some_and(|table| catalog.replica_identity(table) == ReplicaIdentity::Index);
     for index in named_indexes(table) {
         let types = key_types(&rows.env.facts.catalog, table, index);
         // Bit 0 is DESC, bit 1 is NULLS FIRST.
@@ -62,7 +65,7 @@ fn indexes(rows: &mut Rows<'_>, table: &Table) {
             ("indcheckxmin", Value::Bool(false)),
             ("indisready", Value::Bool(true)),
             ("indislive", Value::Bool(true)),
-            ("indisreplident", Value::Bool(false)),
+            ("indisreplident", Value::Bool(is_by_index && index.is_identity)),
             ("indkey", vector(Type::Int2, numbers.map(|id| Value::Int2(number(id))))),
             ("indcollation", vector(Type::Oid, index.columns.iter().zip(&types).map(collation))),
             ("indclass", vector(Type::Oid, index.columns.iter().zip(&types).map(class))),

@@ -13,10 +13,10 @@
 //!   partitions.rs   pg_partitioned_table, pg_inherits             policies.rs  pg_policy, pg_policies
 //!   comments.rs     pg_description, pg_shdescription              session.rs   pg_cursors, pg_prepared_statements
 //!   extensions.rs   extensions, operator classes                  zones.rs     pg_timezone_names, pg_timezone_abbrevs
-//!   collations.rs   pg_collation
+//!   collations.rs   pg_collation                                  publications.rs   pg_publication, ...
 //! ```
 //! Built-in functions, operators, types and the like are facts (`catalog::system::facts`). Tables of things that do not
-//! exist here (foreign tables, publications, ...) are empty, as they would be in a fresh PostgreSQL database.
+//! exist here (foreign tables, rules, ...) are empty, as they would be in a fresh PostgreSQL database.
 //!
 //! Invariant: OIDs are consistent between the tables, so that the joins that tools make find what they expect.
 
@@ -33,6 +33,7 @@ mod monitor;
 mod objects;
 mod partitions;
 mod policies;
+mod publications;
 mod rights;
 mod routines;
 pub mod session;
@@ -126,7 +127,12 @@ impl<'a> Rows<'a> {
         if self.asked.table.sequence().is_some() {
             return views::sequence_itself(self);
         }
-        if session::fill(self) || statistics::fill(self) || policies::fill(self) || partitions::fill(self) {
+        if session::fill(self)
+            || statistics::fill(self)
+            || policies::fill(self)
+            || partitions::fill(self)
+            || publications::fill(self)
+        {
             return;
         }
         self.fill_fixed();

@@ -118,6 +118,8 @@ pub enum ObjectClass {
     Parameter,
     /// A collation, which has an owner but no rights.
     Collation,
+    /// A publication, likewise.
+    Publication,
 }
 
 impl ObjectClass {
@@ -135,6 +137,7 @@ impl ObjectClass {
             ObjectClass::Tablespace => "tablespace",
             ObjectClass::Parameter => "parameter",
             ObjectClass::Collation => "collation",
+            ObjectClass::Publication => "publication",
         }
     }
 
@@ -149,7 +152,7 @@ impl ObjectClass {
             ObjectClass::Schema => Rights::USAGE.and(Rights::CREATE),
             ObjectClass::Function => Rights::EXECUTE,
             ObjectClass::Language | ObjectClass::Type => Rights::USAGE,
-            ObjectClass::Collation => Rights::NONE,
+            ObjectClass::Collation | ObjectClass::Publication => Rights::NONE,
             ObjectClass::Tablespace => Rights::CREATE,
             ObjectClass::Parameter => Rights::SET.and(Rights::ALTER_SYSTEM),
         }

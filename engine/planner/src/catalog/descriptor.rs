@@ -145,6 +145,8 @@ pub struct Table {
     pub view: Option<Arc<View>>,
     pub triggers: Vec<super::trigger::Trigger>,
     pub options: StorageOptions,
+    /// The declared replica identity. [`super::CatalogView::replica_identity`] has the one in effect.
+    pub identity: super::ReplicaIdentity,
 }
 
 /// Names and values from WITH (...), in the order of `pg_class.reloptions`. They have no effect.
@@ -154,7 +156,7 @@ tagged! {
     struct Table {
         1 id, 2 schema, 3 name, 4 columns, 5 next_column, 6 primary,
         7 indexes, 8 checks, 9 foreign_keys, 10 referenced_by, 11 closed, 12 persistence,
-        40 partitioning, 41 partition_of, 42 security, 43 links, 44 options,
+        40 partitioning, 41 partition_of, 42 security, 43 links, 44 options, 45 identity,
         20 view, 30 triggers,
     }
 }
@@ -275,13 +277,15 @@ pub struct Index {
     /// EXCLUDE: an operator for each key. No two rows have keys for which all of them hold.
     pub exclusion: Vec<super::index::Clash>,
     pub options: StorageOptions,
+    /// REPLICA IDENTITY USING INDEX has named it. The mark counts only while the table has that kind of identity.
+    pub is_identity: bool,
 }
 
 tagged! {
     struct Index {
         1 id, 2 name, 3 columns, 4 unique, 5 constraint, 6 ready, 7 nulls_equal,
         8 expressions, 9 predicate, 10 include, 11 deferral, 12 primary_key, 13 method, 40 key_version,
-        30 parent, 41 has_shapes, 42 exclusion, 43 options,
+        30 parent, 41 has_shapes, 42 exclusion, 43 options, 44 is_identity,
     }
 }
 

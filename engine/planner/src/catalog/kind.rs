@@ -8,6 +8,7 @@ use super::depend;
 use super::descriptor::{Database, DatabaseId, Schema, SchemaId, Sequence, Table};
 use super::extension::Extension;
 use super::object::{Dependency, Object, Part};
+use super::publication::Publication;
 use super::role::Role;
 use super::routine::Routine;
 use super::stored::Stored;
@@ -119,6 +120,7 @@ kinds! {
     7 Routine(Routine),
     12 Extension(Extension),
     13 Collation(UserCollation),
+    14 Publication(Publication),
 }
 
 /// The struct of one kind of descriptor, for [`CatalogView::get`] and [`CatalogView::all`].
@@ -167,7 +169,12 @@ pub trait Described: 'static {
         Vec::new()
     }
 
-    /// Removes one of its indexes, constraints, columns or defaults.
+    /// The ids of the entries of a publication.
+    fn entries(&self) -> Vec<u32> {
+        Vec::new()
+    }
+
+    /// Removes one of its indexes, constraints, columns, defaults or entries.
     fn remove(&mut self, _part: Object) {}
 
     /// The SQL that it keeps, which is parsed whenever a statement uses it.
@@ -193,6 +200,7 @@ impl dyn Described {
         indexes
             .chain(self.policies())
             .chain(self.triggers())
+            .chain(self.entries())
             .chain(self.constraints().into_iter().map(|(id, _)| id))
             .collect()
     }
@@ -223,6 +231,8 @@ pub enum NameKind {
     Routine,
     /// Collations of a schema.
     Collation,
+    /// Publications of a database.
+    Publication,
 }
 
 impl NameKind {

@@ -16,6 +16,7 @@
 //!   stored SQL     stored.rs (name references), spelling.rs (current names), definition.rs (constants)
 //!   dependencies   object.rs, depend.rs
 //!   access         role.rs, acl.rs, rights.rs, policy.rs
+//!   replication    publication.rs, replica_identity.rs
 //!   bytes          codec/, renumber.rs (new ids for RESTORE)
 //! ```
 //!
@@ -40,7 +41,9 @@ mod operator_class;
 mod partition;
 mod path;
 mod policy;
+pub mod publication;
 mod renumber;
+mod replica_identity;
 pub mod rights;
 mod role;
 pub mod routine;
@@ -78,6 +81,7 @@ pub use path::{SearchPath, TEMPORARY_SCHEMA};
 pub use policy::{Policy, RowSecurity};
 pub use quorate_types::identifier::{closest, quote_ident};
 pub use renumber::{id_within, renumbered_oid};
+pub use replica_identity::ReplicaIdentity;
 pub use rights::Actor;
 pub use role::{DefaultAcl, Membership, Ownership, Role, RoleRecord, Settings};
 pub use stored::Stored;

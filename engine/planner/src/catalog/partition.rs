@@ -301,7 +301,7 @@ impl Table {
 
     /// An index of another table of the same tree, over the columns of this one.
     pub fn same_index(&self, other: &Table, index: &Index) -> Index {
-        let mut index = index.clone();
+        let mut index = Index { is_identity: false, ..index.clone() };
         index.columns.iter_mut().for_each(|key| key.column = self.same_column(other, key.column));
         index.include.iter_mut().for_each(|column| *column = self.same_column(other, *column));
         index.texts_mut().for_each(|text| *text = text.with_columns(&|id| self.same_column(other, id)));

@@ -174,6 +174,7 @@ impl CatalogView {
                 _ => true,
             },
             ObjectClass::Collation => self.collation_name(id).is_some(),
+            ObjectClass::Publication => self.get::<super::publication::Publication>(id).is_some(),
             ObjectClass::Function => id < FIRST_USER_OID || self.routine(id).is_some(),
             ObjectClass::Type => id_within(id) < FIRST_USER_OID || self.holder(id_within(id)).is_some(),
             ObjectClass::Language | ObjectClass::Tablespace | ObjectClass::Parameter => true,

@@ -33,6 +33,8 @@ pub enum Ddl {
     },
     CreateExtension(crate::catalog::Extension),
     CreateCollation(crate::catalog::UserCollation),
+    /// CREATE PUBLICATION, or with an id ALTER PUBLICATION: the publication as it is to be.
+    Publication(Box<crate::catalog::publication::Publication>),
     /// DROP DATABASE with everything in it.
     DropDatabase {
         database: Arc<Database>,
@@ -280,8 +282,9 @@ pub type NewIndex = Index;
 impl AlterAction {
     /// Whether it leaves the partitions of its table as they are.
     pub fn spares_partitions(&self) -> bool {
-        use AlterAction::{EnableRowSecurity, ForceRowSecurity, SetLogged, SetOptions, SetOwner};
+        use AlterAction::{EnableRowSecurity, ForceRowSecurity, SetLogged, SetOptions, SetOwner, SetReplicaIdentity};
         matches!(self, EnableRowSecurity(_) | ForceRowSecurity(_) | SetLogged(_) | SetOptions { .. } | SetOwner(_))
+            || matches!(self, SetReplicaIdentity { .. })
     }
 }
 
@@ -393,6 +396,8 @@ pub enum AlterAction {
     EnableRowSecurity(bool),
     /// FORCE ROW LEVEL SECURITY, or NO FORCE.
     ForceRowSecurity(bool),
+    /// REPLICA IDENTITY, with the name of the index after USING INDEX.
+    SetReplicaIdentity { identity: crate::catalog::ReplicaIdentity, index: Option<String> },
     /// ADD COLUMN.
     AddColumn {
         /// The column, with the next id of the table.

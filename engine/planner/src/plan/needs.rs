@@ -58,6 +58,8 @@ pub enum Need {
     DropType(u32),
     /// To make databases; the message if it may not.
     CreateDatabases(&'static str),
+    /// To be a superuser; the message if it is none.
+    Superuser(&'static str),
     /// To comment on a role.
     Comment(RoleId),
     /// EXECUTE on a function that an expression of the catalog calls, such as a default or a check.
@@ -332,7 +334,7 @@ impl Need {
             Need::CreateDatabases(_) if view.role(actor.role).is_some_and(|role| role.record.create_db) => Ok(()),
             Need::StoredCall(id) => may_execute(view, actor, *id),
             Need::Call { .. } => Ok(()),
-            Need::CreateDatabases(message) => denied(*message),
+            Need::CreateDatabases(message) | Need::Superuser(message) => denied(*message),
             Need::Comment(role) if view.role(*role).is_some_and(|role| role.superuser) => denied("must be superuser"),
             Need::Comment(_) if view.role(actor.role).is_some_and(|role| role.record.create_role) => Ok(()),
             Need::Comment(_) => denied("must have CREATEROLE privilege"),

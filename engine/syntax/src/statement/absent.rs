@@ -8,7 +8,7 @@ use sqlparser::ast::{DataType, ObjectName};
 use sqlparser::tokenizer::Token;
 
 /// The command tags; the words after DROP name the kind.
-const TAGS: [&str; 22] = [
+const TAGS: [&str; 21] = [
     "DROP ACCESS METHOD",
     "DROP CAST",
     "DROP CONVERSION",
@@ -19,7 +19,6 @@ const TAGS: [&str; 22] = [
     "DROP OPERATOR CLASS",
     "DROP OPERATOR FAMILY",
     "DROP OPERATOR",
-    "DROP PUBLICATION",
     "DROP RULE",
     "DROP SERVER",
     "DROP STATISTICS",

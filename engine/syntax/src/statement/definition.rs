@@ -87,6 +87,7 @@ pub enum Definition {
     Type(crate::TypeStatement),
     Collation(crate::CollationStatement),
     Extension(crate::ExtensionStatement),
+    Publication(crate::PublicationStatement),
     /// REINDEX of an index, or of all of a table.
     Reindex {
         name: ObjectName,
@@ -142,6 +143,7 @@ pub enum Commented {
     Database(ast::Ident),
     Collation(ObjectName),
     Extension(ast::Ident),
+    Publication(String),
     /// A role.
     Role(ast::Ident),
     /// A type; true after the word DOMAIN.
@@ -281,7 +283,7 @@ pub(crate) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
 }
 
 /// RENAME TO, SET SCHEMA, OWNER TO, if one of them comes next and ends the statement.
-pub(super) fn change(cursor: &mut Cursor<'_>) -> Result<Option<Change>> {
+pub(crate) fn change(cursor: &mut Cursor<'_>) -> Result<Option<Change>> {
     if cursor.eat("rename to") {
         return ident(cursor).map(Change::Rename).map(Some);
     }
@@ -513,6 +515,7 @@ pub(crate) fn comment(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "database" => Commented::Database(ident(cursor)?),
         "collation" => Commented::Collation(cursor.object_name()?),
         "extension" => Commented::Extension(ident(cursor)?),
+        "publication" => Commented::Publication(cursor.name()?),
         "role" => Commented::Role(ident(cursor)?),
         "type" | "domain" => Commented::Type(cursor.object_name()?, kind == "domain"),
         _ => {

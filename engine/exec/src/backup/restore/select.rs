@@ -214,6 +214,8 @@ impl<'a> Choice<'a> {
             taken.push(id);
             for part in descriptor.members().into_iter().chain([id]) {
                 let ties = catalog.users_of(Object::whole(part)).filter(|edge| edge.tie != Tie::Normal);
+                // A publication comes with its database, and not with one of its tables.
+                let ties = ties.filter(|edge| catalog.publication_of_entry(edge.user.id).is_none());
                 waiting.extend(ties.filter_map(|edge| Some(catalog.holder(edge.user.id)?.id())));
             }
         }

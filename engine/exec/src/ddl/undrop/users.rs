@@ -11,7 +11,8 @@ use super::{Dropped, Names, describe_then, needs, schema_now};
 use crate::eval::Notice;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{
-    CatalogView, Described, ForeignKey, NameKind, Object, Part, Reference, Shared, Table, TableId, Tie, quote_ident,
+    CatalogView, Dependency, Described, ForeignKey, NameKind, Object, Part, Reference, Shared, Table, TableId, Tie,
+    quote_ident,
 };
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_planner::plan::rules::may_refer;
@@ -88,7 +89,10 @@ fn lost_users(then: &CatalogView, now: &CatalogView, restored: &BTreeSet<u32>) -
     let mut waiting: Vec<Object> = restored.iter().copied().chain(sequences).map(Object::whole).collect();
     let mut lost = BTreeSet::new();
     while let Some(used) = waiting.pop() {
-        for user in then.users_of(used).filter(|edge| edge.tie == Tie::Normal).map(|edge| edge.user) {
+        // Subscribers have kept the rows, so a table does not return to its publications.
+        let stays_lost =
+            |edge: &Dependency| edge.tie == Tie::Normal || then.publication_of_entry(edge.user.id).is_some();
+        for user in then.users_of(used).filter(stays_lost).map(|edge| edge.user) {
             let is_own = then.holder(user.id).is_some_and(|holder| restored.contains(&holder.id()));
             if !is_own && is_lost(now, user) && lost.insert(user) {
                 waiting.push(user);

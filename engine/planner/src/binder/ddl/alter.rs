@@ -15,7 +15,7 @@ use crate::binder::Binder;
 use crate::binder::access::owner_spec;
 use crate::binder::scope::{ident, name_parts, name_span};
 use crate::catalog::trigger::Firing;
-use crate::catalog::{Relation, Table};
+use crate::catalog::{Index, Relation, Table};
 use crate::parser::TableAction;
 use crate::plan::Ddl;
 use crate::plan::ddl::AlterAction;
@@ -199,8 +199,7 @@ impl Binder<'_> {
             Op::EnableAlwaysTrigger { name } => return self.switch_triggers(table, name, Firing::Always),
             Op::EnableReplicaTrigger { name } => return self.switch_triggers(table, name, Firing::Replica),
             Op::OwnerTo { new_owner } => AlterAction::SetOwner(owner_spec(new_owner)),
-            // This only matters to logical replication, which does not exist here.
-            Op::ReplicaIdentity { identity: _ } => return Ok(None),
+            Op::ReplicaIdentity { identity } => self.replica_identity(table, identity)?,
             Op::EnableRowLevelSecurity => AlterAction::EnableRowSecurity(true),
             Op::DisableRowLevelSecurity => AlterAction::EnableRowSecurity(false),
             Op::ForceRowLevelSecurity => AlterAction::ForceRowSecurity(true),
@@ -413,13 +412,13 @@ impl Binder<'_> {
         match op {
             A::SetNotNull => Ok(AlterAction::SetNullable { column: column.id, nullable: false }),
             A::DropNotNull => {
+                let is_in = |index: &Index| index.columns.iter().any(|key| key.column == column.id);
                 let wrong = if column.identity.is_some() {
                     Some((SqlState::SYNTAX_ERROR, format!("of relation \"{}\" is an identity column", table.name)))
-                } else if table
-                    .primary_key()
-                    .is_some_and(|index| index.columns.iter().any(|key| key.column == column.id))
-                {
+                } else if table.primary_key().is_some_and(is_in) {
                     Some((SqlState::INVALID_TABLE_DEFINITION, "is in a primary key".to_owned()))
+                } else if table.identity.index(table).is_some_and(is_in) {
+                    Some((SqlState::INVALID_TABLE_DEFINITION, "is in index used as replica identity".to_owned()))
                 } else {
                     None
                 };

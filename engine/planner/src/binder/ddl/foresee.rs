@@ -67,6 +67,7 @@ pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
             table.rewrite_checks(checks);
         }
         AlterAction::SetOptions { index, options } => table.set_options(*index, options),
+        AlterAction::SetReplicaIdentity { identity, index } => table.set_identity(*identity, index.as_deref()),
         AlterAction::SetView(view) => table.view = Some(view.clone()),
         AlterAction::RenameConstraint { from: _, to: _ }
         | AlterAction::SetLogged(_)

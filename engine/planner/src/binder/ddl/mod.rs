@@ -6,10 +6,11 @@
 //!   constraints   key.rs (PRIMARY KEY, UNIQUE), key_change.rs, constraint.rs (CHECK, foreign keys)
 //!   indexes       index.rs, index_keys.rs, index_class.rs (operator classes, collations, REINDEX)
 //!   other kinds   sequence.rs, user_type.rs, domain.rs, extension.rs, collation.rs
+//!   replication   publication.rs, publication_entry.rs, replica_identity.rs
 //!   any object    drop.rs (DROP and TRUNCATE), comment.rs
 //! ```
 //! **Accepted without effect**, because there is nothing here that they could change: storage hints (UNLOGGED, fillfactor and
-//! the like, SET STORAGE, STATISTICS and COMPRESSION, CLUSTER ON, TABLESPACE pg_default, REPLICA IDENTITY), CONCURRENTLY,
+//! the like, SET STORAGE, STATISTICS and COMPRESSION, CLUSTER ON, TABLESPACE pg_default), CONCURRENTLY,
 //! NO INHERIT, and the template of an empty database.
 //!
 //! Invariant: patterns over sqlparser's tree name every field, so that a new one does not compile until it is handled.
@@ -35,6 +36,9 @@ pub(super) mod index_keys;
 pub(super) mod key;
 mod key_change;
 mod like;
+mod publication;
+mod publication_entry;
+mod replica_identity;
 mod sequence;
 mod storage;
 mod temporary;
@@ -126,6 +130,7 @@ impl Binder<'_> {
             Definition::Undrop { name, new_name } => self.undrop(name, new_name.as_ref())?,
             Definition::Collation(statement) => self.collation_statement(statement)?,
             Definition::Extension(statement) => self.extension_statement(statement)?,
+            Definition::Publication(statement) => self.publication_statement(statement)?,
             Definition::Reindex { name, of_table, concurrently } => {
                 let ddl = self.reindex(name, *of_table)?;
                 if *concurrently { self.beside_writers(ddl, *of_table)? } else { ddl }

@@ -32,7 +32,9 @@ pub fn resolve_again(
         | Descriptor::Sequence(_)
         | Descriptor::Role(_)
         | Descriptor::Collation(_)
-        | Descriptor::Extension(_) => {}
+        | Descriptor::Extension(_)
+        // A row filter has all its references from the start, and keeps the types of its columns.
+        | Descriptor::Publication(_) => {}
     }
 }
 

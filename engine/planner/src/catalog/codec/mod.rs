@@ -115,6 +115,8 @@ impl Descriptor {
         }
         let Descriptor::Table(table) = self else { return true };
         table.options.clear();
+        // Version 4 accepts REPLICA IDENTITY without effect.
+        table.set_identity(super::ReplicaIdentity::Default, None);
         std::iter::once(&mut table.primary).chain(&mut table.indexes).for_each(|index| index.options.clear());
         let (columns, mut is_possible) = (&table.columns, true);
         for index in std::iter::once(&mut table.primary).chain(&mut table.indexes).filter(|index| index.has_shapes) {

@@ -12,12 +12,12 @@ const POLYMORPHIC: [u32; 7] = [2_277, 2_283, 2_776, 3_500, 5_077, 5_078, 5_079];
 /// The functions that these nodes lack although they have their types and extensions.
 const LATER_FUNCTIONS: &str = "_pg_char_octet_length _pg_datetime_precision _pg_index_position _pg_numeric_precision \
     _pg_numeric_precision_radix _pg_numeric_scale _pg_truetypid _pg_truetypmod has_parameter_privilege \
-    pg_describe_object pgcrypto.crypt pgcrypto.gen_salt";
+    pg_describe_object pg_get_publication_tables pg_get_replica_identity_index pgcrypto.crypt pgcrypto.gen_salt";
 
 /// Whether these nodes know all types, extensions, functions, and kinds of routines and indexes that a descriptor names.
 pub(super) fn knows_all_of(descriptor: &Descriptor) -> bool {
     let knows_own = match descriptor {
-        Descriptor::Collation(_) => false,
+        Descriptor::Collation(_) | Descriptor::Publication(_) => false,
         Descriptor::Database(database) => !database.is_template,
         Descriptor::Table(table) => table.indexes.iter().all(Index::is_of_version_4),
         Descriptor::Extension(extension) => is_listed(EXTENSIONS, &extension.name),

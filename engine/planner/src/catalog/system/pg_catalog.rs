@@ -148,7 +148,7 @@ pub(super) const TABLES: &[&str] = &[
      rngsubdiff:regproc",
     "pg_replication_slots 12050 v \
      slot_name:name plugin:name slot_type:text datoid:oid database:name temporary:bool active:bool active_pid:int4 \
-     xmin:xid catalog_xmin:xid restart_lsn:text confirmed_flush_lsn:text wal_status:text safe_wal_size:int8 \
+     xmin:xid catalog_xmin:xid restart_lsn:pg_lsn confirmed_flush_lsn:pg_lsn wal_status:text safe_wal_size:int8 \
      two_phase:bool",
     "pg_rewrite 2618 r \
      oid:oid rulename:name ev_class:oid ev_type:char ev_enabled:char is_instead:bool ev_qual:text \
@@ -204,8 +204,8 @@ pub(super) const TABLES: &[&str] = &[
      stats_reset:timestamptz",
     "pg_stat_replication 12066 v \
      pid:int4 usesysid:oid usename:name application_name:text client_addr:text client_hostname:text \
-     client_port:int4 backend_start:timestamptz backend_xmin:xid state:text sent_lsn:text write_lsn:text \
-     flush_lsn:text replay_lsn:text write_lag:interval flush_lag:interval replay_lag:interval sync_priority:int4 \
+     client_port:int4 backend_start:timestamptz backend_xmin:xid state:text sent_lsn:pg_lsn write_lsn:pg_lsn \
+     flush_lsn:pg_lsn replay_lsn:pg_lsn write_lag:interval flush_lag:interval replay_lag:interval sync_priority:int4 \
      sync_state:text reply_time:timestamptz",
     "pg_stat_ssl 12067 v \
      pid:int4 ssl:bool version:text cipher:text bits:int4 client_dn:text client_serial:numeric issuer_dn:text",
@@ -228,8 +228,8 @@ pub(super) const TABLES: &[&str] = &[
      last_analyze:timestamptz last_autoanalyze:timestamptz vacuum_count:int8 autovacuum_count:int8 \
      analyze_count:int8 autoanalyze_count:int8",
     "pg_stat_wal_receiver 12236 v \
-     pid:int4 status:text receive_start_lsn:text receive_start_tli:int4 written_lsn:text flushed_lsn:text \
-     received_tli:int4 last_msg_send_time:timestamptz last_msg_receipt_time:timestamptz latest_end_lsn:text \
+     pid:int4 status:text receive_start_lsn:pg_lsn receive_start_tli:int4 written_lsn:pg_lsn flushed_lsn:pg_lsn \
+     received_tli:int4 last_msg_send_time:timestamptz last_msg_receipt_time:timestamptz latest_end_lsn:pg_lsn \
      latest_end_time:timestamptz slot_name:text sender_host:text sender_port:int4 conninfo:text",
     "pg_statio_all_tables 12070 v \
      relid:oid schemaname:name relname:name heap_blks_read:int8 heap_blks_hit:int8 idx_blks_read:int8 \
@@ -245,7 +245,7 @@ pub(super) const TABLES: &[&str] = &[
      most_common_vals:text most_common_freqs:float4[] histogram_bounds:text correlation:float4 \
      most_common_elems:text most_common_elem_freqs:float4[] elem_count_histogram:float4[]",
     "pg_subscription 6100 r \
-     oid:oid subdbid:oid subskiplsn:text subname:name subowner:oid subenabled:bool subbinary:bool substream:bool \
+     oid:oid subdbid:oid subskiplsn:pg_lsn subname:name subowner:oid subenabled:bool subbinary:bool substream:bool \
      subtwophasestate:char subdisableonerr:bool subconninfo:text subslotname:name subsynccommit:text \
      subpublications:text[]",
     "pg_tables 12075 v \

@@ -1,0 +1,54 @@
+//! Publications, and the changes of tables and owners that they forbid.
+
+use super::definition;
+use super::writer::Writer;
+use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::publication::Publication;
+use quorate_planner::catalog::{Actor, Descriptor, Object, RoleId, Table};
+use quorate_planner::plan::needs::denied_object;
+use quorate_types::error::{Error, Result, SqlState};
+
+/// CREATE PUBLICATION, or ALTER PUBLICATION of one that has an id.
+pub async fn put(writer: &mut Writer<'_, '_>, publication: &Publication) -> Result<()> {
+    let mut publication = publication.clone();
+    if publication.id == 0 {
+        publication.id = writer.id().await?;
+    }
+    for entry in publication.tables.iter_mut().filter(|entry| entry.id == 0) {
+        entry.id = writer.id().await?;
+        if let Some(filter) = &mut entry.filter {
+            *filter = definition::settled(writer, filter).await?;
+        }
+    }
+    for entry in publication.schemas.iter_mut().filter(|entry| entry.id == 0) {
+        entry.id = writer.id().await?;
+    }
+    writer.put(Descriptor::Publication(publication)).await
+}
+
+/// Fails if a role that is no superuser gives a publication to one that could not have made it.
+pub fn check_new_owner(writer: &Writer<'_, '_>, id: u32, owner: RoleId) -> Result<()> {
+    let (view, database) = (&writer.view, writer.database());
+    let Some(publication) = view.get::<Publication>(id).filter(|_| !writer.actor().superuser) else { return Ok(()) };
+    let owner = Actor::new(view, database, owner);
+    if !owner.rights_on(view, ObjectClass::Database, database.0).has(Rights::CREATE) {
+        return denied_object(view, ObjectClass::Database, database.0);
+    }
+    if owner.superuser || !publication.all_tables && publication.schemas.is_empty() {
+        return Ok(());
+    }
+    let message = format!("permission denied to change owner of publication \"{}\"", publication.name);
+    Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)
+        .with_hint("The owner of a publication of all tables or of a schema must be a superuser."))
+}
+
+/// Fails if a table that is to become unlogged is listed in a publication.
+pub fn refuse_listed(writer: &Writer<'_, '_>, table: &Table) -> Result<()> {
+    let mut users = writer.view.users_of(Object::whole(table.id.0));
+    if users.all(|edge| writer.view.publication_of_entry(edge.user.id).is_none()) {
+        return Ok(());
+    }
+    let message = format!("cannot change table \"{}\" to unlogged because it is part of a publication", table.name);
+    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+        .with_detail("Unlogged relations cannot be replicated."))
+}
