@@ -27,6 +27,9 @@ fn bound(limit: usize) -> usize {
 pub(super) struct Room(usize);
 
 impl Room {
+    /// For a client that takes no descriptor.
+    pub(super) const UNLIMITED: Room = Room(usize::MAX);
+
     pub(super) fn at(socket: &TcpStream) -> Room {
         Room(bound(descriptors::limit()).saturating_sub(socket.as_raw_fd().unsigned_abs() as usize))
     }

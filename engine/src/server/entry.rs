@@ -63,6 +63,16 @@ struct Opened {
     place: SeatGuard,
 }
 
+/// Serves a trusted client of a simulated node, which has no sockets, until either side ends the connection.
+#[doc(hidden)]
+#[crate::boxed]
+pub async fn serve_simulated(gateway: Arc<Gateway>, stream: Box<dyn quorate_pgclient::Stream>) {
+    let (options, passwords) = (ServerOptions::default(), Passwords::new(gateway.clone()));
+    let registry = Arc::new(Registry::new(&options));
+    let entry = Entry { gateway, options, registry, certificates: None, passwords, trust: Trust::Always };
+    quorate_types::interrupt::share_thread(entry.receive(Arrival::local(stream), [0; 2], Room::UNLIMITED)).await;
+}
+
 impl Entry {
     /// Serves a client until either side ends the connection.
     pub(super) async fn serve(&self, socket: TcpStream, room: Room) {
@@ -74,13 +84,17 @@ impl Entry {
         if let Err(error) = SockRef::from(&socket).set_tcp_keepalive(&alive) {
             tracing::debug!(%error, "SO_KEEPALIVE was refused");
         }
-        let (runtime, patience) = (&self.gateway.runtime, self.options.startup_timeout);
-        let deadline = runtime.now() + patience;
         let ports =
             [socket.peer_addr(), socket.local_addr()].map(|address| address.map_or(0, |address| address.port()));
-        let Ok(mut arrival) = Arrival::new(socket) else {
-            return tracing::debug!("a client was gone at once");
-        };
+        match Arrival::new(socket) {
+            Ok(arrival) => self.receive(arrival, ports, room).await,
+            Err(_) => tracing::debug!("a client was gone at once"),
+        }
+    }
+
+    async fn receive(&self, mut arrival: Arrival, ports: [u16; 2], room: Room) {
+        let (runtime, patience) = (&self.gateway.runtime, self.options.startup_timeout);
+        let deadline = runtime.now() + patience;
         let Some(purpose) = runtime.timeout(patience, arrival.negotiate(self.certificates.as_ref())).await else {
             return tracing::debug!("a client did not say who it is in time");
         };

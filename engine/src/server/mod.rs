@@ -58,6 +58,8 @@ mod socket;
 mod startup;
 
 pub use descriptors::raise_file_limit;
+#[doc(hidden)]
+pub use entry::serve_simulated;
 pub use listener::Listener;
 pub use options::{CertificateFiles, ServerOptions};
 #[cfg(feature = "http")]

@@ -1,19 +1,19 @@
-//! A client's socket: plain, or with TLS around it. Its halves can be used at the same time.
+//! A client's socket: plain, or with TLS around it, or a stream of the simulator. Its halves can be used at the same time.
 
 use tokio::io::{ReadHalf, WriteHalf};
 use tokio::net::TcpStream;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
-use tokio_rustls::server::TlsStream;
 use tokio_util::either::Either;
 
-type Secured = Box<TlsStream<TcpStream>>;
+/// Any other than a plain socket, whose halves need no lock.
+type Layered = Box<dyn quorate_pgclient::Stream>;
 
 /// A socket that is not split.
-pub(super) type Socket = Either<TcpStream, Secured>;
+pub(super) type Socket = Either<TcpStream, Layered>;
 /// The half that is read.
-pub(super) type Reader = Either<OwnedReadHalf, ReadHalf<Secured>>;
+pub(super) type Reader = Either<OwnedReadHalf, ReadHalf<Layered>>;
 /// The half that is written. TLS keeps what it cannot send at once: it has to be flushed.
-pub(super) type Writer = Either<OwnedWriteHalf, WriteHalf<Secured>>;
+pub(super) type Writer = Either<OwnedWriteHalf, WriteHalf<Layered>>;
 
 /// Splits a socket into its halves.
 pub(super) fn split(socket: Socket) -> (Reader, Writer) {
@@ -22,8 +22,8 @@ pub(super) fn split(socket: Socket) -> (Reader, Writer) {
             let (read, write) = plain.into_split();
             (Either::Left(read), Either::Left(write))
         }
-        Either::Right(secured) => {
-            let (read, write) = tokio::io::split(secured);
+        Either::Right(layered) => {
+            let (read, write) = tokio::io::split(layered);
             (Either::Right(read), Either::Right(write))
         }
     }

@@ -70,6 +70,12 @@ impl Arrival {
         Ok(Arrival { socket: Some(Either::Left(socket)), shown: None, from, at })
     }
 
+    /// A client in this process.
+    pub(super) fn local(stream: Box<dyn quorate_pgclient::Stream>) -> Arrival {
+        let here = IpAddr::from(std::net::Ipv4Addr::LOCALHOST);
+        Arrival { socket: Some(Either::Right(stream)), shown: None, from: here, at: here }
+    }
+
     /// Reads up to the client's startup or cancel request, and nothing beyond it. The bytes after an SSLRequest are
     /// treated as TLS, so that plain text cannot be injected before the handshake (CVE-2021-23214).
     pub(super) async fn negotiate(&mut self, certificates: Option<&Certificates>) -> Flow<Purpose> {
