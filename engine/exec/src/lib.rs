@@ -20,6 +20,7 @@
 //! | operators | `column`, `pushdown` | column batches and their kernels; filters and aggregates at the leaseholder |
 //! | | `program`, `operator` | the compiled plan; scans, joins, sorts and the other operators |
 //! | DML | `dml`, `copy`, `history` | writes with their constraints; the formats of COPY; changes and UNDO |
+//! | | `publish` | the changes of publications, for logical replication |
 //! | DDL | `ddl`, `check`, `backup` | schema changes; CHECK TABLE; RESTORE and the records of backups |
 //! | routines | `run`, `locked_rows`, `routine` | one execution; cursors that lock; functions and procedures |
 //!
@@ -51,6 +52,7 @@ pub mod monitor;
 pub mod notify;
 mod operator;
 mod program;
+pub mod publish;
 mod pushdown;
 mod retry;
 mod routine;
@@ -79,7 +81,7 @@ pub use pushdown::RowReduce;
 pub use retry::retry;
 pub use run::{Outcome, Run};
 pub use sequence::Sequences;
-pub use session_call::{SessionState, snapshot_id};
+pub use session_call::{SessionState, snapshot_id, snapshot_name};
 pub use system::session::{ListedCursor, ListedStatement, SessionLists};
 
 /// One row: as many values as there are columns.

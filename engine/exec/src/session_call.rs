@@ -5,7 +5,7 @@
 use crate::broadcast::Broadcast;
 use crate::catalog::need_named_locks;
 use crate::eval::{Context, Notice};
-use crate::monitor::Activity;
+use crate::monitor::{Activity, SlotClaim};
 use crate::sequence;
 use crate::statistics::SessionStatistics;
 use futures::future::BoxFuture;
@@ -13,6 +13,8 @@ use quorate_planner::catalog::{DatabaseId, SequenceId};
 use quorate_txn::{Claim, Client, Keeper, LockWait, Scope, Sharing, TxnId};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Names that one session may lock at a time. Each of its commits asks for all of them.
@@ -30,6 +32,8 @@ pub struct SessionState {
     pub statistics: SessionStatistics,
     /// The session's LISTEN and NOTIFY state.
     pub channels: crate::notify::Channels,
+    /// The locks of its temporary replication slots, by name. Held for one look or change.
+    pub(crate) temporary_slots: parking_lot::Mutex<BTreeMap<String, Arc<SlotClaim>>>,
     /// The answer of `txid_current()` in the open transaction; 0 until it is called.
     transaction_id: AtomicU64,
     /// The ID of the last commit that wrote; 0 before the first.
@@ -48,7 +52,7 @@ impl SessionState {
         client: Client,
         activity: Activity,
         statistics: SessionStatistics,
-        hub: std::sync::Arc<crate::notify::Hub>,
+        hub: Arc<crate::notify::Hub>,
     ) -> SessionState {
         SessionState {
             keeper: Keeper::new(client.clone()),
@@ -57,6 +61,7 @@ impl SessionState {
             channels: crate::notify::Channels::new(hub),
             activity,
             statistics,
+            temporary_slots: Default::default(),
             transaction_id: AtomicU64::new(0),
             last_commit: AtomicU64::new(0),
         }
@@ -149,8 +154,7 @@ impl SessionCall {
             }
             SessionCall::ExportSnapshot => {
                 context.txn.keep_snapshot();
-                let id = context.txn.read_id().0;
-                Ok(Value::text(format!("{:08X}-{:08X}-1", id >> 32, id & u64::from(u32::MAX))))
+                Ok(Value::text(snapshot_name(context.txn.read_id())))
             }
         }
     }
@@ -188,6 +192,11 @@ pub(crate) fn advisory_claim(name: Vec<u8>, shared: bool, of_transaction: bool) 
 
 pub(crate) fn sharing(shared: bool) -> Sharing {
     if shared { Sharing::Shared } else { Sharing::Exclusive }
+}
+
+/// The identifier by which SET TRANSACTION SNAPSHOT knows the state at an ID.
+pub fn snapshot_name(TxnId(id): TxnId) -> String {
+    format!("{:08X}-{:08X}-1", id >> 32, id & u64::from(u32::MAX))
 }
 
 /// The ID encoded in a result of `pg_export_snapshot()`.

@@ -17,6 +17,7 @@
 //!                   backends.rs (process ids)   cancel.rs   result.rs (columns, tags, notices)
 //!                   activity.rs (its row of pg_stat_activity, and the counting of statements)
 //!    its state      settings.rs (SET, SHOW)   listen.rs (LISTEN)   temporary.rs (its temporary schema)
+//!    replication    sender.rs (slots and streams, for a replication connection)
 //!    statement/     prepares, plans and runs one statement
 //!    transaction/   begin and end, savepoints, prepared transactions, rights, commit tokens
 //!    cursor/        cursors and named portals
@@ -56,6 +57,7 @@ mod identity;
 mod listen;
 mod login;
 mod result;
+mod sender;
 mod settings;
 mod state;
 pub(super) mod statement;
@@ -77,6 +79,7 @@ pub(crate) use login::Standing;
 pub(crate) use quorate_exec::Streamed;
 pub use quorate_exec::notify::Notification;
 pub use result::{ColumnDesc, CommandTag, CopyFormat, Fetch, Notice, ResultSink, Row, Severity};
+pub(crate) use sender::{NewSlot, SnapshotUse};
 pub use state::{Session, StartupParams, TransactionStatus};
 pub(crate) use statement::declared::{Declared, column_type};
 pub(crate) use statement::execution::failed_transaction;

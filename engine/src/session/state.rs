@@ -219,6 +219,7 @@ impl Session {
     pub async fn end(&mut self) {
         self.state.keeper.give_up_all();
         self.abandon().await;
+        quorate_exec::history::slots::drop_temporary(&self.state).await;
         self.prepared.clear();
         self.state.channels.leave_all();
         self.temporary = None;

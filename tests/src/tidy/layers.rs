@@ -9,7 +9,7 @@ const FOLDER: &str = "engine/exec/src";
 const ORDER: &str = "broadcast change retry memory
     eval keys spill settings catalog sequence notify monitor cluster statistics session_call function system
     column pushdown program operator
-    dml copy history
+    dml copy history publish
     ddl check backup
     run locked_rows routine";
 
@@ -35,7 +35,6 @@ const UPWARD: &[(&str, &str)] = &[
     ("function/catalog.rs", "system"),
     ("function/history.rs", "history"),
     ("function/session.rs", "system"),
-    ("history/rows.rs", "backup"),
     ("operator/leaf.rs", "history"),
     ("system/mod.rs", "backup history"),
     // A program caches what operators and DML derive from its plan.

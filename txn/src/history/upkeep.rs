@@ -93,17 +93,18 @@ impl Client {
         }
     }
 
-    /// Tells this node's oracle which times it must remember beyond the retention: those from the oldest hold on.
+    /// Tells this node's oracle which times it must remember beyond the retention: those from the oldest hold on. Returns the
+    /// holds that are not lost.
     ///
     /// # Errors
     /// [`crate::Error::Unavailable`].
     #[crate::boxed]
-    pub async fn keep_held_times(&self) -> Result<()> {
+    pub async fn keep_held_times(&self) -> Result<Vec<Hold>> {
         let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
         let holds = self.live_holds(&mut txn).await?;
         txn.commit().await?;
         self.oracle().service().keep_times_from(holds.iter().map(|hold| hold.id).min());
-        Ok(())
+        Ok(holds)
     }
 
     /// Keeps the transactions that began below `horizon` from writing in the range of `key`. `false` while one of them is known

@@ -63,6 +63,7 @@ pub async fn drop_database(writer: &mut Writer<'_, '_>, database: &Database, for
         let error = Error::new(SqlState::WRONG_OBJECT_TYPE, "cannot drop a template database");
         return Err(error.with_hint("ALTER DATABASE ... IS_TEMPLATE false makes it an ordinary one."));
     }
+    crate::history::slots::drop_with(writer.context.txn, writer.context.client, database).await?;
     if force {
         Broadcast::EndSessions(database.id).tell(writer.context.client).await;
     }

@@ -3,10 +3,12 @@
 use super::Call;
 use super::session::{ask_cluster, refuse_in_read_only};
 use crate::cluster::ClusterCall;
-use crate::history::{HistoryCall, id_of};
+use crate::history::{HistoryCall, SlotCall, id_of};
+use quorate_pgclient::replication::Lsn;
 use quorate_txn::TxnId;
 use quorate_types::Value;
 use quorate_types::error::Result;
+use quorate_types::named::base::lsn;
 use std::time::Duration;
 
 /// The default of `quorate.wait_for_changes`.
@@ -46,4 +48,27 @@ pub fn wait_for_changes(call: &Call<'_>) -> Result<Value> {
     };
     let relation = call.args.get(2).and_then(Value::as_i64).map(|oid| u32::try_from(oid).unwrap_or(0));
     ask_cluster(call, ClusterCall::History(HistoryCall::Wait(after, timeout, relation)), "wait_for_changes(after)")
+}
+
+/// Slots are changed apart from the caller's transaction, which may be read-only.
+fn of_slots(call: &Call<'_>, wanted: SlotCall) -> Result<Value> {
+    ask_cluster(call, ClusterCall::History(HistoryCall::Slot(wanted)), "a function of replication")
+}
+
+pub fn create_slot(call: &Call<'_>) -> Result<Value> {
+    let (name, plugin) = (call.text(0).to_owned(), call.text(1).to_owned());
+    let [is_temporary, is_two_phase] = [2, 3].map(|place| call.given(place).is_some_and(Value::is_true));
+    of_slots(call, SlotCall::Create { name, plugin, is_temporary, is_two_phase })
+}
+
+pub fn drop_slot(call: &Call<'_>) -> Result<Value> {
+    of_slots(call, SlotCall::Drop(call.text(0).to_owned()))
+}
+
+pub fn advance_slot(call: &Call<'_>) -> Result<Value> {
+    of_slots(call, SlotCall::Advance(call.text(0).to_owned(), Lsn(call.given(1).map_or(0, lsn::position))))
+}
+
+pub fn current_position(call: &Call<'_>) -> Result<Value> {
+    of_slots(call, SlotCall::NewestPosition)
 }

@@ -77,6 +77,11 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::CreateCursor => super::history::create_cursor(call),
         F::AdvanceCursor => super::history::advance_cursor(call),
         F::DropCursor => super::history::drop_cursor(call),
+        F::CreateSlot => super::history::create_slot(call),
+        F::DropSlot => super::history::drop_slot(call),
+        F::AdvanceSlot => super::history::advance_slot(call),
+        F::CurrentPosition => super::history::current_position(call),
+        F::StandbyPosition => Ok(Value::Null),
         F::TypeOf => Ok(type_of(call)),
         F::Notify => {
             let notify = SessionCall::Notify(call.text(0).to_owned(), call.text(1).to_owned());

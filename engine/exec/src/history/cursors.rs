@@ -5,7 +5,7 @@
 
 use super::rows::shown_tables;
 use super::timeline::lineage;
-use super::{descriptors, id_value, need_changes, of_history};
+use super::{SlotCall, descriptors, id_value, need_changes, of_history};
 use crate::Row;
 use crate::cluster::Layout;
 use crate::eval::{Context, wall_to_pg};
@@ -41,6 +41,8 @@ pub enum HistoryCall {
     DropCursor(String),
     /// `quorate.wait_for_changes(after, timeout, relation)`
     Wait(TxnId, Duration, Option<u32>),
+    /// A function of logical replication.
+    Slot(SlotCall),
 }
 
 impl HistoryCall {
@@ -56,6 +58,7 @@ impl HistoryCall {
                     holds::release(context.txn, &hold_name(name));
                     Ok(Value::text(""))
                 }
+                HistoryCall::Slot(call) => call.perform(context).await,
                 HistoryCall::Wait(after, timeout, relation) => {
                     wait(context, *after, *timeout, *relation).await.map(id_value)
                 }

@@ -5,8 +5,10 @@
 //! | file | what it does |
 //! |---|---|
 //! | `timeline.rs` | the tables as they were at each ID of an interval |
+//! | `stored.rs` | the changed rows of an interval, for `quorate.changes` and for logical replication |
 //! | `rows.rs`, `steps.rs`, `json.rs` | `quorate.changes` |
 //! | `cursors.rs` | named cursors, `quorate.holds`, waiting for changes |
+//! | `slots.rs`, `slot_calls.rs` | replication slots; their functions and their view |
 //! | `undo.rs` | UNDO TRANSACTION; UNDROP TABLE is in `ddl/undrop/` |
 //! | `space.rs` | frees the indexes that no catalog above the horizon has |
 //!
@@ -16,21 +18,28 @@
 mod cursors;
 mod json;
 mod rows;
+mod slot_calls;
+pub mod slots;
 mod space;
 mod steps;
+mod stored;
 mod timeline;
 mod undo;
 
 pub use cursors::HistoryCall;
 pub(crate) use cursors::hold_rows;
 pub(crate) use rows::ChangeRows;
+pub use slot_calls::SlotCall;
+pub(crate) use slot_calls::slot_rows;
 pub use space::{are_of_dropped_indexes, free_space};
+pub(crate) use stored::{StoredChanges, TableRows};
 pub use timeline::with_dropped;
+pub(crate) use timeline::{Timeline, lineage, needed_rights, object_of, own_rights};
 pub(crate) use undo::undo;
 
 use crate::catalog::store::descriptor_key;
 use quorate_storage::{Feature, Span};
-use quorate_txn::{Client, TxnId};
+use quorate_txn::{Client, Transaction, TxnId, TxnOptions};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 
@@ -41,11 +50,20 @@ pub(crate) fn descriptors() -> Span {
 
 /// Fails while nodes of an earlier release may be in the cluster.
 pub(crate) fn need_changes(client: &Client, what: &str) -> Result<()> {
-    if client.version().has(Feature::Changes) {
+    need_feature(client, Feature::Changes, what)
+}
+
+fn need_feature(client: &Client, feature: Feature, what: &str) -> Result<()> {
+    if client.version().has(feature) {
         return Ok(());
     }
-    let message = format!("{what} needs cluster version {}", Feature::Changes.since());
+    let message = format!("{what} needs cluster version {}", feature.since());
     Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
+}
+
+/// Begins a transaction that reads the newest state.
+pub(crate) async fn newest_state(client: &Client) -> Result<Transaction> {
+    Ok(client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?)
 }
 
 /// A transaction ID that a statement gives; `None` for NULL.
@@ -59,7 +77,7 @@ fn id_value(id: TxnId) -> Value {
 }
 
 /// Rewords an error of a history read for the SQL user.
-fn of_history(error: quorate_txn::Error) -> Error {
+pub(crate) fn of_history(error: quorate_txn::Error) -> Error {
     let quorate_txn::Error::TooOld { read_id, floor } = error else { return error.into() };
     Error::new(SqlState::SNAPSHOT_TOO_OLD, format!("the changes after transaction {read_id} are no longer kept"))
         .with_detail(format!("The history that is kept begins at {floor}."))

@@ -3,26 +3,21 @@
 //! ```text
 //!   within a commit   drop, alter, truncate, create ─► all rows of each new primary index ─► changed rows, by table and key
 //! ```
-//! A primary index is read in full at the commit that puts it into the catalog, since a rewrite, a restore or UNDROP
-//! has written its rows under lower IDs. Its changes up to that commit are skipped. A partition is shown while it
-//! belongs to a table that is shown, so it may appear and disappear like a new or a dropped table.
+//! A partition is shown while it belongs to a table that is shown, so it may appear and disappear like a new or a dropped table.
 
+use super::stored::{StoredChange, StoredChanges};
 use super::timeline::{Placed, Timeline, lasting_tables, needed_rights, own_rights};
-use super::{id_of, id_value, json, need_changes, of_history, steps};
+use super::{id_of, id_value, json, need_changes, newest_state, of_history, steps};
 use crate::Row;
-use crate::backup::records::reading;
 use crate::dml::TableLayout;
 use crate::eval::{Context, Facts, wall_to_pg};
 use quorate_planner::catalog::acl::Rights;
 use quorate_planner::catalog::{CatalogView, ColumnId, TableId};
-use quorate_storage::Span;
-use quorate_storage::mutation::planted;
-use quorate_txn::history::{Interval, KeyChange, OrderedChanges, TimeMarks, holds};
-use quorate_txn::{Scan, Transaction, TxnId};
+use quorate_txn::history::{Interval, TimeMarks, holds};
+use quorate_txn::{Transaction, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::TableKey;
-use quorate_types::{Json, TypeContext, Value, interrupt};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use quorate_types::{Json, TypeContext, Value};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -41,13 +36,7 @@ pub struct ChangeRows {
     roots: BTreeSet<u32>,
     /// Dropped columns whose values the role is not shown.
     withdrawn: BTreeSet<(TableId, ColumnId)>,
-    /// The stream of changes; `None` after its last page.
-    changes: Option<OrderedChanges>,
-    page: VecDeque<KeyChange>,
-    /// Primary indexes to be read whole: the commit, the table, and the rest of the span.
-    loads: VecDeque<(TxnId, u32, Span)>,
-    /// The commit at which each table got its primary index, if that is within the interval.
-    loaded: BTreeMap<u32, TxnId>,
+    changes: StoredChanges,
     sources: BTreeMap<u32, Arc<Source>>,
     marks: Option<TimeMarks>,
     /// Keeps the history of the interval while the call is open.
@@ -84,7 +73,7 @@ impl ChangeRows {
         }
         let mut attempt = 1;
         loop {
-            let horizon = holds::horizon(&mut reading(context.client).await?).await?;
+            let horizon = holds::horizon(&mut newest_state(context.client).await?).await?;
             match ChangeRows::between(context, (horizon, upto), relation).await {
                 Err(error) if error.is(SqlState::SNAPSHOT_TOO_OLD) && attempt < ATTEMPTS => {
                     // An earlier release has collected old versions without recording a horizon.
@@ -101,24 +90,20 @@ impl ChangeRows {
         let _beginning = context.client.begin_as_of(after).await?;
         if after == TxnId(0) {
             // A cursor that a recovery has invalidated fails here, even if no version has been collected.
-            holds::require(&mut reading(context.client).await?, after).await.map_err(of_history)?;
+            holds::require(&mut newest_state(context.client).await?, after).await.map_err(of_history)?;
         }
         let timeline = Timeline::read(context, after, upto).await?;
         let roots = shown_tables(&timeline.known, &context.env.facts, relation)?;
         let wanted = timeline.with_partitions(&roots);
         let withdrawn = timeline.withdrawn(context.client, &context.env.facts, &wanted).await?;
-        let mut changes =
-            OrderedChanges::new(Interval { spans: timeline.spans(&wanted), after, upto, old_values: true });
-        let page = changes.next(context.client).await.map_err(of_history)?;
+        let read = Interval { spans: timeline.spans(&wanted), after, upto, old_values: true };
+        let changes = StoredChanges::open(context.client, read).await?;
         Ok(ChangeRows {
             interval,
             timeline,
             roots,
             withdrawn,
-            changes: page.is_some().then_some(changes),
-            page: page.unwrap_or_default().into(),
-            loads: VecDeque::new(),
-            loaded: BTreeMap::new(),
+            changes,
             sources: BTreeMap::new(),
             marks: None,
             _beginning,
@@ -130,19 +115,10 @@ impl ChangeRows {
         let (mut events, mut bytes) = (Vec::new(), 0);
         // Skipped changes count too, but must not end a batch that is still empty: that would end the call.
         while events.is_empty() || events.len() < BATCH.0 && bytes < BATCH.1 {
-            interrupt::turn(8).await?;
-            if let Some((id, table, span)) = self.loads.pop_front() {
-                bytes += self.load(context, (id, table, span), &mut events).await?;
-            } else if let Some(changes) = self.changes.as_mut().filter(|_| self.page.is_empty()) {
-                match changes.next(context.client).await.map_err(of_history)? {
-                    Some(page) => self.page = page.into(),
-                    None => self.changes = None,
-                }
-            } else if let Some(id) = self.timeline.next_commit()
-                && self.page.front().is_none_or(|change| id <= change.id)
-            {
+            let next_row = self.changes.peek(context.client).await?;
+            if let Some(id) = self.timeline.next_commit().filter(|id| next_row.is_none_or(|row| *id <= row)) {
                 self.change_catalog(id, &context.env.types, &mut events)?;
-            } else if let Some(change) = self.page.pop_front() {
+            } else if let Some(change) = self.changes.take() {
                 bytes += change.bytes();
                 self.changed_row(&change, &context.env.types, &mut events)?;
             } else {
@@ -169,25 +145,6 @@ impl ChangeRows {
         let source = Source::of(self.shown(table)?, &self.withdrawn);
         self.sources.insert(table, source.clone());
         Some(source)
-    }
-
-    /// Adds one page of a new primary index as inserts; returns its bytes.
-    async fn load(
-        &mut self,
-        context: &mut Context<'_>,
-        (id, table, span): (TxnId, u32, Span),
-        events: &mut Vec<Event>,
-    ) -> Result<usize> {
-        let Some(source) = self.source(table) else { return Ok(0) };
-        let mut txn = context.client.begin_as_of(id).await?;
-        let page = txn.scan(Scan { limit: Some(8 * BATCH.0 as u64), ..Scan::all(span) }).await.map_err(of_history)?;
-        if let Some(rest) = page.resume {
-            self.loads.push_front((id, table, rest));
-        }
-        for (_, value) in &page.pairs {
-            source.add_row(id, (None, Some(value)), &context.env.types, events)?;
-        }
-        Ok(page.pairs.iter().map(|(_, value)| value.len()).sum())
     }
 
     /// Applies the next change of the catalog, and adds what it means for each table.
@@ -219,21 +176,15 @@ impl ChangeRows {
                     add("truncate", None, None);
                 }
             }
-            if !planted("new-index-unread") {
-                self.loaded.insert(now.id.0, id);
-                self.loads.push_back((id, now.id.0, TableKey::span(now.id.0, now.primary.id.0)));
-            }
+            self.changes.load(id, now);
         }
         Ok(())
     }
 
-    fn changed_row(&mut self, change: &KeyChange, types: &TypeContext, events: &mut Vec<Event>) -> Result<()> {
-        let Some((table, index, _)) = TableKey::parse(&change.key) else { return Ok(()) };
-        match self.source(table) {
-            Some(source)
-                if source.placed.table.primary.id.0 == index && self.loaded.get(&table) != Some(&change.id) =>
-            {
-                source.add_row(change.id, (change.old.as_deref(), change.value.as_deref()), types, events)
+    fn changed_row(&mut self, change: &StoredChange, types: &TypeContext, events: &mut Vec<Event>) -> Result<()> {
+        match self.source(change.table) {
+            Some(source) if source.placed.table.primary.id.0 == change.index => {
+                source.add_row(change.id, (change.old.as_deref(), change.new.as_deref()), types, events)
             }
             _ => Ok(()),
         }

@@ -24,7 +24,7 @@ use std::sync::Arc;
 type Edit = (u32, Option<Descriptor>);
 
 /// The catalog at one ID, and its later changes within an interval.
-pub(super) struct Timeline {
+pub(crate) struct Timeline {
     /// The newest catalog, and the objects that were dropped since the interval began with their last rights.
     pub known: CatalogView,
     tables: BTreeMap<u32, Arc<Table>>,
@@ -37,7 +37,7 @@ pub(super) struct Timeline {
 
 /// A table with the names of its schema and of the table that it is a partition of.
 #[derive(Clone)]
-pub(super) struct Placed {
+pub(crate) struct Placed {
     pub table: Arc<Table>,
     pub schema: String,
     pub parent: Option<String>,
@@ -53,10 +53,18 @@ impl Timeline {
         let planned = context.env.facts.catalog.clone();
         let is_newest = planned.version() == txn.catalog_id().0 && !context.txn.is_changing_catalog();
         let newest = if is_newest { planned } else { CatalogCache::new().at(&txn).await? };
+        Timeline::behind(context.client, &newest, after, upto).await
+    }
+
+    /// The catalog at `after`, without later changes: for the rights on what has been dropped since.
+    pub async fn since(client: &Client, newest: &CatalogView, after: TxnId) -> Result<Timeline> {
+        Timeline::behind(client, newest, after, after).await
+    }
+
+    async fn behind(client: &Client, newest: &CatalogView, after: TxnId, upto: TxnId) -> Result<Timeline> {
         let spans = vec![Span::new(descriptor_key(0), Span::point(&record_key(u32::MAX)).end)];
-        let interval = Interval { spans, after, upto: txn.catalog_id(), old_values: true };
-        let changes = all_changes(context.client, interval).await.map_err(of_history)?;
-        Timeline::of(&newest, &changes, upto)
+        let interval = Interval { spans, after, upto: TxnId(newest.version()), old_values: true };
+        Timeline::of(newest, &all_changes(client, interval).await.map_err(of_history)?, upto)
     }
 
     fn of(newest: &CatalogView, changes: &[KeyChange], upto: TxnId) -> Result<Timeline> {
@@ -259,7 +267,7 @@ async fn all_changes(client: &Client, interval: Interval) -> std::result::Result
 }
 
 /// The id in a key of a descriptor, a comment or a record.
-pub(super) fn object_of(change: &KeyChange) -> u32 {
+pub(crate) fn object_of(change: &KeyChange) -> u32 {
     change.key.get(3..).and_then(<[u8]>::first_chunk).map_or(0, |id| u32::from_be_bytes(*id))
 }
 
@@ -271,7 +279,7 @@ pub(super) fn lasting_tables(catalog: &CatalogView, database: DatabaseId) -> imp
 }
 
 /// A table, and the partitioned ones above it.
-pub(super) fn lineage<'c>(catalog: &'c CatalogView, table: &'c Table) -> impl Iterator<Item = &'c Table> {
+pub(crate) fn lineage<'c>(catalog: &'c CatalogView, table: &'c Table) -> impl Iterator<Item = &'c Table> {
     std::iter::once(table).chain(catalog.ancestors(table).map(Arc::as_ref))
 }
 
@@ -282,7 +290,7 @@ fn whole_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Rights {
 }
 
 /// Like [`whole_rights`], but ignores the partitioned tables above.
-pub(super) fn own_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Rights {
+pub(crate) fn own_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Rights {
     let is_open = actor.rights_on(catalog, ObjectClass::Schema, table.schema.0).has(Rights::USAGE)
         && !catalog.hides_rows(actor, table);
     if is_open { actor.rights_on(catalog, ObjectClass::Table, table.id.0) } else { Rights::NONE }
@@ -292,7 +300,7 @@ pub(super) fn own_rights(catalog: &CatalogView, actor: &Actor, table: &Table) ->
 ///
 /// # Errors
 /// 42501 unless they include SELECT.
-pub(super) fn needed_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Result<Rights> {
+pub(crate) fn needed_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Result<Rights> {
     let rights = whole_rights(catalog, actor, table);
     if rights.has(Rights::SELECT) {
         Ok(rights)

@@ -3,6 +3,7 @@
 //! ```text
 //!   session ──► activity.rs     its state and counters, under a mutex that only readers contend for
 //!           ──► statements.rs   counters by role, database and shape, shared by the node's sessions
+//!           ──► slots.rs        the replication slots that it uses
 //!   node    ──► history.rs      rings of events, slow statements, commits, heat and samples of metrics
 //!
 //!   system table, function (call.rs) ──Question──► every node ──► Monitor::answer        waits.rs: who blocks whom
@@ -15,11 +16,13 @@
 mod activity;
 pub(crate) mod call;
 mod history;
+mod slots;
 mod statements;
 pub(crate) mod waits;
 
 pub use activity::{Activity, Counts, Peer, SessionStatus, State, TableCounts, Tally};
 pub use history::{CommitSample, CommitStep, Event, HeatBucket, History, SERIES, Sample, SlowStatement};
+pub use slots::{SlotClaim, SlotUse, StreamProgress};
 pub use statements::{Finished, Shape, ShapeCounts, ShapeStatus, Shapes};
 
 use crate::eval::{Env, Notice};
@@ -40,6 +43,7 @@ pub(crate) const HIDDEN: &str = "<insufficient privilege>";
 pub struct Monitor {
     runtime: Runtime,
     sessions: Sessions,
+    pub(crate) slots: slots::SlotClaims,
     /// `pg_stat_statements`
     pub shapes: Shapes,
     pub history: History,
@@ -76,6 +80,8 @@ pub enum Question {
     BeginScrub,
     /// A list of [`MemoryPart`]. Requires `Feature::MemoryUse`.
     Memory,
+    /// A list of [`SlotUse`]. Requires `Feature::Replication`.
+    Slots,
 }
 
 /// A part of the memory of a node.
@@ -119,6 +125,7 @@ impl Monitor {
         Monitor {
             runtime,
             sessions: Sessions::default(),
+            slots: Default::default(),
             shapes: Shapes::default(),
             history,
             elections: AtomicU64::new(0),
@@ -134,6 +141,7 @@ impl Monitor {
                 contention.sessions.extend(self.sessions.lock_holders());
                 codec::encode(&contention)
             }
+            Question::Slots => codec::encode(&self.slots.list()),
             Question::Shapes => codec::encode(&self.shapes.list()),
             Question::Tallies => codec::encode(&self.sessions.tallies()),
             Question::Slow => codec::encode(&self.history.slow.list()),

@@ -379,7 +379,8 @@ fn bytes(value: &str) -> Option<usize> {
     Unit::Kilobytes.read(value).ok().filter(|size| *size >= 0.0).map(|size| (size * 1_024.0) as usize)
 }
 
-fn milliseconds(value: &str) -> u64 {
+/// The value of a setting that is a duration.
+pub fn milliseconds(value: &str) -> u64 {
     Unit::Milliseconds.read(value).map_or(0, |value| value as u64)
 }
 

@@ -75,6 +75,12 @@ pub enum SessionFn {
     CreateCursor,
     AdvanceCursor,
     DropCursor,
+    CreateSlot,
+    DropSlot,
+    AdvanceSlot,
+    CurrentPosition,
+    /// NULL, as on any server that has never been a standby.
+    StandbyPosition,
 }
 
 pub(crate) static BUILTINS: &[Builtin] = &[
@@ -195,4 +201,22 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     session("quorate.create_cursor(name text, after int8?) -> int8", Volatile, F::CreateCursor),
     session("quorate.advance_cursor(name text, upto int8) -> int8", Volatile, F::AdvanceCursor),
     session("quorate.drop_cursor(name text) -> void", Volatile, F::DropCursor),
+    session(
+        "pg_create_logical_replication_slot(slot_name name, plugin name, temporary bool = false, twophase bool = false) \
+         -> (slot_name name, lsn pg_lsn)",
+        Volatile,
+        F::CreateSlot,
+    ),
+    session("pg_drop_replication_slot(name) -> void", Volatile, F::DropSlot),
+    session(
+        "pg_replication_slot_advance(slot_name name, upto_lsn pg_lsn) -> (slot_name name, end_lsn pg_lsn)",
+        Volatile,
+        F::AdvanceSlot,
+    ),
+    session(
+        "pg_current_wal_lsn() -> pg_lsn; pg_current_wal_insert_lsn() -> pg_lsn; pg_current_wal_flush_lsn() -> pg_lsn",
+        Volatile,
+        F::CurrentPosition,
+    ),
+    session("pg_last_wal_receive_lsn() -> pg_lsn; pg_last_wal_replay_lsn() -> pg_lsn", Volatile, F::StandbyPosition),
 ];

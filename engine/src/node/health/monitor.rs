@@ -44,7 +44,11 @@ pub(in crate::node) async fn sample(node: Weak<Inner>) {
 impl Inner {
     pub(super) async fn ask_all(&self, question: &Question) -> Answers {
         let (connected, payload) = (self.connected_nodes(), codec::encode(question));
-        let feature = if *question == Question::Memory { Feature::MemoryUse } else { Feature::Monitoring };
+        let feature = match question {
+            Question::Memory => Feature::MemoryUse,
+            Question::Slots => Feature::Replication,
+            _ => Feature::Monitoring,
+        };
         let is_understood = self.running.store.version().has(feature);
         let known = self.members.addresses().into_keys().chain(self.member_states().into_keys());
         let others = known.filter(|node| !self.members.has_removed(*node));

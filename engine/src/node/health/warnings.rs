@@ -75,9 +75,9 @@ impl Inner {
     async fn warnings_of_holds(&self) -> Result<Vec<Warning>> {
         let (client, mut warnings) = (&self.running.client, Vec::new());
         for hold in holds::list(&mut reading(client).await?).await?.iter().filter(|hold| hold.lost) {
-            let Some(name) = hold.name.strip_prefix("cursor:") else { continue };
+            let Some((kind @ ("cursor" | "slot"), name)) = hold.name.split_once(':') else { continue };
             let message =
-                format!("cursor \"{name}\" has lost its history; drop it, and let its reader copy the tables again");
+                format!("{kind} \"{name}\" has lost its history; drop it, and let its reader copy the tables again");
             warnings.push(Warning { kind: "cursor", message });
         }
         let binding = if self.room() == Room::Enough { Vec::new() } else { client.binding_holds().await? };

@@ -109,7 +109,12 @@ async fn make_room(client: &Client, room: Room) -> Result<(), quorate_txn::Error
 /// Runs one round. Returns whether it finished.
 pub(in crate::node) async fn round(client: &Client) -> bool {
     let freed = match client.keep_held_times().await {
-        Ok(()) => Box::pin(quorate_exec::history::free_space(client)).await,
+        Ok(held) => {
+            if let Err(error) = quorate_exec::history::slots::drop_orphans(client, &held).await {
+                tracing::debug!(%error, "temporary slots without a session cannot be dropped now");
+            }
+            Box::pin(quorate_exec::history::free_space(client)).await
+        }
         Err(error) => Err(error.into()),
     };
     freed.inspect_err(|error| tracing::debug!(%error, "the space of dropped tables cannot be freed now")).is_ok()

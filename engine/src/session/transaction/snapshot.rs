@@ -8,6 +8,11 @@ use quorate_exec::snapshot_id;
 use quorate_txn::{Isolation, TxnOptions};
 
 impl Block {
+    /// Whether nothing has tied it to a state yet.
+    pub(in crate::session) fn can_import_snapshot(&self) -> bool {
+        self.statements == 0 && self.savepoints.is_empty() && self.as_of.is_none()
+    }
+
     /// Notes that a lock has been granted, so that the next statement sees what its former holder has committed.
     /// REPEATABLE READ keeps the state of its first query.
     pub(in crate::session) fn note_grant(&mut self) {
@@ -20,7 +25,7 @@ impl Session {
     pub(in crate::session) async fn import_snapshot(&mut self, identifier: &str) -> Result<CommandTag, Error> {
         self.in_block("SET TRANSACTION SNAPSHOT")?;
         let Some(block) = &self.block else { return Ok(CommandTag::new("SET")) };
-        if block.statements > 0 || !block.savepoints.is_empty() || block.as_of.is_some() {
+        if !block.can_import_snapshot() {
             let message = "SET TRANSACTION SNAPSHOT must be called before any query";
             return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, message));
         }

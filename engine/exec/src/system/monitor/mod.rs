@@ -1,7 +1,7 @@
 //! The system tables whose rows all nodes are asked for.
 //!
 //! ```text
-//!   sessions.rs   pg_stat_activity, pg_stat_ssl, pg_locks
+//!   sessions.rs   pg_stat_activity, pg_stat_ssl, pg_stat_replication, pg_locks
 //!   counters.rs   pg_stat_statements, pg_stat_database, pg_stat_user_tables, pg_stat_user_indexes
 //!   history.rs    quorate.events, slow_statements, recent_commits, commit_steps, heat, metrics, scrubs, memory
 //! ```
@@ -44,6 +44,10 @@ async fn of_postgresql(asked: &Asked<'_>, env: &mut Env) -> Option<Vec<Row>> {
         "pg_stat_ssl" => {
             let all = ask_all(env, Question::Sessions).await;
             filled(asked, env, all, sessions::ssl)
+        }
+        "pg_stat_replication" if env.facts.state.client.version().has(quorate_storage::Feature::Replication) => {
+            let all = (ask_all(env, Question::Slots).await, ask_all(env, Question::Sessions).await);
+            filled(asked, env, all, sessions::replication)
         }
         "pg_locks" => {
             let waits = Waits::ask(env).await;

@@ -1,14 +1,15 @@
-//! `pg_stat_activity`, `pg_stat_ssl` and `pg_locks`.
+//! `pg_stat_activity`, `pg_stat_ssl`, `pg_stat_replication` and `pg_locks`.
 
 use super::{HIDDEN, may_see, number};
 use crate::monitor::waits::Waits;
-use crate::monitor::{SessionStatus, State};
+use crate::monitor::{SessionStatus, SlotUse, State};
 use crate::system::{Rows, oid, text};
 use quorate_planner::catalog::{DatabaseId, RoleId, TableId};
 use quorate_storage::keys::NAMED_PREFIX;
 use quorate_txn::LockMode;
 use quorate_txn::inspect::Locked;
 use quorate_types::Value;
+use quorate_types::named::base::lsn;
 use quorate_types::row::TableKey;
 use std::collections::BTreeMap;
 
@@ -55,6 +56,33 @@ pub fn ssl(rows: &mut Rows<'_>, sessions: Vec<(u64, SessionStatus)>) {
         if let Some(uses_tls) = uses_tls {
             rows.push([("pid", session.pid.into()), ("ssl", uses_tls.into())]);
         }
+    }
+}
+
+pub fn replication(rows: &mut Rows<'_>, (slots, sessions): (Vec<(u64, SlotUse)>, Vec<(u64, SessionStatus)>)) {
+    let env = rows.env;
+    let streams: BTreeMap<i32, _> = slots.iter().filter_map(|(_, slot)| Some((slot.pid, slot.stream?))).collect();
+    for (_, session) in sessions {
+        let Some(stream) = streams.get(&session.pid) else { continue };
+        let shown = |value: Value| if may_see(env, session.role) { value } else { Value::Null };
+        let position = |position: u64| if position == 0 { Value::Null } else { shown(lsn::value(position)) };
+        rows.push([
+            ("pid", session.pid.into()),
+            ("usesysid", oid(session.role)),
+            ("usename", env.facts.rights.role(RoleId(session.role)).map(|role| role.name.as_str()).into()),
+            ("application_name", text(&session.application)),
+            ("client_addr", shown(session.peer.map(|peer| peer.client.ip().to_string()).into())),
+            ("client_port", shown(session.peer.map(|peer| i32::from(peer.client.port())).into())),
+            ("backend_start", shown(Value::Timestamptz(session.connected))),
+            ("state", shown(text(if stream.has_caught_up { "streaming" } else { "catchup" }))),
+            ("sent_lsn", position(stream.sent)),
+            ("write_lsn", position(stream.written)),
+            ("flush_lsn", position(stream.flushed)),
+            ("replay_lsn", position(stream.applied)),
+            ("sync_priority", shown(Value::Int4(0))),
+            ("sync_state", shown(text("async"))),
+            ("reply_time", shown(stream.replied.map_or(Value::Null, Value::Timestamptz))),
+        ]);
     }
 }
 

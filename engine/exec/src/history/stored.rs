@@ -1,0 +1,130 @@
+//! The changed rows of an interval as they are stored, in the order of their commits. Each reader gives them its own form.
+//!
+//! A primary index is read in full at the commit that puts it into the catalog, since a rewrite, a restore or UNDROP
+//! has written its rows under lower IDs. Its changes in that commit are skipped.
+
+use super::of_history;
+use bytes::Bytes;
+use quorate_planner::catalog::Table;
+use quorate_storage::Span;
+use quorate_storage::mutation::planted;
+use quorate_txn::history::{Interval, KeyChange, OrderedChanges};
+use quorate_txn::{Client, Scan, TxnId};
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use quorate_types::row::TableKey;
+use std::collections::{BTreeMap, VecDeque};
+
+/// Rows of one read of a whole table.
+const PAGE_ROWS: u64 = 4_096;
+
+/// The values of one row before and after a commit.
+pub(crate) struct StoredChange {
+    pub id: TxnId,
+    pub table: u32,
+    pub index: u32,
+    pub old: Option<Bytes>,
+    pub new: Option<Bytes>,
+}
+
+/// The changes of an interval, and the rows of the tables that its reader asks for on the way.
+pub(crate) struct StoredChanges {
+    /// `None` after its last page.
+    changes: Option<OrderedChanges>,
+    page: VecDeque<StoredChange>,
+    loads: VecDeque<TableRows>,
+    /// Rows of those tables, which come before `page`.
+    loaded: VecDeque<StoredChange>,
+    /// For some tables, the commit whose changes are left out.
+    skipped: BTreeMap<u32, TxnId>,
+}
+
+/// All rows of a table as of one ID, as inserts.
+pub(crate) struct TableRows {
+    id: TxnId,
+    rest: Option<Span>,
+}
+
+impl StoredChanges {
+    /// Reads the first page, so that an interval which is no longer kept fails here.
+    pub async fn open(client: &Client, interval: Interval) -> Result<StoredChanges> {
+        let (page, loads, loaded, skipped) = Default::default();
+        let mut opened = StoredChanges { changes: Some(OrderedChanges::new(interval)), page, loads, loaded, skipped };
+        opened.peek(client).await?;
+        Ok(opened)
+    }
+
+    /// Leaves out the changes that a commit has made to a table.
+    pub fn skip(&mut self, id: TxnId, table: u32) {
+        self.skipped.insert(table, id);
+    }
+
+    /// Gives all rows of a table next, in place of the changes of this commit.
+    pub fn load(&mut self, id: TxnId, table: &Table) {
+        if !planted("new-index-unread") {
+            self.skip(id, table.id.0);
+            self.loads.push_back(TableRows::new(id, table));
+        }
+    }
+
+    /// The commit of the next change; `None` at the end.
+    pub async fn peek(&mut self, client: &Client) -> Result<Option<TxnId>> {
+        loop {
+            interrupt::turn(8).await?;
+            if let Some(row) = self.loaded.front() {
+                return Ok(Some(row.id));
+            } else if let Some(load) = self.loads.front_mut() {
+                match load.next(client).await? {
+                    Some(rows) => self.loaded = rows,
+                    None => drop(self.loads.pop_front()),
+                }
+            } else if let Some(change) = self.page.front() {
+                if self.skipped.get(&change.table) != Some(&change.id) {
+                    return Ok(Some(change.id));
+                }
+                self.page.pop_front();
+            } else if let Some(changes) = &mut self.changes {
+                match changes.next(client).await.map_err(of_history)? {
+                    Some(page) => self.page = page.into_iter().filter_map(StoredChange::of).collect(),
+                    None => self.changes = None,
+                }
+            } else {
+                return Ok(None);
+            }
+        }
+    }
+
+    /// Takes the change that the last call of [`StoredChanges::peek`] has found.
+    pub fn take(&mut self) -> Option<StoredChange> {
+        self.loaded.pop_front().or_else(|| self.page.pop_front())
+    }
+}
+
+impl StoredChange {
+    fn of(KeyChange { key, id, value, old }: KeyChange) -> Option<StoredChange> {
+        let (table, index, _) = TableKey::parse(&key)?;
+        Some(StoredChange { id, table, index, old, new: value })
+    }
+
+    /// The bytes of its values.
+    pub fn bytes(&self) -> usize {
+        self.old.iter().chain(&self.new).map(Bytes::len).sum()
+    }
+}
+
+impl TableRows {
+    pub fn new(id: TxnId, table: &Table) -> TableRows {
+        TableRows { id, rest: Some(TableKey::span(table.id.0, table.primary.id.0)) }
+    }
+
+    /// The next rows, of which there may be none; `None` at the end.
+    pub async fn next(&mut self, client: &Client) -> Result<Option<VecDeque<StoredChange>>> {
+        let Some(span) = self.rest.clone() else { return Ok(None) };
+        let mut txn = client.begin_as_of(self.id).await?;
+        let page = txn.scan(Scan { limit: Some(PAGE_ROWS), ..Scan::all(span) }).await.map_err(of_history)?;
+        self.rest = page.resume;
+        let id = self.id;
+        let insert = |(key, value)| StoredChange::of(KeyChange { key, id, value: Some(value), old: None });
+        Ok(Some(page.pairs.into_iter().filter_map(insert).collect()))
+    }
+}

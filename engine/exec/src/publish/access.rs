@@ -1,0 +1,53 @@
+//! The rights of a stream: those of `quorate.changes`, taken from the newest catalog.
+
+use super::selection::Selection;
+use crate::eval::Facts;
+use crate::history::{Timeline, lineage, needed_rights, own_rights};
+use quorate_planner::catalog::acl::Rights;
+use quorate_txn::{Client, TxnId};
+use quorate_types::error::{Error, Result, SqlState};
+
+/// The newest catalog, with the objects that were dropped behind the stream's position.
+#[derive(Default)]
+pub(super) struct Access {
+    /// With the version of the catalog that it was read for.
+    timeline: Option<(u64, Timeline)>,
+}
+
+impl Access {
+    /// Fails with 42501 unless the role may read all that `selection` publishes, by the rights of `facts`.
+    pub async fn check(
+        &mut self,
+        client: &Client,
+        facts: &Facts,
+        selection: &Selection,
+        position: TxnId,
+    ) -> Result<()> {
+        if facts.actor.superuser {
+            return Ok(());
+        }
+        let version = facts.rights.version();
+        let timeline = match self.timeline.take() {
+            Some((known, timeline)) if known == version => timeline,
+            _ => Timeline::since(client, &facts.rights, position).await?,
+        };
+        let (_, timeline) = self.timeline.insert((version, timeline));
+        let (known, actor) = (&timeline.known, &facts.actor);
+        let withdrawn = timeline.withdrawn(client, facts, &selection.members.keys().copied().collect()).await?;
+        for member in selection.members.values() {
+            let (table, columns) = (&member.table, &member.published.columns);
+            // A partition may have been detached since.
+            let mut above = lineage(&selection.catalog, table).filter_map(|above| known.table(above.id));
+            if !above.any(|above| own_rights(known, actor, above).has(Rights::SELECT)) {
+                needed_rights(known, actor, known.table(table.id).unwrap_or(table))?;
+            }
+            let mut sent = columns.iter().map(|column| &table.columns[column.place]);
+            if let Some(column) = sent.find(|column| withdrawn.contains(&(table.id, column.id))) {
+                let message = format!("permission denied for column \"{}\" of table \"{}\"", column.name, table.name);
+                return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)
+                    .with_detail("The column was dropped before the role could read the table."));
+            }
+        }
+        Ok(())
+    }
+}

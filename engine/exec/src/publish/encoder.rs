@@ -1,0 +1,277 @@
+//! The rows of one published table as messages.
+
+use super::selection::Member;
+use crate::Row;
+use crate::dml::TableLayout;
+use crate::eval::Env;
+use crate::spill::put_value;
+use bytes::{Bytes, BytesMut};
+use quorate_pgclient::replication::{Change, Column, Datum, Identity, Message, OldRow, Relation, Tuple};
+use quorate_planner::binder::bind_condition;
+use quorate_planner::catalog::CatalogView;
+use quorate_planner::catalog::publication::Operation;
+use quorate_planner::plan::Expr;
+use quorate_types::error::{Error, Result};
+use quorate_types::{Encoding, Type, Value};
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+/// Types from this OID on are announced by name, as in PostgreSQL.
+const FIRST_ANNOUNCED_TYPE: u32 = 10_000;
+
+/// The form of values that a consumer has asked for, with buffers to write them.
+pub(super) struct Format {
+    is_binary: bool,
+    encoding: Encoding,
+    text: String,
+    bytes: Vec<u8>,
+    /// Holds the values of a message, so that each needs no allocation.
+    arena: BytesMut,
+}
+
+/// One table, in one version of the catalog.
+pub(super) struct Encoder {
+    pub layout: TableLayout,
+    /// The OID under which its rows are sent.
+    pub relation: u32,
+    /// The messages that precede its first change: Type and Relation.
+    pub description: Vec<Bytes>,
+    /// The position in the row of each column that is sent, and whether it is part of the identity.
+    columns: Vec<(usize, bool)>,
+    is_full: bool,
+    inserts: Filter,
+    updates: Filter,
+    deletes: Filter,
+    constraints: Vec<Constraint>,
+}
+
+/// The conditions of which one must hold, unless there are none; `None` if the operation is not published.
+struct Filter(Option<Vec<Expr>>);
+
+/// A secondary index that keeps rows out.
+enum Constraint {
+    /// By its position among the indexes.
+    Unique(usize),
+    /// One with expressions, a predicate or operators, of which only the positions of its columns are known.
+    Opaque(u32, Vec<usize>),
+}
+
+/// The hashes of the key that an update gives up in one index, and of the key that it takes. Those of an opaque constraint
+/// are all equal.
+pub(super) type KeyMove = (Option<u64>, Option<u64>);
+
+/// The message of a changed row.
+pub(super) enum Encoded {
+    Plain(Change),
+    /// An update of unique values: it may have to be sent as the delete and the insert that follow it here.
+    Moving([Change; 3], Vec<KeyMove>),
+}
+
+impl Format {
+    pub fn new(is_binary: bool, encoding: Encoding) -> Format {
+        Format { is_binary, encoding, text: String::new(), bytes: Vec::new(), arena: BytesMut::new() }
+    }
+
+    fn datum(&mut self, value: &Value, ty: &Type, env: &Env) -> Result<Datum> {
+        if value.is_null() {
+            return Ok(Datum::Null);
+        }
+        self.bytes.clear();
+        if self.is_binary {
+            self.encoding.encode_binary(value, ty, &mut self.bytes)?;
+            // The length comes first.
+            self.arena.extend_from_slice(self.bytes.get(4..).unwrap_or_default());
+            return Ok(Datum::Binary(self.arena.split().freeze()));
+        }
+        self.text.clear();
+        value.write_text(ty, &env.types, &mut self.text);
+        if self.encoding == Encoding::Utf8 {
+            self.arena.extend_from_slice(self.text.as_bytes());
+        } else {
+            self.encoding.encode(&self.text, &mut self.bytes)?;
+            self.arena.extend_from_slice(&self.bytes);
+        }
+        Ok(Datum::Text(self.arena.split().freeze()))
+    }
+}
+
+impl Filter {
+    fn passes(&self, env: &Env, row: &[Value]) -> Result<bool> {
+        let Some(conditions) = &self.0 else { return Ok(false) };
+        for condition in conditions {
+            if env.holds(condition, row)? {
+                return Ok(true);
+            }
+        }
+        Ok(conditions.is_empty())
+    }
+}
+
+impl Encoder {
+    /// `must_identify` describes a table that has no identity with all its columns as one, so that its rows can be deleted.
+    pub fn new(catalog: &CatalogView, member: &Member, format: &Format, must_identify: bool) -> Result<Encoder> {
+        let Member { table, published } = member;
+        let has_key = published.columns.iter().any(|column| column.is_key);
+        let identity = match published.identity {
+            _ if must_identify && !has_key => Identity::Full,
+            'f' => Identity::Full,
+            'i' => Identity::Index,
+            'n' => Identity::Nothing,
+            _ => Identity::Default,
+        };
+        let is_full = identity == Identity::Full;
+        let filter = |operation| -> Result<Filter> {
+            let bound = published.filters(operation).iter().map(|filter| bind_condition(catalog, table, filter));
+            Ok(Filter(published.publishes(operation).then(|| bound.collect::<Result<_>>()).transpose()?))
+        };
+        let constraints =
+            table.indexes.iter().enumerate().filter(|(_, it)| it.keeps_rows_out()).map(|(place, index)| {
+                if index.is_computed() || !index.exclusion.is_empty() {
+                    let places = index.used_columns().into_iter().filter_map(|column| table.place(column));
+                    Constraint::Opaque(index.id.0, places.collect())
+                } else {
+                    Constraint::Unique(place)
+                }
+            });
+        Ok(Encoder {
+            layout: TableLayout::new(table.clone()),
+            relation: member.target(),
+            description: describe(catalog, member, identity, format.encoding)?,
+            columns: published.columns.iter().map(|column| (column.place, column.is_key || is_full)).collect(),
+            is_full,
+            inserts: filter(Operation::Insert)?,
+            updates: filter(Operation::Update)?,
+            deletes: filter(Operation::Delete)?,
+            constraints: constraints.collect(),
+        })
+    }
+
+    /// The message for a row with these stored values before and after, if the change is published.
+    pub fn change(
+        &self,
+        (old, new): (Option<&[u8]>, Option<&[u8]>),
+        format: &mut Format,
+        env: &Env,
+    ) -> Result<Option<Encoded>> {
+        let filter = match (old, new) {
+            (Some(_), Some(_)) => &self.updates,
+            (None, _) => &self.inserts,
+            (_, None) => &self.deletes,
+        };
+        let passed = |value: Option<&[u8]>| -> Result<Option<Row>> {
+            let Some(value) = value.filter(|_| filter.0.is_some()) else { return Ok(None) };
+            let row = self.layout.decode(value)?;
+            Ok(filter.passes(env, &row)?.then_some(row))
+        };
+        // An update that takes a row into the filter or out of it becomes an insert or a delete.
+        Ok(match (passed(old)?, passed(new)?) {
+            (None, None) => None,
+            (None, Some(new)) => Some(Encoded::Plain(self.insert(&new, format, env)?)),
+            (Some(old), None) => Some(Encoded::Plain(self.delete(&old, format, env)?)),
+            (Some(old), Some(new)) => Some(self.update(&old, &new, format, env)?),
+        })
+    }
+
+    /// The insert of a stored row, if that is published.
+    pub fn addition(&self, value: &[u8], format: &mut Format, env: &Env) -> Result<Option<Change>> {
+        let row = self.layout.decode(value)?;
+        self.inserts.passes(env, &row)?.then(|| self.insert(&row, format, env)).transpose()
+    }
+
+    /// The delete of a stored row, if the consumer may have it.
+    pub fn removal(&self, value: &[u8], format: &mut Format, env: &Env) -> Result<Option<Change>> {
+        let row = self.layout.decode(value)?;
+        let was_sent = self.inserts.0.is_none() || self.inserts.passes(env, &row)? || self.updates.passes(env, &row)?;
+        was_sent.then(|| self.delete(&row, format, env)).transpose()
+    }
+
+    fn insert(&self, new: &[Value], format: &mut Format, env: &Env) -> Result<Change> {
+        Ok(Change::Insert { relation: self.relation, new: self.tuple(new, false, format, env)? })
+    }
+
+    fn delete(&self, old: &[Value], format: &mut Format, env: &Env) -> Result<Change> {
+        Ok(Change::Delete { relation: self.relation, old: self.old_row(old, format, env)? })
+    }
+
+    fn update(&self, old_row: &[Value], new_row: &[Value], format: &mut Format, env: &Env) -> Result<Encoded> {
+        let (old, new) = (self.old_row(old_row, format, env)?, self.tuple(new_row, false, format, env)?);
+        let mut values = self.columns.iter().zip(old.tuple().iter().zip(&new));
+        let needs_old = self.is_full || values.any(|((_, is_key), (old, new))| *is_key && old != new);
+        let (relation, moves) = (self.relation, self.moves(old_row, new_row));
+        if moves.is_empty() || self.inserts.0.is_none() || self.deletes.0.is_none() {
+            return Ok(Encoded::Plain(Change::Update { relation, old: needs_old.then_some(old), new }));
+        }
+        let update = Change::Update { relation, old: needs_old.then(|| old.clone()), new: new.clone() };
+        Ok(Encoded::Moving([update, Change::Delete { relation, old }, Change::Insert { relation, new }], moves))
+    }
+
+    fn old_row(&self, row: &[Value], format: &mut Format, env: &Env) -> Result<OldRow> {
+        let tuple = self.tuple(row, true, format, env)?;
+        Ok(if self.is_full { OldRow::Whole(tuple) } else { OldRow::Key(tuple) })
+    }
+
+    fn tuple(&self, row: &[Value], only_identity: bool, format: &mut Format, env: &Env) -> Result<Tuple> {
+        let mut tuple = Vec::with_capacity(self.columns.len());
+        for &(place, is_key) in &self.columns {
+            let ty = self.layout.table.columns[place].ty.base();
+            tuple.push(if only_identity && !is_key { Datum::Null } else { format.datum(&row[place], ty, env)? });
+        }
+        Ok(tuple)
+    }
+
+    fn moves(&self, old: &[Value], new: &[Value]) -> Vec<KeyMove> {
+        let moved = |constraint: &Constraint| match constraint {
+            Constraint::Unique(place) => {
+                let [old, new] = [old, new].map(|row| self.layout.secondary[*place].unique_key(row).map(|it| it.key));
+                (old != new).then(|| (old.map(hash), new.map(hash)))
+            }
+            Constraint::Opaque(index, places) => {
+                let [old, new] = [old, new].map(|row| {
+                    let mut bytes = Vec::new();
+                    places.iter().for_each(|place| put_value(&row[*place], &mut bytes));
+                    bytes
+                });
+                (old != new).then(|| (Some(hash(index)), Some(hash(index))))
+            }
+        };
+        self.constraints.iter().filter_map(moved).collect()
+    }
+}
+
+/// A hash that is the same on every node.
+fn hash(key: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    key.hash(&mut hasher);
+    hasher.finish()
+}
+
+fn describe(catalog: &CatalogView, member: &Member, identity: Identity, encoding: Encoding) -> Result<Vec<Bytes>> {
+    let (target, mut messages, mut columns) = (&member.published.table, Vec::new(), Vec::new());
+    let database = catalog.schema(target.schema).map(|schema| schema.database).unwrap_or_default();
+    let name = |name: &str| {
+        if encoding == Encoding::Utf8 || name.is_ascii() {
+            return Ok(name.to_owned());
+        }
+        let message = format!("the name \"{name}\" cannot be replicated in the encoding {}", encoding.name());
+        Err(Error::unsupported(message, "Connect with client_encoding=UTF8."))
+    };
+    // PostgreSQL sends an empty name for its own schema.
+    let schema_name = |id| name(catalog.schema_name(id).filter(|name| *name != "pg_catalog").unwrap_or_default());
+    for sent in &member.published.columns {
+        let (ty, is_key) = (&sent.column.ty, sent.is_key || identity == Identity::Full);
+        columns.push(Column { is_key, name: name(&sent.column.name)?, type_id: ty.oid(), modifier: ty.typmod() });
+        if ty.oid() >= FIRST_ANNOUNCED_TYPE {
+            let base = ty.base();
+            let extension = base.extension().and_then(|name| catalog.extension(database, name));
+            let schema = schema_name(extension.map_or_else(|| catalog.schema_of_type(base), |it| it.schema))?;
+            messages.push(Message::Type { id: ty.oid(), schema, name: name(&base.internal_name())? });
+        }
+    }
+    let (id, schema) = (target.id.0, schema_name(target.schema)?);
+    messages.push(Message::Relation(Relation { id, schema, name: name(&target.name)?, identity, columns }));
+    let encode = |message: &Message| {
+        let mut bytes = Vec::new();
+        message.encode(&mut bytes);
+        Bytes::from(bytes)
+    };
+    Ok(messages.iter().map(encode).collect())
+}

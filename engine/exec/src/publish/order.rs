@@ -1,0 +1,122 @@
+//! Orders the messages of one commit, so that a consumer with the same unique indexes can apply them one by one.
+//!
+//! The history has the net change of each row, by key. So deletes come first, then updates, then inserts. An update that takes a
+//! unique value from another update, as in a swap, is sent as a delete and an insert. That is known only at the end of the
+//! commit, so such an update is sorted in all three forms, each with the keys that it takes.
+//!
+//! ```text
+//!   key     0 delete, 1 update, 2 insert; the sort is stable
+//!   value   table (4), count (2), count * (hash of a key (8), whether this update frees it too (1)), message
+//! ```
+
+use super::encoder::{Encoded, KeyMove};
+use crate::eval::Env;
+use crate::spill::{Sorted, Sorter, Spill};
+use bytes::{Buf, BufMut, TryGetError};
+use quorate_pgclient::replication::{Change, Message};
+use quorate_types::error::{Error, Result};
+use std::collections::BTreeMap;
+
+/// Keys that are remembered. Beyond that, each update of a unique value counts as taking a freed one.
+const MOST_FREED: usize = 1 << 18;
+const UPDATE: u8 = 1;
+
+/// The messages of a commit that is being read.
+pub(super) struct Unordered {
+    sorter: Sorter,
+    freed: Freed,
+    record: Vec<u8>,
+}
+
+/// Those messages in the order in which they are sent.
+pub(super) struct Ordered {
+    sorted: Sorted,
+    freed: Freed,
+}
+
+/// The hashes of the keys that updates give up, each with the number of such updates.
+#[derive(Default)]
+struct Freed(BTreeMap<u64, u8>);
+
+impl Freed {
+    fn add(&mut self, hash: u64) {
+        if self.0.len() < MOST_FREED {
+            let count = self.0.entry(hash).or_default();
+            *count = count.saturating_add(1);
+        }
+    }
+
+    /// Whether more than `own` updates may have given a key up.
+    fn has(&self, hash: u64, own: u8) -> bool {
+        self.0.len() >= MOST_FREED || self.0.get(&hash).is_some_and(|count| *count > own)
+    }
+}
+
+impl Unordered {
+    pub fn new(env: &Env) -> Unordered {
+        let sorter = Sorter::new(Spill::of(env, "the changes of a transaction"));
+        Unordered { sorter, freed: Freed::default(), record: Vec::new() }
+    }
+
+    /// Adds the change of a row of this table.
+    pub async fn add(&mut self, table: u32, encoded: Encoded) -> Result<()> {
+        match encoded {
+            Encoded::Plain(change) => self.push(table, change, &[])?,
+            Encoded::Moving([update, delete, insert], mut moves) => {
+                moves.iter().filter_map(|(freed, _)| *freed).for_each(|hash| self.freed.add(hash));
+                moves.retain(|(_, taken)| taken.is_some());
+                self.push(table, update, &moves)?;
+                if !moves.is_empty() {
+                    self.push(table, delete, &moves)?;
+                    self.push(table, insert, &moves)?;
+                }
+            }
+        }
+        self.sorter.make_room().await
+    }
+
+    fn push(&mut self, table: u32, change: Change, moves: &[KeyMove]) -> Result<()> {
+        let phase = match change {
+            Change::Delete { .. } | Change::Truncate { .. } => UPDATE - 1,
+            Change::Update { .. } => UPDATE,
+            Change::Insert { .. } => UPDATE + 1,
+        };
+        self.record.clear();
+        self.record.put_u32(table);
+        self.record.put_u16(u16::try_from(moves.len()).map_err(|_| Error::internal("a table has too many indexes"))?);
+        for (freed, taken) in moves {
+            self.record.put_u64(taken.unwrap_or_default());
+            self.record.put_u8(u8::from(freed == taken));
+        }
+        Message::Change(change).encode(&mut self.record);
+        self.sorter.push(&[phase], &self.record)
+    }
+
+    pub async fn finish(self) -> Result<Ordered> {
+        Ok(Ordered { sorted: self.sorter.finish().await?, freed: self.freed })
+    }
+}
+
+impl Ordered {
+    pub fn is_done(&self) -> bool {
+        self.sorted.current().is_none()
+    }
+
+    /// The table and the message at the cursor, unless it is a form of an update that is not needed.
+    pub fn current(&self) -> Result<Option<(u32, &[u8])>> {
+        let Some((phase, mut record)) = self.sorted.current() else { return Ok(None) };
+        let mut head = || -> std::result::Result<Option<u32>, TryGetError> {
+            let (table, count, mut is_split) = (record.try_get_u32()?, record.try_get_u16()?, false);
+            for _ in 0..count {
+                is_split |= self.freed.has(record.try_get_u64()?, record.try_get_u8()?);
+            }
+            Ok((count == 0 || is_split != (phase == [UPDATE])).then_some(table))
+        };
+        let table = head().map_err(|_| Error::internal("a sorted change cannot be read"))?;
+        Ok(table.map(|table| (table, record)))
+    }
+
+    pub async fn advance(&mut self) -> Result<()> {
+        self.sorted.advance().await
+    }
+}

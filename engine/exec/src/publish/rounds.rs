@@ -1,0 +1,342 @@
+//! Follows the commits of the cluster in rounds, and sends those that change published tables.
+//!
+//! A round costs a fixed number of requests, however many commits it covers. The published tables and their encoders are kept
+//! until a commit changes the catalog.
+
+use super::access::Access;
+use super::encoder::{Encoder, Format};
+use super::order::Unordered;
+use super::pages::Pages;
+use super::selection::{Member, Selection, Wanted};
+use super::transition::Transition;
+use super::{Page, Progress, StreamOptions};
+use crate::catalog::CatalogCache;
+use crate::eval::{Env, derive, wall_to_pg};
+use crate::history::slots::{self, SlotUser, commit_before};
+use crate::history::{StoredChanges, TableRows, descriptors, newest_state, object_of, of_history};
+use quorate_pgclient::replication::{Change, Lsn};
+use quorate_planner::catalog::{CatalogView, DatabaseId, Descriptor, TableId};
+use quorate_storage::Span;
+use quorate_txn::history::{Interval, KeyChange, OrderedChanges};
+use quorate_txn::{Client, TxnId};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Encoding, interrupt};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::mpsc;
+
+/// The pause between two rounds. A round ends at the ID from before the pause, so that it seldom makes a writer get a new one.
+const PAUSE: Duration = Duration::from_millis(50);
+/// The precision of the times of commits.
+const TIME_STEP: Duration = Duration::from_millis(1);
+/// Versions of the catalog in one round.
+const MOST_VERSIONS: usize = 16;
+
+/// The changes of some publications from one position on.
+pub struct Stream {
+    client: Client,
+    /// Its catalog is that of `selection`, and its rights are the newest.
+    env: Env,
+    slot: String,
+    options: StreamOptions,
+    wanted: Wanted,
+    /// All commits up to this one are in pages.
+    position: TxnId,
+    /// Reads the versions of the catalog that the stream passes.
+    versions: CatalogCache,
+    selection: Arc<Selection>,
+    /// Made when a table first changes.
+    encoders: BTreeMap<u32, Arc<Encoder>>,
+    access: Access,
+    format: Format,
+    pages: Pages,
+}
+
+/// The surroundings of a running stream.
+#[derive(Clone, Copy)]
+struct Outlet<'a> {
+    /// The node's catalog.
+    newest: &'a CatalogCache,
+    pages: &'a mpsc::Sender<Page>,
+}
+
+impl Stream {
+    /// Locks a slot, and prepares the stream of the commits that end behind both its position and `start`. `env` has the newest
+    /// catalog.
+    #[crate::boxed]
+    pub async fn open(env: Env, slot: &str, start: Lsn, options: StreamOptions) -> Result<(Stream, Progress)> {
+        let client = env.facts.state.client.clone();
+        let (user, newest) = (SlotUser::of(&env.facts)?, slots::newest_position(&client).await?);
+        if commit_before(start) > commit_before(newest) {
+            let message = format!("requested starting point {start} is ahead of this cluster's position {newest}");
+            return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+        }
+        let (locked, first) = user.acquire(slot).await?;
+        let position = first.max(commit_before(start));
+        let progress = Progress::new(locked, first, position);
+        match Stream::at(env, slot, position, options).await {
+            Ok(stream) => Ok((stream, progress)),
+            Err(error) => {
+                progress.finish().await;
+                Err(of_slot(error, slot))
+            }
+        }
+    }
+
+    async fn at(env: Env, slot: &str, position: TxnId, options: StreamOptions) -> Result<Stream> {
+        let (client, versions) = (env.facts.state.client.clone(), CatalogCache::new());
+        let wanted = Wanted::new(&env.facts.rights, env.facts.database_id, &options.publications)?;
+        let selection = Arc::new(wanted.select(versions.at(&client.begin_as_of(position).await?).await?)?);
+        let encoding = Encoding::named(env.settings.get("client_encoding").unwrap_or_default());
+        let mut stream = Stream {
+            client,
+            env,
+            slot: slot.to_owned(),
+            format: Format::new(options.is_binary, encoding),
+            options,
+            wanted,
+            position,
+            versions,
+            selection: selection.clone(),
+            encoders: BTreeMap::new(),
+            access: Access::default(),
+            pages: Pages::default(),
+        };
+        stream.enter(selection).await?;
+        Ok(stream)
+    }
+
+    /// Sends pages until it fails. `newest` is the node's catalog.
+    #[crate::boxed]
+    pub async fn run(mut self, newest: &CatalogCache, pages: mpsc::Sender<Page>) -> Error {
+        let (outlet, mut has_caught_up) = (Outlet { newest, pages: &pages }, false);
+        loop {
+            if let Err(error) = self.round(outlet, &mut has_caught_up).await {
+                return of_slot(error, &self.slot);
+            }
+        }
+    }
+
+    async fn round(&mut self, outlet: Outlet<'_>, has_caught_up: &mut bool) -> Result<()> {
+        let (newest, last_change) = self.follow_rights(outlet).await?;
+        self.client.router().runtime().sleep(PAUSE).await;
+        let before = self.position;
+        if newest > before {
+            self.send_up_to(newest, last_change > before, outlet).await?;
+        }
+        let is_newest = self.position >= newest;
+        if self.position > before || is_newest && !*has_caught_up {
+            *has_caught_up |= is_newest;
+            self.hand_over(is_newest, outlet).await?;
+        }
+        Ok(())
+    }
+
+    /// Takes over the rights of the newest catalog. Returns the newest ID, and that of the last change of the catalog.
+    async fn follow_rights(&mut self, outlet: Outlet<'_>) -> Result<(TxnId, TxnId)> {
+        let txn = newest_state(&self.client).await?;
+        if txn.catalog_id().0 != self.env.facts.rights.version() {
+            let (newest, database) = (outlet.newest.at(&txn).await?, self.env.facts.database_id);
+            newest.database(database).ok_or_else(slots::database_gone)?;
+            slots::permit(&newest, self.env.facts.actor.role)?;
+            Wanted::new(&newest, database, &self.options.publications)?;
+            Arc::make_mut(&mut self.env.facts).rights = newest;
+            derive(&mut self.env, None);
+            self.access.check(&self.client, &self.env.facts, &self.selection, self.position).await?;
+        }
+        Ok((txn.read_id(), txn.catalog_id()))
+    }
+
+    /// Switches to another version of the catalog.
+    async fn enter(&mut self, selection: Arc<Selection>) -> Result<()> {
+        Arc::make_mut(&mut self.env.facts).catalog = selection.catalog.clone();
+        derive(&mut self.env, None);
+        self.access.check(&self.client, &self.env.facts, &selection, self.position).await?;
+        self.pages.retain(|table| selection.catalog.table(TableId(table)).is_some());
+        self.encoders.clear();
+        self.selection = selection;
+        Ok(())
+    }
+
+    /// Sends the commits up to `newest`, or up to the first that is not decided.
+    async fn send_up_to(&mut self, newest: TxnId, has_new_catalog: bool, outlet: Outlet<'_>) -> Result<()> {
+        let (client, after) = (self.client.clone(), self.position);
+        let mut spans: BTreeSet<Span> = self.selection.spans().collect();
+        let watched: Vec<Span> = spans.iter().cloned().chain(has_new_catalog.then(descriptors)).collect();
+        let (mut upto, mut versions) = (client.frontier(&watched, newest).await?.reached, VecDeque::new());
+        if upto <= after {
+            return Ok(());
+        }
+        if has_new_catalog {
+            upto = self.read_versions(upto, &mut versions).await?;
+            spans.extend(versions.iter().flat_map(|(_, selection)| selection.spans()));
+        }
+        let interval = Interval { spans: spans.into_iter().collect(), after, upto, old_values: true };
+        let (mut changes, mut marks) = (StoredChanges::open(&client, interval).await?, None);
+        while let Some(id) = changes.peek(&client).await?.into_iter().chain(versions.front().map(|it| it.0)).min() {
+            if marks.is_none() {
+                marks = Some(client.time_marks(after, upto, TIME_STEP).await?);
+            }
+            let (now, time) = (self.env.clock(), marks.as_ref().and_then(|marks| marks.time_of(id)));
+            self.position = TxnId(id.0 - 1);
+            self.pages.begin(id, time.map_or(now, wall_to_pg), now);
+            match versions.pop_front_if(|(commit, _)| *commit == id) {
+                Some((_, selection)) => self.send_transition(id, selection, &mut changes, outlet).await?,
+                None => self.send_changes(id, &mut changes, outlet).await?,
+            }
+            self.pages.commit();
+        }
+        self.position = upto;
+        Ok(())
+    }
+
+    /// Reads the catalogs of the commits up to `upto` that may concern the stream. Returns the ID up to which the list is whole.
+    async fn read_versions(&mut self, upto: TxnId, versions: &mut VecDeque<(TxnId, Arc<Selection>)>) -> Result<TxnId> {
+        let interval = Interval { spans: vec![descriptors()], after: self.position, upto, old_values: false };
+        let (mut changes, database) = (OrderedChanges::new(interval), self.env.facts.database_id);
+        while let Some(page) = changes.next(&self.client).await.map_err(of_history)? {
+            for change in page {
+                let known = versions.back().map_or(&self.selection, |(_, selection)| selection);
+                if versions.back().is_some_and(|(id, _)| *id == change.id)
+                    || is_apart(&change, &known.catalog, database)?
+                {
+                    continue;
+                }
+                if versions.len() == MOST_VERSIONS {
+                    return Ok(TxnId(change.id.0 - 1));
+                }
+                let catalog = self.versions.at(&self.client.begin_as_of(change.id).await?).await?;
+                match self.wanted.select(catalog) {
+                    Ok(selection) => versions.push_back((change.id, Arc::new(selection))),
+                    // The commits before it are sent first.
+                    Err(_) if change.id.0 - 1 > self.position.0 => return Ok(TxnId(change.id.0 - 1)),
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        Ok(upto)
+    }
+
+    /// Sends a commit that changes the catalog.
+    async fn send_transition(
+        &mut self,
+        id: TxnId,
+        after: Arc<Selection>,
+        changes: &mut StoredChanges,
+        outlet: Outlet<'_>,
+    ) -> Result<()> {
+        let before = self.selection.clone();
+        let Transition { truncated, emptied, loaded, skipped } = Transition::between(&before, &after);
+        if !truncated.is_empty() {
+            let describe = |member: &&Member| Encoder::new(&before.catalog, member, &self.format, false);
+            let tables: Vec<Encoder> = truncated.iter().map(describe).collect::<Result<_>>()?;
+            let relations = tables.iter().map(|table| table.relation).collect();
+            self.pages.add(&tables, Change::Truncate { relations, cascades: false, restarts_identity: false });
+        }
+        for member in emptied {
+            let encoder = Encoder::new(&before.catalog, member, &self.format, true)?;
+            self.send_rows(TxnId(id.0 - 1), &encoder, Encoder::removal, outlet).await?;
+        }
+        self.enter(after.clone()).await?;
+        skipped.into_iter().for_each(|table| changes.skip(id, table));
+        self.send_changes(id, changes, outlet).await?;
+        for member in loaded {
+            let encoder = Encoder::new(&after.catalog, member, &self.format, false)?;
+            self.send_rows(id, &encoder, Encoder::addition, outlet).await?;
+        }
+        Ok(())
+    }
+
+    /// Sends a message for each row that a table has at an ID.
+    async fn send_rows(
+        &mut self,
+        id: TxnId,
+        encoder: &Encoder,
+        encode: fn(&Encoder, &[u8], &mut Format, &Env) -> Result<Option<Change>>,
+        outlet: Outlet<'_>,
+    ) -> Result<()> {
+        let mut rows = TableRows::new(id, &encoder.layout.table);
+        while let Some(page) = rows.next(&self.client).await? {
+            for row in page {
+                interrupt::turn(8).await?;
+                if let Some(change) = encode(encoder, &row.new.unwrap_or_default(), &mut self.format, &self.env)? {
+                    self.pages.add([encoder], change);
+                    self.relieve(outlet).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends the changed rows of one commit.
+    async fn send_changes(&mut self, id: TxnId, changes: &mut StoredChanges, outlet: Outlet<'_>) -> Result<()> {
+        let mut unordered = Unordered::new(&self.env);
+        while changes.peek(&self.client).await? == Some(id)
+            && let Some(change) = changes.take()
+        {
+            let Some(encoder) = self.encoder(change.table)? else { continue };
+            let values = (change.old.as_deref(), change.new.as_deref());
+            if encoder.layout.table.primary.id.0 != change.index {
+                continue;
+            }
+            let encoded = encoder.change(values, &mut self.format, &self.env)?;
+            if let Some(encoded) = encoded {
+                unordered.add(change.table, encoded).await?;
+            }
+        }
+        let mut ordered = unordered.finish().await?;
+        while !ordered.is_done() {
+            if let Some((table, message)) = ordered.current()?
+                && let Some(encoder) = self.encoders.get(&table)
+            {
+                self.pages.add_encoded(encoder, message);
+            }
+            ordered.advance().await?;
+            self.relieve(outlet).await?;
+        }
+        Ok(())
+    }
+
+    /// `None` for a table that is not published at the position.
+    fn encoder(&mut self, table: u32) -> Result<Option<Arc<Encoder>>> {
+        if let Some(known) = self.encoders.get(&table) {
+            return Ok(Some(known.clone()));
+        }
+        let Some(member) = self.selection.members.get(&table) else { return Ok(None) };
+        let encoder = Arc::new(Encoder::new(&self.selection.catalog, member, &self.format, false)?);
+        self.encoders.insert(table, encoder.clone());
+        Ok(Some(encoder))
+    }
+
+    /// Hands a full page over. A round may take long, so the rights are read again.
+    async fn relieve(&mut self, outlet: Outlet<'_>) -> Result<()> {
+        if self.pages.is_full() {
+            Box::pin(self.follow_rights(outlet)).await?;
+            self.hand_over(false, outlet).await?;
+        }
+        Ok(())
+    }
+
+    async fn hand_over(&mut self, is_newest: bool, outlet: Outlet<'_>) -> Result<()> {
+        let sent = outlet.pages.send(self.pages.take(self.position, is_newest)).await;
+        sent.map_err(|_| Error::new(SqlState::CONNECTION_FAILURE, "connection to client lost"))
+    }
+}
+
+/// Whether a changed descriptor is that of a temporary table, or of a table of another database. `catalog` is from before.
+fn is_apart(change: &KeyChange, catalog: &CatalogView, database: DatabaseId) -> Result<bool> {
+    let is_other =
+        |schema| catalog.schema(schema).is_some() && (catalog.is_temporary(schema) || !catalog.is_in(schema, database));
+    Ok(match change.value.as_deref().map(Descriptor::from_bytes).transpose()? {
+        Some(Descriptor::Table(table)) => is_other(table.schema),
+        Some(_) => false,
+        // Commits that are apart do not enter `catalog`, so it may never have had the object.
+        None => catalog.descriptor(object_of(change)).is_none_or(|gone| gone.schema().is_some_and(is_other)),
+    })
+}
+
+/// Rewords the error of a read below the horizon.
+fn of_slot(error: Error, slot: &str) -> Error {
+    if error.is(SqlState::SNAPSHOT_TOO_OLD) { slots::lost(slot) } else { error }
+}

@@ -1,0 +1,108 @@
+//! The rows that a change of the catalog takes from the published tables or adds to them, although none was written.
+//!
+//! ```text
+//!   TRUNCATE, a rewrite          the old rows go, the new ones come
+//!   DETACH, DROP of a partition  its rows go from the table above, if they were sent under that name
+//!   ATTACH                       they come there, and go from the table that they were sent as
+//!   CREATE TABLE AS, UNDROP      the rows come
+//! ```
+//! Rows go by a Truncate only if that means all rows of the consumer's table, and all tables that refer to it are part of the
+//! message: PostgreSQL refuses any other. Otherwise each row is deleted.
+
+use super::selection::{Member, Selection};
+use crate::history::lineage;
+use quorate_planner::catalog::publication::Operation;
+use quorate_planner::catalog::{Table, TableId};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The work of one commit. The tables of the first two lists are those from before it.
+#[derive(Default)]
+pub(super) struct Transition<'s> {
+    /// One table for each name that is truncated.
+    pub truncated: Vec<&'s Member>,
+    pub emptied: Vec<&'s Member>,
+    /// All their rows are sent as inserts.
+    pub loaded: Vec<&'s Member>,
+    /// Their changes in the commit are left out.
+    pub skipped: Vec<u32>,
+}
+
+impl<'s> Transition<'s> {
+    pub fn between(before: &'s Selection, after: &'s Selection) -> Transition<'s> {
+        let mut transition = Transition::default();
+        let mut by_target: BTreeMap<u32, Vec<&Member>> = BTreeMap::new();
+        before.members.values().for_each(|member| by_target.entry(member.target()).or_default().push(member));
+        let loses_rows = |member: &&Member| has_lost_rows(member, before, after) && sends_loss(member, after);
+        let is_whole = |members: &Vec<&Member>| {
+            members.iter().all(|member| loses_rows(member) && member.published.publishes(Operation::Truncate))
+        };
+        let mut whole: BTreeSet<u32> = by_target.iter().filter(|(_, it)| is_whole(it)).map(|(id, _)| *id).collect();
+        loop {
+            let is_free = |id: &u32| by_target[id].iter().all(|it| has_no_referrer_outside(it, &whole, before, after));
+            let free: BTreeSet<u32> = whole.iter().copied().filter(is_free).collect();
+            if std::mem::replace(&mut whole, free).len() == whole.len() {
+                break;
+            }
+        }
+        for (target, members) in &by_target {
+            if whole.contains(target) {
+                transition.truncated.extend(members.first().copied());
+            } else {
+                transition.emptied.extend(members.iter().copied().filter(loses_rows));
+            }
+        }
+        for member in after.members.values().filter(|member| has_new_rows(member, before)) {
+            let former = before.members.get(&member.table.id.0);
+            // The consumer still has the rows of a rewrite whose loss is not sent.
+            let is_kept = former.is_some_and(|it| is_reshaped(&it.table, &member.table) && !sends_loss(it, after));
+            transition.skipped.push(member.table.id.0);
+            if member.published.publishes(Operation::Insert) && !is_kept {
+                transition.loaded.push(member);
+            }
+        }
+        transition
+    }
+}
+
+/// Whether the rows of a table are new under the name that they are sent as. A table that only joins a publication has none:
+/// the consumer copies it.
+fn has_new_rows(member: &Member, before: &Selection) -> bool {
+    let former = before.catalog.table(member.table.id);
+    former.is_none_or(|it| it.primary.id != member.table.primary.id || !before.is_within(it, member.target()))
+}
+
+/// Whether the rows of a table from before the commit are gone from a published table that still exists.
+fn has_lost_rows(member: &Member, before: &Selection, after: &Selection) -> bool {
+    let stays = after.catalog.table(member.table.id).is_some_and(|now| after.is_within(now, member.target()));
+    let is_replaced = || after.members.get(&member.table.id.0).is_some_and(|now| has_new_rows(now, before));
+    after.catalog.table(TableId(member.target())).is_some() && (!stays || is_replaced())
+}
+
+/// Whether the publications want such a loss sent. A rewrite replaces rows, so it needs inserts and a way to remove; all else counts
+/// as a truncation.
+fn sends_loss(member: &Member, after: &Selection) -> bool {
+    let publishes = |operation| member.published.publishes(operation);
+    if after.catalog.table(member.table.id).is_some_and(|now| is_reshaped(&member.table, now)) {
+        publishes(Operation::Insert) && (publishes(Operation::Delete) || publishes(Operation::Truncate))
+    } else {
+        publishes(Operation::Truncate)
+    }
+}
+
+/// Whether a table was rewritten for new columns, types or a new primary key.
+fn is_reshaped(old: &Table, new: &Table) -> bool {
+    let mut pairs = old.columns.iter().zip(&new.columns);
+    let has_same_columns = old.columns.len() == new.columns.len() && pairs.all(|(a, b)| a.id == b.id && a.ty == b.ty);
+    old.primary.id != new.primary.id && !(has_same_columns && old.primary.columns == new.primary.columns)
+}
+
+/// Whether each table with a foreign key to this one is in the Truncate of `whole`, or is not published and was truncated too.
+fn has_no_referrer_outside(member: &Member, whole: &BTreeSet<u32>, before: &Selection, after: &Selection) -> bool {
+    let mut referrers = lineage(&before.catalog, &member.table).flat_map(|table| &table.referenced_by);
+    referrers.all(|reference| {
+        let Some(old) = before.catalog.table(reference.child) else { return true };
+        let is_truncated = |new: &Table| new.primary.id != old.primary.id && !is_reshaped(old, new);
+        lineage(&before.catalog, old).any(|above| whole.contains(&above.id.0))
+            || !before.members.contains_key(&old.id.0) && after.catalog.table(old.id).is_some_and(|it| is_truncated(it))
+    })
+}
