@@ -1,6 +1,8 @@
 //! The command line: its parsed form, the dispatch to a command, and the exit.
 
-use crate::command::{self, backup, bench, changes, cluster, completions, console, demo, import, sql, start, version};
+use crate::command::{
+    self, backup, bench, changes, cluster, completions, console, demo, import, migrate, sql, start, version,
+};
 use crate::exit::{Exit, Failure};
 use crate::logging::{self, LogFormat};
 use crate::terminal::{ColorChoice, Terminal};
@@ -55,6 +57,8 @@ enum Command {
     Backup(backup::BackupArgs),
     /// Restore a cluster, a database or a table from a backup
     Restore(backup::restore::RestoreArgs),
+    /// Move a running PostgreSQL database here
+    Migrate(migrate::MigrateArgs),
     /// Import a SQLite database
     Import(import::ImportArgs),
     /// Compare indexes with rows, and replicas with each other
@@ -111,6 +115,7 @@ pub fn run() -> ExitCode {
         Command::Cluster(args) => cluster::run(&context, args),
         Command::Backup(args) => backup::run(&context, &args),
         Command::Restore(args) => backup::restore::run(&context, &args),
+        Command::Migrate(args) => migrate::run(&context, &args),
         Command::Import(args) => import::run(&context, &args),
         Command::Check(args) => backup::check::run(&context, &args),
         Command::Changes(args) => changes::run(&context, args),

@@ -27,6 +27,7 @@ pub use embedded::{Embedded, GatewaySource, LocalConnector};
 pub use error::{ErrorKind, SqlError};
 pub use local_node::{LocalNode, NodeFile};
 pub use remote::RemoteConnector;
+pub(crate) use remote::ask_password;
 pub(crate) use revocable::Sessions;
 pub use wire::Wire;
 

@@ -37,6 +37,11 @@ impl RemoteConnector {
         RemoteConnector { asks, ..self }
     }
 
+    /// The database that the connection string names.
+    pub(crate) fn database(&self) -> &str {
+        self.config.database()
+    }
+
     /// Whether the connection string demands TLS.
     pub fn requires_tls(&self) -> bool {
         self.config.requires_tls()

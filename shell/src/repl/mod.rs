@@ -55,3 +55,4 @@ pub use run::Stop;
 pub use script::Script;
 pub use shell::{Options, Shell};
 pub use source::ENCODINGS;
+pub(crate) use split::{dumped_statements, up_to_first_string};

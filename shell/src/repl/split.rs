@@ -79,6 +79,36 @@ pub fn cut(text: &str) -> Option<Cut<'_>> {
     None
 }
 
+/// The statements of a schema that pg_dump has written, without psql's commands; none if the last does not end.
+pub fn dumped_statements(mut text: &str) -> Option<Vec<&str>> {
+    let mut statements = Vec::new();
+    loop {
+        text = &text[lead(text)..];
+        if text.is_empty() {
+            return Some(statements);
+        }
+        if text.starts_with('\\') {
+            text = text.split_once('\n').map_or("", |(_, rest)| rest);
+            continue;
+        }
+        // The actions of a rule stand in parentheses, with semicolons between them.
+        let (mut rest, mut depth) = (text, 0);
+        while rest.len() == text.len() || depth > 0 {
+            let part = cut(rest).filter(|part| part.command.is_none())?;
+            let is = |piece: Piece, symbol| i64::from(piece.text(part.sql) == symbol);
+            depth += pieces(part.sql).map(|piece| is(piece, "(") - is(piece, ")")).sum::<i64>();
+            rest = part.rest;
+        }
+        statements.push(&text[..text.len() - rest.len()]);
+        text = rest;
+    }
+}
+
+/// The start of a statement, before its first string.
+pub fn up_to_first_string(sql: &str) -> &str {
+    pieces(sql).find(|piece| matches!(piece.token, Token::Text | Token::Open)).map_or(sql, |piece| &sql[..piece.start])
+}
+
 /// Whether the text holds nothing but space and comments.
 pub fn is_blank(text: &str) -> bool {
     pieces(text).all(|piece| matches!(piece.token, Token::Space | Token::Comment))
@@ -160,6 +190,14 @@ mod tests {
             rest = cut.rest;
         }
         statements
+    }
+
+    #[test]
+    fn the_actions_of_a_dumped_rule_are_no_statements() {
+        let rule = "CREATE RULE r AS ON INSERT TO t DO INSTEAD ( SELECT ')';\n DELETE FROM b;\n);";
+        let dump = format!("--\n\\restrict a;b\n{rule}\n-- next\nSELECT 1;\n\\unrestrict a");
+        assert_eq!(dumped_statements(&dump), Some(vec![rule, "SELECT 1;"]));
+        assert_eq!(dumped_statements("SELECT (1;"), None);
     }
 
     #[test]

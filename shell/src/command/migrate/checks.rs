@@ -1,0 +1,175 @@
+//! The findings that the source's catalog and settings give.
+
+use super::super::units::counted;
+use super::report::{Level, Report};
+use super::source::Source;
+use super::sql::{Name, PUBLISHABLE, RELATIONS, identifier, number};
+use crate::render::quoted;
+use quorate_pgclient::Error;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The largest row that Quorate stores, in bytes.
+const MAX_ROW: u64 = 7 << 20;
+/// PostgreSQL's best compression leaves a 255th, so a value that is stored in fewer bytes fits into a row.
+const SURELY_SMALL: u64 = MAX_ROW / 256;
+/// Slots and senders that a subscription needs during its first copy.
+const CONNECTIONS: u64 = 2;
+/// Types that Quorate hashes as PostgreSQL does, by the input type of their operator class.
+const HASHED_ALIKE: &str = "'bool', 'int2', 'int4', 'int8', 'numeric', 'float4', 'float8', 'text', 'bpchar', \
+    'citext', 'bytea', 'date', 'time', 'timestamp', 'timestamptz', 'uuid'";
+
+/// The settings and rights that the subscription needs.
+pub(super) async fn server(source: &mut Source, report: &mut Report) -> Result<(), Error> {
+    let sql = "SELECT current_setting('wal_level'), pg_is_in_recovery(), \
+        current_setting('max_replication_slots')::int - (SELECT count(*) FROM pg_replication_slots), \
+        current_setting('max_wal_senders')::int - (SELECT count(*) FROM pg_stat_replication), \
+        has_database_privilege(current_database(), 'CREATE'), current_database(), \
+        current_setting('max_slot_wal_keep_size'), current_setting('server_encoding')";
+    let [level, is_standby, slots, senders, may_create, database, kept, encoding] = source.session.row(sql).await?;
+    let user = quoted(source.user());
+    if is_standby == "t" {
+        report.add(Level::Blocker, "the source is a standby; name its primary", []);
+    }
+    if level != "logical" {
+        let text = format!("wal_level is {level}; type this at the source, and restart it");
+        report.add(Level::Blocker, text, ["ALTER SYSTEM SET wal_level = logical;".to_owned()]);
+    }
+    for (setting, free) in [("max_replication_slots", &slots), ("max_wal_senders", &senders)] {
+        if number(free) < CONNECTIONS {
+            let text = format!("{setting} leaves {free} free, and a move needs {CONNECTIONS}; raise it and restart");
+            report.add(Level::Blocker, text, []);
+        }
+    }
+    if may_create != "t" {
+        let remedy = format!("GRANT CREATE ON DATABASE {} TO {user};", quoted(&database));
+        report.add(Level::Blocker, format!("{user} may not create a publication"), [remedy]);
+    }
+    match source.try_replication().await {
+        Err(error) if error.is_lost() => return Err(error),
+        Err(error) => {
+            let remedy = (error.sqlstate == "42501").then(|| format!("ALTER ROLE {user} REPLICATION;"));
+            report.add(Level::Blocker, format!("the source refuses a connection for replication: {error}"), remedy);
+        }
+        Ok(()) => {}
+    }
+    if kept != "-1" {
+        let text = format!("max_slot_wal_keep_size is {kept}: a move that falls further behind has to begin anew");
+        report.add(Level::Note, text, []);
+    }
+    match encoding.as_str() {
+        "UTF8" => {}
+        "SQL_ASCII" => {
+            report.add(Level::Loss, "the encoding is SQL_ASCII: a text that is not UTF-8 stops the move", [])
+        }
+        other => report.add(Level::Note, format!("text is converted from {other} to UTF-8"), []),
+    }
+    let sql = "SELECT gid FROM pg_prepared_xacts ORDER BY prepared";
+    let prepared = source.session.rows(sql).await?.into_iter().map(|[name]| name);
+    report.list(Level::Note, "the copy begins only when these prepared transactions have ended", prepared);
+    Ok(())
+}
+
+/// The things that have no place in a publication.
+pub(super) async fn unpublished(source: &mut Source, report: &mut Report) -> Result<(), Error> {
+    for (level, text, condition) in [
+        (Level::Loss, "unlogged tables arrive without their rows", "c.relkind = 'r' AND c.relpersistence = 'u'"),
+        (Level::Loss, "foreign tables do not move", "c.relkind = 'f'"),
+        (Level::Note, "materialized views are not copied, but refreshed at the target", "c.relkind = 'm'"),
+        (Level::Blocker, "the role may not read these sequences", UNREADABLE_SEQUENCE),
+    ] {
+        report.list(level, text, source.session.names::<Vec<_>>(condition).await?);
+    }
+    let [objects] = source.session.row("SELECT count(*) FROM pg_largeobject_metadata").await?;
+    if number(&objects) > 0 {
+        let text = format!("large objects do not move, and the source has {objects}; keep them in bytea columns");
+        report.add(Level::Loss, text, []);
+    }
+    let sql = "SELECT 'publication', pubname FROM pg_publication UNION ALL SELECT 'subscription', subname \
+        FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database() ORDER BY 1, 2";
+    let others = source.session.rows(sql).await?.into_iter().map(|[kind, name]| format!("{kind} {}", quoted(&name)));
+    report.list(Level::Loss, "publications and subscriptions do not move; create them again afterwards", others);
+    Ok(())
+}
+
+const UNREADABLE_SEQUENCE: &str = "CASE WHEN c.relkind = 'S' THEN \
+    NOT (has_sequence_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE')) END";
+
+/// The reasons for which one of `tables` must not be published. Returns whether the role can read them all.
+pub(super) async fn tables(source: &mut Source, tables: &BTreeSet<Name>, report: &mut Report) -> Result<bool, Error> {
+    let mut is_readable = true;
+    for (text, condition) in [
+        (
+            "the role must own these tables to publish them, and may use their schemas",
+            "NOT (pg_has_role(c.relowner, 'USAGE') AND has_schema_privilege(n.oid, 'USAGE') \
+             AND has_table_privilege(c.oid, 'SELECT'))",
+        ),
+        ("row security would hide rows of these tables; use a role with BYPASSRLS", "row_security_active(c.oid)"),
+    ] {
+        let found: BTreeSet<Name> = source.session.names(&format!("{PUBLISHABLE} AND {condition}")).await?;
+        is_readable &= found.is_disjoint(tables);
+        report.list(Level::Blocker, text, found.intersection(tables));
+    }
+    // An identity is a unique index that is checked at once, over whole columns without NULL.
+    let sql = format!(
+        "SELECT n.nspname, c.relname, (SELECT x.relname FROM pg_index i JOIN pg_class x ON x.oid = i.indexrelid \
+           WHERE i.indrelid = c.oid AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL \
+           AND i.indexprs IS NULL AND NOT EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = c.oid \
+             AND a.attnum = ANY (i.indkey) AND NOT a.attnotnull) ORDER BY i.indisprimary DESC, x.relname LIMIT 1) \
+         FROM {RELATIONS} AND {PUBLISHABLE} AND c.relreplident <> 'f' AND NOT EXISTS (SELECT FROM pg_index i \
+           WHERE i.indrelid = c.oid AND i.indimmediate AND i.indisvalid \
+           AND CASE c.relreplident WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident END) ORDER BY 1, 2"
+    );
+    let remedies = source.session.rows(&sql).await?.into_iter().filter_map(|[schema, name, index]: [String; 3]| {
+        let table = Some(Name::new(schema, name)).filter(|table| tables.contains(table))?;
+        let identity = if index.is_empty() { "FULL".to_owned() } else { format!("USING INDEX {}", quoted(&index)) };
+        Some(format!("ALTER TABLE {table} REPLICA IDENTITY {identity};"))
+    });
+    let text =
+        "once published, tables without a replica identity would refuse UPDATE and DELETE; type this at the source";
+    report.list(Level::Blocker, text, remedies);
+    let condition = format!(
+        "EXISTS (SELECT FROM pg_partitioned_table p, unnest(p.partclass::oid[]) AS key (class) \
+         JOIN pg_opclass o ON o.oid = key.class JOIN pg_type t ON t.oid = o.opcintype \
+         WHERE p.partrelid = c.oid AND p.partstrat = 'h' AND t.typname NOT IN ({HASHED_ALIKE}))"
+    );
+    let text = "the hash of these tables' keys would put rows into other partitions; move such a database with pg_dump";
+    report.list(Level::Blocker, text, source.session.names::<Vec<_>>(&condition).await?);
+    Ok(is_readable)
+}
+
+/// Looks for rows that Quorate cannot store. This reads the tables that have values out of line, but unpacks only
+/// large values.
+pub(super) async fn large_rows(source: &mut Source, tables: &BTreeSet<Name>, report: &mut Report) -> Result<(), Error> {
+    let sql = format!(
+        "SELECT n.nspname, c.relname, a.attname, a.atttypid IN ('text'::regtype, 'varchar'::regtype, 'bytea'::regtype) \
+         FROM pg_attribute a, {RELATIONS} AND {PUBLISHABLE} AND a.attrelid = c.oid AND a.attlen = -1 \
+         AND NOT a.attisdropped AND pg_relation_size(nullif(c.reltoastrelid, 0)) >= {SURELY_SMALL}"
+    );
+    let mut sizes: BTreeMap<Name, [Vec<String>; 2]> = BTreeMap::new();
+    for [schema, name, column, is_plain] in source.session.rows(&sql).await? {
+        let (column, [known, estimated]) = (identifier(&column), sizes.entry(Name::new(schema, name)).or_default());
+        if is_plain == "t" {
+            known.push(format!(" + coalesce(octet_length({column}), 0)"));
+        } else {
+            estimated.push(format!(
+                " + CASE WHEN pg_column_size({column}) >= {SURELY_SMALL} THEN octet_length({column}::text) ELSE 0 END"
+            ));
+        }
+    }
+    for (table, [known, estimated]) in sizes.iter().filter(|(table, _)| tables.contains(table)) {
+        let sql = format!(
+            "SELECT count(*) FILTER (WHERE known > {MAX_ROW}), count(*) FILTER (WHERE known + estimated > {MAX_ROW}) \
+             FROM (SELECT 0::int8{} AS known, 0::int8{} AS estimated FROM ONLY {}) AS sizes",
+            known.concat(),
+            estimated.concat(),
+            table.sql()
+        );
+        let (level, text, rows) = match source.session.row::<2>(&sql).await?.map(|count| number(&count)) {
+            [0, 0] => continue,
+            [0, rows] => (Level::Loss, "rows have more than 7 MiB as text, and stop the move if they do not fit", rows),
+            [rows, _] => (Level::Blocker, "rows have more than 7 MiB; divide their values", rows),
+        };
+        report.add(level, text, [format!("{table}: {}", counted(rows, "row"))]);
+    }
+    Ok(())
+}

@@ -1,0 +1,105 @@
+//! The source's schema as pg_dump writes it, statement by statement.
+
+use super::source::Source;
+use crate::repl::{dumped_statements, up_to_first_string};
+use sha2::{Digest, Sha256};
+use std::process::{Command, Output, Stdio};
+
+/// Characters of a statement that a report shows.
+const SHOWN: usize = 110;
+
+const OPTIONS: [&str; 9] = [
+    "--schema-only",
+    "--encoding=UTF8",
+    "--no-password",
+    "--lock-wait-timeout=10s",
+    // The move makes its own, and the report names the others.
+    "--no-publications",
+    "--no-subscriptions",
+    // These say only how PostgreSQL stores a table.
+    "--no-tablespaces",
+    "--no-table-access-method",
+    "--no-toast-compression",
+];
+
+/// A statement that builds a part of the schema.
+pub(super) struct Statement {
+    pub(super) sql: String,
+    /// Whether `--finish` objects if it changes during the move.
+    pub(super) is_watched: bool,
+}
+
+impl Statement {
+    /// Its start, in one line. It ends before the first string, which may be a password.
+    pub(super) fn shown(&self) -> String {
+        let start = up_to_first_string(&self.sql);
+        let line = start.split_whitespace().collect::<Vec<_>>().join(" ");
+        let shown: String = line.trim_end_matches(';').chars().take(SHOWN).collect();
+        let is_whole = start.len() == self.sql.len() && line.chars().count() <= SHOWN + 1;
+        if is_whole { shown } else { format!("{shown} ...") }
+    }
+
+    /// A hash of the text, then its start.
+    pub(super) fn fingerprint(&self) -> String {
+        let hash: String = Sha256::digest(&self.sql).iter().take(12).map(|byte| format!("{byte:02x}")).collect();
+        format!("{hash} {}", self.shown())
+    }
+
+    /// Whether it only prepares the session.
+    pub(super) fn is_setting(&self) -> bool {
+        self.sql.starts_with("SET ") || self.sql.starts_with("SELECT pg_catalog.set_config(")
+    }
+}
+
+/// Runs pg_dump. The error is a sentence for the user.
+pub(super) fn schema(source: &Source) -> impl Future<Output = Result<Vec<Statement>, String>> + use<> {
+    let ((conninfo, password), version) = (source.for_programs(), source.version);
+    let task = tokio::task::spawn_blocking(move || run(&conninfo, password, version));
+    async { task.await.map_err(|error| format!("pg_dump did not run: {error}"))? }
+}
+
+fn run(conninfo: &str, password: Option<String>, server: u32) -> Result<Vec<Statement>, String> {
+    let version = output(Command::new("pg_dump").arg("--version"))?;
+    let own = major(&version).ok_or("pg_dump does not tell its version")?;
+    if own < server {
+        return Err(format!("pg_dump is of PostgreSQL {own}, and cannot read PostgreSQL {server}"));
+    }
+    let mut command = Command::new("pg_dump");
+    // The string has the service's values already, and the service's password would win over the variable.
+    command.args(OPTIONS).arg(format!("--dbname={conninfo}")).env_remove("PGSERVICE");
+    command.envs(password.map(|password| ("PGPASSWORD", password)));
+    let dump = output(&mut command)?;
+    let statement = |sql: &str| {
+        let statement = Statement { sql: sql.to_owned(), is_watched: true };
+        Statement { is_watched: !statement.is_setting(), ..statement }
+    };
+    Ok(dumped_statements(&dump).ok_or("pg_dump's output ends inside a statement")?.into_iter().map(statement).collect())
+}
+
+fn output(command: &mut Command) -> Result<String, String> {
+    let ran = command.stdin(Stdio::null()).output().map_err(|error| format!("pg_dump cannot be run: {error}"))?;
+    let Output { status, stdout, stderr } = ran;
+    if !status.success() {
+        return Err(format!("pg_dump failed ({status}): {}", String::from_utf8_lossy(&stderr).trim()));
+    }
+    String::from_utf8(stdout).map_err(|_| "pg_dump's output is not UTF-8".to_owned())
+}
+
+/// The major version in `pg_dump (PostgreSQL) 18beta1 (Debian 18~beta1-1)`.
+fn major(version: &str) -> Option<u32> {
+    version.split_once(") ")?.1.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_statement_is_shown_without_its_strings() {
+        let shown = |sql: &str| Statement { sql: sql.to_owned(), is_watched: true }.shown();
+        assert_eq!(shown("ALTER TABLE ONLY \"it's\"\n    CLUSTER ON i;"), "ALTER TABLE ONLY \"it's\" CLUSTER ON i");
+        let mapping = "CREATE USER MAPPING FOR a SERVER s OPTIONS (\n    password 'secret'\n);";
+        assert_eq!(shown(mapping), "CREATE USER MAPPING FOR a SERVER s OPTIONS ( password ...");
+        assert_eq!(shown("CREATE FUNCTION f() AS $_$secret$_$;"), "CREATE FUNCTION f() AS ...");
+    }
+}

@@ -1,0 +1,298 @@
+//! Ends a move: the switch of the writers, then the proof that nothing is missing.
+//!
+//! ```text
+//!   source   lock out writers ─► marker ──────────────────────────────► compare at the locks' snapshot ─► unlock
+//!   target                       applied ─► disable, sequences, way back ─► RELEASE ─► compare at the release's ID
+//! ```
+//! Until the release is stored, another run starts over. After it, another run only compares and removes.
+
+use super::super::Context;
+use super::super::units::counted;
+use super::progress::{Progress, await_marker};
+use super::report::{Level, Report};
+use super::source::{Session, Source};
+use super::sql::{Name, identifier, only, some};
+use super::start::{has_publication, refresh_views};
+use super::state::{Fact, State};
+use super::stop::Stop;
+use super::target::Target;
+use super::{MigrateArgs, compare, dump, plan, remove, writers};
+use crate::client::SqlError;
+use crate::exit::Failure;
+use crate::render::harmless;
+use crate::repl::literal;
+use std::collections::BTreeSet;
+use std::io::{self, Write as _};
+use std::time::Duration;
+use tokio::time::{Instant, sleep_until};
+
+/// The time for which the locks are held without a waiting writer before the writers count as stopped.
+const QUIET: Duration = Duration::from_secs(1);
+/// Sequences for one statement.
+const BATCH: usize = 250;
+/// The publication at the target, for a subscriber at the source.
+const WAY_BACK: &str = "quorate_back";
+
+pub(super) async fn finish(
+    context: &Context,
+    args: &MigrateArgs,
+    source: &mut Source,
+    target: &mut Target,
+) -> Result<(), Stop> {
+    let began = Instant::now();
+    target.lock(context).await?;
+    let mut state = State::read(target, source).await?.ok_or_else(|| {
+        Stop::failed("no move to this target is under way", "It has not begun, or it is finished or given up.")
+    })?;
+    match state.get(Fact::Ended).map(String::as_str) {
+        Some("finished") => {}
+        Some(_) => return Err(Stop::failed("this move is being given up", "Run --abandon again.")),
+        None => {
+            switch_and_compare(context, args, source, target, &mut state, began).await?;
+            state.add(target, Fact::Ended, ["finished".to_owned()]).await?;
+        }
+    }
+    let way_back = way_back_advice(target, &state).await?;
+    remove::remove(source, target, &state).await?;
+    say("The move is finished. Its subscription, slot and publication are removed.")?;
+    way_back.map_or(Ok(()), |advice| say(&advice))
+}
+
+/// Writes a line of the result, for which a script may wait.
+fn say(line: &str) -> Result<(), Stop> {
+    let mut out = io::stdout().lock();
+    writeln!(out, "{}", harmless(line)).and_then(|()| out.flush()).map_err(|error| Failure::from(error).into())
+}
+
+async fn switch_and_compare(
+    context: &Context,
+    args: &MigrateArgs,
+    source: &mut Source,
+    target: &mut Target,
+    state: &mut State,
+    began: Instant,
+) -> Result<(), Stop> {
+    let was_released = state.has(Fact::Released);
+    if was_released && args.way_back && !state.has(Fact::WayBack) {
+        let message = "writers may have started on the target, so a way back would have a gap";
+        return Err(Stop::failed(message, "Run --finish without --way-back."));
+    }
+    has_publication(source, state).await?;
+    let tables = source.published().await?;
+    if !was_released {
+        prepare(source, target, state, &tables).await?;
+    }
+    let still_active = |writers: String| {
+        let hint = match was_released {
+            true => "Their writes do not reach the target any more. Stop them, and run --finish again.",
+            false => "Stop them, and run --finish again. The target still follows the source.",
+        };
+        Stop::check_failed(format!("writers are still active at the source: {writers}"), hint)
+    };
+    if let Some(writers) = writers::find(&mut source.session).await? {
+        return Err(still_active(writers));
+    }
+    let (mut snapshot, mut watcher) = tokio::try_join!(source.connect(), source.connect())?;
+    let locker = snapshot.process_id();
+    let settle = async {
+        writers::lock_out(&mut snapshot, &tables).await?;
+        if was_released { Ok(()) } else { drain(context, args, source, target, state).await }
+    };
+    let writers = tokio::select! {
+        writers = writers::watch(&mut watcher) => Some(writers?),
+        settled = settle => settled.map(|()| None)?,
+    };
+    if let Some(writers) = writers {
+        // A session that waits for a lock does not notice that its connection is closed.
+        watcher.run(&format!("SELECT pg_terminate_backend({locker})")).await?;
+        return Err(still_active(writers));
+    }
+    drop(watcher);
+    if was_released {
+        say("Writers may start on the target, or have started: an earlier run has said so.")?;
+    } else {
+        release(args, source, target, state, &tables).await?;
+        say(&format!("Writers may start on the target now ({:.1} s).", began.elapsed().as_secs_f64()))?;
+    }
+    refresh_views(context, source, target, true).await?;
+    compare_all(context, &mut snapshot, target, state, &tables).await?;
+    if let Some(writers) = writers::find(&mut source.session).await? {
+        let message = format!("the tables are equal, but writers wait at the source, and now go on: {writers}");
+        return Err(Stop::check_failed(
+            message,
+            "Their writes do not reach the target. Stop them, and run --finish again.",
+        ));
+    }
+    snapshot.run("COMMIT").await?;
+    let others = writers::bystanders(source).await?;
+    if others > 0 {
+        let others = counted(others, "other session");
+        context.note(&format!("The source has {others}. Whatever is written there from now on stays there."));
+    }
+    Ok(())
+}
+
+/// Fails unless every table is copied and followed. Takes back the steps of a run that did not reach the release.
+async fn prepare(
+    source: &mut Source,
+    target: &mut Target,
+    state: &mut State,
+    tables: &BTreeSet<Name>,
+) -> Result<(), Stop> {
+    let subscription = target.subscription().await?.filter(|it| it.tables_copied == it.tables || it.state == "stopped");
+    let Some(subscription) = subscription else {
+        let hint = "Writers can go on at the source. Run the command without --finish until the target follows.";
+        return Err(Stop::check_failed("the first copy is not complete", hint));
+    };
+    undo_way_back(target, state).await?;
+    if subscription.state == "disabled" {
+        target.alter_subscription("ENABLE").await?;
+    }
+    let subscribed = target.subscribed().await?;
+    let mut missing = source.tables().await?;
+    missing.retain(|table| !(state.leaves_out(table) || tables.contains(table) && subscribed.contains(table)));
+    if missing.is_empty() {
+        return Ok(());
+    }
+    let message = format!("the source has tables that the move does not know: {}", some(&missing));
+    Err(Stop::check_failed(message, "Create or rename them at the target, and run the command without --finish."))
+}
+
+/// Waits for the source's last commit, and looks for changes of its schema meanwhile.
+async fn drain(
+    context: &Context,
+    args: &MigrateArgs,
+    source: &mut Source,
+    target: &mut Target,
+    state: &State,
+) -> Result<(), Stop> {
+    let quiet_at = Instant::now() + QUIET;
+    let schema = (!args.accept_ddl).then(|| dump::schema(source));
+    await_marker(&mut Progress::new(context, "last commit"), source, target).await?;
+    if let Some(schema) = schema {
+        let hint = "--accept-ddl finishes without a look at the schema.";
+        let schema = schema.await.map_err(|why| Stop::failed(why, hint))?;
+        expect_same(state, &plan::fingerprints(source, &schema).await?)?;
+    }
+    sleep_until(quiet_at).await;
+    Ok(())
+}
+
+fn expect_same(state: &State, fingerprints: &[String]) -> Result<(), Stop> {
+    let (then, now): (BTreeSet<&String>, BTreeSet<&String>) =
+        (state.all(Fact::Statement).collect(), fingerprints.iter().collect());
+    if then == now {
+        return Ok(());
+    }
+    let starts = |all: &BTreeSet<&String>, other: &BTreeSet<&String>| -> BTreeSet<String> {
+        all.difference(other).filter_map(|it| it.split_once(' ')).map(|(_, start)| start.to_owned()).collect()
+    };
+    let (added, removed) = (starts(&now, &then), starts(&then, &now));
+    let mut report = Report::default();
+    report.list(Level::Blocker, "new or changed at the source", &added);
+    report.list(Level::Blocker, "changed or gone at the source", removed.difference(&added));
+    report.write(&mut io::stdout()).map_err(Failure::from)?;
+    let hint = "Make the same changes at the target, and add --accept-ddl. The target still follows the source.";
+    Err(Stop::check_failed("the source's schema has changed since the move began", hint))
+}
+
+/// Makes the target independent of the source, and stores the ID of that state.
+async fn release(
+    args: &MigrateArgs,
+    source: &mut Source,
+    target: &mut Target,
+    state: &mut State,
+    tables: &BTreeSet<Name>,
+) -> Result<(), Stop> {
+    target.alter_subscription("DISABLE").await?;
+    copy_sequences(source, target).await?;
+    if args.way_back {
+        // The slot begins behind the last row from the source, and before the first write of an application.
+        let slot = way_back_slot(target).await?;
+        state.add(target, Fact::WayBack, [slot.clone()]).await?;
+        let list = if tables.is_empty() { String::new() } else { format!(" FOR TABLE {}", only(tables)) };
+        target.run(&format!("CREATE PUBLICATION {WAY_BACK}{list}")).await?;
+        target.run(&format!("SELECT pg_create_logical_replication_slot({}, 'pgoutput')", literal(&slot))).await?;
+    }
+    target.run("BEGIN").await?;
+    let [id] = target.row(&format!("SELECT quorate.create_cursor({})", literal(&state.label()))).await?;
+    state.add(target, Fact::Released, [id]).await?;
+    Ok(target.run("COMMIT").await?)
+}
+
+async fn copy_sequences(source: &mut Source, target: &mut Target) -> Result<(), Stop> {
+    let present: BTreeSet<Name> = target.names("c.relkind = 'S'").await?;
+    let mut sequences: Vec<Name> = source.session.names("c.relkind = 'S'").await?;
+    sequences.retain(|sequence| present.contains(sequence));
+    for batch in sequences.chunks(BATCH) {
+        let read = |sequence: &Name| {
+            format!("SELECT {}, last_value, is_called FROM {}", literal(&sequence.sql()), sequence.sql())
+        };
+        let values = source.session.rows::<3>(&batch.iter().map(read).collect::<Vec<_>>().join(" UNION ALL ")).await?;
+        let rows: Vec<String> =
+            values.iter().map(|row| format!("({})", row.each_ref().map(|it| literal(it)).join(", "))).collect();
+        let sql = format!(
+            "SELECT count(setval(name::regclass, last::int8, is_called::bool)) FROM (VALUES {}) AS v (name, last, is_called)",
+            rows.join(", ")
+        );
+        target.run(&sql).await?;
+    }
+    Ok(())
+}
+
+async fn compare_all(
+    context: &Context,
+    snapshot: &mut Session,
+    target: &mut Target,
+    state: &State,
+    tables: &BTreeSet<Name>,
+) -> Result<(), Stop> {
+    let id = state.get(Fact::Released).map_or(0, |id| super::sql::number(id));
+    let compared = compare::tables(context, snapshot, target, id, tables).await?;
+    if compared.differences.is_empty() {
+        let (tables, rows) = (counted(tables.len() as u64, "table"), counted(compared.rows, "row"));
+        return say(&format!("Compared {tables} with {rows}: all are equal."));
+    }
+    compared.differences.iter().try_for_each(|difference| say(difference))?;
+    let message =
+        format!("the two sides differ in {}; nothing was removed", counted(compared.differences.len() as u64, "table"));
+    let hint = format!(
+        "The target was compared AS OF SYSTEM TIME {id}. Repair it, or return to the source; then run --abandon, \
+         since the source keeps its log until then."
+    );
+    Err(Stop::check_failed(message, hint))
+}
+
+/// Slots belong to the whole cluster, so the name tells the database.
+async fn way_back_slot(target: &mut Target) -> Result<String, SqlError> {
+    let sql = "SELECT CASE WHEN datname ~ '^[a-z0-9_]{1,40}$' THEN datname::text ELSE oid::text END \
+        FROM pg_database WHERE datname = current_database()";
+    let [database] = target.row(sql).await?;
+    Ok(format!("{WAY_BACK}_{database}"))
+}
+
+/// Removes a way back that was made before a release: it would return the rows that still come from the source.
+pub(super) async fn undo_way_back(target: &mut Target, state: &mut State) -> Result<(), SqlError> {
+    let Some(slot) = state.get(Fact::WayBack).filter(|_| !state.has(Fact::Released)) else { return Ok(()) };
+    let sql = format!(
+        "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots \
+         WHERE slot_name = {} AND database = current_database()",
+        literal(slot)
+    );
+    target.run(&sql).await?;
+    target.run(&format!("DROP PUBLICATION IF EXISTS {WAY_BACK}")).await?;
+    state.forget(target, Fact::WayBack).await
+}
+
+/// The statement with which the source takes the way back, if there is one.
+pub(super) async fn way_back_advice(target: &mut Target, state: &State) -> Result<Option<String>, SqlError> {
+    let Some(slot) = state.get(Fact::WayBack) else { return Ok(None) };
+    let [user] = target.row("SELECT current_user").await?;
+    let (user, database) = (identifier(&user), identifier(&target.database));
+    Ok(Some(format!(
+        "The target keeps its changes for the way back. At the source, connect to its database {database} as {user}:\n    \
+         CREATE SUBSCRIPTION {WAY_BACK} CONNECTION '...' PUBLICATION {WAY_BACK}\n        \
+         WITH (copy_data = false, create_slot = false, slot_name = {});",
+        literal(slot)
+    )))
+}

@@ -1,0 +1,201 @@
+//! `quorate migrate`: moves a database of PostgreSQL while it runs.
+//!
+//! ```text
+//!   plan     checks of both sides; roles and pg_dump's schema, tried in memory (dump, roles, trial) ─► report
+//!   start    roles and schema in one transaction ─► publication ─► subscription ─► progress, until it has caught up
+//!   finish   lock out the writers ─► wait for a marker ─► sequences ─► RELEASE ─► compare ─► remove
+//!   remove   subscription ─► slot ─► publication ─► state
+//! ```
+//! The rows travel through a subscription, so the command need not run meanwhile. Each step looks at both databases,
+//! and at the facts of `state`, before it acts. That is why any run may be interrupted, and why a lost connection only
+//! starts the run again.
+//!
+//! Invariant: nothing is changed on either side before the report allows it.
+//! Invariant: the source gains a publication and a slot; its tables are never altered.
+//! Invariant: after the release, the command writes no sequence and applies no row at the target.
+//! Invariant: no password is shown, or passed to a program as an argument.
+
+mod checks;
+mod compare;
+mod dump;
+mod finish;
+mod plan;
+mod progress;
+mod remove;
+mod report;
+mod roles;
+mod source;
+mod sql;
+mod start;
+mod state;
+mod stop;
+mod target;
+mod trial;
+mod writers;
+
+use super::sql::Opened;
+use super::{Context, local, runtime};
+use crate::client::{Address, Connector, RemoteConnector};
+use crate::exit::{Exit, Failure};
+use clap::Args;
+use source::Source;
+use std::time::Duration;
+use stop::Stop;
+use target::Target;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::Instant;
+
+const EXAMPLES: &str = "\
+Examples:
+  quorate migrate postgres://old/shop postgres://root@new/shop --check     only the report
+  quorate migrate postgres://old/shop postgres://root@new/shop             copy, and follow
+  quorate migrate postgres://old/shop postgres://root@new/shop --finish    once writers have stopped";
+
+/// How long runs may fail one after the other on a lost connection.
+const PATIENCE: Duration = Duration::from_secs(60);
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+/// Move a running PostgreSQL database here. Can be interrupted and run again.
+#[derive(Debug, Args)]
+#[command(before_help = EXAMPLES)]
+pub(crate) struct MigrateArgs {
+    /// URL or connection string of PostgreSQL 15 or later
+    source: String,
+    /// URL of a server, or data directory; a missing database is created
+    #[arg(required_unless_present = "abandon")]
+    target: Option<String>,
+    /// Only report what will not carry over
+    #[arg(long, group = "step")]
+    check: bool,
+    /// Begin although the report lists losses
+    #[arg(long, conflicts_with_all = ["finish", "abandon"])]
+    accept_losses: bool,
+    /// The source as the nodes reach it, if that differs
+    #[arg(long, value_name = "URL", conflicts_with_all = ["finish", "abandon"])]
+    source_for_nodes: Option<String>,
+    /// Wait for the last commit, set the sequences, compare, clean up
+    #[arg(long, group = "step")]
+    finish: bool,
+    /// Finish although the source's schema has changed
+    #[arg(long, requires = "finish")]
+    accept_ddl: bool,
+    /// Keep the target's changes for a subscriber at the source
+    #[arg(long, requires = "finish")]
+    way_back: bool,
+    /// Give the move up; without TARGET, clean only the source
+    #[arg(long, group = "step")]
+    abandon: bool,
+}
+
+/// The target's sessions, and the database that they ask for.
+struct Destination<'a> {
+    connector: &'a dyn Connector,
+    database: String,
+}
+
+/// Runs the command.
+pub(crate) fn run(context: &Context, args: &MigrateArgs) -> Result<(), Failure> {
+    let runtime = runtime()?;
+    let mut source = runtime.block_on(Source::open(context, &args.source, args.source_for_nodes.as_deref()))?;
+    let Some(target) = &args.target else {
+        return Ok(runtime.block_on(remove::abandon_source(context, &mut source))?);
+    };
+    let address = match Address::parse(Some(target)) {
+        // Opening would create it.
+        Address::Directory(path) if (args.check || args.finish || args.abandon) && !path.exists() => Address::Memory,
+        address => address,
+    };
+    let database = match &address {
+        Address::Url(url) => RemoteConnector::parse(url, &super::variable).map(|it| it.database().to_owned()).ok(),
+        Address::Memory | Address::Directory(_) => None,
+    };
+    // Only a refusal by the report leaves nothing in a new directory that another run needs.
+    let mut late = Ok(());
+    local::undoing_creation(&address, || {
+        let opened = Opened::open(&runtime, &address)?;
+        let database = database.unwrap_or_else(|| "postgres".to_owned());
+        let destination = Destination { connector: opened.connector.as_ref(), database };
+        let done = runtime.block_on(interruptible(context, args, &mut source, &destination));
+        let closed = opened.close(&runtime);
+        match done {
+            Err(failure) if failure.exit == Exit::CheckFailed => Err(failure),
+            done => {
+                late = done.and(closed);
+                Ok(())
+            }
+        }
+    })?;
+    // A pg_dump that was interrupted must not hold up the exit.
+    runtime.shutdown_background();
+    late
+}
+
+async fn interruptible(
+    context: &Context,
+    args: &MigrateArgs,
+    source: &mut Source,
+    destination: &Destination<'_>,
+) -> Result<(), Failure> {
+    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+    tokio::select! {
+        done = persist(context, args, source, destination) => return done,
+        _ = interrupt.recv() => {}
+        _ = terminate.recv() => {}
+    }
+    Err(Failure::new(Exit::Interrupted, "interrupted").with_hint("The same command goes on from here."))
+}
+
+/// Runs the step, and again from its start after a lost connection or an unknown outcome.
+async fn persist(
+    context: &Context,
+    args: &MigrateArgs,
+    source: &mut Source,
+    destination: &Destination<'_>,
+) -> Result<(), Failure> {
+    let mut first = Some(Target::open(destination).await?);
+    let mut failing_since = None;
+    loop {
+        let began = Instant::now();
+        let attempt = async {
+            let mut target = match first.take() {
+                Some(target) => target,
+                None => {
+                    source.reconnect().await?;
+                    Target::open(destination).await?
+                }
+            };
+            step(context, args, source, &mut target, destination).await
+        };
+        let failure = match attempt.await {
+            Ok(()) => return Ok(()),
+            Err(Stop::Failed(failure)) => return Err(failure),
+            Err(Stop::Again(failure)) => failure,
+        };
+        if began.elapsed() > PATIENCE {
+            failing_since = None;
+        }
+        if failing_since.is_none() {
+            context.note(&format!("Trying again: {}", crate::render::harmless(&failure.message)));
+        }
+        if failing_since.get_or_insert_with(Instant::now).elapsed() > PATIENCE {
+            return Err(failure);
+        }
+        tokio::time::sleep(RETRY_PAUSE).await;
+    }
+}
+
+async fn step(
+    context: &Context,
+    args: &MigrateArgs,
+    source: &mut Source,
+    target: &mut Target,
+    destination: &Destination<'_>,
+) -> Result<(), Stop> {
+    if args.finish {
+        finish::finish(context, args, source, target).await
+    } else if args.abandon {
+        remove::abandon(context, source, target).await
+    } else {
+        start::start(context, args, source, target, destination).await
+    }
+}

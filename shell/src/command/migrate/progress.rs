@@ -1,0 +1,140 @@
+//! Watches the subscription: its first copy, and how far it is behind.
+
+use super::super::Context;
+use super::super::units::counted;
+use super::source::{NAME, Source};
+use super::sql::{RELATIONS, number};
+use super::stop::Stop;
+use super::target::{Subscription, Target};
+use crate::render::harmless;
+use indicatif::{HumanBytes, HumanCount, ProgressBar, ProgressFinish};
+use quorate_pgclient::replication::Lsn;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// The pause between two looks at the copy, and at the position.
+const COPY_PAUSE: Duration = Duration::from_millis(250);
+const POSITION_PAUSE: Duration = Duration::from_millis(50);
+/// The time between two lines of progress where no terminal is.
+const LINE_PAUSE: Duration = Duration::from_secs(5);
+/// The lag at which the target has caught up.
+const CLOSE: Duration = Duration::from_secs(2);
+
+/// A bar on a terminal; elsewhere, a line now and then.
+pub(super) struct Progress<'a> {
+    context: &'a Context,
+    label: &'static str,
+    bar: ProgressBar,
+    next_line: Instant,
+}
+
+impl<'a> Progress<'a> {
+    pub(super) fn new(context: &'a Context, label: &'static str) -> Progress<'a> {
+        let bar = context.bar(label).with_finish(ProgressFinish::AndClear);
+        Progress { context, label, bar, next_line: Instant::now() + LINE_PAUSE }
+    }
+
+    pub(super) fn show(&mut self, done: u64, total: u64, text: &str) {
+        let text = harmless(text.lines().next().unwrap_or_default());
+        if !self.context.terminal.stderr && Instant::now() >= self.next_line {
+            self.context.note(&format!("{}: {text}", self.label));
+            self.next_line = Instant::now() + LINE_PAUSE;
+        }
+        self.bar.set_length(total.max(done).max(1));
+        self.bar.set_position(done);
+        self.bar.set_message(text);
+    }
+}
+
+/// The subscription, unless it needs the user.
+async fn running(target: &mut Target) -> Result<Subscription, Stop> {
+    match target.subscription().await? {
+        Some(it) if it.state == "stopped" => Err(Stop::failed(
+            format!("the subscription has stopped: {}", it.error),
+            "The source keeps its log meanwhile, which fills its disk. Remove the cause and run the command without \
+             --finish, or give the move up with --abandon.",
+        )),
+        Some(it) if it.state != "disabled" => Ok(it),
+        _ => Err(Stop::failed(format!("the subscription {NAME} was disabled or dropped"), "Run the command again.")),
+    }
+}
+
+/// The reason for which the subscription does not advance, as the end of a line.
+fn trouble(subscription: &Subscription) -> String {
+    if subscription.state == "retrying" { format!("; retrying: {}", subscription.error) } else { String::new() }
+}
+
+/// Waits until all tables are copied.
+pub(super) async fn await_copy(context: &Context, source: &mut Source, target: &mut Target) -> Result<(), Stop> {
+    let published = super::source::is_published("c.oid");
+    let sql = format!("SELECT sum(greatest(c.reltuples, 0)::int8) FROM {RELATIONS} AND {published}");
+    let [expected] = source.session.row(&sql).await?.map(|rows: String| number(&rows));
+    let (mut progress, mut has_waited) = (Progress::new(context, "copy"), false);
+    loop {
+        let subscription = running(target).await?;
+        let sql = format!("SELECT sum(rows_copied) FROM quorate.subscription_tables WHERE {}", target.is_ours());
+        let [rows] = target.row(&sql).await?.map(|rows: String| number(&rows));
+        let tables = counted(subscription.tables, "table");
+        if subscription.tables_copied == subscription.tables {
+            drop(progress);
+            if has_waited {
+                context.note(&format!("Copied {tables} with {}.", counted(rows, "row")));
+            }
+            return Ok(());
+        }
+        let of = if expected > rows { format!(" of about {}", HumanCount(expected)) } else { String::new() };
+        let (done, rows_done) = (subscription.tables_copied, counted(rows, "row"));
+        progress.show(rows, expected, &format!("{done} of {tables}, {rows_done}{of}{}", trouble(&subscription)));
+        has_waited = true;
+        sleep(COPY_PAUSE).await;
+    }
+}
+
+/// Waits until a commit of the source takes little time to arrive, and returns that time.
+pub(super) async fn await_catching_up(
+    context: &Context,
+    source: &mut Source,
+    target: &mut Target,
+) -> Result<Duration, Stop> {
+    let mut progress = Progress::new(context, "stream");
+    loop {
+        let lag = await_marker(&mut progress, source, target).await?;
+        if lag <= CLOSE {
+            return Ok(lag);
+        }
+    }
+}
+
+/// Waits until the target has applied all that the source has committed so far, and returns how long that took.
+pub(super) async fn await_marker(
+    progress: &mut Progress<'_>,
+    source: &mut Source,
+    target: &mut Target,
+) -> Result<Duration, Stop> {
+    let (marker, began) = (source.mark().await?, Instant::now());
+    let marker = position(&marker).ok_or_else(|| Stop::failed("the source names no position", "Is it PostgreSQL?"))?;
+    let mut first = None;
+    loop {
+        let subscription = running(target).await?;
+        let applied = position(&subscription.applied);
+        if applied.is_some_and(|applied| applied >= marker) {
+            return Ok(began.elapsed());
+        }
+        let (done, total, lag) = match applied {
+            Some(applied) => {
+                let [end] = source.session.row("SELECT pg_current_wal_lsn()").await?;
+                let (first, end) = (*first.get_or_insert(applied), position(&end).unwrap_or(marker).max(marker));
+                let lag =
+                    format!("{} of log and at least {} s behind", HumanBytes(end - applied), began.elapsed().as_secs());
+                (applied.saturating_sub(first), end.saturating_sub(first), lag)
+            }
+            None => (0, 1, "waiting for the source".to_owned()),
+        };
+        progress.show(done, total, &format!("{lag}{}", trouble(&subscription)));
+        sleep(if began.elapsed() > CLOSE { COPY_PAUSE } else { POSITION_PAUSE }).await;
+    }
+}
+
+fn position(text: &str) -> Option<u64> {
+    text.parse::<Lsn>().ok().map(|position| position.0)
+}

@@ -1,0 +1,85 @@
+//! Removes what a move has made, after it is finished or when it is given up.
+
+use super::super::Context;
+use super::finish::{undo_way_back, way_back_advice};
+use super::source::{NAME, Source};
+use super::state::{Fact, State};
+use super::stop::Stop;
+use super::target::Target;
+use crate::render::harmless;
+use crate::repl::literal;
+use std::time::Duration;
+
+/// How often, and after which pause, a slot is dropped again whose reader has not left yet.
+const ATTEMPTS: u32 = 100;
+const PAUSE: Duration = Duration::from_millis(100);
+
+pub(super) async fn abandon(context: &Context, source: &mut Source, target: &mut Target) -> Result<(), Stop> {
+    target.lock(context).await?;
+    let Some(mut state) = State::read(target, source).await? else {
+        if source.publication().await?.is_some() {
+            let hint = "Name that target, or leave TARGET out if it is gone.";
+            return Err(Stop::failed("the source is in a move to another target", hint));
+        }
+        context.note("No move is under way.");
+        return Ok(());
+    };
+    if !state.has(Fact::Ended) {
+        state.add(target, Fact::Ended, ["abandoned".to_owned()]).await?;
+    }
+    undo_way_back(target, &mut state).await?;
+    let way_back = way_back_advice(target, &state).await?;
+    remove(source, target, &state).await?;
+    context.note("The move is given up. The source is as before; the target keeps its tables and roles.");
+    way_back.iter().for_each(|advice| context.note(&harmless(advice)));
+    Ok(())
+}
+
+/// Cleans a source whose target is gone.
+pub(super) async fn abandon_source(context: &Context, source: &mut Source) -> Result<(), Stop> {
+    clean_source(source).await?;
+    context.note("The source has no slot and no publication of a move any more.");
+    Ok(())
+}
+
+/// The state goes last, so that another run knows what is left to do.
+pub(super) async fn remove(source: &mut Source, target: &mut Target, state: &State) -> Result<(), Stop> {
+    if target.subscription().await?.is_some() {
+        // The command drops the slot itself, since the nodes may not reach the source any more.
+        target.alter_subscription("DISABLE").await?;
+        target.alter_subscription("SET (slot_name = NONE)").await?;
+        target.run(&format!("DROP SUBSCRIPTION {NAME}")).await?;
+    }
+    if source.publication().await?.is_none_or(|label| label == state.label()) {
+        clean_source(source).await?;
+    }
+    target.run("BEGIN").await?;
+    let label = literal(&state.label());
+    if target.row(&format!("SELECT count(*) FROM quorate.holds WHERE name = {label}")).await? != ["0"] {
+        target.run(&format!("SELECT quorate.drop_cursor({label})")).await?;
+    }
+    State::remove(target).await?;
+    Ok(target.run("COMMIT").await?)
+}
+
+async fn clean_source(source: &mut Source) -> Result<(), Stop> {
+    drop_slot(source).await?;
+    Ok(source.session.run(&format!("DROP PUBLICATION IF EXISTS {NAME}")).await?)
+}
+
+/// Drops the move's slot if it exists, and ends its reader for that.
+pub(super) async fn drop_slot(source: &mut Source) -> Result<(), Stop> {
+    let slot = format!("FROM pg_replication_slots WHERE slot_name = {}", literal(&source.slot()));
+    let sql = format!(
+        "SELECT pg_terminate_backend(active_pid, 1000) {slot}; SELECT pg_drop_replication_slot(slot_name) {slot}"
+    );
+    let mut attempts = 1;
+    loop {
+        match source.session.run(&sql).await {
+            // A slot whose creation is ended disappears by itself.
+            Err(error) if matches!(error.sqlstate.as_str(), "55006" | "42704") && attempts < ATTEMPTS => attempts += 1,
+            dropped => return Ok(dropped?),
+        }
+        tokio::time::sleep(PAUSE).await;
+    }
+}

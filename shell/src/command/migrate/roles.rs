@@ -1,0 +1,186 @@
+//! The statements for what pg_dump leaves to other programs: roles, and the owner, rights and settings of the database.
+
+use super::dump::Statement;
+use super::source::Source;
+use super::sql::identifier;
+use crate::repl::literal;
+use quorate_pgclient::Error;
+use std::collections::BTreeSet;
+
+/// Settings whose values are lists of names, each of which `SET` takes as a string of its own.
+const LISTS: [&str; 4] = ["search_path", "temp_tablespaces", "session_preload_libraries", "local_preload_libraries"];
+const ATTRIBUTES: [&str; 7] = ["SUPERUSER", "INHERIT", "CREATEROLE", "CREATEDB", "LOGIN", "REPLICATION", "BYPASSRLS"];
+
+#[derive(Default)]
+pub(super) struct Roles {
+    pub(super) statements: Vec<Statement>,
+    /// Roles that the target has already, and that keep their attributes and passwords.
+    pub(super) kept: Vec<String>,
+    pub(super) superusers: Vec<String>,
+    /// Roles whose passwords are hashed with MD5.
+    pub(super) with_md5: Vec<String>,
+    /// Roles that log in, and whose passwords this session may not read.
+    pub(super) with_hidden_password: Vec<String>,
+    /// Roles that log in without a password of their own.
+    pub(super) without_password: Vec<String>,
+}
+
+impl Roles {
+    /// Reads all roles of the source's server. `existing` are those of the target, and `database` is its name.
+    pub(super) async fn read(source: &mut Source, existing: &BTreeSet<String>, database: &str) -> Result<Roles, Error> {
+        let mut roles = Roles::default();
+        roles.read_roles(source, existing).await?;
+        roles.read_memberships(source, existing).await?;
+        roles.read_database(source, existing, &identifier(database)).await?;
+        Ok(roles)
+    }
+
+    /// Adds a statement that may change during the move: operators stop writers with these.
+    fn add(&mut self, sql: String) {
+        self.statements.push(Statement { sql, is_watched: false });
+    }
+
+    fn add_watched(&mut self, sql: String) {
+        self.statements.push(Statement { sql, is_watched: true });
+    }
+
+    async fn read_roles(&mut self, source: &mut Source, existing: &BTreeSet<String>) -> Result<(), Error> {
+        let sees_passwords = source.session.row("SELECT has_table_privilege('pg_authid', 'SELECT')").await? == ["t"];
+        let (password, table) = if sees_passwords { ("rolpassword", "pg_authid") } else { ("NULL", "pg_roles") };
+        let sql = format!(
+            "SELECT rolname, {password}, rolconnlimit, rolvaliduntil, rolsuper, rolinherit, rolcreaterole, \
+             rolcreatedb, rolcanlogin, rolreplication, rolbypassrls FROM {table} WHERE rolname !~ '^pg_' ORDER BY 1"
+        );
+        for [name, password, limit, until, flags @ ..] in source.session.rows::<11>(&sql).await? {
+            if existing.contains(&name) {
+                self.kept.push(name);
+                continue;
+            }
+            let role = identifier(&name);
+            let held: Vec<&str> =
+                ATTRIBUTES.into_iter().zip(flags).filter_map(|(word, flag)| (flag == "t").then_some(word)).collect();
+            let words = ATTRIBUTES.map(|word| if held.contains(&word) { word.to_owned() } else { format!("NO{word}") });
+            self.add_watched(format!("CREATE ROLE {role}"));
+            self.add(format!("ALTER ROLE {role} {}", words.join(" ")));
+            if let Ok(limit @ 0..) = limit.parse::<i32>() {
+                self.add(format!("ALTER ROLE {role} CONNECTION LIMIT {limit}"));
+            }
+            if held.contains(&"SUPERUSER") {
+                self.superusers.push(name.clone());
+            }
+            if !until.is_empty() {
+                self.add(format!("ALTER ROLE {role} VALID UNTIL {}", literal(&until)));
+            }
+            match password.as_str() {
+                scram if scram.starts_with("SCRAM-SHA-256$") => {
+                    self.add_watched(format!("ALTER ROLE {role} PASSWORD {}", literal(scram)));
+                }
+                _ if !held.contains(&"LOGIN") => {}
+                "" if sees_passwords => self.without_password.push(name),
+                "" => self.with_hidden_password.push(name),
+                _ => self.with_md5.push(name),
+            }
+        }
+        Ok(())
+    }
+
+    async fn read_memberships(&mut self, source: &mut Source, existing: &BTreeSet<String>) -> Result<(), Error> {
+        // From PostgreSQL 16 on, a membership may give less than its member's attributes say. Such a grant keeps its
+        // options, so that it is refused and not widened.
+        let sql = "SELECT DISTINCT r.rolname, u.rolname, m.admin_option, \
+            (to_jsonb(m) ->> 'inherit_option')::bool <> u.rolinherit, to_jsonb(m) ->> 'inherit_option', \
+            to_jsonb(m) ->> 'set_option' = 'false' \
+            FROM pg_auth_members m JOIN pg_roles r ON r.oid = m.roleid JOIN pg_roles u ON u.oid = m.member \
+            WHERE u.rolname !~ '^pg_' ORDER BY 1, 2, 3, 4, 5, 6";
+        for [role, member, admin, differs, inherits, cannot_set] in source.session.rows(sql).await? {
+            if existing.contains(&role) && existing.contains(&member) {
+                continue;
+            }
+            let inherit = if inherits == "true" { "INHERIT TRUE" } else { "INHERIT FALSE" };
+            let options = [(admin, "ADMIN OPTION"), (differs, inherit), (cannot_set, "SET FALSE")];
+            let options: Vec<&str> = options.iter().filter(|(is, _)| is == "t").map(|(_, option)| *option).collect();
+            let with = if options.is_empty() { String::new() } else { format!(" WITH {}", options.join(", ")) };
+            self.add_watched(format!("GRANT {} TO {}{with}", identifier(&role), identifier(&member)));
+        }
+        Ok(())
+    }
+
+    async fn read_database(
+        &mut self,
+        source: &mut Source,
+        existing: &BTreeSet<String>,
+        database: &str,
+    ) -> Result<(), Error> {
+        let ours = "pg_database WHERE datname = current_database()";
+        let sql = format!("SELECT pg_get_userbyid(datdba), datacl IS NOT NULL, datconnlimit FROM {ours}");
+        let [owner, has_rights, limit] = source.session.row(&sql).await?;
+        self.add(format!("ALTER DATABASE {database} OWNER TO {}", identifier(&owner)));
+        if let Ok(limit @ 0..) = limit.parse::<i32>() {
+            self.add(format!("ALTER DATABASE {database} CONNECTION LIMIT {limit}"));
+        }
+        if has_rights == "t" {
+            self.add(format!("REVOKE ALL ON DATABASE {database} FROM PUBLIC"));
+        }
+        let sql = format!(
+            "SELECT CASE WHEN a.grantee <> 0 THEN pg_get_userbyid(a.grantee) END, a.privilege_type, a.is_grantable \
+             FROM aclexplode((SELECT datacl FROM {ours})) a"
+        );
+        for [grantee, right, is_grantable] in source.session.rows(&sql).await? {
+            let Some(right) = ["CONNECT", "CREATE", "TEMPORARY"].into_iter().find(|known| *known == right) else {
+                continue;
+            };
+            let grantee = if grantee.is_empty() { "PUBLIC".to_owned() } else { identifier(&grantee) };
+            let with = if is_grantable == "t" { " WITH GRANT OPTION" } else { "" };
+            self.add(format!("GRANT {right} ON DATABASE {database} TO {grantee}{with}"));
+        }
+        let sql = format!(
+            "SELECT r.rolname, s.setdatabase <> 0, unnest(s.setconfig) FROM pg_db_role_setting s \
+             LEFT JOIN pg_roles r ON r.oid = s.setrole WHERE s.setdatabase IN (0, (SELECT oid FROM {ours})) \
+             ORDER BY s.setdatabase, s.setrole"
+        );
+        for [role, is_here, setting] in source.session.rows(&sql).await? {
+            let holder = match (role.is_empty(), is_here == "t") {
+                // `ALTER ROLE ALL` would reach the target's other databases too.
+                (true, _) => format!("DATABASE {database}"),
+                (false, true) => format!("ROLE {} IN DATABASE {database}", identifier(&role)),
+                (false, false) if existing.contains(&role) => continue,
+                (false, false) => format!("ROLE {}", identifier(&role)),
+            };
+            let Some((name, value)) = setting.split_once('=') else { continue };
+            let values = if LISTS.contains(&name) { elements(value) } else { vec![value.to_owned()] };
+            let values: Vec<String> = values.iter().map(|value| literal(value)).collect();
+            let name: Vec<String> = name.split('.').map(identifier).collect();
+            self.add(format!("ALTER {holder} SET {} = {}", name.join("."), values.join(", ")));
+        }
+        Ok(())
+    }
+}
+
+/// The names of a list such as `"$user", public`.
+fn elements(list: &str) -> Vec<String> {
+    let (mut names, mut name) = (Vec::new(), String::new());
+    let (mut chars, mut is_quoted) = (list.chars().peekable(), false);
+    while let Some(c) = chars.next() {
+        match c {
+            '"' if is_quoted && chars.next_if_eq(&'"').is_some() => name.push(c),
+            '"' => is_quoted = !is_quoted,
+            _ if is_quoted => name.push(c),
+            ',' => names.push(std::mem::take(&mut name)),
+            _ if c.is_whitespace() => {}
+            _ => name.push(c.to_ascii_lowercase()),
+        }
+    }
+    names.push(name);
+    names
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_is_cut_outside_of_quotes() {
+        assert_eq!(elements(r#""$user", Shop,"a, ""B""""#), ["$user", "shop", "a, \"B\""]);
+        assert_eq!(elements(r#""""#), [""]);
+    }
+}

@@ -1,0 +1,209 @@
+//! The database that is moved: sessions with it, and how pg_dump and the nodes reach it.
+
+use super::super::{Context, variable};
+use super::sql::{Name, PUBLISHABLE, SETTINGS, last, texts};
+use super::stop::Stop;
+use crate::client::ask_password;
+use crate::exit::{Exit, Failure};
+use quorate_net::Runtime;
+use quorate_pgclient::{Client, Config, Conninfo, Defaults, Error, ErrorKind, Tcp};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+/// The name of the publication at the source, and of the subscription at the target.
+pub(super) const NAME: &str = "quorate_migrate";
+
+const DEFAULTS: Defaults = Defaults { application_name: "quorate migrate", ..Defaults::POSTGRES };
+
+/// One session with the source.
+pub(super) struct Session(Client);
+
+impl Session {
+    async fn start(mut client: Client) -> Result<Session, Error> {
+        client.query(SETTINGS).await?;
+        // The marker's commit has to reach the disk, but no standby.
+        client.query("SET synchronous_commit = local; SET default_transaction_isolation = 'read committed'").await?;
+        if client.server_version() >= 17 {
+            client.query("SET transaction_timeout = 0").await?;
+        }
+        Ok(Session(client))
+    }
+
+    pub(super) async fn run(&mut self, sql: &str) -> Result<(), Error> {
+        self.0.query(sql).await.map(drop)
+    }
+
+    pub(super) async fn rows<const N: usize>(&mut self, sql: &str) -> Result<Vec<[String; N]>, Error> {
+        self.0.query(sql).await.map(texts)
+    }
+
+    pub(super) async fn row<const N: usize>(&mut self, sql: &str) -> Result<[String; N], Error> {
+        self.rows(sql).await.map(last)
+    }
+
+    pub(super) async fn names<T: FromIterator<Name>>(&mut self, condition: &str) -> Result<T, Error> {
+        self.rows(&Name::query(condition)).await.map(Name::all)
+    }
+
+    pub(super) fn process_id(&self) -> i32 {
+        self.0.process_id()
+    }
+}
+
+pub(super) struct Source {
+    config: Config,
+    /// With all that the environment, the defaults and the prompt have added.
+    info: Conninfo,
+    /// The string of `--source-for-nodes`.
+    for_nodes: Option<Conninfo>,
+    pub(super) session: Session,
+    /// The major version.
+    pub(super) version: u32,
+    /// The OID of the database.
+    pub(super) oid: String,
+    /// Tells this database from all others.
+    pub(super) identity: String,
+}
+
+impl Source {
+    pub(super) async fn open(context: &Context, text: &str, for_nodes: Option<&str>) -> Result<Source, Stop> {
+        let unusable = |which: &str, why| Failure::new(Exit::Usage, format!("{which} cannot be used: {why}"));
+        let of_source = |why| unusable("the source's connection string", why);
+        let mut config = Config::parse(text, DEFAULTS, Some(&variable))
+            .map_err(of_source)?
+            .with_warnings(|warning| crate::terminal::tell(format_args!("warning: {warning}")));
+        let info = Conninfo::read(text, &variable).map_err(of_source)?;
+        let for_nodes = for_nodes.map(|text| Config::parse(text, DEFAULTS, None).and(Conninfo::read_alone(text)));
+        let for_nodes = for_nodes.transpose().map_err(|why| unusable("--source-for-nodes", why))?;
+        let client = match config.connect(&Tcp, &Runtime::real()).await {
+            Err(error) if error.kind == ErrorKind::NoPassword && context.terminal.stderr => {
+                let prompt = format!("Password for user {} at the source: ", config.user());
+                config = config.with_password(ask_password(prompt).await.map_err(Failure::from)?);
+                config.connect(&Tcp, &Runtime::real()).await?
+            }
+            Err(error) if error.kind == ErrorKind::NoPassword => {
+                return Err(Error { hint: Some("Set PGPASSWORD, or use ~/.pgpass.".to_owned()), ..error }.into());
+            }
+            client => client?,
+        };
+        let password = config.password_at(client.place()).unwrap_or_default();
+        let info = completed(info, &config, &String::from_utf8_lossy(&password));
+        let version = client.server_version();
+        if version < 15 {
+            let message = format!("the source is PostgreSQL {version}, and a move needs 15 or later");
+            return Err(Stop::check_failed(message, "Upgrade it, or move it with pg_dump."));
+        }
+        let mut session = Session::start(client).await?;
+        let [oid, cluster] = session
+            .row(
+                "SELECT oid, (SELECT system_identifier FROM pg_control_system()) \
+                 FROM pg_database WHERE datname = current_database()",
+            )
+            .await?;
+        Ok(Source { config, info, for_nodes, session, version, identity: format!("{cluster}/{oid}"), oid })
+    }
+
+    /// Another session.
+    pub(super) async fn connect(&self) -> Result<Session, Error> {
+        Session::start(self.config.connect(&Tcp, &Runtime::real()).await?).await
+    }
+
+    pub(super) async fn reconnect(&mut self) -> Result<(), Error> {
+        self.session = self.connect().await?;
+        Ok(())
+    }
+
+    /// Logs in as the nodes will, which needs a right and a free sender.
+    pub(super) async fn try_replication(&self) -> Result<(), Error> {
+        let config = self.config.clone().with_parameter("replication", "database");
+        config.connect(&Tcp, &Runtime::real()).await?.close().await;
+        Ok(())
+    }
+
+    pub(super) fn describe(&self) -> String {
+        format!("database {} at {}", self.config.database(), self.config.describe())
+    }
+
+    pub(super) fn user(&self) -> &str {
+        self.config.user()
+    }
+
+    /// Slots belong to the whole server, so the name tells the database.
+    pub(super) fn slot(&self) -> String {
+        format!("{NAME}_{}", self.oid)
+    }
+
+    /// The connection string for pg_dump, and the password apart from it.
+    pub(super) fn for_programs(&self) -> (String, Option<String>) {
+        let options = format!("{} -c standard_conforming_strings=on", self.info.get("options").unwrap_or_default());
+        let info = self.info.clone().without(&["password", "options"]).or("options", options.trim_start());
+        (info.text(), self.info.get("password").map(str::to_owned))
+    }
+
+    /// Whether the user has named the address for the nodes.
+    pub(super) fn has_address_for_nodes(&self) -> bool {
+        self.for_nodes.is_some()
+    }
+
+    /// The connection string for the subscription, with the password.
+    pub(super) fn for_nodes(&self) -> String {
+        let Some(info) = self.for_nodes.clone() else { return self.info.text() };
+        // A string that names only the address must not weaken TLS.
+        let inherited = ["user", "password", "dbname", "sslmode", "sslrootcert", "channel_binding", "require_auth"];
+        let inherited = inherited.into_iter().filter_map(|keyword| Some((keyword, self.info.get(keyword)?)));
+        inherited.fold(info, |info, (keyword, value)| info.or(keyword, value)).text()
+    }
+
+    /// The tables whose rows can move.
+    pub(super) async fn tables(&mut self) -> Result<BTreeSet<Name>, Error> {
+        self.session.names(PUBLISHABLE).await
+    }
+
+    /// The tables of the move's publication.
+    pub(super) async fn published(&mut self) -> Result<BTreeSet<Name>, Error> {
+        self.session.names(&is_published("c.oid")).await
+    }
+
+    /// The comment of the move's publication, which names the move; none without a publication.
+    pub(super) async fn publication(&mut self) -> Result<Option<String>, Error> {
+        let sql = format!("SELECT obj_description(oid, 'pg_publication') FROM pg_publication WHERE pubname = '{NAME}'");
+        Ok(self.session.rows(&sql).await?.pop().map(|[comment]| comment))
+    }
+
+    /// Commits a message, and returns its position. Each commit before it, even an asynchronous one, is then on disk
+    /// at a lower position.
+    pub(super) async fn mark(&mut self) -> Result<String, Error> {
+        let [position] = self.session.row(&format!("SELECT pg_logical_emit_message(true, '{NAME}', ''::text)")).await?;
+        Ok(position)
+    }
+}
+
+/// The condition that the table with this OID is in the move's publication.
+pub(super) fn is_published(oid: &str) -> String {
+    format!(
+        "{oid} IN (SELECT r.prrelid FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid \
+         WHERE p.pubname = '{NAME}')"
+    )
+}
+
+/// Makes a string stand alone: pg_dump has other defaults than this command, and a node has neither its environment
+/// nor its home directory.
+fn completed(info: Conninfo, config: &Config, password: &str) -> Conninfo {
+    let at_home = variable("HOME").map(|home| PathBuf::from(home).join(".postgresql/root.crt"));
+    let root = match info.get("sslrootcert") {
+        Some("system") => Some(PathBuf::from("system")),
+        Some(file) => std::path::absolute(Path::new(file)).ok(),
+        None => at_home.filter(|file| config.requires_tls() && file.exists()),
+    };
+    let mut info = info.without(&["service", "passfile", "sslpassword", "sslrootcert", "replication"]);
+    if let Some(root) = root {
+        info = info.or("sslrootcert", &root.to_string_lossy());
+    }
+    if info.get("hostaddr").is_none() {
+        info = info.or("host", "127.0.0.1");
+    }
+    if !password.is_empty() {
+        info = info.or("password", password);
+    }
+    info.or("port", &DEFAULTS.port.to_string()).or("user", config.user()).or("dbname", config.database())
+}

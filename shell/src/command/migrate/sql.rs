@@ -1,0 +1,91 @@
+//! Names and answers, as both sides write them.
+
+use crate::client::Row;
+use crate::render::quoted;
+use std::fmt;
+
+/// Makes both sides write values alike, hide no row, and let no time limit of the database end a step.
+pub(super) const SETTINGS: &str = "SET search_path = pg_catalog; SET standard_conforming_strings = on; \
+    SET DateStyle = 'ISO, MDY'; SET IntervalStyle = postgres; SET TimeZone = 'UTC'; SET extra_float_digits = 3; \
+    SET bytea_output = hex; SET lc_monetary = 'C'; SET row_security = off; SET default_transaction_read_only = off; \
+    SET statement_timeout = 0; SET lock_timeout = 0; SET idle_in_transaction_session_timeout = 0; \
+    SET idle_session_timeout = 0";
+
+/// The relations of the database's users, as `c`, with their schemas as `n`. More conditions may follow.
+pub(super) const RELATIONS: &str = "pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
+    WHERE c.oid >= 16384 AND c.relpersistence <> 't' \
+    AND n.nspname NOT IN ('pg_catalog', 'pg_toast', 'information_schema', 'quorate_migrate')";
+
+/// The condition for a relation whose changes PostgreSQL can publish.
+pub(super) const PUBLISHABLE: &str = "c.relkind = 'r' AND c.relpersistence = 'p'";
+
+/// A relation.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Name {
+    pub(super) schema: String,
+    pub(super) name: String,
+}
+
+impl Name {
+    pub(super) fn new(schema: String, name: String) -> Name {
+        Name { schema, name }
+    }
+
+    /// The query for the names of the relations that meet a condition, in the order of their creation.
+    pub(super) fn query(condition: &str) -> String {
+        format!("SELECT n.nspname, c.relname FROM {RELATIONS} AND {condition} ORDER BY c.oid")
+    }
+
+    pub(super) fn all<T: FromIterator<Name>>(rows: Vec<[String; 2]>) -> T {
+        rows.into_iter().map(|[schema, name]| Name { schema, name }).collect()
+    }
+
+    pub(super) fn sql(&self) -> String {
+        format!("{}.{}", identifier(&self.schema), identifier(&self.name))
+    }
+}
+
+impl fmt::Display for Name {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}", quoted(&self.schema), quoted(&self.name))
+    }
+}
+
+/// A name in quotes, always: the two sides reserve different words.
+pub(super) fn identifier(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+/// Tables for a statement that would otherwise take their children too.
+pub(super) fn only<'a>(tables: impl IntoIterator<Item = &'a Name>) -> String {
+    tables.into_iter().map(|table| format!("ONLY {}", table.sql())).collect::<Vec<_>>().join(", ")
+}
+
+/// The first `N` values of each row; NULL is the empty text.
+pub(super) fn texts<const N: usize>(rows: Vec<Row>) -> Vec<[String; N]> {
+    let row = |row: Row| {
+        let mut values = row.into_iter();
+        std::array::from_fn(|_| values.next().flatten().unwrap_or_default())
+    };
+    rows.into_iter().map(row).collect()
+}
+
+/// The last row; empty texts if there is none.
+pub(super) fn last<const N: usize>(mut rows: Vec<[String; N]>) -> [String; N] {
+    rows.pop().unwrap_or_else(|| std::array::from_fn(|_| String::new()))
+}
+
+/// A count; 0 for NULL.
+pub(super) fn number(text: &str) -> u64 {
+    text.parse().unwrap_or(0)
+}
+
+/// The start of a list, for a message.
+pub(super) fn some(items: impl IntoIterator<Item = impl fmt::Display>) -> String {
+    const SHOWN: usize = 10;
+    let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    match items.split_at_checked(SHOWN) {
+        Some((shown, more)) if !more.is_empty() => format!("{} and {} more", shown.join(", "), more.len()),
+        _ => items.join(", "),
+    }
+}

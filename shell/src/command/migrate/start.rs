@@ -1,0 +1,247 @@
+//! Begins a move, or goes on with one: schema, publication, subscription.
+
+use super::super::Context;
+use super::super::units::counted;
+use super::plan::Plan;
+use super::progress;
+use super::remove::drop_slot;
+use super::report::{Level, Report};
+use super::source::{NAME, Source};
+use super::sql::{Name, SETTINGS, only, some};
+use super::state::{Fact, State};
+use super::stop::{Stop, is_passing};
+use super::target::Target;
+use super::{Destination, MigrateArgs, checks};
+use crate::client::SqlError;
+use crate::exit::Failure;
+use crate::render::harmless;
+use crate::repl::literal;
+use crate::terminal::tell;
+use quorate_pgclient::without_password;
+use std::collections::BTreeSet;
+use std::io::{self, Write as _};
+
+const ABANDON: &str = "Give the move up with --abandon, drop the target's database, and begin again.";
+
+pub(super) async fn start(
+    context: &Context,
+    args: &MigrateArgs,
+    source: &mut Source,
+    target: &mut Target,
+    destination: &Destination<'_>,
+) -> Result<(), Stop> {
+    if target.exists && !args.check {
+        target.lock(context).await?;
+    }
+    let mut state = match State::read(target, source).await? {
+        Some(_) if args.check => {
+            return Err(Stop::failed(
+                "this move has begun already",
+                "Without --check, the command shows its progress.",
+            ));
+        }
+        Some(state) => state,
+        None => {
+            let plan = Plan::make(context, source, target).await?;
+            approve(&plan, args.accept_losses)?;
+            if args.check {
+                return Ok(());
+            }
+            if !target.exists {
+                target.create(&plan.accepted.locale).await?;
+                *target = Target::open(destination).await?;
+                target.lock(context).await?;
+            }
+            load(context, plan, source, target).await?
+        }
+    };
+    match state.get(Fact::Ended).map(String::as_str) {
+        Some("abandoned") => return Err(Stop::failed("this move is being given up", ABANDON)),
+        _ if state.has(Fact::Released) => {
+            let hint = "Run --finish again, or end it without the comparison with --abandon.";
+            return Err(Stop::failed("writers may have started on the target, so no more rows move", hint));
+        }
+        _ => {}
+    }
+    let tables = publish(source, target, &state).await?;
+    subscribe(context, source, target, &mut state, &tables).await?;
+    // Watching may take hours, and changes nothing.
+    target.unlock().await?;
+    progress::await_copy(context, source, target).await?;
+    refresh_views(context, source, target, false).await?;
+    let lag = progress::await_catching_up(context, source, target).await?;
+    context.note(&format!("The target follows the source, {:.1} s behind.", lag.as_secs_f64()));
+    context.note("Next: stop the writers of the source, and run this command with --finish.");
+    Ok(())
+}
+
+/// Shows the report, and fails unless it allows the move.
+fn approve(plan: &Plan, accepts_losses: bool) -> Result<(), Stop> {
+    let (report, mut out) = (&plan.report, io::stdout().lock());
+    writeln!(out, "{}", harmless(&plan.heading))
+        .and_then(|()| report.write(&mut out))
+        .and_then(|()| writeln!(out, "{}", report.summary()))
+        .map_err(Failure::from)?;
+    if report.count(Level::Blocker) > 0 {
+        return Err(Stop::check_failed("the move cannot begin; nothing was changed", "Remove the blockers above."));
+    }
+    if report.count(Level::Loss) > 0 && !accepts_losses {
+        let hint = "Remove the causes of the losses above, or agree to them with --accept-losses.";
+        return Err(Stop::check_failed("not everything would carry over; nothing was changed", hint));
+    }
+    Ok(())
+}
+
+/// Creates the roles, the schema and the state, all or nothing.
+async fn load(context: &Context, plan: Plan, source: &Source, target: &mut Target) -> Result<State, SqlError> {
+    let bar = context.bar("schema").with_finish(indicatif::ProgressFinish::AndClear);
+    bar.set_length(plan.accepted.statements.len() as u64);
+    target.run("BEGIN").await?;
+    // The state comes first, before the schema's default privileges.
+    let mut state = State::create(target, source).await?;
+    state.add(target, Fact::Statement, plan.fingerprints).await?;
+    state.add(target, Fact::LeftOut, plan.left_out.iter().map(Name::sql)).await?;
+    for statement in &plan.accepted.statements {
+        target.run(statement).await?;
+        bar.inc(1);
+    }
+    target.run("COMMIT").await?;
+    target.run(SETTINGS).await?;
+    bar.finish_and_clear();
+    context
+        .note(&format!("Created the roles and the schema: {}.", counted(plan.accepted.tables.len() as u64, "table")));
+    Ok(state)
+}
+
+/// Publishes the tables that both sides have, and returns them. In a later run, that adds those that the user has
+/// created on both sides since.
+async fn publish(source: &mut Source, target: &mut Target, state: &State) -> Result<BTreeSet<Name>, Stop> {
+    let exists = has_publication(source, state).await?;
+    let (present, published) = (target.tables().await?, source.published().await?);
+    let (tables, absent): (BTreeSet<Name>, BTreeSet<Name>) =
+        source.tables().await?.into_iter().partition(|table| present.contains(table));
+    let absent: Vec<&Name> = absent.iter().filter(|table| !state.leaves_out(table)).collect();
+    if !absent.is_empty() {
+        let names = harmless(&some(absent));
+        tell(format_args!("warning: the target lacks {names}; create each there, and run this command again"));
+    }
+    let new: BTreeSet<Name> = tables.difference(&published).cloned().collect();
+    if exists && new.is_empty() {
+        return Ok(tables);
+    }
+    let mut report = Report::default();
+    checks::tables(source, &new, &mut report).await?;
+    if report.count(Level::Blocker) > 0 {
+        report.write(&mut io::stdout()).map_err(Failure::from)?;
+        return Err(Stop::check_failed("not all tables can be published", "Remove the blockers above."));
+    }
+    let sql = if exists {
+        format!("ALTER PUBLICATION {NAME} ADD TABLE {}", only(&new))
+    } else {
+        let list = if new.is_empty() { String::new() } else { format!(" FOR TABLE {}", only(&new)) };
+        format!("CREATE PUBLICATION {NAME}{list}; COMMENT ON PUBLICATION {NAME} IS {}", literal(&state.label()))
+    };
+    source.session.run(&sql).await?;
+    Ok(tables)
+}
+
+/// Whether the source has this move's publication. Fails if the move cannot go on with what it has.
+pub(super) async fn has_publication(source: &mut Source, state: &State) -> Result<bool, Stop> {
+    match source.publication().await? {
+        Some(label) if label == state.label() => Ok(true),
+        None if !state.has(Fact::Subscribed) => Ok(false),
+        Some(_) => Err(Stop::failed("the source's publication belongs to a move to another target", ABANDON)),
+        None => Err(Stop::failed(format!("the publication {NAME} was dropped at the source"), ABANDON)),
+    }
+}
+
+async fn subscribe(
+    context: &Context,
+    source: &mut Source,
+    target: &mut Target,
+    state: &mut State,
+    tables: &BTreeSet<Name>,
+) -> Result<(), Stop> {
+    let connection = source.for_nodes();
+    match target.subscription().await? {
+        None if state.has(Fact::Subscribed) => {
+            return Err(Stop::failed(format!("the subscription {NAME} was dropped at the target"), ABANDON));
+        }
+        None => {
+            // An interrupted CREATE SUBSCRIPTION may have left it.
+            drop_slot(source).await?;
+            context.note("Subscribing; this waits for the transactions that are open at the source.");
+            let (connection, slot) = (literal(&connection), literal(&source.slot()));
+            let sql = format!(
+                "CREATE SUBSCRIPTION {NAME} CONNECTION {connection} PUBLICATION {NAME} WITH (slot_name = {slot})"
+            );
+            target.run(&sql).await.map_err(of_nodes)?;
+        }
+        Some(subscription) => {
+            if !matches!(subscription.state.as_str(), "copying" | "streaming") {
+                // The password may be new. An address from an earlier --source-for-nodes stays.
+                let sql = format!(
+                    "SELECT subconninfo FROM pg_subscription \
+                     WHERE oid IN (SELECT subid FROM quorate.subscriptions WHERE {})",
+                    target.is_ours()
+                );
+                if source.has_address_for_nodes() || target.row(&sql).await? == [without_password(&connection)] {
+                    target.alter_subscription(&format!("CONNECTION {}", literal(&connection))).await?;
+                }
+                super::finish::undo_way_back(target, state).await?;
+                target.alter_subscription("ENABLE").await?;
+            }
+            if !tables.is_subset(&target.subscribed().await?) {
+                target.alter_subscription("REFRESH PUBLICATION").await.map_err(of_nodes)?;
+            }
+        }
+    }
+    if !state.has(Fact::Subscribed) {
+        state.add(target, Fact::Subscribed, [String::new()]).await?;
+    }
+    let sql = format!("SELECT count(*) FROM pg_replication_slots WHERE slot_name = {}", literal(&source.slot()));
+    if source.session.row(&sql).await? == ["0"] {
+        let message =
+            format!("the source has no slot {}: it was dropped, or the nodes reach another server", source.slot());
+        return Err(Stop::failed(message, ABANDON));
+    }
+    Ok(())
+}
+
+/// The error of a statement for which a node connects to the source.
+fn of_nodes(error: SqlError) -> Stop {
+    let is_login = error.sqlstate.as_deref().is_some_and(|code| code.starts_with("08") || code.starts_with("28"));
+    if is_passing(&error) || !is_login {
+        return error.into();
+    }
+    error.with_hint("The nodes connect to the source themselves; --source-for-nodes gives them another address.").into()
+}
+
+/// Fills the materialized views that are filled at the source: all, or only those that are still empty. A view that
+/// fails must not hold up the move.
+pub(super) async fn refresh_views(
+    context: &Context,
+    source: &mut Source,
+    target: &mut Target,
+    all: bool,
+) -> Result<(), Stop> {
+    let filled: BTreeSet<Name> = source.session.names("c.relkind = 'm' AND c.relispopulated").await?;
+    // The dump has created each view after those that it reads.
+    let mut views: Vec<Name> = target.names(&format!("c.relkind = 'm' AND ({all} OR NOT c.relispopulated)")).await?;
+    views.retain(|view| filled.contains(view));
+    if !views.is_empty() {
+        context.note(&format!("Refreshing {}.", counted(views.len() as u64, "materialized view")));
+    }
+    for view in views {
+        // A view's functions may rely on the settings of ordinary sessions, and writers must not make it fail.
+        target.run("RESET ALL; SET statement_timeout = 0; BEGIN ISOLATION LEVEL READ COMMITTED, READ WRITE").await?;
+        match target.run(&format!("REFRESH MATERIALIZED VIEW {}", view.sql())).await {
+            Err(error) if is_passing(&error) => return Err(error.into()),
+            Err(error) => tell(harmless(&format!("warning: {view} is not refreshed: {}", error.message))),
+            Ok(()) => {}
+        }
+        target.run("COMMIT").await?;
+        target.run(SETTINGS).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,124 @@
+//! The facts of a move that neither catalog shows. They are rows of `quorate_migrate.state` at the target, which is
+//! created together with the schema and dropped last.
+
+use super::source::Source;
+use super::sql::Name;
+use super::stop::Stop;
+use super::target::Target;
+use crate::client::SqlError;
+use crate::repl::literal;
+
+/// Rows for one INSERT.
+const BATCH: usize = 500;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Fact {
+    /// A random name of the move, which the comment of its publication repeats.
+    Move,
+    /// The identity of the source.
+    Source,
+    /// The fingerprint of a statement of the source's schema, as it was at the start.
+    Statement,
+    /// A table that the user has agreed to lose.
+    LeftOut,
+    /// The subscription has been created, so the tables may have rows.
+    Subscribed,
+    /// The publication and the slot of the way back may exist.
+    WayBack,
+    /// Writers may have started. The value is the ID of the last state without them.
+    Released,
+    /// The move is being removed, as `finished` or `abandoned`.
+    Ended,
+}
+
+impl Fact {
+    fn name(self) -> &'static str {
+        match self {
+            Fact::Move => "move",
+            Fact::Source => "source",
+            Fact::Statement => "statement",
+            Fact::LeftOut => "left out",
+            Fact::Subscribed => "subscribed",
+            Fact::WayBack => "way back",
+            Fact::Released => "released",
+            Fact::Ended => "ended",
+        }
+    }
+}
+
+#[derive(Default)]
+pub(super) struct State(Vec<[String; 2]>);
+
+impl State {
+    /// The move to this target; none if there is none.
+    pub(super) async fn read(target: &mut Target, source: &Source) -> Result<Option<State>, Stop> {
+        if !target.exists || target.row("SELECT to_regclass('quorate_migrate.state') IS NULL").await? == ["t"] {
+            return Ok(None);
+        }
+        let state = State(target.rows("SELECT fact, value FROM quorate_migrate.state").await?);
+        if state.get(Fact::Source) != Some(&source.identity) {
+            let message = format!("the target is in a move from another source than {}", source.describe());
+            return Err(Stop::failed(message, "Name the source with which the move began."));
+        }
+        Ok(Some(state))
+    }
+
+    /// Begins the state, in the caller's transaction.
+    pub(super) async fn create(target: &mut Target, source: &Source) -> Result<State, SqlError> {
+        target.run("CREATE SCHEMA quorate_migrate").await?;
+        target.run("CREATE TABLE quorate_migrate.state (fact text NOT NULL, value text NOT NULL)").await?;
+        let mut state = State::default();
+        state.add(target, Fact::Move, [format!("{:016x}", quorate_net::Runtime::real().random_u64())]).await?;
+        state.add(target, Fact::Source, [source.identity.clone()]).await?;
+        Ok(state)
+    }
+
+    /// Ends the state, in the caller's transaction.
+    pub(super) async fn remove(target: &mut Target) -> Result<(), SqlError> {
+        target.run("DROP TABLE quorate_migrate.state").await?;
+        target.run("DROP SCHEMA quorate_migrate").await
+    }
+
+    pub(super) fn all(&self, fact: Fact) -> impl Iterator<Item = &String> {
+        self.0.iter().filter(move |[name, _]| name == fact.name()).map(|[_, value]| value)
+    }
+
+    pub(super) fn get(&self, fact: Fact) -> Option<&String> {
+        self.all(fact).next()
+    }
+
+    pub(super) fn has(&self, fact: Fact) -> bool {
+        self.get(fact).is_some()
+    }
+
+    pub(super) fn leaves_out(&self, table: &Name) -> bool {
+        let table = table.sql();
+        self.all(Fact::LeftOut).any(|other| *other == table)
+    }
+
+    /// The comment of the publication, and the name of the cursor that keeps the released state readable.
+    pub(super) fn label(&self) -> String {
+        format!("quorate_migrate_{}", self.get(Fact::Move).map_or("", String::as_str))
+    }
+
+    pub(super) async fn add(
+        &mut self,
+        target: &mut Target,
+        fact: Fact,
+        values: impl IntoIterator<Item = String>,
+    ) -> Result<(), SqlError> {
+        let added: Vec<[String; 2]> = values.into_iter().map(|value| [fact.name().to_owned(), value]).collect();
+        for batch in added.chunks(BATCH) {
+            let rows: Vec<String> =
+                batch.iter().map(|[name, value]| format!("('{name}', {})", literal(value))).collect();
+            target.run(&format!("INSERT INTO quorate_migrate.state VALUES {}", rows.join(", "))).await?;
+        }
+        self.0.extend(added);
+        Ok(())
+    }
+
+    pub(super) async fn forget(&mut self, target: &mut Target, fact: Fact) -> Result<(), SqlError> {
+        self.0.retain(|[name, _]| name != fact.name());
+        target.run(&format!("DELETE FROM quorate_migrate.state WHERE fact = '{}'", fact.name())).await
+    }
+}
