@@ -38,10 +38,12 @@ pub mod backup;
 pub mod database;
 #[cfg(feature = "http")]
 pub mod http;
+mod job;
 pub mod node;
 pub mod server;
 pub mod session;
 pub mod sql;
+mod subscription;
 
 /// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
 use async_recursion::async_recursion as boxed;

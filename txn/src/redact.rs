@@ -12,8 +12,8 @@ pub fn shown_statement(text: &str) -> String {
     without_password(&text[..end]).to_owned()
 }
 
-/// A statement on a role or a backup store ends at its first string or password. In any other, `password` may name a column, and
-/// counts only before a literal.
+/// A statement on a role, a backup store or a subscription ends at its first string, password or URL. In any other, `password`
+/// and `connection` may name a column, and count only before a literal; a URL counts if it has a password.
 fn without_password(text: &str) -> &str {
     let lower = text.to_ascii_lowercase();
     let (mut previous, mut takes_secret, mut at) = ("", lower.trim_start().starts_with("set password"), 0);
@@ -23,8 +23,8 @@ fn without_password(text: &str) -> &str {
         at += piece.len();
         takes_secret |= begins_definition(previous, word);
         let ends_here = match takes_secret {
-            true => announces_password(word) || rest.starts_with(['\'', '$']),
-            false => (word.ends_with("password") || is_near(word, "password")) && begins_literal(rest),
+            true => announces_password(word) || rest.starts_with(['\'', '$']) || rest.starts_with("://"),
+            false => precedes_secret(word) && begins_literal(rest) || has_url_password(rest),
         };
         if ends_here {
             return &text[..end];
@@ -38,7 +38,18 @@ fn without_password(text: &str) -> &str {
 
 fn begins_definition(verb: &str, noun: &str) -> bool {
     let is_role = ["role", "user", "group"].iter().any(|known| is_near(noun, known));
-    is_role && (is_near(verb, "create") || is_near(verb, "alter")) || is_near(verb, "backup") && is_near(noun, "store")
+    (is_role || is_near(noun, "subscription")) && (is_near(verb, "create") || is_near(verb, "alter"))
+        || is_near(verb, "backup") && is_near(noun, "store")
+}
+
+fn precedes_secret(word: &str) -> bool {
+    word.ends_with("password") || is_near(word, "password") || is_near(word, "connection")
+}
+
+/// Whether `text` follows the scheme of a URL of the form `scheme://user:password@host`.
+fn has_url_password(text: &str) -> bool {
+    let authority = text.strip_prefix("://").and_then(|rest| rest.split(['/', '\'', ' ']).next());
+    authority.and_then(|authority| authority.rsplit_once('@')).is_some_and(|(user, _)| user.contains(':'))
 }
 
 /// Whether `word` is PostgreSQL's keyword for a password, a misspelling of it, or another database's keyword.
@@ -77,6 +88,12 @@ mod tests {
             "SET PASSWORD| FOR ann = 'x'",
             "CREATE BACKUP STORE s URL| 's3://id:x@bucket' KEY 'x'",
             "DO $$ BEGIN EXECUTE format('ALTER ROLE %I PASSWORD| %L', 'ann', 'x'); END $$",
+            "CREATE SUBSCRIPTION s CONNECTION| 'host=h password=x' PUBLICATION p",
+            "ALTER SUBSCRIPTION s CONECTION \"postgres|://ann:x@h/db\"",
+            "ALTER SUBSCRIPTION s CONNECTION host=h password|=x",
+            "ALTER SUB s CONNECTION| E'host=h password=x'",
+            "SELECT 'postgresql|://ann:x@h/db'",
+            "SELECT connection, 'https://h:80/a@b' FROM t|",
             "SELECT password FROM t WHERE password = 'x' AND password IS NOT NULL|",
             "CREATE TABLE \u{e4} (role text DEFAULT 'a', password text)|",
             "ALTER ROLE ann NOLOGIN|",

@@ -22,6 +22,8 @@ pub enum Broadcast {
     Analyzed(TableId),
     /// Durable jobs exist, so the job runner of each node must watch them.
     Jobs,
+    /// A statement changes subscriptions, or has done so: their jobs may have been replaced.
+    Subscriptions,
     /// A transaction with notifications has committed at this ID.
     Notified(quorate_txn::TxnId),
 }
@@ -39,6 +41,7 @@ impl Broadcast {
             Broadcast::Analyzed(id) => (b'A', id.0),
             Broadcast::Notified(id) => return client.tell_all([&b"N"[..], &id.0.to_be_bytes()].concat()).await,
             Broadcast::Jobs => (b'j', 0),
+            Broadcast::Subscriptions => (b'u', 0),
         };
         client.tell_all([&[letter][..], &id.to_be_bytes()].concat()).await;
     }
@@ -58,6 +61,7 @@ impl Broadcast {
             b'r' => Some(Broadcast::ResetCounters(DatabaseId(id))),
             b'q' => Some(Broadcast::ResetStatements),
             b'j' => Some(Broadcast::Jobs),
+            b'u' => Some(Broadcast::Subscriptions),
             b'A' => Some(Broadcast::Analyzed(TableId(id))),
             _ => None,
         }

@@ -11,11 +11,13 @@
 //! | Layer | Module | Job |
 //! |---|---|---|
 //! | base | `broadcast`, `change`, `retry` | messages to all nodes; the change of one row; small transactions |
+//! | | `records` | rows that the cluster keeps beside the catalog |
 //! | | `memory` | the accounts that rows are charged to |
 //! | evaluation | `eval` | `Env` and `Context`, the state of a running statement, and the values of expressions |
 //! | | `keys`, `spill` | rows as keys and values; rows that do not fit in memory |
 //! | | `settings`, `catalog`, `sequence` | settings of a session; the stored catalog and its cache; sequences |
 //! | | `notify`, `monitor`, `cluster`, `statistics`, `session_call` | services of a node that expressions and system tables use |
+//! | | `subscription` | the stored rows of subscriptions |
 //! | | `function`, `system` | functions that need the session or the catalog; rows of system tables |
 //! | operators | `column`, `pushdown` | column batches and their kernels; filters and aggregates at the leaseholder |
 //! | | `program`, `operator` | the compiled plan; scans, joins, sorts and the other operators |
@@ -54,6 +56,7 @@ mod operator;
 mod program;
 pub mod publish;
 mod pushdown;
+pub mod records;
 mod retry;
 mod routine;
 mod run;
@@ -62,6 +65,7 @@ mod session_call;
 pub mod settings;
 pub mod spill;
 pub mod statistics;
+pub mod subscription;
 mod system;
 
 /// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.

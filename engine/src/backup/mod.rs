@@ -30,7 +30,6 @@
 //! | `take.rs`, `series.rs` | writes one base or layer; decides which is due next |
 //! | `read.rs` | the state that a restore loads |
 //! | `inspect.rs` | list, verify, expire |
-//! | `job.rs` | durable jobs |
 //! | `options.rs` | the public types, and the SQL that they stand for |
 //!
 //! Invariant: an object never changes, and a manifest is written after all its pieces.
@@ -38,7 +37,6 @@
 
 mod format;
 pub(crate) mod inspect;
-pub(crate) mod job;
 mod options;
 pub(crate) mod read;
 mod series;

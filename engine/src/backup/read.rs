@@ -3,8 +3,8 @@
 use super::format::archive::{Archive, interrupted};
 use super::format::chain::{Chain, Link, are_related, database_of, escaped, successor_of, writer_of};
 use super::format::manifest::{Piece, versions};
-use super::job::Job;
 use crate::error::{Error, Result, SqlState};
+use crate::job::Job;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::StreamExt;
@@ -101,7 +101,7 @@ pub(crate) struct Wanted<'a> {
 /// Opens the wanted state in a store.
 #[crate::boxed]
 pub(crate) async fn from_store<'a>(job: &'a Job, archive: Arc<Archive>, wanted: Wanted<'a>) -> Result<State<'a>> {
-    job.watch(&archive);
+    job.watch(archive.trouble());
     let chains = archive.chains().await?;
     let (source, chain, last) = choose(&archive, &chains, &wanted)?;
     let path = chain.path(last);

@@ -13,10 +13,10 @@
 use super::format::archive::Archive;
 use super::format::chain::{Chain, Link, are_related, source_name, successor_of, writer_of};
 use super::inspect;
-use super::job::{Job, Tenure};
 use super::read::id_of;
 use super::take::{MARK_SPACING, Taking};
 use crate::error::{Error, Result, SqlState};
+use crate::job::{Job, Tenure};
 use parking_lot::Mutex;
 use quorate_exec::backup::image::saved_spans;
 use quorate_exec::backup::records::{self, BackupWork, Moment, Newest, Stored};
@@ -82,7 +82,7 @@ impl<'a> Series<'a> {
         work: &'a BackupWork,
         cluster: &'a Weak<dyn ClusterInfo>,
     ) -> Series<'a> {
-        job.watch(archive);
+        job.watch(archive.trouble());
         Series { job, archive, work, cluster, audited: Mutex::default() }
     }
 

@@ -6,8 +6,8 @@
 use super::format::archive::Archive;
 use super::format::chain::Link;
 use super::format::manifest::{Manifest, PieceWriter};
-use super::job::Job;
 use crate::error::Result;
+use crate::job::Job;
 use quorate_exec::IndexKey;
 use quorate_exec::backup::image::{SavedKey, counters_span, read_spans, saved_spans};
 use quorate_exec::backup::records::reading;

@@ -33,7 +33,7 @@ pub struct Gateway {
     /// The temporary schemas that the sessions hold.
     pub(crate) temporaries: Arc<super::temporary::Temporaries>,
     /// The runner of durable jobs, and the relays to clients that keep a backup store.
-    pub(crate) jobs: Arc<crate::backup::statement::runner::Jobs>,
+    pub(crate) jobs: Arc<crate::job::Jobs>,
     /// The statistics of tables.
     pub(crate) statistics: Arc<Statistics>,
     /// The listeners of the sessions.
@@ -50,7 +50,7 @@ pub struct Gateway {
 struct Words {
     statistics: Arc<Statistics>,
     hub: std::sync::Weak<Hub>,
-    jobs: Arc<crate::backup::statement::runner::Jobs>,
+    jobs: Arc<crate::job::Jobs>,
     sequences: Arc<Sequences>,
     backends: Arc<Backends>,
     monitor: std::sync::Weak<Monitor>,
@@ -61,6 +61,7 @@ impl Listener for Words {
         match Broadcast::from_bytes(broadcast) {
             Some(Broadcast::SequenceSet(id)) => self.sequences.forget(id),
             Some(Broadcast::Jobs) => self.jobs.wake.notify_one(),
+            Some(Broadcast::Subscriptions) => self.jobs.expect_subscriptions(),
             Some(Broadcast::EndSessions(database)) => self.backends.expel(database),
             Some(Broadcast::Cancel(pid)) => self.backends.handle(pid).into_iter().for_each(|session| session.cancel()),
             Some(Broadcast::Terminate(pid)) => {
@@ -80,7 +81,7 @@ impl Listener for Words {
 impl Gateway {
     /// The gateway of a node.
     pub fn new(client: quorate_txn::Client, runtime: Runtime, cluster: Arc<dyn ClusterInfo>) -> Gateway {
-        let jobs = Arc::<crate::backup::statement::runner::Jobs>::default();
+        let jobs = Arc::<crate::job::Jobs>::default();
         let sequences = Arc::<Sequences>::default();
         let statistics = Arc::<Statistics>::default();
         let backends = Arc::new(Backends::new(cluster.node_id(), &runtime));

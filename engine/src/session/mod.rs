@@ -24,7 +24,7 @@
 //!    copy/          COPY in both directions
 //!    admin/         SHOW RANGES, SHOW NODES, EXPLAIN, CHECK
 //! ```
-//! BACKUP and RESTORE are in `backup/statement/`, beside this folder.
+//! BACKUP and RESTORE are in `backup/statement/` beside this folder, and the statements on subscriptions in `subscription/`.
 //!
 //! For example, `UPDATE account SET balance = 0 WHERE id = 7` arrives outside a block. `statement/prepared.rs` turns
 //! its literals into parameters and finds the plan in the cache. `statement/execution.rs` has `transaction/block.rs`
@@ -64,7 +64,6 @@ pub(super) mod statement;
 mod temporary;
 mod transaction;
 
-pub(crate) use crate::backup::statement::runner::run_jobs;
 pub(crate) use backends::Backends;
 #[doc(hidden)]
 pub use backends::gives_out;

@@ -22,8 +22,6 @@ mod front;
 mod grammar;
 mod lex;
 pub mod plpgsql;
-#[path = "statement/publication.rs"]
-mod publication;
 mod statement;
 mod words;
 
@@ -44,7 +42,6 @@ pub use lex::long_names::cut_long_names;
 pub use lex::outline::{Outline, PieceKind};
 pub use lex::place::{Places, bytes_of};
 pub use lex::shape::shape;
-pub use publication::{PublicationAction, PublicationStatement, PublishedObject, PublishedTable};
 pub use statement::absent::{AbsentObject, DropAbsent};
 pub use statement::access::{Access, Grant, Granted, GrantedOn, RoleOption, RoleSpec, SettingChange};
 pub use statement::aggregate::{AggregateOptions, CreateAggregate};
@@ -54,10 +51,12 @@ pub use statement::extension::ExtensionStatement;
 pub use statement::maintenance;
 pub use statement::partition::{BoundSpec, CreatePartitioned, PartitionStatement, PartitionStrategy};
 pub use statement::policy::{PolicyAction, PolicyClauses, PolicyCommand, PolicyStatement};
+pub use statement::publication::{PublicationAction, PublicationStatement, PublishedObject, PublishedTable};
 pub use statement::routine::{
     CreateRoutine, ParameterClause, ParameterMode, RoutineName, RoutineStatement, Trait, TypeClause,
 };
 pub use statement::sequence::SequenceClauses;
+pub use statement::subscription;
 pub use statement::trigger::{CreateTrigger, TriggerEvents, TriggerTiming};
 pub use statement::user_type::{Attribute, AttributeAction, DomainClause, TypeAction, TypeStatement};
 pub use statement::view::{CreateView, Options, Refresh};

@@ -3,11 +3,12 @@
 //! Names and stamps are left out, since they follow from the descriptors. So is everything specific to one cluster.
 
 use crate::catalog::store::{COMMENT, DESCRIPTOR, RECORD, key, read_id};
+pub use crate::records::read_spans;
 use crate::sequence::SequenceState;
 use bytes::Bytes;
 use quorate_planner::catalog::{CatalogView, Descriptor, Entries, FIRST_USER_OID, Ownership, Record, Sequence};
 use quorate_storage::Span;
-use quorate_txn::{Scan, Transaction, TxnId};
+use quorate_txn::TxnId;
 use quorate_types::error::Result;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -57,20 +58,6 @@ pub fn saved_spans() -> Vec<Span> {
 /// The states of all sequences.
 pub fn counters_span() -> Span {
     Span::prefix(&prefix(COUNTER))
-}
-
-/// Reads all key-value pairs of the spans. They must fit into memory.
-pub async fn read_spans(txn: &mut Transaction, spans: Vec<Span>) -> Result<Vec<(Bytes, Bytes)>> {
-    let mut pairs = Vec::new();
-    for span in spans {
-        let mut rest = Some(span);
-        while let Some(span) = rest {
-            let page = txn.scan(Scan::all(span)).await?;
-            pairs.extend(page.pairs);
-            rest = page.resume;
-        }
-    }
-    Ok(pairs)
 }
 
 /// The catalog of an earlier point in time, or of another cluster.

@@ -7,63 +7,20 @@
 //!   03 'B' 'n' store (8, BE) database (4, BE)   Newest: the series that this cluster writes there; database 0 is the cluster
 //!   03 'B' 's' name                             NamedStore
 //! ```
-//! They sort before the descriptors, like all keys that change without a catalog change. No backup saves them.
 //!
 //! Invariant: no system table shows a secret.
 
-use super::image::read_spans;
 use crate::Row;
 use crate::cluster::{Layout, number};
 use crate::eval::{Facts, wall_to_pg};
+pub use crate::records::{Stored, all, get, reading};
 use bincode::{Decode, Encode};
-use quorate_net::codec;
 use quorate_planner::parser::maintenance::{Selection, StoreSpec};
-use quorate_storage::Span;
-use quorate_storage::keys::CATALOG_PREFIX;
-use quorate_txn::{Client, Transaction, TxnOptions};
-use quorate_types::error::{Error, Result, SqlState};
+use quorate_txn::Client;
+use quorate_types::error::Result;
 use quorate_types::{Interval, Value};
 use std::collections::BTreeMap;
 use std::time::Duration;
-
-const SPACE: u8 = b'B';
-/// The first byte of each value.
-const FORMAT: u8 = 1;
-const MOST_BYTES: usize = 4 << 20;
-
-/// A kind of row.
-pub trait Stored: Encode + Decode<()> {
-    /// The third byte of the keys of this kind.
-    const LETTER: u8;
-
-    /// The key of the row with this name or number.
-    fn key(suffix: &[u8]) -> Vec<u8> {
-        [[CATALOG_PREFIX, SPACE, Self::LETTER].as_slice(), suffix].concat()
-    }
-
-    /// The record as it is stored.
-    fn to_bytes(&self) -> Vec<u8>
-    where
-        Self: Sized,
-    {
-        [vec![FORMAT], codec::encode(self)].concat()
-    }
-}
-
-fn decode<T: Stored>(bytes: &[u8]) -> Result<T> {
-    let row = bytes.strip_prefix(&[FORMAT]).and_then(|rest| codec::decode(rest, MOST_BYTES).ok());
-    row.ok_or_else(|| Error::new(SqlState::DATA_CORRUPTED, "the record of a backup store or job is damaged"))
-}
-
-/// One row, by its name or number.
-pub async fn get<T: Stored>(txn: &mut Transaction, suffix: &[u8]) -> Result<Option<T>> {
-    txn.get(&T::key(suffix), None).await?.map(|bytes| decode(&bytes)).transpose()
-}
-
-/// All rows of a kind, in the order of their keys.
-pub async fn all<T: Stored>(txn: &mut Transaction) -> Result<Vec<T>> {
-    read_spans(txn, vec![Span::prefix(&T::key(&[]))]).await?.iter().map(|(_, bytes)| decode(bytes)).collect()
-}
 
 /// A store as statements and jobs use it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -136,6 +93,14 @@ pub struct RestoreWork {
     pub schemas: Vec<String>,
 }
 
+/// The subscription that a job runs.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct SubscriptionWork {
+    pub id: u32,
+    pub database: u32,
+    pub name: String,
+}
+
 /// The state of a durable job.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Work {
@@ -143,6 +108,8 @@ pub enum Work {
     Restore(RestoreWork),
     /// It ended at this time, with or without an error, while no client waited for it.
     Ended(u64, Option<String>),
+    /// Known since `Feature::Replication`.
+    Subscription(SubscriptionWork),
 }
 
 /// A job that outlives its node.
@@ -203,11 +170,6 @@ impl Stored for Newest {
 
 impl Stored for NamedStore {
     const LETTER: u8 = b's';
-}
-
-/// Begins a transaction that only reads.
-pub async fn reading(client: &Client) -> Result<Transaction> {
-    Ok(client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?)
 }
 
 /// The newest complete backup in each store that this cluster writes to.

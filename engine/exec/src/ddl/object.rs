@@ -64,6 +64,16 @@ pub async fn drop_database(writer: &mut Writer<'_, '_>, database: &Database, for
         return Err(error.with_hint("ALTER DATABASE ... IS_TEMPLATE false makes it an ordinary one."));
     }
     crate::history::slots::drop_with(writer.context.txn, writer.context.client, database).await?;
+    let subscriptions = crate::subscription::relied_on(writer.context.txn).await?;
+    if let count @ 1.. = subscriptions.iter().filter(|it| it.database == database.id).count() {
+        let message = format!("database \"{}\" is being used by logical replication subscription", database.name);
+        let detail = if count == 1 {
+            "There is 1 subscription.".to_owned()
+        } else {
+            format!("There are {count} subscriptions.")
+        };
+        return Err(Error::new(SqlState::OBJECT_IN_USE, message).with_detail(detail));
+    }
     if force {
         Broadcast::EndSessions(database.id).tell(writer.context.client).await;
     }

@@ -4,6 +4,7 @@ use super::drop;
 use super::role::{role_of, roles_of};
 use super::writer::Writer;
 use crate::eval::Notice;
+use crate::subscription::{self, Subscription};
 use quorate_planner::catalog::acl::{Acl, ObjectClass, Rights};
 use quorate_planner::catalog::{
     Actor, CatalogView, DatabaseId, Descriptor, Object, Ownership, POSTGRES_ROLE, Relation, Role, RoleId, TableId,
@@ -107,6 +108,12 @@ pub async fn reassign(writer: &mut Writer<'_, '_>, from: &[RoleSpec], to: &RoleS
     if !writer.actor().holds(new.id) {
         return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "permission denied to reassign objects"));
     }
+    for owned in subscription::relied_on(writer.context.txn).await? {
+        if owned.database == writer.database() && roles.iter().any(|role| role.id == owned.owner) {
+            owned.may_belong_to(&new)?;
+            Subscription { owner: new.id, ..owned }.put(writer.context.txn);
+        }
+    }
     for (class, id) in objects(writer) {
         if roles.iter().any(|role| Some(role.id) == writer.view.owner(class, id)) {
             give(writer, (class, id), new.id).await?;
@@ -163,8 +170,10 @@ async fn forget_defaults(writer: &mut Writer<'_, '_>, ids: &[RoleId]) -> Result<
 }
 
 /// Fails if a role owns something, or has rights on something.
-pub fn refuse_needed(writer: &Writer<'_, '_>, role: &Role) -> Result<()> {
+pub fn refuse_needed(writer: &Writer<'_, '_>, role: &Role, subscriptions: &[Subscription]) -> Result<()> {
     let mut lines = default_lines(writer, role);
+    let owned = subscriptions.iter().filter(|it| it.owner == role.id);
+    lines.extend(owned.map(|it| (it.id, format!("owner of subscription {}", it.name))));
     lines.extend(super::policy::naming(writer, role.id));
     for (class, id) in objects(writer) {
         let Some(ownership) = writer.view.ownership(class, id) else { continue };

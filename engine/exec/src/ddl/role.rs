@@ -247,8 +247,9 @@ pub async fn drop(writer: &mut Writer<'_, '_>, specs: &[RoleSpec], if_exists: bo
         }
         gone.push(role);
     }
+    let subscriptions = crate::subscription::relied_on(writer.context.txn).await?;
     for role in gone {
-        owner::refuse_needed(writer, &role)?;
+        owner::refuse_needed(writer, &role, &subscriptions)?;
         let members = members_of(writer, role.id);
         for mut member in members {
             member.record.member_of.retain(|membership| membership.role != role.id);

@@ -14,6 +14,7 @@
 //!   comments.rs     pg_description, pg_shdescription              session.rs   pg_cursors, pg_prepared_statements
 //!   extensions.rs   extensions, operator classes                  zones.rs     pg_timezone_names, pg_timezone_abbrevs
 //!   collations.rs   pg_collation                                  publications.rs   pg_publication, ...
+//!   subscriptions.rs   pg_subscription, pg_stat_subscription, quorate.subscriptions, ...
 //! ```
 //! Built-in functions, operators, types and the like are facts (`catalog::system::facts`). Tables of things that do not
 //! exist here (foreign tables, rules, ...) are empty, as they would be in a fresh PostgreSQL database.
@@ -38,6 +39,7 @@ mod rights;
 mod routines;
 pub mod session;
 mod statistics;
+mod subscriptions;
 mod types;
 mod user_types;
 pub mod user_views;
@@ -78,6 +80,9 @@ pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Ro
     statistics::load(asked, context).await?;
     if let Some(rows) = monitor::rows(asked, context.env).await {
         return Ok(rows);
+    }
+    if subscriptions::has(asked) {
+        return Box::pin(subscriptions::rows(asked, context)).await;
     }
     let table = asked.table;
     let facts = context.env.facts.clone();

@@ -1,15 +1,15 @@
 //! BACKUP, RESTORE and the statements about their stores and jobs. They are for superusers, and run outside of any
 //! transaction.
 //!
-//! This file runs the statements in their client's session. `restore.rs` is the job of a RESTORE, and `runner.rs` is
-//! each node's runner of the jobs that have no client.
+//! This file runs the statements in their client's session. `restore.rs` is the job of a RESTORE, and `work.rs` has what
+//! a node's runner needs to carry these jobs on.
 
 mod restore;
-pub(crate) mod runner;
+pub(crate) mod work;
 
-use crate::backup::job::{self, Job};
 use crate::backup::{Access, Archive, StoreLocation, inspect, shown_url};
 use crate::error::{Error, Result, SqlState};
+use crate::job::{self, Job};
 use crate::session::cancel::Stop;
 use crate::session::cancel::unless_stopped;
 use crate::session::statement::execution::Execution;
@@ -114,13 +114,18 @@ impl Session {
         if !matches!(statement, CreateStore { .. } | Maintenance::Backup(_) | Restore(_)) {
             return Ok(());
         }
+        self.await_feature(Feature::Backups, tag).await
+    }
+
+    /// Fails unless the cluster has a feature that the statement with this tag needs, or gets it in a moment.
+    pub(crate) async fn await_feature(&self, feature: Feature, tag: &str) -> Result<()> {
         for _ in 0..RISING.1 {
-            if self.gateway.client.version().has(Feature::Backups) {
+            if self.gateway.client.version().has(feature) {
                 return Ok(());
             }
             self.pause(RISING.0).await;
         }
-        let message = format!("{tag} needs cluster version {}", Feature::Backups.since());
+        let message = format!("{tag} needs cluster version {}", feature.since());
         Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
     }
 
@@ -249,8 +254,7 @@ impl Session {
                     return Ok(false);
                 }
                 let jobs = records::all::<StoredJob>(txn).await?;
-                if let Some(job) = jobs.iter().find(|job| runner::store_of(job).is_some_and(|store| store.name == name))
-                {
+                if let Some(job) = jobs.iter().find(|job| work::store_of(job).is_some_and(|store| store.name == name)) {
                     let message = format!("backup store \"{name}\" is used by job {}", job.id);
                     let hint = format!("End it first: CANCEL JOB {}", job.id);
                     return Err(Error::new(SqlState::OBJECT_IN_USE, message).with_hint(hint));
@@ -273,7 +277,10 @@ impl Session {
             Box::pin(async move {
                 let mut jobs = records::all::<StoredJob>(txn).await?;
                 jobs.retain(|job| picks(job));
-                jobs.iter().for_each(|picked| job::remove(txn, picked.id));
+                for picked in &jobs {
+                    job::remove(txn, picked.id);
+                    crate::subscription::forget_job(txn, picked).await?;
+                }
                 Ok(jobs.len())
             })
         })
@@ -284,7 +291,7 @@ impl Session {
     async fn stop_backup(&self, store: &StoreName, database: Option<&str>) -> Result<()> {
         let (store, database) = (self.find_store(store).await?, self.database_named(database).await?);
         let message = format!("no continuous backup into \"{}\" is running", store.name);
-        let picks = move |job: &StoredJob| runner::continues(job, &store.spec, database);
+        let picks = move |job: &StoredJob| work::continues(job, &store.spec, database);
         match self.remove_jobs(Arc::new(picks)).await? {
             0 => Err(Error::new(SqlState::UNDEFINED_OBJECT, message).with_hint("SHOW JOBS lists those that are.")),
             _ => Ok(()),
@@ -323,7 +330,7 @@ impl Session {
             created: gateway.runtime.wall(),
             work,
         };
-        let is_relayed = runner::store_of(&stored)
+        let is_relayed = work::store_of(&stored)
             .is_some_and(|it| matches!(StoreLocation::of(&it.spec), Ok(StoreLocation::Client(..))));
         stored.needs_client |= is_relayed;
         Ok((Job::create(&gateway.client, stored.clone(), self.process_id).await?, stored))
@@ -339,10 +346,10 @@ impl Session {
         let store = NamedStore { id: Some(archive.id), ..store };
         let work = BackupWork { store, database, full: *full, as_of, every: *every, keep: *keep };
         let (job, _) = self.create_job(Work::Backup(work.clone()), text).await?;
-        let mut taken = runner::back_up(&job, &archive, &work, &Arc::downgrade(&gateway.cluster), stop).await;
+        let mut taken = work::back_up(&job, &archive, &work, &Arc::downgrade(&gateway.cluster), stop).await;
         if let (Ok(first), Some(_)) = (&taken, every) {
             let first = *first;
-            taken = job.hand_over(runner::replaces).await.map(|()| first);
+            taken = job.hand_over(work::replaces).await.map(|()| first);
         }
         if every.is_none() || taken.is_err() {
             job.end(taken.as_ref().err(), self.is_stopping(taken.as_ref().err())).await;

@@ -6,10 +6,10 @@
 //! The hold keeps the loaded rows from being freed before a descriptor names them. After a failure they are freed like the rows
 //! of a dropped table.
 
-use crate::backup::job::Job;
 use crate::backup::read::{self, State, Wanted};
 use crate::backup::{Access, Archive};
 use crate::error::{Error, Result, SqlState};
+use crate::job::Job;
 use crate::session::cancel::Stop;
 use crate::session::{Gateway, Notice, Session, StartupParams};
 use quorate_exec::backup::records::{Moment, Newest, RestoreWork, Stored, StoredJob};

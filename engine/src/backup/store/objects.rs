@@ -3,14 +3,13 @@
 use super::directory::Directory;
 use super::relay::Relays;
 use crate::error::{Error, Result, SqlState};
+pub(in crate::backup) use crate::job::Trouble;
 use async_trait::async_trait;
 use bytes::Bytes;
-use parking_lot::Mutex;
 use quorate_net::Runtime;
 use quorate_planner::parser::maintenance::StoreSpec;
 use std::io;
 use std::path::Path;
-use std::sync::Arc;
 
 /// The object that marks a location as a store. It has the salt of the key, so the first one written must never be
 /// replaced.
@@ -41,9 +40,6 @@ impl Verb {
         }
     }
 }
-
-/// The store's error while a request waits to be retried. The lock is held for one access.
-pub(in crate::backup) type Trouble = Arc<Mutex<Option<String>>>;
 
 /// A store of named byte strings.
 #[async_trait]

@@ -13,6 +13,7 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::Registry;
 use quorate_exec::backup::records;
 use quorate_exec::monitor::{Counts, Sample, State};
+use quorate_exec::subscription;
 use quorate_net::runtime::Instant;
 use quorate_storage::{Histogram, NodeId, ReplicaRole, Role, Space};
 use quorate_txn::TxnId;
@@ -36,6 +37,7 @@ pub(in crate::node) struct Stored {
     /// The time of the oldest state that is held, by the kind of hold.
     holds: BTreeMap<String, u64>,
     lost_holds: usize,
+    subscriptions: Vec<subscription::Status>,
 }
 
 /// The numbers of a node at one moment.
@@ -76,6 +78,7 @@ impl Inner {
         }
         let mut txn = records::reading(client).await?;
         let mut all = holds::list(&mut txn).await?;
+        stored.subscriptions = subscription::Status::all(&mut txn).await?;
         txn.rollback().await;
         stored.lost_holds = all.iter().filter(|hold| hold.lost).count();
         all.sort_by_key(|hold| hold.id);
@@ -289,13 +292,38 @@ impl Metrics {
         self.by(Gauge, ["quorate_net_rtt_seconds", "peer"], "Round trip to another member.", trips);
     }
 
-    fn add_stored(&mut self, Stored { backups, holds, lost_holds }: Stored, now: u64) {
+    fn add_stored(&mut self, Stored { backups, holds, lost_holds, subscriptions }: Stored, now: u64) {
         use MetricType::Gauge;
         let times = backups.into_iter().map(|(store, time)| (store, time as f64 / 1e6)).collect();
         self.by(Gauge, ["quorate_backup_restorable_timestamp_seconds", "store"], "The newest state in a store.", times);
         let ages = holds.into_iter().map(|(kind, time)| (kind, now.saturating_sub(time) as f64 / 1e6)).collect();
         self.by(Gauge, ["quorate_hold_oldest_age_seconds", "kind"], "Age of the oldest state that is held.", ages);
         self.one(Gauge, "quorate_holds_lost", "Backups and cursors whose history is gone.", lost_holds as f64);
+        // Subscriptions of one name in several databases share a series, which shows the worst of them.
+        let worst = |value: &dyn Fn(&subscription::Status) -> Option<f64>| {
+            let mut series = BTreeMap::<String, f64>::new();
+            for (status, value) in subscriptions.iter().filter_map(|status| Some((status, value(status)?))) {
+                // The encoder of labels escapes nothing.
+                let label = status.subscription.name.replace(['"', '\\', '\n'], "_");
+                let known = series.entry(label).or_default();
+                *known = known.max(value);
+            }
+            series.into_iter().collect()
+        };
+        let failing = worst(&|status| Some(f64::from(u8::from(status.alert(now).is_some()))));
+        self.by(
+            Gauge,
+            ["quorate_subscription_failing", "subscription"],
+            "Whether a subscription needs a repair.",
+            failing,
+        );
+        let lags = worst(&|status| Some(status.activity.as_ref()?.lag? as f64 / 1e6));
+        self.by(
+            Gauge,
+            ["quorate_subscription_lag_seconds", "subscription"],
+            "Age of the last commit when it was applied.",
+            lags,
+        );
     }
 
     fn add_memory(&mut self, inner: &Inner) {

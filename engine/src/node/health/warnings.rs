@@ -6,6 +6,7 @@ use crate::node::membership::records::FormerAuthority;
 use crate::node::upkeep::space::Room;
 use quorate_exec::backup::records::reading;
 use quorate_exec::cluster::Warning;
+use quorate_exec::subscription::Status;
 use quorate_net::runtime::Instant;
 use quorate_txn::history::holds;
 use std::net::SocketAddr;
@@ -58,6 +59,7 @@ fn of_former_authority(former: FormerAuthority, wall: u64) -> Option<String> {
 impl Inner {
     pub(super) async fn find_warnings(&self) -> Result<Vec<Warning>> {
         let mut warnings = self.warnings_of_holds().await?;
+        warnings.extend(self.warnings_of_subscriptions().await?);
         if self.running.transport.is_none() {
             return Ok(warnings);
         }
@@ -70,6 +72,19 @@ impl Inner {
         ];
         warnings.extend(all.into_iter().filter_map(|(kind, message)| Some(Warning { kind, message: message? })));
         Ok(warnings)
+    }
+
+    async fn warnings_of_subscriptions(&self) -> Result<Vec<Warning>> {
+        let (all, now) = (Status::all(&mut reading(&self.running.client).await?).await?, self.runtime.wall());
+        let warning = |status: &Status| {
+            let (name, error) = (&status.subscription.name, status.alert(now)?.text.lines().next()?);
+            let state = if status.subscription.job.is_some() { "keeps failing" } else { "has stopped" };
+            let message = format!(
+                "subscription \"{name}\" {state}, and its slot fills the disk of the source: {error}. See quorate.subscriptions"
+            );
+            Some(Warning { kind: "subscription", message })
+        };
+        Ok(all.iter().filter_map(warning).collect())
     }
 
     async fn warnings_of_holds(&self) -> Result<Vec<Warning>> {

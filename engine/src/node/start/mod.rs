@@ -454,7 +454,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     inner.gateway.get_or_init(|| Arc::downgrade(&gateway));
     tasks.spawn(super::upkeep::statistics::refresh(Arc::downgrade(&gateway)));
     tasks.spawn(super::upkeep::temporary::drop_abandoned(Arc::downgrade(&inner), Arc::downgrade(&gateway)));
-    tasks.spawn(crate::session::run_jobs(Arc::downgrade(&gateway)));
+    tasks.spawn(crate::job::run_jobs(Arc::downgrade(&gateway)));
     dispatch.complete(Arc::downgrade(&inner), gateway.backends.clone());
     Ok(Node { inner, gateway })
 }

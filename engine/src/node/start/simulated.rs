@@ -15,6 +15,7 @@ use crate::node::options::MemoryStorage;
 use crate::node::{ClusterSettings, Node, start};
 use quorate_net::runtime::Runtime;
 use quorate_net::{Handler, Transport};
+use quorate_pgclient::{Dial, Stream};
 use quorate_storage::spill::SpillArea;
 use quorate_storage::store::StoreSettings;
 use quorate_storage::store::driver::Pace;
@@ -56,6 +57,16 @@ pub struct Simulated {
     pub observer: Option<Arc<dyn Observer>>,
 }
 
+/// Keeps a simulated node off the real network.
+struct Nowhere;
+
+#[async_trait::async_trait]
+impl Dial for Nowhere {
+    async fn dial(&self, _host: &str, _port: u16) -> std::io::Result<Box<dyn Stream>> {
+        Err(std::io::ErrorKind::NetworkUnreachable.into())
+    }
+}
+
 impl Node {
     /// Starts a node of a simulation, on the caller's single-threaded tokio runtime with a paused clock.
     ///
@@ -94,7 +105,14 @@ impl Node {
         let faults = ground.runtime.rng(SPILL_FAULTS).next_u64();
         let node = start::build(ground, Some(Net::Given(attach))).await?;
         node.gateway().memory.spill_to(SpillArea::new(None, SPILL_QUOTA).with_faults(faults));
+        node.dial_through(Arc::new(Nowhere));
         Ok(node)
+    }
+
+    /// Sets the way by which subscriptions reach their sources. A simulated node reaches none until this is called.
+    #[doc(hidden)]
+    pub fn dial_through(&self, dial: Arc<dyn Dial>) {
+        self.gateway.jobs.dial_through(dial);
     }
 
     /// Makes one more node a member of the cluster, without a certificate: for simulated nodes.

@@ -276,7 +276,7 @@ impl Session {
         }
     }
 
-    async fn copy_finish(&mut self, copy: &mut CopyIn) -> Result<CommandTag, Error> {
+    pub(super) async fn copy_finish(&mut self, copy: &mut CopyIn) -> Result<CommandTag, Error> {
         copy.decode(None)?;
         self.notices.extend(copy.decoder.warning());
         self.copy_rows(copy, true).await?;

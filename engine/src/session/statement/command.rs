@@ -57,6 +57,7 @@ impl Session {
             K::Maintenance(what) => {
                 return self.maintain(what, sql.get(statement.start..statement.end).unwrap_or_default()).await;
             }
+            K::Subscription(statement) => self.subscribe(statement, mode).await?,
             K::ShowCommitTrace => {
                 let rows = self.show_commit_trace();
                 return Ok(Execution::with_rows(CommandTag::new("SHOW"), Some(commit_trace::columns()), rows));

@@ -55,6 +55,8 @@ pub struct Block {
     pub(super) rights_read: Option<Instant>,
     /// It changes roles or rights.
     pub(in crate::session) changes_rights: bool,
+    /// It changes subscriptions.
+    pub(super) changes_subscriptions: bool,
     /// The catalog to which its own changes were made.
     pub(in crate::session) base: Option<Arc<CatalogView>>,
     /// A statement other than LOCK TABLE has run.
@@ -138,6 +140,7 @@ impl Session {
             rights: None,
             rights_read: None,
             changes_rights: false,
+            changes_subscriptions: false,
             base: None,
             has_queried: false,
             is_behind: false,
@@ -289,6 +292,9 @@ impl Session {
                     Ok(committed) => {
                         if let Some(changed_at) = committed.commit_id.filter(|_| block.changes_rights) {
                             self.gateway.client.post_catalog(changed_at).await;
+                        }
+                        if block.changes_subscriptions {
+                            Box::pin(quorate_exec::Broadcast::Subscriptions.tell(&self.gateway.client)).await;
                         }
                         committed.commit_id.into_iter().for_each(|id| self.state.committed(id));
                         if let Some(id) = committed.commit_id.filter(|_| is_involved) {

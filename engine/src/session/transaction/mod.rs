@@ -9,6 +9,7 @@
 //! | `constraints.rs` | SET CONSTRAINTS, and deferred checks |
 //! | `snapshot.rs` | SET TRANSACTION SNAPSHOT, and a fresh snapshot after a wait for a lock |
 //! | `table_lock.rs` | LOCK TABLE, and the statements that wait for it |
+//! | `direct.rs` | the open transaction, for the statements and jobs of subscriptions |
 //! | `rights.rs` | applies the rights of the newest catalog |
 //! | `token.rs` | commit tokens, by which a client finds out how a COMMIT ended |
 //! | `commit_trace.rs` | SHOW COMMIT TRACE |
@@ -17,6 +18,7 @@ pub(super) mod begin;
 pub(super) mod block;
 pub(super) mod commit_trace;
 mod constraints;
+mod direct;
 mod rights;
 mod savepoint;
 mod snapshot;

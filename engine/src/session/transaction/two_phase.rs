@@ -52,6 +52,12 @@ impl Session {
             let message = "cannot PREPARE a transaction that has executed LISTEN, UNLISTEN, or NOTIFY";
             return Err(Error::unsupported(message, "Notify after COMMIT PREPARED."));
         }
+        if self.block.as_ref().is_some_and(|block| block.changes_subscriptions) {
+            return Err(Error::unsupported(
+                "cannot PREPARE a transaction that has changed a subscription",
+                "COMMIT it instead.",
+            ));
+        }
         self.hold_cursors().await?;
         if self.block.as_ref().is_some_and(|block| block.txn.is_none()) {
             self.ensure_transaction().await?;

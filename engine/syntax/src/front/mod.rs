@@ -252,7 +252,12 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "create" if crate::statement::partition::is_create(cursor) => crate::statement::partition::create(cursor),
         "create" | "alter" | "drop" if cursor.is_word(1, "extension") => crate::statement::extension::statement(cursor),
         "create" | "alter" | "drop" if cursor.is_word(1, "collation") => crate::statement::collation::statement(cursor),
-        "create" | "alter" | "drop" if cursor.is_word(1, "publication") => crate::publication::statement(cursor),
+        "create" | "alter" | "drop" if cursor.is_word(1, "publication") => {
+            crate::statement::publication::statement(cursor)
+        }
+        "create" | "alter" | "drop" if cursor.is_word(1, "subscription") => {
+            crate::statement::subscription::statement(cursor)
+        }
         "reindex" => after(cursor, crate::statement::reindex::reindex),
         "alter" if is_split(cursor) => split(cursor),
         "create" | "alter" | "drop" if routine::is_about_routines(cursor) => routine::statement(cursor),

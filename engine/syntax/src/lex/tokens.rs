@@ -58,7 +58,11 @@ fn token(sql: &str, lexeme: &mut Lexeme, lexer: &mut Lexer<'_>) -> Result<Token>
         }
         lexer::Token::Other(Rare::Glued) => glued(text, &sql[lexeme.end..])?,
         lexer::Token::Other(Rare::Unterminated(what)) => {
-            let near: String = text.chars().take(64).collect();
+            let mut near: String = text.chars().take(64).collect();
+            // The text may be a connection string, whose password follows one of these.
+            let secrets =
+                ["password", "://"].map(|sign| near.to_ascii_lowercase().find(sign).map(|at| at + sign.len()));
+            near.truncate(secrets.into_iter().flatten().min().unwrap_or(near.len()));
             return Err(syntax(format!("unterminated {what} at or near \"{near}\"")));
         }
     })

@@ -8,7 +8,7 @@ use sqlparser::ast::{DataType, ObjectName};
 use sqlparser::tokenizer::Token;
 
 /// The command tags; the words after DROP name the kind.
-const TAGS: [&str; 21] = [
+const TAGS: [&str; 20] = [
     "DROP ACCESS METHOD",
     "DROP CAST",
     "DROP CONVERSION",
@@ -22,7 +22,6 @@ const TAGS: [&str; 21] = [
     "DROP RULE",
     "DROP SERVER",
     "DROP STATISTICS",
-    "DROP SUBSCRIPTION",
     "DROP TABLESPACE",
     "DROP TEXT SEARCH CONFIGURATION",
     "DROP TEXT SEARCH DICTIONARY",

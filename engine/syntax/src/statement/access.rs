@@ -181,7 +181,7 @@ fn reserved(name: &str) -> Error {
     Error::new(SqlState::RESERVED_NAME, format!("role name \"{name}\" is reserved"))
 }
 
-fn role_spec(cursor: &mut Cursor<'_>) -> Result<RoleSpec> {
+pub(super) fn role_spec(cursor: &mut Cursor<'_>) -> Result<RoleSpec> {
     if cursor.eat("current_user") || cursor.eat("current_role") {
         return Ok(RoleSpec::CurrentUser);
     }

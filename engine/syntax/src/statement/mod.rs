@@ -23,10 +23,12 @@ pub(crate) mod merge;
 pub(crate) mod notify;
 pub(crate) mod partition;
 pub(crate) mod policy;
+pub(crate) mod publication;
 pub(crate) mod reindex;
 pub(crate) mod routine;
 pub(crate) mod sequence;
 pub(crate) mod settings;
+pub mod subscription;
 pub(crate) mod transaction;
 pub(crate) mod trigger;
 pub(crate) mod user_type;
@@ -185,6 +187,8 @@ pub enum StatementKind {
     },
     /// BACKUP, RESTORE, CHECK and their kin.
     Maintenance(Box<maintenance::Maintenance>),
+    /// CREATE, ALTER and DROP SUBSCRIPTION.
+    Subscription(Box<subscription::SubscriptionStatement>),
     /// SHOW NODES.
     ShowNodes,
     /// SHOW COMMIT TRACE [FOR LAST TRANSACTION].

@@ -31,6 +31,10 @@ pub(super) const TABLES: &[&str] = &[
      rows_written:int8 done:int8 total:int8 unit:text statement:text job_id:int8 error:text",
     "backups 12850 v store:text database_name:text restorable_id:int8 restorable_time:timestamptz age:interval",
     "backup_stores 12851 v name:text url:text endpoint:text encrypted:bool node_id:int8",
+    "subscriptions 12860 v subid:oid name:text database_name:text state:text sqlstate:text error:text applied_lsn:pg_lsn \
+     source_lsn:pg_lsn lag:interval tables:int8 tables_copied:int8 node_id:int8 job_id:int8",
+    "subscription_tables 12861 v subid:oid name:text database_name:text relid:oid table_name:text state:text \
+     rows_copied:int8 copied_lsn:pg_lsn",
     "holds 12870 v kind:text name:text commit_id:int8 time:timestamptz state:text blocked_by:text",
     "commits 12805 v node_id:int8 path:text reason:text transactions:int8",
 ];

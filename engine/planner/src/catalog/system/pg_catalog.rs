@@ -218,6 +218,9 @@ pub(super) const TABLES: &[&str] = &[
      blk_read_time:float8 blk_write_time:float8 wal_records:int8 wal_fpi:int8 wal_bytes:numeric \
      p99_exec_time:float8 errors:int8 retries:int8 lock_wait_time:float8 commits_one_range:int8 \
      commits_one_round:int8 commits_three_phase:int8 relids:oid[]",
+    "pg_stat_subscription 12244 v \
+     subid:oid subname:name pid:int4 relid:oid received_lsn:pg_lsn last_msg_send_time:timestamptz \
+     last_msg_receipt_time:timestamptz latest_end_lsn:pg_lsn latest_end_time:timestamptz",
     "pg_stat_user_indexes 12068 v \
      relid:oid indexrelid:oid schemaname:name relname:name indexrelname:name idx_scan:int8 idx_tup_read:int8 \
      idx_tup_fetch:int8",
@@ -248,6 +251,8 @@ pub(super) const TABLES: &[&str] = &[
      oid:oid subdbid:oid subskiplsn:pg_lsn subname:name subowner:oid subenabled:bool subbinary:bool substream:bool \
      subtwophasestate:char subdisableonerr:bool subconninfo:text subslotname:name subsynccommit:text \
      subpublications:text[]",
+    "pg_subscription_rel 6102 r \
+     srsubid:oid srrelid:oid srsubstate:char srsublsn:pg_lsn",
     "pg_tables 12075 v \
      schemaname:name tablename:name tableowner:name tablespace:name hasindexes:bool hasrules:bool hastriggers:bool \
      rowsecurity:bool",

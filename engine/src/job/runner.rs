@@ -1,23 +1,25 @@
-//! The job runner of a node: it runs continuous backups, and takes over the jobs of silent nodes.
+//! The job runner of a node: it runs continuous backups and subscriptions, and takes over the jobs of silent nodes.
 //!
 //! It sleeps until it is notified of a job, and polls the jobs every few seconds while there are any. The silence of an
 //! owner only starts a takeover; the epoch in the job's row decides who may commit.
 
-use crate::backup::job::{Job, SILENCE};
-use crate::backup::{Access, Archive, Relays, Series, Taken};
-use crate::error::{Error, Result, SqlState};
+use super::{Job, SILENCE};
+use crate::backup::Relays;
+use crate::backup::statement::work::{self, store_of};
+use crate::error::Result;
 use crate::session::cancel::Stop;
 use crate::session::cancel::unless_stopped;
 use crate::session::{ClusterInfo, Gateway};
 use futures::StreamExt;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
-use quorate_exec::backup::records::{self, BackupWork, NamedStore, Pulse, StoredJob, Work};
+use parking_lot::Mutex;
+use quorate_exec::backup::records::{self, Pulse, StoredJob, Work};
 use quorate_net::runtime::Instant;
-use quorate_planner::parser::maintenance::StoreSpec;
+use quorate_pgclient::{Dial, Tcp};
 use quorate_txn::Client;
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::Notify;
@@ -26,13 +28,45 @@ use tokio::sync::Notify;
 const PAUSE: Duration = Duration::from_secs(2);
 /// Attempts at a job that no client waits for, while ranges are unavailable.
 const ATTEMPTS: u32 = 30;
+/// The polls for a job that a statement has announced before its commit.
+const EXPECTED_POLLS: u32 = 15;
 
 /// The part of a gateway that concerns durable jobs.
 #[derive(Default)]
 pub(crate) struct Jobs {
     /// Notified when there may be a job.
     pub(crate) wake: Notify,
+    /// Notifies all waiters when statements may have replaced the jobs of subscriptions.
+    pub(crate) changed: Notify,
+    /// Cloned by each job while it holds the gateway for an unlimited time.
+    pub(crate) holders: Arc<()>,
     pub(crate) relays: Relays,
+    /// The polls that are left even if no job is found.
+    expected: AtomicU32,
+    /// The way to the sources of subscriptions, unless it is TCP. Held for a copy.
+    dial: Mutex<Option<Arc<dyn Dial>>>,
+}
+
+impl Jobs {
+    /// Acts on the news that a statement changes subscriptions.
+    pub(crate) fn expect_subscriptions(&self) {
+        self.expected.store(EXPECTED_POLLS, Ordering::Relaxed);
+        self.changed.notify_waiters();
+        self.wake.notify_one();
+    }
+
+    fn is_expecting(&self) -> bool {
+        // Only the runner counts down.
+        self.expected.load(Ordering::Relaxed) > 0 && self.expected.fetch_sub(1, Ordering::Relaxed) > 0
+    }
+
+    pub(crate) fn dial(&self) -> Arc<dyn Dial> {
+        self.dial.lock().clone().unwrap_or_else(|| Arc::new(Tcp))
+    }
+
+    pub(crate) fn dial_through(&self, dial: Arc<dyn Dial>) {
+        *self.dial.lock() = Some(dial);
+    }
 }
 
 impl Stop {
@@ -42,46 +76,13 @@ impl Stop {
     }
 }
 
-pub(super) fn store_of(job: &StoredJob) -> Option<&NamedStore> {
-    match &job.work {
-        Work::Backup(work) => Some(&work.store),
-        Work::Restore(work) => work.store.as_ref(),
-        Work::Ended(..) => None,
-    }
-}
-
-/// Whether a job is the continuous backup of this database, or of the cluster, into this store.
-pub(super) fn continues(job: &StoredJob, store: &StoreSpec, database: Option<u32>) -> bool {
-    let Work::Backup(work) = &job.work else { return false };
-    let own = &work.store.spec;
-    work.every.is_some() && work.database == database && own.url == store.url && own.endpoint == store.endpoint
-}
-
-/// Whether a new continuous backup replaces an older job.
-pub(crate) fn replaces(new: &StoredJob, old: &StoredJob) -> bool {
-    let Work::Backup(work) = &new.work else { return false };
-    continues(old, &work.store.spec, work.database) && store_of(old).is_some_and(|old| old.node == work.store.node)
-}
-
-/// Takes one backup.
-pub(crate) async fn back_up(
-    job: &Job,
-    archive: &Arc<Archive>,
-    work: &BackupWork,
-    cluster: &Weak<dyn ClusterInfo>,
-    stop: &mut Stop,
-) -> Result<Taken> {
-    let series = Series::new(job, archive, work, cluster);
-    stop.watch(job, series.back_up(work.full, true)).await
-}
-
-/// Runs as long as the node. It holds the gateway only during a restore, so that it keeps no node alive.
+/// Runs as long as the node. Only its jobs hold the gateway, so that it keeps no node alive.
 #[crate::boxed]
 pub(crate) async fn run_jobs(gateway: Weak<Gateway>) {
     let Some(strong) = gateway.upgrade() else { return };
     let (jobs, client, cluster) = (strong.jobs.clone(), strong.client.clone(), Arc::downgrade(&strong.cluster));
     drop(strong);
-    let runner = Runner { client, gateway, cluster };
+    let runner = Runner { client, gateway, cluster, jobs: jobs.clone() };
     let (mut running, mut owned) = (FuturesUnordered::<BoxFuture<'_, u64>>::new(), BTreeSet::<u64>::new());
     let (mut heard, mut has_jobs) = (Heard::new(), false);
     loop {
@@ -111,7 +112,7 @@ pub(crate) async fn run_jobs(gateway: Weak<Gateway>) {
                 Some(Vec::new())
             }
         };
-        has_jobs = claimed.is_some();
+        has_jobs = jobs.is_expecting() || claimed.is_some();
         for (job, stored) in claimed.into_iter().flatten() {
             owned.insert(stored.id);
             running.push(runner.run(job, stored));
@@ -123,6 +124,7 @@ struct Runner {
     client: Client,
     gateway: Weak<Gateway>,
     cluster: Weak<dyn ClusterInfo>,
+    jobs: Arc<Jobs>,
 }
 
 /// For each job, its epoch and heartbeat, and when this node first saw them.
@@ -161,10 +163,14 @@ impl Runner {
     #[crate::boxed]
     async fn run(&self, job: Job, stored: StoredJob) -> u64 {
         tracing::info!(job = stored.id, statement = stored.statement, "this node goes on with a job");
+        if let Work::Subscription(work) = &stored.work {
+            crate::subscription::run(&self.gateway, &self.jobs, &job, work).await;
+            return stored.id;
+        }
         let mut attempt = 0;
         let outcome = loop {
             attempt += 1;
-            match self.attempt(&job, &stored).await {
+            match work::attempt(&self.gateway, &self.cluster, &job, &stored).await {
                 Err(error) if attempt < ATTEMPTS && (error.is_retryable() || error.is_ambiguous()) => {
                     job.attempted(Some(error));
                     job.runtime.sleep(PAUSE).await;
@@ -178,38 +184,5 @@ impl Runner {
         }
         job.end(outcome.as_ref().err(), self.gateway.strong_count() == 0).await;
         stored.id
-    }
-
-    async fn attempt(&self, job: &Job, stored: &StoredJob) -> Result<()> {
-        let (mut stop, gone) =
-            (Stop::default(), || Error::new(SqlState::ADMIN_SHUTDOWN, "its node or client has gone"));
-        match &stored.work {
-            _ if stored.needs_client => Err(gone()),
-            Work::Backup(work @ BackupWork { every: Some(every), .. }) => {
-                let endless = Box::pin(async { Ok(self.back_up_for_ever(job, work, *every).await) });
-                stop.watch(job, endless).await.map(|never| match never {})
-            }
-            Work::Backup(work) => {
-                let archive = stop.watch(job, Archive::open(&work.store, Access::Write, &job.runtime, None)).await?;
-                back_up(job, &archive, work, &self.cluster, &mut stop).await.map(drop)
-            }
-            Work::Restore(work) => {
-                let gateway = self.gateway.upgrade().ok_or_else(gone)?;
-                super::restore::run(&gateway, job, stored, work, &mut stop).await.map(drop)
-            }
-            Work::Ended(..) => Ok(()),
-        }
-    }
-
-    async fn back_up_for_ever(&self, job: &Job, work: &BackupWork, every: Duration) -> Infallible {
-        loop {
-            match Archive::open(&work.store, Access::Write, &job.runtime, None).await {
-                Ok(archive) => {
-                    return Series::new(job, &archive, work, &self.cluster).continue_every(every).await;
-                }
-                Err(error) => job.attempted(Some(error)),
-            }
-            job.runtime.sleep(PAUSE).await;
-        }
     }
 }

@@ -4,23 +4,30 @@
 //!    create ─► the statement's session owns it ─┬─► end: the row is deleted, since the client has the answer
 //!                                              ├─► hand over: a continuous backup waits for a node's runner
 //!                                              └─► the node is silent: another one claims it under a new epoch
+//!    enqueue ─► a subscription waits for a node's runner from the start
 //! ```
+//! `runner.rs` is each node's runner of the jobs that have no client.
+//!
 //! Invariant: every commit that decides something for a job reads its row, so a cancelled job or a former owner decides nothing.
 
-use super::format::archive::Archive;
-use super::store::objects::Trouble;
+mod runner;
+
+pub(crate) use runner::{Jobs, run_jobs};
+
 use crate::error::{Error, Result, SqlState};
 use parking_lot::Mutex;
 use quorate_exec::backup::records::{self, LastJob, Pulse, Stored, StoredJob, Work};
+use quorate_exec::subscription::Activity;
 use quorate_exec::{Broadcast, Notice, retry};
 use quorate_net::Runtime;
 use quorate_txn::history::holds;
 use quorate_txn::{Client, Transaction};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 /// The silence after which another node takes a job over.
-pub(crate) const SILENCE: Duration = Duration::from_secs(10);
+const SILENCE: Duration = Duration::from_secs(10);
 /// The pause between two heartbeats while the progress changes, and the number of such pauses if it does not.
 const BEAT: Duration = Duration::from_millis(500);
 const IDLE_BEATS: u32 = 5;
@@ -28,6 +35,9 @@ const IDLE_BEATS: u32 = 5;
 const REMINDER: u32 = 40;
 /// Maximum number of jobs that ended without a client and are still shown.
 const MOST_ENDED: usize = 20;
+
+/// A store's error while a request waits to be retried. The lock is held for one access.
+pub(crate) type Trouble = Arc<Mutex<Option<String>>>;
 
 /// One node's ownership of a job.
 #[derive(Clone, Copy, Debug)]
@@ -54,8 +64,13 @@ impl Tenure {
         }
     }
 
+    /// Whether an error of [`Tenure::fence`] says that the job is no longer ours.
+    pub(crate) fn is_over(error: &Error) -> bool {
+        error.is(SqlState::QUERY_CANCELED) || error.is(SqlState::OBJECT_IN_USE)
+    }
+
     /// Ends the job with the commit of `txn`. `outcome` is kept for SHOW JOBS.
-    async fn end(self, txn: &mut Transaction, outcome: Option<Work>) -> Result<()> {
+    pub(crate) async fn end(self, txn: &mut Transaction, outcome: Option<Work>) -> Result<()> {
         let job = self.fence(txn).await?;
         let Some(work) = outcome else {
             remove(txn, self.id);
@@ -76,6 +91,8 @@ pub(crate) struct Job {
     is_attended: AtomicBool,
     /// The locks are held for one change.
     pulse: Mutex<Pulse>,
+    /// The report of a subscription, which is written with each heartbeat.
+    activity: Mutex<Option<Activity>>,
     notices: Mutex<Vec<Notice>>,
     trouble: Mutex<Option<Trouble>>,
 }
@@ -83,7 +100,7 @@ pub(crate) struct Job {
 impl Job {
     /// Stores a new job, which the statement of `session` runs.
     pub(crate) async fn create(client: &Client, job: StoredJob, session: i32) -> Result<Job> {
-        let created = retry(client, |txn| Box::pin(insert(txn, job.clone(), session))).await;
+        let created = retry(client, |txn| Box::pin(insert(txn, job.clone(), Some(session)))).await;
         Broadcast::Jobs.tell(client).await;
         Ok(Job::new(client, &created?, Some(session)))
     }
@@ -112,6 +129,7 @@ impl Job {
             tenure: Tenure { id: job.id, epoch: job.epoch },
             is_attended: AtomicBool::new(session.is_some()),
             pulse: Mutex::new(Pulse { job: job.id, session, ..Pulse::default() }),
+            activity: Mutex::default(),
             notices: Mutex::default(),
             trouble: Mutex::default(),
         }
@@ -122,9 +140,14 @@ impl Job {
         change(&mut self.pulse.lock());
     }
 
-    /// Shows the job as retrying whenever a request to this store waits for a retry.
-    pub(super) fn watch(&self, archive: &Archive) {
-        *self.trouble.lock() = archive.trouble();
+    /// Changes the report that the views on subscriptions show.
+    pub(crate) fn show(&self, change: impl FnOnce(&mut Activity)) {
+        change(self.activity.lock().get_or_insert_default());
+    }
+
+    /// Shows the job as retrying whenever a request to its store waits for a retry.
+    pub(crate) fn watch(&self, trouble: Option<Trouble>) {
+        *self.trouble.lock() = trouble;
     }
 
     pub(crate) fn stage(&self, done: usize, total: usize, unit: &str) {
@@ -175,17 +198,21 @@ impl Job {
                 continue;
             }
             let bytes = Pulse { beat: self.runtime.wall(), ..pulse.clone() }.to_bytes();
+            let activity = self.activity.lock().clone();
             let beaten = retry(&self.client, |txn| {
-                let bytes = bytes.clone();
+                let (bytes, activity) = (bytes.clone(), activity.clone());
                 Box::pin(async move {
                     tenure.fence(txn).await?;
                     txn.put(Pulse::key(&tenure.id.to_be_bytes()), bytes);
+                    activity
+                        .iter()
+                        .for_each(|it| txn.put(Activity::key(&it.subscription.to_be_bytes()), it.to_bytes()));
                     Ok(())
                 })
             });
             match beaten.await {
                 Ok(()) => written = pulse,
-                Err(error) if error.is(SqlState::QUERY_CANCELED) || error.is(SqlState::OBJECT_IN_USE) => return error,
+                Err(error) if Tenure::is_over(&error) => return error,
                 Err(error) => tracing::debug!(job = tenure.id, %error, "a heartbeat was not written"),
             }
             if pauses % REMINDER == 0 {
@@ -245,7 +272,12 @@ async fn end(client: Client, tenure: Tenure, outcome: Option<Work>) {
     }
 }
 
-async fn insert(txn: &mut Transaction, job: StoredJob, session: i32) -> Result<StoredJob> {
+/// Stores a job that no client waits for, and returns its number. The runners must be told after the commit.
+pub(crate) async fn enqueue(txn: &mut Transaction, job: StoredJob) -> Result<u64> {
+    insert(txn, job, None).await.map(|job| job.id)
+}
+
+async fn insert(txn: &mut Transaction, job: StoredJob, session: Option<i32>) -> Result<StoredJob> {
     let id = records::get::<LastJob>(txn, &[]).await?.unwrap_or_default().0 + 1;
     txn.put(LastJob::key(&[]), LastJob(id).to_bytes());
     let known = records::all::<StoredJob>(txn).await?;
@@ -253,7 +285,7 @@ async fn insert(txn: &mut Transaction, job: StoredJob, session: i32) -> Result<S
     ended.skip(MOST_ENDED).for_each(|old| remove(txn, old.id));
     let job = StoredJob { id, ..job };
     put(txn, &job);
-    txn.put(Pulse::key(&id.to_be_bytes()), Pulse { job: id, session: Some(session), ..Pulse::default() }.to_bytes());
+    txn.put(Pulse::key(&id.to_be_bytes()), Pulse { job: id, session, ..Pulse::default() }.to_bytes());
     Ok(job)
 }
 

@@ -1,0 +1,257 @@
+//! The rows that the cluster keeps about subscriptions.
+//!
+//! ```text
+//!   03 'B' 'u' database (4, BE) name                      Subscription: what its statements have set
+//!   03 'B' 'v' subscription (4, BE)                       Position: written with each commit of changes
+//!   03 'B' 'w' subscription (4, BE) source's OID (4, BE)  Member: one table
+//!   03 'B' 'x' subscription (4, BE)                       Activity: written with the heartbeat of the job
+//! ```
+//! They are apart so that neither a statement nor a heartbeat conflicts with the stream of commits. They are no descriptors,
+//! since a backup or a template would copy those, and the copy would take the original's changes from the slot.
+//! Positions are the source's log sequence numbers; times are microseconds since 1970.
+//!
+//! Invariant: they are only written from `Feature::Replication` on.
+
+use crate::catalog::store::descriptor_key;
+use crate::records::{self, Stored};
+use bincode::{Decode, Encode};
+use quorate_planner::catalog::{DatabaseId, Role, RoleId, TableId};
+use quorate_planner::parser::maintenance::Secret;
+use quorate_storage::Span;
+use quorate_txn::{LockMode, LockWait, Transaction};
+use quorate_types::error::{Error, Result, SqlState};
+use std::collections::BTreeMap;
+
+/// Maximum bytes that are kept of an error.
+const LONGEST_FAILURE: usize = 4 << 10;
+/// How long a job must have failed before that is an alert, in microseconds.
+const ALERT_AFTER: u64 = 60_000_000;
+
+/// A subscription.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Subscription {
+    pub id: u32,
+    pub database: DatabaseId,
+    pub name: String,
+    pub owner: RoleId,
+    pub connection: Secret,
+    /// The connection string without its passwords.
+    pub shown_connection: String,
+    pub slot: Option<String>,
+    pub publications: Vec<String>,
+    pub binary: bool,
+    /// As it was given. Every commit is durable, which is the most that any value asks for.
+    pub synchronous_commit: String,
+    pub disable_on_error: bool,
+    /// The job that runs it; `None` while it is not enabled.
+    pub job: Option<u64>,
+    /// The error that has disabled it.
+    pub failure: Option<Failure>,
+    /// The position of a commit that is to be left out.
+    pub skip: Option<u64>,
+    /// The source's position when its tables were last listed. Earlier changes of other tables are not wanted.
+    pub refreshed: u64,
+}
+
+/// An error of a subscription's job.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Failure {
+    /// The time of the first error since the job last made progress.
+    pub since: u64,
+    pub sqlstate: String,
+    /// Message, detail, context and hint, each on a line.
+    pub text: String,
+}
+
+/// How far a subscription has come.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Position {
+    pub subscription: u32,
+    /// The source's system identifier, from the first contact on.
+    pub system: Option<String>,
+    /// All commits that end at or below it are applied; 0 until the slot has been seen.
+    pub applied: u64,
+}
+
+/// A table of a subscription.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Member {
+    pub subscription: u32,
+    /// The table's OID at the source.
+    pub remote: u32,
+    pub table: TableId,
+    /// The position of the first copy, which holds all commits below it. `None` until that is committed; 0 without a copy.
+    pub copied_at: Option<u64>,
+    /// The rows of the first copy.
+    pub rows: u64,
+}
+
+/// The report of a subscription's job. Nothing is decided by it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Activity {
+    pub subscription: u32,
+    pub job: u64,
+    pub node: u64,
+    /// The process id of its session.
+    pub session: Option<i32>,
+    /// The table that is being copied, and its rows so far.
+    pub copying: Option<(TableId, u64)>,
+    /// The newest position that the source has named.
+    pub received: u64,
+    /// When the last message was sent, by the source's clock, and when it arrived.
+    pub last_message: Option<(u64, u64)>,
+    /// The age in microseconds that the last applied commit had then; 0 once nothing is left to apply.
+    pub lag: Option<u64>,
+    /// The error of the last attempt, which will be repeated.
+    pub trouble: Option<Failure>,
+}
+
+impl Stored for Subscription {
+    const LETTER: u8 = b'u';
+}
+
+impl Stored for Position {
+    const LETTER: u8 = b'v';
+}
+
+impl Stored for Member {
+    const LETTER: u8 = b'w';
+}
+
+impl Stored for Activity {
+    const LETTER: u8 = b'x';
+}
+
+impl Subscription {
+    fn suffix(database: DatabaseId, name: &str) -> Vec<u8> {
+        [database.0.to_be_bytes().as_slice(), name.as_bytes()].concat()
+    }
+
+    /// The subscription of this name.
+    pub async fn get(txn: &mut Transaction, database: DatabaseId, name: &str) -> Result<Option<Subscription>> {
+        records::get(txn, &Subscription::suffix(database, name)).await
+    }
+
+    /// Like [`Subscription::get`], and locks the name.
+    pub async fn lock(txn: &mut Transaction, database: DatabaseId, name: &str) -> Result<Option<Subscription>> {
+        let key = Subscription::key(&Subscription::suffix(database, name));
+        txn.get(&key, Some((LockMode::Update, LockWait::Wait))).await?.map(|bytes| records::decode(&bytes)).transpose()
+    }
+
+    /// Stores it. The commit fails if its database or owner is dropped meanwhile.
+    pub fn put(&self, txn: &mut Transaction) {
+        for id in [self.database.0, self.owner.0] {
+            txn.must_stay_valid(Span::point(&descriptor_key(id)), &None);
+        }
+        txn.put(Subscription::key(&Subscription::suffix(self.database, &self.name)), self.to_bytes());
+    }
+
+    /// Fails unless a role can become its owner.
+    pub fn may_belong_to(&self, role: &Role) -> Result<()> {
+        if role.superuser {
+            return Ok(());
+        }
+        let message = format!("permission denied to change owner of subscription \"{}\"", self.name);
+        Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)
+            .with_hint("The owner of a subscription must be a superuser."))
+    }
+
+    /// Frees its name, and leaves its other rows.
+    pub fn remove_name(&self, txn: &mut Transaction) {
+        txn.delete(Subscription::key(&Subscription::suffix(self.database, &self.name)));
+    }
+
+    /// Removes all its rows.
+    pub async fn remove(&self, txn: &mut Transaction) -> Result<()> {
+        self.members(txn).await?.iter().for_each(|member| member.remove(txn));
+        txn.delete_any(Position::key(&self.id.to_be_bytes()));
+        txn.delete_any(Activity::key(&self.id.to_be_bytes()));
+        self.remove_name(txn);
+        Ok(())
+    }
+
+    /// Its position.
+    pub async fn position(&self, txn: &mut Transaction) -> Result<Position> {
+        let stored = records::get(txn, &self.id.to_be_bytes()).await?;
+        Ok(stored.unwrap_or(Position { subscription: self.id, ..Position::default() }))
+    }
+
+    /// Its tables, including those that have been dropped here.
+    pub async fn members(&self, txn: &mut Transaction) -> Result<Vec<Member>> {
+        records::all_under(txn, &self.id.to_be_bytes()).await
+    }
+}
+
+impl Position {
+    /// Stores it.
+    pub fn put(&self, txn: &mut Transaction) {
+        txn.put(Position::key(&self.subscription.to_be_bytes()), self.to_bytes());
+    }
+}
+
+impl Member {
+    /// The suffix of the record's key.
+    pub fn suffix(&self) -> Vec<u8> {
+        [self.subscription.to_be_bytes(), self.remote.to_be_bytes()].concat()
+    }
+
+    /// Stores it.
+    pub fn put(&self, txn: &mut Transaction) {
+        txn.put(Member::key(&self.suffix()), self.to_bytes());
+    }
+
+    /// Removes it.
+    pub fn remove(&self, txn: &mut Transaction) {
+        txn.delete_any(Member::key(&self.suffix()));
+    }
+}
+
+impl Failure {
+    /// The record of an error.
+    pub fn new(error: &Error, since: u64) -> Failure {
+        let parts = [("DETAIL", error.detail()), ("CONTEXT", error.context()), ("HINT", error.hint())];
+        let parts = parts.into_iter().filter_map(|(label, part)| Some(format!("\n{label}: {}", part?)));
+        let mut text: String = std::iter::once(error.message().to_owned()).chain(parts).collect();
+        text.truncate(text.floor_char_boundary(LONGEST_FAILURE));
+        Failure { since, sqlstate: error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR).as_str().to_owned(), text }
+    }
+}
+
+/// A subscription with the report of its job.
+#[derive(Clone, Debug)]
+pub struct Status {
+    pub subscription: Subscription,
+    /// `None` unless its present job has reported.
+    pub activity: Option<Activity>,
+}
+
+impl Status {
+    /// All subscriptions of the cluster.
+    pub async fn all(txn: &mut Transaction) -> Result<Vec<Status>> {
+        let subscriptions: Vec<Subscription> = records::all(txn).await?;
+        let reports: Vec<Activity> = if subscriptions.is_empty() { Vec::new() } else { records::all(txn).await? };
+        let mut reports: BTreeMap<u64, Activity> = reports.into_iter().map(|report| (report.job, report)).collect();
+        let status = |subscription: Subscription| Status {
+            activity: subscription.job.and_then(|job| reports.remove(&job)),
+            subscription,
+        };
+        Ok(subscriptions.into_iter().map(status).collect())
+    }
+
+    /// The error that has stopped it, or because of which its job tries again.
+    pub fn failure(&self) -> Option<&Failure> {
+        self.subscription.failure.as_ref().or_else(|| self.activity.as_ref()?.trouble.as_ref())
+    }
+
+    /// The failure, if it needs an operator: the subscription has stopped, or has been failing for long.
+    pub fn alert(&self, now: u64) -> Option<&Failure> {
+        let has_stopped = self.subscription.failure.is_some();
+        self.failure().filter(|failure| has_stopped || now.saturating_sub(failure.since) >= ALERT_AFTER)
+    }
+}
+
+/// All subscriptions, for a statement on their databases or owners. Its commit fails if they change meanwhile.
+pub(crate) async fn relied_on(txn: &mut Transaction) -> Result<Vec<Subscription>> {
+    txn.must_stay_valid(Span::prefix(&Subscription::key(&[])), &None);
+    records::all(txn).await
+}

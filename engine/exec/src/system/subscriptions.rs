@@ -1,0 +1,186 @@
+//! pg_subscription, pg_subscription_rel, pg_stat_subscription, quorate.subscriptions and quorate.subscription_tables.
+//!
+//! Invariant: no row shows a password.
+
+use super::{Asked, Rows, letter, oid, schema_name, text};
+use crate::Row;
+use crate::eval::{Context, Env, wall_to_pg};
+use crate::subscription::{Member, Status};
+use quorate_planner::catalog::system;
+use quorate_types::error::Result;
+use quorate_types::identifier::quote_ident;
+use quorate_types::named::base::lsn;
+use quorate_types::{Array, Interval, Type, Value};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// All that is stored about one subscription.
+struct Known {
+    status: Status,
+    applied: u64,
+    /// The members whose tables still exist.
+    members: Vec<Member>,
+}
+
+type Fill = fn(&mut Rows<'_>, &Known);
+
+fn filler(asked: &Asked<'_>) -> Option<Fill> {
+    Some(match (asked.table.schema, asked.table.name) {
+        (system::PG_CATALOG_ID, "pg_subscription") => definition,
+        (system::PG_CATALOG_ID, "pg_subscription_rel") => relations,
+        (system::PG_CATALOG_ID, "pg_stat_subscription") => worker,
+        (system::QUORATE_ID, "subscriptions") => progress,
+        (system::QUORATE_ID, "subscription_tables") => tables,
+        _ => return None,
+    })
+}
+
+/// Whether the table is one of these.
+pub fn has(asked: &Asked<'_>) -> bool {
+    filler(asked).is_some()
+}
+
+/// The rows of the table.
+pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
+    let (catalog, mut all) = (context.env.facts.catalog.clone(), Vec::new());
+    for status in Status::all(context.txn).await? {
+        // The position changes all the time, so a transaction that has read it could hardly commit a write.
+        let applied = match asked.wants("applied_lsn") || asked.wants("source_lsn") || asked.wants("latest_end_lsn") {
+            true => status.subscription.position(context.txn).await?.applied,
+            false => 0,
+        };
+        let mut members = status.subscription.members(context.txn).await?;
+        members.retain(|member| catalog.table(member.table).is_some());
+        all.push(Known { status, applied, members });
+    }
+    let mut rows = Rows::new(asked, context.env, BTreeMap::new());
+    if let Some(fill) = filler(asked) {
+        all.iter().for_each(|known| fill(&mut rows, known));
+    }
+    Ok(rows.rows)
+}
+
+fn definition(rows: &mut Rows<'_>, known: &Known) {
+    let it = &known.status.subscription;
+    let publications = Array::new(Type::Text, it.publications.iter().map(text).collect());
+    rows.push([
+        ("oid", oid(it.id)),
+        ("subdbid", oid(it.database.0)),
+        ("subskiplsn", lsn::value(it.skip.unwrap_or(0))),
+        ("subname", text(&it.name)),
+        ("subowner", oid(it.owner.0)),
+        ("subenabled", Value::Bool(it.job.is_some())),
+        ("subbinary", Value::Bool(it.binary)),
+        ("substream", Value::Bool(false)),
+        ("subtwophasestate", letter('d')),
+        ("subdisableonerr", Value::Bool(it.disable_on_error)),
+        ("subconninfo", text(&it.shown_connection)),
+        ("subslotname", it.slot.as_ref().map_or(Value::Null, text)),
+        ("subsynccommit", text(&it.synchronous_commit)),
+        ("subpublications", Value::Array(Arc::new(publications))),
+    ]);
+}
+
+fn relations(rows: &mut Rows<'_>, known: &Known) {
+    if known.status.subscription.database != rows.env.facts.database_id {
+        return;
+    }
+    for member in &known.members {
+        rows.push([
+            ("srsubid", oid(member.subscription)),
+            ("srrelid", oid(member.table.0)),
+            ("srsubstate", letter(known.state_of(member).0)),
+            ("srsublsn", position(member.copied_at.unwrap_or(0))),
+        ]);
+    }
+}
+
+fn worker(rows: &mut Rows<'_>, known: &Known) {
+    let Status { subscription, activity } = &known.status;
+    let named = [("subid", oid(subscription.id)), ("subname", text(&subscription.name))];
+    let Some(activity) = activity.as_ref().filter(|it| it.session.is_some()) else { return rows.push(named) };
+    let time = |wall: Option<u64>| wall.map_or(Value::Null, |wall| Value::Timestamptz(wall_to_pg(wall)));
+    let (sent, arrived) = activity.last_message.unzip();
+    let working = [
+        ("pid", activity.session.map_or(Value::Null, Value::Int4)),
+        ("relid", activity.copying.map_or(Value::Null, |(table, _)| oid(table.0))),
+        ("received_lsn", position(activity.received.max(known.applied))),
+        ("last_msg_send_time", time(sent)),
+        ("last_msg_receipt_time", time(arrived)),
+        ("latest_end_lsn", position(known.applied)),
+        ("latest_end_time", time(sent)),
+    ];
+    rows.push_all(&[named.as_slice(), &working].concat());
+}
+
+fn progress(rows: &mut Rows<'_>, known: &Known) {
+    let (Status { subscription, activity }, failure) = (&known.status, known.status.failure());
+    let copied = known.members.iter().filter(|member| member.copied_at.is_some()).count();
+    let is_copied = copied == known.members.len();
+    let state = match (subscription.job, failure) {
+        (None, Some(_)) => "stopped",
+        (None, None) => "disabled",
+        (Some(_), Some(_)) => "retrying",
+        (Some(_), None) if is_copied => "streaming",
+        (Some(_), None) => "copying",
+    };
+    let lag = activity.as_ref().filter(|_| state == "streaming").and_then(|it| i64::try_from(it.lag?).ok());
+    let database = database_name(rows.env, known);
+    rows.push([
+        ("subid", oid(subscription.id)),
+        ("name", text(&subscription.name)),
+        ("database_name", database),
+        ("state", text(state)),
+        ("sqlstate", failure.map_or(Value::Null, |failure| text(&failure.sqlstate))),
+        ("error", failure.map_or(Value::Null, |failure| text(&failure.text))),
+        ("applied_lsn", if is_copied { position(known.applied) } else { Value::Null }),
+        ("source_lsn", position(activity.as_ref().map_or(0, |it| it.received).max(known.applied))),
+        ("lag", lag.map_or(Value::Null, |micros| Interval::new(0, 0, micros / 1_000 * 1_000).into())),
+        ("tables", number(known.members.len() as u64)),
+        ("tables_copied", number(copied as u64)),
+        ("node_id", activity.as_ref().map_or(Value::Null, |it| number(it.node))),
+        ("job_id", subscription.job.map_or(Value::Null, number)),
+    ]);
+}
+
+fn tables(rows: &mut Rows<'_>, known: &Known) {
+    let env = rows.env;
+    for member in &known.members {
+        let Some(table) = env.facts.catalog.table(member.table) else { continue };
+        let name = format!("{}.{}", quote_ident(schema_name(env, table.schema)), quote_ident(&table.name));
+        let (_, state, copied) = known.state_of(member);
+        rows.push([
+            ("subid", oid(member.subscription)),
+            ("name", text(&known.status.subscription.name)),
+            ("database_name", database_name(env, known)),
+            ("relid", oid(member.table.0)),
+            ("table_name", text(name)),
+            ("state", text(state)),
+            ("rows_copied", number(copied)),
+            ("copied_lsn", position(member.copied_at.unwrap_or(0))),
+        ]);
+    }
+}
+
+impl Known {
+    /// The state of a table, as PostgreSQL's letter and as a word, and its copied rows.
+    fn state_of(&self, member: &Member) -> (char, &'static str, u64) {
+        match self.status.activity.as_ref().and_then(|activity| activity.copying) {
+            _ if member.copied_at.is_some() => ('r', "ready", member.rows),
+            Some((table, rows)) if table == member.table => ('d', "copying", rows),
+            _ => ('i', "waiting", 0),
+        }
+    }
+}
+
+fn database_name(env: &Env, known: &Known) -> Value {
+    env.facts.catalog.database(known.status.subscription.database).map_or(Value::Null, |it| text(&it.name))
+}
+
+fn position(position: u64) -> Value {
+    if position == 0 { Value::Null } else { lsn::value(position) }
+}
+
+fn number(number: u64) -> Value {
+    Value::Int8(i64::try_from(number).unwrap_or(i64::MAX))
+}

@@ -1,0 +1,100 @@
+//! The first copy of a subscription's tables: COPY TO at the source, into COPY FROM here.
+//!
+//! Each table is one transaction, which spills to disk like any large one. It becomes visible whole, together with the position
+//! of its snapshot. A snapshot ends with its connection, so the next attempt copies the remaining tables at a new one.
+
+use super::source::{Published, Source, name};
+use super::worker::{Worker, outdated};
+use crate::error::{Error, Result, SqlState};
+use crate::session::ExecuteMode;
+use quorate_exec::records;
+use quorate_exec::subscription::Member;
+use quorate_pgclient::replication::Lsn;
+use std::time::Duration;
+
+/// The bytes that are passed to COPY at a time.
+const CHUNK_BYTES: usize = 64 << 10;
+/// How long rows must have been arriving for an earlier error to count as over.
+const RECOVERED: Duration = Duration::from_secs(10);
+
+impl Worker<'_> {
+    /// Copies all tables that wait for it.
+    pub(super) async fn copy_tables(&mut self, mut source: Source) -> Result<()> {
+        let slot = format!("quorate_copy_{}_{:016x}", self.subscription.id, self.job.runtime.random_u64());
+        let snapshot = source.begin_snapshot(&slot).await?;
+        let published = source.tables(&self.subscription.publications).await?;
+        let waiting = self.members.values().filter(|member| member.copied_at.is_none());
+        let waiting = waiting.map(|member| Ok((member.clone(), published.get(&member.remote).ok_or_else(withdrawn)?)));
+        let waiting: Vec<(Member, &Published)> = waiting.collect::<Result<_>>()?;
+        // A table that PostgreSQL rewrites looks empty to an older snapshot. Reading it keeps ALTER TABLE out until the end.
+        let locks: String =
+            waiting.iter().map(|(_, table)| format!("SELECT FROM {} LIMIT 0;", table.relation())).collect();
+        source.query(&locks).await?;
+        let (total, done) = (self.members.len(), self.members.len() - waiting.len());
+        for (at, (member, table)) in waiting.into_iter().enumerate() {
+            self.job.stage(done + at, total, "tables");
+            let context = format!("first copy of table \"{}.{}\" at {snapshot}", table.schema, table.name);
+            let copied = self.copy_table(&mut source, table, member, snapshot).await;
+            let member = copied.map_err(|error| error.with_context(context))?;
+            self.members.insert(member.remote, member);
+            self.made_progress();
+        }
+        self.job.show(|activity| activity.copying = None);
+        self.job.report(|pulse| pulse.stage = None);
+        source.close().await;
+        Ok(())
+    }
+
+    async fn copy_table(
+        &mut self,
+        source: &mut Source,
+        from: &Published,
+        member: Member,
+        snapshot: Lsn,
+    ) -> Result<Member> {
+        let view = self.begin().await?;
+        let stored: Option<Member> = records::get(self.txn()?, &member.suffix()).await?;
+        let table = view.table(member.table).filter(|_| stored.as_ref() == Some(&member)).ok_or_else(outdated)?;
+        let (schema, columns) = (view.schema_name(table.schema).unwrap_or_default(), from.columns()?);
+        let list = if columns.is_empty() { String::new() } else { format!("({columns})") };
+        let sql = format!("COPY {}.{} {list} FROM STDIN", name(schema), name(&table.name));
+        let prepared = self.session.prepare(&sql, &[]).await?;
+        let begun = self.session.execute(&prepared, Vec::new(), ExecuteMode::Pipelined).await?.take_copy_in();
+        let mut copy = begun.ok_or_else(|| Error::internal("COPY FROM STDIN asks for no data"))?;
+        source
+            .copy_out(&format!("COPY (SELECT {columns} FROM {}{}) TO STDOUT", from.relation(), from.filter()))
+            .await?;
+        let (began, mut chunk, mut received, mut shown) = (self.job.runtime.now(), Vec::new(), 0, 0);
+        self.job.show(|activity| activity.copying = Some((member.table, 0)));
+        while let Some(row) = source.copied_row().await? {
+            chunk.extend_from_slice(&row);
+            received += 1;
+            if chunk.len() >= CHUNK_BYTES {
+                self.session.copy_data(&mut copy, &chunk).await?;
+                chunk.clear();
+                self.job.show(|activity| activity.copying = Some((member.table, received)));
+                self.job.report(|pulse| pulse.rows_read += received - std::mem::replace(&mut shown, received));
+                if self.job.runtime.now() - began >= RECOVERED {
+                    self.made_progress();
+                }
+                // The heartbeat shares this task, and neither side of the copy need ever wait.
+                tokio::task::yield_now().await;
+            }
+        }
+        self.session.copy_data(&mut copy, &chunk).await?;
+        let rows = self.session.copy_end(copy).await?;
+        let member = Member { copied_at: Some(snapshot.0), rows, ..member };
+        member.put(self.txn()?);
+        self.session.commit_serializable().await?;
+        self.job.report(|pulse| {
+            pulse.rows_read += received - shown;
+            pulse.rows_written += rows;
+        });
+        Ok(member)
+    }
+}
+
+fn withdrawn() -> Error {
+    Error::new(SqlState::UNDEFINED_TABLE, "a table that waits for its first copy is no longer published")
+        .with_hint("Run ALTER SUBSCRIPTION ... REFRESH PUBLICATION.")
+}

@@ -1,0 +1,129 @@
+//! The changes that statements make to the stored rows of a subscription.
+
+use super::source::Published;
+use crate::error::{Error, Result, SqlState};
+use crate::job;
+use quorate_exec::backup::records::{StoredJob, SubscriptionWork, Work};
+use quorate_exec::subscription::{Member, Position, Subscription};
+use quorate_planner::catalog::{CatalogView, DatabaseId, Relation, TableId};
+use quorate_txn::Transaction;
+use quorate_types::identifier::quote_ident;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The tables that a source publishes.
+pub(super) struct Listing {
+    /// The source's position before they were listed.
+    pub position: u64,
+    pub tables: BTreeMap<u32, Published>,
+    /// Whether new tables get a first copy.
+    pub copy_data: bool,
+}
+
+/// The change of one subscription.
+pub(super) struct Edit {
+    /// The subscription as the statement has found it.
+    pub before: Option<Subscription>,
+    pub after: Option<Subscription>,
+    /// Whether it gets a job.
+    pub enabled: bool,
+    /// The position of a new subscription.
+    pub start: Option<Position>,
+    pub listing: Option<Listing>,
+}
+
+impl Edit {
+    /// Makes the change. The new job waits for `node`, which takes it at once. `now` is in microseconds since 1970.
+    pub(super) async fn apply(&self, txn: &mut Transaction, view: &CatalogView, node: u64, now: u64) -> Result<()> {
+        if let Some(before) = &self.before {
+            if Subscription::lock(txn, before.database, &before.name).await?.as_ref() != Some(before) {
+                let message = format!("subscription \"{}\" has changed meanwhile", before.name);
+                return Err(Error::new(SqlState::SERIALIZATION_FAILURE, message));
+            }
+            before.job.into_iter().for_each(|id| job::remove(txn, id));
+            match self.after {
+                Some(_) => before.remove_name(txn),
+                None => before.remove(txn).await?,
+            }
+        }
+        let Some(mut after) = self.after.clone() else { return Ok(()) };
+        if Subscription::lock(txn, after.database, &after.name).await?.is_some() {
+            return Err(taken(&after.name));
+        }
+        self.start.iter().for_each(|start| start.put(txn));
+        if let Some(listing) = &self.listing {
+            after.refreshed = listing.position;
+            refresh(txn, view, &after, listing).await?;
+        }
+        after.job = None;
+        if self.enabled {
+            after.job = Some(job::enqueue(txn, job_of(&after, view, node, now)).await?);
+        }
+        after.put(txn);
+        Ok(())
+    }
+}
+
+fn job_of(subscription: &Subscription, view: &CatalogView, node: u64, now: u64) -> StoredJob {
+    let Subscription { id, database, name, owner, .. } = subscription;
+    StoredJob {
+        id: 0,
+        epoch: 1,
+        node,
+        incarnation: None,
+        needs_client: false,
+        user: view.role(*owner).map(|role| role.name.clone()).unwrap_or_default(),
+        database: view.database(*database).map(|database| database.name.clone()).unwrap_or_default(),
+        statement: format!("CREATE SUBSCRIPTION {}", quote_ident(name)),
+        created: now,
+        work: Work::Subscription(SubscriptionWork { id: *id, database: database.0, name: name.clone() }),
+    }
+}
+
+/// Makes the members those of the listing. A table stays a member under any name, on either side.
+async fn refresh(txn: &mut Transaction, view: &CatalogView, of: &Subscription, listing: &Listing) -> Result<()> {
+    let stays = |member: &Member| listing.tables.contains_key(&member.remote) && view.table(member.table).is_some();
+    let (kept, gone): (Vec<Member>, Vec<Member>) = of.members(txn).await?.into_iter().partition(stays);
+    gone.iter().for_each(|member| member.remove(txn));
+    let (known, mut used): (BTreeSet<u32>, BTreeSet<TableId>) = kept.iter().map(|it| (it.remote, it.table)).unzip();
+    for published in listing.tables.values().filter(|published| !known.contains(&published.id)) {
+        let table = target_of(view, of.database, published)?;
+        if !used.insert(table) {
+            let Published { schema, name, .. } = published;
+            let message = format!("table \"{schema}.{name}\" already takes the changes of another table");
+            return Err(Error::new(SqlState::DUPLICATE_OBJECT, message)
+                .with_hint("That table was renamed at the source. Rename it here too, and create the new one."));
+        }
+        let copied_at = (!listing.copy_data).then_some(0);
+        Member { subscription: of.id, remote: published.id, table, copied_at, rows: 0 }.put(txn);
+    }
+    Ok(())
+}
+
+/// The table that has the name of a published one.
+pub(super) fn target_of(view: &CatalogView, database: DatabaseId, published: &Published) -> Result<TableId> {
+    let Published { schema, name, .. } = published;
+    let no_schema = || Error::new(SqlState::INVALID_SCHEMA_NAME, format!("schema \"{schema}\" does not exist"));
+    match view.relation_in(view.schema_named(database, schema).ok_or_else(no_schema)?, name) {
+        Some(Relation::Table(table)) if table.view.is_none() => Ok(table.id),
+        Some(other) => {
+            let message = format!("cannot use relation \"{schema}.{name}\" as logical replication target");
+            let detail = format!("It is of the kind {}, and not a table.", other.kind());
+            Err(Error::new(SqlState::WRONG_OBJECT_TYPE, message).with_detail(detail))
+        }
+        None => Err(Error::new(SqlState::UNDEFINED_TABLE, format!("relation \"{schema}.{name}\" does not exist"))),
+    }
+}
+
+/// Disables the subscription of a job that is being cancelled.
+pub(crate) async fn forget_job(txn: &mut Transaction, job: &StoredJob) -> Result<()> {
+    if let Work::Subscription(work) = &job.work
+        && let Some(subscription) = Subscription::lock(txn, DatabaseId(work.database), &work.name).await?
+    {
+        Subscription { job: None, ..subscription }.put(txn);
+    }
+    Ok(())
+}
+
+pub(super) fn taken(name: &str) -> Error {
+    Error::new(SqlState::DUPLICATE_OBJECT, format!("subscription \"{name}\" already exists"))
+}

@@ -1,0 +1,228 @@
+//! Receives the stream of a slot into a bounded queue, and tells the source how far it is stored.
+//!
+//! The receiver runs beside the code that applies the queue. While the queue is full it reads nothing, but goes on sending its
+//! status, so the source waits for as long as a commit takes.
+
+use super::source::{answer, of_source, silent};
+use super::worker::SILENCE;
+use crate::error::{Error, Result, SqlState};
+use crate::job::Job;
+use bytes::Bytes;
+use parking_lot::Mutex;
+use quorate_exec::{pg_to_wall, wall_to_pg};
+use quorate_pgclient::Client;
+use quorate_pgclient::replication::{Change, FromSender, Lsn, Malformed, Message, Relation, Status};
+use smallvec::SmallVec;
+use std::collections::{BTreeMap, VecDeque};
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::Notify;
+
+/// The queue is full with so many events, or with messages of so many bytes. That also bounds a commit, unless one source
+/// transaction is larger.
+const MOST_EVENTS: usize = 5_000;
+const MOST_BYTES: usize = 4 << 20;
+/// The pause between two reports to the source. Each asks for a keepalive, which brings the source's position.
+const REPORT: Duration = Duration::from_millis(500);
+
+/// One step of the stream.
+pub(super) enum Event {
+    /// A change of the transaction that commits at this position, with its tables as they were described then.
+    Change { commit: Lsn, change: Change, tables: SmallVec<[Arc<Relation>; 1]> },
+    /// The end of a transaction. The time is in microseconds since 1970.
+    Commit { commit: Lsn, end: Lsn, time: u64 },
+    /// Between two transactions: no other one ends at or below this position.
+    Idle(Lsn),
+}
+
+impl Event {
+    /// The position that is reached with this event, if no transaction is open after it.
+    pub(super) fn end(&self) -> Option<Lsn> {
+        match self {
+            Event::Change { .. } => None,
+            Event::Commit { end, .. } | Event::Idle(end) => Some(*end),
+        }
+    }
+}
+
+#[derive(Default)]
+struct Queue {
+    /// Each with the size of its message.
+    events: VecDeque<(Event, usize)>,
+    bytes: usize,
+    /// The position that is stored.
+    stored: Lsn,
+}
+
+impl Queue {
+    fn is_full(&self) -> bool {
+        self.events.len() >= MOST_EVENTS || self.bytes >= MOST_BYTES
+    }
+}
+
+/// The queue between the two sides.
+pub(super) struct Inbox {
+    /// Held for one change.
+    queue: Mutex<Queue>,
+    /// Notified when there may be something to take.
+    filled: Notify,
+    /// Notified when events were taken, or a position was stored.
+    moved: Notify,
+}
+
+impl Inbox {
+    pub(super) fn new(stored: Lsn) -> Inbox {
+        Inbox { queue: Mutex::new(Queue { stored, ..Queue::default() }), filled: Notify::new(), moved: Notify::new() }
+    }
+
+    /// Takes all whole transactions, or only up to the `first` end of one. If the queue is full without any end, it is taken
+    /// as a piece of a large transaction. Cancel-safe.
+    pub(super) async fn take(&self, first: bool) -> Vec<Event> {
+        loop {
+            if let Some(events) = self.try_take(first) {
+                self.moved.notify_one();
+                return events;
+            }
+            self.filled.notified().await;
+        }
+    }
+
+    fn try_take(&self, first: bool) -> Option<Vec<Event>> {
+        let mut queue = self.queue.lock();
+        let is_end = |(event, _): &(Event, usize)| event.end().is_some();
+        let last = if first { queue.events.iter().position(is_end) } else { queue.events.iter().rposition(is_end) };
+        let count = last.map(|last| last + 1).or(queue.is_full().then_some(queue.events.len()))?;
+        let (events, sizes): (Vec<Event>, Vec<usize>) = queue.events.drain(..count).unzip();
+        queue.bytes -= sizes.iter().sum::<usize>();
+        Some(events)
+    }
+
+    /// Lets the source forget the commits up to a position that has been stored.
+    pub(super) fn confirm(&self, stored: Lsn) {
+        self.queue.lock().stored = stored;
+        self.moved.notify_one();
+    }
+
+    fn push(&self, event: Event, bytes: usize) {
+        let mut queue = self.queue.lock();
+        if matches!((&event, queue.events.back()), (Event::Idle(_), Some((Event::Idle(_), _)))) {
+            queue.events.pop_back();
+        }
+        let is_end = event.end().is_some();
+        queue.events.push_back((event, bytes));
+        queue.bytes += bytes;
+        if is_end || queue.is_full() {
+            self.filled.notify_one();
+        }
+    }
+
+    fn state(&self) -> (bool, Lsn) {
+        let queue = self.queue.lock();
+        (queue.is_full(), queue.stored)
+    }
+
+    /// Fills the queue until the connection fails.
+    pub(super) async fn receive(&self, mut client: Client, job: &Job) -> Result<Infallible> {
+        let (runtime, mut decoder) = (&job.runtime, Decoder::default());
+        let (mut heard, mut due, mut told) = (runtime.now(), runtime.now(), Lsn(0));
+        loop {
+            let ((is_full, stored), now) = (self.state(), runtime.now());
+            let wants_reply = now >= due;
+            if wants_reply || stored != told || std::mem::take(&mut decoder.wants_reply) {
+                let (written, time) = (decoder.received.max(stored), wall_to_pg(runtime.wall()));
+                let mut status = Vec::new();
+                Status { written, flushed: stored, applied: stored, time, wants_reply }.encode(&mut status);
+                answer(runtime, Some(SILENCE), client.send(&status)).await?;
+                (told, due) = (stored, if wants_reply { now + REPORT } else { due });
+            }
+            let data = tokio::select! {
+                biased;
+                data = client.receive(), if !is_full => Some(data.map_err(of_source)?.ok_or_else(ended)?),
+                () = self.moved.notified() => None,
+                () = runtime.sleep_until(due) => None,
+            };
+            if data.is_some() || is_full {
+                heard = runtime.now();
+            } else if runtime.now().saturating_duration_since(heard) >= SILENCE {
+                return Err(silent(SILENCE));
+            }
+            let Some(mut data) = data else { continue };
+            loop {
+                let bytes = data.len();
+                match decoder.read(data)? {
+                    Some(event @ Event::Idle(_)) => self.push(event, 0),
+                    Some(event) => self.push(event, bytes),
+                    None => {}
+                }
+                let Some(next) = (!self.state().0).then(|| client.receive_buffered()).flatten() else { break };
+                data = next;
+            }
+            job.show(|activity| {
+                activity.received = activity.received.max(decoder.received.0);
+                activity.last_message = Some((pg_to_wall(decoder.sent_at), runtime.wall()));
+            });
+        }
+    }
+}
+
+/// Turns messages into events, and checks their order.
+#[derive(Default)]
+struct Decoder {
+    /// The position of the open transaction's commit.
+    open: Option<Lsn>,
+    tables: BTreeMap<u32, Arc<Relation>>,
+    /// The end of the last transaction or keepalive.
+    received: Lsn,
+    sent_at: i64,
+    /// Whether the source has asked for a status.
+    wants_reply: bool,
+}
+
+impl Decoder {
+    fn read(&mut self, data: Bytes) -> Result<Option<Event>> {
+        let unreadable = |why: Malformed| broken(&why.to_string());
+        let event = match FromSender::decode(data).map_err(unreadable)? {
+            FromSender::Keepalive { sent, time, wants_reply } => {
+                (self.sent_at, self.wants_reply) = (time, self.wants_reply || wants_reply);
+                self.open.is_none().then_some(Event::Idle(sent.max(self.received)))
+            }
+            FromSender::Data { time, body, .. } => {
+                self.sent_at = time;
+                self.event_of(Message::decode(body).map_err(unreadable)?)?
+            }
+        };
+        self.received = event.as_ref().and_then(Event::end).map_or(self.received, |end| end.max(self.received));
+        Ok(event)
+    }
+
+    fn event_of(&mut self, message: Message) -> Result<Option<Event>> {
+        match (message, self.open) {
+            (Message::Begin { commit, .. }, None) => self.open = Some(commit),
+            (Message::Commit { commit, end, time }, Some(open)) if commit == open && end > commit => {
+                self.open = None;
+                return Ok(Some(Event::Commit { commit, end, time: pg_to_wall(time) }));
+            }
+            (Message::Change(change), Some(commit)) => {
+                let ids = change.relations();
+                let tables: Option<SmallVec<_>> = ids.iter().map(|id| self.tables.get(id).cloned()).collect();
+                let tables = tables.ok_or_else(|| broken("a change names a table that was not described"))?;
+                return Ok(Some(Event::Change { commit, change, tables }));
+            }
+            (Message::Relation(relation), _) => drop(self.tables.insert(relation.id, Arc::new(relation))),
+            (Message::Origin { .. } | Message::Type { .. } | Message::Logical { .. }, _) => {}
+            (Message::Begin { .. } | Message::Commit { .. } | Message::Change(_), _) => {
+                return Err(broken("a message lies outside of its transaction"));
+            }
+        }
+        Ok(None)
+    }
+}
+
+fn broken(why: &str) -> Error {
+    Error::new(SqlState::PROTOCOL_VIOLATION, format!("the stream of the source cannot be read: {why}"))
+}
+
+fn ended() -> Error {
+    Error::new(SqlState::CONNECTION_FAILURE, "the source has ended the stream")
+}

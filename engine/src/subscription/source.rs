@@ -1,0 +1,322 @@
+//! A replication connection to the source of a subscription.
+//!
+//! Invariant: nothing of the node's environment or files goes into a connection, unless its string names the file.
+
+use crate::error::{Error, Result, SqlState};
+use crate::session::Gateway;
+use bytes::Bytes;
+use quorate_exec::subscription::{Position, Subscription};
+use quorate_net::Runtime;
+use quorate_pgclient::replication::Lsn;
+use quorate_pgclient::{Client, Config, Defaults, Row, without_password};
+use quorate_planner::catalog::stored::quoted;
+use quorate_planner::parser::maintenance::Secret;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// Maximum bytes of a connection string.
+const LONGEST_CONNECTION: usize = 64 << 10;
+/// Maximum bytes of one message. It is well above the largest row that can be stored, in any spelling.
+const LARGEST_MESSAGE: usize = 128 << 20;
+
+/// The settings of both ends, which must agree on the text of values. Neither role's own time limits apply.
+pub(super) const SETTINGS: [(&str, &str); 10] = [
+    ("DateStyle", "ISO"),
+    ("IntervalStyle", "postgres"),
+    ("extra_float_digits", "3"),
+    ("bytea_output", "hex"),
+    ("lc_monetary", "C"),
+    ("search_path", "pg_catalog"),
+    ("standard_conforming_strings", "on"),
+    ("statement_timeout", "0"),
+    ("lock_timeout", "0"),
+    ("idle_in_transaction_session_timeout", "0"),
+];
+
+/// Reads a connection string.
+pub(super) fn config_of(connection: &Secret) -> Result<Config> {
+    if connection.0.len() > LONGEST_CONNECTION {
+        return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "a connection string is limited to 64 KiB"));
+    }
+    let invalid = |why| Error::new(SqlState::SYNTAX_ERROR, format!("invalid connection string syntax: {why}"));
+    Config::parse(&connection.0, Defaults::POSTGRES, None).map_err(invalid)
+}
+
+/// An open connection.
+pub(super) struct Source {
+    client: Client,
+    runtime: Runtime,
+    /// How long an answer may take; `None` for a statement, which its client can cancel.
+    patience: Option<Duration>,
+}
+
+/// The answer to IDENTIFY_SYSTEM.
+pub(super) struct System {
+    pub id: String,
+    pub newest: Lsn,
+    database: String,
+}
+
+/// A table of the source, as the publications of a subscription have it.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Published {
+    pub id: u32,
+    pub schema: String,
+    pub name: String,
+    is_partitioned: bool,
+    /// The columns and the row filter, for each publication.
+    parts: BTreeMap<String, (Vec<String>, Option<String>)>,
+}
+
+impl Published {
+    /// The table in a FROM clause, without the tables that inherit from it.
+    pub(super) fn relation(&self) -> String {
+        format!("{}{}.{}", if self.is_partitioned { "" } else { "ONLY " }, name(&self.schema), name(&self.name))
+    }
+
+    /// The published columns, as a list in SQL.
+    pub(super) fn columns(&self) -> Result<String> {
+        let mut lists = self.parts.values().map(|(columns, _)| columns.as_slice());
+        let first = lists.next().unwrap_or_default();
+        if lists.any(|other| other != first) {
+            let table = format!("{}.{}", self.schema, self.name);
+            let message = format!("cannot use different column lists for table \"{table}\" in different publications");
+            return Err(Error::unsupported(message, "Publish the same columns in all of them."));
+        }
+        Ok(first.iter().map(|column| name(column)).collect::<Vec<_>>().join(", "))
+    }
+
+    /// The WHERE clause for the rows that any of the publications has.
+    pub(super) fn filter(&self) -> String {
+        let filters = self.parts.values().map(|(_, filter)| filter.as_ref().map(|filter| format!("({filter})")));
+        filters.collect::<Option<Vec<_>>>().map_or(String::new(), |filters| format!(" WHERE {}", filters.join(" OR ")))
+    }
+}
+
+impl System {
+    /// Fails unless this is the system that the subscription has been reading.
+    pub(super) fn check(&self, position: &Position) -> Result<()> {
+        match &position.system {
+            Some(known) if *known != self.id => Err(unfit("the source is another system than before".to_owned())
+                .with_detail(format!("Its identifier is {}, and was {known}.", self.id))
+                .with_hint("Correct the connection with ALTER SUBSCRIPTION, or make a new subscription.")),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Source {
+    pub(super) async fn connect(gateway: &Gateway, of: &Subscription, patience: Option<Duration>) -> Result<Source> {
+        // A policy at the source would hide rows from the first copy; without row security it is an error instead.
+        let own = [("replication", "database"), ("row_security", "off")];
+        let names_itself = without_password(&of.connection.0).contains("application_name=");
+        let named = (!names_itself).then_some(("application_name", of.name.as_str()));
+        let config = config_of(&of.connection)?.with_max_message(LARGEST_MESSAGE);
+        let parameters = SETTINGS.into_iter().chain(own).chain(named);
+        let config = parameters.fold(config, |config, (name, value)| config.with_parameter(name, value));
+        let (dial, runtime) = (gateway.jobs.dial(), gateway.runtime.clone());
+        let client = config.connect(&*dial, &runtime).await.map_err(|error| {
+            Error::new(SqlState::CONNECTION_FAILURE, format!("could not connect to the publisher: {error}"))
+        })?;
+        let mut source = Source { client, runtime, patience };
+        match source.client.server_version() {
+            ..15 => {
+                let message = format!("the source is PostgreSQL {}", source.client.server_version());
+                return Err(Error::unsupported(message, "A subscription needs version 15 or later."));
+            }
+            15 | 16 => {}
+            _ => drop(source.query("SET transaction_timeout = 0").await?),
+        }
+        Ok(source)
+    }
+
+    pub(super) async fn query(&mut self, sql: &str) -> Result<Vec<Row>> {
+        answer(&self.runtime, self.patience, self.client.query(sql)).await
+    }
+
+    pub(super) async fn identify(&mut self) -> Result<System> {
+        let rows = self.query("IDENTIFY_SYSTEM").await?;
+        let row = rows.first().ok_or_else(odd_answer)?;
+        Ok(System { id: field(row, 0)?.to_owned(), newest: parsed(row, 2)?, database: field(row, 3)?.to_owned() })
+    }
+
+    /// The position up to which a slot has been read, if it can be read on.
+    pub(super) async fn slot_position(&mut self, slot: &str, system: &System) -> Result<Lsn> {
+        let sql = "SELECT plugin, database, wal_status, confirmed_flush_lsn FROM pg_catalog.pg_replication_slots";
+        let rows = self.query(&format!("{sql} WHERE slot_name = {}", quoted(slot))).await?;
+        let refuse = |fault: &str| unfit(format!("replication slot \"{slot}\" {fault}"));
+        let Some(row) = rows.first() else {
+            let message = format!("replication slot \"{slot}\" does not exist at the source");
+            return Err(Error::new(SqlState::UNDEFINED_OBJECT, message));
+        };
+        if field(row, 0).ok() != Some("pgoutput") || field(row, 1).ok() != Some(system.database.as_str()) {
+            return Err(refuse("is not a slot of pgoutput in the database of the connection"));
+        }
+        if field(row, 2).ok() == Some("lost") {
+            return Err(refuse("has lost changes that were not read yet").with_hint(BEGIN_ANEW));
+        }
+        let unfinished = |_| Error::new(SqlState::OBJECT_IN_USE, format!("replication slot \"{slot}\" is being made"));
+        parsed(row, 3).map_err(unfinished)
+    }
+
+    /// Makes a slot that lasts, and returns the position at which its changes begin.
+    pub(super) async fn create_slot(&mut self, slot: &str) -> Result<Lsn> {
+        let sql = format!("CREATE_REPLICATION_SLOT {} LOGICAL pgoutput (SNAPSHOT 'nothing')", name(slot));
+        parsed(self.query(&sql).await?.first().ok_or_else(odd_answer)?, 1)
+    }
+
+    /// Begins a transaction that sees exactly the commits below the position that is returned. It takes a slot until the
+    /// connection ends.
+    pub(super) async fn begin_snapshot(&mut self, slot: &str) -> Result<Lsn> {
+        self.query("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ").await?;
+        let sql = format!("CREATE_REPLICATION_SLOT {} TEMPORARY LOGICAL pgoutput (SNAPSHOT 'use')", name(slot));
+        let waits = |error: Error| match error.is(SqlState::SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION) {
+            true => {
+                error.with_hint("The first copy begins once the transactions that are open at the source have ended.")
+            }
+            false => error,
+        };
+        parsed(self.query(&sql).await.map_err(waits)?.first().ok_or_else(odd_answer)?, 1)
+    }
+
+    /// Drops a slot once its reader has gone. Returns whether it existed.
+    pub(super) async fn drop_slot(&mut self, slot: &str) -> Result<bool> {
+        match self.query(&format!("DROP_REPLICATION_SLOT {} WAIT", name(slot))).await {
+            Err(error) if error.is(SqlState::UNDEFINED_OBJECT) => Ok(false),
+            dropped => dropped.map(|_| true),
+        }
+    }
+
+    /// Those of these publications that the source lacks.
+    pub(super) async fn missing<'p>(&mut self, publications: &'p [String]) -> Result<Vec<&'p String>> {
+        let sql =
+            format!("SELECT pubname FROM pg_catalog.pg_publication WHERE pubname IN ({})", literals(publications));
+        let found = self.query(&sql).await?;
+        Ok(publications.iter().filter(|it| !found.iter().any(|row| field(row, 0).ok() == Some(it.as_str()))).collect())
+    }
+
+    /// The tables under whose OIDs the changes of these publications are sent.
+    pub(super) async fn tables(&mut self, publications: &[String]) -> Result<BTreeMap<u32, Published>> {
+        // Before version 18, generated columns are listed but not sent.
+        let are_sent = if self.client.server_version() < 18 { "AND a.attgenerated = ''" } else { "" };
+        let sql = format!(
+            "SELECT c.oid, n.nspname, c.relname, c.relkind, t.pubname, t.rowfilter, a.attname \
+             FROM pg_catalog.pg_publication_tables t JOIN pg_catalog.pg_namespace n ON n.nspname = t.schemaname \
+             JOIN pg_catalog.pg_class c ON c.relnamespace = n.oid AND c.relname = t.tablename \
+             LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attname = ANY (t.attnames) {are_sent} \
+             WHERE t.pubname IN ({}) ORDER BY c.oid, t.pubname, a.attnum",
+            literals(publications)
+        );
+        let mut tables = BTreeMap::<u32, Published>::new();
+        for row in &self.query(&sql).await? {
+            let (id, schema, name) = (parsed(row, 0)?, field(row, 1)?.to_owned(), field(row, 2)?.to_owned());
+            let table = Published { id, schema, name, is_partitioned: field(row, 3)? == "p", parts: BTreeMap::new() };
+            let (columns, filter) =
+                tables.entry(id).or_insert(table).parts.entry(field(row, 4)?.to_owned()).or_default();
+            *filter = field(row, 5).ok().map(str::to_owned);
+            // A publication may list a table twice.
+            let column = field(row, 6).ok().filter(|it| columns.last().map(String::as_str) != Some(*it));
+            columns.extend(column.map(str::to_owned));
+        }
+        for partition in self.partitions_of(&tables).await? {
+            tables.remove(&partition);
+        }
+        Ok(tables)
+    }
+
+    /// The partitions below the partitioned tables. One publication may list them while another sends them as their root.
+    async fn partitions_of(&mut self, tables: &BTreeMap<u32, Published>) -> Result<BTreeSet<u32>> {
+        let mut parents: Vec<u32> = tables.values().filter(|it| it.is_partitioned).map(|it| it.id).collect();
+        let mut partitions = BTreeSet::new();
+        while !parents.is_empty() {
+            let list = parents.drain(..).map(|id| id.to_string()).collect::<Vec<_>>().join(", ");
+            let sql = format!("SELECT inhrelid FROM pg_catalog.pg_inherits WHERE inhparent IN ({list})");
+            for row in &self.query(&sql).await? {
+                let partition = parsed(row, 0)?;
+                parents.extend(partitions.insert(partition).then_some(partition));
+            }
+        }
+        Ok(partitions)
+    }
+
+    /// Begins a COPY TO STDOUT.
+    pub(super) async fn copy_out(&mut self, sql: &str) -> Result<()> {
+        answer(&self.runtime, self.patience, self.client.copy_out(sql)).await
+    }
+
+    /// The next row of a COPY; `None` at its end.
+    pub(super) async fn copied_row(&mut self) -> Result<Option<Bytes>> {
+        match self.client.receive_buffered() {
+            Some(row) => Ok(Some(row)),
+            None => answer(&self.runtime, self.patience, self.client.receive()).await,
+        }
+    }
+
+    /// Begins the stream of the commits at or above a position.
+    pub(super) async fn start(mut self, of: &Subscription, slot: &str, from: Lsn) -> Result<Client> {
+        let names = quoted(&of.publications.iter().map(|it| name(it)).collect::<Vec<_>>().join(","));
+        let options =
+            format!("proto_version '1', publication_names {names}{}", if of.binary { ", binary 'true'" } else { "" });
+        let sql = format!("START_REPLICATION SLOT {} LOGICAL {from} ({options})", name(slot));
+        answer(&self.runtime, self.patience, self.client.copy_both(&sql)).await?;
+        Ok(self.client)
+    }
+
+    pub(super) async fn close(mut self) {
+        self.runtime.timeout(Duration::from_secs(1), self.client.close()).await;
+    }
+}
+
+/// The remedy for a subscription that has missed changes.
+pub(super) const BEGIN_ANEW: &str = "Drop the subscription, empty its tables, and create it again.";
+
+pub(super) async fn answer<T>(
+    runtime: &Runtime,
+    patience: Option<Duration>,
+    request: impl Future<Output = Result<T, quorate_pgclient::Error>>,
+) -> Result<T> {
+    match patience {
+        Some(patience) => runtime.timeout(patience, request).await.ok_or_else(|| silent(patience))?.map_err(of_source),
+        None => request.await.map_err(of_source),
+    }
+}
+
+/// The error for a source that has sent nothing for so long. No other error of a subscription has its code.
+pub(super) fn silent(time: Duration) -> Error {
+    let message = format!("the source has been silent for {} s", time.as_secs());
+    Error::new(SqlState::SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION, message)
+}
+
+pub(super) fn of_source(error: quorate_pgclient::Error) -> Error {
+    let sqlstate = SqlState::from_code(&error.sqlstate).filter(|_| !error.is_lost());
+    let quorate_pgclient::Error { message, detail, hint, .. } = error;
+    let error = Error::new(sqlstate.unwrap_or(SqlState::CONNECTION_FAILURE), format!("at the source: {message}"));
+    let error = detail.into_iter().fold(error, Error::with_detail);
+    hint.into_iter().fold(error, Error::with_hint)
+}
+
+/// The error for a source from which a subscription cannot go on.
+pub(super) fn unfit(message: String) -> Error {
+    Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+}
+
+/// A quoted name. Replication commands and other versions of PostgreSQL have keywords of their own, so all are quoted.
+pub(super) fn name(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+fn literals(texts: &[String]) -> String {
+    texts.iter().map(|text| quoted(text)).collect::<Vec<_>>().join(", ")
+}
+
+fn field(row: &Row, at: usize) -> Result<&str> {
+    row.get(at).and_then(Option::as_deref).ok_or_else(odd_answer)
+}
+
+fn parsed<T: std::str::FromStr>(row: &Row, at: usize) -> Result<T> {
+    field(row, at)?.parse().map_err(|_| odd_answer())
+}
+
+fn odd_answer() -> Error {
+    Error::new(SqlState::PROTOCOL_VIOLATION, "an answer of the source has not the expected form")
+}

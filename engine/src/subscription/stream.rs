@@ -1,0 +1,225 @@
+//! Applies the stream: as many whole transactions as have arrived in one commit, or one large transaction piece by piece.
+//!
+//! Whole transactions stay in memory until they are committed, so a conflict costs no new connection. If one of several
+//! cannot be applied, they are applied one by one: the subscription then stops right before the one that needs a repair.
+
+use super::inbox::{Event, Inbox};
+use super::worker::{Worker, may_pass};
+use crate::error::{Error, Result, SqlState};
+use crate::session::{Applier, Streamed};
+use quorate_exec::subscription::Position;
+use quorate_net::Backoff;
+use quorate_pgclient::Client;
+use quorate_pgclient::replication::{Change, Lsn, Relation};
+use quorate_planner::catalog::{CatalogView, TableId};
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The least pause between two commits that only move the position. If the source is this cluster, each of them moves the
+/// source's position too.
+const IDLE_PAUSE: Duration = Duration::from_millis(500);
+/// Attempts at a commit that meets conflicts, and the pauses between them.
+const ATTEMPTS: u32 = 10;
+const PAUSES: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_secs(1));
+
+impl Worker<'_> {
+    /// Follows the stream until something fails.
+    pub(super) async fn follow(&mut self, client: Client) -> Result<Infallible> {
+        let (inbox, job) = (Inbox::new(Lsn(self.position.applied)), self.job);
+        let mut stream =
+            Stream { worker: self, inbox: &inbox, applier: Applier::default(), described: BTreeMap::new() };
+        tokio::select! {
+            biased;
+            failed = inbox.receive(client, job) => failed,
+            failed = stream.run() => failed,
+        }
+    }
+}
+
+struct Stream<'s, 'j> {
+    worker: &'s mut Worker<'j>,
+    inbox: &'s Inbox,
+    applier: Applier,
+    /// The description of each table that the applier has.
+    described: BTreeMap<u32, Arc<Relation>>,
+}
+
+impl Stream<'_, '_> {
+    async fn run(&mut self) -> Result<Infallible> {
+        let (runtime, inbox) = (self.worker.job.runtime.clone(), self.inbox);
+        let (mut idle_at, mut due, newest) = (Lsn(0), runtime.now(), self.worker.newest);
+        loop {
+            let is_behind = idle_at.0 > self.worker.position.applied;
+            if is_behind && runtime.now() >= due {
+                self.commit_retrying(&[Event::Idle(idle_at)]).await?;
+                due = runtime.now() + IDLE_PAUSE;
+                continue;
+            }
+            let events = tokio::select! {
+                biased;
+                events = inbox.take(false) => events,
+                () = runtime.sleep_until(due), if is_behind => continue,
+            };
+            match events.as_slice() {
+                [Event::Idle(position)] => {
+                    idle_at = *position;
+                    self.worker.job.show(|activity| activity.lag = Some(0));
+                    // An earlier error may lie in the very next commit, unless the source has none.
+                    if idle_at >= newest {
+                        self.worker.made_progress();
+                    }
+                }
+                [.., last] if last.end().is_some() => self.commit_whole(&events).await?,
+                _ => self.commit_large(events).await?,
+            }
+        }
+    }
+
+    async fn commit_whole(&mut self, events: &[Event]) -> Result<()> {
+        match self.commit_retrying(events).await {
+            Err(error) if !may_pass(&error) => {
+                for transaction in events.split_inclusive(|event| event.end().is_some()) {
+                    self.commit_retrying(transaction).await.map_err(|error| located(error, commit_of(transaction)))?;
+                }
+                Ok(())
+            }
+            outcome => outcome,
+        }
+    }
+
+    async fn commit_retrying(&mut self, events: &[Event]) -> Result<()> {
+        let (mut pauses, mut attempt) = (PAUSES, 0);
+        loop {
+            attempt += 1;
+            let committed = async {
+                let view = self.worker.begin().await?;
+                let changes = self.apply(events, &view).await?;
+                self.commit(events, changes).await
+            };
+            let Err(error) = committed.await else { return Ok(()) };
+            self.worker.session.abandon().await;
+            if !error.is_retryable() || error.is(SqlState::ADMIN_SHUTDOWN) || attempt == ATTEMPTS {
+                return Err(error);
+            }
+            pauses.wait(&self.worker.job.runtime).await;
+        }
+    }
+
+    /// Applies a transaction that does not fit into the queue. After a conflict, the source has to send it again.
+    async fn commit_large(&mut self, mut piece: Vec<Event>) -> Result<()> {
+        let (commit, mut changes) = (commit_of(&piece), 0);
+        let committed = async {
+            let view = self.worker.begin().await?;
+            loop {
+                changes += self.apply(&piece, &view).await?;
+                if piece.last().and_then(Event::end).is_some() {
+                    return self.commit(&piece, changes).await;
+                }
+                // The heartbeat shares this task, and neither side need ever wait.
+                tokio::task::yield_now().await;
+                piece = self.inbox.take(true).await;
+            }
+        };
+        committed.await.map_err(|error| located(error, commit))
+    }
+
+    /// Passes the changes that are wanted to the applier, and returns their number.
+    async fn apply(&mut self, events: &[Event], view: &CatalogView) -> Result<u64> {
+        let (mut pending, mut count) = (Vec::with_capacity(events.len()), 0);
+        for event in events {
+            let Event::Change { commit, change, tables } = event else { continue };
+            let (mut change, mut is_wanted) = (change.clone(), false);
+            for relation in tables {
+                let Some(table) = self.target(relation, *commit, view)? else {
+                    if let Change::Truncate { relations, .. } = &mut change {
+                        relations.retain(|id| *id != relation.id);
+                    }
+                    continue;
+                };
+                is_wanted = true;
+                if !self.described.get(&relation.id).is_some_and(|known| Arc::ptr_eq(known, relation)) {
+                    self.flush(&mut pending).await?;
+                    self.applier.describe(Relation::clone(relation), table);
+                    self.described.insert(relation.id, relation.clone());
+                }
+            }
+            if is_wanted {
+                count += 1;
+                pending.push(Streamed { commit: *commit, change });
+            }
+        }
+        self.flush(&mut pending).await.map(|()| count)
+    }
+
+    async fn flush(&mut self, pending: &mut Vec<Streamed>) -> Result<()> {
+        if !pending.is_empty() {
+            self.worker.session.apply(&mut self.applier, pending).await?;
+            pending.clear();
+        }
+        Ok(())
+    }
+
+    /// The table that takes a change of this commit; `None` if the change is there already, or is not wanted.
+    fn target(&self, relation: &Relation, commit: Lsn, view: &CatalogView) -> Result<Option<TableId>> {
+        let Worker { subscription, position, members, .. } = &*self.worker;
+        if commit.0 < position.applied || subscription.skip == Some(commit.0) {
+            return Ok(None);
+        }
+        let name = || format!("{}.{}", relation.schema, relation.name);
+        match members.get(&relation.id) {
+            Some(member) if member.copied_at.is_some_and(|copied_at| commit.0 < copied_at) => Ok(None),
+            Some(member) if view.table(member.table).is_some() => Ok(Some(member.table)),
+            Some(_) => {
+                let message = format!("logical replication target relation \"{}\" does not exist", name());
+                Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+                    .with_hint("Create the table or take it out of the publication, and run ALTER SUBSCRIPTION ... REFRESH PUBLICATION."))
+            }
+            None if commit.0 < subscription.refreshed => Ok(None),
+            None => {
+                let message = format!("table \"{}\" is published, but is not part of the subscription", name());
+                Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint(
+                    "Create the table if it is missing, and run ALTER SUBSCRIPTION ... REFRESH PUBLICATION.",
+                ))
+            }
+        }
+    }
+
+    /// Commits at the end of the last event.
+    async fn commit(&mut self, events: &[Event], changes: u64) -> Result<()> {
+        let worker = &mut *self.worker;
+        let applied = events.last().and_then(Event::end).unwrap_or_default().0.max(worker.position.applied);
+        let (skip, position) = (worker.subscription.skip, Position { applied, ..worker.position.clone() });
+        worker.commit(position).await?;
+        self.inbox.confirm(Lsn(applied));
+        if let Some(skip) = skip.filter(|_| worker.subscription.skip.is_none()).map(Lsn) {
+            let was_found = events.iter().any(|event| matches!(event, Event::Commit { commit, .. } if *commit == skip));
+            let outcome = if was_found { "a transaction was skipped" } else { "no transaction to skip commits there" };
+            tracing::warn!(subscription = worker.subscription.name, position = %skip, "{outcome}");
+        }
+        let lag = match events.last() {
+            Some(Event::Commit { time, .. }) => worker.job.runtime.wall().saturating_sub(*time),
+            _ => 0,
+        };
+        worker.job.show(|activity| activity.lag = Some(lag));
+        worker.job.report(|pulse| pulse.rows_written += changes);
+        worker.made_progress();
+        Ok(())
+    }
+}
+
+/// The position of the commit to which the first event belongs.
+fn commit_of(events: &[Event]) -> Option<Lsn> {
+    match events.first()? {
+        Event::Change { commit, .. } | Event::Commit { commit, .. } => Some(*commit),
+        Event::Idle(_) => None,
+    }
+}
+
+fn located(error: Error, commit: Option<Lsn>) -> Error {
+    match commit {
+        Some(commit) => error.with_context(format!("source transaction finished at {commit}")),
+        None => error,
+    }
+}

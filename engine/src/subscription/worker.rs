@@ -1,0 +1,279 @@
+//! The job of a subscription.
+//!
+//! ```text
+//!   attempt: read the stored state ─► connect, check the source ─► copy ─► stream ─► error
+//!      ▲                                                                              │ it may pass by itself
+//!      └────────────────────────────── pause ◄────────────────────────────────────────┤
+//!                                      stop: store the error, end the job ◄───────────┘ it needs an operator
+//! ```
+//! An attempt keeps nothing of the one before, so a commit with an unknown outcome needs no further care.
+
+use super::source::{BEGIN_ANEW, SETTINGS, Source, unfit};
+use crate::error::{Error, Result, SqlState};
+use crate::job::{Job, Jobs, Tenure};
+use crate::session::{Gateway, Session, StartupParams};
+use quorate_exec::backup::records::{SubscriptionWork, Work};
+use quorate_exec::records::reading;
+use quorate_exec::retry;
+use quorate_exec::subscription::{Activity, Failure, Member, Position, Subscription};
+use quorate_net::Backoff;
+use quorate_pgclient::replication::Lsn;
+use quorate_planner::catalog::{CatalogView, DatabaseId, Role};
+use quorate_txn::Transaction;
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+/// The pauses between attempts that make no progress.
+const PAUSES: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
+/// How long the source may be silent. A snapshot or a filtered copy may need longer, so for those the time is doubled after
+/// each attempt that it has ended, this often.
+pub(super) const SILENCE: Duration = Duration::from_secs(60);
+const DOUBLINGS: u32 = 8;
+/// The pause between two looks at whether the node is still in use.
+const IN_USE: Duration = Duration::from_secs(1);
+
+/// Runs the job until the subscription stops, the job is no longer ours, or the node has gone.
+#[crate::boxed]
+pub(crate) async fn run(gateway: &Weak<Gateway>, jobs: &Jobs, job: &Job, work: &SubscriptionWork) {
+    let (subscription, node) = (work.id, job.client.router().node().0);
+    job.show(|activity| *activity = Activity { subscription, job: job.tenure.id, node, ..Activity::default() });
+    let attempts = async {
+        tokio::select! {
+            biased;
+            lost = replaced(jobs, job) => Err(lost),
+            () = keep_trying(gateway, jobs, job, work) => Ok(()),
+        }
+    };
+    if let Err(error) = job.supervise(attempts).await {
+        tracing::info!(subscription = work.name, %error, "the job has ended on this node");
+    }
+}
+
+/// Waits until a statement has removed the job, which the heartbeat would notice only seconds later.
+async fn replaced(jobs: &Jobs, job: &Job) -> Error {
+    let mut changed = Box::pin(jobs.changed.notified());
+    loop {
+        changed.await;
+        changed = Box::pin(jobs.changed.notified());
+        if let Ok(mut txn) = reading(&job.client).await
+            && let Err(error) = job.tenure.fence(&mut txn).await
+            && Tenure::is_over(&error)
+        {
+            return error;
+        }
+    }
+}
+
+async fn keep_trying(gateway: &Weak<Gateway>, jobs: &Jobs, job: &Job, work: &SubscriptionWork) {
+    let (mut pauses, mut silences) = (PAUSES, 0);
+    while let Some(gateway) = gateway.upgrade() {
+        let (holder, patience) = (jobs.holders.clone(), SILENCE * 2u32.pow(silences));
+        let weak = Arc::downgrade(&gateway);
+        let outcome = tokio::select! {
+            biased;
+            () = abandoned(&weak, &holder, job) => None,
+            Err(error) = attempt(gateway, job, work, patience) => Some(error),
+        };
+        drop(holder);
+        job.show(|activity| (activity.session, activity.copying) = (None, None));
+        let Some(error) = outcome else {
+            job.runtime.sleep(2 * IN_USE).await;
+            continue;
+        };
+        if !may_pass(&error) && stop(job, work, &error).await {
+            return;
+        }
+        let is_silent = error.is(SqlState::SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION);
+        let now = job.runtime.wall();
+        job.show(|activity| {
+            let since = activity.trouble.as_ref().map(|trouble| trouble.since);
+            if since.is_none() {
+                (pauses, silences) = (PAUSES, 0);
+            }
+            activity.trouble = Some(Failure::new(&error, since.unwrap_or(now)));
+        });
+        silences = DOUBLINGS.min(silences + u32::from(is_silent));
+        job.attempted(Some(error));
+        pauses.wait(&job.runtime).await;
+    }
+}
+
+/// Waits until only the sessions of jobs hold the gateway. They then let go of it, since a node ends with its last handle.
+/// A wrong guess costs one attempt.
+async fn abandoned(gateway: &Weak<Gateway>, holder: &Arc<()>, job: &Job) {
+    loop {
+        job.runtime.sleep(IN_USE).await;
+        if gateway.strong_count() < Arc::strong_count(holder) {
+            return;
+        }
+    }
+}
+
+/// Whether a later attempt may succeed without a repair: connections, conflicts, resources, and the work of operators.
+pub(super) fn may_pass(error: &Error) -> bool {
+    const CLASSES: [&str; 5] = ["08", "40", "53", "57", "58"];
+    const OTHERS: [SqlState; 3] = [SqlState::OBJECT_IN_USE, SqlState::LOCK_NOT_AVAILABLE, SqlState::SNAPSHOT_TOO_OLD];
+    let passes =
+        |state: SqlState| OTHERS.contains(&state) || CLASSES.iter().any(|class| state.as_str().starts_with(class));
+    error.is_retryable() || error.is_ambiguous() || error.sqlstate().is_some_and(passes)
+}
+
+/// Disables the subscription with its error, unless it is set to retry. Returns whether the job has ended.
+async fn stop(job: &Job, work: &SubscriptionWork, error: &Error) -> bool {
+    let (tenure, failure) = (job.tenure, Failure::new(error, job.runtime.wall()));
+    let stopped = retry(&job.client, |txn| {
+        let (work, failure) = (work.clone(), failure.clone());
+        Box::pin(async move {
+            let found = Subscription::lock(txn, DatabaseId(work.database), &work.name).await?;
+            let Some(found) = found.filter(|found| found.disable_on_error) else { return Ok(false) };
+            tenure.end(txn, Some(Work::Ended(failure.since, Some(failure.text.clone())))).await?;
+            Subscription { job: None, failure: Some(failure), ..found }.put(txn);
+            Ok(true)
+        })
+    });
+    let has_stopped = stopped.await.unwrap_or(false);
+    if has_stopped {
+        let error = failure.text.replace('\n', " ");
+        tracing::warn!(
+            subscription = work.name,
+            error,
+            "the subscription has stopped, and the source keeps its changes"
+        );
+    }
+    has_stopped
+}
+
+#[crate::boxed]
+async fn attempt(gateway: Arc<Gateway>, job: &Job, work: &SubscriptionWork, patience: Duration) -> Result<Infallible> {
+    let mut worker = Worker::start(gateway, job, work).await?;
+    if worker.members.values().any(|member| member.copied_at.is_none()) {
+        let (source, _) = worker.connect(patience).await?;
+        worker.copy_tables(source).await?;
+    }
+    let (source, slot) = worker.connect(SILENCE).await?;
+    let client = source.start(&worker.subscription, &slot, Lsn(worker.position.applied)).await?;
+    worker.follow(client).await
+}
+
+/// The state of one attempt.
+pub(super) struct Worker<'j> {
+    pub job: &'j Job,
+    /// A session of the owner, in the replica role.
+    pub session: Session,
+    pub subscription: Subscription,
+    /// The position as it is stored.
+    pub position: Position,
+    /// The source's position when it was last connected to.
+    pub newest: Lsn,
+    /// The tables, by their OIDs at the source.
+    pub members: BTreeMap<u32, Member>,
+}
+
+impl<'j> Worker<'j> {
+    async fn start(gateway: Arc<Gateway>, job: &'j Job, work: &SubscriptionWork) -> Result<Worker<'j>> {
+        let mut txn = reading(&gateway.client).await?;
+        job.tenure.fence(&mut txn).await?;
+        let found = Subscription::get(&mut txn, DatabaseId(work.database), &work.name).await?;
+        let subscription = found.ok_or_else(|| Error::internal("the subscription of a job is missing"))?;
+        let (position, mut members) = (subscription.position(&mut txn).await?, subscription.members(&mut txn).await?);
+        let view = gateway.catalog.at(&txn).await?;
+        txn.rollback().await;
+        // A table that was dropped before its copy needs none. Its next change stops the subscription.
+        members.retain(|member| member.copied_at.is_some() || view.table(member.table).is_some());
+        let own = [
+            ("session_replication_role", "replica"),
+            ("transaction_timeout", "0"),
+            ("application_name", subscription.name.as_str()),
+        ];
+        let params = StartupParams {
+            user: owner_of(&subscription, &view)?.name.clone(),
+            database: view.database(subscription.database).map(|it| it.name.clone()).unwrap_or_default(),
+            settings: SETTINGS
+                .into_iter()
+                .chain(own)
+                .map(|(name, value)| (name.to_owned(), value.to_owned()))
+                .collect(),
+            process_id: 0,
+        };
+        let mut session = Session::new(gateway, params);
+        session.start().await?;
+        job.show(|activity| activity.session = Some(session.process_id()));
+        let members = members.into_iter().map(|member| (member.remote, member)).collect();
+        Ok(Worker { job, session, subscription, position, newest: Lsn(0), members })
+    }
+
+    /// Connects to the source, checks that its slot goes on where the subscription stands, and returns the slot's name too.
+    async fn connect(&mut self, patience: Duration) -> Result<(Source, String)> {
+        let slot =
+            self.subscription.slot.clone().ok_or_else(|| Error::internal("an enabled subscription has no slot"))?;
+        let mut source = Source::connect(&self.session.gateway, &self.subscription, Some(patience)).await?;
+        let system = source.identify().await?;
+        system.check(&self.position)?;
+        let (confirmed, applied) = (source.slot_position(&slot, &system).await?, Lsn(self.position.applied));
+        self.newest = system.newest;
+        self.job.show(|activity| activity.received = system.newest.0);
+        let detail = |theirs: Lsn| format!("It is at {theirs}, and the subscription at {applied}.");
+        if applied == Lsn(0) {
+            let first = Position { system: Some(system.id), applied: confirmed.0, ..self.position.clone() };
+            self.begin().await?;
+            self.commit(first).await?;
+        } else if confirmed > applied {
+            let message = format!("replication slot \"{slot}\" is ahead of the subscription: changes are missing here");
+            return Err(unfit(message).with_detail(detail(confirmed)).with_hint(BEGIN_ANEW));
+        } else if system.newest < applied {
+            let message = "the source is behind the subscription: it has lost changes that were applied here";
+            return Err(unfit(message.to_owned()).with_detail(detail(system.newest)).with_hint(BEGIN_ANEW));
+        }
+        Ok((source, slot))
+    }
+
+    /// Begins a transaction that commits only while the job is ours and nothing else has moved the subscription.
+    pub(super) async fn begin(&mut self) -> Result<Arc<CatalogView>> {
+        self.session.begin_serializable().await?;
+        let (txn, view) = self.session.open_transaction()?;
+        self.job.tenure.fence(txn).await?;
+        let stored = Subscription::get(txn, self.subscription.database, &self.subscription.name).await?;
+        if stored.as_ref() != Some(&self.subscription) || self.subscription.position(txn).await? != self.position {
+            return Err(outdated());
+        }
+        owner_of(&self.subscription, &view)?;
+        Ok(view)
+    }
+
+    pub(super) fn txn(&mut self) -> Result<&mut Transaction> {
+        self.session.open_transaction().map(|(txn, _)| txn)
+    }
+
+    /// Commits together with a new position. A request to skip a commit ends once that is passed.
+    pub(super) async fn commit(&mut self, position: Position) -> Result<()> {
+        let skip = self.subscription.skip.filter(|skip| *skip >= position.applied);
+        let changed = (skip != self.subscription.skip).then(|| Subscription { skip, ..self.subscription.clone() });
+        let txn = self.txn()?;
+        changed.iter().for_each(|changed| changed.put(txn));
+        position.put(txn);
+        self.session.commit_serializable().await?;
+        (self.position, self.subscription.skip) = (position, skip);
+        Ok(())
+    }
+
+    /// Ends the display of an earlier attempt's error.
+    pub(super) fn made_progress(&self) {
+        self.job.show(|activity| activity.trouble = None);
+        self.job.attempted(None);
+    }
+}
+
+/// The error that makes the job read its stored state again.
+pub(super) fn outdated() -> Error {
+    Error::new(SqlState::OBJECT_IN_USE, "the stored state of the subscription has changed")
+}
+
+fn owner_of<'v>(subscription: &Subscription, view: &'v CatalogView) -> Result<&'v Arc<Role>> {
+    view.role(subscription.owner).filter(|role| role.superuser).ok_or_else(|| {
+        let message = format!("the owner of subscription \"{}\" is not a superuser", subscription.name);
+        Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)
+            .with_hint("ALTER SUBSCRIPTION ... OWNER TO names another.")
+    })
+}
