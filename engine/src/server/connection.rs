@@ -51,6 +51,8 @@ pub(super) struct Connection {
     pub(super) session: Session,
     pub(super) seat: Arc<Seat>,
     pub(super) names: Names,
+    /// Whether it takes the commands of replication.
+    pub(super) replicates: bool,
     /// Whether a statement of this pipeline waits for Sync to commit it.
     pub(super) pipelined: bool,
     /// Whether a statement of this pipeline failed: everything until Sync is skipped.
@@ -62,7 +64,13 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    pub(super) fn new(input: Input, mut output: Output, mut session: Session, seat: Arc<Seat>) -> Connection {
+    pub(super) fn new(
+        input: Input,
+        mut output: Output,
+        mut session: Session,
+        seat: Arc<Seat>,
+        replicates: bool,
+    ) -> Connection {
         session.exchange_stored_values();
         output.statement = session.cancel_handle();
         let (drained, terminated) = (seat.clone().until(Seat::is_draining), seat.clone().until(Seat::is_terminating));
@@ -73,6 +81,7 @@ impl Connection {
             session,
             seat,
             names: Names::default(),
+            replicates,
             pipelined: false,
             skipping: false,
             plain: TypeContext::default(),

@@ -61,6 +61,7 @@ struct Opened {
     input: Input,
     session: Session,
     place: SeatGuard,
+    replicates: bool,
 }
 
 /// Serves a trusted client of a simulated node, which has no sockets, until either side ends the connection.
@@ -113,8 +114,8 @@ impl Entry {
         };
         match opened {
             Ok(None) => {}
-            Ok(Some(Opened { input, session, place })) => {
-                Connection::new(input, output, session, place.seat.clone()).serve().await;
+            Ok(Some(Opened { input, session, place, replicates })) => {
+                Connection::new(input, output, session, place.seat.clone(), replicates).serve().await;
             }
             Err(Ending::Gone) => {}
             Err(Ending::Fatal(error)) => {
@@ -147,13 +148,16 @@ impl Entry {
         session.tell("max_connections", self.options.max_connections.to_string());
         session.tell("superuser_reserved_connections", self.options.reserved().to_string());
         session.start().await.map_err(Ending::Fatal)?;
+        if wish.replicates {
+            session.permit_replication().map_err(Ending::Fatal)?;
+        }
         let standing = session.standing();
         client.room.check(if standing.superuser { 0 } else { self.options.reserved() }).map_err(Ending::Fatal)?;
         let entered = self.registry.enter(standing, session.cancel_handle(), &self.gateway.runtime);
         let place = entered.map_err(Ending::Fatal)?;
         let (process_id, secret) = session.key();
         output.key_data(process_id, secret)?;
-        Ok(Opened { input, session, place })
+        Ok(Opened { input, session, place, replicates: wish.replicates })
     }
 
     async fn needs_password(&self) -> Result<bool, Error> {

@@ -9,6 +9,7 @@
 //!                              registry.rs      bounds of sessions; descriptors.rs: that of open files
 //!                           connection  one message after the other:
 //!                              Query                      simple.rs     Session::simple, a sink that writes messages
+//!                                                         replication/  its commands, with replication=database
 //!                              Parse Bind Describe        extended.rs   statements and portals by name
 //!                              Execute Close Sync Flush
 //!                              FunctionCall               function_call.rs
@@ -53,6 +54,7 @@ mod params;
 mod password;
 mod portal;
 mod registry;
+mod replication;
 mod simple;
 mod socket;
 mod startup;

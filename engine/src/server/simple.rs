@@ -5,10 +5,12 @@ use super::connection::Connection;
 use super::ending::{Ending, Flow};
 use super::frontend::{self, Format, Formats};
 use super::output::Output;
+use super::replication::is_command;
 use crate::error::{Error, SqlState};
 use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyRows, Declared, Notice, ResultSink, Row};
 use crate::sql::types::TypeContext;
 use async_trait::async_trait;
+use quorate_net::runtime::boxed;
 use std::sync::Arc;
 
 const TEXT: Formats = Formats::All(Format::Text);
@@ -21,6 +23,7 @@ impl Connection {
             self.close_portal(portal.progress).await;
         }
         let succeeded = match frontend::query(body) {
+            Ok(sql) if self.replicates && is_command(sql) => boxed(|| self.run_command(sql)).await?,
             Ok(sql) => self.run_text(sql).await?,
             Err(error) => self.fail_text(&error, None)?,
         };

@@ -50,6 +50,8 @@ pub(super) struct Wish {
     /// Options of newer protocols, which are reported to the client as unsupported.
     pub(super) unsupported: Vec<String>,
     pub(super) newer_minor: bool,
+    /// `replication=database`
+    pub(super) replicates: bool,
 }
 
 /// A client that has no session yet.
@@ -182,11 +184,15 @@ impl Wish {
             "user" => value.clone_into(&mut self.user),
             "database" => value.clone_into(&mut self.database),
             "options" => options(value)?.into_iter().try_for_each(|(name, value)| self.set(name, value))?,
-            "replication" if matches!(value, "false" | "off" | "no" | "0") => {}
-            "replication" => {
-                let hint = "Nodes replicate by themselves; see SHOW RANGES.";
-                return Err(Error::unsupported("replication connections are not supported", hint));
-            }
+            "replication" if value == "database" => self.replicates = true,
+            "replication" => match quorate_exec::settings::boolean(value) {
+                Some(false) => self.replicates = false,
+                Some(true) => return Err(super::replication::no_physical()),
+                None => {
+                    let message = format!("invalid value for parameter \"replication\": \"{value}\"");
+                    return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
+                }
+            },
             option if option.starts_with("_pq_.") => self.unsupported.push(option.to_owned()),
             setting => self.set(setting.to_owned(), value.to_owned())?,
         }
@@ -262,8 +268,8 @@ mod tests {
         let old = "ERROR 0A000: unsupported frontend protocol 2.0: server supports 3.0 to 3.0";
         assert_eq!(message(0x0002_0000, b"\0"), old);
         assert_eq!(message(0x0003_0000, b"\0"), "ERROR 28000: no PostgreSQL user name specified in startup packet");
-        let replication = "ERROR 0A000: replication connections are not supported";
-        assert_eq!(message(0x0003_0000, b"user\0a\0replication\0database\0\0"), replication);
+        let replication = "ERROR 0A000: physical replication is not supported";
+        assert_eq!(message(0x0003_0000, b"user\0a\0replication\0true\0\0"), replication);
         assert_eq!(message(0x0003_0000, b"user\0a"), "ERROR 08P01: invalid string in message");
     }
 }

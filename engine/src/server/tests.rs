@@ -14,6 +14,7 @@ mod messages;
 mod portals;
 mod psql;
 mod raw;
+mod replication;
 mod secure;
 mod sizes;
 

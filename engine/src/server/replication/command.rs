@@ -1,0 +1,219 @@
+//! Reads the commands of replication, which have a small grammar of their own.
+//!
+//! ```text
+//!   IDENTIFY_SYSTEM
+//!   CREATE_REPLICATION_SLOT name [TEMPORARY] LOGICAL plugin [ (option, ...) | EXPORT_SNAPSHOT | NOEXPORT_SNAPSHOT | USE_SNAPSHOT ]
+//!   DROP_REPLICATION_SLOT name [WAIT]
+//!   START_REPLICATION SLOT name LOGICAL position [ (option, ...) ]
+//! ```
+//! As in PostgreSQL, keywords are written in capitals. SHOW is SQL here.
+
+use crate::error::{Error, Result, SqlState};
+use crate::session::{NewSlot, SnapshotUse};
+use quorate_exec::history::slots::no_two_phase;
+use quorate_exec::publish::StreamOptions;
+use quorate_exec::settings::boolean;
+use quorate_pgclient::replication::Lsn;
+
+const VERBS: [&str; 7] = [
+    "IDENTIFY_SYSTEM",
+    "CREATE_REPLICATION_SLOT",
+    "DROP_REPLICATION_SLOT",
+    "START_REPLICATION",
+    "READ_REPLICATION_SLOT",
+    "TIMELINE_HISTORY",
+    "BASE_BACKUP",
+];
+/// Bytes of a command.
+const MOST_BYTES: usize = 128 << 10;
+
+/// A command of replication.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Command {
+    IdentifySystem,
+    CreateSlot(NewSlot),
+    DropSlot { name: String, waits: bool },
+    Start { slot: String, start: Lsn, options: StreamOptions },
+}
+
+/// Whether a text is a command of replication, rather than SQL.
+pub(in crate::server) fn is_command(text: &str) -> bool {
+    VERBS.contains(&Words(text).word())
+}
+
+/// The refusal of all that belongs to physical replication.
+pub(in crate::server) fn no_physical() -> Error {
+    let hint = "Nodes replicate by themselves. For logical replication, connect with replication=database.";
+    Error::unsupported("physical replication is not supported", hint)
+}
+
+pub(super) fn parse(text: &str) -> Result<Command> {
+    if text.len() > MOST_BYTES {
+        let message = format!("a replication command can have at most {MOST_BYTES} bytes");
+        return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
+    }
+    let mut words = Words(text);
+    let command = match words.word() {
+        "IDENTIFY_SYSTEM" => Command::IdentifySystem,
+        "CREATE_REPLICATION_SLOT" => Command::CreateSlot(new_slot(&mut words)?),
+        "DROP_REPLICATION_SLOT" => Command::DropSlot { name: words.name()?, waits: words.keyword("WAIT") },
+        "START_REPLICATION" => {
+            let slot = words.keyword("SLOT").then(|| words.name()).transpose()?;
+            let slot = slot.filter(|_| words.keyword("LOGICAL")).ok_or_else(no_physical)?;
+            let start = words.word().parse().map_err(|_| syntax())?;
+            Command::Start { slot, start, options: StreamOptions::parse(&words.options()?)? }
+        }
+        _ => return Err(no_physical()),
+    };
+    words.sign(';');
+    if words.0.trim().is_empty() { Ok(command) } else { Err(syntax()) }
+}
+
+fn new_slot(words: &mut Words<'_>) -> Result<NewSlot> {
+    let (name, is_temporary) = (words.name()?, words.keyword("TEMPORARY"));
+    let plugin = match words.word() {
+        "LOGICAL" => words.name()?,
+        "PHYSICAL" => return Err(no_physical()),
+        _ => return Err(syntax()),
+    };
+    let mut options = words.options()?;
+    let older = [
+        ("EXPORT_SNAPSHOT", "snapshot", "export"),
+        ("NOEXPORT_SNAPSHOT", "snapshot", "nothing"),
+        ("USE_SNAPSHOT", "snapshot", "use"),
+        ("TWO_PHASE", "two_phase", "true"),
+    ];
+    while let Some((_, option, value)) = older.into_iter().find(|(keyword, ..)| words.keyword(keyword)) {
+        options.push((option.to_owned(), Some(value.to_owned())));
+    }
+    let mut snapshot = None;
+    for (option, value) in &options {
+        let value = value.as_deref().unwrap_or("true");
+        match (option.as_str(), value) {
+            ("snapshot", _) if snapshot.is_some() => {
+                return Err(Error::new(SqlState::SYNTAX_ERROR, "conflicting or redundant options"));
+            }
+            ("snapshot", "export") => snapshot = Some(SnapshotUse::Export),
+            ("snapshot", "use") => snapshot = Some(SnapshotUse::Use),
+            ("snapshot", "nothing") => snapshot = Some(SnapshotUse::Nothing),
+            ("two_phase", _) if boolean(value) == Some(true) => return Err(no_two_phase()),
+            ("two_phase", _) if boolean(value) == Some(false) => {}
+            // Every slot is known to all nodes.
+            ("failover", _) if boolean(value).is_some() => {}
+            _ => {
+                let message = format!("unrecognized option or value for CREATE_REPLICATION_SLOT: {option} '{value}'");
+                return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
+            }
+        }
+    }
+    Ok(NewSlot { name, plugin, is_temporary, snapshot: snapshot.unwrap_or(SnapshotUse::Export) })
+}
+
+fn syntax() -> Error {
+    Error::new(SqlState::SYNTAX_ERROR, "syntax error")
+}
+
+/// The unread rest of a command.
+#[derive(Clone, Copy)]
+struct Words<'a>(&'a str);
+
+impl<'a> Words<'a> {
+    /// Takes a keyword, a plain name, a number or a position; empty if none follows.
+    fn word(&mut self) -> &'a str {
+        let text = self.0.trim_start();
+        let is_part = |it: char| it.is_ascii_alphanumeric() || matches!(it, '_' | '$' | '/') || !it.is_ascii();
+        let (word, rest) = text.split_at(text.find(|it| !is_part(it)).unwrap_or(text.len()));
+        self.0 = rest;
+        word
+    }
+
+    fn keyword(&mut self, keyword: &str) -> bool {
+        let mut ahead = *self;
+        let is_next = ahead.word() == keyword;
+        if is_next {
+            *self = ahead;
+        }
+        is_next
+    }
+
+    fn sign(&mut self, sign: char) -> bool {
+        self.0.trim_start().strip_prefix(sign).map(|rest| self.0 = rest).is_some()
+    }
+
+    /// Takes a text in these quotes, if one follows. Inside, a quote is doubled.
+    fn quoted(&mut self, quote: char) -> Result<Option<String>> {
+        if !self.sign(quote) {
+            return Ok(None);
+        }
+        let mut text = String::new();
+        loop {
+            let (part, rest) = self.0.split_once(quote).ok_or_else(syntax)?;
+            text.push_str(part);
+            self.0 = rest.strip_prefix(quote).unwrap_or(rest);
+            if !rest.starts_with(quote) {
+                return Ok(Some(text));
+            }
+            text.push(quote);
+        }
+    }
+
+    fn name(&mut self) -> Result<String> {
+        match self.quoted('"')? {
+            Some(name) => Ok(name),
+            None => Some(self.word().to_ascii_lowercase()).filter(|name| !name.is_empty()).ok_or_else(syntax),
+        }
+    }
+
+    /// Takes a list of names with optional values, if one follows.
+    fn options(&mut self) -> Result<Vec<(String, Option<String>)>> {
+        let (mut options, mut has_more) = (Vec::new(), self.sign('('));
+        while has_more {
+            let name = self.name()?;
+            let value = self.quoted('\'')?.or_else(|| Some(self.word().to_owned()).filter(|word| !word.is_empty()));
+            options.push((name, value));
+            has_more = self.sign(',');
+            if !has_more && !self.sign(')') {
+                return Err(syntax());
+            }
+        }
+        Ok(options)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn both_spellings_of_a_new_slot_are_read() {
+        let slot = |is_temporary, snapshot| {
+            Command::CreateSlot(NewSlot { name: "s".into(), plugin: "pgoutput".into(), is_temporary, snapshot })
+        };
+        let read = |rest: &str| parse(&format!("CREATE_REPLICATION_SLOT {rest}")).unwrap();
+        assert_eq!(read("S LOGICAL pgoutput;"), slot(false, SnapshotUse::Export));
+        assert_eq!(read("s TEMPORARY LOGICAL pgoutput USE_SNAPSHOT"), slot(true, SnapshotUse::Use));
+        assert_eq!(
+            read("\"s\" LOGICAL \"pgoutput\" ( SNAPSHOT 'nothing', FAILOVER)"),
+            slot(false, SnapshotUse::Nothing)
+        );
+    }
+
+    #[test]
+    fn faults_have_their_codes() {
+        for (text, code) in [
+            ("START_REPLICATION 0/0", "0A000"),
+            ("BASE_BACKUP", "0A000"),
+            ("CREATE_REPLICATION_SLOT s PHYSICAL", "0A000"),
+            ("CREATE_REPLICATION_SLOT s LOGICAL pgoutput TWO_PHASE", "0A000"),
+            ("CREATE_REPLICATION_SLOT s LOGICAL pgoutput (SNAPSHOT 'use'", "42601"),
+            ("DROP_REPLICATION_SLOT \"s", "42601"),
+            ("START_REPLICATION SLOT s LOGICAL 0", "42601"),
+            ("START_REPLICATION SLOT s LOGICAL 0/0 (proto_version '1')", "22023"),
+            ("START_REPLICATION SLOT s LOGICAL 0/0 (proto_version '5', publication_names 'p')", "0A000"),
+            ("START_REPLICATION SLOT s LOGICAL 0/0 (proto_version '1', publication_names 'p', streaming)", "0A000"),
+        ] {
+            assert!(is_command(text));
+            assert_eq!(parse(text).unwrap_err().sqlstate().unwrap().as_str(), code, "{text}");
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! The commands of a connection with `replication=database`. Any other text on it is SQL.
+//!
+//! `command.rs` reads them, and `stream.rs` serves the copy in both directions that START_REPLICATION begins.
+
+mod command;
+mod stream;
+
+use super::connection::Connection;
+use super::ending::Flow;
+use super::frontend::{Format, Formats};
+use crate::error::Error;
+use crate::session::{ColumnDesc, CommandTag};
+use crate::sql::types::Type as ColumnType;
+use command::Command;
+use quorate_types::Value;
+
+pub(super) use command::{is_command, no_physical};
+
+/// One row, with the name of each value.
+type Answer = Vec<(&'static str, Value)>;
+
+impl Connection {
+    /// Runs a text for which [`is_command`] holds. Returns whether it succeeded.
+    pub(super) async fn run_command(&mut self, text: &str) -> Flow<bool> {
+        let outcome = match self.session.begin_command(text).and_then(|()| command::parse(text)) {
+            Ok(command) => self.carry_out(text, command).await?,
+            Err(error) => Err(error),
+        };
+        self.session.end_command();
+        match outcome {
+            Ok(verb) => {
+                self.output.complete(&CommandTag::new(verb));
+                Ok(true)
+            }
+            Err(error) => self.fail_text(&error, None),
+        }
+    }
+
+    /// Sends the result of a command, and returns its tag.
+    async fn carry_out(&mut self, text: &str, command: Command) -> Flow<Result<&'static str, Error>> {
+        let (input, seat, session) = (&mut self.input, &self.seat, &mut self.session);
+        Ok(match command {
+            Command::IdentifySystem => {
+                let database = Value::text(&*session.database);
+                input.attended(seat, session.identify_system()).await.map(|(system, position)| {
+                    self.answer(vec![
+                        ("systemid", Value::text(system.to_string())),
+                        ("timeline", Value::Int4(1)),
+                        ("xlogpos", Value::text(position.to_string())),
+                        ("dbname", database),
+                    ]);
+                    "IDENTIFY_SYSTEM"
+                })
+            }
+            Command::CreateSlot(slot) => {
+                input.attended(seat, session.create_slot(&slot)).await.map(|(start, snapshot)| {
+                    self.answer(vec![
+                        ("slot_name", Value::text(slot.name.as_str())),
+                        ("consistent_point", Value::text(start.to_string())),
+                        ("snapshot_name", snapshot.into()),
+                        ("output_plugin", Value::text(slot.plugin.as_str())),
+                    ]);
+                    "CREATE_REPLICATION_SLOT"
+                })
+            }
+            Command::DropSlot { name, waits } => {
+                input.attended(seat, session.drop_slot(&name, waits)).await.map(|()| "DROP_REPLICATION_SLOT")
+            }
+            Command::Start { slot, start, options } => {
+                match input.attended(seat, session.open_stream(text, &slot, start, options)).await {
+                    Ok((stream, progress)) => self.stream(stream, progress).await?.map(|()| "START_REPLICATION"),
+                    Err(error) => Err(error),
+                }
+            }
+        })
+    }
+
+    fn answer(&mut self, answer: Answer) {
+        let describe = |(name, value): &(&str, Value)| {
+            let ty = if matches!(value, Value::Int4(_)) { ColumnType::Int4 } else { ColumnType::Text };
+            ColumnDesc { name: (*name).into(), ty, origin: (0, 0) }
+        };
+        let (columns, text): (Vec<ColumnDesc>, _) = (answer.iter().map(describe).collect(), Formats::All(Format::Text));
+        let row: Vec<Value> = answer.into_iter().map(|(_, value)| value).collect();
+        self.output.row_description(&columns, &None, &text);
+        self.output.data_row(&row, &columns, &None, &text, &self.plain);
+    }
+}

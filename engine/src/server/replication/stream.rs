@@ -1,0 +1,147 @@
+//! CopyBoth after START_REPLICATION: changes go out, and the consumer's reports come in.
+//!
+//! ```text
+//!   Session::send_changes ── pages ──► write ──► consumer
+//!   listen ── requests for a keepalive ──┘   ◄── reports, CopyDone
+//! ```
+//! All three run side by side, so reports are heard while a write waits, and keepalives are sent while a read does.
+//!
+//! Invariant: a keepalive never names a position whose transactions follow it in the stream.
+
+use crate::error::{Error, SqlState};
+use crate::server::backend::Bare;
+use crate::server::connection::Connection;
+use crate::server::ending::{Ending, Flow};
+use crate::server::frontend::violation;
+use crate::server::input::Input;
+use crate::server::output::Output;
+use crate::server::registry::Seat;
+use crate::session::{CommandTag, terminated};
+use pgwire::messages::{copy, terminate};
+use quorate_exec::publish::{Page, Progress, Stream};
+use quorate_exec::settings::milliseconds;
+use quorate_exec::wall_to_pg;
+use quorate_net::Runtime;
+use quorate_pgclient::replication::{FromSender, Status};
+use std::pin::pin;
+use std::time::Duration;
+use tokio::sync::mpsc;
+
+/// The time that a consumer has to read the pages that were under way when its stream ended.
+const LAST_PAGES: Duration = Duration::from_secs(10);
+
+impl Connection {
+    /// Serves a stream until either side ends it.
+    pub(super) async fn stream(&mut self, stream: Stream, progress: Progress) -> Flow<Result<(), Error>> {
+        let ended = self.exchange(stream, &progress).await;
+        progress.finish().await;
+        match ended? {
+            Ok(()) => {
+                self.output.bare(Bare::CopyDone);
+                // libpq expects this tag before that of the command.
+                self.output.complete(&CommandTag::counted("COPY", 0));
+                Ok(Ok(()))
+            }
+            Err(error) if error.is(SqlState::ADMIN_SHUTDOWN) => Err(Ending::Fatal(error)),
+            Err(error) => Ok(Err(error)),
+        }
+    }
+
+    async fn exchange(&mut self, stream: Stream, progress: &Progress) -> Flow<Result<(), Error>> {
+        let Connection { input, output, session, seat, .. } = self;
+        let (session, runtime) = (&*session, session.gateway.runtime.clone());
+        let patience = session.setting("wal_sender_timeout").map_or(0, |value| milliseconds(&value));
+        let ((to_writer, pages), (keepalives, requests)) = (mpsc::channel(1), mpsc::channel(1));
+        let mut writing = pin!(write(output, pages, requests, progress, &runtime));
+        let ended = tokio::select! {
+            biased;
+            () = seat.clone().until(Seat::is_draining) => Ok(Err(terminated())),
+            () = session.must_end() => Ok(Err(session.end_reason().unwrap_or_else(terminated))),
+            heard = listen(input, keepalives, progress, &runtime, Duration::from_millis(patience)) => match heard {
+                Err(Ending::Gone) => return Err(Ending::Gone),
+                heard => heard.map(Ok),
+            },
+            written = &mut writing => return written.and(Err(Ending::Gone)),
+            error = session.send_changes(stream, progress, to_writer) => Ok(Err(error)),
+        };
+        // A write must not be given up halfway if another message follows it.
+        runtime.timeout(LAST_PAGES, writing).await.unwrap_or(Err(Ending::Gone))?;
+        ended
+    }
+}
+
+/// Writes pages and keepalives, until the pages end.
+async fn write(
+    output: &mut Output,
+    mut pages: mpsc::Receiver<Page>,
+    mut requests: mpsc::Receiver<bool>,
+    progress: &Progress,
+    runtime: &Runtime,
+) -> Flow<()> {
+    let begun = output.begin(copy::MESSAGE_TYPE_BYTE_COPY_BOTH_RESPONSE);
+    output.buffer.extend_from_slice(&[0; 3]);
+    output.finish(begun);
+    let mut keepalive = Some(false);
+    loop {
+        if let Some(wants_reply) = keepalive {
+            let begun = output.begin(copy::MESSAGE_TYPE_BYTE_COPY_DATA);
+            let (sent, time) = (progress.sent(), wall_to_pg(runtime.wall()));
+            FromSender::Keepalive { sent, time, wants_reply }.encode(&mut output.buffer);
+            output.finish(begun);
+        }
+        output.flush().await?;
+        keepalive = tokio::select! {
+            biased;
+            Some(wants_reply) = requests.recv() => Some(wants_reply),
+            page = pages.recv() => {
+                let Some(page) = page else { return Ok(()) };
+                for message in page.messages() {
+                    let begun = output.begin(copy::MESSAGE_TYPE_BYTE_COPY_DATA);
+                    output.buffer.extend_from_slice(message);
+                    output.finish(begun);
+                }
+                progress.sends(&page).then_some(false)
+            }
+        };
+    }
+}
+
+/// Takes the consumer's reports until it sends CopyDone. A silent one is asked for a report after half of `patience`, and given
+/// up after all of it, unless that is zero.
+async fn listen(
+    input: &mut Input,
+    keepalives: mpsc::Sender<bool>,
+    progress: &Progress,
+    runtime: &Runtime,
+    patience: Duration,
+) -> Flow<()> {
+    // A keepalive that still waits for its turn serves this request too.
+    let request = |wants_reply| keepalives.try_send(wants_reply).unwrap_or_default();
+    loop {
+        while let Some(frame) = input.frame()? {
+            match frame.kind {
+                copy::MESSAGE_TYPE_BYTE_COPY_DATA => {
+                    let status = Status::decode(frame.body).map_err(|it| Ending::Fatal(violation(it.to_string())))?;
+                    status.iter().for_each(|status| progress.hears(status));
+                    if status.is_some_and(|status| status.wants_reply) {
+                        request(false);
+                    }
+                }
+                copy::MESSAGE_TYPE_BYTE_COPY_DONE => return Ok(()),
+                terminate::MESSAGE_TYPE_BYTE_TERMINATE => return Err(Ending::Gone),
+                other => return Err(Ending::Fatal(violation(format!("invalid standby message type {other}")))),
+            }
+        }
+        if patience.is_zero() {
+            input.fill().await?;
+        } else if let Some(filled) = runtime.timeout(patience / 2, input.fill()).await {
+            filled?;
+        } else {
+            request(true);
+            runtime.timeout(patience / 2, input.fill()).await.unwrap_or_else(|| {
+                tracing::info!("a consumer of logical replication is given up: it was silent for wal_sender_timeout");
+                Err(Ending::Gone)
+            })?;
+        }
+    }
+}

@@ -1,0 +1,189 @@
+//! Logical replication as a consumer sees it. `tests/clients/subscriber/` has a real one.
+
+use super::*;
+use quorate_net::Runtime;
+use quorate_pgclient::replication::{Change, Datum, FromSender, Lsn, Message, Status, Tuple};
+use quorate_pgclient::{Config, Defaults, Tcp};
+
+/// A replication connection.
+struct Consumer(quorate_pgclient::Client);
+
+impl Consumer {
+    async fn of(server: &Server, user: &str) -> Result<Consumer, String> {
+        let text = format!("host=127.0.0.1 port={} user={user} dbname=postgres sslmode=disable", server.port());
+        let config = Config::parse(&text, Defaults::POSTGRES, None).unwrap().with_parameter("replication", "database");
+        config.connect(&Tcp, &Runtime::real()).await.map(Consumer).map_err(|error| error.sqlstate)
+    }
+
+    async fn start(&mut self, from: Lsn) -> Result<(), String> {
+        let command = format!("START_REPLICATION SLOT s LOGICAL {from} (proto_version '1', publication_names 'p')");
+        self.0.copy_both(&command).await.map_err(|error| error.sqlstate)
+    }
+
+    /// The changes of the next transaction, and the positions of its messages.
+    async fn transaction(&mut self) -> Result<(String, Vec<Lsn>), String> {
+        let (mut changes, mut positions) = (Vec::new(), Vec::new());
+        loop {
+            let data = self.0.receive().await.map_err(|error| error.sqlstate)?.unwrap();
+            let FromSender::Data { start, body, .. } = FromSender::decode(data).unwrap() else { continue };
+            positions.extend((start != Lsn(0)).then_some(start));
+            match Message::decode(body).unwrap() {
+                Message::Commit { .. } => return Ok((changes.join(" "), positions)),
+                Message::Change(Change::Insert { new, .. }) => changes.push(format!("+{}", shown(&new))),
+                Message::Change(Change::Update { new, .. }) => changes.push(format!("={}", shown(&new))),
+                Message::Change(Change::Delete { old, .. }) => changes.push(format!("-{}", shown(old.tuple()))),
+                Message::Change(Change::Truncate { relations, .. }) => changes.push(format!("T{}", relations.len())),
+                _ => {}
+            }
+        }
+    }
+
+    async fn confirm(&mut self, flushed: Lsn) {
+        let mut bytes = Vec::new();
+        Status { flushed, ..Status::default() }.encode(&mut bytes);
+        self.0.send(&bytes).await.unwrap();
+    }
+}
+
+fn shown(tuple: &Tuple) -> String {
+    let text = |datum: &Datum| match datum {
+        Datum::Text(text) => Some(String::from_utf8(text.to_vec()).unwrap()),
+        _ => None,
+    };
+    tuple.iter().filter_map(text).collect::<Vec<_>>().join(",")
+}
+
+/// A server with the slot `s`, which begins behind `schema`.
+async fn publishing(schema: &str) -> (Server, Client) {
+    let server = Server::start().await;
+    let client = server.connect().await;
+    client.batch_execute(schema).await.unwrap();
+    client.batch_execute("SELECT pg_create_logical_replication_slot('s', 'pgoutput')").await.unwrap();
+    (server, client)
+}
+
+/// Runs each text as a transaction, and compares the stream with the changes beside it. Empty changes stand for no transaction.
+async fn expect(schema: &str, steps: &[(&str, &str)]) {
+    let (server, client) = publishing(schema).await;
+    for (text, _) in steps {
+        client.batch_execute(text).await.unwrap();
+    }
+    let mut consumer = Consumer::of(&server, "root").await.unwrap();
+    consumer.start(Lsn(0)).await.unwrap();
+    for (text, changes) in steps.iter().filter(|(_, changes)| !changes.is_empty()) {
+        assert_eq!(consumer.transaction().await.unwrap().0, *changes, "{text}");
+    }
+    server.stop().await;
+}
+
+#[tokio::test]
+async fn changes_come_in_an_order_that_unique_indexes_allow() {
+    let schema = "CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE); CREATE PUBLICATION p FOR TABLE t WHERE (id < 9)";
+    let steps = [
+        ("INSERT INTO t VALUES (2, 2), (3, 3), (4, 4), (9, 9)", "+2,2 +3,3 +4,4"),
+        ("DELETE FROM t WHERE id = 4; UPDATE t SET u = 4 WHERE id = 3; INSERT INTO t VALUES (1, 3)", "-4 =3,4 +1,3"),
+        ("UPDATE t SET u = u + 10", "=1,13 =2,12 =3,14"),
+        ("UPDATE t SET u = -u WHERE id < 3; UPDATE t SET u = 25 + u WHERE id < 3", "-1 -2 +1,12 +2,13"),
+        ("UPDATE t SET u = 0 WHERE id = 9", ""),
+        ("UPDATE t SET id = 8 WHERE id = 9", "+8,0"),
+    ];
+    expect(schema, &steps).await;
+}
+
+#[tokio::test]
+async fn an_update_across_a_filter_is_an_insert_or_a_delete() {
+    let schema = "CREATE TABLE t (id int PRIMARY KEY, n int, secret text); CREATE UNIQUE INDEX both_key ON t (id, n);
+        ALTER TABLE t ALTER n SET NOT NULL; ALTER TABLE t REPLICA IDENTITY USING INDEX both_key;
+        CREATE PUBLICATION p FOR TABLE t (id, n) WHERE (n > 0)";
+    let steps = [
+        ("INSERT INTO t VALUES (1, 1, 'a'), (2, -1, 'b')", "+1,1"),
+        ("UPDATE t SET n = -n", "-1,1 +2,1"),
+        ("ALTER PUBLICATION p SET TABLE t; ALTER PUBLICATION p SET (publish = 'delete')", ""),
+        ("UPDATE t SET n = 5 WHERE id = 2; DELETE FROM t WHERE id = 1", "-1,-1"),
+    ];
+    expect(schema, &steps).await;
+}
+
+#[tokio::test]
+async fn rows_that_a_schema_change_moves_are_sent() {
+    let schema =
+        "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE one PARTITION OF t FOR VALUES IN (1);
+        CREATE TABLE two PARTITION OF t FOR VALUES IN (2); CREATE TABLE up (id int PRIMARY KEY, n int);
+        CREATE TABLE down (id int PRIMARY KEY REFERENCES up);
+        CREATE PUBLICATION p FOR TABLE t, up, down WITH (publish_via_partition_root)";
+    let steps = [
+        ("INSERT INTO t VALUES (1), (2); INSERT INTO up VALUES (7, 1)", "+1 +2 +7,1"),
+        ("ALTER TABLE t DETACH PARTITION two", "-2"),
+        ("ALTER TABLE t ATTACH PARTITION two FOR VALUES IN (2)", "+2"),
+        ("TRUNCATE one", "-1"),
+        ("TRUNCATE t; INSERT INTO t VALUES (1)", "T1 +1"),
+        ("ALTER TABLE up ALTER n TYPE text USING n + 1", "-7 +7,2"),
+        ("TRUNCATE up, down", "T2"),
+    ];
+    expect(schema, &steps).await;
+}
+
+#[tokio::test]
+async fn a_position_inside_a_commit_does_not_confirm_it() {
+    let (server, client) = publishing("CREATE TABLE t (id int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE t").await;
+    client.batch_execute("INSERT INTO t VALUES (1), (2)").await.unwrap();
+    client.batch_execute("INSERT INTO t VALUES (3)").await.unwrap();
+    let mut consumer = Consumer::of(&server, "root").await.unwrap();
+    consumer.start(Lsn(0)).await.unwrap();
+    let first = consumer.transaction().await.unwrap();
+    let [_, _, last_change, end] = first.1[..] else { panic!("{first:?}") };
+    assert_eq!(Consumer::of(&server, "root").await.unwrap().start(Lsn(0)).await.unwrap_err(), "55006");
+    consumer.confirm(last_change).await;
+    consumer.0.end_copy().await.unwrap();
+
+    consumer.start(last_change).await.unwrap();
+    assert_eq!(consumer.transaction().await.unwrap(), first);
+    consumer.confirm(end).await;
+    consumer.0.end_copy().await.unwrap();
+    consumer.start(Lsn(0)).await.unwrap();
+    assert_eq!(consumer.transaction().await.unwrap().0, "+3");
+    server.stop().await;
+}
+
+#[tokio::test]
+async fn a_stream_ends_with_the_rights_of_its_role() {
+    let schema = "CREATE TABLE t (id int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE t; CREATE ROLE ann LOGIN";
+    let (server, client) = publishing(schema).await;
+    assert_eq!(Consumer::of(&server, "ann").await.err().unwrap(), "42501");
+    client.batch_execute("ALTER ROLE ann REPLICATION").await.unwrap();
+    let mut consumer = Consumer::of(&server, "ann").await.unwrap();
+    assert_eq!(consumer.start(Lsn(0)).await.unwrap_err(), "42501");
+    for (take, give) in [
+        ("REVOKE SELECT ON t FROM ann", "GRANT SELECT ON t TO ann"),
+        ("ALTER TABLE t ENABLE ROW LEVEL SECURITY", "ALTER TABLE t DISABLE ROW LEVEL SECURITY"),
+        ("ALTER ROLE ann NOREPLICATION", "ALTER ROLE ann REPLICATION"),
+    ] {
+        client.batch_execute("GRANT SELECT ON t TO ann").await.unwrap();
+        let now = client.query_one("SELECT pg_current_wal_lsn()::text", &[]).await.unwrap();
+        consumer.start(now.get::<_, &str>(0).parse().unwrap()).await.unwrap();
+        client.batch_execute(take).await.unwrap();
+        client.batch_execute("INSERT INTO t SELECT count(*) FROM t").await.unwrap();
+        assert_eq!(consumer.transaction().await.unwrap_err(), "42501", "{take}");
+        client.batch_execute(give).await.unwrap();
+    }
+    server.stop().await;
+}
+
+#[tokio::test]
+async fn a_temporary_slot_exports_its_snapshot_and_ends_with_its_session() {
+    let (server, client) = publishing("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)").await;
+    let mut consumer = Consumer::of(&server, "root").await.unwrap();
+    let made = consumer.0.query("CREATE_REPLICATION_SLOT passing TEMPORARY LOGICAL pgoutput").await.unwrap();
+    client.batch_execute("INSERT INTO t VALUES (2)").await.unwrap();
+    let snapshot = made[0][2].as_ref().unwrap();
+    client.batch_execute(&format!("BEGIN; SET TRANSACTION SNAPSHOT '{snapshot}'")).await.unwrap();
+    assert_eq!(client.query("SELECT FROM t", &[]).await.unwrap().len(), 1);
+    client.batch_execute("COMMIT").await.unwrap();
+    let slots = async || client.query("SELECT FROM quorate.holds WHERE kind = 'slot'", &[]).await.unwrap().len();
+    assert_eq!(slots().await, 2);
+    consumer.0.close().await;
+    while slots().await > 1 {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    server.stop().await;
+}
