@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use quorate_exec::{pg_to_wall, wall_to_pg};
 use quorate_pgclient::Client;
 use quorate_pgclient::replication::{Change, FromSender, Lsn, Malformed, Message, Relation, Status};
+use quorate_storage::mutation::planted;
 use smallvec::SmallVec;
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
@@ -132,7 +133,8 @@ impl Inbox {
             if wants_reply || stored != told || std::mem::take(&mut decoder.wants_reply) {
                 let (written, time) = (decoder.received.max(stored), wall_to_pg(runtime.wall()));
                 let mut status = Vec::new();
-                Status { written, flushed: stored, applied: stored, time, wants_reply }.encode(&mut status);
+                let flushed = if planted("subscription-confirms-unstored") { written } else { stored };
+                Status { written, flushed, applied: stored, time, wants_reply }.encode(&mut status);
                 answer(runtime, Some(SILENCE), client.send(&status)).await?;
                 (told, due) = (stored, if wants_reply { now + REPORT } else { due });
             }

@@ -12,6 +12,7 @@ use quorate_net::Backoff;
 use quorate_pgclient::Client;
 use quorate_pgclient::replication::{Change, Lsn, Relation};
 use quorate_planner::catalog::{CatalogView, TableId};
+use quorate_storage::mutation::planted;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -100,7 +101,8 @@ impl Stream<'_, '_> {
             };
             let Err(error) = committed.await else { return Ok(()) };
             self.worker.session.abandon().await;
-            if !error.is_retryable() || error.is(SqlState::ADMIN_SHUTDOWN) || attempt == ATTEMPTS {
+            let is_refused = error.is_retryable() || error.is_ambiguous() && planted("subscription-retries-unknown");
+            if !is_refused || error.is(SqlState::ADMIN_SHUTDOWN) || attempt == ATTEMPTS {
                 return Err(error);
             }
             pauses.wait(&self.worker.job.runtime).await;
@@ -168,8 +170,9 @@ impl Stream<'_, '_> {
             return Ok(None);
         }
         let name = || format!("{}.{}", relation.schema, relation.name);
+        let is_copied = |copied_at| commit.0 < copied_at && !planted("subscription-repeats-copied");
         match members.get(&relation.id) {
-            Some(member) if member.copied_at.is_some_and(|copied_at| commit.0 < copied_at) => Ok(None),
+            Some(member) if member.copied_at.is_some_and(is_copied) => Ok(None),
             Some(member) if view.table(member.table).is_some() => Ok(Some(member.table)),
             Some(_) => {
                 let message = format!("logical replication target relation \"{}\" does not exist", name());

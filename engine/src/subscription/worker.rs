@@ -19,6 +19,7 @@ use quorate_exec::subscription::{Activity, Failure, Member, Position, Subscripti
 use quorate_net::Backoff;
 use quorate_pgclient::replication::Lsn;
 use quorate_planner::catalog::{CatalogView, DatabaseId, Role};
+use quorate_storage::mutation::planted;
 use quorate_txn::Transaction;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -235,7 +236,8 @@ impl<'j> Worker<'j> {
         let (txn, view) = self.session.open_transaction()?;
         self.job.tenure.fence(txn).await?;
         let stored = Subscription::get(txn, self.subscription.database, &self.subscription.name).await?;
-        if stored.as_ref() != Some(&self.subscription) || self.subscription.position(txn).await? != self.position {
+        let has_moved = self.subscription.position(txn).await? != self.position;
+        if stored.as_ref() != Some(&self.subscription) || has_moved && !planted("subscription-retries-unknown") {
             return Err(outdated());
         }
         owner_of(&self.subscription, &view)?;

@@ -1,4 +1,4 @@
-//! Bugs in backups, the feed of changes and holds.
+//! Bugs in backups, the feed of changes, holds and subscriptions.
 
 use super::{Finder, Mutation};
 
@@ -62,5 +62,20 @@ pub(super) const BUGS: &[Mutation] = &[
         name: "discard-unfenced",
         what: "a span is discarded before the history floor has risen",
         finder: Finder::Test("an_interval_that_begins_before_a_discard_is_too_old"),
+    },
+    Mutation {
+        name: "subscription-confirms-unstored",
+        what: "a subscription confirms what it has received, and loses it in a crash",
+        finder: Finder::Seed { workload: "subscription", seed: 1, within: None },
+    },
+    Mutation {
+        name: "subscription-repeats-copied",
+        what: "a subscription applies the commits that the first copy of a table holds already",
+        finder: Finder::Seed { workload: "subscription", seed: 1, within: None },
+    },
+    Mutation {
+        name: "subscription-retries-unknown",
+        what: "a subscription repeats a commit whose outcome is unknown, without reading its position again",
+        finder: Finder::Seed { workload: "subscription", seed: 1, within: None },
     },
 ];
