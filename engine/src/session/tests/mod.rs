@@ -1,5 +1,6 @@
 //! Tests of sessions on a node in memory that need more than a script of `tests/sql/`: threads, time, or a look inside.
 
+mod apply;
 mod backup;
 mod beside;
 mod catalog_changes;

@@ -1,0 +1,166 @@
+//! The applier of subscriptions, with sequences of changes that only PostgreSQL sends: Quorate sends net effects.
+
+use super::{answer, connect, node, run_all};
+use crate::error::{Result, SqlState};
+use crate::session::{Applier, Session, Streamed};
+use quorate_pgclient::replication::{Change, Column, Datum, Identity, Lsn, OldRow, Relation, Tuple};
+use quorate_planner::catalog::TableId;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
+/// An applier for the table `t (a, b, c)`, whose first `key` columns are the source's identity.
+async fn applier(session: &mut Session, key: usize) -> Applier {
+    let id = answer(session, "SELECT 't'::regclass::oid").await.lines().nth(1).unwrap().parse().unwrap();
+    let column = |(at, name): (usize, &str)| Column { is_key: at < key, name: name.into(), type_id: 25, modifier: -1 };
+    let columns = ["a", "b", "c"].into_iter().enumerate().map(column).collect();
+    let relation = Relation { id: 1, schema: "s".into(), name: "t".into(), identity: Identity::Default, columns };
+    let mut applier = Applier::default();
+    applier.describe(relation, TableId(id));
+    applier
+}
+
+/// Applies changes in one transaction; the position of each is its index.
+async fn apply(session: &mut Session, applier: &mut Applier, calls: Vec<Vec<Change>>) -> Result<()> {
+    run_all(session, &["BEGIN", "SET LOCAL session_replication_role = replica"]).await;
+    let mut applied = Ok(());
+    for changes in calls {
+        let streamed = Vec::from_iter((0..).zip(changes).map(|(at, change)| Streamed { commit: Lsn(at), change }));
+        if applied.is_ok() {
+            applied = session.apply(applier, &streamed).await;
+        }
+    }
+    run_all(session, &[if applied.is_ok() { "COMMIT" } else { "ROLLBACK" }]).await;
+    applied
+}
+
+/// Values between spaces; `~` is one that is unchanged.
+fn tuple(text: &str) -> Tuple {
+    let datum = |value: &str| if value == "~" { Datum::Unchanged } else { Datum::Text(value.to_owned().into()) };
+    text.split(' ').map(datum).collect()
+}
+
+fn insert(new: &str) -> Change {
+    Change::Insert { relation: 1, new: tuple(new) }
+}
+
+fn update(old: &str, new: &str) -> Change {
+    Change::Update { relation: 1, old: Some(OldRow::Whole(tuple(old))), new: tuple(new) }
+}
+
+fn delete(old: &str) -> Change {
+    Change::Delete { relation: 1, old: OldRow::Whole(tuple(old)) }
+}
+
+async fn rows(session: &mut Session) -> Vec<String> {
+    let text = answer(session, "SELECT concat_ws(' ', a, b, c) FROM t").await;
+    let mut rows: Vec<String> = text.lines().skip(1).map(str::to_owned).collect();
+    rows.pop();
+    rows.sort();
+    rows
+}
+
+/// A change that the source could make to these rows, which it makes. `b` is unique with `a`, if that is a key.
+fn random_change(rng: &mut StdRng, rows: &mut Vec<[String; 3]>, has_key: bool) -> Change {
+    let old = (!rows.is_empty() && rng.random_bool(0.7)).then(|| rows.swap_remove(rng.random_range(0..rows.len())));
+    let values = if has_key { 30 } else { 2 };
+    let mut new = loop {
+        let mut number = || rng.random_range(0..values).to_string();
+        let new = [number(), number(), ["1.0", "1.00", "2"][rng.random_range(0..3)].to_owned()];
+        if !has_key || rows.iter().all(|row| row[0] != new[0] && row[1] != new[1]) {
+            break new;
+        }
+    };
+    let change = match old {
+        Some(old) if rows.len() > 12 || rng.random_bool(0.2) => return delete(&old.join(" ")),
+        Some(old) if rng.random_bool(0.3) => {
+            new[2].clone_from(&old[2]);
+            update(&old.join(" "), &format!("{} {} ~", new[0], new[1]))
+        }
+        Some(old) => update(&old.join(" "), &new.join(" ")),
+        None => insert(&new.join(" ")),
+    };
+    rows.push(new);
+    change
+}
+
+#[tokio::test]
+async fn a_batch_has_the_effect_of_its_changes_one_by_one() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    let parts = "CREATE TABLE t0 PARTITION OF t FOR VALUES FROM (0) TO (1); CREATE TABLE t1 PARTITION OF t DEFAULT";
+    let (columns, mut rng) = ("(a int NOT NULL, b int, c numeric)", StdRng::seed_from_u64(1));
+    for (key, definition) in [
+        (1, "; ALTER TABLE t ADD PRIMARY KEY (a), ADD UNIQUE (b)".to_owned()),
+        (1, "; CREATE UNIQUE INDEX ON t (a DESC); ALTER TABLE t ADD own serial PRIMARY KEY".to_owned()),
+        (1, format!("PARTITION BY RANGE (b); {parts}")),
+        (3, String::new()),
+        (3, format!("PARTITION BY RANGE (a); {parts}; CREATE INDEX ON t (c, b)")),
+    ] {
+        run_all(&mut session, &[&format!("CREATE TABLE t {columns} {definition}")]).await;
+        let (mut applier, mut model) = (applier(&mut session, key).await, Vec::new());
+        for length in [1, 2, 40, 3, 100, 7] {
+            let mut call = || (0..length).map(|_| random_change(&mut rng, &mut model, key == 1)).collect();
+            apply(&mut session, &mut applier, vec![call(), call()]).await.unwrap();
+            let mut expected: Vec<String> = model.iter().map(|row| row.join(" ")).collect();
+            expected.sort();
+            assert_eq!(rows(&mut session).await, expected, "{definition}");
+        }
+        run_all(&mut session, &["DROP TABLE t"]).await;
+    }
+}
+
+#[tokio::test]
+async fn an_error_names_the_table_the_key_and_the_position() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    let create = "CREATE TABLE t (a int PRIMARY KEY, b int UNIQUE, c text); INSERT INTO t VALUES (1, 1, 'x')";
+    run_all(&mut session, &[create]).await;
+    let mut applier = applier(&mut session, 1).await;
+    for (change, code, place) in [
+        (insert("3 1 y"), SqlState::UNIQUE_VIOLATION, "INSERT into s.t has the key (a)=(3)"),
+        (update("4 4 y", "4 5 y"), SqlState::NO_DATA_FOUND, "UPDATE of s.t has the key (a)=(4)"),
+        (delete("four 4 y"), SqlState::INVALID_TEXT_REPRESENTATION, "DELETE from s.t has the key (a)=(four)"),
+        (insert("5 5 ~"), SqlState::PROTOCOL_VIOLATION, "(a)=(5)"),
+        (insert("6 6"), SqlState::PROTOCOL_VIOLATION, "(a)=(6)"),
+        (insert(&format!("7 7 {}", "x".repeat(8 << 20))), SqlState::PROGRAM_LIMIT_EXCEEDED, "(a)=(7)"),
+    ] {
+        let changes = vec![insert("2 2 y"), change, insert("9 9 y")];
+        let error = apply(&mut session, &mut applier, vec![changes]).await.unwrap_err();
+        let detail = error.detail().unwrap_or_default();
+        assert!(
+            error.is(code) && detail.ends_with(&format!("{place}, and was committed at 0/1.")),
+            "{error}: {detail}"
+        );
+    }
+    assert_eq!(rows(&mut session).await, ["1 1 x"]);
+}
+
+#[tokio::test]
+async fn only_the_row_triggers_of_replicas_fire_and_they_see_each_change() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    let schema = "
+        CREATE TABLE t (a int PRIMARY KEY, b int UNIQUE DEFERRABLE, c text);
+        CREATE TABLE child (a int REFERENCES t ON DELETE CASCADE);
+        CREATE TABLE log (n serial, line text);
+        CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS
+            $$ BEGIN INSERT INTO log (line) SELECT TG_NAME || ':' || coalesce(sum(b), 0) FROM t; RETURN NULL; END $$;
+        INSERT INTO t VALUES (1, 1, 'x'), (2, 2, 'x');
+        INSERT INTO child VALUES (1);
+        CREATE TRIGGER origin AFTER UPDATE ON t FOR EACH ROW EXECUTE FUNCTION note();
+        CREATE TRIGGER replica AFTER UPDATE ON t FOR EACH ROW EXECUTE FUNCTION note();
+        CREATE TRIGGER whole AFTER UPDATE ON t EXECUTE FUNCTION note();
+        ALTER TABLE t ENABLE REPLICA TRIGGER replica, ENABLE ALWAYS TRIGGER whole";
+    run_all(&mut session, &[schema]).await;
+    let mut applier = applier(&mut session, 1).await;
+    let truncate = Change::Truncate { relations: vec![1], cascades: false, restarts_identity: false };
+    let calls = vec![
+        vec![update("1 1 x", "1 2 x")],
+        vec![update("2 2 x", "2 3 x"), update("2 3 x", "2 4 x"), delete("1 2 x"), truncate, insert("5 5 y")],
+    ];
+    apply(&mut session, &mut applier, calls).await.unwrap();
+    assert_eq!(rows(&mut session).await, ["5 5 y"]);
+    let seen =
+        answer(&mut session, "SELECT string_agg(line, ' ' ORDER BY n), (SELECT count(*) FROM child) FROM log").await;
+    assert_eq!(seen.lines().nth(1), Some("replica:4 replica:5 replica:6 | 1"));
+}
