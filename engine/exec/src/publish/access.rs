@@ -3,7 +3,9 @@
 use super::selection::Selection;
 use crate::eval::Facts;
 use crate::history::{Timeline, lineage, needed_rights, own_rights};
+use quorate_planner::catalog::Stored;
 use quorate_planner::catalog::acl::Rights;
+use quorate_planner::catalog::publication::Operation;
 use quorate_txn::{Client, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
 
@@ -41,8 +43,10 @@ impl Access {
             if !above.any(|above| own_rights(known, actor, above).has(Rights::SELECT)) {
                 needed_rights(known, actor, known.table(table.id).unwrap_or(table))?;
             }
-            let mut sent = columns.iter().map(|column| &table.columns[column.place]);
-            if let Some(column) = sent.find(|column| withdrawn.contains(&(table.id, column.id))) {
+            let sent = columns.iter().map(|column| table.columns[column.place].id);
+            let filters = Operation::ALL.into_iter().flat_map(|operation| member.published.filters(operation));
+            let mut used = sent.chain(filters.flat_map(Stored::columns));
+            if let Some(column) = used.find(|id| withdrawn.contains(&(table.id, *id))).and_then(|id| table.column(id)) {
                 let message = format!("permission denied for column \"{}\" of table \"{}\"", column.name, table.name);
                 return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)
                     .with_detail("The column was dropped before the role could read the table."));

@@ -6,13 +6,13 @@
 //!   ATTACH                       they come there, and go from the table that they were sent as
 //!   CREATE TABLE AS, UNDROP      the rows come
 //! ```
-//! Rows go by a Truncate only if that means all rows of the consumer's table, and all tables that refer to it are part of the
-//! message: PostgreSQL refuses any other. Otherwise each row is deleted.
+//! Rows go by deletes, which spare the rows that the consumer has from elsewhere. A Truncate stands for TRUNCATE, and for rows that no
+//! key names. It must mean all rows of the consumer's table, and include all tables that refer to it: PostgreSQL refuses any other.
 
 use super::selection::{Member, Selection};
 use crate::history::lineage;
 use quorate_planner::catalog::publication::Operation;
-use quorate_planner::catalog::{Table, TableId};
+use quorate_planner::catalog::{Column, Table, TableId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The work of one commit. The tables of the first two lists are those from before it.
@@ -33,9 +33,8 @@ impl<'s> Transition<'s> {
         let mut by_target: BTreeMap<u32, Vec<&Member>> = BTreeMap::new();
         before.members.values().for_each(|member| by_target.entry(member.target()).or_default().push(member));
         let loses_rows = |member: &&Member| has_lost_rows(member, before, after) && sends_loss(member, after);
-        let is_whole = |members: &Vec<&Member>| {
-            members.iter().all(|member| loses_rows(member) && member.published.publishes(Operation::Truncate))
-        };
+        let is_whole =
+            |members: &Vec<&Member>| members.iter().all(|member| loses_rows(member) && needs_truncate(member, after));
         let mut whole: BTreeSet<u32> = by_target.iter().filter(|(_, it)| is_whole(it)).map(|(id, _)| *id).collect();
         loop {
             let is_free = |id: &u32| by_target[id].iter().all(|it| has_no_referrer_outside(it, &whole, before, after));
@@ -89,6 +88,22 @@ fn sends_loss(member: &Member, after: &Selection) -> bool {
     }
 }
 
+/// Whether the loss of a table's rows is best sent as a Truncate.
+fn needs_truncate(member: &Member, after: &Selection) -> bool {
+    let (old, new) = (&member.table, after.catalog.table(member.table.id));
+    let mut key =
+        member.published.columns.iter().filter(|sent| sent.is_key).map(|sent| &old.columns[sent.place]).peekable();
+    // The consumer's table has the new types by now, and may not find its rows by old values.
+    let is_converted =
+        |column: &Column| new.and_then(|new| new.column(column.id)).is_some_and(|now| now.ty != column.ty);
+    let lacks_key = member.published.identity == 'f' || key.peek().is_none() || key.any(is_converted);
+    member.published.publishes(Operation::Truncate) && (lacks_key || new.is_some_and(|new| is_truncated(old, new)))
+}
+
+fn is_truncated(old: &Table, new: &Table) -> bool {
+    old.primary.id != new.primary.id && !is_reshaped(old, new)
+}
+
 /// Whether a table was rewritten for new columns, types or a new primary key.
 fn is_reshaped(old: &Table, new: &Table) -> bool {
     let mut pairs = old.columns.iter().zip(&new.columns);
@@ -101,8 +116,8 @@ fn has_no_referrer_outside(member: &Member, whole: &BTreeSet<u32>, before: &Sele
     let mut referrers = lineage(&before.catalog, &member.table).flat_map(|table| &table.referenced_by);
     referrers.all(|reference| {
         let Some(old) = before.catalog.table(reference.child) else { return true };
-        let is_truncated = |new: &Table| new.primary.id != old.primary.id && !is_reshaped(old, new);
         lineage(&before.catalog, old).any(|above| whole.contains(&above.id.0))
-            || !before.members.contains_key(&old.id.0) && after.catalog.table(old.id).is_some_and(|it| is_truncated(it))
+            || !before.members.contains_key(&old.id.0)
+                && after.catalog.table(old.id).is_some_and(|it| is_truncated(old, it))
     })
 }

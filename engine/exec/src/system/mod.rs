@@ -96,6 +96,8 @@ pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Ro
         Box::pin(crate::history::hold_rows(context)).await?
     } else if table.schema == system::QUORATE_ID {
         Box::pin(cluster::rows(table.name, context.env)).await?
+    } else if table.name == "pg_replication_slots" {
+        Box::pin(crate::history::slot_rows(context)).await?
     } else if table.name == "pg_prepared_xacts" {
         cluster::prepared_rows(facts.cluster.as_ref()).await?
     } else {

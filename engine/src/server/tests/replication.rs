@@ -118,7 +118,9 @@ async fn rows_that_a_schema_change_moves_are_sent() {
         ("TRUNCATE one", "-1"),
         ("TRUNCATE t; INSERT INTO t VALUES (1)", "T1 +1"),
         ("ALTER TABLE up ALTER n TYPE text USING n + 1", "-7 +7,2"),
-        ("TRUNCATE up, down", "T2"),
+        ("TRUNCATE up, down; INSERT INTO up VALUES (8)", "T2 +8"),
+        ("DROP TABLE down; ALTER TABLE up ALTER n TYPE int USING 3", "-8 +8,3"),
+        ("ALTER TABLE up ALTER id TYPE bigint USING id * 10", "T1 +80,3"),
     ];
     expect(schema, &steps).await;
 }
