@@ -84,7 +84,8 @@ pub(super) async fn unpublished(source: &mut Source, report: &mut Report) -> Res
         let text = format!("large objects do not move, and the source has {objects}; keep them in bytea columns");
         report.add(Level::Loss, text, []);
     }
-    let sql = "SELECT 'publication', pubname FROM pg_publication UNION ALL SELECT 'subscription', subname \
+    let sql = "SELECT 'publication', pubname FROM pg_publication WHERE pubname <> 'quorate_migrate' \
+        UNION ALL SELECT 'subscription', subname \
         FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database() ORDER BY 1, 2";
     let others = source.session.rows(sql).await?.into_iter().map(|[kind, name]| format!("{kind} {}", quoted(&name)));
     report.list(Level::Loss, "publications and subscriptions do not move; create them again afterwards", others);

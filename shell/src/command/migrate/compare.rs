@@ -4,7 +4,7 @@ use super::super::Context;
 use super::super::units::counted;
 use super::progress::Progress;
 use super::source::Session;
-use super::sql::{Name, PUBLISHABLE, RELATIONS, identifier, number};
+use super::sql::{self, Name, identifier, number};
 use super::stop::Stop;
 use super::target::Target;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,12 +25,8 @@ pub(super) async fn tables(
     at: u64,
     tables: &BTreeSet<Name>,
 ) -> Result<Compared, Stop> {
-    let sql = format!(
-        "SELECT n.nspname, c.relname, a.attname FROM pg_attribute a, {RELATIONS} AND {PUBLISHABLE} \
-         AND a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY c.oid, a.attnum"
-    );
     let mut columns: BTreeMap<Name, Vec<String>> = BTreeMap::new();
-    for [schema, name, column] in source.rows(&sql).await? {
+    for [schema, name, column] in source.rows(&sql::columns()).await? {
         columns.entry(Name::new(schema, name)).or_default().push(identifier(&column));
     }
     let (mut compared, mut progress) = (Compared::default(), Progress::new(context, "compare"));

@@ -59,10 +59,10 @@ pub(super) fn schema(source: &Source) -> impl Future<Output = Result<Vec<Stateme
 }
 
 fn run(conninfo: &str, password: Option<String>, server: u32) -> Result<Vec<Statement>, String> {
-    let version = output(Command::new("pg_dump").arg("--version"))?;
-    let own = major(&version).ok_or("pg_dump does not tell its version")?;
+    let needed = |why: String| format!("{why}; put a pg_dump of PostgreSQL {server} or later on PATH");
+    let own = major(&output(Command::new("pg_dump").arg("--version")).map_err(needed)?).unwrap_or(0);
     if own < server {
-        return Err(format!("pg_dump is of PostgreSQL {own}, and cannot read PostgreSQL {server}"));
+        return Err(needed(format!("pg_dump is of PostgreSQL {own}")));
     }
     let mut command = Command::new("pg_dump");
     // The string has the service's values already, and the service's password would win over the variable.
@@ -80,7 +80,11 @@ fn output(command: &mut Command) -> Result<String, String> {
     let ran = command.stdin(Stdio::null()).output().map_err(|error| format!("pg_dump cannot be run: {error}"))?;
     let Output { status, stdout, stderr } = ran;
     if !status.success() {
-        return Err(format!("pg_dump failed ({status}): {}", String::from_utf8_lossy(&stderr).trim()));
+        let why = String::from_utf8_lossy(&stderr);
+        return Err(format!(
+            "pg_dump failed ({status}): {}",
+            why.lines().find(|line| line.contains("error:")).unwrap_or(why.trim())
+        ));
     }
     String::from_utf8(stdout).map_err(|_| "pg_dump's output is not UTF-8".to_owned())
 }

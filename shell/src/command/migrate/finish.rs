@@ -11,7 +11,7 @@ use super::super::units::counted;
 use super::progress::{Progress, await_marker};
 use super::report::{Level, Report};
 use super::source::{Session, Source};
-use super::sql::{Name, identifier, only, some};
+use super::sql::{Name, columns, number, only, some};
 use super::start::{has_publication, refresh_views};
 use super::state::{Fact, State};
 use super::stop::Stop;
@@ -19,7 +19,7 @@ use super::target::Target;
 use super::{MigrateArgs, compare, dump, plan, remove, writers};
 use crate::client::SqlError;
 use crate::exit::Failure;
-use crate::render::harmless;
+use crate::render::{harmless, quoted};
 use crate::repl::literal;
 use std::collections::BTreeSet;
 use std::io::{self, Write as _};
@@ -52,10 +52,9 @@ pub(super) async fn finish(
             state.add(target, Fact::Ended, ["finished".to_owned()]).await?;
         }
     }
-    let way_back = way_back_advice(target, &state).await?;
     remove::remove(source, target, &state).await?;
     say("The move is finished. Its subscription, slot and publication are removed.")?;
-    way_back.map_or(Ok(()), |advice| say(&advice))
+    way_back_advice(&state).map_or(Ok(()), |advice| say(&advice))
 }
 
 /// Writes a line of the result, for which a script may wait.
@@ -111,7 +110,17 @@ async fn switch_and_compare(
     if was_released {
         say("Writers may start on the target, or have started: an earlier run has said so.")?;
     } else {
-        release(args, source, target, state, &tables).await?;
+        let detached = async {
+            detach(args, source, target, state, &tables).await?;
+            writers::find(&mut source.session).await?.map_or(Ok(()), |writers| Err(still_active(writers)))
+        };
+        if let Err(stop) = detached.await {
+            if matches!(stop, Stop::Failed(_)) {
+                follow_again(target, state).await?;
+            }
+            return Err(stop);
+        }
+        release(target, state).await?;
         say(&format!("Writers may start on the target now ({:.1} s).", began.elapsed().as_secs_f64()))?;
     }
     refresh_views(context, source, target, true).await?;
@@ -144,18 +153,34 @@ async fn prepare(
         let hint = "Writers can go on at the source. Run the command without --finish until the target follows.";
         return Err(Stop::check_failed("the first copy is not complete", hint));
     };
-    undo_way_back(target, state).await?;
     if subscription.state == "disabled" {
-        target.alter_subscription("ENABLE").await?;
+        follow_again(target, state).await?;
     }
     let subscribed = target.subscribed().await?;
     let mut missing = source.tables().await?;
     missing.retain(|table| !(state.leaves_out(table) || tables.contains(table) && subscribed.contains(table)));
-    if missing.is_empty() {
-        return Ok(());
+    if !missing.is_empty() {
+        let message = format!("the source has tables that the move does not know: {}", some(&missing));
+        let hint = "Create or rename them at the target, and run the command without --finish.";
+        return Err(Stop::check_failed(message, hint));
     }
-    let message = format!("the source has tables that the move does not know: {}", some(&missing));
-    Err(Stop::check_failed(message, "Create or rename them at the target, and run the command without --finish."))
+    // Without a change of a row, the subscription does not notice a new column.
+    let present: BTreeSet<[String; 3]> = target.rows(&columns()).await?.into_iter().collect();
+    let absent = source.session.rows(&columns()).await?.into_iter().filter(|column| !present.contains(column));
+    let absent = absent.map(|[schema, name, column]| (Name::new(schema, name), quoted(&column)));
+    let absent: Vec<String> =
+        absent.filter(|(table, _)| tables.contains(table)).map(|(table, column)| format!("{table}.{column}")).collect();
+    if !absent.is_empty() {
+        let message = format!("the source has columns that the target lacks: {}", some(absent));
+        return Err(Stop::check_failed(message, "Add them at the target, with the same defaults."));
+    }
+    Ok(())
+}
+
+/// Takes back the steps towards a release that was not stored.
+pub(super) async fn follow_again(target: &mut Target, state: &mut State) -> Result<(), SqlError> {
+    undo_way_back(target, state).await?;
+    target.alter_subscription("ENABLE").await
 }
 
 /// Waits for the source's last commit, and looks for changes of its schema meanwhile.
@@ -196,8 +221,8 @@ fn expect_same(state: &State, fingerprints: &[String]) -> Result<(), Stop> {
     Err(Stop::check_failed("the source's schema has changed since the move began", hint))
 }
 
-/// Makes the target independent of the source, and stores the ID of that state.
-async fn release(
+/// Makes the target independent of the source.
+async fn detach(
     args: &MigrateArgs,
     source: &mut Source,
     target: &mut Target,
@@ -214,6 +239,11 @@ async fn release(
         target.run(&format!("CREATE PUBLICATION {WAY_BACK}{list}")).await?;
         target.run(&format!("SELECT pg_create_logical_replication_slot({}, 'pgoutput')", literal(&slot))).await?;
     }
+    Ok(())
+}
+
+/// Stores the ID of the target's last state without writers. A cursor keeps that state readable.
+async fn release(target: &mut Target, state: &mut State) -> Result<(), Stop> {
     target.run("BEGIN").await?;
     let [id] = target.row(&format!("SELECT quorate.create_cursor({})", literal(&state.label()))).await?;
     state.add(target, Fact::Released, [id]).await?;
@@ -247,7 +277,7 @@ async fn compare_all(
     state: &State,
     tables: &BTreeSet<Name>,
 ) -> Result<(), Stop> {
-    let id = state.get(Fact::Released).map_or(0, |id| super::sql::number(id));
+    let id = state.get(Fact::Released).map_or(0, |id| number(id));
     let compared = compare::tables(context, snapshot, target, id, tables).await?;
     if compared.differences.is_empty() {
         let (tables, rows) = (counted(tables.len() as u64, "table"), counted(compared.rows, "row"));
@@ -285,14 +315,11 @@ pub(super) async fn undo_way_back(target: &mut Target, state: &mut State) -> Res
 }
 
 /// The statement with which the source takes the way back, if there is one.
-pub(super) async fn way_back_advice(target: &mut Target, state: &State) -> Result<Option<String>, SqlError> {
-    let Some(slot) = state.get(Fact::WayBack) else { return Ok(None) };
-    let [user] = target.row("SELECT current_user").await?;
-    let (user, database) = (identifier(&user), identifier(&target.database));
-    Ok(Some(format!(
-        "The target keeps its changes for the way back. At the source, connect to its database {database} as {user}:\n    \
+pub(super) fn way_back_advice(state: &State) -> Option<String> {
+    let slot = literal(state.get(Fact::WayBack)?);
+    Some(format!(
+        "The target keeps its changes for the way back. Type this at the source, with the target's URL:\n    \
          CREATE SUBSCRIPTION {WAY_BACK} CONNECTION '...' PUBLICATION {WAY_BACK}\n        \
-         WITH (copy_data = false, create_slot = false, slot_name = {});",
-        literal(slot)
-    )))
+         WITH (copy_data = false, create_slot = false, slot_name = {slot});"
+    ))
 }

@@ -60,11 +60,7 @@ impl Plan {
                 tables.retain(|table| accepted.tables.contains(table));
                 report.list(Level::Loss, "these tables are refused, so their rows do not move", &left_out);
             }
-            Err(why) => {
-                let remedy =
-                    format!("The schema is read by a pg_dump of PostgreSQL {} or later on PATH.", source.version);
-                report.add(Level::Blocker, why, [remedy]);
-            }
+            Err(why) => report.add(Level::Blocker, why, []),
         }
         if checks::tables(source, &tables, &mut report).await? {
             checks::large_rows(source, &tables, &mut report).await?;

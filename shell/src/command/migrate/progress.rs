@@ -2,7 +2,7 @@
 
 use super::super::Context;
 use super::super::units::counted;
-use super::source::{NAME, Source};
+use super::source::{NAME, Source, is_published};
 use super::sql::{RELATIONS, number};
 use super::stop::Stop;
 use super::target::{Subscription, Target};
@@ -66,7 +66,7 @@ fn trouble(subscription: &Subscription) -> String {
 
 /// Waits until all tables are copied.
 pub(super) async fn await_copy(context: &Context, source: &mut Source, target: &mut Target) -> Result<(), Stop> {
-    let published = super::source::is_published("c.oid");
+    let published = is_published("c.oid");
     let sql = format!("SELECT sum(greatest(c.reltuples, 0)::int8) FROM {RELATIONS} AND {published}");
     let [expected] = source.session.row(&sql).await?.map(|rows: String| number(&rows));
     let (mut progress, mut has_waited) = (Progress::new(context, "copy"), false);

@@ -28,10 +28,11 @@ pub(super) async fn abandon(context: &Context, source: &mut Source, target: &mut
         state.add(target, Fact::Ended, ["abandoned".to_owned()]).await?;
     }
     undo_way_back(target, &mut state).await?;
-    let way_back = way_back_advice(target, &state).await?;
     remove(source, target, &state).await?;
     context.note("The move is given up. The source is as before; the target keeps its tables and roles.");
-    way_back.iter().for_each(|advice| context.note(&harmless(advice)));
+    if let Some(advice) = way_back_advice(&state) {
+        context.note(&harmless(&advice));
+    }
     Ok(())
 }
 

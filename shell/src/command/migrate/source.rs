@@ -94,6 +94,10 @@ impl Source {
             return Err(Stop::check_failed(message, "Upgrade it, or move it with pg_dump."));
         }
         let mut session = Session::start(client).await?;
+        if session.row("SELECT version() LIKE '%(Quorate %'").await? == ["t"] {
+            let failure = Failure::new(Exit::Usage, "the source is Quorate, not PostgreSQL");
+            return Err(failure.with_hint("The source comes first. A backup moves data between clusters.").into());
+        }
         let [oid, cluster] = session
             .row(
                 "SELECT oid, (SELECT system_identifier FROM pg_control_system()) \

@@ -51,6 +51,14 @@ impl fmt::Display for Name {
     }
 }
 
+/// The query for the columns of all tables that can be published, in their order: schema, table and name.
+pub(super) fn columns() -> String {
+    format!(
+        "SELECT n.nspname, c.relname, a.attname FROM pg_attribute a, {RELATIONS} AND {PUBLISHABLE} \
+         AND a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY c.oid, a.attnum"
+    )
+}
+
 /// A name in quotes, always: the two sides reserve different words.
 pub(super) fn identifier(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))

@@ -2,6 +2,7 @@
 
 use super::super::Context;
 use super::super::units::counted;
+use super::finish::follow_again;
 use super::plan::Plan;
 use super::progress;
 use super::remove::drop_slot;
@@ -188,8 +189,7 @@ async fn subscribe(
                 if source.has_address_for_nodes() || target.row(&sql).await? == [without_password(&connection)] {
                     target.alter_subscription(&format!("CONNECTION {}", literal(&connection))).await?;
                 }
-                super::finish::undo_way_back(target, state).await?;
-                target.alter_subscription("ENABLE").await?;
+                follow_again(target, state).await?;
             }
             if !tables.is_subset(&target.subscribed().await?) {
                 target.alter_subscription("REFRESH PUBLICATION").await.map_err(of_nodes)?;

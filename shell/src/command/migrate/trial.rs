@@ -13,6 +13,8 @@ use std::sync::Arc;
 /// Statements that only describe an object, and so fail along with it.
 const DESCRIBING: [&str; 3] = ["COMMENT ON ", "GRANT ", "REVOKE "];
 
+const ROUTINES: [&str; 2] = ["CREATE FUNCTION ", "CREATE PROCEDURE "];
+
 /// The target, as far as a statement can depend on it.
 pub(super) struct Stage<'a> {
     pub(super) database: &'a str,
@@ -65,23 +67,27 @@ async fn run_on(
         scratch = Target::connect(connector, stage.database).await?;
     }
     bar.set_length(statements.len() as u64);
-    let (mut routines, mut has_refused) = (Vec::new(), false);
+    let (mut routines, mut has_refused, mut follows_refused) = (Vec::new(), false, false);
     for statement in statements {
         bar.inc(1);
-        match scratch.run(&statement.sql).await {
-            Ok(()) => {
-                accepted.statements.push(statement.sql.clone());
-                let is_routine =
-                    ["CREATE FUNCTION ", "CREATE PROCEDURE "].iter().any(|it| statement.sql.starts_with(it));
-                routines.extend(is_routine.then_some(statement));
-            }
-            Err(error) if error.kind == ErrorKind::Connection => return Err(error),
-            Err(error) if has_refused && is_missing(&error) && is_description(statement) => {}
-            Err(error) => {
-                has_refused = true;
-                report.add(Level::Loss, format!("refused: {}", error.message), [statement.shown()]);
-            }
+        let Err(error) = scratch.run(&statement.sql).await else {
+            accepted.statements.push(statement.sql.clone());
+            routines.extend(ROUTINES.iter().any(|start| statement.sql.starts_with(start)).then_some(statement));
+            follows_refused = false;
+            continue;
+        };
+        if error.kind == ErrorKind::Connection {
+            return Err(error);
         }
+        // A dump names an object's owner right after it has created the object.
+        let is_consequence = follows_refused && names_owner(&statement.sql)
+            || has_refused && is_missing(&error) && is_description(&statement.sql);
+        if !is_consequence {
+            let is_guard = statement.sql.starts_with("REVOKE ") || statement.shown().contains(" AS RESTRICTIVE");
+            let effect = if is_guard { ", so roles get more than at the source" } else { "" };
+            report.add(Level::Loss, format!("refused{effect}: {}", error.message), [statement.shown()]);
+        }
+        (has_refused, follows_refused) = (true, true);
     }
     check_bodies(&mut scratch, &routines, report).await?;
     accepted.tables = scratch.tables().await?;
@@ -113,9 +119,11 @@ fn is_missing(error: &SqlError) -> bool {
     matches!(error.sqlstate.as_deref(), Some("42P01" | "42704" | "42883" | "3F000"))
 }
 
-fn is_description(statement: &Statement) -> bool {
-    let sql = &statement.sql;
+fn names_owner(sql: &str) -> bool {
+    sql.starts_with("ALTER ") && sql.contains(" OWNER TO ")
+}
+
+fn is_description(sql: &str) -> bool {
     let is_membership = sql.starts_with("GRANT ") && !sql.contains(" ON ");
-    let is_owner = sql.starts_with("ALTER ") && sql.contains(" OWNER TO ");
-    is_owner || !is_membership && DESCRIBING.iter().any(|start| sql.starts_with(start))
+    !is_membership && DESCRIBING.iter().any(|start| sql.starts_with(start))
 }

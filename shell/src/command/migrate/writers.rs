@@ -4,7 +4,7 @@
 //! prepared, and its snapshot is the source's last state. A writer that comes later waits, and `pg_locks` shows it.
 
 use super::source::{Session, Source, is_published};
-use super::sql::{Name, only, some};
+use super::sql::{Name, number, only, some};
 use super::stop::Stop;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -59,5 +59,5 @@ pub(super) async fn bystanders(source: &mut Source) -> Result<u64, Stop> {
         AND application_name NOT IN (current_setting('application_name'), 'pg_dump') \
         AND pid NOT IN (SELECT pid FROM pg_stat_replication)";
     let [count] = source.session.row(sql).await?;
-    Ok(super::sql::number(&count))
+    Ok(number(&count))
 }
