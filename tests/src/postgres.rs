@@ -1,5 +1,6 @@
 //! Finds PostgreSQL 15 and starts temporary servers of it, for the tests that compare answers.
 
+use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -58,6 +59,17 @@ impl Directory {
         let copy = Directory::empty(&self.programs, self.user)?;
         output(Command::new("cp").arg("-Rp").arg(self.data()).arg(copy.data()))?;
         Ok(copy)
+    }
+
+    /// Writes a file that only the server can read, such as `server.key`.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn write(&self, name: &str, text: &str) -> Result<(), String> {
+        let file = self.data().join(name);
+        std::fs::write(&file, text).map_err(failed)?;
+        std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o600)).map_err(failed)?;
+        std::os::unix::fs::chown(&file, self.user, None).map_err(failed)
     }
 
     /// Starts a server on loopback, with further settings as `name=value`.

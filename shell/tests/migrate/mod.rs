@@ -1,0 +1,144 @@
+//! `quorate migrate` from a real PostgreSQL that wants TLS and SCRAM. `tests/clients/migrate` has the long cases.
+
+use crate::Server;
+use crate::support::{Ran, quorate, run};
+use quorate_tests::postgres::{Directory, Postgres, programs_or_skip};
+use std::io::{BufRead, BufReader, Write};
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
+
+const PASSWORD: &str = "it's a s3cret";
+
+const SCHEMA: &str = "
+    CREATE ROLE mover LOGIN REPLICATION PASSWORD 'it''s a s3cret';
+    GRANT CREATE ON DATABASE postgres TO mover;
+    GRANT CREATE ON SCHEMA public TO mover;
+    SET ROLE mover;
+    CREATE TABLE item (id serial PRIMARY KEY, name text);
+    CREATE TABLE log (line text);
+    CREATE TABLE shape (id int PRIMARY KEY, outline polygon);
+    INSERT INTO item (name) SELECT 'item ' || i FROM generate_series(1, 100) i;";
+
+struct Move {
+    programs: PathBuf,
+    postgres: Postgres,
+    folder: tempfile::TempDir,
+}
+
+impl Move {
+    fn new(programs: PathBuf) -> Move {
+        let (directory, folder) = (Directory::create(&programs, "C").unwrap(), tempfile::tempdir().unwrap());
+        let signed = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
+        std::fs::write(folder.path().join("root.crt"), signed.cert.pem()).unwrap();
+        directory.write("server.crt", &signed.cert.pem()).unwrap();
+        directory.write("server.key", &signed.signing_key.serialize_pem()).unwrap();
+        let access = "host all postgres 127.0.0.1/32 trust\nhostssl all mover 127.0.0.1/32 scram-sha-256\n";
+        directory.write("pg_hba.conf", access).unwrap();
+        Move { programs, postgres: directory.start(&["ssl=on", "wal_level=logical"]).unwrap(), folder }
+    }
+
+    fn node(&self) -> PathBuf {
+        self.folder.path().join("n1")
+    }
+
+    fn psql(&self) -> Command {
+        let mut psql = Command::new(self.programs.join("psql"));
+        psql.args(["-XqAt", "-v", "ON_ERROR_STOP=1", &self.postgres.address()]);
+        psql
+    }
+
+    fn source(&self, sql: &str) -> String {
+        let ran = Ran::from(self.psql().args(["-c", sql]).output().unwrap());
+        assert_eq!(ran.code, 0, "{sql}: {ran:?}");
+        ran.out.trim().to_owned()
+    }
+
+    fn target(&self, sql: &str) -> String {
+        let ran = run(["sql", self.node().to_str().unwrap(), "-q", "--format", "raw", "-e", sql]);
+        assert_eq!(ran.code, 0, "{sql}: {ran:?}");
+        ran.out.trim().to_owned()
+    }
+
+    /// A transaction at the source that has inserted a row, and waits for [`commit`].
+    fn writer(&self) -> Child {
+        let mut psql = self.psql().stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        writeln!(psql.stdin.as_ref().unwrap(), "BEGIN; INSERT INTO item (name) VALUES ('late') RETURNING id;").unwrap();
+        BufReader::new(psql.stdout.as_mut().unwrap()).read_line(&mut String::new()).unwrap();
+        psql
+    }
+
+    fn command(&self, flags: &[&str]) -> Command {
+        let source = format!(
+            "host=localhost hostaddr=127.0.0.1 port={} user=mover dbname=postgres \
+             sslmode=verify-full sslrootcert=root.crt channel_binding=require",
+            self.postgres.port()
+        );
+        let mut command = quorate();
+        command.args(["migrate", &source]).arg(self.node()).args(flags).current_dir(self.folder.path());
+        command.env("PGPASSWORD", PASSWORD).env("PATH", &self.programs).stdin(Stdio::null());
+        command
+    }
+
+    /// Runs the command, which must end with `code` and say all of `expected`.
+    #[track_caller]
+    fn migrate(&self, flags: &[&str], code: i32, expected: &[&str]) {
+        let ran = Ran::from(self.command(flags).output().unwrap());
+        let said = format!("{}{}", ran.out, ran.err);
+        assert!(ran.code == code && expected.iter().all(|text| said.contains(text)), "{}: {said}", ran.code);
+        assert!(!said.contains("s3cret"), "{said}");
+    }
+}
+
+fn commit(mut writer: Child) {
+    writeln!(writer.stdin.take().unwrap(), "SET LOCAL synchronous_commit = off; COMMIT;").unwrap();
+    assert!(writer.wait().unwrap().success());
+}
+
+#[test]
+fn a_move_survives_a_kill_and_ends_only_when_both_sides_are_equal() {
+    let Some(programs) = programs_or_skip() else { return };
+    let it = Move::new(programs);
+    let mut server = Server::start(&it.node(), None);
+    server.token();
+    it.source(SCHEMA);
+    let made = "SELECT (SELECT count(*) FROM pg_publication) + (SELECT count(*) FROM pg_replication_slots)";
+
+    let remedy = "ALTER TABLE public.log REPLICA IDENTITY FULL;";
+    it.migrate(&["--accept-losses"], 4, &[remedy, "CREATE TABLE public.shape", "1 blocker"]);
+    it.source(remedy);
+    it.migrate(&[], 4, &["0 blockers", "--accept-losses"]);
+    it.migrate(&["--check", "--accept-losses"], 0, &["their rows do not move\n    public.shape"]);
+    assert_eq!((&*it.source(made), &*it.target("SELECT count(*) FROM pg_roles WHERE rolname = 'mover'")), ("0", "0"));
+
+    // The open transaction holds up the slot, so the command is killed in the middle.
+    let writer = it.writer();
+    let mut first = it.command(&["--accept-losses"]).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut said = BufReader::new(first.stderr.take().unwrap()).lines();
+    assert!(said.any(|line| line.unwrap().starts_with("Subscribing")));
+    first.kill().unwrap();
+    first.wait().unwrap();
+    commit(writer);
+    it.migrate(&[], 0, &["The target follows the source"]);
+    assert_eq!(it.target("SELECT count(*) FROM item"), "101");
+    assert!(!it.target("SELECT subconninfo FROM pg_subscription").contains("s3cret"));
+
+    let writer = it.writer();
+    it.migrate(&["--finish"], 4, &["writers are still active", "on public.item"]);
+    commit(writer);
+    it.source("CREATE INDEX by_name ON item (name)");
+    it.migrate(&["--finish"], 4, &["CREATE INDEX by_name", "--accept-ddl"]);
+
+    it.target("UPDATE item SET name = 'other' WHERE id = 7");
+    let differs = "public.item: 102 rows on both sides, with other values";
+    it.migrate(&["--finish", "--accept-ddl"], 4, &["Writers may start on the target now", differs]);
+    assert_eq!(it.source(made), "2");
+    assert_eq!(it.target("INSERT INTO item (name) VALUES ('new') RETURNING id"), "103");
+    it.migrate(&[], 1, &["no more rows move"]);
+
+    // The next run neither sees the new row nor sets the sequence back.
+    it.source("UPDATE item SET name = 'other' WHERE id = 7");
+    it.migrate(&["--finish"], 0, &["Compared 2 tables with 102 rows: all are equal.", "The move is finished."]);
+    assert_eq!(it.target("SELECT nextval('item_id_seq') > 103"), "t");
+    assert_eq!((&*it.source(made), &*it.target("SELECT count(*) FROM pg_subscription")), ("0", "0"));
+    it.migrate(&["--accept-losses"], 4, &["is not empty"]);
+}
