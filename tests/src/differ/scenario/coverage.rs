@@ -37,6 +37,7 @@ kinds! {
         Routine => Made(&["CREATE FUNCTION % LANGUAGE sql", "CREATE FUNCTION % LANGUAGE plpgsql", "CREATE PROCEDURE"]),
         Extension => Made(&["CREATE EXTENSION"]),
         Collation => Made(&["CREATE COLLATION"]),
+        Publication => Made(&["CREATE PUBLICATION"]),
     }
     Ddl {
         Nothing => Made(&["DROP TABLE IF EXISTS missing"]),
@@ -46,6 +47,7 @@ kinds! {
         SetTemplate => Excused("the tester could not drop a database that a story has made a template"),
         CreateExtension => Made(&["CREATE EXTENSION"]),
         CreateCollation => Made(&["CREATE COLLATION"]),
+        Publication => Made(&["CREATE PUBLICATION", "ALTER PUBLICATION"]),
         DropDatabase => EVERY_STORY,
         OnCommit => Made(&["CREATE TEMP TABLE % ON COMMIT"]),
         DiscardTemporary => Made(&["DISCARD TEMP"]),
@@ -76,6 +78,7 @@ kinds! {
         SetLogged => Made(&["ALTER TABLE % SET %LOGGED"]),
         EnableRowSecurity => Made(&["ALTER TABLE % ENABLE ROW LEVEL SECURITY"]),
         ForceRowSecurity => Made(&["ALTER TABLE % FORCE ROW LEVEL SECURITY"]),
+        SetReplicaIdentity => Made(&["ALTER TABLE % REPLICA IDENTITY"]),
         AddColumn => Made(&["ALTER TABLE % ADD COLUMN"]),
         DropColumn => Made(&["ALTER TABLE % DROP COLUMN"]),
         AddPrimaryKey => Made(&["ALTER TABLE % ADD PRIMARY KEY"]),
@@ -111,6 +114,7 @@ kinds! {
         SplitAt => Made(&["ALTER TABLE % SPLIT AT"]),
         ShowRanges => Made(&["SHOW RANGES"]),
         Maintenance => Made(&["CHECK TABLE", "RESTORE DATABASE", "RESTORE TABLE"]),
+        Subscription => Excused("it needs a source; the workload `subscription` covers it"),
         ShowNodes => Made(&["SHOW NODES"]),
         ShowCommitTrace => Made(&["SHOW COMMIT TRACE"]),
         Vacuum => Made(&["ANALYZE", "VACUUM"]),
