@@ -105,7 +105,7 @@ impl Session {
         self.unless_cancelled(async { self.slot_user().await?.remove(name, waits).await }).await
     }
 
-    /// START_REPLICATION, whose `text` is shown as a job. The caller ends with [`Progress::finish`].
+    /// START_REPLICATION, of which `text` is the whole. The caller ends with [`Progress::finish`].
     #[crate::boxed]
     pub(crate) async fn open_stream(
         &mut self,

@@ -8,7 +8,7 @@ INSERT INTO plain VALUES
 INSERT INTO special VALUES
   (:n * 10, '192.0.2.1/24', '2001:db8::/32', '08:00:2b:01:02:03', '08:00:2b:01:02:03:04:05', '-$1,234.56', '<a b="c">d &amp; e</a>', B'1010', B'1',
    'fat:2A,4 cat:3', 'fat & !(rat | cat:*) <-> mat', 'a name', 4294967295, '(1,2)', 'x', '$.a[*] ? (@ > 1)', '16/B374D848', '18446744073709551615',
-   'int8', 'pg_class', 'now', 'abs(int4)', '+(int4,int4)', 'pg_catalog', 'english', 'simple');
+   'int8', 'pg_class', 'now', 'abs(int4)', '+(int4,int4)', 'pg_catalog', 'simple', 'simple');
 INSERT INTO ranges VALUES
   (:n * 10, '[1,5)', '(,9]', '(1.50,2]', 'empty', '[2031-01-01 10:00,infinity)', '[2031-01-01 10:00+02,)', '{[1,2),[5,9)}', '{}', '{(1.5,2.5]}',
    '{[2031-01-01,2031-02-01)}', '{[2031-01-01,)}', '{(,2031-01-01 00:00+00]}');

@@ -14,7 +14,7 @@ as_postgres "$newer/initdb -D $work/newer -N -A trust -U root --locale=C -E UTF8
   -k "$work/newer" -c fsync=off) >"$work/newer.log" 2>&1 &
 others+=($!)
 
-sql() { psql -XqAt -v ON_ERROR_STOP=1 -U root "$@"; }
+sql() { PGOPTIONS='-c client_min_messages=error' psql -XqAt -v ON_ERROR_STOP=1 -U root "$@"; }
 source_sql() { sql -p "$quorate_port" -d "$database" "$@"; }
 copy_sql() { sql -p "$copy_port" -d "$database" "$@"; }
 both() { source_sql "$@" && copy_sql "$@"; }
@@ -48,8 +48,7 @@ subscribe() { # DATABASE PORT PUBLICATION_OPTIONS SUBSCRIPTION_OPTIONS
     -c "CREATE PUBLICATION everything FOR ALL TABLES WITH ($3)"
   write &
   local writer=$! hosts="host=127.0.0.1,127.0.0.1 port=$((quorate_port + 4)),$((quorate_port + 2))"
-  copy_sql -c 'SET client_min_messages = warning' \
-    -c "CREATE SUBSCRIPTION $database CONNECTION '$hosts user=root dbname=$database' PUBLICATION everything WITH ($4)"
+  copy_sql -c "CREATE SUBSCRIPTION $database CONNECTION '$hosts user=root dbname=$database' PUBLICATION everything WITH ($4)"
   await 'the first copy' holds copy_sql "SELECT bool_and(srsubstate = 'r') FROM pg_subscription_rel"
   stop_writing "$writer"
   same 'the first copy under writes'
@@ -58,15 +57,20 @@ subscribe() { # DATABASE PORT PUBLICATION_OPTIONS SUBSCRIPTION_OPTIONS
 }
 
 write() { # A lost or repeated change of these shows in the rows, or stops the subscriber.
-  until [ -e "$work/stop" ]; do
+  while [ ! -e "$work/stop" ] && kill -0 $$ 2>/dev/null; do
     source_sql -c 'UPDATE busy SET n = n + 1 WHERE id = 1 + (SELECT (random() * 1999)::int)' -c 'INSERT INTO busy SELECT max(id) + 1, 0 FROM busy' \
       2>>"$work/writer.log" || :
   done
 }
 stop_writing() { touch "$work/stop" && wait "$1" && rm "$work/stop"; }
 
+streams_through() { # PORT
+  holds source_sql "SELECT count(*) = 1 FROM pg_stat_replication JOIN pg_stat_activity USING (pid) JOIN quorate.nodes USING (node_id)
+    WHERE sql_address LIKE '%:$1'"
+}
+
 unsubscribe() {
-  copy_sql -c 'SET client_min_messages = warning' -c "DROP SUBSCRIPTION $database"
+  copy_sql -c "DROP SUBSCRIPTION $database"
   holds source_sql 'SELECT count(*) = 0 FROM pg_replication_slots'
 }
 
@@ -107,9 +111,9 @@ same 'a cut inside 70,000 rows'
 write &
 writer=$!
 sleep 1
-holds source_sql 'SELECT node_id = 3 FROM pg_stat_activity JOIN pg_stat_replication USING (pid)'
+streams_through $((quorate_port + 4))
 kill -9 "${others[1]}"
-await 'another node' holds source_sql 'SELECT count(*) = 1 FROM pg_stat_activity JOIN pg_stat_replication USING (pid) WHERE node_id = 2' 2>/dev/null
+await 'another node' streams_through $((quorate_port + 2))
 stop_writing "$writer"
-same 'the loss of a node' 2> >(grep -v 'did not answer' >&2)
-unsubscribe 2> >(grep -v 'did not answer' >&2)
+same 'the loss of a node'
+unsubscribe

@@ -39,8 +39,8 @@ use tokio_postgres::Config;
 const OWN_SETTINGS: [&str; 4] = ["column_batch_rows", "operator_memory", "optimizer_rules_off", "scan_page_rows"];
 
 /// Makes the defaults of PostgreSQL those of Quorate.
-const POSTGRES_SETTINGS: [&str; 3] =
-    ["default_transaction_isolation=serializable", "max_prepared_transactions=10", "timezone=UTC"];
+const POSTGRES_SETTINGS: [&str; 4] =
+    ["default_transaction_isolation=serializable", "max_prepared_transactions=10", "timezone=UTC", "wal_level=logical"];
 
 /// Runs a script on Quorate, and on PostgreSQL in a copy of `template` if that is given. With `update`, the answers are
 /// written into the file instead of being checked against it.
