@@ -126,3 +126,32 @@ HINT: Supported are smallint, integer, bigint, numeric, real, double precision, 
 point  [600]
 (1,2)
 SELECT 1
+
+-- pg_lsn is a number of 64 bits that is written in two halves.
+SELECT '16/b374d848'::pg_lsn AS lsn, '0/10'::pg_lsn < '1/0' AS less, '1/0'::pg_lsn - '0/FF'::pg_lsn AS distance, pg_wal_lsn_diff('0/0', 'FFFFFFFF/FFFFFFFF'),
+    '0/FFFFFFFF'::pg_lsn + 1 AS plus, 1.5 + '0/1'::pg_lsn AS rounded, 'FFFFFFFF/0'::pg_lsn - 16::bigint AS minus, '{0/1,A/B}'::pg_lsn[] AS list
+----
+
+CREATE TABLE progress (at pg_lsn PRIMARY KEY, writer xid8); INSERT INTO progress VALUES ('A/0', '18446744073709551615'), ('9/FF', '10'), ('10/0', '9');
+SELECT min(at), max(at), min(writer), max(writer), array_agg(at ORDER BY writer) FROM progress WHERE at >= '9/FF'
+----
+
+SELECT '0/'::pg_lsn
+----
+
+SELECT '123456789/0'::pg_lsn
+----
+
+SELECT '0/1'::pg_lsn - 2
+----
+
+SELECT 'FFFFFFFF/FFFFFFFF'::pg_lsn + 1
+----
+
+SELECT '0/1'::pg_lsn + 'NaN'::numeric
+----
+
+-- The ID of a transaction fits where an xid8 is expected.
+INSERT INTO progress VALUES ('0/0', pg_current_xact_id());
+SELECT writer = pg_current_xact_id() AS own, pg_typeof(CASE WHEN false THEN '0'::xid8 ELSE pg_current_xact_id() END), '4294967297'::xid8::xid FROM progress WHERE at = '0/0'
+----

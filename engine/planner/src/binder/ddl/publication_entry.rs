@@ -2,9 +2,10 @@
 
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_span};
+use crate::catalog::definition::names_object;
 use crate::catalog::publication::{ListedSchema, ListedTable};
 use crate::catalog::{ColumnId, FIRST_USER_OID, Relation, SchemaId, Stored, Table, system};
-use crate::parser::{PublishedObject, PublishedTable};
+use crate::parser::{Outline, PublishedObject, PublishedTable};
 use crate::plan::Expr;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, meter};
@@ -115,7 +116,9 @@ impl Binder<'_> {
     /// run no code of a user.
     fn row_filter(&mut self, table: &Table, tree: &ast::Expr) -> Result<Stored> {
         let (stored, bound) = self.store_condition(table, tree, "publication WHERE expressions")?;
-        let is_foreign = |ty: &Type| ty.oid() >= FIRST_USER_OID || ty.extension().is_some();
+        let is_foreign = |ty: &Type| {
+            ty.oid() >= FIRST_USER_OID || ty.extension().is_some() || names_object(ty.element().unwrap_or(ty))
+        };
         let mut is_of_user = |part: &Expr| match part {
             Expr::Routine { .. } => true,
             // The functions of extensions are declared as `extension.name`.
@@ -125,7 +128,9 @@ impl Binder<'_> {
         let has_user_column =
             stored.columns().into_iter().filter_map(|id| table.column(id)).any(|it| is_foreign(&it.ty));
         let reason = if has_user_column || !stored.uses().is_empty() || bound.any(&mut is_of_user) {
-            "Functions, types and collations of users and extensions are not allowed."
+            "Functions, types and collations of users and extensions are not allowed, nor are names of objects."
+        } else if names_table_oid(table, &stored) {
+            "System columns are not allowed."
         } else if !bound.is_immutable() {
             "Only immutable functions are allowed."
         } else {
@@ -135,4 +140,11 @@ impl Binder<'_> {
             Error::unsupported("invalid publication WHERE expression", "Filter on a column that holds the answer.");
         Err(self.at(error.with_detail(reason), tree.span()))
     }
+}
+
+/// `tableoid` is bound as a constant, so only the text shows it.
+fn names_table_oid(table: &Table, filter: &Stored) -> bool {
+    let outline = Outline::of(filter.written());
+    let mut names = (0..outline.pieces.len()).filter_map(|at| outline.name(at));
+    table.place_of_name("tableoid").is_none() && names.any(|name| name == "tableoid")
 }

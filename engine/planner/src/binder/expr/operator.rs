@@ -11,6 +11,7 @@ use super::whole_row::anonymous;
 use crate::binder::Binder;
 use crate::plan::{CompareOp, Expr, Operator};
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::named::base::xid8::XID8;
 use quorate_types::{CastKind, Category, Type, Value, can_cast};
 use sqlparser::tokenizer::Span;
 
@@ -185,6 +186,7 @@ pub(in crate::binder) fn comparison_type(left: &Type, right: &Type) -> Option<Ty
         (T::Int2vector, T::Array(_)) | (T::Oidvector, T::Array(_)) => Some(plain(right)),
         (T::Array(_), T::Int2vector) | (T::Array(_), T::Oidvector) => Some(plain(left)),
         (T::Array(left), T::Array(right)) => comparison_type(left, right).map(T::array_of),
+        (xid8, T::Int8) | (T::Int8, xid8) if xid8.base_type() == Some(&XID8) => Some(plain(xid8)),
         (left, right) if left.category() == right.category() && can_cast(left, right, CastKind::Implicit) => {
             Some(plain(right))
         }

@@ -208,6 +208,7 @@ impl Binder<'_> {
                 Op::AlterColumn { column_name: _, op: A::SetDefault { value: _ } | A::DropDefault } => {
                     !view.materialized
                 }
+                Op::ReplicaIdentity { identity: _ } => view.materialized,
                 _ => false,
             },
             _ => false,

@@ -102,7 +102,9 @@ async fn every_kind_of_object_comes_back() {
     old.run(
         "CREATE FUNCTION shop.widen(int4range, int) RETURNS int4range LANGUAGE sql RETURN range_merge($1, int4range($2, $2 + 1));
          CREATE AGGREGATE shop.span(int) (SFUNC = shop.widen, STYPE = int4range, INITCOND = 'empty');
-         CREATE MATERIALIZED VIEW shop.spans AS SELECT shop.span(n) FROM generate_series(2, 4) AS n",
+         CREATE MATERIALIZED VIEW shop.spans AS SELECT shop.span(n) FROM generate_series(2, 4) AS n;
+         CREATE PUBLICATION sold FOR TABLES IN SCHEMA shop, TABLE shop.customers WHERE (name > 'B');
+         ALTER TABLE shop.orders REPLICA IDENTITY USING INDEX orders_pkey",
     )
     .await;
     if cfg!(feature = "icu") {
@@ -128,12 +130,19 @@ async fn every_kind_of_object_comes_back() {
     let mut copy = connect(new.node.gateway(), "copy").await.unwrap();
     let spans = answer(&mut copy, "SELECT *, (SELECT shop.span(7)) AS again FROM shop.spans").await;
     assert!(spans.contains("[2,5) | [7,8)"), "{spans}");
+    let published =
+        "SELECT pg_get_expr(prqual, prrelid), pnnspid::regnamespace, pg_get_replica_identity_index('shop.orders')
+        FROM pg_publication_rel, pg_publication_namespace";
+    let published = answer(&mut copy, published).await;
+    assert!(published.contains("(name > 'B'::text) | shop | shop.orders_pkey"), "{published}");
     copy.end().await;
 
+    new.run("DROP PUBLICATION sold").await;
     let alone = new.ask(&format!("RESTORE TABLE postgres.shop.customers FROM '{store}'")).await;
     for needed in ["schema \"shop\"", "type \"mood\"", "function \"twice\"", "extension \"citext\""] {
         assert!(alone.contains(&format!("{needed} was missing")), "{alone}");
     }
+    assert_eq!(new.value("SELECT count(*) FROM pg_publication").await, "0");
 }
 
 #[tokio::test]
