@@ -163,3 +163,10 @@ CREATE TABLE shop.booking (
 );
 CREATE INDEX ON shop.booking USING gist (net inet_ops);
 INSERT INTO shop.booking VALUES (1, '[2026-01-01,2026-01-03)', '10.0.0.1', true), (1, '[2026-01-02,2026-01-04)', NULL, false);
+ALTER TABLE shop.booking REPLICA IDENTITY FULL;
+ALTER TABLE shop.note REPLICA IDENTITY USING INDEX note_pkey;
+CREATE PUBLICATION "Notes" FOR TABLE shop.note (id, title) WHERE (edits > 1 AND title <> 'it''s'), shop.visit WHERE (minutes > 5)
+    WITH (publish = 'insert, update', publish_via_partition_root);
+COMMENT ON PUBLICATION "Notes" IS 'for the search index';
+CREATE PUBLICATION additions FOR TABLES IN SCHEMA shop WITH (publish = 'insert');
+CREATE PUBLICATION silent FOR ALL TABLES WITH (publish = '');

@@ -4,7 +4,8 @@
 //! ```text
 //!   before the rows   schemas; extensions; collations; types, routines, sequences, tables with their keys and checks, views: each behind those
 //!                     that it needs
-//!   after the rows    identities, owners of sequences, indexes, foreign keys and NOT VALID checks, triggers, comments, REFRESH
+//!   after the rows    identities, owners of sequences, indexes, foreign keys and NOT VALID checks, triggers, comments, REFRESH,
+//!                     policies, replica identities, publications
 //! ```
 //! So tables may refer to each other. Objects are keyed by their names as SQL writes them.
 
@@ -69,6 +70,10 @@ impl Definitions {
         all.comments(shell)?;
         all.views(shell, &dependencies)?;
         all.append(shell, super::partitions::POLICIES)?;
+        all.append(shell, super::publications::IDENTITIES)?;
+        if patterns.is_empty() {
+            all.after_rows.extend(texts::<1>(shell, super::publications::CREATED)?.into_iter().flatten());
+        }
         let objects = all.types.iter().chain(&all.routines).chain(&all.sequences).chain(&all.tables).chain(&all.views);
         let sorted = dependencies.sorted(objects, |name| all.has(name));
         all.before_rows = sorted.into_iter().filter_map(|name| all.created.get(name).cloned()).collect();

@@ -22,6 +22,7 @@ mod help;
 mod import;
 mod last;
 mod partitions;
+mod publications;
 mod relation;
 mod routines;
 mod set;

@@ -37,7 +37,8 @@ pub(super) fn describe(shell: &mut Shell, name: &str) -> Result<(), SqlError> {
     list(shell, "Check constraints:", &constraints(&found.oid, "c"), constraint)?;
     list(shell, "Foreign-key constraints:", &constraints(&found.oid, "f"), constraint)?;
     list(shell, "Triggers:", &super::routines::triggers(&found.oid), |row| row[0].clone().unwrap_or_default())?;
-    let mut more = super::partitions::described(&literal(&found.oid)).into_iter();
+    let oid = literal(&found.oid);
+    let mut more = super::partitions::described(&oid).into_iter().chain(super::publications::described(&oid));
     more.try_for_each(|(title, sql)| list(shell, title, &sql, |row| row[0].clone().unwrap_or_default()))
 }
 
