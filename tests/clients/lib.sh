@@ -39,7 +39,7 @@ trap finish EXIT
 start_servers() {
   install -d -o postgres "$work/pg"
   as_postgres "$pg/initdb -D $work/pg -N -A trust -U root --locale=C -E UTF8" >/dev/null
-  local options="-p $postgres_port -h 127.0.0.1 -k $work/pg -c fsync=off -c max_prepared_transactions=10"
+  local options="-p $postgres_port -h 127.0.0.1 -k $work/pg -c fsync=off -c max_prepared_transactions=10 -c wal_level=logical"
   as_postgres "$pg/pg_ctl -D $work/pg -l $work/pg/log -o '$options' -w start" >/dev/null
   "$quorate" start "$work/quorate" --sql-addr "127.0.0.1:$quorate_port" --node-addr "127.0.0.1:$((quorate_port + 1))" \
     >"$work/quorate.log" 2>&1 &

@@ -15,22 +15,22 @@ javac -Xlint:all -Werror -d "$scratch" tests/clients/jdbc/*.java
 [ -d "$tools/venv" ] || python3 -m venv "$tools/venv"
 "$tools/venv/bin/pip" install --quiet --disable-pip-version-check 'ruff==0.14.*' 'mypy==1.18.*'
 "$tools/venv/bin/ruff" check --no-cache tests/clients benches/queries
-for client in tests/clients/suite.py tests/clients/*/ benches/queries/; do
+for client in tests/clients/*.py tests/clients/*/ benches/queries/; do
   [ -f "$client" ] || compgen -G "$client*.py" >/dev/null || continue
   "$tools/venv/bin/mypy" --cache-dir "$tools/mypy" --disallow-untyped-defs --ignore-missing-imports --no-error-summary "$client"
 done
 
 # The clients are not installed, so here their modules have no types.
-for client in prisma pg-boss sequelize graphile-worker typeorm; do cp "tests/clients/$client/app.mjs" "$tools/$client.mjs"; done
+for client in prisma pg-boss sequelize graphile-worker typeorm pg-logical-replication; do cp "tests/clients/$client/app.mjs" "$tools/$client.mjs"; done
 mkdir -p "$tools/console"
 cp tests/console/*.mjs engine/src/http/console/console.js "$tools/console"
 cd "$tools"
 npm install --prefix . --silent --ignore-scripts --no-audit --no-fund eslint@9 @eslint/js@9 typescript@5 @types/node@20 globals@16 playwright-core@1
 echo 'import js from "@eslint/js"; export default [js.configs.recommended];' >eslint.config.mjs
-printf 'declare module "%s";\n' '@prisma/*' pg-boss sequelize graphile-worker typeorm >clients.d.ts
-node_modules/.bin/eslint {prisma,pg-boss,sequelize,graphile-worker,typeorm}.mjs
+printf 'declare module "%s";\n' '@prisma/*' pg-boss sequelize graphile-worker typeorm pg-logical-replication >clients.d.ts
+node_modules/.bin/eslint {prisma,pg-boss,sequelize,graphile-worker,typeorm,pg-logical-replication}.mjs
 node_modules/.bin/tsc --noEmit --allowJs --checkJs --strictNullChecks --skipLibCheck --module nodenext --target es2022 \
-  {prisma,pg-boss,sequelize,graphile-worker,typeorm}.mjs clients.d.ts
+  {prisma,pg-boss,sequelize,graphile-worker,typeorm,pg-logical-replication}.mjs clients.d.ts
 echo 'import js from "@eslint/js"; import globals from "globals";
   export default [js.configs.recommended, { files: ["**/*.js"], languageOptions: { globals: globals.browser } }];' >console/eslint.config.mjs
 (cd console && ../node_modules/.bin/eslint .)
