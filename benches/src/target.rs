@@ -105,6 +105,11 @@ pub trait Target: Send + Sync {
     /// A new connection; `index` spreads connections over several nodes.
     async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError>;
 
+    /// Like [`Target::connect`], to another database.
+    async fn connect_to(&self, _index: usize, _database: &str) -> Result<Box<dyn Connection>, TargetError> {
+        Err(TargetError::new("0A000", "this target has only one database"))
+    }
+
     /// One line for reports.
     fn describe(&self) -> String;
 }

@@ -26,8 +26,13 @@ impl Embedded {
 #[async_trait::async_trait]
 impl Target for Embedded {
     async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError> {
+        self.connect_to(index, &StartupParams::default().database).await
+    }
+
+    async fn connect_to(&self, index: usize, database: &str) -> Result<Box<dyn Connection>, TargetError> {
         let gateway = self.gateways[index % self.gateways.len()].clone();
-        let mut session = Session::new(gateway, StartupParams::default());
+        let params = StartupParams { database: database.to_owned(), ..StartupParams::default() };
+        let mut session = Session::new(gateway, params);
         session.start().await.map_err(error)?;
         Ok(Box::new(InProcess { session, prepared: Vec::new(), token: LastToken::default() }))
     }

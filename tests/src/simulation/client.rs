@@ -40,12 +40,16 @@ impl Nodes {
 #[async_trait::async_trait]
 impl Target for Nodes {
     async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError> {
+        self.connect_to(index, "postgres").await
+    }
+
+    async fn connect_to(&self, index: usize, database: &str) -> Result<Box<dyn Connection>, TargetError> {
         let index = index + usize::from(self.world.is_given_up(index));
         let Some((node, runtime)) = self.world.running(index) else {
             return Err(TargetError::new("08001", "this node is down"));
         };
         let (asks, asked) = mpsc::channel(1);
-        drop(runtime.spawn(serve(node, asked)));
+        drop(runtime.spawn(serve(node, database.to_owned(), asked)));
         Ok(Box::new(Remote { asks, at: index, runtime, world: self.world.clone() }))
     }
 
@@ -55,8 +59,8 @@ impl Target for Nodes {
 }
 
 /// Runs a session inside the node's process.
-async fn serve(node: Node, mut asked: mpsc::Receiver<(Ask, oneshot::Sender<Answer>)>) {
-    let mut session = Embedded::new(&[node], "one node").connect(0).await;
+async fn serve(node: Node, database: String, mut asked: mpsc::Receiver<(Ask, oneshot::Sender<Answer>)>) {
+    let mut session = Embedded::new(&[node], "one node").connect_to(0, &database).await;
     while let Some((ask, reply)) = asked.recv().await {
         let answer = match &mut session {
             Err(error) => Err(error.clone()),

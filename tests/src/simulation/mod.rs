@@ -5,6 +5,7 @@
 //!     world      complete nodes: how they start, die and come back
 //!       network    every link: delay, loss, duplicates, cuts          behind net::Transport
 //!         geography  distance and bandwidth, which no healing ends
+//!       streams    connections that nodes open to each other's SQL port  behind pgclient::Dial
 //!       disk       what a crash leaves, how fsyncs fail               behind storage::{Engine, LogStore}
 //!       trip     steps of the commit protocol on the links, for faults to strike at
 //!       client     SQL sessions inside the nodes' processes
@@ -41,6 +42,7 @@ pub mod scale;
 mod sleepers;
 mod state;
 mod story;
+mod streams;
 mod topology;
 mod trace;
 mod trip;

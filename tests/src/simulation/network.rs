@@ -144,6 +144,12 @@ impl Network {
         change(self.shared.state.lock().weather.entry((PeerId(from), PeerId(to))).or_default());
     }
 
+    /// The faults of the link from one node to another.
+    #[must_use]
+    pub fn weather(&self, from: u64, to: u64) -> Weather {
+        self.shared.state.lock().weather.get(&(PeerId(from), PeerId(to))).copied().unwrap_or_default()
+    }
+
     /// Lays the link between two nodes, in both directions.
     pub fn lay(&self, one: u64, other: u64, path: Path) {
         let mut state = self.shared.state.lock();

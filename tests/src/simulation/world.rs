@@ -17,6 +17,7 @@ use super::forgetting::Machine;
 use super::network::Network;
 use super::observer::{ClusterObserver, MessageObserver};
 use super::state::State;
+use super::streams::Streams;
 use super::trace::Trace;
 use super::witnessed::Witnessed;
 use parking_lot::Mutex;
@@ -43,6 +44,7 @@ pub struct World {
     seed: u64,
     settings: StoreSettings,
     network: Network,
+    streams: Arc<Streams>,
     trace: Trace,
     witnessed: Arc<Witnessed>,
     observer: Arc<ClusterObserver>,
@@ -115,10 +117,12 @@ impl World {
         let trace = Trace::new(tells);
         let observer = Arc::new(ClusterObserver::new(trace.clone()));
         let message_observer = Arc::new(MessageObserver::new(observer.clone()));
+        let network = Network::new(seed ^ 0x006e_6574, trace.clone(), message_observer.clone());
         let world = Arc::new(World {
             seed,
             settings: settings(plan),
-            network: Network::new(seed ^ 0x006e_6574, trace.clone(), message_observer.clone()),
+            streams: Streams::new(seed ^ 0x0074_6370, network.clone(), trace.clone()),
+            network,
             trace,
             witnessed: Arc::new(Witnessed::default()),
             observer,
@@ -280,6 +284,11 @@ impl World {
         if let Some(silence) = *self.dead_after.lock() {
             node.replace_after(silence);
         }
+        node.dial_through(self.streams.attach(id, node.clone(), runtime.clone()));
+        // Only subscriptions leave jobs without a client here. In other runs the look would find none, and move all pinned seeds.
+        if self.streams.are_used() {
+            node.look_for_jobs();
+        }
         self.places.lock()[at].life = Some(Life { process, runtime, node });
         Ok(())
     }
@@ -301,6 +310,7 @@ impl World {
         self.trace.event("crash", [at as u64 + 1, 0], &[], || format!("n{}        crashes", at + 1));
         life.process.kill();
         self.network.detach(at as u64 + 1);
+        self.streams.detach(at as u64 + 1);
         // None of the node's tasks runs any more; this only breaks the reference cycles between its parts.
         life.node.kill().await;
         self.places.lock()[at].disk.crash();
@@ -447,6 +457,7 @@ impl World {
             let life = self.places.lock()[at].life.take();
             if let Some(life) = life {
                 life.process.kill();
+                self.streams.detach(at as u64 + 1);
                 life.node.kill().await;
             }
         }

@@ -142,6 +142,15 @@ impl Client {
         }
     }
 
+    /// A further session with another database, on any node.
+    ///
+    /// # Errors
+    /// That node is down.
+    pub async fn connect_to(&mut self, database: &str) -> Result<Box<dyn Connection>, TargetError> {
+        let node = self.rng.random_range(0..64);
+        self.target.connect_to(node, database).await
+    }
+
     /// Ends the session of this client; its next transaction has a new one.
     pub fn disconnect(&mut self) {
         self.connection = None;

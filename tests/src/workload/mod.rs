@@ -26,6 +26,7 @@
 //!   batch        many spans in one request            they show what one scan shows, and enter the read set
 //!   search       inverted indexes that come and go    a search shows what a scan shows, and enters the read set
 //!   bookings     rooms under exclusion constraints    none is booked twice
+//!   subscription one database follows another        whole transactions, each once; equal in the end
 //! ```
 //! A workload talks SQL to a [`Target`], simulated or real. Everything that the check needs it keeps itself.
 
@@ -51,6 +52,7 @@ mod search;
 mod sequential;
 mod set;
 mod skew;
+mod subscription;
 mod tpcc;
 mod triggers;
 mod unique;
@@ -62,7 +64,7 @@ use quorate_bench::target::{Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 26] = [
+pub const NAMES: [&str; 27] = [
     "bank",
     "list-append",
     "register",
@@ -89,6 +91,7 @@ pub const NAMES: [&str; 26] = [
     "search",
     "triggers",
     "bookings",
+    "subscription",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -143,6 +146,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "search" => Arc::new(search::Search::default()),
         "triggers" => Arc::new(triggers::Triggers::default()),
         "bookings" => Arc::new(bookings::Bookings::default()),
+        "subscription" => Arc::new(subscription::Subscription::default()),
         "tpcc" => Arc::new(tpcc::Tpcc),
         _ => Arc::new(bank::Bank::default()),
     }

@@ -115,6 +115,12 @@ impl Node {
         self.gateway.jobs.dial_through(dial);
     }
 
+    /// Makes the node look for durable jobs that need an owner, as one with a data directory does when it starts.
+    #[doc(hidden)]
+    pub fn look_for_jobs(&self) {
+        self.gateway.jobs.wake.notify_one();
+    }
+
     /// Makes one more node a member of the cluster, without a certificate: for simulated nodes.
     ///
     /// # Errors
