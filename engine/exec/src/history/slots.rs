@@ -247,10 +247,16 @@ impl Slot {
 
     /// Frees the slot for its next user, unless it is temporary.
     pub(crate) async fn release(self) {
-        self.claim.status.lock().stream = None;
         if !self.record.is_temporary {
             unlock(&self.claim.keeper).await;
         }
+    }
+}
+
+/// The claim of a temporary slot outlives its stream.
+impl Drop for Slot {
+    fn drop(&mut self) {
+        self.claim.status.lock().stream = None;
     }
 }
 
