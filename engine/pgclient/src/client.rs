@@ -57,8 +57,9 @@ impl Client {
                 b'R' => login.answer(&mut frame, &mut channel.outgoing)?,
                 b'K' => (process_id, secret) = (frame.body.i32()?, frame.body.i32()?),
                 b'S' => {
-                    if frame.body.text()? == "server_version" {
-                        let major: String = frame.body.text()?.chars().take_while(char::is_ascii_digit).collect();
+                    let (name, value) = (frame.body.text()?, frame.body.text()?);
+                    if name == "server_version" {
+                        let major: String = value.chars().take_while(char::is_ascii_digit).collect();
                         server_version = major.parse().unwrap_or(0);
                     }
                 }
