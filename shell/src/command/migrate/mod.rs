@@ -53,6 +53,8 @@ Examples:
 
 /// How long runs may fail one after the other on a lost connection.
 const PATIENCE: Duration = Duration::from_secs(60);
+/// A run that has had both connections for this long ends such a series.
+const STEADY: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Move a running PostgreSQL database here. Can be interrupted and run again.
@@ -155,7 +157,7 @@ async fn persist(
     let mut first = Some(Target::open(destination).await?);
     let mut failing_since = None;
     loop {
-        let began = Instant::now();
+        let mut connected = None;
         let attempt = async {
             let mut target = match first.take() {
                 Some(target) => target,
@@ -164,6 +166,7 @@ async fn persist(
                     Target::open(destination).await?
                 }
             };
+            connected = Some(Instant::now());
             step(context, args, source, &mut target, destination).await
         };
         let failure = match attempt.await {
@@ -171,7 +174,7 @@ async fn persist(
             Err(Stop::Failed(failure)) => return Err(failure),
             Err(Stop::Again(failure)) => failure,
         };
-        if began.elapsed() > PATIENCE {
+        if connected.is_some_and(|since| since.elapsed() > STEADY) {
             failing_since = None;
         }
         if failing_since.is_none() {

@@ -17,10 +17,16 @@ pub(super) async fn lock_out(session: &mut Session, tables: &BTreeSet<Name>) -> 
     session.run("BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; SET LOCAL lock_timeout = '10s'").await?;
     // If the command's machine fails, the source notices it within half a minute, and the locks go.
     session.run("SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 4").await?;
-    if !tables.is_empty() {
-        session.run(&format!("LOCK TABLE {} IN SHARE MODE", only(tables))).await?;
+    if tables.is_empty() {
+        return Ok(());
     }
-    Ok(())
+    session.run(&format!("LOCK TABLE {} IN SHARE MODE", only(tables))).await.map_err(|error| match &*error.sqlstate {
+        "55P03" => Stop::check_failed(
+            "a table of the source cannot be locked against writes",
+            "A VACUUM, an ANALYZE or the build of an index holds it. Wait for that, or cancel it.",
+        ),
+        _ => error.into(),
+    })
 }
 
 /// The sessions and prepared transactions that write to a published table, or wait to do so; none if there are none.
