@@ -178,6 +178,17 @@ fn small_shapes_are_valid() {
 }
 
 #[test]
+fn deep_expressions_of_the_catalog_are_shown() {
+    on_bench(|mut bench| async move {
+        let text = "alter table t add constraint deep check («not (»a > 0«)»);; create publication $s for table t where («not (»a > 0«)»);;
+            select pg_get_constraintdef(oid) = 'CHECK (' || rowfilter || ')' as same from pg_constraint, pg_publication_tables where conname = 'deep'";
+        let answer = bench.run(&Shape { text, error: None }.at_size(300), 0).await;
+        assert_eq!(answer.unwrap(), "same\nt\nSELECT 1\n");
+        bench
+    });
+}
+
+#[test]
 fn large_shapes_are_answered_or_refused() {
     on_bench(|mut bench| async move {
         let (shapes, more) = (shapes(), more_seeds());

@@ -64,8 +64,10 @@ impl ShownExpression<'_> {
         let own = ShownExpression { text: &catalog.with_built_in_calls(path, self.text), ..*self };
         let mut binder = own.binder(catalog, path);
         binder.types = types.clone();
-        meter::run(|| own.tree(&mut binder))
-            .map_or_else(|_| own.text.to_owned(), |tree| print::write(&tree, self.pretty))
+        self.with_room(|| {
+            let tree = meter::run(|| own.tree(&mut binder));
+            tree.map_or_else(|_| own.text.to_owned(), |tree| print::write(&tree, self.pretty))
+        })
     }
 
     /// Whether a stored text keeps its meaning when it is deparsed twice, as `pg_get_expr` does with the columns of the
@@ -81,17 +83,18 @@ impl ShownExpression<'_> {
         let scope = self.table.map(|table| binder.trigger_scope(table)).unwrap_or_default();
         binder.levels.push(Level::with_scope(TRIGGER_CONDITION, scope));
         let text = catalog.with_built_in_calls(path, self.text);
-        let shown = meter::run(|| binder.shown(&constraint::parse_expr(&text)?));
-        shown.map_or_else(|_| text.to_string(), |shown| print::write(&binder.as_type(shown, &Type::Bool), self.pretty))
+        self.with_room(|| match meter::run(|| binder.shown(&constraint::parse_expr(&text)?)) {
+            Ok(shown) => print::write(&binder.as_type(shown, &Type::Bool), self.pretty),
+            Err(_) => text.to_string(),
+        })
     }
 
     /// The columns of the table that it names, in order, each once.
     pub fn columns(&self, catalog: &CatalogView, path: &SearchPath) -> Vec<ColumnId> {
         let mut binder = self.binder(catalog, path);
-        let named = self
-            .table
-            .and_then(|table| binder.named_in(table, &catalog.with_built_in_calls(path, self.text)).ok())
-            .unwrap_or_default();
+        let text = catalog.with_built_in_calls(path, self.text);
+        let named =
+            self.table.and_then(|table| self.with_room(|| binder.named_in(table, &text).ok())).unwrap_or_default();
         let mut columns: Vec<ColumnId> = Vec::new();
         for (column, _) in named {
             if !columns.contains(&column) {
@@ -99,6 +102,11 @@ impl ShownExpression<'_> {
             }
         }
         columns
+    }
+
+    /// The executor shows expressions on its own stack, and `pg_get_expr` takes any text.
+    fn with_room<T>(&self, work: impl FnOnce() -> T) -> T {
+        crate::parser::room_of(self.text).provide(work)
     }
 
     fn binder<'c>(&'c self, catalog: &'c CatalogView, path: &'c SearchPath) -> Binder<'c> {

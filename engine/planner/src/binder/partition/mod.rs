@@ -38,7 +38,7 @@ pub(super) fn outside<T>(
     let database = catalog.schema(table.schema).map_or(DatabaseId::default(), |schema| schema.database);
     let path = SearchPath::new(database, Vec::new());
     let context = BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: None };
-    bind(&mut Binder::new(context))
+    catalog.room().provide(|| bind(&mut Binder::new(context)))
 }
 
 /// A condition that the catalog keeps, over a row of its table.
