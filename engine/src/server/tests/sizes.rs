@@ -23,7 +23,7 @@ async fn futures_of_the_hot_path_are_small() {
 
     let place = server.listener.place(&session);
     let (read, write) = split(Either::Left(TcpStream::connect(server.listener.local_addr()).await.unwrap()));
-    let mut connection = Connection::new(Input::new(read, 1), Output::new(write), session, place.seat.clone());
+    let mut connection = Connection::new(Input::new(read, 1), Output::new(write), session, place.seat.clone(), false);
     let frame = Frame { kind: b'E', body: bytes::Bytes::new() };
     let extended = size_of_val(&connection.extended(&frame));
     let sizes = [("execute", execute), ("fetch", fetch), ("extended", extended)];
