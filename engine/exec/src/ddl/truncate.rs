@@ -43,6 +43,7 @@ pub async fn truncate(
         writer.await_table(id).await?;
         let mut table = writer.table(id)?.as_ref().clone();
         build::renew_index_ids(writer, &mut table).await?;
+        table.provenance.truncations += u64::from(table.partitioning.is_none());
         writer.put_table(table).await?;
         if restart_identity {
             let sequences: Vec<Arc<Sequence>> = writer.view.sequences_owned_by(id.0).cloned().collect();

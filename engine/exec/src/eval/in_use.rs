@@ -92,6 +92,7 @@ fn serves(before: &Arc<Table>, after: &Arc<Table>, used: Use) -> bool {
         links: _,
         options: _,
         identity: _,
+        provenance: _,
         // These take effect from the next statement on.
         referenced_by: _,
         security: _,

@@ -39,11 +39,11 @@ impl Wanted {
         Ok(Wanted { database, publications: names.iter().map(find).collect::<Result<_>>()? })
     }
 
-    /// The published tables of a catalog. A publication is found under an earlier name too, and publishes nothing from before
-    /// it was made.
+    /// The published tables of a catalog. A name means the publication that has it there, or else the one that has it now,
+    /// which publishes nothing from before it was made.
     pub fn select(&self, catalog: Arc<CatalogView>) -> Result<Selection> {
         let find = |(name, id): &(String, u32)| {
-            catalog.get::<Publication>(*id).or_else(|| catalog.publication(self.database, name)).cloned()
+            catalog.publication(self.database, name).or_else(|| catalog.get::<Publication>(*id)).cloned()
         };
         let publications: Vec<Arc<Publication>> = self.publications.iter().filter_map(find).collect();
         let mut members = BTreeMap::new();

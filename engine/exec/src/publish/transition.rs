@@ -4,7 +4,8 @@
 //!   TRUNCATE, a rewrite          the old rows go, the new ones come
 //!   DETACH, DROP of a partition  its rows go from the table above, if they were sent under that name
 //!   ATTACH                       they come there, and go from the table that they were sent as
-//!   CREATE TABLE AS, UNDROP      the rows come
+//!   CREATE TABLE AS, RESTORE     the rows come
+//!   DROP, UNDROP                 nothing: the consumer has kept the rows
 //! ```
 //! Rows go by deletes, which spare the rows that the consumer has from elsewhere. A Truncate stands for TRUNCATE, and for rows that no
 //! key names. It must mean all rows of the consumer's table, and include all tables that refer to it: PostgreSQL refuses any other.
@@ -66,8 +67,11 @@ impl<'s> Transition<'s> {
 /// Whether the rows of a table are new under the name that they are sent as. A table that only joins a publication has none:
 /// the consumer copies it.
 fn has_new_rows(member: &Member, before: &Selection) -> bool {
-    let former = before.catalog.table(member.table.id);
-    former.is_none_or(|it| it.primary.id != member.table.primary.id || !before.is_within(it, member.target()))
+    let is_back = |table: &Table| table.provenance.undropped == Some(table.primary.id);
+    match before.catalog.table(member.table.id) {
+        Some(former) => former.primary.id != member.table.primary.id || !before.is_within(former, member.target()),
+        None => !is_back(&member.table) || !is_back(&member.published.table),
+    }
 }
 
 /// Whether the rows of a table from before the commit are gone from a published table that still exists.
@@ -101,14 +105,12 @@ fn needs_truncate(member: &Member, after: &Selection) -> bool {
 }
 
 fn is_truncated(old: &Table, new: &Table) -> bool {
-    old.primary.id != new.primary.id && !is_reshaped(old, new)
+    old.provenance.truncations != new.provenance.truncations
 }
 
-/// Whether a table was rewritten for new columns, types or a new primary key.
+/// Whether the rows of a table were written anew, as by ALTER COLUMN TYPE or RESTORE.
 fn is_reshaped(old: &Table, new: &Table) -> bool {
-    let mut pairs = old.columns.iter().zip(&new.columns);
-    let has_same_columns = old.columns.len() == new.columns.len() && pairs.all(|(a, b)| a.id == b.id && a.ty == b.ty);
-    old.primary.id != new.primary.id && !(has_same_columns && old.primary.columns == new.primary.columns)
+    old.primary.id != new.primary.id && !is_truncated(old, new)
 }
 
 /// Whether each table with a foreign key to this one is in the Truncate of `whole`, or is not published and was truncated too.

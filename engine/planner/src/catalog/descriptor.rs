@@ -147,7 +147,19 @@ pub struct Table {
     pub options: StorageOptions,
     /// The declared replica identity. [`super::CatalogView::replica_identity`] has the one in effect.
     pub identity: super::ReplicaIdentity,
+    pub provenance: Provenance,
 }
+
+/// Why a table has its present primary index. Logical replication tells its consumers different things in each case.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Provenance {
+    /// Counts TRUNCATEs, so any other new primary index is a rewrite.
+    pub truncations: u64,
+    /// The primary index with which UNDROP last brought the table back under its own name.
+    pub undropped: Option<IndexId>,
+}
+
+tagged! { struct Provenance { 1 truncations, 2 undropped } }
 
 /// Names and values from WITH (...), in the order of `pg_class.reloptions`. They have no effect.
 pub type StorageOptions = Vec<(String, String)>;
@@ -156,7 +168,7 @@ tagged! {
     struct Table {
         1 id, 2 schema, 3 name, 4 columns, 5 next_column, 6 primary,
         7 indexes, 8 checks, 9 foreign_keys, 10 referenced_by, 11 closed, 12 persistence,
-        40 partitioning, 41 partition_of, 42 security, 43 links, 44 options, 45 identity,
+        40 partitioning, 41 partition_of, 42 security, 43 links, 44 options, 45 identity, 46 provenance,
         20 view, 30 triggers,
     }
 }

@@ -126,6 +126,34 @@ async fn rows_that_a_schema_change_moves_are_sent() {
 }
 
 #[tokio::test]
+async fn a_rewrite_is_no_truncation_and_an_undrop_adds_no_rows() {
+    let schema = "CREATE TABLE t (id int PRIMARY KEY, n int);
+        CREATE PUBLICATION p FOR ALL TABLES WITH (publish = 'insert, delete')";
+    let steps = [
+        ("INSERT INTO t VALUES (1, 1)", "+1,1"),
+        ("ALTER TABLE t ALTER n TYPE int USING n + 1", "-1 +1,2"),
+        ("TRUNCATE t; ALTER TABLE t ALTER n TYPE text; INSERT INTO t VALUES (2, 2)", "+2,2"),
+        ("DROP TABLE t", ""),
+        ("UNDROP TABLE t; INSERT INTO t VALUES (3, 3)", "+3,3"),
+        ("DROP TABLE t", ""),
+        ("UNDROP TABLE t AS other", "+2,2 +3,3"),
+    ];
+    expect(schema, &steps).await;
+}
+
+#[tokio::test]
+async fn a_name_means_the_publication_that_had_it_at_the_commit() {
+    let schema = "CREATE TABLE a (id int); CREATE TABLE b (id int);
+        CREATE PUBLICATION p FOR TABLE a; CREATE PUBLICATION next FOR TABLE b";
+    let steps = [
+        ("INSERT INTO a VALUES (1); INSERT INTO b VALUES (2)", "+1"),
+        ("ALTER PUBLICATION p RENAME TO former; ALTER PUBLICATION next RENAME TO p", ""),
+        ("INSERT INTO a VALUES (3); INSERT INTO b VALUES (4)", "+4"),
+    ];
+    expect(schema, &steps).await;
+}
+
+#[tokio::test]
 async fn a_position_inside_a_commit_does_not_confirm_it() {
     let (server, client) = publishing("CREATE TABLE t (id int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE t").await;
     client.batch_execute("INSERT INTO t VALUES (1), (2)").await.unwrap();

@@ -216,6 +216,8 @@ async fn restore(
     }
     retell_bare_texts(writer, &then, &mut table);
     forget_roles(writer, &mut table);
+    let has_own_name = then.table(table.id).is_some_and(|old| old.name == table.name);
+    table.provenance.undropped = has_own_name.then_some(table.primary.id);
     let id = table.id.0;
     writer.put_table(table).await?;
     let members = writer.view.descriptor(id).map(|table| table.members()).unwrap_or_default();

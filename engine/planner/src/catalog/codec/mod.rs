@@ -117,6 +117,7 @@ impl Descriptor {
         table.options.clear();
         // Version 4 accepts REPLICA IDENTITY without effect.
         table.set_identity(super::ReplicaIdentity::Default, None);
+        table.provenance = Default::default();
         std::iter::once(&mut table.primary).chain(&mut table.indexes).for_each(|index| index.options.clear());
         let (columns, mut is_possible) = (&table.columns, true);
         for index in std::iter::once(&mut table.primary).chain(&mut table.indexes).filter(|index| index.has_shapes) {
