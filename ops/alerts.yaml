@@ -61,6 +61,16 @@ groups:
         for: 1d
         labels: { severity: warning }
         annotations: { summary: "The cluster has no backup" }
+      - alert: QuorateSubscriptionFails
+        expr: max by (job, subscription) (quorate_subscription_failing) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "Subscription {{ $labels.subscription }} is failing, and its source keeps WAL; see quorate.subscriptions" }
+      - alert: QuorateSubscriptionLags
+        expr: max by (job, subscription) (quorate_subscription_lag_seconds) > 600
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "Subscription {{ $labels.subscription }} is {{ $value | humanizeDuration }} behind" }
       - alert: QuorateCertificateEnds
         expr: quorate_certificate_expiry_timestamp_seconds - time() < 365 * 86400
         for: 1h

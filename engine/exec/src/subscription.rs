@@ -26,6 +26,8 @@ use std::collections::BTreeMap;
 const LONGEST_FAILURE: usize = 4 << 10;
 /// How long a job must have failed before that is an alert, in microseconds.
 const ALERT_AFTER: u64 = 60_000_000;
+/// The age from which a report is taken for that of a job that does not run. It is the time after which jobs are taken over.
+const STALE_AFTER: u64 = 10_000_000;
 
 /// A subscription.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -39,7 +41,6 @@ pub struct Subscription {
     pub shown_connection: String,
     pub slot: Option<String>,
     pub publications: Vec<String>,
-    pub binary: bool,
     /// As it was given. Every commit is durable, which is the most that any value asks for.
     pub synchronous_commit: String,
     pub disable_on_error: bool,
@@ -92,6 +93,8 @@ pub struct Activity {
     pub subscription: u32,
     pub job: u64,
     pub node: u64,
+    /// When it was written.
+    pub time: u64,
     /// The process id of its session.
     pub session: Option<i32>,
     /// The table that is being copied, and its rows so far.
@@ -100,7 +103,7 @@ pub struct Activity {
     pub received: u64,
     /// When the last message was sent, by the source's clock, and when it arrived.
     pub last_message: Option<(u64, u64)>,
-    /// The age in microseconds that the last applied commit had then; 0 once nothing is left to apply.
+    /// The age in microseconds of the oldest commit that has arrived and is not applied; 0 if there is none.
     pub lag: Option<u64>,
     /// The error of the last attempt, which will be repeated.
     pub trouble: Option<Failure>,
@@ -206,6 +209,23 @@ impl Member {
     }
 }
 
+impl Activity {
+    /// Stores it, in a transaction that has made its job or has checked that it owns it.
+    pub fn put(&self, txn: &mut Transaction) {
+        txn.put_any(Activity::key(&self.subscription.to_be_bytes()), self.to_bytes());
+    }
+
+    /// The report as it is shown at a time: one that is too old says nothing but that.
+    fn at(self, now: u64) -> Activity {
+        if now.saturating_sub(self.time) < STALE_AFTER {
+            return self;
+        }
+        let error = Error::new(SqlState::CONNECTION_FAILURE, format!("node {} has the job, and is silent", self.node));
+        let since = self.trouble.as_ref().map_or(self.time, |earlier| earlier.since);
+        Activity { session: None, copying: None, lag: None, trouble: Some(Failure::new(&error, since)), ..self }
+    }
+}
+
 impl Failure {
     /// The record of an error.
     pub fn new(error: &Error, since: u64) -> Failure {
@@ -215,24 +235,33 @@ impl Failure {
         text.truncate(text.floor_char_boundary(LONGEST_FAILURE));
         Failure { since, sqlstate: error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR).as_str().to_owned(), text }
     }
+
+    /// One line without values of rows, for roles that watch the cluster but may not read its tables.
+    pub fn headline(&self) -> String {
+        // Messages on invalid data quote them, and those of routines may.
+        if ["22", "P0"].iter().any(|class| self.sqlstate.starts_with(class)) {
+            return format!("a change cannot be applied (SQLSTATE {})", self.sqlstate);
+        }
+        self.text.lines().next().unwrap_or_default().to_owned()
+    }
 }
 
 /// A subscription with the report of its job.
 #[derive(Clone, Debug)]
 pub struct Status {
     pub subscription: Subscription,
-    /// `None` unless its present job has reported.
+    /// `None` while it has no job.
     pub activity: Option<Activity>,
 }
 
 impl Status {
     /// All subscriptions of the cluster.
-    pub async fn all(txn: &mut Transaction) -> Result<Vec<Status>> {
+    pub async fn all(txn: &mut Transaction, now: u64) -> Result<Vec<Status>> {
         let subscriptions: Vec<Subscription> = records::all(txn).await?;
         let reports: Vec<Activity> = if subscriptions.is_empty() { Vec::new() } else { records::all(txn).await? };
         let mut reports: BTreeMap<u64, Activity> = reports.into_iter().map(|report| (report.job, report)).collect();
         let status = |subscription: Subscription| Status {
-            activity: subscription.job.and_then(|job| reports.remove(&job)),
+            activity: subscription.job.and_then(|job| reports.remove(&job)).map(|report| report.at(now)),
             subscription,
         };
         Ok(subscriptions.into_iter().map(status).collect())

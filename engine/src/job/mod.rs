@@ -198,15 +198,13 @@ impl Job {
                 continue;
             }
             let bytes = Pulse { beat: self.runtime.wall(), ..pulse.clone() }.to_bytes();
-            let activity = self.activity.lock().clone();
+            let activity = self.activity.lock().clone().map(|it| Activity { time: self.runtime.wall(), ..it });
             let beaten = retry(&self.client, |txn| {
                 let (bytes, activity) = (bytes.clone(), activity.clone());
                 Box::pin(async move {
                     tenure.fence(txn).await?;
                     txn.put(Pulse::key(&tenure.id.to_be_bytes()), bytes);
-                    activity
-                        .iter()
-                        .for_each(|it| txn.put(Activity::key(&it.subscription.to_be_bytes()), it.to_bytes()));
+                    activity.iter().for_each(|activity| activity.put(txn));
                     Ok(())
                 })
             });

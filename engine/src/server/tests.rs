@@ -17,6 +17,7 @@ mod raw;
 mod replication;
 mod secure;
 mod sizes;
+mod subscription;
 
 /// A node in memory that listens.
 struct Server {

@@ -10,12 +10,9 @@ use crate::session::ExecuteMode;
 use quorate_exec::records;
 use quorate_exec::subscription::Member;
 use quorate_pgclient::replication::Lsn;
-use std::time::Duration;
 
 /// The bytes that are passed to COPY at a time.
 const CHUNK_BYTES: usize = 64 << 10;
-/// How long rows must have been arriving for an earlier error to count as over.
-const RECOVERED: Duration = Duration::from_secs(10);
 
 impl Worker<'_> {
     /// Copies all tables that wait for it.
@@ -64,7 +61,8 @@ impl Worker<'_> {
         source
             .copy_out(&format!("COPY (SELECT {columns} FROM {}{}) TO STDOUT", from.relation(), from.filter()))
             .await?;
-        let (began, mut chunk, mut received, mut shown) = (self.job.runtime.now(), Vec::new(), 0, 0);
+        let (mut chunk, mut received, mut shown) = (Vec::new(), 0, 0);
+        self.show_working();
         self.job.show(|activity| activity.copying = Some((member.table, 0)));
         while let Some(row) = source.copied_row().await? {
             chunk.extend_from_slice(&row);
@@ -74,15 +72,14 @@ impl Worker<'_> {
                 chunk.clear();
                 self.job.show(|activity| activity.copying = Some((member.table, received)));
                 self.job.report(|pulse| pulse.rows_read += received - std::mem::replace(&mut shown, received));
-                if self.job.runtime.now() - began >= RECOVERED {
-                    self.made_progress();
-                }
                 // The heartbeat shares this task, and neither side of the copy need ever wait.
                 tokio::task::yield_now().await;
             }
         }
         self.session.copy_data(&mut copy, &chunk).await?;
         let rows = self.session.copy_end(copy).await?;
+        // The notices of triggers have no reader.
+        self.session.notices.clear();
         let member = Member { copied_at: Some(snapshot.0), rows, ..member };
         member.put(self.txn()?);
         self.session.commit_serializable().await?;

@@ -4,7 +4,7 @@ use super::source::Published;
 use crate::error::{Error, Result, SqlState};
 use crate::job;
 use quorate_exec::backup::records::{StoredJob, SubscriptionWork, Work};
-use quorate_exec::subscription::{Member, Position, Subscription};
+use quorate_exec::subscription::{Activity, Member, Position, Subscription};
 use quorate_planner::catalog::{CatalogView, DatabaseId, Relation, TableId};
 use quorate_txn::Transaction;
 use quorate_types::identifier::quote_ident;
@@ -56,7 +56,9 @@ impl Edit {
         }
         after.job = None;
         if self.enabled {
-            after.job = Some(job::enqueue(txn, job_of(&after, view, node, now)).await?);
+            let job = job::enqueue(txn, job_of(&after, view, node, now)).await?;
+            Activity { subscription: after.id, job, node, time: now, ..Activity::default() }.put(txn);
+            after.job = Some(job);
         }
         after.put(txn);
         Ok(())

@@ -31,8 +31,8 @@ const REPORT: Duration = Duration::from_millis(500);
 pub(super) enum Event {
     /// A change of the transaction that commits at this position, with its tables as they were described then.
     Change { commit: Lsn, change: Change, tables: SmallVec<[Arc<Relation>; 1]> },
-    /// The end of a transaction. The time is in microseconds since 1970.
-    Commit { commit: Lsn, end: Lsn, time: u64 },
+    /// The end of a transaction.
+    Commit { commit: Lsn, end: Lsn },
     /// Between two transactions: no other one ends at or below this position.
     Idle(Lsn),
 }
@@ -54,6 +54,8 @@ struct Queue {
     bytes: usize,
     /// The position that is stored.
     stored: Lsn,
+    /// The position and time of each commit that has begun to arrive and is not stored, also if its events were taken.
+    unstored: VecDeque<(Lsn, u64)>,
 }
 
 impl Queue {
@@ -101,7 +103,10 @@ impl Inbox {
 
     /// Lets the source forget the commits up to a position that has been stored.
     pub(super) fn confirm(&self, stored: Lsn) {
-        self.queue.lock().stored = stored;
+        let mut queue = self.queue.lock();
+        let passed = queue.unstored.partition_point(|(commit, _)| *commit < stored);
+        queue.unstored.drain(..passed);
+        queue.stored = stored;
         self.moved.notify_one();
     }
 
@@ -118,6 +123,11 @@ impl Inbox {
         }
     }
 
+    /// The age of the oldest commit that waits, in microseconds.
+    fn lag(&self, now: u64) -> u64 {
+        self.queue.lock().unstored.front().map_or(0, |(_, time)| now.saturating_sub(*time))
+    }
+
     fn state(&self) -> (bool, Lsn) {
         let queue = self.queue.lock();
         (queue.is_full(), queue.stored)
@@ -129,7 +139,8 @@ impl Inbox {
         let (mut heard, mut due, mut told) = (runtime.now(), runtime.now(), Lsn(0));
         loop {
             let ((is_full, stored), now) = (self.state(), runtime.now());
-            let wants_reply = now >= due;
+            let (wants_reply, lag) = (now >= due, self.lag(runtime.wall()));
+            job.show(|activity| activity.lag = Some(lag));
             if wants_reply || stored != told || std::mem::take(&mut decoder.wants_reply) {
                 let (written, time) = (decoder.received.max(stored), wall_to_pg(runtime.wall()));
                 let mut status = Vec::new();
@@ -152,7 +163,9 @@ impl Inbox {
             let Some(mut data) = data else { continue };
             loop {
                 let bytes = data.len();
-                match decoder.read(data)? {
+                let event = decoder.read(data)?;
+                self.queue.lock().unstored.extend(decoder.begun.take());
+                match event {
                     Some(event @ Event::Idle(_)) => self.push(event, 0),
                     Some(event) => self.push(event, bytes),
                     None => {}
@@ -173,6 +186,8 @@ impl Inbox {
 struct Decoder {
     /// The position of the open transaction's commit.
     open: Option<Lsn>,
+    /// The position and time of the commit that the last message has announced.
+    begun: Option<(Lsn, u64)>,
     tables: BTreeMap<u32, Arc<Relation>>,
     /// The end of the last transaction or keepalive.
     received: Lsn,
@@ -200,10 +215,12 @@ impl Decoder {
 
     fn event_of(&mut self, message: Message) -> Result<Option<Event>> {
         match (message, self.open) {
-            (Message::Begin { commit, .. }, None) => self.open = Some(commit),
-            (Message::Commit { commit, end, time }, Some(open)) if commit == open && end > commit => {
+            (Message::Begin { commit, time, .. }, None) => {
+                (self.open, self.begun) = (Some(commit), Some((commit, pg_to_wall(time))))
+            }
+            (Message::Commit { commit, end, .. }, Some(open)) if commit == open && end > commit => {
                 self.open = None;
-                return Ok(Some(Event::Commit { commit, end, time: pg_to_wall(time) }));
+                return Ok(Some(Event::Commit { commit, end }));
             }
             (Message::Change(change), Some(commit)) => {
                 let ids = change.relations();

@@ -255,8 +255,7 @@ impl Source {
     /// Begins the stream of the commits at or above a position.
     pub(super) async fn start(mut self, of: &Subscription, slot: &str, from: Lsn) -> Result<Client> {
         let names = quoted(&of.publications.iter().map(|it| name(it)).collect::<Vec<_>>().join(","));
-        let options =
-            format!("proto_version '1', publication_names {names}{}", if of.binary { ", binary 'true'" } else { "" });
+        let options = format!("proto_version '1', publication_names {names}");
         let sql = format!("START_REPLICATION SLOT {} LOGICAL {from} ({options})", name(slot));
         answer(&self.runtime, self.patience, self.client.copy_both(&sql)).await?;
         Ok(self.client)

@@ -149,7 +149,6 @@ impl Session {
             shown_connection,
             slot: Some(name.to_owned()),
             publications: create.publications.clone(),
-            binary: false,
             synchronous_commit: "off".to_owned(),
             disable_on_error: true,
             job: None,
@@ -262,6 +261,9 @@ impl Session {
             let (source, listed) = call.watch(Box::pin(self.list_tables(&after, &mut position, copy_data))).await?;
             source.close().await;
             listing = Some(listed);
+        } else if after == before && enabled == before.job.is_some() {
+            // A new job would begin the copy of a table again.
+            return Ok(());
         }
         self.store_edit(&Edit { before: Some(before), after: Some(after), enabled, start: None, listing }, call).await
     }
@@ -335,11 +337,10 @@ fn shown(connection: &Secret) -> Result<String> {
 }
 
 fn set(subscription: &mut Subscription, settings: &Settings) {
-    let Settings { slot_name, synchronous_commit, binary, disable_on_error } = settings.clone();
+    let Settings { slot_name, synchronous_commit, disable_on_error } = settings.clone();
     subscription.slot = slot_name.unwrap_or(subscription.slot.take());
     subscription.synchronous_commit =
         synchronous_commit.unwrap_or(std::mem::take(&mut subscription.synchronous_commit));
-    subscription.binary = binary.unwrap_or(subscription.binary);
     subscription.disable_on_error = disable_on_error.unwrap_or(subscription.disable_on_error);
 }
 

@@ -66,7 +66,6 @@ impl Stream<'_, '_> {
             match events.as_slice() {
                 [Event::Idle(position)] => {
                     idle_at = *position;
-                    self.worker.job.show(|activity| activity.lag = Some(0));
                     // An earlier error may lie in the very next commit, unless the source has none.
                     if idle_at >= newest {
                         self.worker.made_progress();
@@ -194,6 +193,7 @@ impl Stream<'_, '_> {
         let worker = &mut *self.worker;
         let applied = events.last().and_then(Event::end).unwrap_or_default().0.max(worker.position.applied);
         let (skip, position) = (worker.subscription.skip, Position { applied, ..worker.position.clone() });
+        let moves = position != worker.position;
         worker.commit(position).await?;
         self.inbox.confirm(Lsn(applied));
         if let Some(skip) = skip.filter(|_| worker.subscription.skip.is_none()).map(Lsn) {
@@ -201,13 +201,10 @@ impl Stream<'_, '_> {
             let outcome = if was_found { "a transaction was skipped" } else { "no transaction to skip commits there" };
             tracing::warn!(subscription = worker.subscription.name, position = %skip, "{outcome}");
         }
-        let lag = match events.last() {
-            Some(Event::Commit { time, .. }) => worker.job.runtime.wall().saturating_sub(*time),
-            _ => 0,
-        };
-        worker.job.show(|activity| activity.lag = Some(lag));
         worker.job.report(|pulse| pulse.rows_written += changes);
-        worker.made_progress();
+        if moves {
+            worker.made_progress();
+        }
         Ok(())
     }
 }

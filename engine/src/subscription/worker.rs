@@ -23,6 +23,7 @@ use quorate_storage::mutation::planted;
 use quorate_txn::Transaction;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -48,7 +49,7 @@ pub(crate) async fn run(gateway: &Weak<Gateway>, jobs: &Jobs, job: &Job, work: &
         }
     };
     if let Err(error) = job.supervise(attempts).await {
-        tracing::info!(subscription = work.name, %error, "the job has ended on this node");
+        tracing::info!(subscription = work.name, reason = error.message(), "the job has ended on this node");
     }
 }
 
@@ -58,45 +59,44 @@ async fn replaced(jobs: &Jobs, job: &Job) -> Error {
     loop {
         changed.await;
         changed = Box::pin(jobs.changed.notified());
-        if let Ok(mut txn) = reading(&job.client).await
-            && let Err(error) = job.tenure.fence(&mut txn).await
-            && Tenure::is_over(&error)
-        {
-            return error;
+        if let Some(lost) = lost(job).await {
+            return lost;
         }
     }
 }
 
+/// The reason why the job is no longer ours, if that can be seen now.
+async fn lost(job: &Job) -> Option<Error> {
+    job.tenure.fence(&mut reading(&job.client).await.ok()?).await.err().filter(Tenure::is_over)
+}
+
 async fn keep_trying(gateway: &Weak<Gateway>, jobs: &Jobs, job: &Job, work: &SubscriptionWork) {
-    let (mut pauses, mut silences) = (PAUSES, 0);
+    let (mut pauses, mut silences, mut since, progressed) = (PAUSES, 0, 0, AtomicBool::new(true));
     while let Some(gateway) = gateway.upgrade() {
         let (holder, patience) = (jobs.holders.clone(), SILENCE * 2u32.pow(silences));
         let weak = Arc::downgrade(&gateway);
         let outcome = tokio::select! {
             biased;
             () = abandoned(&weak, &holder, job) => None,
-            Err(error) = attempt(gateway, job, work, patience) => Some(error),
+            Err(error) = attempt(gateway, job, work, patience, &progressed) => Some(error),
         };
         drop(holder);
-        job.show(|activity| (activity.session, activity.copying) = (None, None));
+        job.show(|activity| (activity.session, activity.copying, activity.lag) = (None, None, None));
         let Some(error) = outcome else {
             job.runtime.sleep(2 * IN_USE).await;
             continue;
         };
-        if !may_pass(&error) && stop(job, work, &error).await {
+        if Tenure::is_over(&error) && lost(job).await.is_some() || !may_pass(&error) && stop(job, work, &error).await {
             return;
         }
         let is_silent = error.is(SqlState::SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION);
-        let now = job.runtime.wall();
-        job.show(|activity| {
-            let since = activity.trouble.as_ref().map(|trouble| trouble.since);
-            if since.is_none() {
-                (pauses, silences) = (PAUSES, 0);
-            }
-            activity.trouble = Some(Failure::new(&error, since.unwrap_or(now)));
-        });
+        if progressed.swap(false, Ordering::Relaxed) {
+            (pauses, silences, since) = (PAUSES, 0, job.runtime.wall());
+        }
+        let trouble = Failure::new(&error, since);
+        job.attempted(Some(Error::new(SqlState::WARNING, trouble.headline())));
+        job.show(|activity| activity.trouble = Some(trouble));
         silences = DOUBLINGS.min(silences + u32::from(is_silent));
-        job.attempted(Some(error));
         pauses.wait(&job.runtime).await;
     }
 }
@@ -129,7 +129,7 @@ async fn stop(job: &Job, work: &SubscriptionWork, error: &Error) -> bool {
         Box::pin(async move {
             let found = Subscription::lock(txn, DatabaseId(work.database), &work.name).await?;
             let Some(found) = found.filter(|found| found.disable_on_error) else { return Ok(false) };
-            tenure.end(txn, Some(Work::Ended(failure.since, Some(failure.text.clone())))).await?;
+            tenure.end(txn, Some(Work::Ended(failure.since, Some(failure.headline())))).await?;
             Subscription { job: None, failure: Some(failure), ..found }.put(txn);
             Ok(true)
         })
@@ -147,8 +147,14 @@ async fn stop(job: &Job, work: &SubscriptionWork, error: &Error) -> bool {
 }
 
 #[crate::boxed]
-async fn attempt(gateway: Arc<Gateway>, job: &Job, work: &SubscriptionWork, patience: Duration) -> Result<Infallible> {
-    let mut worker = Worker::start(gateway, job, work).await?;
+async fn attempt(
+    gateway: Arc<Gateway>,
+    job: &Job,
+    work: &SubscriptionWork,
+    patience: Duration,
+    progressed: &AtomicBool,
+) -> Result<Infallible> {
+    let mut worker = Worker::start(gateway, job, work, progressed).await?;
     if worker.members.values().any(|member| member.copied_at.is_none()) {
         let (source, _) = worker.connect(patience).await?;
         worker.copy_tables(source).await?;
@@ -170,10 +176,17 @@ pub(super) struct Worker<'j> {
     pub newest: Lsn,
     /// The tables, by their OIDs at the source.
     pub members: BTreeMap<u32, Member>,
+    /// Whether something has lasted since the last error.
+    progressed: &'j AtomicBool,
 }
 
 impl<'j> Worker<'j> {
-    async fn start(gateway: Arc<Gateway>, job: &'j Job, work: &SubscriptionWork) -> Result<Worker<'j>> {
+    async fn start(
+        gateway: Arc<Gateway>,
+        job: &'j Job,
+        work: &SubscriptionWork,
+        progressed: &'j AtomicBool,
+    ) -> Result<Worker<'j>> {
         let mut txn = reading(&gateway.client).await?;
         job.tenure.fence(&mut txn).await?;
         let found = Subscription::get(&mut txn, DatabaseId(work.database), &work.name).await?;
@@ -202,7 +215,7 @@ impl<'j> Worker<'j> {
         session.start().await?;
         job.show(|activity| activity.session = Some(session.process_id()));
         let members = members.into_iter().map(|member| (member.remote, member)).collect();
-        Ok(Worker { job, session, subscription, position, newest: Lsn(0), members })
+        Ok(Worker { job, session, subscription, position, newest: Lsn(0), members, progressed })
     }
 
     /// Connects to the source, checks that its slot goes on where the subscription stands, and returns the slot's name too.
@@ -260,8 +273,14 @@ impl<'j> Worker<'j> {
         Ok(())
     }
 
-    /// Ends the display of an earlier attempt's error.
+    /// Notes that the subscription has moved or caught up, so that its next error is a new one.
     pub(super) fn made_progress(&self) {
+        self.progressed.store(true, Ordering::Relaxed);
+        self.show_working();
+    }
+
+    /// Ends the display of an earlier attempt's error.
+    pub(super) fn show_working(&self) {
         self.job.show(|activity| activity.trouble = None);
         self.job.attempted(None);
     }

@@ -36,9 +36,9 @@ fn private(file: &std::path::Path) -> io::Result<()> {
     opened.set_permissions(std::fs::Permissions::from_mode(0o600))
 }
 
-/// Whether a line may hold a secret.
+/// Whether a line may hold a secret, by itself or in a URL.
 fn is_secret(line: &str) -> bool {
-    line.to_lowercase().contains("password")
+    line.to_lowercase().contains("password") || line.split_once("://").is_some_and(|(_, rest)| rest.contains('@'))
 }
 
 impl History for Discreet {
@@ -90,6 +90,7 @@ mod tests {
         let mut history = Discreet::open(Some(file.clone())).unwrap();
         history.save(HistoryItem::from_command_line("select 1;")).unwrap();
         history.save(HistoryItem::from_command_line("ALTER ROLE a PASSWORD 'x';")).unwrap();
+        history.save(HistoryItem::from_command_line("ALTER SUBSCRIPTION s CONNECTION 'postgres://a:x@h';")).unwrap();
         history.sync().unwrap();
         assert_eq!(std::fs::read_to_string(&file).unwrap(), "select 1;\n");
         assert_eq!(std::fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);

@@ -1,10 +1,10 @@
 //! pg_subscription, pg_subscription_rel, pg_stat_subscription, quorate.subscriptions and quorate.subscription_tables.
 //!
-//! Invariant: no row shows a password.
+//! Invariant: no row shows a password. Only superusers see connection strings, and errors that may quote rows.
 
 use super::{Asked, Rows, letter, oid, schema_name, text};
 use crate::Row;
-use crate::eval::{Context, Env, wall_to_pg};
+use crate::eval::{Context, Env, pg_to_wall, wall_to_pg};
 use crate::subscription::{Member, Status};
 use quorate_planner::catalog::system;
 use quorate_types::error::Result;
@@ -43,7 +43,9 @@ pub fn has(asked: &Asked<'_>) -> bool {
 /// The rows of the table.
 pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
     let (catalog, mut all) = (context.env.facts.catalog.clone(), Vec::new());
-    for status in Status::all(context.txn).await? {
+    // The age of a report is taken at the time of the transaction, whose snapshot may be old.
+    let now = pg_to_wall(context.env.types.now);
+    for status in Status::all(context.txn, now).await? {
         // The position changes all the time, so a transaction that has read it could hardly commit a write.
         let applied = match asked.wants("applied_lsn") || asked.wants("source_lsn") || asked.wants("latest_end_lsn") {
             true => status.subscription.position(context.txn).await?.applied,
@@ -62,6 +64,7 @@ pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Ro
 
 fn definition(rows: &mut Rows<'_>, known: &Known) {
     let it = &known.status.subscription;
+    let connection = if rows.env.facts.actor.superuser { text(&it.shown_connection) } else { Value::Null };
     let publications = Array::new(Type::Text, it.publications.iter().map(text).collect());
     rows.push([
         ("oid", oid(it.id)),
@@ -70,11 +73,11 @@ fn definition(rows: &mut Rows<'_>, known: &Known) {
         ("subname", text(&it.name)),
         ("subowner", oid(it.owner.0)),
         ("subenabled", Value::Bool(it.job.is_some())),
-        ("subbinary", Value::Bool(it.binary)),
+        ("subbinary", Value::Bool(false)),
         ("substream", Value::Bool(false)),
         ("subtwophasestate", letter('d')),
         ("subdisableonerr", Value::Bool(it.disable_on_error)),
-        ("subconninfo", text(&it.shown_connection)),
+        ("subconninfo", connection),
         ("subslotname", it.slot.as_ref().map_or(Value::Null, text)),
         ("subsynccommit", text(&it.synchronous_commit)),
         ("subpublications", Value::Array(Arc::new(publications))),
@@ -125,14 +128,15 @@ fn progress(rows: &mut Rows<'_>, known: &Known) {
         (Some(_), None) => "copying",
     };
     let lag = activity.as_ref().filter(|_| state == "streaming").and_then(|it| i64::try_from(it.lag?).ok());
-    let database = database_name(rows.env, known);
+    let (database, is_superuser) = (database_name(rows.env, known), rows.env.facts.actor.superuser);
+    let error = failure.map(|failure| if is_superuser { failure.text.clone() } else { failure.headline() });
     rows.push([
         ("subid", oid(subscription.id)),
         ("name", text(&subscription.name)),
         ("database_name", database),
         ("state", text(state)),
         ("sqlstate", failure.map_or(Value::Null, |failure| text(&failure.sqlstate))),
-        ("error", failure.map_or(Value::Null, |failure| text(&failure.text))),
+        ("error", error.map_or(Value::Null, text)),
         ("applied_lsn", if is_copied { position(known.applied) } else { Value::Null }),
         ("source_lsn", position(activity.as_ref().map_or(0, |it| it.received).max(known.applied))),
         ("lag", lag.map_or(Value::Null, |micros| Interval::new(0, 0, micros / 1_000 * 1_000).into())),

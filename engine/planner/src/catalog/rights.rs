@@ -306,7 +306,7 @@ impl AclItem {
 
 /// System tables that PUBLIC may not read: passwords, and the activity of other sessions.
 fn is_secret(table: &VirtualTable) -> bool {
-    const OF_POSTGRESQL: [&str; 4] = ["pg_authid", "pg_shadow", "pg_user_mapping", "pg_subscription"];
+    const OF_POSTGRESQL: [&str; 3] = ["pg_authid", "pg_shadow", "pg_user_mapping"];
     match table.schema {
         system::QUORATE_ID => !matches!(table.name, "nodes" | "commits" | "jobs"),
         system::PG_CATALOG_ID => OF_POSTGRESQL.contains(&table.name),

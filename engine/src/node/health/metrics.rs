@@ -78,7 +78,7 @@ impl Inner {
         }
         let mut txn = records::reading(client).await?;
         let mut all = holds::list(&mut txn).await?;
-        stored.subscriptions = subscription::Status::all(&mut txn).await?;
+        stored.subscriptions = subscription::Status::all(&mut txn, self.runtime.wall()).await?;
         txn.rollback().await;
         stored.lost_holds = all.iter().filter(|hold| hold.lost).count();
         all.sort_by_key(|hold| hold.id);
@@ -321,7 +321,7 @@ impl Metrics {
         self.by(
             Gauge,
             ["quorate_subscription_lag_seconds", "subscription"],
-            "Age of the last commit when it was applied.",
+            "Age of the oldest commit that waits.",
             lags,
         );
     }

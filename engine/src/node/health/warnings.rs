@@ -75,9 +75,10 @@ impl Inner {
     }
 
     async fn warnings_of_subscriptions(&self) -> Result<Vec<Warning>> {
-        let (all, now) = (Status::all(&mut reading(&self.running.client).await?).await?, self.runtime.wall());
+        let now = self.runtime.wall();
+        let all = Status::all(&mut reading(&self.running.client).await?, now).await?;
         let warning = |status: &Status| {
-            let (name, error) = (&status.subscription.name, status.alert(now)?.text.lines().next()?);
+            let (name, error) = (&status.subscription.name, status.alert(now)?.headline());
             let state = if status.subscription.job.is_some() { "keeps failing" } else { "has stopped" };
             let message = format!(
                 "subscription \"{name}\" {state}, and its slot fills the disk of the source: {error}. See quorate.subscriptions"

@@ -49,7 +49,6 @@ pub struct Settings {
     /// An inner `None` is NONE.
     pub slot_name: Option<Option<String>>,
     pub synchronous_commit: Option<String>,
-    pub binary: Option<bool>,
     pub disable_on_error: Option<bool>,
 }
 
@@ -246,7 +245,6 @@ impl Options {
         Ok(Settings {
             slot_name: self.text("slot_name")?.map(slot).transpose()?,
             synchronous_commit: self.text("synchronous_commit")?.map(commit_level).transpose()?,
-            binary: self.flag("binary")?,
             disable_on_error: self.flag("disable_on_error")?,
         })
     }
@@ -255,6 +253,12 @@ impl Options {
         if self.get("streaming") == Some(Some("parallel")) || self.flag("streaming")? == Some(true) {
             let hint = "Leave the option out: a transaction of any size is applied once the source has committed it.";
             return Err(Error::unsupported("streaming of open transactions is not supported", hint));
+        }
+        if self.flag("binary")? == Some(true) {
+            return Err(Error::unsupported(
+                "binary = true is not supported",
+                "Leave the option out: values are sent as text.",
+            ));
         }
         if self.flag("two_phase")? == Some(true) {
             let hint = "Leave the option out: a prepared transaction is applied once the source has committed it.";

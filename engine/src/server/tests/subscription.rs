@@ -1,0 +1,151 @@
+//! Subscriptions, with another database of the same node as their source.
+
+use super::*;
+
+struct Pair {
+    server: Server,
+    source: Client,
+    target: Client,
+}
+
+impl Pair {
+    /// Two databases with this schema, of which the first has these rows, and a subscription between them.
+    async fn start(schema: &str, rows: &str, published: &str) -> Pair {
+        let server = Server::start().await;
+        let source = server.connect().await;
+        source.batch_execute("CREATE DATABASE target").await.unwrap();
+        let address = |database| format!("host=127.0.0.1 port={} user=root dbname={database}", server.port());
+        let (target, connection) = tokio_postgres::connect(&address("target"), NoTls).await.unwrap();
+        tokio::spawn(connection);
+        source.batch_execute(&format!("{schema}; {rows}; CREATE PUBLICATION p FOR {published}")).await.unwrap();
+        target.batch_execute(schema).await.unwrap();
+        let create = format!("CREATE SUBSCRIPTION s CONNECTION '{} password=hush' PUBLICATION p", address("postgres"));
+        target.batch_execute(&create).await.unwrap();
+        let pair = Pair { server, source, target };
+        pair.reaches("SELECT state FROM quorate.subscriptions", "streaming").await;
+        pair
+    }
+
+    /// Waits until a query of one value gives this one in the target.
+    async fn reaches(&self, sql: &str, expected: &str) {
+        for _ in 0..3_000 {
+            if value(&self.target, sql).await == expected {
+                return;
+            }
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        let error = value(&self.target, "SELECT error FROM quorate.subscriptions").await;
+        panic!("{sql} gives {}, and not {expected}: {error}", value(&self.target, sql).await);
+    }
+
+    async fn stops_with(&self, sqlstate: &str) -> String {
+        self.reaches("SELECT state || ' ' || sqlstate FROM quorate.subscriptions", &format!("stopped {sqlstate}"))
+            .await;
+        value(&self.target, "SELECT error FROM quorate.subscriptions").await
+    }
+}
+
+async fn value(client: &Client, sql: &str) -> String {
+    let first = client.simple_query(sql).await.unwrap().into_iter().find_map(|message| match message {
+        SimpleQueryMessage::Row(row) => row.get(0).map(str::to_owned),
+        _ => None,
+    });
+    first.unwrap_or_default()
+}
+
+const TABLE: &str = "CREATE TABLE t (k INT PRIMARY KEY, v TEXT)";
+const ROWS: &str = "SELECT string_agg(k || v, ' ' ORDER BY k) FROM t";
+
+#[tokio::test]
+async fn rows_are_copied_and_then_followed() {
+    let pair = Pair::start(TABLE, "INSERT INTO t VALUES (-1, 'x'), (1, 'a'), (2, 'b')", "TABLE t WHERE (k > 0)").await;
+    assert_eq!(value(&pair.target, ROWS).await, "1a 2b");
+    assert_eq!(value(&pair.target, "SELECT state || rows_copied FROM quorate.subscription_tables").await, "ready2");
+    let changes = "UPDATE t SET v = 'c'; DELETE FROM t WHERE k = 1; INSERT INTO t VALUES (3, 'd'), (-2, 'y')";
+    pair.source.batch_execute(changes).await.unwrap();
+    pair.reaches(ROWS, "2c 3d").await;
+
+    let idle = value(&pair.source, "SELECT pg_current_wal_lsn()").await;
+    pair.reaches(&format!("SELECT applied_lsn >= '{idle}' FROM quorate.subscriptions"), "t").await;
+    for view in ["pg_subscription", "pg_stat_activity", "pg_stat_statements", "quorate.jobs", "quorate.subscriptions"] {
+        let shown = value(&pair.target, &format!("SELECT string_agg(v::text, ' ') FROM {view} v")).await;
+        assert!(!shown.is_empty() && !shown.contains("hush"), "{view}: {shown}");
+    }
+    pair.target.batch_execute("DROP SUBSCRIPTION s").await.unwrap();
+    assert_eq!(value(&pair.source, "SELECT count(*) FROM pg_replication_slots WHERE NOT temporary").await, "0");
+    pair.server.stop().await;
+}
+
+#[tokio::test]
+async fn a_conflict_stops_right_before_its_transaction() {
+    let pair = Pair::start(TABLE, "SELECT", "TABLE t").await;
+    pair.target
+        .batch_execute("ALTER SUBSCRIPTION s DISABLE; INSERT INTO t VALUES (2, 'own'), (4, 'own')")
+        .await
+        .unwrap();
+    for k in 1..=5 {
+        pair.source.batch_execute(&format!("INSERT INTO t VALUES ({k}, 'a')")).await.unwrap();
+    }
+    pair.target.batch_execute("ALTER SUBSCRIPTION s ENABLE").await.unwrap();
+    pair.stops_with("23505").await;
+    assert_eq!(value(&pair.target, ROWS).await, "1a 2own 4own");
+    assert_eq!(value(&pair.target, "SELECT kind FROM quorate.warnings").await, "subscription");
+
+    pair.target.batch_execute("DELETE FROM t WHERE k = 2; ALTER SUBSCRIPTION s ENABLE").await.unwrap();
+    let error = pair.stops_with("23505").await;
+    assert_eq!(value(&pair.target, ROWS).await, "1a 2a 3a 4own");
+    let commit = error.split("finished at ").nth(1).unwrap().lines().next().unwrap();
+    let skip = format!("ALTER SUBSCRIPTION s SKIP (lsn = '{commit}'); ALTER SUBSCRIPTION s ENABLE");
+    pair.target.batch_execute(&skip).await.unwrap();
+    pair.reaches(ROWS, "1a 2a 3a 4own 5a").await;
+    assert_eq!(value(&pair.target, "SELECT subskiplsn FROM pg_subscription").await, "0/0");
+    pair.server.stop().await;
+}
+
+#[tokio::test]
+async fn an_unknown_table_stops_until_the_refresh() {
+    let pair = Pair::start("SELECT", "SELECT", "ALL TABLES").await;
+    pair.source.batch_execute(&format!("{TABLE}; INSERT INTO t VALUES (1, 'a')")).await.unwrap();
+    assert!(pair.stops_with("55000").await.contains("public.t"));
+    pair.target.batch_execute(TABLE).await.unwrap();
+    pair.target.batch_execute("ALTER SUBSCRIPTION s REFRESH PUBLICATION").await.unwrap();
+    pair.source.batch_execute("INSERT INTO t VALUES (2, 'b')").await.unwrap();
+    pair.reaches(ROWS, "1a 2b").await;
+    pair.server.stop().await;
+}
+
+#[tokio::test]
+async fn a_slot_that_is_ahead_stops() {
+    let pair = Pair::start(TABLE, "SELECT", "TABLE t").await;
+    pair.target.batch_execute("ALTER SUBSCRIPTION s DISABLE").await.unwrap();
+    pair.source.batch_execute("INSERT INTO t VALUES (1, 'a')").await.unwrap();
+    pair.source.batch_execute("SELECT pg_create_logical_replication_slot('later', 'pgoutput')").await.unwrap();
+    pair.target
+        .batch_execute("ALTER SUBSCRIPTION s SET (slot_name = later); ALTER SUBSCRIPTION s ENABLE")
+        .await
+        .unwrap();
+    assert!(pair.stops_with("55000").await.contains("is ahead"));
+    pair.server.stop().await;
+}
+
+#[tokio::test]
+async fn a_subscription_keeps_no_node_alive() {
+    let (source, target) = (Server::start().await, Server::start().await);
+    let (writer, reader) = (source.connect().await, target.connect().await);
+    writer.batch_execute("CREATE PUBLICATION p").await.unwrap();
+    let address = format!("host=127.0.0.1 port={} user=root dbname=postgres", source.port());
+    reader.batch_execute(&format!("CREATE SUBSCRIPTION s CONNECTION '{address}' PUBLICATION p")).await.unwrap();
+    while value(&writer, "SELECT active FROM pg_replication_slots").await != "t" {
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    let gateway = std::sync::Arc::downgrade(&target.node.gateway());
+    target.listener.shutdown(Duration::ZERO).await;
+    drop(target.node);
+    for _ in 0..500 {
+        if gateway.strong_count() > 0 {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    }
+    assert_eq!(gateway.strong_count(), 0);
+    source.stop().await;
+}
