@@ -26,13 +26,15 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
-use std::io;
+use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio_rustls::TlsConnector;
 
 const PROTOCOL: &[u8] = b"postgresql";
+/// Maximum bytes of a file of authorities. A node reads the file that a statement names.
+const LARGEST_ROOTS: u64 = 16 << 20;
 
 /// Where Debian, Fedora and macOS keep their authorities.
 const SYSTEM_ROOTS: [&str; 3] =
@@ -180,7 +182,11 @@ impl Mode {
 
 fn read(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let failed = |why: String| format!("sslrootcert={}: {why}", path.display());
-    let text = std::fs::read(path).map_err(|error| failed(error.to_string()))?;
+    let mut text = Vec::new();
+    let read = std::fs::File::open(path).and_then(|file| file.take(LARGEST_ROOTS + 1).read_to_end(&mut text));
+    if read.map_err(|error| failed(error.to_string()))? as u64 > LARGEST_ROOTS {
+        return Err(failed(format!("it is larger than {} MiB", LARGEST_ROOTS >> 20)));
+    }
     let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
     match all.map_err(|error| failed(error.to_string()))? {
         none if none.is_empty() => Err(failed("there is no certificate in it".to_owned())),
@@ -280,5 +286,6 @@ mod tests {
         }
         let unchecked = Tls { mode: Mode::VerifyCa, ..Tls::default() }.config().unwrap_err();
         assert!(unchecked.contains("need sslrootcert"), "{unchecked}");
+        assert!(read(Path::new("/dev/zero")).unwrap_err().contains("larger than"));
     }
 }

@@ -175,8 +175,10 @@ impl Stream<'_, '_> {
             Some(member) if view.table(member.table).is_some() => Ok(Some(member.table)),
             Some(_) => {
                 let message = format!("logical replication target relation \"{}\" does not exist", name());
-                Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
-                    .with_hint("Create the table or take it out of the publication, and run ALTER SUBSCRIPTION ... REFRESH PUBLICATION."))
+                Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint(
+                    "Create the table or take it out of the publication, \
+                                and run ALTER SUBSCRIPTION ... REFRESH PUBLICATION.",
+                ))
             }
             None if commit.0 < subscription.refreshed => Ok(None),
             None => {
