@@ -6,7 +6,6 @@
 use super::source::{Published, Source, name};
 use super::worker::{Worker, outdated};
 use crate::error::{Error, Result, SqlState};
-use crate::session::ExecuteMode;
 use quorate_exec::records;
 use quorate_exec::subscription::Member;
 use quorate_pgclient::replication::Lsn;
@@ -56,7 +55,7 @@ impl Worker<'_> {
         let list = if columns.is_empty() { String::new() } else { format!("({columns})") };
         let sql = format!("COPY {}.{} {list} FROM STDIN", name(schema), name(&table.name));
         let prepared = self.session.prepare(&sql, &[]).await?;
-        let begun = self.session.execute(&prepared, Vec::new(), ExecuteMode::Pipelined).await?.take_copy_in();
+        let begun = self.session.execute_as_owner(&prepared, member.table).await?.take_copy_in();
         let mut copy = begun.ok_or_else(|| Error::internal("COPY FROM STDIN asks for no data"))?;
         source
             .copy_out(&format!("COPY (SELECT {columns} FROM {}{}) TO STDOUT", from.relation(), from.filter()))

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | `Session` | that of SET ROLE | statements, and the defaults, checks, policies and triggers that they meet |
 //! | `Definer` | an owner | SECURITY DEFINER routines, referential actions |
-//! | `Restricted` | an owner | builds of indexes, REFRESH, validation of rows that exist, CHECK, RESTORE, UNDO |
+//! | `Restricted` | an owner | builds of indexes, REFRESH, validation of rows that exist, CHECK, RESTORE, UNDO, subscriptions |
 //!
 //! Invariant: code runs as its caller or its owner, never as a role that only maintains or restores it.
 //! Invariant: a role cannot use its search path to inject code that runs as an owner who did not declare SECURITY
@@ -67,6 +67,23 @@ impl Env {
             Authority::Restricted(_) => Authority::Restricted(owner),
             _ => mode(owner),
         })
+    }
+
+    /// Runs the whole statement as an owner, restricted. The session must not adopt its changes of settings.
+    ///
+    /// # Errors
+    /// 42501 if the role no longer exists.
+    pub fn restrict_to(&mut self, owner: RoleId) -> Result<()> {
+        let authority = self.authority_of(Some(owner), Authority::Restricted)?;
+        self.nesting.issuer = Some((self.nesting.authority, self.facts.actor.clone()));
+        self.nesting.authority = authority;
+        derive(self, None);
+        Ok(())
+    }
+
+    /// Whether its code is restricted.
+    pub fn is_restricted(&self) -> bool {
+        matches!(self.nesting.authority, Authority::Restricted(_))
     }
 
     /// Switches to the roles that the settings name, if they differ from `before`. A name is looked up only then,

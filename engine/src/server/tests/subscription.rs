@@ -149,3 +149,29 @@ async fn a_subscription_keeps_no_node_alive() {
     assert_eq!(gateway.strong_count(), 0);
     source.stop().await;
 }
+
+#[tokio::test]
+async fn the_code_of_a_table_runs_as_its_owner() {
+    let pair = Pair::start(TABLE, "SELECT", "ALL TABLES").await;
+    let second = "CREATE TABLE u (k INT PRIMARY KEY, v INT)";
+    let owned =
+        "CREATE ROLE ann; CREATE TABLE seen (event TEXT); GRANT INSERT ON seen TO ann; ALTER TABLE u OWNER TO ann;
+        CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+            INSERT INTO public.seen VALUES (concat_ws(' ', TG_OP, current_user, current_setting('search_path')));
+            SET search_path = public;
+            RETURN NULL;
+        END $$;
+        CREATE TRIGGER each AFTER INSERT OR UPDATE ON u FOR EACH ROW EXECUTE FUNCTION note();
+        CREATE TRIGGER whole AFTER TRUNCATE ON u EXECUTE FUNCTION note();
+        ALTER TABLE u ENABLE ALWAYS TRIGGER each, ENABLE ALWAYS TRIGGER whole";
+    pair.target.batch_execute(&format!("{second}; {owned}")).await.unwrap();
+    pair.source.batch_execute(&format!("{second}; INSERT INTO u VALUES (1)")).await.unwrap();
+    pair.target.batch_execute("ALTER SUBSCRIPTION s REFRESH PUBLICATION").await.unwrap();
+    for (change, seen) in [("UPDATE u SET v = 1", "1"), ("TRUNCATE u", "2"), ("INSERT INTO u VALUES (2)", "3")] {
+        pair.reaches("SELECT count(*) FROM seen", seen).await;
+        pair.source.batch_execute(change).await.unwrap();
+    }
+    let all = "INSERT ann pg_catalog, INSERT ann pg_catalog, TRUNCATE ann pg_catalog, UPDATE ann pg_catalog";
+    pair.reaches("SELECT string_agg(event, ', ' ORDER BY event) FROM seen", all).await;
+    pair.server.stop().await;
+}

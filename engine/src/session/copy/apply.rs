@@ -2,18 +2,22 @@
 //!
 //! Between two truncations the changes are regrouped by table, and those of a table are one statement: a COPY that also
 //! updates and deletes. If a trigger fires for replicas, it must see the rows in their order, so each change is a statement.
+//!
+//! Invariant: the triggers, checks, defaults and index expressions of a table run as its owner, not as the subscription's.
 
 use super::CopyIn;
 use crate::error::{Error, Result, SqlState};
 use crate::session::cancel::unless_stopped;
-use crate::session::{ExecuteMode, Prepared, Session};
+use crate::session::{ExecuteMode, Execution, Prepared, Session};
 use quorate_exec::{Replica, Streamed};
 use quorate_pgclient::replication::{Change, Relation};
-use quorate_planner::catalog::TableId;
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::trigger::Events;
+use quorate_planner::catalog::{RoleId, TableId};
 use quorate_planner::parser::StatementKind;
 use quorate_planner::plan::PlanBody;
 use quorate_types::identifier::quote_ident;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The tables of a stream, by their OIDs at the source. It outlasts transactions, also those that fail.
@@ -56,7 +60,7 @@ impl Session {
                 }
                 _ => self.change_rows(applier, part).await,
             };
-            // Nobody reads the notices of triggers.
+            // The notices of triggers have no reader.
             self.notices.clear();
             applied?;
         }
@@ -88,7 +92,7 @@ impl Session {
 
     async fn change_table(&mut self, target: &mut Target, changes: &[&Streamed]) -> Result<()> {
         let prepared = self.statement_for(target).await?;
-        let copy = self.execute(&prepared, Vec::new(), ExecuteMode::Pipelined).await?.take_copy_in();
+        let copy = self.execute_as_owner(&prepared, target.table).await?.take_copy_in();
         let CopyIn { mut run, .. } = copy.ok_or_else(|| Error::internal("a COPY takes no rows"))?;
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
         let txn = txn.ok_or_else(|| Error::internal("changes are applied outside of a transaction"))?;
@@ -144,20 +148,24 @@ impl Session {
     /// Foreign keys do not bind a replica. So if one points here from a table that is not truncated too, such as one that
     /// was copied later, the rows are deleted instead.
     async fn truncate(&mut self, applier: &mut Applier, relations: &[u32], restarts_identity: bool) -> Result<()> {
-        let mut names = Vec::new();
+        let (mut tables, mut names) = (Vec::new(), Vec::new());
         for relation in relations {
-            names.push(self.name_of(applier.target(*relation)?.table).await?);
+            let table = applier.target(*relation)?.table;
+            names.push(self.name_of(table).await?);
+            tables.push(table);
         }
         if names.is_empty() {
             return Ok(());
         }
         let restart = if restarts_identity { " RESTART IDENTITY" } else { "" };
+        let owner = self.owner_of_truncate_triggers(&tables)?;
         self.run_plain("SAVEPOINT truncation").await?;
-        match self.run_plain(&format!("TRUNCATE {}{restart}", names.join(", "))).await {
+        match self.run_restricted(&format!("TRUNCATE {}{restart}", names.join(", ")), owner).await {
             Err(error) if error.is(SqlState::FEATURE_NOT_SUPPORTED) => {
                 self.run_plain("ROLLBACK TO truncation").await?;
-                for name in names {
-                    self.run_plain(&format!("DELETE FROM {name}")).await?;
+                for (table, name) in tables.into_iter().zip(names) {
+                    let owner = self.restricted_owner(table)?;
+                    self.run_restricted(&format!("DELETE FROM {name}"), owner).await?;
                 }
             }
             truncated => truncated?,
@@ -165,10 +173,50 @@ impl Session {
         self.run_plain("RELEASE truncation").await
     }
 
-    /// Runs a statement without a result.
-    async fn run_plain(&mut self, sql: &str) -> Result<()> {
+    /// The role for the triggers that a TRUNCATE of these tables fires. One statement has one role.
+    fn owner_of_truncate_triggers(&self, tables: &[TableId]) -> Result<Option<RoleId>> {
+        let view = self.view()?;
+        let all = tables.iter().filter_map(|table| view.table(*table)).flat_map(|table| view.partition_tree(table));
+        let firing =
+            all.filter(|table| table.triggers.iter().any(|it| it.events.has(Events::TRUNCATE) && it.is_enabled(true)));
+        let mut owners = firing.map(|table| self.restricted_owner(table.id)).collect::<Result<BTreeSet<_>>>()?;
+        if owners.len() > 1 {
+            let message = "a TRUNCATE of the source would fire triggers of several owners";
+            return Err(Error::unsupported(message, "Give these tables one owner, or disable the triggers."));
+        }
+        Ok(owners.pop_first().flatten())
+    }
+
+    /// The owner of a table, unless that is a superuser, from whom the subscription needs no protection.
+    fn restricted_owner(&self, table: TableId) -> Result<Option<RoleId>> {
+        let view = self.view()?;
+        let gone = || Error::new(SqlState::UNDEFINED_TABLE, "a table of the subscription was dropped");
+        let owner = view.owner(ObjectClass::Table, table.0).ok_or_else(gone)?;
+        Ok(Some(owner).filter(|owner| !view.role(*owner).is_some_and(|role| role.superuser)))
+    }
+
+    /// Starts a statement of a subscription that writes to a table.
+    pub(crate) async fn execute_as_owner(&mut self, prepared: &Arc<Prepared>, table: TableId) -> Result<Execution> {
+        let owner = self.restricted_owner(table)?;
+        self.execute_restricted(prepared, owner).await
+    }
+
+    /// The session's rights count for the statement itself, and those of `owner` for the code that it runs.
+    async fn execute_restricted(&mut self, prepared: &Arc<Prepared>, owner: Option<RoleId>) -> Result<Execution> {
+        self.environment.restricted_to = owner;
+        let execution = self.execute(prepared, Vec::new(), ExecuteMode::Pipelined).await;
+        self.environment.restricted_to = None;
+        execution
+    }
+
+    async fn run_restricted(&mut self, sql: &str, owner: Option<RoleId>) -> Result<()> {
         let prepared = self.prepare(sql, &[]).await?;
-        self.execute(&prepared, Vec::new(), ExecuteMode::Pipelined).await.map(drop)
+        self.execute_restricted(&prepared, owner).await.map(drop)
+    }
+
+    /// Runs a statement that evaluates nothing.
+    async fn run_plain(&mut self, sql: &str) -> Result<()> {
+        self.run_restricted(sql, None).await
     }
 }
 

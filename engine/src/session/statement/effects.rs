@@ -25,7 +25,9 @@ impl Session {
         if let (true, Some(block)) = (std::mem::take(&mut effects.has_locked), &mut self.block) {
             block.note_grant();
         }
-        if let Some(settings) = effects.settings.take().map(Arc::new).or(effects.nested.settings.take()) {
+        if let Some(settings) = effects.settings.take().map(Arc::new).or(effects.nested.settings.take())
+            && !env.is_restricted()
+        {
             let found = std::mem::replace(&mut self.settings, settings);
             if let Some(block) = &mut self.block {
                 block.found.get_or_insert(found);

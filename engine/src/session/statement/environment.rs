@@ -12,7 +12,7 @@ use crate::sql::types::{TypeContext, Value};
 use parking_lot::Mutex;
 use quorate_exec::{Env, Facts, wall_to_pg};
 use quorate_planner::catalog::names::CatalogNames;
-use quorate_planner::catalog::{Actor, CatalogView, SearchPath};
+use quorate_planner::catalog::{Actor, CatalogView, RoleId, SearchPath};
 use std::sync::Arc;
 
 /// The parts of the last environment. The mutexes are never contended; they let a session make one without `&mut`.
@@ -21,6 +21,8 @@ pub(in crate::session) struct Environment {
     facts: Mutex<Option<Arc<Facts>>>,
     /// Names for `regclass` with the path that they were made for: of expressions, and of values from the client.
     names: [Mutex<Option<(Arc<CatalogNames>, Arc<SearchPath>)>>; 2],
+    /// The role as which the starting statement runs all code, if it is a subscription's.
+    pub(in crate::session) restricted_to: Option<RoleId>,
 }
 
 /// Makes `kept` point to `current`.
@@ -67,6 +69,9 @@ impl Session {
     pub(in crate::session) fn env(&self, params: Vec<Value>) -> Result<Env, Error> {
         let mut env = self.env_without_names(params)?;
         env.types.names = Some(self.names(&env.facts.catalog, None));
+        if let Some(owner) = self.environment.restricted_to {
+            env.restrict_to(owner)?;
+        }
         Ok(env)
     }
 
