@@ -17,7 +17,13 @@ const SCHEMA: &str = "
     CREATE TABLE item (id serial PRIMARY KEY, name text);
     CREATE TABLE log (line text);
     CREATE TABLE shape (id int PRIMARY KEY, outline polygon);
-    INSERT INTO item (name) SELECT 'item ' || i FROM generate_series(1, 100) i;";
+    INSERT INTO item (name) SELECT 'item ' || i FROM generate_series(1, 100) i;
+    ALTER TABLE item ADD CONSTRAINT renamed CHECK (name <> 'item 1') NOT VALID;
+    COMMENT ON CONSTRAINT renamed ON item IS 'old rows break it';
+    CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql
+        AS 'BEGIN INSERT INTO public.log VALUES (NEW.name); RETURN NEW; END';
+    CREATE TRIGGER note AFTER INSERT ON item FOR EACH ROW EXECUTE FUNCTION note();
+    ALTER TABLE item ENABLE ALWAYS TRIGGER note;";
 
 struct Move {
     programs: PathBuf,
@@ -104,8 +110,9 @@ fn a_move_survives_a_kill_and_ends_only_when_both_sides_are_equal() {
     let made = "SELECT (SELECT count(*) FROM pg_publication) + (SELECT count(*) FROM pg_replication_slots)";
 
     let remedy = "ALTER TABLE public.log REPLICA IDENTITY FULL;";
-    it.migrate(&["--accept-losses"], 4, &[remedy, "CREATE TABLE public.shape", "1 blocker"]);
-    it.source(remedy);
+    it.source("SET ROLE mover; CREATE TABLE twice (a int, b int GENERATED ALWAYS AS (a * 2) STORED PRIMARY KEY)");
+    it.migrate(&["--accept-losses"], 4, &[remedy, "CREATE TABLE public.shape", "\n    public.twice", "2 blockers"]);
+    it.source(&format!("{remedy} DROP TABLE twice"));
     it.migrate(&[], 4, &["0 blockers", "--accept-losses"]);
     it.migrate(&["--check", "--accept-losses"], 0, &["their rows do not move\n    public.shape"]);
     assert_eq!((&*it.source(made), &*it.target("SELECT count(*) FROM pg_roles WHERE rolname = 'mover'")), ("0", "0"));
@@ -137,7 +144,10 @@ fn a_move_survives_a_kill_and_ends_only_when_both_sides_are_equal() {
 
     // The next run neither sees the new row nor sets the sequence back.
     it.source("UPDATE item SET name = 'other' WHERE id = 7");
-    it.migrate(&["--finish"], 0, &["Compared 2 tables with 102 rows: all are equal.", "The move is finished."]);
+    it.migrate(&["--finish"], 0, &["Compared 2 tables with 104 rows: all are equal.", "The move is finished."]);
+    let late = "SELECT obj_description(c.oid, 'pg_constraint') || ' ' || tgenabled::text FROM pg_constraint c, pg_trigger \
+                WHERE conname = 'renamed' AND tgname = 'note'";
+    assert_eq!(it.target(late), "old rows break it A");
     assert_eq!(it.target("SELECT nextval('item_id_seq') > 103"), "t");
     assert_eq!((&*it.source(made), &*it.target("SELECT count(*) FROM pg_subscription")), ("0", "0"));
     it.migrate(&["--accept-losses"], 4, &["is not empty"]);

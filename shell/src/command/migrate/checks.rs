@@ -75,6 +75,11 @@ pub(super) async fn unpublished(source: &mut Source, report: &mut Report) -> Res
         (Level::Loss, "unlogged tables arrive without their rows", "c.relkind = 'r' AND c.relpersistence = 'u'"),
         (Level::Loss, "foreign tables do not move", "c.relkind = 'f'"),
         (Level::Note, "materialized views are not copied, but refreshed at the target", "c.relkind = 'm'"),
+        (
+            Level::Note,
+            "triggers of these tables fire for replicas too: not during the move, but at the source on the way back",
+            "c.oid IN (SELECT tgrelid FROM pg_trigger WHERE tgenabled IN ('A', 'R'))",
+        ),
         (Level::Blocker, "the role may not read these sequences", UNREADABLE_SEQUENCE),
     ] {
         report.list(level, text, source.session.names::<Vec<_>>(condition).await?);
@@ -115,7 +120,7 @@ pub(super) async fn tables(source: &mut Source, tables: &BTreeSet<Name>, report:
         "SELECT n.nspname, c.relname, (SELECT x.relname FROM pg_index i JOIN pg_class x ON x.oid = i.indexrelid \
            WHERE i.indrelid = c.oid AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL \
            AND i.indexprs IS NULL AND NOT EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = c.oid \
-             AND a.attnum = ANY (i.indkey) AND NOT a.attnotnull) ORDER BY i.indisprimary DESC, x.relname LIMIT 1) \
+             AND a.attnum = ANY (i.indkey) AND (NOT a.attnotnull OR a.attgenerated <> '')) ORDER BY i.indisprimary DESC, x.relname LIMIT 1) \
          FROM {RELATIONS} AND {PUBLISHABLE} AND c.relreplident <> 'f' AND NOT EXISTS (SELECT FROM pg_index i \
            WHERE i.indrelid = c.oid AND i.indimmediate AND i.indisvalid \
            AND CASE c.relreplident WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident END) ORDER BY 1, 2"
@@ -128,6 +133,18 @@ pub(super) async fn tables(source: &mut Source, tables: &BTreeSet<Name>, report:
     let text =
         "once published, tables without a replica identity would refuse UPDATE and DELETE; type this at the source";
     report.list(Level::Blocker, text, remedies);
+    // Generated columns are not sent. From version 18 on the source then refuses the write, even with the identity FULL.
+    let condition = format!(
+        "{PUBLISHABLE} AND EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attgenerated <> '' \
+         AND NOT a.attisdropped AND (c.relreplident = 'f' AND {} OR EXISTS (SELECT FROM pg_index i \
+           WHERE i.indrelid = c.oid AND a.attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1]) \
+           AND CASE c.relreplident WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident END)))",
+        source.version >= 18
+    );
+    let found: BTreeSet<Name> = source.session.names(&condition).await?;
+    let text = "a generated column in the replica identity of these tables would make UPDATE and DELETE fail; \
+        choose a unique index without one, with ALTER TABLE ... REPLICA IDENTITY USING INDEX";
+    report.list(Level::Blocker, text, found.intersection(tables));
     let condition = format!(
         "EXISTS (SELECT FROM pg_partitioned_table p, unnest(p.partclass::oid[]) AS key (class) \
          JOIN pg_opclass o ON o.oid = key.class JOIN pg_type t ON t.oid = o.opcintype \

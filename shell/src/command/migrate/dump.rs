@@ -51,6 +51,22 @@ impl Statement {
     }
 }
 
+/// Takes out the statements that must wait until all rows have moved. Old rows may break a `NOT VALID` constraint, and a
+/// trigger that fires for replicas would repeat at the target what it has done at the source.
+pub(super) fn take_late(statements: &mut Vec<String>) -> Vec<String> {
+    // A table's setting passes to its partitions, so all settings keep their order.
+    const FIRINGS: [&str; 4] =
+        [" ENABLE ALWAYS TRIGGER ", " ENABLE REPLICA TRIGGER ", " ENABLE TRIGGER ", " DISABLE TRIGGER "];
+    let mut was_late = false;
+    let is_late = |sql: &mut String| {
+        let sets_firing = FIRINGS.iter().any(|words| up_to_first_string(sql).contains(words));
+        was_late = sql.starts_with("ALTER ") && (sets_firing || sql.ends_with(" NOT VALID;"))
+            || was_late && sql.starts_with("COMMENT ON CONSTRAINT ");
+        was_late
+    };
+    statements.extract_if(.., is_late).collect()
+}
+
 /// Runs pg_dump. The error is a sentence for the user.
 pub(super) fn schema(source: &Source) -> impl Future<Output = Result<Vec<Statement>, String>> + use<> {
     let ((conninfo, password), version) = (source.for_programs(), source.version);

@@ -14,13 +14,14 @@ use super::source::{Session, Source};
 use super::sql::{Name, columns, number, only, some};
 use super::start::{has_publication, refresh_views};
 use super::state::{Fact, State};
-use super::stop::Stop;
+use super::stop::{Stop, is_passing};
 use super::target::Target;
 use super::{MigrateArgs, compare, dump, plan, remove, writers};
 use crate::client::SqlError;
 use crate::exit::Failure;
 use crate::render::{harmless, quoted};
-use crate::repl::literal;
+use crate::repl::{literal, up_to_first_string};
+use crate::terminal::tell;
 use std::collections::BTreeSet;
 use std::io::{self, Write as _};
 use std::time::Duration;
@@ -242,10 +243,24 @@ async fn detach(
     Ok(())
 }
 
-/// Stores the ID of the target's last state without writers. A cursor keeps that state readable.
+/// Completes the schema, and stores the ID of the target's last state without writers. A cursor keeps that state
+/// readable.
 async fn release(target: &mut Target, state: &mut State) -> Result<(), Stop> {
     target.run("BEGIN").await?;
     let [id] = target.row(&format!("SELECT quorate.create_cursor({})", literal(&state.label()))).await?;
+    for (_, sql) in BTreeSet::from_iter(state.all(Fact::Late).filter_map(|late| late.split_once(' '))) {
+        target.run("SAVEPOINT late").await?;
+        match target.run(sql).await {
+            Err(error) if is_passing(&error) => return Err(error.into()),
+            // The user may have changed the table on both sides.
+            Err(error) => {
+                tell(harmless(&format!("warning: {}: {}", up_to_first_string(sql), error.message)));
+                target.run("ROLLBACK TO late").await?;
+            }
+            Ok(()) => {}
+        }
+        target.run("RELEASE late").await?;
+    }
     state.add(target, Fact::Released, [id]).await?;
     Ok(target.run("COMMIT").await?)
 }

@@ -12,7 +12,7 @@ use super::sql::{Name, SETTINGS, only, some};
 use super::state::{Fact, State};
 use super::stop::{Stop, is_passing};
 use super::target::Target;
-use super::{Destination, MigrateArgs, checks};
+use super::{Destination, MigrateArgs, checks, dump};
 use crate::client::SqlError;
 use crate::exit::Failure;
 use crate::render::harmless;
@@ -94,13 +94,15 @@ fn approve(plan: &Plan, accepts_losses: bool) -> Result<(), Stop> {
 }
 
 /// Creates the roles, the schema and the state, all or nothing.
-async fn load(context: &Context, plan: Plan, source: &Source, target: &mut Target) -> Result<State, SqlError> {
+async fn load(context: &Context, mut plan: Plan, source: &Source, target: &mut Target) -> Result<State, SqlError> {
     let bar = context.bar("schema").with_finish(indicatif::ProgressFinish::AndClear);
+    let late = dump::take_late(&mut plan.accepted.statements);
     bar.set_length(plan.accepted.statements.len() as u64);
     target.run("BEGIN").await?;
     // The state comes first, before the schema's default privileges.
     let mut state = State::create(target, source).await?;
     state.add(target, Fact::Statement, plan.fingerprints).await?;
+    state.add(target, Fact::Late, late.iter().enumerate().map(|(at, sql)| format!("{at:09} {sql}"))).await?;
     state.add(target, Fact::LeftOut, plan.left_out.iter().map(Name::sql)).await?;
     for statement in &plan.accepted.statements {
         target.run(statement).await?;

@@ -19,6 +19,8 @@ pub(super) enum Fact {
     Source,
     /// The fingerprint of a statement of the source's schema, as it was at the start.
     Statement,
+    /// A statement of the schema that waits for the release, behind its number.
+    Late,
     /// A table that the user has agreed to lose.
     LeftOut,
     /// The subscription has been created, so the tables may have rows.
@@ -37,6 +39,7 @@ impl Fact {
             Fact::Move => "move",
             Fact::Source => "source",
             Fact::Statement => "statement",
+            Fact::Late => "late",
             Fact::LeftOut => "left out",
             Fact::Subscribed => "subscribed",
             Fact::WayBack => "way back",
@@ -67,6 +70,8 @@ impl State {
     pub(super) async fn create(target: &mut Target, source: &Source) -> Result<State, SqlError> {
         target.run("CREATE SCHEMA quorate_migrate").await?;
         target.run("CREATE TABLE quorate_migrate.state (fact text NOT NULL, value text NOT NULL)").await?;
+        // A superuser runs the statements in it, so `pg_write_all_data` must not reach them.
+        target.run("ALTER TABLE quorate_migrate.state ENABLE ROW LEVEL SECURITY").await?;
         let mut state = State::default();
         state.add(target, Fact::Move, [format!("{:016x}", quorate_net::Runtime::real().random_u64())]).await?;
         state.add(target, Fact::Source, [source.identity.clone()]).await?;
