@@ -131,27 +131,46 @@ SELECT 1
 SELECT '16/b374d848'::pg_lsn AS lsn, '0/10'::pg_lsn < '1/0' AS less, '1/0'::pg_lsn - '0/FF'::pg_lsn AS distance, pg_wal_lsn_diff('0/0', 'FFFFFFFF/FFFFFFFF'),
     '0/FFFFFFFF'::pg_lsn + 1 AS plus, 1.5 + '0/1'::pg_lsn AS rounded, 'FFFFFFFF/0'::pg_lsn - 16::bigint AS minus, '{0/1,A/B}'::pg_lsn[] AS list
 ----
+lsn | less | distance | pg_wal_lsn_diff | plus | rounded | minus | list
+16/B374D848 | t | 4294967041 | -18446744073709551615 | 1/0 | 0/3 | FFFFFFFE/FFFFFFF0 | {0/1,A/B}
+SELECT 1
 
 CREATE TABLE progress (at pg_lsn PRIMARY KEY, writer xid8); INSERT INTO progress VALUES ('A/0', '18446744073709551615'), ('9/FF', '10'), ('10/0', '9');
 SELECT min(at), max(at), min(writer), max(writer), array_agg(at ORDER BY writer) FROM progress WHERE at >= '9/FF'
 ----
+CREATE TABLE
+INSERT 0 3
+min | max | min | max | array_agg
+9/FF | 10/0 | 9 | 18446744073709551615 | {10/0,9/FF,A/0}
+SELECT 1
 
 SELECT '0/'::pg_lsn
 ----
+ERROR 22P02: invalid input syntax for type pg_lsn: "0/"
+POSITION: 8
 
 SELECT '123456789/0'::pg_lsn
 ----
+ERROR 22P02: invalid input syntax for type pg_lsn: "123456789/0"
+POSITION: 8
 
 SELECT '0/1'::pg_lsn - 2
 ----
+ERROR 22023: pg_lsn out of range
 
 SELECT 'FFFFFFFF/FFFFFFFF'::pg_lsn + 1
 ----
+ERROR 22023: pg_lsn out of range
 
 SELECT '0/1'::pg_lsn + 'NaN'::numeric
 ----
+ERROR 0A000: a pg_lsn cannot be moved by NaN or infinity
 
 -- The ID of a transaction fits where an xid8 is expected.
 INSERT INTO progress VALUES ('0/0', pg_current_xact_id());
 SELECT writer = pg_current_xact_id() AS own, pg_typeof(CASE WHEN false THEN '0'::xid8 ELSE pg_current_xact_id() END), '4294967297'::xid8::xid FROM progress WHERE at = '0/0'
 ----
+INSERT 0 1
+own | pg_typeof | xid
+t | xid8 | 1
+SELECT 1

@@ -115,7 +115,7 @@ pub type Tuple = Vec<Datum>;
 /// The value of a column.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Datum {
-    /// NULL.
+    /// No value.
     Null,
     /// A large value that an update has left as it was, and that is not sent.
     Unchanged,
@@ -146,7 +146,7 @@ pub struct Relation {
 pub enum Identity {
     /// The primary key.
     Default = b'd',
-    /// None.
+    /// No columns; updates and deletes cannot be sent.
     Nothing = b'n',
     /// All columns; several rows may be equal in them.
     Full = b'f',

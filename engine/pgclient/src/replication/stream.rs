@@ -7,7 +7,7 @@ use bytes::{Buf, BufMut, Bytes};
 /// A message of the sender.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FromSender {
-    /// XLogData.
+    /// Output of the plugin (XLogData).
     Data {
         /// The position of this message.
         start: Lsn,

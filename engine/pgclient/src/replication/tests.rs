@@ -1,3 +1,5 @@
+//! Round trips of all messages, and bytes that are none.
+
 use super::*;
 use bytes::Bytes;
 
