@@ -71,7 +71,7 @@ pub enum PartitionDdl {
     /// CREATE INDEX. With `only`, the partitions get none, and the index is invalid until theirs are attached.
     Index {
         table: Arc<Table>,
-        index: Index,
+        index: Box<Index>,
         only: bool,
     },
     /// ALTER TABLE: the actions for the table, then those for the columns of the tables below it.

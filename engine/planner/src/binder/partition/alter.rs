@@ -22,7 +22,7 @@ pub(in crate::binder) fn index_of_all(ddl: Ddl) -> Result<Ddl> {
             Err(Error::unsupported(message, "Create it ON ONLY the table, then on each partition, and attach those."))
         }
         Ddl::CreateIndex { table, index, .. } if table.partitioning.is_some() => {
-            Ok(Ddl::Partition(Box::new(PartitionDdl::Index { table, index, only: false })))
+            Ok(Ddl::Partition(Box::new(PartitionDdl::Index { table, index: Box::new(index), only: false })))
         }
         other => Ok(other),
     }
