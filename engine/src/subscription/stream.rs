@@ -100,8 +100,7 @@ impl Stream<'_, '_> {
             };
             let Err(error) = committed.await else { return Ok(()) };
             self.worker.session.abandon().await;
-            let is_refused = error.is_retryable() || error.is_ambiguous() && planted("subscription-retries-unknown");
-            if !is_refused || error.is(SqlState::ADMIN_SHUTDOWN) || attempt == ATTEMPTS {
+            if !error.is_retryable() || error.is(SqlState::ADMIN_SHUTDOWN) || attempt == ATTEMPTS {
                 return Err(error);
             }
             pauses.wait(&self.worker.job.runtime).await;

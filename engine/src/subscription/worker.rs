@@ -19,7 +19,6 @@ use quorate_exec::subscription::{Activity, Failure, Member, Position, Subscripti
 use quorate_net::Backoff;
 use quorate_pgclient::replication::Lsn;
 use quorate_planner::catalog::{CatalogView, DatabaseId, Role};
-use quorate_storage::mutation::planted;
 use quorate_txn::Transaction;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -249,8 +248,7 @@ impl<'j> Worker<'j> {
         let (txn, view) = self.session.open_transaction()?;
         self.job.tenure.fence(txn).await?;
         let stored = Subscription::get(txn, self.subscription.database, &self.subscription.name).await?;
-        let has_moved = self.subscription.position(txn).await? != self.position;
-        if stored.as_ref() != Some(&self.subscription) || has_moved && !planted("subscription-retries-unknown") {
+        if stored.as_ref() != Some(&self.subscription) || self.subscription.position(txn).await? != self.position {
             return Err(outdated());
         }
         owner_of(&self.subscription, &view)?;

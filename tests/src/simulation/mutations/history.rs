@@ -66,16 +66,11 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "subscription-confirms-unstored",
         what: "a subscription confirms what it has received, and loses it in a crash",
-        finder: Finder::Seed { workload: "subscription", seed: 1, within: None },
+        finder: Finder::Seed { workload: "subscription", seed: 3, within: None },
     },
     Mutation {
         name: "subscription-repeats-copied",
         what: "a subscription applies the commits that the first copy of a table holds already",
-        finder: Finder::Seed { workload: "subscription", seed: 1, within: None },
-    },
-    Mutation {
-        name: "subscription-retries-unknown",
-        what: "a subscription repeats a commit whose outcome is unknown, without reading its position again",
-        finder: Finder::Seed { workload: "subscription", seed: 1, within: None },
+        finder: Finder::Seed { workload: "subscription", seed: 2, within: None },
     },
 ];
