@@ -70,5 +70,6 @@ WITH rel AS (
     UNION ALL SELECT 'extension', extname::text FROM pg_extension WHERE oid >= 16384
     UNION ALL SELECT 'text extension', extname::text FROM pg_extension WHERE extname = 'citext'
     UNION ALL SELECT 'collation', collname::text FROM pg_collation WHERE oid >= 16384
+    UNION ALL SELECT 'publication', pubname::text FROM pg_publication
 )
 SELECT name, template FROM facts WHERE name IS NOT NULL ORDER BY name COLLATE "C", template COLLATE "C"
