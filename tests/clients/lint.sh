@@ -8,7 +8,7 @@ trap 'rm -rf "$scratch"' EXIT
 tools=${LINT_CACHE:-$scratch}
 mkdir -p "$tools"
 
-shellcheck --external-sources tests/clients/*.sh tests/clients/*/*.sh tests/released/flags.sh tests/released/backup.sh tests/released/binaries.sh tests/backup-*.sh benches/backup.sh tests/console/run.sh tests/prometheus.sh ops/member.sh benches/queries.sh benches/changes.sh
+shellcheck --external-sources tests/clients/*.sh tests/clients/*/*.sh tests/released/flags.sh tests/released/backup.sh tests/released/binaries.sh tests/backup-*.sh benches/backup.sh tests/migrate-tpcc.sh benches/replication.sh benches/postgres.sh tests/console/run.sh tests/prometheus.sh ops/member.sh benches/queries.sh benches/changes.sh
 rubocop --cache false --format simple --config tests/clients/.rubocop.yml tests/clients/rails
 javac -Xlint:all -Werror -d "$scratch" tests/clients/jdbc/*.java
 
