@@ -218,6 +218,12 @@ id | ?column? | ?column? | ?column?
 4 | 4 | t | f
 SELECT 2
 
+SELECT id FROM item WHERE h < 'b=>1'
+----
+ERROR 42883: operator does not exist: hstore < unknown
+POSITION: 27
+HINT: No operator matches the given name and argument types. You might need to add explicit type casts.
+
 CREATE INDEX item_k ON item ((h -> 'k'))
 ----
 CREATE INDEX

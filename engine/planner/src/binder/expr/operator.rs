@@ -36,7 +36,9 @@ impl Binder<'_> {
         let Some(ty) = comparison_type(left.ty(), right.ty()) else {
             return Err(self.no_operator(symbol, left.ty(), right.ty(), span));
         };
-        if !(ty.is_orderable() || ty == Type::Xid && matches!(symbol, "=" | "<>")) {
+        // An hstore sorts, but its operators for that have other names, such as `#<#`.
+        let is_misnamed = ty.is_hstore() && matches!(symbol, "<" | "<=" | ">" | ">=");
+        if is_misnamed || !(ty.is_orderable() || ty == Type::Xid && matches!(symbol, "=" | "<>")) {
             return Err(self.no_operator(symbol, left.ty(), right.ty(), span));
         }
         // No cast leads from an integer to `xid`, whose values are those of `oid`.
