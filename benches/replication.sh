@@ -86,7 +86,7 @@ tpcc() {
   fresh_nodes
   "$quorate" bench tpcc init --quiet --url "$(url 1)" -w "$warehouses" >/dev/null
   pg_sql 'CREATE DATABASE back'
-  pg_dump --schema-only "$(url 1)" | psql -q -v ON_ERROR_STOP=1 "$(pg_url back)" >/dev/null
+  pg_dump --schema-only --no-owner --no-privileges "$(url 1)" | psql -q -v ON_ERROR_STOP=1 "$(pg_url back)" >/dev/null
   sql 1 'CREATE PUBLICATION p FOR ALL TABLES'
   pg_sql "CREATE SUBSCRIPTION subscriber CONNECTION '$(hosts 1)' PUBLICATION p" back 2>/dev/null
   await pg_holds "SELECT bool_and(srsubstate = 'r') FROM pg_subscription_rel" back

@@ -86,7 +86,7 @@ step "out: the first copy"
 begin_tpcc beside 1 2 3
 writers=$!
 pg_sql 'CREATE DATABASE back'
-pg_dump --schema-only "$(url 1)" | psql -q -v ON_ERROR_STOP=1 "$(pg_url back)" >/dev/null
+pg_dump --schema-only --no-owner --no-privileges "$(url 1)" | psql -q -v ON_ERROR_STOP=1 "$(pg_url back)" >/dev/null
 sql 1 'CREATE PUBLICATION back FOR ALL TABLES'
 pg_sql "CREATE SUBSCRIPTION back CONNECTION '$(hosts 1 2 3)' PUBLICATION back" back
 await pg_holds "SELECT count(*) > 0 FROM pg_subscription_rel WHERE srsubstate = 'd'" back
