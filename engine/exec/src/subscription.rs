@@ -173,13 +173,13 @@ impl Subscription {
         Ok(())
     }
 
-    /// Its position.
+    /// Reads the stored position of the subscription.
     pub async fn position(&self, txn: &mut Transaction) -> Result<Position> {
         let stored = records::get(txn, &self.id.to_be_bytes()).await?;
         Ok(stored.unwrap_or(Position { subscription: self.id, ..Position::default() }))
     }
 
-    /// Its tables, including those that have been dropped here.
+    /// Reads the subscription's tables, including those that have been dropped here.
     pub async fn members(&self, txn: &mut Transaction) -> Result<Vec<Member>> {
         records::all_under(txn, &self.id.to_be_bytes()).await
     }

@@ -47,7 +47,7 @@ pub(super) struct Pages {
     page: Page,
     /// The commit whose messages are added, with its time.
     commit: (TxnId, i64),
-    /// Its changes so far. Begin is sent with the first, so a commit without published changes leaves no trace.
+    /// The number of the commit's changes so far. Begin is sent with the first, so a commit without published changes leaves no trace.
     changes: u64,
     /// The time at which messages count as sent.
     now: i64,

@@ -36,7 +36,7 @@ const MOST_VERSIONS: usize = 16;
 /// The changes of some publications from one position on.
 pub struct Stream {
     client: Client,
-    /// Its catalog is that of `selection`, and its rights are the newest.
+    /// The environment of filters and values, with the catalog of `selection` and the newest rights.
     env: Env,
     slot: String,
     options: StreamOptions,

@@ -18,7 +18,7 @@ pub enum Message {
         commit: Lsn,
         /// The time of its commit.
         time: i64,
-        /// Its ID.
+        /// The transaction's ID at the sender.
         xid: u32,
     },
     /// A transaction ends.
@@ -32,7 +32,7 @@ pub enum Message {
     },
     /// The sender has got this transaction by replication itself.
     Origin {
-        /// Its position there.
+        /// The position of the commit at the origin.
         commit: Lsn,
         /// The name of the origin.
         name: String,
@@ -41,11 +41,11 @@ pub enum Message {
     Relation(Relation),
     /// Names a type that is not built in.
     Type {
-        /// Its OID.
+        /// The type's OID at the sender.
         id: u32,
-        /// Its schema.
+        /// The type's schema.
         schema: String,
-        /// Its name.
+        /// The type's name.
         name: String,
     },
     /// Changes rows.
@@ -54,11 +54,11 @@ pub enum Message {
     Logical {
         /// Whether it is part of a transaction.
         is_transactional: bool,
-        /// Its position.
+        /// The message's position in the stream.
         position: Lsn,
         /// The name under which its author tells it from those of others.
         prefix: String,
-        /// Its content.
+        /// The bytes that its author gave.
         content: Bytes,
     },
 }
@@ -128,15 +128,15 @@ pub enum Datum {
 /// A table, as far as it is published.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Relation {
-    /// Its OID.
+    /// The table's OID at the sender, by which changes name it.
     pub id: u32,
-    /// Its schema.
+    /// The table's schema.
     pub schema: String,
-    /// Its name.
+    /// The table's name.
     pub name: String,
-    /// Its replica identity.
+    /// The table's replica identity.
     pub identity: Identity,
-    /// Its columns.
+    /// The published columns, in the order of the values of a tuple.
     pub columns: Vec<Column>,
 }
 
@@ -159,7 +159,7 @@ pub enum Identity {
 pub struct Column {
     /// Whether it is part of the replica identity.
     pub is_key: bool,
-    /// Its name.
+    /// The column's name.
     pub name: String,
     /// The OID of its type.
     pub type_id: u32,
@@ -283,7 +283,7 @@ impl Change {
 }
 
 impl OldRow {
-    /// Its values.
+    /// The values of the old row, of either kind.
     pub fn tuple(&self) -> &Tuple {
         let (OldRow::Key(tuple) | OldRow::Whole(tuple)) = self;
         tuple

@@ -49,7 +49,7 @@ tagged! { enum Operation { 0 Insert, 1 Update, 2 Delete, 3 Truncate } }
 impl Operation {
     pub const ALL: [Operation; 4] = [Operation::Insert, Operation::Update, Operation::Delete, Operation::Truncate];
 
-    /// Its word in the option `publish`.
+    /// The operation's word in the option `publish`.
     pub fn name(self) -> &'static str {
         match self {
             Operation::Insert => "insert",
@@ -136,7 +136,7 @@ impl Described for Publication {
 #[derive(Clone, Copy, Debug)]
 pub struct Source<'c> {
     pub table: &'c Arc<Table>,
-    /// Its entry, unless all its rows and columns are published for another reason.
+    /// The table's entry, unless all its rows and columns are published for another reason.
     pub entry: Option<&'c ListedTable>,
 }
 
@@ -202,7 +202,7 @@ pub struct Published {
 pub struct PublishedColumn {
     /// The column of [`Published::table`].
     pub column: Column,
-    /// Its position in the table that stores the rows.
+    /// The column's position in the table that stores the rows.
     pub place: usize,
     /// Whether it is part of the replica identity.
     pub is_key: bool,

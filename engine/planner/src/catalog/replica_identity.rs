@@ -26,7 +26,7 @@ pub enum ReplicaIdentity {
 tagged! { enum ReplicaIdentity { 0 Default, 1 Full, 2 Nothing, 3 Index } }
 
 impl ReplicaIdentity {
-    /// Its letter in `pg_class.relreplident`.
+    /// The identity's letter in `pg_class.relreplident`.
     pub fn letter(self) -> char {
         match self {
             ReplicaIdentity::Default => 'd',

@@ -82,7 +82,7 @@ pub enum ListVerb {
 }
 
 impl SubscriptionStatement {
-    /// Its command tag.
+    /// The statement's command tag.
     pub fn tag(&self) -> &'static str {
         match self.action {
             Action::Create(_) => "CREATE SUBSCRIPTION",

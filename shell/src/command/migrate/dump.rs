@@ -30,7 +30,7 @@ pub(super) struct Statement {
 }
 
 impl Statement {
-    /// Its start, in one line. It ends before the first string, which may be a password.
+    /// The statement's start, in one line. It ends before the first string, which may be a password.
     pub(super) fn shown(&self) -> String {
         let start = up_to_first_string(&self.sql);
         let line = start.split_whitespace().collect::<Vec<_>>().join(" ");
