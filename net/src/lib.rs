@@ -1,7 +1,8 @@
 //! The network of a Quorate cluster: frames between nodes over QUIC with mutual TLS.
 //!
 //! ```text
-//!   trust: identity (cluster authority, node certificates)   token (one line that admits a node)   join (token -> certificate)
+//!   who:   identity (cluster authority, node certificates)   token (one line that admits a node)   join (token -> certificate)
+//!          trust (the certificates of servers outside the cluster)
 //!   what:  transport (Transport, Handler, Message, NetError)  frame (bytes on a stream)             codec (bincode, bounded)
 //!   how:   quic (real sockets)                                loopback (one process, no sockets)
 //!   when:  runtime (the only source of time, tasks and randomness)           process (whose they are, in a simulation)
@@ -35,6 +36,7 @@ pub mod runtime;
 mod stream;
 pub mod token;
 pub mod transport;
+pub mod trust;
 
 pub use backoff::Backoff;
 pub use identity::{ClusterAuthority, ClusterId, Identity, IdentityError, NodeKey};

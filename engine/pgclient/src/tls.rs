@@ -18,14 +18,11 @@ use crate::conninfo::{Conninfo, Environment, file_at_home};
 use crate::dial::Stream;
 use crate::error::{Error, ErrorKind};
 use postgres_protocol::message::frontend;
+use quorate_net::trust::{Trust, system_bundle};
 use ring::digest::{Algorithm, SHA256, SHA384, SHA512, digest};
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signature};
+use rustls::ClientConfig;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::server::ParsedCertificate;
-use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use rustls::pki_types::{CertificateDer, ServerName};
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -35,10 +32,6 @@ use tokio_rustls::TlsConnector;
 const PROTOCOL: &[u8] = b"postgresql";
 /// Maximum bytes of a file of authorities. A node reads the file that a statement names.
 const LARGEST_ROOTS: u64 = 16 << 20;
-
-/// Where Debian, Fedora and macOS keep their authorities.
-const SYSTEM_ROOTS: [&str; 3] =
-    ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"];
 
 /// The TLS options of a connection string.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -78,9 +71,9 @@ impl Tls {
             mode => mode.unwrap_or_default(),
         };
         let root = match info.get("sslrootcert") {
-            Some("system") => environment("SSL_CERT_FILE")
-                .map(PathBuf::from)
-                .or_else(|| SYSTEM_ROOTS.into_iter().map(PathBuf::from).find(|file| file.exists())),
+            Some("system") => {
+                environment("SSL_CERT_FILE").map(PathBuf::from).or_else(|| system_bundle().map(PathBuf::from))
+            }
             Some(file) => Some(file.into()),
             None => file_at_home(None, ".postgresql/root.crt", environment).filter(|file| file.exists()),
         };
@@ -145,25 +138,18 @@ impl Tls {
     }
 
     fn config(&self) -> Result<ClientConfig, String> {
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let trusted = match &self.root {
-            Some(path) if self.mode >= Mode::Require => Some(read(path)?),
+        let trust = match &self.root {
+            Some(path) if self.mode == Mode::VerifyFull => read(path)?,
+            Some(path) if self.mode >= Mode::Require => read(path)?.for_any_name(),
             None if self.mode >= Mode::VerifyCa => {
                 let source = "`quorate cluster ca` prints that of a cluster";
                 return Err(format!("sslmode=verify-ca and verify-full need sslrootcert=FILE; {source}"));
             }
-            _ => None,
+            _ => Trust::any(),
         };
-        let mut roots = RootCertStore::empty();
-        let certificates = trusted.iter().flatten().cloned();
-        certificates.into_iter().try_for_each(|root| roots.add(root)).map_err(|error| error.to_string())?;
-        let checks_name = self.mode == Mode::VerifyFull;
-        let verifier = Arc::new(Verifier { provider: provider.clone(), trusted, roots, checks_name });
         let versions = [&rustls::version::TLS12, &rustls::version::TLS13].into_iter().zip(self.excluded);
         let versions: Vec<_> = versions.filter_map(|(version, excluded)| (!excluded).then_some(version)).collect();
-        let builder = ClientConfig::builder_with_provider(provider).with_protocol_versions(&versions);
-        let builder = builder.map_err(|error| error.to_string())?;
-        let mut config = builder.dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth();
+        let mut config = trust.into_config(&versions).map_err(|error| error.to_string())?;
         config.alpn_protocols = vec![PROTOCOL.to_vec()];
         Ok(config)
     }
@@ -180,7 +166,7 @@ impl Mode {
     ];
 }
 
-fn read(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
+fn read(path: &Path) -> Result<Trust, String> {
     let failed = |why: String| format!("sslrootcert={}: {why}", path.display());
     let mut text = Vec::new();
     let read = std::fs::File::open(path).and_then(|file| file.take(LARGEST_ROOTS + 1).read_to_end(&mut text));
@@ -188,10 +174,8 @@ fn read(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
         return Err(failed(format!("it is larger than {} MiB", LARGEST_ROOTS >> 20)));
     }
     let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
-    match all.map_err(|error| failed(error.to_string()))? {
-        none if none.is_empty() => Err(failed("there is no certificate in it".to_owned())),
-        all => Ok(all),
-    }
+    let all = all.map_err(|error| failed(error.to_string()))?;
+    Trust::of(all).ok_or_else(|| failed("there is no certificate in it".to_owned()))
 }
 
 /// The hash that the certificate's own signature uses, SHA-256 in place of weaker ones; none if it uses none.
@@ -205,61 +189,6 @@ fn hash_of(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
         _ => return None,
     };
     Some(digest(algorithm, certificate).as_ref().to_vec())
-}
-
-/// Verifies the server's certificate as far as `sslmode` demands.
-#[derive(Debug)]
-struct Verifier {
-    provider: Arc<CryptoProvider>,
-    /// None: any certificate will do.
-    trusted: Option<Vec<CertificateDer<'static>>>,
-    roots: RootCertStore,
-    checks_name: bool,
-}
-
-impl ServerCertVerifier for Verifier {
-    fn verify_server_cert(
-        &self,
-        end_entity: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        server_name: &ServerName<'_>,
-        _ocsp_response: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        let Some(trusted) = &self.trusted else { return Ok(ServerCertVerified::assertion()) };
-        let parsed = ParsedCertificate::try_from(end_entity)?;
-        // A server may have signed its certificate itself.
-        if !trusted.iter().any(|certificate| certificate == end_entity) {
-            let algorithms = self.provider.signature_verification_algorithms.all;
-            verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, intermediates, now, algorithms)?;
-        }
-        if self.checks_name {
-            verify_server_name(&parsed, server_name)?;
-        }
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls12_signature(message, cert, dss, &self.provider.signature_verification_algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls13_signature(message, cert, dss, &self.provider.signature_verification_algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.provider.signature_verification_algorithms.supported_schemes()
-    }
 }
 
 #[cfg(test)]

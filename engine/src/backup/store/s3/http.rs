@@ -1,7 +1,6 @@
 //! A small HTTP/1 client that retries while the service is unreachable or busy. Every request of a backup can be
 //! repeated.
 
-use super::tls;
 use crate::backup::store::objects::{MOST_BYTES, Trouble};
 use async_trait::async_trait;
 use http_body_util::{BodyExt, Full, Limited};
@@ -15,8 +14,10 @@ use object_store::client::{
     HttpService,
 };
 use parking_lot::Mutex;
+use quorate_net::trust::{Trust, system_bundle};
 use quorate_net::{Backoff, Runtime};
-use rustls::pki_types::ServerName;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, ServerName};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -120,9 +121,16 @@ impl Connector {
             return self.speak(socket).await;
         }
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-        let secured =
-            TlsConnector::from(Arc::new(tls::config(self.certificate.as_deref())?)).connect(name, socket).await?;
-        self.speak(secured).await
+        let config = self.trust()?.into_config(rustls::DEFAULT_VERSIONS).map_err(io::Error::other)?;
+        self.speak(TlsConnector::from(Arc::new(config)).connect(name, socket).await?).await
+    }
+
+    /// The certificates of the store's options, or else the system's.
+    fn trust(&self) -> io::Result<Trust> {
+        let of_system = || system_bundle().and_then(|file| std::fs::read(file).ok());
+        let pem = self.certificate.clone().map(String::into_bytes).or_else(of_system).unwrap_or_default();
+        Trust::of(CertificateDer::pem_slice_iter(&pem).flatten().collect())
+            .ok_or_else(|| io::Error::other("no certificate of an authority was given, or found on this machine"))
     }
 
     async fn speak(

@@ -4,7 +4,6 @@
 //! Invariant: requests go to the endpoint that was given, and follow no redirect.
 
 mod http;
-mod tls;
 
 use super::objects::{HEADER, Objects, Trouble, Verb, invalid, no_credentials};
 use crate::error::Result;
