@@ -63,19 +63,21 @@ impl<'a> ChangePage<'a> {
         first_upto: TxnId,
         named: Option<Vec<Vec<u8>>>,
     ) -> Result<Option<ChangesResume>, Error> {
+        let is_recent = named.is_some();
         let (named, end) = match named {
             Some(named) => (named, span.end.clone()),
             None => self.search(span)?,
         };
         if let (Some(first), Some(last)) = (named.first(), named.last()) {
             let reach = Span::new(first.as_slice(), Span::point(last).end);
-            // The rows of a load have no history, and need no search there.
-            let has_history = self.view.scan(Keyspace::History, &reach.in_keyspace(Keyspace::History)).next().is_some();
+            let mut history = History::new(self.view, &reach);
             let mut data = SortedLookup::new(self.view, Keyspace::Data, reach);
             for key in named {
                 let upto = if key == span.start { first_upto.min(self.upto) } else { self.upto };
-                let stored = data.get(&key)?.map(version::into_newest).transpose()?;
-                if let Some(upto) = self.add_key(&key, stored, has_history, upto)? {
+                // A lookup finds a recent write in the memtable, where a scan would also open the tables.
+                let stored = if is_recent { self.view.get(Keyspace::Data, &key)? } else { data.get(&key)? };
+                let stored = stored.map(version::into_newest).transpose()?;
+                if let Some(upto) = self.add_key(&key, stored, &mut history, upto)? {
                     return Ok(Some(ChangesResume { key, upto }));
                 }
             }
@@ -124,15 +126,14 @@ impl<'a> ChangePage<'a> {
         &mut self,
         key: &[u8],
         stored: Option<Version>,
-        has_history: bool,
+        history: &mut History<'a>,
         upto: TxnId,
     ) -> Result<Option<TxnId>, Error> {
-        let (view, after) = (self.view, self.after);
+        let after = self.after;
         let intent = self.intent(key, stored.as_ref())?;
         let stored = stored.filter(|stored| !self.unresolved.is_some_and(|known| known.is_aborted(stored.id)));
         let newest = [intent, stored].into_iter().flatten().filter(|version| version.id <= upto).map(Ok);
-        let older = has_history.then_some(()).into_iter().flat_map(|()| history(view, key, upto));
-        let mut versions = newest.chain(older);
+        let mut versions = newest.chain(history.of(key, upto));
         let mut next = versions.next().transpose()?;
         while let Some(Version { id, value }) = next.filter(|version| version.id > after) {
             if self.page_room == 0 {
@@ -169,15 +170,41 @@ fn copy(bytes: &[u8]) -> Blob {
     Blob(Bytes::copy_from_slice(bytes))
 }
 
-/// The versions of `key` in History up to `upto`, newest first.
-fn history<'v>(
-    view: &'v dyn EngineView,
-    key: &[u8],
-    upto: TxnId,
-) -> impl Iterator<Item = Result<Version, Error>> + use<'v> {
-    let span = Span::new(version::history_key(key, upto), keys::prefix_end(&keys::escape_terminated(key)));
-    view.scan(Keyspace::History, &span).map(|pair| {
-        let (engine_key, stored) = pair?;
-        Ok(Version { id: version::history_id(&engine_key)?, value: version::decode_history(&stored)? })
-    })
+/// Reads the older versions of ascending keys. New rows have none, so one search answers for a whole run of them.
+struct History<'a> {
+    view: &'a dyn EngineView,
+    /// History has no entry between the last key that was asked for and this engine key.
+    next: Vec<u8>,
+    end: Vec<u8>,
+}
+
+impl<'a> History<'a> {
+    fn new(view: &'a dyn EngineView, reach: &Span) -> History<'a> {
+        History { view, next: Vec::new(), end: reach.in_keyspace(Keyspace::History).end }
+    }
+
+    /// The versions of `key` up to `upto`, newest first. Nothing is read before the first is asked for.
+    fn of(&mut self, key: &[u8], upto: TxnId) -> impl Iterator<Item = Result<Version, Error>> {
+        let (prefix, mut entries) = (keys::escape_terminated(key), None);
+        let mut is_done = self.next > prefix && !self.next.starts_with(&prefix);
+        std::iter::from_fn(move || {
+            if is_done {
+                return None;
+            }
+            let rest = || Span::new(version::history_key(key, upto), self.end.as_slice());
+            match entries.get_or_insert_with(|| self.view.scan(Keyspace::History, &rest())).next().transpose() {
+                Ok(Some((engine_key, stored))) if engine_key.starts_with(&prefix) => Some(older(&engine_key, &stored)),
+                Ok(beyond) => {
+                    self.next = beyond.map_or_else(|| self.end.clone(), |(engine_key, _)| engine_key.to_vec());
+                    is_done = true;
+                    None
+                }
+                Err(error) => Some(Err(error)),
+            }
+        })
+    }
+}
+
+fn older(engine_key: &[u8], stored: &Bytes) -> Result<Version, Error> {
+    Ok(Version { id: version::history_id(engine_key)?, value: version::decode_history(stored)? })
 }

@@ -47,6 +47,31 @@ async fn pages_end_within_a_key_and_passes_within_a_transaction() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn keys_with_a_past_are_told_from_new_ones_beside_them() {
+    let world = World::new(1, 1).await;
+    // In each group, the keys with a past are another subset. A key is a prefix of the next ones.
+    let keys: Vec<(Vec<u8>, bool)> = (0..16)
+        .flat_map(|group| ["", "\0", "\0\0", "\x01"].into_iter().enumerate().map(move |tail| (group, tail)))
+        .map(|(group, (bit, tail))| (key(0, &format!("{group:02}{tail}")), group >> bit & 1 == 1))
+        .collect();
+    let pairs = |value, all: bool| -> Vec<(&[u8], &str)> {
+        keys.iter().filter(|(_, has_past)| all || *has_past).map(|(key, _)| (key.as_slice(), value)).collect()
+    };
+    let first = world.write(&pairs("old", false)).await.commit_id.unwrap();
+    let id = world.write(&pairs("new", true)).await.commit_id.unwrap();
+    let change = |(key, has_past): &(Vec<u8>, bool)| KeyChange {
+        key: key.clone().into(),
+        id,
+        value: Some("new".into()),
+        old: has_past.then(|| "old".into()),
+    };
+    let expected: Vec<KeyChange> = keys.iter().map(change).collect();
+    assert!(by_key(&world.clients[0], interval(first, id)).await.unwrap() == expected);
+    world.write(&pairs("later", false)).await;
+    assert!(by_key(&world.clients[0], interval(first, id)).await.unwrap() == expected);
+}
+
+#[tokio::test(start_paused = true)]
 pub(super) async fn a_hold_keeps_changes_until_it_is_older_than_the_limit() {
     let world = World::new(2, 3).await;
     let (client, a) = (&world.clients[0], key(0, "a"));
