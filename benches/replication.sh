@@ -71,18 +71,37 @@ nopm() {
     2>/dev/null | python3 -c 'import json, sys; print(json.load(sys.stdin)["nopm"])'
 }
 caught_up() { holds 1 "SELECT confirmed_flush_lsn >= '$2' FROM pg_replication_slots WHERE slot_name = '$1'"; }
-beside() { # SLOT: adds a turn's ratio to its file, and tells how far the consumer is behind in the end
+beside() { # SLOT: measures once the consumer has caught up, and tells how far it is behind in the end
   local began
   await caught_up "$1" "$(sql 1 'SELECT pg_current_wal_lsn()')"
-  ratio "$(nopm)" "$alone" >>"$dir/$1.ratios"
+  nopm >"$dir/$1.nopm"
   began=$EPOCHREALTIME
   await caught_up "$1" "$(sql 1 'SELECT pg_current_wal_lsn()')"
-  echo >>"$dir/$1.ratios"
-  echo "  $1: $(tail -n 1 "$dir/$1.ratios") of $alone new orders a minute; all confirmed $(since "$began") later"
+  echo "  $1: $(cat "$dir/$1.nopm") new orders a minute; all confirmed $(since "$began") later"
+}
+alone() {
+  nopm >"$dir/alone.nopm"
+  echo "  alone: $(cat "$dir/alone.nopm") new orders a minute"
+}
+receiver() {
+  pg_recvlogical -d "$(url 1)" -S receiver -P pgoutput --create-slot
+  pg_recvlogical -d "$(url 1)" -S receiver --start -o proto_version=1 -o publication_names=p -s 1 -F 1 -f /dev/null &
+  beside receiver
+  kill -INT $! && wait $!
+  pg_recvlogical -d "$(url 1)" -S receiver --drop-slot
+}
+subscriber() {
+  pg_sql 'ALTER SUBSCRIPTION subscriber ENABLE' back
+  beside subscriber
+  unsubscribe
+}
+unsubscribe() {
+  pg_sql 'ALTER SUBSCRIPTION subscriber DISABLE' back
+  await holds 1 'SELECT NOT bool_or(active) FROM pg_replication_slots'
 }
 
 tpcc() {
-  local alone
+  local order=(alone receiver subscriber) kind
   fresh_nodes
   "$quorate" bench tpcc init --quiet --url "$(url 1)" -w "$warehouses" >/dev/null
   pg_sql 'CREATE DATABASE back'
@@ -90,18 +109,15 @@ tpcc() {
   sql 1 'CREATE PUBLICATION p FOR ALL TABLES'
   pg_sql "CREATE SUBSCRIPTION subscriber CONNECTION '$(hosts 1)' PUBLICATION p" back 2>/dev/null
   await pg_holds "SELECT bool_and(srsubstate = 'r') FROM pg_subscription_rel" back
+  unsubscribe
   nopm >/dev/null
   for _ in $(seq "$runs"); do
-    pg_sql 'ALTER SUBSCRIPTION subscriber DISABLE' back
-    await holds 1 'SELECT NOT bool_or(active) FROM pg_replication_slots'
-    alone=$(nopm)
-    pg_recvlogical -d "$(url 1)" -S receiver -P pgoutput --create-slot
-    pg_recvlogical -d "$(url 1)" -S receiver --start -o proto_version=1 -o publication_names=p -s 1 -F 1 -f /dev/null &
-    beside receiver
-    kill -INT $! && wait $!
-    pg_recvlogical -d "$(url 1)" -S receiver --drop-slot
-    pg_sql 'ALTER SUBSCRIPTION subscriber ENABLE' back
-    beside subscriber
+    for kind in "${order[@]}"; do "$kind"; done
+    for kind in receiver subscriber; do
+      { ratio "$(cat "$dir/$kind.nopm")" "$(cat "$dir/alone.nopm")" && echo; } >>"$dir/$kind.ratios"
+    done
+    # The database grows, so each kind comes first in turn.
+    order=("${order[@]:1}" "${order[0]}")
   done
   echo "TPC-C beside pg_recvlogical: $(median <"$dir/receiver.ratios"); beside a subscriber: $(median <"$dir/subscriber.ratios")"
 }
