@@ -55,11 +55,6 @@ impl Streams {
         Arc::new(Dialer { streams: self.clone(), from: id })
     }
 
-    /// Whether any node has opened a connection.
-    pub(super) fn are_used(&self) -> bool {
-        self.state.lock().opened > 0
-    }
-
     /// Closes the port of a node that has died.
     pub(super) fn detach(&self, id: u64) {
         self.state.lock().listening.remove(&id);

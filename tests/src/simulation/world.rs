@@ -45,6 +45,8 @@ pub struct World {
     settings: StoreSettings,
     network: Network,
     streams: Arc<Streams>,
+    /// Without jobs, the look for them at a start would find none, and only move the pinned seeds.
+    has_jobs: bool,
     trace: Trace,
     witnessed: Arc<Witnessed>,
     observer: Arc<ClusterObserver>,
@@ -122,6 +124,7 @@ impl World {
             seed,
             settings: settings(plan),
             streams: Streams::new(seed ^ 0x0074_6370, network.clone(), trace.clone()),
+            has_jobs: crate::workload::named(plan.workload).has_jobs(),
             network,
             trace,
             witnessed: Arc::new(Witnessed::default()),
@@ -285,8 +288,7 @@ impl World {
             node.replace_after(silence);
         }
         node.dial_through(self.streams.attach(id, node.clone(), runtime.clone()));
-        // Only subscriptions leave jobs without a client here. In other runs the look would find none, and move all pinned seeds.
-        if self.streams.are_used() {
+        if self.has_jobs && lives > 1 {
             node.look_for_jobs();
         }
         self.places.lock()[at].life = Some(Life { process, runtime, node });

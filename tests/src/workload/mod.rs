@@ -109,6 +109,11 @@ pub trait Workload: Send + Sync {
     /// A query that is valid on every state since the set-up.
     fn query(&self) -> &'static str;
 
+    /// Whether it starts durable jobs, which a node must look for when it comes back.
+    fn has_jobs(&self) -> bool {
+        false
+    }
+
     /// Ends the transactions that clients have left open. Clients and faults have stopped by then.
     async fn wind_up(&self, _target: &dyn Target) -> Result<(), TargetError> {
         Ok(())

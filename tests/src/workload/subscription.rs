@@ -191,6 +191,10 @@ impl Workload for Subscription {
         Ok(())
     }
 
+    fn has_jobs(&self) -> bool {
+        true
+    }
+
     async fn check(&self, target: &dyn Target) -> Result<Vec<String>, TargetError> {
         let (mut source, mut copy) = (target.connect(0).await?, target.connect_to(0, COPY).await?);
         let mut found = self.found.lock().clone();

@@ -171,6 +171,10 @@ impl Workload for Backup {
         Ok(())
     }
 
+    fn has_jobs(&self) -> bool {
+        true
+    }
+
     async fn check(&self, target: &dyn Target) -> Result<Vec<String>, TargetError> {
         let mut connection = target.connect(0).await?;
         let windows = Backup::windows(connection.as_mut()).await?;
