@@ -23,7 +23,10 @@ const SCHEMA: &str = "
     CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql
         AS 'BEGIN INSERT INTO public.log VALUES (NEW.name); RETURN NEW; END';
     CREATE TRIGGER note AFTER INSERT ON item FOR EACH ROW EXECUTE FUNCTION note();
-    ALTER TABLE item ENABLE ALWAYS TRIGGER note;";
+    ALTER TABLE item ENABLE ALWAYS TRIGGER note;
+    CREATE TRIGGER paused AFTER DELETE ON item FOR EACH ROW EXECUTE FUNCTION note();
+    ALTER TABLE item DISABLE TRIGGER paused;
+    REVOKE UPDATE, DELETE, TRUNCATE ON log FROM mover;";
 
 struct Move {
     programs: PathBuf,
@@ -111,8 +114,8 @@ fn a_move_survives_a_kill_and_ends_only_when_both_sides_are_equal() {
 
     let remedy = "ALTER TABLE public.log REPLICA IDENTITY FULL;";
     it.source("SET ROLE mover; CREATE TABLE twice (a int, b int GENERATED ALWAYS AS (a * 2) STORED PRIMARY KEY)");
-    it.migrate(&["--accept-losses"], 4, &[remedy, "CREATE TABLE public.shape", "\n    public.twice", "2 blockers"]);
-    it.source(&format!("{remedy} DROP TABLE twice"));
+    it.migrate(&["--accept-losses"], 4, &[remedy, "CREATE TABLE public.shape", "\n    public.twice", "3 blockers"]);
+    it.source(&format!("{remedy} DROP TABLE twice; GRANT UPDATE ON log TO mover"));
     it.migrate(&[], 4, &["0 blockers", "--accept-losses"]);
     it.migrate(&["--check", "--accept-losses"], 0, &["their rows do not move\n    public.shape"]);
     assert_eq!((&*it.source(made), &*it.target("SELECT count(*) FROM pg_roles WHERE rolname = 'mover'")), ("0", "0"));
@@ -132,22 +135,40 @@ fn a_move_survives_a_kill_and_ends_only_when_both_sides_are_equal() {
     let writer = it.writer();
     it.migrate(&["--finish"], 4, &["writers are still active", "on public.item"]);
     commit(writer);
-    it.source("CREATE INDEX by_name ON item (name)");
-    it.migrate(&["--finish"], 4, &["CREATE INDEX by_name", "--accept-ddl"]);
+    it.source("CREATE INDEX by_name ON item (name); ALTER TABLE item ENABLE TRIGGER paused; ALTER ROLE mover CREATEDB");
+    it.migrate(&["--finish"], 4, &["CREATE INDEX by_name", "NOCREATEROLE CREATEDB", "--accept-ddl"]);
+
+    // The target's table of this name has the rows of the dropped one.
+    let log = "DROP TABLE log; CREATE TABLE log (line text); ALTER TABLE log REPLICA IDENTITY FULL";
+    it.source(&format!("SET ROLE mover; {log}; INSERT INTO log VALUES ('anew')"));
+    it.migrate(&[], 4, &["has replaced these tables"]);
+    it.target(&format!("{log}; INSERT INTO log VALUES ('anew')"));
+    it.migrate(&[], 4, &["empty them at the target\n    public.log"]);
+    it.target("DELETE FROM log");
+    it.migrate(&[], 0, &["The target follows the source"]);
+
+    it.source("SET ROLE mover; CREATE SEQUENCE late; CREATE UNLOGGED TABLE cache (); SELECT lo_create(0)");
+    let left = "these\n    large objects\n    sequence public.late\n    unlogged table public.cache\n";
+    it.migrate(&["--finish", "--accept-ddl"], 4, &[left]);
 
     it.target("UPDATE item SET name = 'other' WHERE id = 7");
     let differs = "public.item: 102 rows on both sides, with other values";
-    it.migrate(&["--finish", "--accept-ddl"], 4, &["Writers may start on the target now", differs]);
+    it.migrate(&["--finish", "--accept-ddl", "--accept-losses"], 4, &["Writers may start on the target now", differs]);
     assert_eq!(it.source(made), "2");
     assert_eq!(it.target("INSERT INTO item (name) VALUES ('new') RETURNING id"), "103");
     it.migrate(&[], 1, &["no more rows move"]);
 
     // The next run neither sees the new row nor sets the sequence back.
     it.source("UPDATE item SET name = 'other' WHERE id = 7");
-    it.migrate(&["--finish"], 0, &["Compared 2 tables with 104 rows: all are equal.", "The move is finished."]);
+    it.migrate(
+        &["--finish"],
+        0,
+        &["Compared 2 tables with 103 rows: all are equal.", "table public.shape", "The move is finished."],
+    );
     let late = "SELECT obj_description(c.oid, 'pg_constraint') || ' ' || tgenabled::text FROM pg_constraint c, pg_trigger \
                 WHERE conname = 'renamed' AND tgname = 'note'";
     assert_eq!(it.target(late), "old rows break it A");
+    assert_eq!(it.target("SELECT tgenabled FROM pg_trigger WHERE tgname = 'paused'"), "O");
     assert_eq!(it.target("SELECT nextval('item_id_seq') > 103"), "t");
     assert_eq!((&*it.source(made), &*it.target("SELECT count(*) FROM pg_subscription")), ("0", "0"));
     it.migrate(&["--accept-losses"], 4, &["is not empty"]);

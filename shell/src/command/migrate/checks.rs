@@ -3,7 +3,7 @@
 use super::super::units::counted;
 use super::report::{Level, Report};
 use super::source::Source;
-use super::sql::{Name, PUBLISHABLE, RELATIONS, identifier, number};
+use super::sql::{Name, PUBLISHABLE, RELATIONS, UNLOGGED, identifier, number};
 use crate::render::quoted;
 use quorate_pgclient::Error;
 use std::collections::{BTreeMap, BTreeSet};
@@ -72,7 +72,7 @@ pub(super) async fn server(source: &mut Source, report: &mut Report) -> Result<(
 /// The things that have no place in a publication.
 pub(super) async fn unpublished(source: &mut Source, report: &mut Report) -> Result<(), Error> {
     for (level, text, condition) in [
-        (Level::Loss, "unlogged tables arrive without their rows", "c.relkind = 'r' AND c.relpersistence = 'u'"),
+        (Level::Loss, "unlogged tables arrive without their rows", UNLOGGED),
         (Level::Loss, "foreign tables do not move", "c.relkind = 'f'"),
         (Level::Note, "materialized views are not copied, but refreshed at the target", "c.relkind = 'm'"),
         (
@@ -100,6 +100,21 @@ pub(super) async fn unpublished(source: &mut Source, report: &mut Report) -> Res
 const UNREADABLE_SEQUENCE: &str = "CASE WHEN c.relkind = 'S' THEN \
     NOT (has_sequence_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE')) END";
 
+/// An amount of `money` is stored in the smallest unit of `lc_monetary`. Both sides are read in cents, so the comparison
+/// cannot notice another unit.
+pub(super) async fn money(source: &mut Source, report: &mut Report) -> Result<(), Error> {
+    let [decimals] = source.session.row("SET LOCAL lc_monetary TO DEFAULT; SELECT scale(0::money::numeric)").await?;
+    if decimals != "2" {
+        let condition = "c.relkind IN ('r', 'c') AND EXISTS (SELECT FROM pg_attribute a JOIN pg_type t \
+            ON t.oid = a.atttypid WHERE a.attrelid = c.oid AND 'money'::regtype IN (t.oid, t.typelem, t.typbasetype))";
+        let text = format!(
+            "money has {decimals} decimals at the source and 2 at the target, so amounts change; make these numeric"
+        );
+        report.list(Level::Loss, &text, source.session.names::<Vec<_>>(condition).await?);
+    }
+    Ok(())
+}
+
 /// The reasons for which one of `tables` must not be published. Returns whether the role can read them all.
 pub(super) async fn tables(source: &mut Source, tables: &BTreeSet<Name>, report: &mut Report) -> Result<bool, Error> {
     let mut is_readable = true;
@@ -108,6 +123,10 @@ pub(super) async fn tables(source: &mut Source, tables: &BTreeSet<Name>, report:
             "the role must own these tables to publish them, and may use their schemas",
             "NOT (pg_has_role(c.relowner, 'USAGE') AND has_schema_privilege(n.oid, 'USAGE') \
              AND has_table_privilege(c.oid, 'SELECT'))",
+        ),
+        (
+            "the role needs UPDATE, DELETE or TRUNCATE on these tables, to lock them for the switch",
+            "pg_has_role(c.relowner, 'USAGE') AND NOT has_table_privilege(c.oid, 'UPDATE, DELETE, TRUNCATE')",
         ),
         ("row security would hide rows of these tables; use a role with BYPASSRLS", "row_security_active(c.oid)"),
     ] {

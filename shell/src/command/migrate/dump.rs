@@ -52,7 +52,8 @@ impl Statement {
 }
 
 /// Takes out the statements that must wait until all rows have moved. Old rows may break a `NOT VALID` constraint, and a
-/// trigger that fires for replicas would repeat at the target what it has done at the source.
+/// trigger that fires for replicas would repeat at the target what it has done at the source. They may change during
+/// the move, so the release takes them from a new dump.
 pub(super) fn take_late(statements: &mut Vec<String>) -> Vec<String> {
     // A table's setting passes to its partitions, so all settings keep their order.
     const FIRINGS: [&str; 4] =

@@ -9,21 +9,19 @@
 use super::super::Context;
 use super::super::units::counted;
 use super::progress::{Progress, await_marker};
-use super::report::{Level, Report};
+use super::report::{Level, Report, say};
 use super::source::{Session, Source};
-use super::sql::{Name, columns, number, only, some};
-use super::start::{has_publication, refresh_views};
+use super::sql::{Name, SEQUENCE, columns, number, only, some};
+use super::start::{expect_slot, has_publication, refresh_views};
 use super::state::{Fact, State};
 use super::stop::{Stop, is_passing};
 use super::target::Target;
-use super::{MigrateArgs, compare, dump, plan, remove, writers};
+use super::{MigrateArgs, compare, dump, left_out, plan, remove, writers};
 use crate::client::SqlError;
-use crate::exit::Failure;
 use crate::render::{harmless, quoted};
 use crate::repl::{literal, up_to_first_string};
 use crate::terminal::tell;
 use std::collections::BTreeSet;
-use std::io::{self, Write as _};
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
@@ -55,13 +53,7 @@ pub(super) async fn finish(
     }
     remove::remove(source, target, &state).await?;
     say("The move is finished. Its subscription, slot and publication are removed.")?;
-    way_back_advice(&state).map_or(Ok(()), |advice| say(&advice))
-}
-
-/// Writes a line of the result, for which a script may wait.
-fn say(line: &str) -> Result<(), Stop> {
-    let mut out = io::stdout().lock();
-    writeln!(out, "{}", harmless(line)).and_then(|()| out.flush()).map_err(|error| Failure::from(error).into())
+    Ok(way_back_advice(&state).map_or(Ok(()), |advice| say(&advice))?)
 }
 
 async fn switch_and_compare(
@@ -80,7 +72,7 @@ async fn switch_and_compare(
     has_publication(source, state).await?;
     let tables = source.published().await?;
     if !was_released {
-        prepare(source, target, state, &tables).await?;
+        prepare(args, source, target, state, &tables).await?;
     }
     let still_active = |writers: String| {
         let hint = match was_released {
@@ -96,24 +88,28 @@ async fn switch_and_compare(
     let locker = snapshot.process_id();
     let settle = async {
         writers::lock_out(&mut snapshot, &tables).await?;
-        if was_released { Ok(()) } else { drain(context, args, source, target, state).await }
+        if was_released { Ok(Vec::new()) } else { drain(context, args, source, target, state).await }
     };
-    let writers = tokio::select! {
-        writers = writers::watch(&mut watcher) => Some(writers?),
-        settled = settle => settled.map(|()| None)?,
+    let settled = tokio::select! {
+        writers = writers::watch(&mut watcher) => Err(writers?),
+        late = settle => Ok(late?),
     };
-    if let Some(writers) = writers {
-        // A session that waits for a lock does not notice that its connection is closed.
-        watcher.run(&format!("SELECT pg_terminate_backend({locker})")).await?;
-        return Err(still_active(writers));
-    }
+    let late = match settled {
+        Ok(late) => late,
+        Err(writers) => {
+            // A session that waits for a lock does not notice that its connection is closed.
+            watcher.run(&format!("SELECT pg_terminate_backend({locker})")).await?;
+            return Err(still_active(writers));
+        }
+    };
     drop(watcher);
     if was_released {
         say("Writers may start on the target, or have started: an earlier run has said so.")?;
     } else {
         let detached = async {
             detach(args, source, target, state, &tables).await?;
-            writers::find(&mut source.session).await?.map_or(Ok(()), |writers| Err(still_active(writers)))
+            // An answer in this session shows that its locks have held.
+            writers::find(&mut snapshot).await?.map_or(Ok(()), |writers| Err(still_active(writers)))
         };
         if let Err(stop) = detached.await {
             if matches!(stop, Stop::Failed(_)) {
@@ -121,7 +117,7 @@ async fn switch_and_compare(
             }
             return Err(stop);
         }
-        release(target, state).await?;
+        release(target, state, &late).await?;
         say(&format!("Writers may start on the target now ({:.1} s).", began.elapsed().as_secs_f64()))?;
     }
     refresh_views(context, source, target, true).await?;
@@ -142,8 +138,9 @@ async fn switch_and_compare(
     Ok(())
 }
 
-/// Fails unless every table is copied and followed. Takes back the steps of a run that did not reach the release.
+/// Fails unless all that is to move is copied and followed. Takes back the steps of a run that did not reach the release.
 async fn prepare(
+    args: &MigrateArgs,
     source: &mut Source,
     target: &mut Target,
     state: &mut State,
@@ -157,14 +154,8 @@ async fn prepare(
     if subscription.state == "disabled" {
         follow_again(target, state).await?;
     }
-    let subscribed = target.subscribed().await?;
-    let mut missing = source.tables().await?;
-    missing.retain(|table| !(state.leaves_out(table) || tables.contains(table) && subscribed.contains(table)));
-    if !missing.is_empty() {
-        let message = format!("the source has tables that the move does not know: {}", some(&missing));
-        let hint = "Create or rename them at the target, and run the command without --finish.";
-        return Err(Stop::check_failed(message, hint));
-    }
+    expect_slot(source).await?;
+    left_out::review(source, target, state, tables, args.accept_losses).await?;
     // Without a change of a row, the subscription does not notice a new column.
     let present: BTreeSet<[String; 3]> = target.rows(&columns()).await?.into_iter().collect();
     let absent = source.session.rows(&columns()).await?.into_iter().filter(|column| !present.contains(column));
@@ -184,24 +175,24 @@ pub(super) async fn follow_again(target: &mut Target, state: &mut State) -> Resu
     target.alter_subscription("ENABLE").await
 }
 
-/// Waits for the source's last commit, and looks for changes of its schema meanwhile.
+/// Waits for the source's last commit, and looks for changes of its schema meanwhile. Returns the statements that have
+/// waited for the release.
 async fn drain(
     context: &Context,
     args: &MigrateArgs,
     source: &mut Source,
     target: &mut Target,
     state: &State,
-) -> Result<(), Stop> {
+) -> Result<Vec<String>, Stop> {
     let quiet_at = Instant::now() + QUIET;
-    let schema = (!args.accept_ddl).then(|| dump::schema(source));
+    let schema = dump::schema(source);
     await_marker(&mut Progress::new(context, "last commit"), source, target).await?;
-    if let Some(schema) = schema {
-        let hint = "--accept-ddl finishes without a look at the schema.";
-        let schema = schema.await.map_err(|why| Stop::failed(why, hint))?;
+    let schema = schema.await.map_err(|why| Stop::failed(why, "The target still follows the source."))?;
+    if !args.accept_ddl {
         expect_same(state, &plan::fingerprints(source, &schema).await?)?;
     }
     sleep_until(quiet_at).await;
-    Ok(())
+    Ok(dump::take_late(&mut schema.into_iter().map(|statement| statement.sql).collect()))
 }
 
 fn expect_same(state: &State, fingerprints: &[String]) -> Result<(), Stop> {
@@ -217,7 +208,7 @@ fn expect_same(state: &State, fingerprints: &[String]) -> Result<(), Stop> {
     let mut report = Report::default();
     report.list(Level::Blocker, "new or changed at the source", &added);
     report.list(Level::Blocker, "changed or gone at the source", removed.difference(&added));
-    report.write(&mut io::stdout()).map_err(Failure::from)?;
+    report.print()?;
     let hint = "Make the same changes at the target, and add --accept-ddl. The target still follows the source.";
     Err(Stop::check_failed("the source's schema has changed since the move began", hint))
 }
@@ -245,16 +236,18 @@ async fn detach(
 
 /// Completes the schema, and stores the ID of the target's last state without writers. A cursor keeps that state
 /// readable.
-async fn release(target: &mut Target, state: &mut State) -> Result<(), Stop> {
+async fn release(target: &mut Target, state: &mut State, late: &[String]) -> Result<(), Stop> {
     target.run("BEGIN").await?;
     let [id] = target.row(&format!("SELECT quorate.create_cursor({})", literal(&state.label()))).await?;
-    for (_, sql) in BTreeSet::from_iter(state.all(Fact::Late).filter_map(|late| late.split_once(' '))) {
+    for sql in late {
         target.run("SAVEPOINT late").await?;
         match target.run(sql).await {
             Err(error) if is_passing(&error) => return Err(error.into()),
-            // The user may have changed the table on both sides.
             Err(error) => {
-                tell(harmless(&format!("warning: {}: {}", up_to_first_string(sql), error.message)));
+                // The user has added a new constraint on both sides.
+                if error.sqlstate.as_deref() != Some("42710") {
+                    tell(harmless(&format!("warning: {}: {}", up_to_first_string(sql), error.message)));
+                }
                 target.run("ROLLBACK TO late").await?;
             }
             Ok(()) => {}
@@ -266,8 +259,8 @@ async fn release(target: &mut Target, state: &mut State) -> Result<(), Stop> {
 }
 
 async fn copy_sequences(source: &mut Source, target: &mut Target) -> Result<(), Stop> {
-    let present: BTreeSet<Name> = target.names("c.relkind = 'S'").await?;
-    let mut sequences: Vec<Name> = source.session.names("c.relkind = 'S'").await?;
+    let present: BTreeSet<Name> = target.names(SEQUENCE).await?;
+    let mut sequences: Vec<Name> = source.session.names(SEQUENCE).await?;
     sequences.retain(|sequence| present.contains(sequence));
     for batch in sequences.chunks(BATCH) {
         let read = |sequence: &Name| {
@@ -296,7 +289,11 @@ async fn compare_all(
     let compared = compare::tables(context, snapshot, target, id, tables).await?;
     if compared.differences.is_empty() {
         let (tables, rows) = (counted(tables.len() as u64, "table"), counted(compared.rows, "row"));
-        return say(&format!("Compared {tables} with {rows}: all are equal."));
+        say(&format!("Compared {tables} with {rows}: all are equal."))?;
+        if state.has(Fact::LeftOut) {
+            say(&format!("Left at the source, as agreed: {}.", some(BTreeSet::from_iter(state.all(Fact::LeftOut)))))?;
+        }
+        return Ok(());
     }
     compared.differences.iter().try_for_each(|difference| say(difference))?;
     let message =

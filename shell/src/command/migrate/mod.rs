@@ -19,6 +19,7 @@ mod checks;
 mod compare;
 mod dump;
 mod finish;
+mod left_out;
 mod plan;
 mod progress;
 mod remove;
@@ -69,8 +70,8 @@ pub(crate) struct MigrateArgs {
     /// Only report what will not carry over
     #[arg(long, group = "step")]
     check: bool,
-    /// Begin although the report lists losses
-    #[arg(long, conflicts_with_all = ["finish", "abandon"])]
+    /// Begin or finish although the report lists losses
+    #[arg(long, conflicts_with = "abandon")]
     accept_losses: bool,
     /// The source as the nodes reach it, if that differs
     #[arg(long, value_name = "URL", conflicts_with_all = ["finish", "abandon"])]

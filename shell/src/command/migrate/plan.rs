@@ -2,15 +2,15 @@
 
 use super::super::Context;
 use super::super::units::counted;
-use super::checks;
 use super::dump::{self, Statement};
 use super::report::{Level, Report};
-use super::roles::Roles;
+use super::roles::{Roles, assignment};
 use super::source::{NAME, Source};
-use super::sql::{Name, PUBLISHABLE, RELATIONS, number, some};
+use super::sql::{PUBLISHABLE, RELATIONS, number, some};
 use super::stop::{Stop, is_passing};
 use super::target::Target;
 use super::trial::{self, Accepted, Stage};
+use super::{checks, left_out};
 use crate::render::quoted;
 use crate::repl::literal;
 use indicatif::HumanBytes;
@@ -26,7 +26,7 @@ pub(super) struct Plan {
     pub(super) accepted: Accepted,
     /// The fingerprints of the source's schema.
     pub(super) fingerprints: Vec<String>,
-    pub(super) left_out: Vec<Name>,
+    pub(super) left_out: BTreeSet<String>,
 }
 
 impl Plan {
@@ -39,6 +39,7 @@ impl Plan {
         }
         checks::server(source, &mut report).await?;
         checks::unpublished(source, &mut report).await?;
+        checks::money(source, &mut report).await?;
         check_target(target, &mut report).await?;
         check_defaults(source, &target.database, &mut report).await?;
         let locale = locale(source, target, &mut report).await?;
@@ -48,7 +49,8 @@ impl Plan {
         report_roles(&roles, &mut report);
 
         let mut tables = source.tables().await?;
-        let (mut accepted, mut fingerprints, mut left_out) = (Accepted::default(), Vec::new(), Vec::new());
+        let count = counted(tables.len() as u64, "table");
+        let (mut accepted, mut fingerprints) = (Accepted::default(), Vec::new());
         match schema.await {
             Ok(schema) => {
                 fingerprints = self::fingerprints(source, &schema).await?;
@@ -56,9 +58,9 @@ impl Plan {
                 let stage = Stage { database: &target.database, locale: &locale, roles: &existing };
                 let bar = context.bar("check").with_finish(indicatif::ProgressFinish::AndClear);
                 accepted = trial::run(stage, &statements, &bar, &mut report).await?;
-                left_out = tables.difference(&accepted.tables).cloned().collect();
+                let refused = tables.difference(&accepted.tables);
+                report.list(Level::Loss, "these tables are refused, so their rows do not move", refused);
                 tables.retain(|table| accepted.tables.contains(table));
-                report.list(Level::Loss, "these tables are refused, so their rows do not move", &left_out);
             }
             Err(why) => report.add(Level::Blocker, why, []),
         }
@@ -67,15 +69,17 @@ impl Plan {
         }
         let sql = format!("SELECT sum(pg_table_size(c.oid)) FROM {RELATIONS} AND {PUBLISHABLE}");
         let [bytes] = source.session.row(&sql).await?;
-        let (count, size) = (counted((tables.len() + left_out.len()) as u64, "table"), HumanBytes(number(&bytes)));
+        let size = HumanBytes(number(&bytes));
         let heading = format!("PostgreSQL {}, {}: {count}, {size}", source.version, source.describe());
+        let left_out = left_out::find(source, &(&tables | &accepted.sequences)).await?;
         Ok(Plan { heading, report, accepted, fingerprints, left_out })
     }
 }
 
 /// The fingerprints of the source's roles and schema, which do not depend on the target.
 pub(super) async fn fingerprints(source: &mut Source, schema: &[Statement]) -> Result<Vec<String>, Stop> {
-    let roles = Roles::read(source, &BTreeSet::new(), "").await?;
+    let database = source.database().to_owned();
+    let roles = Roles::read(source, &BTreeSet::new(), &database).await?;
     let watched = roles.statements.iter().chain(schema).filter(|statement| statement.is_watched);
     Ok(watched.map(Statement::fingerprint).collect())
 }
@@ -116,14 +120,16 @@ async fn check_target(target: &mut Target, report: &mut Report) -> Result<(), St
 
 /// Defaults of the source's server that an application notices, and that no statement of the move carries over.
 async fn check_defaults(source: &mut Source, database: &str, report: &mut Report) -> Result<(), Stop> {
-    let sql = "SELECT name, reset_val FROM pg_settings WHERE name IN ('default_transaction_isolation', 'TimeZone') \
-        AND reset_val NOT IN ('serializable', 'UTC', 'Etc/UTC', 'GMT') AND NOT EXISTS (\
+    let sql = "SELECT lower(name), reset_val FROM pg_settings WHERE name IN ('default_transaction_isolation', \
+          'TimeZone', 'DateStyle', 'IntervalStyle', 'search_path', 'default_text_search_config') \
+        AND reset_val NOT IN ('serializable', 'UTC', 'Etc/UTC', 'GMT', 'ISO, MDY', 'pg_catalog.english') \
+        AND (name NOT IN ('IntervalStyle', 'search_path') OR reset_val <> boot_val) AND NOT EXISTS (\
           SELECT FROM pg_db_role_setting s JOIN pg_database d ON d.oid = s.setdatabase, unnest(s.setconfig) AS item \
           WHERE d.datname = current_database() AND s.setrole = 0 AND starts_with(item, name || '=')) ORDER BY 1";
     let settings = source.session.rows(sql).await?.into_iter();
     let lines =
-        settings.map(|[name, value]| format!("ALTER DATABASE {} SET {name} = {};", quoted(database), literal(&value)));
-    let text = "the target's defaults are SERIALIZABLE and UTC; to keep the source's, type this at the target";
+        settings.map(|[name, value]| format!("ALTER DATABASE {} SET {};", quoted(database), assignment(&name, &value)));
+    let text = "the target has other defaults; to keep the source's, type this at the target";
     report.list(Level::Note, text, lines);
     Ok(())
 }

@@ -1,8 +1,9 @@
 //! The list of all that stands in the way of a move, or will not carry over.
 
 use super::super::units::counted;
+use crate::exit::Failure;
 use crate::render::harmless;
-use std::io::{self, Write};
+use std::io::{self, Write as _};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Level {
@@ -56,16 +57,20 @@ impl Report {
         format!("{blockers}, {losses} {}, {notes}", if losses == 1 { "loss" } else { "losses" })
     }
 
-    /// Writes the findings, the gravest last: that is where a terminal leaves the reader.
-    pub(super) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
+    /// Prints the findings, the gravest last: that is where a terminal leaves the reader.
+    pub(super) fn print(&self) -> Result<(), Failure> {
         for (level, word) in [(Level::Note, "note"), (Level::Loss, "loss"), (Level::Blocker, "blocker")] {
             for finding in self.findings.iter().filter(|finding| finding.level == level) {
-                writeln!(out, "{word}: {}", harmless(&finding.text))?;
-                for line in &finding.lines {
-                    writeln!(out, "    {}", harmless(line))?;
-                }
+                say(&format!("{word}: {}", finding.text))?;
+                finding.lines.iter().try_for_each(|line| say(&format!("    {line}")))?;
             }
         }
-        out.flush()
+        Ok(())
     }
+}
+
+/// Prints a line of the result, for which a script may wait.
+pub(super) fn say(line: &str) -> Result<(), Failure> {
+    let mut out = io::stdout().lock();
+    Ok(writeln!(out, "{}", harmless(line)).and_then(|()| out.flush())?)
 }

@@ -3,13 +3,14 @@
 use super::dump::Statement;
 use super::source::Source;
 use super::sql::identifier;
+use crate::render::quoted;
 use crate::repl::literal;
 use quorate_pgclient::Error;
 use std::collections::BTreeSet;
 
 /// Settings whose values are lists of names, each of which `SET` takes as a string of its own.
 const LISTS: [&str; 4] = ["search_path", "temp_tablespaces", "session_preload_libraries", "local_preload_libraries"];
-const ATTRIBUTES: [&str; 7] = ["SUPERUSER", "INHERIT", "CREATEROLE", "CREATEDB", "LOGIN", "REPLICATION", "BYPASSRLS"];
+const ATTRIBUTES: [&str; 6] = ["SUPERUSER", "INHERIT", "CREATEROLE", "CREATEDB", "REPLICATION", "BYPASSRLS"];
 
 #[derive(Default)]
 pub(super) struct Roles {
@@ -40,18 +41,26 @@ impl Roles {
         self.statements.push(Statement { sql, is_watched: false });
     }
 
+    /// Adds a statement whose change `--finish` objects to.
     fn add_watched(&mut self, sql: String) {
         self.statements.push(Statement { sql, is_watched: true });
+    }
+
+    fn add_comment(&mut self, object: &str, comment: &str) {
+        if !comment.is_empty() {
+            self.add_watched(format!("COMMENT ON {object} IS {}", literal(comment)));
+        }
     }
 
     async fn read_roles(&mut self, source: &mut Source, existing: &BTreeSet<String>) -> Result<(), Error> {
         let sees_passwords = source.session.row("SELECT has_table_privilege('pg_authid', 'SELECT')").await? == ["t"];
         let (password, table) = if sees_passwords { ("rolpassword", "pg_authid") } else { ("NULL", "pg_roles") };
         let sql = format!(
-            "SELECT rolname, {password}, rolconnlimit, rolvaliduntil, rolsuper, rolinherit, rolcreaterole, \
-             rolcreatedb, rolcanlogin, rolreplication, rolbypassrls FROM {table} WHERE rolname !~ '^pg_' ORDER BY 1"
+            "SELECT rolname, {password}, rolconnlimit, rolvaliduntil, shobj_description(oid, 'pg_authid'), rolcanlogin, \
+             rolsuper, rolinherit, rolcreaterole, rolcreatedb, rolreplication, rolbypassrls \
+             FROM {table} WHERE rolname !~ '^pg_' ORDER BY 1"
         );
-        for [name, password, limit, until, flags @ ..] in source.session.rows::<11>(&sql).await? {
+        for [name, password, limit, until, comment, logs_in, flags @ ..] in source.session.rows::<12>(&sql).await? {
             if existing.contains(&name) {
                 self.kept.push(name);
                 continue;
@@ -61,7 +70,11 @@ impl Roles {
                 ATTRIBUTES.into_iter().zip(flags).filter_map(|(word, flag)| (flag == "t").then_some(word)).collect();
             let words = ATTRIBUTES.map(|word| if held.contains(&word) { word.to_owned() } else { format!("NO{word}") });
             self.add_watched(format!("CREATE ROLE {role}"));
-            self.add(format!("ALTER ROLE {role} {}", words.join(" ")));
+            self.add_watched(format!("ALTER ROLE {role} {}", words.join(" ")));
+            if logs_in == "t" {
+                self.add(format!("ALTER ROLE {role} LOGIN"));
+            }
+            self.add_comment(&format!("ROLE {role}"), &comment);
             if let Ok(limit @ 0..) = limit.parse::<i32>() {
                 self.add(format!("ALTER ROLE {role} CONNECTION LIMIT {limit}"));
             }
@@ -69,13 +82,13 @@ impl Roles {
                 self.superusers.push(name.clone());
             }
             if !until.is_empty() {
-                self.add(format!("ALTER ROLE {role} VALID UNTIL {}", literal(&until)));
+                self.add_watched(format!("ALTER ROLE {role} VALID UNTIL {}", literal(&until)));
             }
             match password.as_str() {
                 scram if scram.starts_with("SCRAM-SHA-256$") => {
                     self.add_watched(format!("ALTER ROLE {role} PASSWORD {}", literal(scram)));
                 }
-                _ if !held.contains(&"LOGIN") => {}
+                _ if logs_in != "t" => {}
                 "" if sees_passwords => self.without_password.push(name),
                 "" => self.with_hidden_password.push(name),
                 _ => self.with_md5.push(name),
@@ -112,9 +125,13 @@ impl Roles {
         database: &str,
     ) -> Result<(), Error> {
         let ours = "pg_database WHERE datname = current_database()";
-        let sql = format!("SELECT pg_get_userbyid(datdba), datacl IS NOT NULL, datconnlimit FROM {ours}");
-        let [owner, has_rights, limit] = source.session.row(&sql).await?;
-        self.add(format!("ALTER DATABASE {database} OWNER TO {}", identifier(&owner)));
+        let sql = format!(
+            "SELECT pg_get_userbyid(datdba), datacl IS NOT NULL, datconnlimit, shobj_description(oid, 'pg_database') \
+             FROM {ours}"
+        );
+        let [owner, has_rights, limit, comment] = source.session.row(&sql).await?;
+        self.add_watched(format!("ALTER DATABASE {database} OWNER TO {}", identifier(&owner)));
+        self.add_comment(&format!("DATABASE {database}"), &comment);
         if let Ok(limit @ 0..) = limit.parse::<i32>() {
             self.add(format!("ALTER DATABASE {database} CONNECTION LIMIT {limit}"));
         }
@@ -147,13 +164,19 @@ impl Roles {
                 (false, false) => format!("ROLE {}", identifier(&role)),
             };
             let Some((name, value)) = setting.split_once('=') else { continue };
-            let values = if LISTS.contains(&name) { elements(value) } else { vec![value.to_owned()] };
-            let values: Vec<String> = values.iter().map(|value| literal(value)).collect();
-            let name: Vec<String> = name.split('.').map(identifier).collect();
-            self.add(format!("ALTER {holder} SET {} = {}", name.join("."), values.join(", ")));
+            let sql = format!("ALTER {holder} SET {}", assignment(name, value));
+            if name == "default_transaction_read_only" { self.add(sql) } else { self.add_watched(sql) }
         }
         Ok(())
     }
+}
+
+/// The words behind `SET` that give a setting this value.
+pub(super) fn assignment(name: &str, value: &str) -> String {
+    let values = if LISTS.contains(&name) { elements(value) } else { vec![value.to_owned()] };
+    let values: Vec<String> = values.iter().map(|value| literal(value)).collect();
+    let name: Vec<String> = name.split('.').map(quoted).collect();
+    format!("{} = {}", name.join("."), values.join(", "))
 }
 
 /// The names of a list such as `"$user", public`.

@@ -21,6 +21,8 @@ pub(super) struct Session(Client);
 impl Session {
     async fn start(mut client: Client) -> Result<Session, Error> {
         client.query(SETTINGS).await?;
+        // It would change the text of a `regclass`.
+        client.query("SET quote_all_identifiers = off").await?;
         // The marker's commit has to reach the disk, but no standby.
         client.query("SET synchronous_commit = local; SET default_transaction_isolation = 'read committed'").await?;
         if client.server_version() >= 17 {
@@ -126,6 +128,10 @@ impl Source {
 
     pub(super) fn describe(&self) -> String {
         format!("database {} at {}", self.config.database(), self.config.describe())
+    }
+
+    pub(super) fn database(&self) -> &str {
+        self.config.database()
     }
 
     pub(super) fn user(&self) -> &str {

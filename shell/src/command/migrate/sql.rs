@@ -19,6 +19,10 @@ pub(super) const RELATIONS: &str = "pg_class c JOIN pg_namespace n ON n.oid = c.
 /// The condition for a relation whose changes PostgreSQL can publish.
 pub(super) const PUBLISHABLE: &str = "c.relkind = 'r' AND c.relpersistence = 'p'";
 
+pub(super) const UNLOGGED: &str = "c.relkind = 'r' AND c.relpersistence = 'u'";
+
+pub(super) const SEQUENCE: &str = "c.relkind = 'S'";
+
 /// A relation.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Name {

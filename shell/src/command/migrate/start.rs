@@ -6,21 +6,19 @@ use super::finish::follow_again;
 use super::plan::Plan;
 use super::progress;
 use super::remove::drop_slot;
-use super::report::{Level, Report};
+use super::report::{Level, Report, say};
 use super::source::{NAME, Source};
 use super::sql::{Name, SETTINGS, only, some};
 use super::state::{Fact, State};
 use super::stop::{Stop, is_passing};
 use super::target::Target;
-use super::{Destination, MigrateArgs, checks, dump};
+use super::{Destination, MigrateArgs, checks, dump, left_out};
 use crate::client::SqlError;
-use crate::exit::Failure;
 use crate::render::harmless;
 use crate::repl::literal;
 use crate::terminal::tell;
 use quorate_pgclient::without_password;
 use std::collections::BTreeSet;
-use std::io::{self, Write as _};
 
 const ABANDON: &str = "Give the move up with --abandon, drop the target's database, and begin again.";
 
@@ -49,7 +47,11 @@ pub(super) async fn start(
                 return Ok(());
             }
             if !target.exists {
-                target.create(&plan.accepted.locale).await?;
+                match target.create(&plan.accepted.locale).await {
+                    // Another run was faster.
+                    Err(error) if error.sqlstate.as_deref() == Some("42P04") => return Err(Stop::Again(error.into())),
+                    created => created?,
+                }
                 *target = Target::open(destination).await?;
                 target.lock(context).await?;
             }
@@ -78,11 +80,10 @@ pub(super) async fn start(
 
 /// Shows the report, and fails unless it allows the move.
 fn approve(plan: &Plan, accepts_losses: bool) -> Result<(), Stop> {
-    let (report, mut out) = (&plan.report, io::stdout().lock());
-    writeln!(out, "{}", harmless(&plan.heading))
-        .and_then(|()| report.write(&mut out))
-        .and_then(|()| writeln!(out, "{}", report.summary()))
-        .map_err(Failure::from)?;
+    let report = &plan.report;
+    say(&plan.heading)?;
+    report.print()?;
+    say(&report.summary())?;
     if report.count(Level::Blocker) > 0 {
         return Err(Stop::check_failed("the move cannot begin; nothing was changed", "Remove the blockers above."));
     }
@@ -96,14 +97,13 @@ fn approve(plan: &Plan, accepts_losses: bool) -> Result<(), Stop> {
 /// Creates the roles, the schema and the state, all or nothing.
 async fn load(context: &Context, mut plan: Plan, source: &Source, target: &mut Target) -> Result<State, SqlError> {
     let bar = context.bar("schema").with_finish(indicatif::ProgressFinish::AndClear);
-    let late = dump::take_late(&mut plan.accepted.statements);
+    dump::take_late(&mut plan.accepted.statements);
     bar.set_length(plan.accepted.statements.len() as u64);
     target.run("BEGIN").await?;
     // The state comes first, before the schema's default privileges.
     let mut state = State::create(target, source).await?;
     state.add(target, Fact::Statement, plan.fingerprints).await?;
-    state.add(target, Fact::Late, late.iter().enumerate().map(|(at, sql)| format!("{at:09} {sql}"))).await?;
-    state.add(target, Fact::LeftOut, plan.left_out.iter().map(Name::sql)).await?;
+    state.add(target, Fact::LeftOut, plan.left_out).await?;
     for statement in &plan.accepted.statements {
         target.run(statement).await?;
         bar.inc(1);
@@ -123,7 +123,7 @@ async fn publish(source: &mut Source, target: &mut Target, state: &State) -> Res
     let (present, published) = (target.tables().await?, source.published().await?);
     let (tables, absent): (BTreeSet<Name>, BTreeSet<Name>) =
         source.tables().await?.into_iter().partition(|table| present.contains(table));
-    let absent: Vec<&Name> = absent.iter().filter(|table| !state.leaves_out(table)).collect();
+    let absent: Vec<&Name> = absent.iter().filter(|table| !left_out::has_table(state, table)).collect();
     if !absent.is_empty() {
         let names = harmless(&some(absent));
         tell(format_args!("warning: the target lacks {names}; create each there, and run this command again"));
@@ -134,8 +134,11 @@ async fn publish(source: &mut Source, target: &mut Target, state: &State) -> Res
     }
     let mut report = Report::default();
     checks::tables(source, &new, &mut report).await?;
+    if exists {
+        check_fresh(target, &new, &mut report).await?;
+    }
     if report.count(Level::Blocker) > 0 {
-        report.write(&mut io::stdout()).map_err(Failure::from)?;
+        report.print()?;
         return Err(Stop::check_failed("not all tables can be published", "Remove the blockers above."));
     }
     let sql = if exists {
@@ -146,6 +149,23 @@ async fn publish(source: &mut Source, target: &mut Target, state: &State) -> Res
     };
     source.session.run(&sql).await?;
     Ok(tables)
+}
+
+/// A table that joins the move is copied, so the target's must have no rows, and must not follow an earlier table of
+/// its name.
+async fn check_fresh(target: &mut Target, tables: &BTreeSet<Name>, report: &mut Report) -> Result<(), SqlError> {
+    let subscribed = target.subscribed().await?;
+    for table in tables {
+        let text = if subscribed.contains(table) {
+            "the source has replaced these tables, or stopped publishing them; drop and create them at the target"
+        } else if target.row(&format!("SELECT EXISTS (SELECT FROM ONLY {})", table.sql())).await? == ["t"] {
+            "the rows of these new tables come from the source; empty them at the target"
+        } else {
+            continue;
+        };
+        report.add(Level::Blocker, text, [table.to_string()]);
+    }
+    Ok(())
 }
 
 /// Whether the source has this move's publication. Fails if the move cannot go on with what it has.
@@ -201,11 +221,17 @@ async fn subscribe(
     if !state.has(Fact::Subscribed) {
         state.add(target, Fact::Subscribed, [String::new()]).await?;
     }
+    expect_slot(source).await
+}
+
+/// Fails without the move's slot. A copy of the source has its identity and its publication, but no slot.
+pub(super) async fn expect_slot(source: &mut Source) -> Result<(), Stop> {
     let sql = format!("SELECT count(*) FROM pg_replication_slots WHERE slot_name = {}", literal(&source.slot()));
     if source.session.row(&sql).await? == ["0"] {
         let message =
             format!("the source has no slot {}: it was dropped, or the nodes reach another server", source.slot());
-        return Err(Stop::failed(message, ABANDON));
+        let hint = "Name the server that the nodes follow. If its slot is gone, run --abandon and begin again.";
+        return Err(Stop::failed(message, hint));
     }
     Ok(())
 }

@@ -2,7 +2,6 @@
 //! created together with the schema and dropped last.
 
 use super::source::Source;
-use super::sql::Name;
 use super::stop::Stop;
 use super::target::Target;
 use crate::client::SqlError;
@@ -19,9 +18,7 @@ pub(super) enum Fact {
     Source,
     /// The fingerprint of a statement of the source's schema, as it was at the start.
     Statement,
-    /// A statement of the schema that waits for the release, behind its number.
-    Late,
-    /// A table that the user has agreed to lose.
+    /// Data that the user has agreed to lose.
     LeftOut,
     /// The subscription has been created, so the tables may have rows.
     Subscribed,
@@ -39,7 +36,6 @@ impl Fact {
             Fact::Move => "move",
             Fact::Source => "source",
             Fact::Statement => "statement",
-            Fact::Late => "late",
             Fact::LeftOut => "left out",
             Fact::Subscribed => "subscribed",
             Fact::WayBack => "way back",
@@ -70,7 +66,7 @@ impl State {
     pub(super) async fn create(target: &mut Target, source: &Source) -> Result<State, SqlError> {
         target.run("CREATE SCHEMA quorate_migrate").await?;
         target.run("CREATE TABLE quorate_migrate.state (fact text NOT NULL, value text NOT NULL)").await?;
-        // A superuser runs the statements in it, so `pg_write_all_data` must not reach them.
+        // The facts steer a superuser's command, so `pg_write_all_data` must not reach them.
         target.run("ALTER TABLE quorate_migrate.state ENABLE ROW LEVEL SECURITY").await?;
         let mut state = State::default();
         state.add(target, Fact::Move, [format!("{:016x}", quorate_net::Runtime::real().random_u64())]).await?;
@@ -94,11 +90,6 @@ impl State {
 
     pub(super) fn has(&self, fact: Fact) -> bool {
         self.get(fact).is_some()
-    }
-
-    pub(super) fn leaves_out(&self, table: &Name) -> bool {
-        let table = table.sql();
-        self.all(Fact::LeftOut).any(|other| *other == table)
     }
 
     /// The comment of the publication, and the name of the cursor that keeps the released state readable.

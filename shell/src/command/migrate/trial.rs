@@ -3,7 +3,7 @@
 use super::super::local::Alone;
 use super::dump::Statement;
 use super::report::{Level, Report};
-use super::sql::{Name, identifier};
+use super::sql::{Name, SEQUENCE, identifier};
 use super::target::Target;
 use crate::client::{ErrorKind, LocalConnector, SqlError};
 use indicatif::ProgressBar;
@@ -28,6 +28,7 @@ pub(super) struct Stage<'a> {
 pub(super) struct Accepted {
     pub(super) statements: Vec<String>,
     pub(super) tables: BTreeSet<Name>,
+    pub(super) sequences: BTreeSet<Name>,
     /// Empty if the locale is refused.
     pub(super) locale: String,
 }
@@ -91,6 +92,7 @@ async fn run_on(
     }
     check_bodies(&mut scratch, &routines, report).await?;
     accepted.tables = scratch.tables().await?;
+    accepted.sequences = scratch.names(SEQUENCE).await?;
     Ok(accepted)
 }
 
