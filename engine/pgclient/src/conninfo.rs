@@ -196,6 +196,10 @@ impl Conninfo {
         }
         for option in options.split('&').filter(|option| !option.is_empty()) {
             match option.split_once('=').ok_or("an option of the URL lacks its \"=\"")? {
+                // The word may be a part of a password that has a raw `/` and `?`.
+                (word, _) if options.contains('@') && word != "ssl" && keyword(&decoded(word)?).is_none() => {
+                    return Err("an option of the URL is unknown, or its password is not percent-encoded".to_owned());
+                }
                 // As JDBC writes it.
                 ("ssl", "true") => self.set("sslmode", "require".to_owned())?,
                 (word, value) => self.set(&decoded(word)?, decoded(value)?)?,
@@ -314,6 +318,7 @@ mod tests {
             "postgress://ann:secret@a",
             "postgres://ann:secret@a?nope=1",
             "postgres://ann:a?secret@a?nope",
+            "postgres://ann:a/b?secret=c@a",
             "password=my secret",
             "password=my secret=1",
             "password='secret",
