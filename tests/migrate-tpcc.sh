@@ -1,7 +1,7 @@
 #!/bin/bash
-# TPC-C runs on PostgreSQL, moves to three nodes, runs there, and moves to another database of PostgreSQL. In both moves nodes are
-# killed and the connection is cut, during the first copy and in the stream. Passes if after each move the tables are equal on both
-# sides, and all twelve conditions hold before and after a further run on the new side.
+# TPC-C runs on PostgreSQL, moves to three nodes, runs there, and moves to another database of PostgreSQL. In both moves a node is
+# killed once the first copy has begun, and later nodes are killed and the connection is cut in the stream. Passes if after each move
+# the tables are equal on both sides, and all twelve conditions hold before and after a further run on the new side.
 #
 #   [QUORATE=PATH] [PGBIN=FOLDER] [WAREHOUSES=1] [CLIENTS=3] [PAUSE=5] tests/migrate-tpcc.sh
 set -euo pipefail
@@ -27,9 +27,14 @@ go_on() { # URL: the conditions hold before and after a run
   step "the twelve conditions hold, at $before orders and at $(orders "$1")"
 }
 contents() { # URL
-  for table in "${tables[@]}"; do psql -qAt -v ON_ERROR_STOP=1 "$1" -c "COPY $table TO STDOUT" | LC_ALL=C sort | md5sum; done
+  for table in "${tables[@]}"; do psql -qAt -v ON_ERROR_STOP=1 "$1" -c "COPY $table TO STDOUT" | LC_ALL=C sort | md5sum || return; done
 }
-compare() { [ "$(contents "$1")" = "$(contents "$2")" ] || fail "the tables differ"; }
+compare() { # URL URL
+  local one other
+  one=$(contents "$1")
+  other=$(contents "$2")
+  [ "$one" = "$other" ] || fail "the tables differ"
+}
 restart() { # NODE
   crash "$1"
   sleep "$pause"

@@ -70,6 +70,41 @@ start_cluster() {
   exit 1
 }
 
+await() { # WHAT COMMAND...
+  for _ in $(seq 600); do
+    if "${@:2}"; then return; fi
+    sleep 0.2
+  done
+  echo "${here##*/}: waited in vain for $1" >&2
+  exit 1
+}
+
+# PostgreSQL 18 on PORT+7. Its programs are in the folder NEWER, or come from micromamba.
+start_newer() {
+  newer=${NEWER:-$cache/18/bin} newer_port=$((quorate_port + 6))
+  [ -d "$newer" ] || micromamba create --quiet --yes --prefix "$cache/18" --override-channels --channel conda-forge 'postgresql=18'
+  install -d -o postgres "$work/newer"
+  as_postgres "$newer/initdb -D $work/newer -N -A trust -U root --locale=C -E UTF8" >/dev/null
+  (cd / && exec setpriv --reuid postgres --regid postgres --init-groups "$newer/postgres" -D "$work/newer" -p "$newer_port" -h 127.0.0.1 \
+    -k "$work/newer" -c fsync=off -c wal_level=logical) >"$work/newer.log" 2>&1 &
+  others+=($!)
+  await 'PostgreSQL 18' pg_isready -q -p "$newer_port"
+}
+
+# Makes PostgreSQL one with pgvector. Its programs are in the folder PGVECTOR, or come from micromamba.
+with_pgvector() {
+  pg=${PGVECTOR:-$cache/pgvector/bin}
+  [ -d "$pg" ] || micromamba create --quiet --yes --prefix "$cache/pgvector" --override-channels --channel conda-forge 'postgresql=18' 'pgvector=0.8.1'
+}
+
+same_rows() { # POSTGRES_URL QUORATE_URL: in all tables of the schema `public`
+  local digest=(psql -XqAt -v ON_ERROR_STOP=1 -f "$top/tests/clients/subscriber/digest.sql")
+  "${digest[@]}" "$1" >"$work/postgres.rows"
+  "${digest[@]}" "$2" >"$work/quorate.rows"
+  [ -s "$work/postgres.rows" ]
+  diff -u --label PostgreSQL --label Quorate "$work/postgres.rows" "$work/quorate.rows"
+}
+
 on_cluster() { # COMMAND..., inside a scenario
   local step=0 victim='' urls=()
   if [ "$PGPORT" = "$quorate_port" ]; then step=2 victim=${others[1]}; fi

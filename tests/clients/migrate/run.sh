@@ -5,29 +5,14 @@
 # shellcheck source=tests/clients/lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-newer=${NEWER:-$cache/18/bin}
-[ -d "$newer" ] || micromamba create --quiet --yes --prefix "$cache/18" --override-channels --channel conda-forge 'postgresql=18'
 start_cluster
-newer_port=$((quorate_port + 6))
-install -d -o postgres "$work/newer"
-as_postgres "$newer/initdb -D $work/newer -N -A trust -U root --locale=C -E UTF8" >/dev/null
-(cd / && exec setpriv --reuid postgres --regid postgres --init-groups "$newer/postgres" -D "$work/newer" -p "$newer_port" -h 127.0.0.1 \
-  -k "$work/newer" -c fsync=off -c wal_level=logical) >"$work/newer.log" 2>&1 &
-others+=($!)
+start_newer
 scripts=$here/../subscriber
 
 sql() { psql -XqAt -v ON_ERROR_STOP=1 "$@"; }
 holds() { [ "$(sql "$1" -c "$2")" = t ]; }
-await() { # WHAT COMMAND...
-  for _ in $(seq 600); do
-    if "${@:2}"; then return; fi
-    sleep 0.2
-  done
-  echo "migrate: waited in vain for $1" >&2
-  exit 1
-}
 same() { # STEP
-  diff -u --label PostgreSQL --label Quorate <(sql "$old" -f "$scripts/digest.sql") <(sql "$new" -f "$scripts/digest.sql")
+  same_rows "$old" "$new"
   echo "migrate: $database is the same after $1"
 }
 
@@ -83,5 +68,4 @@ move() { # DATABASE PORT PROGRAMS
 }
 
 move from15 "$postgres_port" "$pg"
-await 'PostgreSQL 18' pg_isready -q -p "$newer_port"
 move from18 "$newer_port" "$newer"

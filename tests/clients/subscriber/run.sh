@@ -4,29 +4,14 @@
 # shellcheck source=tests/clients/lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-newer=${NEWER:-$cache/18/bin}
-[ -d "$newer" ] || micromamba create --quiet --yes --prefix "$cache/18" --override-channels --channel conda-forge 'postgresql=18'
 start_cluster
-newer_port=$((quorate_port + 6))
-install -d -o postgres "$work/newer"
-as_postgres "$newer/initdb -D $work/newer -N -A trust -U root --locale=C -E UTF8" >/dev/null
-(cd / && exec setpriv --reuid postgres --regid postgres --init-groups "$newer/postgres" -D "$work/newer" -p "$newer_port" -h 127.0.0.1 \
-  -k "$work/newer" -c fsync=off) >"$work/newer.log" 2>&1 &
-others+=($!)
+start_newer
 
 sql() { PGOPTIONS='-c client_min_messages=error' psql -XqAt -v ON_ERROR_STOP=1 -U root "$@"; }
 source_sql() { sql -p "$quorate_port" -d "$database" "$@"; }
 copy_sql() { sql -p "$copy_port" -d "$database" "$@"; }
 both() { source_sql "$@" && copy_sql "$@"; }
 
-await() { # WHAT COMMAND...
-  for _ in $(seq 600); do
-    if "${@:2}"; then return; fi
-    sleep 0.2
-  done
-  echo "subscriber: waited in vain for $1" >&2
-  exit 1
-}
 holds() { [ "$("$1" -c "$2")" = t ]; }
 
 same() { # STEP: waits until the subscriber has confirmed all commits so far, and compares
@@ -34,7 +19,7 @@ same() { # STEP: waits until the subscriber has confirmed all commits so far, an
   local now
   now=$(source_sql -c 'SELECT pg_current_wal_lsn()')
   await "$1" holds source_sql "SELECT confirmed_flush_lsn >= '$now' FROM pg_replication_slots WHERE slot_name = '$database'"
-  diff -u --label Quorate --label PostgreSQL <(source_sql -f "$here/digest.sql") <(copy_sql -f "$here/digest.sql")
+  same_rows "postgres://root@127.0.0.1:$copy_port/$database" "postgres://root@127.0.0.1:$quorate_port/$database"
   echo "subscriber: $database is the same after $1"
 }
 
@@ -74,7 +59,6 @@ unsubscribe() {
   holds source_sql 'SELECT count(*) = 0 FROM pg_replication_slots'
 }
 
-await 'PostgreSQL 18' pg_isready -q -p "$newer_port"
 subscribe binary18 "$newer_port" 'publish_via_partition_root = false' 'binary = true'
 source_sql -c 'TRUNCATE event_old'
 same 'TRUNCATE of a partition'
