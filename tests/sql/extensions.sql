@@ -8,7 +8,7 @@ CREATE EXTENSION postgis
 ----
 ERROR 0A000: extension "postgis" is not supported
 POSITION: 18
-HINT: These extensions are built in: bloom, btree_gin, btree_gist, citext, fuzzystrmatch, hstore, ltree, pg_stat_statements, pg_trgm, pgcrypto, plpgsql, unaccent, uuid-ossp.
+HINT: These extensions are built in: bloom, btree_gin, btree_gist, citext, fuzzystrmatch, hstore, ltree, pg_stat_statements, pg_trgm, pgcrypto, plpgsql, unaccent, uuid-ossp, vector.
 
 CREATE SCHEMA tools; CREATE EXTENSION pg_trgm SCHEMA tools; CREATE EXTENSION citext; CREATE EXTENSION "uuid-ossp"; CREATE EXTENSION unaccent; CREATE EXTENSION pgcrypto; CREATE EXTENSION IF NOT EXISTS plpgsql
 ----
@@ -48,7 +48,8 @@ fuzzystrmatch
 hstore
 ltree
 pg_stat_statements
-SELECT 7
+vector
+SELECT 8
 
 SELECT tools.similarity('word', 'two words'), tools.word_similarity('word', 'two words'), 'word' OPERATOR(tools.%) 'words', tools.show_trgm('Cat')
 ----

@@ -39,7 +39,7 @@ CREATE EXTENSION postgis
 ----
 ERROR 0A000: extension "postgis" is not supported
 POSITION: 18
-HINT: These extensions are built in: bloom, btree_gin, btree_gist, citext, fuzzystrmatch, hstore, ltree, pg_stat_statements, pg_trgm, pgcrypto, plpgsql, unaccent, uuid-ossp.
+HINT: These extensions are built in: bloom, btree_gin, btree_gist, citext, fuzzystrmatch, hstore, ltree, pg_stat_statements, pg_trgm, pgcrypto, plpgsql, unaccent, uuid-ossp, vector.
 
 -- Plans as JSON, and of prepared statements.
 EXPLAIN (VERBOSE, FORMAT JSON) SELECT 1

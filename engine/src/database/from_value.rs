@@ -6,8 +6,8 @@ use num_traits::ToPrimitive;
 /// A Rust type that a column can be read as.
 ///
 /// Integers may be narrower or wider than the column as long as the value fits; `f64` reads any number; `String` reads a
-/// column of any type as the session would print it; `Vec` reads arrays of one dimension;
-/// `Option` reads NULL as `None`.
+/// column of any type as the session would print it; `Vec` reads arrays of one dimension, and `Vec<f32>` also a `vector` or
+/// `halfvec`; `Option` reads NULL as `None`.
 pub trait FromValue: Sized {
     /// The name of the type, for messages.
     const NAME: &'static str;
@@ -25,6 +25,12 @@ pub trait FromValue: Sized {
     /// Reads `bytea` as a vector. It is a method of the element so that `u8` can differ.
     #[doc(hidden)]
     fn vec_from_bytea(_bytes: &[u8]) -> Option<Vec<Self>> {
+        None
+    }
+
+    /// Reads the text form of a `vector`, in which its values leave the engine. It is a method of the element so that `f32` can differ.
+    #[doc(hidden)]
+    fn vec_from_text(_text: &str) -> Option<Vec<Self>> {
         None
     }
 
@@ -140,6 +146,10 @@ impl FromValue for f32 {
             other => other.as_f64()?.to_f32(),
         }
     }
+
+    fn vec_from_text(text: &str) -> Option<Vec<f32>> {
+        quorate_types::named::base::vector::singles(text).ok()
+    }
 }
 
 impl FromValue for String {
@@ -204,6 +214,7 @@ impl<T: FromValue> FromValue for Vec<T> {
     fn from_column(value: Value, _: &Type, context: Option<&TypeContext>) -> Option<Vec<T>> {
         match value {
             Value::Bytea(bytes) => T::vec_from_bytea(&bytes),
+            Value::Text(text) => T::vec_from_text(&text),
             Value::Array(array) if array.dimensions().len() <= 1 => array
                 .values()
                 .iter()

@@ -8,7 +8,7 @@ use std::sync::Arc;
 ///
 /// The statement decides the SQL type: an `i32` fits any numeric column, a string any type that it can be read as, just like
 /// a literal in quotes. `Option` is NULL when `None`. Vectors, slices and arrays are SQL arrays; those of `u8` are `bytea`,
-/// unless the statement wants an array.
+/// unless the statement wants an array. One of numbers also serves as a `vector` or `halfvec`.
 pub trait IntoValue {
     /// The SQL value.
     fn into_value(self) -> Value;

@@ -216,7 +216,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-fn short() -> Error {
+pub(crate) fn short() -> Error {
     Error::new(SqlState::PROTOCOL_VIOLATION, "insufficient data left in message")
 }
 

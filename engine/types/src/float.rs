@@ -20,6 +20,22 @@ pub(super) fn write_f32(value: f32, extra: i8, out: &mut String) {
     write(f64::from(value), || format!("{value:e}"), rounded, 6, extra, out);
 }
 
+/// Appends a finite single in its shortest form, whatever `extra_float_digits` says. Nothing is allocated for the usual magnitudes.
+pub(super) fn write_shortest_f32(value: f32, out: &mut String) {
+    let mut buffer = ryu::Buffer::new();
+    let digits = buffer.format_finite(value);
+    if value == 0.0 || (1e-4..1e6).contains(&value.abs()) {
+        return out.push_str(digits.strip_suffix(".0").unwrap_or(digits));
+    }
+    // PostgreSQL takes more digits rather than a number that lies exactly between this single and the next.
+    let [low, high] = [value.next_down(), value.next_up()].map(|next| f64::from(value).midpoint(next.into()));
+    let longer = (1..9).map(|digits: usize| format!("{value:.digits$e}"));
+    let mut numbers = std::iter::once(digits.to_owned()).chain(longer).filter_map(|text| text.parse::<f64>().ok());
+    let number = numbers.find(|number| low < *number && *number < high && *number as f32 == value);
+    let number = number.unwrap_or(value.into());
+    write(number, || format!("{number:e}"), |_| String::new(), 6, 1, out);
+}
+
 /// `limit` is the number of decimal digits that the type keeps for sure.
 fn write(
     value: f64,

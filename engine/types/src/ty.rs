@@ -345,6 +345,9 @@ impl Type {
             (ty, [written]) if let Some(modified) = ty.base_type().and_then(|base| base.with_modifier(*written)) => {
                 modified
             }
+            (ty, _) if ty.base_type().is_some_and(|base| base.with_modifier(1).is_some()) => {
+                Err(invalid("invalid type modifier"))
+            }
             (ty, _) => Err(Error::new(
                 SqlState::SYNTAX_ERROR,
                 format!("type modifier is not allowed for type \"{}\"", ty.internal_name()),

@@ -81,7 +81,11 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         F::TypeIsVisible => Ok(type_is_visible(call, oid(call, 0))),
         F::FunctionIsVisible => Ok(match catalog(call).routine(oid(call, 0)) {
             Some(routine) => Value::Bool(catalog(call).is_routine_visible(&call.env.facts.search_path, routine)),
-            None => system::fixed_value("pg_proc", oid(call, 0), "oid").map(|_| true).into(),
+            None => {
+                let is_on_path = |extension| catalog(call).qualifier(&call.env.facts.search_path, extension).is_empty();
+                let is_visible = system::extension_of_member(oid(call, 0)).is_none_or(is_on_path);
+                system::fixed_value("pg_proc", oid(call, 0), "oid").map(|_| is_visible).into()
+            }
         }),
         F::CollationIsVisible => {
             Ok(catalog(call).is_collation_visible(&call.env.facts.search_path, oid(call, 0)).into())

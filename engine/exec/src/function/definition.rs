@@ -220,8 +220,13 @@ impl BuiltIn<'_> {
         traits.extend(self.is("proisstrict").then_some("STRICT"));
         traits.extend(self.is("proleakproof").then_some("LEAKPROOF"));
         let traits = if traits.is_empty() { String::new() } else { format!(" {}\n", traits.join(" ")) };
+        let facts = &self.env.facts;
+        let extension =
+            system::extension_of_member(self.oid).and_then(|it| facts.catalog.extension(facts.database_id, it));
+        let schema = extension.and_then(|it| facts.catalog.schema_name(it.schema)).unwrap_or(system::PG_CATALOG);
         format!(
-            "CREATE OR REPLACE FUNCTION pg_catalog.{}({})\n RETURNS {}\n LANGUAGE {}\n{traits}AS $function${}$function$\n",
+            "CREATE OR REPLACE FUNCTION {}.{}({})\n RETURNS {}\n LANGUAGE {}\n{traits}AS $function${}$function$\n",
+            quote_ident(schema),
             quote_ident(self.text("proname")),
             self.arguments(false, true),
             self.result(),

@@ -10,9 +10,11 @@ use quorate_types::search::Configuration;
 use quorate_types::{Type, Value};
 
 /// OIDs of catalogs.
+const CAST: u32 = 2_605;
 const CONFIGURATION: u32 = 3_602;
 const EXTENSION: u32 = 3_079;
 const NAMESPACE: u32 = system::NAMESPACE_CLASS;
+const OPERATOR: u32 = 2_617;
 const OPERATOR_CLASS: u32 = 2_616;
 const OPERATOR_FAMILY: u32 = 2_753;
 const TYPE: u32 = 1_247;
@@ -44,6 +46,7 @@ pub fn fill(rows: &mut Rows<'_>) {
         "pg_description" => comments(rows),
         "pg_depend" => members(rows),
         "pg_type" => base_types(rows),
+        "pg_proc" | "pg_aggregate" | "pg_operator" | "pg_cast" => declared_members(rows),
         "pg_am" if installed(rows).iter().any(|it| it.name == "bloom") => {
             let (id, name) = (oid(IndexMethod::Bloom.oid()), text(IndexMethod::Bloom.name()));
             rows.push([("oid", id), ("amname", name), ("amhandler", oid(0)), ("amtype", letter('i'))]);
@@ -132,11 +135,29 @@ fn members(rows: &mut Rows<'_>) {
         let classes = OperatorClass::all().iter().filter(|class| class.extension == Some(name));
         let classes = classes.flat_map(|class| [(OPERATOR_CLASS, class.oid), (OPERATOR_FAMILY, class.oid)]);
         let types = types_of(name).flat_map(|ty| [ty.oid(), ty.array_oid()]);
-        for (class, member) in classes.chain(types.map(|ty| (TYPE, ty))) {
+        let tables = [(super::routines::PG_PROC, "pg_proc"), (OPERATOR, "pg_operator"), (CAST, "pg_cast")];
+        let declared = tables.into_iter().flat_map(|(class, table)| {
+            let ids = system::member_rows(name, table).iter().filter_map(|row| row.first()?.as_i64());
+            ids.map(move |id| (class, id as u32))
+        });
+        for (class, member) in classes.chain(types.map(|ty| (TYPE, ty))).chain(declared) {
             super::depend::depends(rows, (class, member, 0), (EXTENSION, id, 0), 'e');
         }
         if schema != system::PG_CATALOG_ID {
             super::depend::depends(rows, (EXTENSION, id, 0), (NAMESPACE, schema.0, 0), 'n');
+        }
+    }
+}
+
+/// Functions, aggregates, operators and casts.
+fn declared_members(rows: &mut Rows<'_>) {
+    let place = rows.asked.table.columns.iter().position(|(column, _)| column.ends_with("namespace"));
+    for Installed { name, schema, .. } in installed(rows) {
+        for mut row in system::member_rows(name, rows.name()).iter().cloned() {
+            if let Some(place) = place {
+                row[place] = oid(schema.0);
+            }
+            rows.push_whole(&row);
         }
     }
 }

@@ -11,6 +11,7 @@ mod plain;
 mod ranges;
 mod statistics;
 mod typing;
+mod vectors;
 
 pub use collect::array_of_rows;
 pub use plain::keep_best;
@@ -100,10 +101,11 @@ aggregates! {
     /// `count(*)`
     CountRows ["count"] Kept, typing::count_rows, |_| State::of(Count(0));
     Sum ["sum"] Skipped, typing::sum, |shape| match shape.result.base_type() {
+        _ if let Some(precision) = shape.result.vector_precision() => vectors::sum(precision),
         Some(_) => Combined::by(money::add),
         None => sum(shape, false),
     };
-    Avg ["avg"] Skipped, typing::avg, |shape| sum(shape, true);
+    Avg ["avg"] Skipped, typing::avg, |shape| shape.result.vector_precision().map_or_else(|| sum(shape, true), vectors::mean);
     Min ["min"] Skipped, typing::best, |_| State::of(Best { value: None, smallest: true });
     Max ["max"] Skipped, typing::best, |_| State::of(Best { value: None, smallest: false });
     BoolAnd ["bool_and", "every"] Skipped, typing::truth, |_| Combined::by(|a, b| Ok((a.is_true() && b.is_true()).into()));

@@ -44,6 +44,7 @@ pub(super) fn avg(args: &[Type]) -> Typing {
         arg @ (Type::Int2 | Type::Int4 | Type::Int8 | Type::Numeric(_)) => one(arg, Type::NUMERIC),
         arg @ (Type::Float4 | Type::Float8) => one(arg, Type::Float8),
         arg @ Type::Interval(_) => one(arg, Type::INTERVAL),
+        arg if arg.vector_precision().is_some() => one(arg.clone(), arg.without_modifiers()),
         _ => None,
     }
 }
@@ -52,7 +53,7 @@ pub(super) fn best(args: &[Type]) -> Typing {
     match only(args)? {
         Type::Bool | Type::Uuid | Type::Jsonb | Type::Record | Type::Row(_) => None,
         arg @ (Type::Name | Type::Varchar(_)) => one(arg, Type::Text),
-        arg if arg.range_type().is_some() => None,
+        arg if arg.range_type().is_some() || arg.vector_precision().is_some() => None,
         arg if arg == CIDR.ty() => one(arg, INET.ty()),
         arg => arg.is_orderable().then(|| (vec![arg.clone()], arg.without_modifiers())),
     }

@@ -23,6 +23,7 @@ static OPERATORS: &[&[(&str, &str)]] = &[
     crate::extension::trigram::OPERATORS,
     crate::extension::hstore::OPERATORS,
     crate::extension::ltree::OPERATORS,
+    crate::extension::vector::OPERATORS,
 ];
 
 /// The signatures of the functions behind an operator.

@@ -12,6 +12,7 @@ pub mod password;
 pub mod trigram;
 pub(crate) mod unaccent;
 pub mod uuid;
+pub mod vector;
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -20,7 +21,7 @@ use std::sync::LazyLock;
 #[derive(Debug, PartialEq, Eq)]
 pub struct Available {
     pub name: &'static str,
-    /// The version in PostgreSQL 15 that it follows.
+    /// The version that it follows: the one in PostgreSQL 15, if that has the extension.
     pub version: &'static str,
     pub comment: &'static str,
 }
@@ -30,7 +31,7 @@ const fn available(name: &'static str, version: &'static str, comment: &'static 
 }
 
 /// All extensions, by name.
-pub static AVAILABLE: [Available; 13] = [
+pub static AVAILABLE: [Available; 14] = [
     available("bloom", "1.0", "bloom access method - signature file based index"),
     available("btree_gin", "1.3", "support for indexing common datatypes in GIN"),
     available("btree_gist", "1.7", "support for indexing common datatypes in GiST"),
@@ -44,6 +45,7 @@ pub static AVAILABLE: [Available; 13] = [
     available("plpgsql", "1.0", "PL/pgSQL procedural language"),
     available("unaccent", "1.1", "text search dictionary that removes accents"),
     available("uuid-ossp", "1.1", "generate universally unique identifiers (UUIDs)"),
+    available("vector", "0.8.1", "vector data type and ivfflat and hnsw access methods"),
 ];
 
 /// The extension of this name.

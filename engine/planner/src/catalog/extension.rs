@@ -127,7 +127,11 @@ impl Extension {
         let text = text.without_references();
         let outline = Outline::of(&text);
         (0..outline.pieces.len()).any(|at| {
-            let Some(name) = outline.name(at) else { return false };
+            let Some(name) = outline.name(at) else {
+                // These operators take a built-in type.
+                let rest = text.get(outline.pieces[at].bytes.start..).unwrap_or_default();
+                return self.name == "vector" && (rest.starts_with("<~>") || rest.starts_with("<%>"));
+            };
             let is_call = outline.is(at + 1, "(") && quorate_function::signatures(&name).is_none();
             of_extension(&name).is_some_and(|(extension, _)| extension == self.name)
                 || is_call && quorate_function::extension::declaring(&name).is_some_and(|(it, _)| it.name == self.name)

@@ -107,6 +107,11 @@ impl ObjectNames for CatalogNames {
             {
                 Some(only.id)
             }
+            (ObjectKind::Function, [schema @ .., name])
+                if let [only] = self.members(schema.last().copied(), name).as_slice() =>
+            {
+                Some(*only)
+            }
             (ObjectKind::Function, [name] | ["pg_catalog", name]) => match system::functions_named(name) {
                 [only] => Some(*only),
                 _ => None,
@@ -135,6 +140,12 @@ impl ObjectNames for CatalogNames {
                 let is_only = self.routines(None, &routine.name).len() == 1;
                 Some(self.view.spelled_routine(is_only.then_some(&self.path), routine))
             }
+            ObjectKind::Function if let Some(extension) = system::extension_of_member(oid) => {
+                let (name, own) = (system::function_name(oid)?, self.view.extension(self.path.database, extension)?);
+                let is_only = self.members(None, name).len() == 1 && system::functions_named(name).is_empty();
+                let schema = quote_ident(self.view.schema_name(own.schema)?);
+                Some(if is_only { quote_ident(name) } else { format!("{schema}.{}", quote_ident(name)) })
+            }
             ObjectKind::Function => {
                 let name = system::function_name(oid)?;
                 let shown = quote_ident(name);
@@ -162,11 +173,11 @@ impl ObjectNames for CatalogNames {
         let wanted: Vec<u32> = types.map(|name| self.type_oid(name)).collect::<Option<_>>()?;
         let parts = parse_qualified(name)?;
         let (name, schema) = parts.split_last()?;
-        let mut known =
-            system::functions_named(name).iter().filter(|_| schema.iter().all(|it| it == system::PG_CATALOG));
+        let members = self.members(schema.last().map(String::as_str), name);
+        let known = system::functions_named(name).iter().filter(|_| schema.iter().all(|it| it == system::PG_CATALOG));
         let own = self.routines(schema.last().map(String::as_str), name);
         let own = own.iter().find(|routine| routine.input_types() == wanted).map(|routine| routine.id);
-        known.find(|oid| system::argument_types(**oid) == wanted).copied().or(own)
+        known.chain(&members).find(|oid| system::argument_types(**oid) == wanted).copied().or(own)
     }
 
     fn signature_of(&self, oid: u32) -> Option<String> {
@@ -175,7 +186,7 @@ impl ObjectNames for CatalogNames {
         }
         let types = system::argument_types(oid).into_iter().map(|oid| self.type_name(oid));
         let types: Vec<String> = types.collect::<Option<_>>()?;
-        Some(format!("{}({})", quote_ident(system::function_name(oid)?), types.join(",")))
+        Some(format!("{}{}({})", self.qualifier(oid), quote_ident(system::function_name(oid)?), types.join(",")))
     }
 
     fn oid_of_operator(&self, signature: &str) -> Option<u32> {
@@ -183,14 +194,16 @@ impl ObjectNames for CatalogNames {
         let (symbol, (left, right)) = (symbol.trim().trim_start_matches("pg_catalog."), list.split_once(',')?);
         let left = if left.trim().eq_ignore_ascii_case("none") { 0 } else { self.type_oid(left)? };
         let wanted = Some((symbol, left, self.type_oid(right)?));
-        let mut all = system::fixed_rows("pg_operator").iter().filter_map(|row| as_oid(row.first()?));
+        let members =
+            self.view.extensions(self.path.database).flat_map(|it| system::member_rows(&it.name, "pg_operator"));
+        let mut all = system::fixed_rows("pg_operator").iter().chain(members).filter_map(|row| as_oid(row.first()?));
         all.find(|oid| operator(*oid) == wanted)
     }
 
     fn operator_signature(&self, oid: u32) -> Option<String> {
         let (symbol, left, right) = operator(oid)?;
         let left = if left == 0 { "NONE".to_owned() } else { self.type_name(left)? };
-        Some(format!("{symbol}({left},{})", self.type_name(right)?))
+        Some(format!("{}{symbol}({left},{})", self.qualifier(oid), self.type_name(right)?))
     }
 }
 
@@ -205,12 +218,31 @@ fn as_oid(value: &Value) -> Option<u32> {
 }
 
 impl CatalogNames {
+    /// The functions of this name that extensions have in a schema, or else on the search path.
+    fn members(&self, schema: Option<&str>, name: &str) -> Vec<u32> {
+        let is_found = |extension: &str| {
+            self.view.extension(self.path.database, extension).is_some_and(|known| match schema {
+                Some(schema) => self.view.schema_name(known.schema) == Some(schema),
+                None => self.view.qualifier(&self.path, extension).is_empty(),
+            })
+        };
+        system::members_named(name).filter(|(extension, _)| is_found(extension)).map(|(_, oid)| oid).collect()
+    }
+
+    /// The schema and a dot, for a member of an extension that the search path does not find.
+    fn qualifier(&self, oid: u32) -> String {
+        system::extension_of_member(oid).map(|it| self.view.qualifier(&self.path, it)).unwrap_or_default()
+    }
+
     fn type_oid(&self, name: &str) -> Option<u32> {
         quorate_types::type_oid(name.trim(), Some(self))
     }
 
     fn type_name(&self, oid: u32) -> Option<String> {
-        Type::from_oid(oid, -1).map(|ty| ty.sql_name()).or_else(|| self.name_of(ObjectKind::Type, oid))
+        Type::from_oid(oid, -1)
+            .filter(|ty| ty.extension().is_none())
+            .map(|ty| ty.sql_name())
+            .or_else(|| self.name_of(ObjectKind::Type, oid))
     }
 
     fn is_current(&self, database: &str) -> bool {

@@ -29,7 +29,7 @@ const LONG_SCAN: f64 = 256.0;
 
 /// The functions of [`Op::Call`], each by one of its signatures; only appended. They are immutable, do not ask for the types of
 /// their arguments, and take time and memory in proportion to those, since a leaseholder can neither cancel nor charge them.
-const FUNCTIONS: [&str; 22] = [
+const FUNCTIONS: [&str; 34] = [
     "lower(text)",
     "upper(text)",
     "length(text)",
@@ -52,6 +52,18 @@ const FUNCTIONS: [&str; 22] = [
     "extract(text, date)",
     "date_part(text, date)",
     "date_trunc(text, timestamp)",
+    "vector.l2_distance(vector, vector)",
+    "vector.l1_distance(vector, vector)",
+    "vector.inner_product(vector, vector)",
+    "vector.cosine_distance(vector, vector)",
+    "vector.vector_negative_inner_product(vector, vector)",
+    "vector.l2_distance(halfvec, halfvec)",
+    "vector.l1_distance(halfvec, halfvec)",
+    "vector.inner_product(halfvec, halfvec)",
+    "vector.cosine_distance(halfvec, halfvec)",
+    "vector.halfvec_negative_inner_product(halfvec, halfvec)",
+    "vector.hamming_distance(bit, bit)",
+    "vector.jaccard_distance(bit, bit)",
 ];
 
 /// The function at this index of the list that nodes share.
@@ -308,6 +320,22 @@ impl<'p> Compiler<'p> {
     pub fn code(&mut self, expr: &'p Expr) -> Option<Code> {
         self.attempt(|compiler| compiler.expr(expr, 0))?;
         Some(std::mem::take(&mut self.code))
+    }
+
+    /// Like [`Compiler::code`], for an expression over the results of `projection`, whose code takes the place of each column.
+    pub fn code_through(&mut self, expr: &'p Expr, projection: &'p [Expr]) -> Option<Code> {
+        let mut code = Vec::new();
+        for op in self.code(expr)? {
+            let Op::Column(slot) = op else {
+                code.push(op);
+                continue;
+            };
+            match projection.get(usize::from(slot))? {
+                Expr::Column { slot, .. } => code.push(Op::Column(narrow(*slot)?)),
+                computed => code.extend(self.code(computed)?),
+            }
+        }
+        Some(code)
     }
 
     fn emit(&mut self, op: Op, operands: impl IntoIterator<Item = &'p Expr>, depth: usize) -> Option<()> {

@@ -198,6 +198,12 @@ async fn named_types_are_text_to_a_program() {
     db.batch(added).await.unwrap();
     both_ways(&db, r#""a"=>NULL"#.to_owned(), "hstore", r#""a"=>NULL"#).await;
     both_ways(&db, vec!["a.b".to_owned()], "ltree[]", "{a.b}").await;
+    db.batch("CREATE EXTENSION vector").await.unwrap();
+    both_ways(&db, vec![0.1_f32, -2.0], "vector(2)", "[0.1,-2]").await;
+    both_ways(&db, Some(vec![0.5_f32]), "halfvec", "[0.5]").await;
+    both_ways(&db, vec![0.1_f32, -2.0], "real[]", "{0.1,-2}").await;
+    both_ways(&db, "[1,2]".to_owned(), "vector", "[1,2]").await;
+    out_of_range(&db, vec![1e5_f32], "halfvec").await;
     let collated = db.prepare("SELECT $1::text COLLATE plain").await.unwrap();
     assert_eq!(collated.columns()[0].ty, Type::Text);
     let later = db.prepare("SELECT $1::mood WHERE $1 > 'sad'::mood").await.unwrap();

@@ -25,7 +25,7 @@ impl Type {
         })
     }
 
-    /// A value of [`Type::outward`], or a text, as one of this type.
+    /// A value of [`Type::outward`], or a text, as one of this type. An array of numbers also serves as a vector.
     pub fn import(&self, value: &Value, ctx: &TypeContext) -> Result<Value> {
         if let Some(Form::Domain(base) | Form::Collated(base, _)) = self.form() {
             return base.import(value, ctx);
@@ -33,6 +33,12 @@ impl Type {
         Ok(match (self, value) {
             (ty, _) if value.is_null() || !ty.has_named() => value.clone(),
             (ty, Value::Text(text)) => Value::parse(text, ty, ctx)?,
+            (ty, Value::Array(array))
+                if let Some(precision) = ty.vector_precision()
+                    && Type::from(array.element_type()).is_number() =>
+            {
+                super::base::vector::from_array(precision, value, ty.typmod(), ctx)?
+            }
             (Type::Array(element), Value::Array(array)) => {
                 Value::Array(Arc::new(array.map(&**element, |value| element.import(value, ctx))?))
             }

@@ -7,7 +7,7 @@ use crate::binder::Binder;
 use crate::binder::expr::functions;
 use crate::binder::scope::ident;
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::{Extension, system};
+use crate::catalog::{Extension, SchemaId, system};
 use crate::parser::ExtensionStatement;
 use crate::plan::{Ddl, Expr, Need, Operator};
 use quorate_function::extension::{self, AVAILABLE, Available};
@@ -154,6 +154,16 @@ impl Binder<'_> {
             self.need_on_schema(id, Rights::USAGE);
         }
         Ok(self.extension_function(schema, name))
+    }
+
+    /// Whether a qualified name is that of an aggregate that the extension `vector` overloads, as dumps write them.
+    pub(in crate::binder) fn has_vector_aggregate(&self, schema: &str, name: &str) -> bool {
+        let (catalog, database) = (self.context.catalog, self.context.path.database);
+        let is_there = |own: SchemaId| self.is_stored() || catalog.schema_named(database, schema) == Some(own);
+        let has_it = matches!(name, "avg" | "sum")
+            && catalog.extension(database, "vector").is_some_and(|known| is_there(known.schema));
+        self.need_extension(has_it.then_some("vector"));
+        has_it
     }
 
     /// Records that a new text names something of an extension. The author of a stored text has had the right.

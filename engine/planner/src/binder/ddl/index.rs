@@ -100,6 +100,11 @@ impl Binder<'_> {
             Some(Bloom) if !self.has_extension(name) => {
                 Err(self.at(error.with_hint("It comes with CREATE EXTENSION bloom."), span))
             }
+            None if matches!(name, "hnsw" | "ivfflat") && self.has_extension("vector") => {
+                let hint =
+                    "Leave the index out: ORDER BY a distance with LIMIT finds the exact nearest rows without one.";
+                Err(self.at(Error::unsupported(format!("access method \"{name}\" is not supported"), hint), span))
+            }
             found => found.ok_or_else(|| self.at(error, span)),
         }
     }

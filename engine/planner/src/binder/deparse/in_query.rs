@@ -167,6 +167,13 @@ impl Binder<'_> {
             }
         }
         let mut out = Layout::default();
+        let schema = self.context.catalog.qualifier(self.context.path, "vector");
+        if let ("avg" | "sum", [FunctionArg::Unnamed(FunctionArgExpr::Expr(arg))]) = (name.as_str(), &list.args[..])
+            && !schema.is_empty()
+            && self.shown(arg)?.1.vector_precision().is_some()
+        {
+            out.text(schema);
+        }
         out.text(if name == "row" { "ROW(".to_owned() } else { format!("{}(", quote_ident(&name)) });
         out.text(if list.duplicate_treatment == Some(ast::DuplicateTreatment::Distinct) { "DISTINCT " } else { "" });
         let takes_text = matches!(name.as_str(), "min" | "max" | "string_agg");

@@ -185,6 +185,8 @@ impl Binder<'_> {
     /// `text(x)`, `int4(x)`: a type's name called like a function is a cast.
     fn cast_call(&mut self, name: &str, args: &[Expr], span: Span) -> Result<Option<Expr>> {
         let [arg] = args else { return Ok(None) };
+        // An extension may declare a function with the name of its type.
+        let name = name.strip_prefix("vector.").filter(|bare| self.extension_type(bare).is_some()).unwrap_or(name);
         let built_in = Type::by_name(name).map(|ty| self.cast_type(ty, name, span));
         let Some(ty) = built_in.or_else(|| self.called_type(name, span)) else { return Ok(None) };
         self.coerce(arg.clone(), &ty, CastKind::Explicit, span).map(Some)
@@ -491,6 +493,7 @@ impl Binder<'_> {
         match parts.pop().as_deref() {
             schema if let Some(declared) = self.called_in_extension(schema, &name, span)? => Ok(declared.to_owned()),
             None | Some("pg_catalog" | "information_schema") => Ok(name),
+            Some(schema) if self.has_vector_aggregate(schema, &name) => Ok(name),
             Some(QUORATE) => Ok(format!("{QUORATE}.{name}")),
             Some(schema) => Ok(format!("{schema}.{name}")),
         }

@@ -78,6 +78,10 @@ impl Binder<'_> {
                 Err(self
                     .at(Error::unsupported(format!("type {bare} is not supported"), SUPPORTED), scope::name_span(name)))
             }
+            None if parts.last().is_some_and(|it| it == "sparsevec") && self.extension_type("vector").is_some() => {
+                let error = Error::unsupported("type sparsevec is not supported", "Use vector or halfvec.");
+                Err(self.at(error, scope::name_span(name)))
+            }
             None => {
                 let message = format!("type \"{}\" does not exist", parts.join("."));
                 let error = Error::new(SqlState::UNDEFINED_OBJECT, message);

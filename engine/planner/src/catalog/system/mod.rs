@@ -14,8 +14,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
 pub use facts::{
-    Form, argument_types, btree_class, collations, description, equal_operator, fixed_rows, fixed_value, form,
-    function_name, functions_named, has_operator, operator_of, own_operator, pseudo_type, pseudo_type_name,
+    Form, argument_types, btree_class, collations, description, equal_operator, extension_of_member, fixed_rows,
+    fixed_value, form, function_name, functions_named, has_operator, member_rows, members_named, operator_of,
+    own_operator, pseudo_type, pseudo_type_name,
 };
 
 /// Name of the schema of PostgreSQL's own tables.

@@ -18,6 +18,7 @@ mod regprocedure;
 pub mod search;
 pub mod tid;
 pub mod timetz;
+pub mod vector;
 pub mod xid8;
 pub mod xml;
 
@@ -74,6 +75,8 @@ pub static OF_EXTENSIONS: &[(&str, &BaseType)] = &[
     ("ltree", &ltree::LTREE),
     ("ltree", &lquery::LQUERY),
     ("ltree", &ltxtquery::LTXTQUERY),
+    ("vector", &vector::VECTOR),
+    ("vector", &vector::HALFVEC),
 ];
 
 /// The declaration of a built-in type. Declarations are equal if their OIDs are.
@@ -279,6 +282,8 @@ mod tests {
             ("ltree", "a.b", b"\x01a.b"),
             ("lquery", "a.*{0,2}", b"\x01a.*{,2}"),
             ("ltxtquery", "a&!b", b"\x01a & !b"),
+            ("vector", "[1,-2]", &[0, 2, 0, 0, 0x3f, 0x80, 0, 0, 0xc0, 0, 0, 0]),
+            ("halfvec", "[1,-2]", &[0, 2, 0, 0, 0x3c, 0, 0xc0, 0]),
             ("varbit", "101000001", &[0, 0, 0, 9, 0xa0, 0x80]),
             ("timetz", "00:00:01+01", &[0, 0, 0, 0, 0, 0x0f, 0x42, 0x40, 0xff, 0xff, 0xf1, 0xf0]),
         ] {

@@ -14,8 +14,11 @@
 //!
 //! Invariant: everything in the files can be used in SQL here, or serves something that can.
 
+mod members;
 #[cfg(test)]
 mod tests;
+
+pub use members::{extension_of_member, member_rows, members_named};
 
 use super::{PG_CATALOG_ID, by_name};
 use quorate_types::named::base::inet::{CIDR, INET};
@@ -99,9 +102,9 @@ fn oid_at(row: &[Value], place: usize) -> u32 {
     }
 }
 
-/// The row of a catalog with this OID. Rows are in the order of their first column.
+/// The row of a catalog with this OID. It may be that of an extension. Rows are in the order of their first column.
 pub fn fixed_row(table: &str, oid: u32) -> Option<&'static [Value]> {
-    let rows = fixed_rows(table);
+    let rows = extension_of_member(oid).map_or_else(|| fixed_rows(table), |extension| member_rows(extension, table));
     rows.binary_search_by_key(&oid, |row| oid_at(row, 0)).ok().map(|place| rows[place].as_slice())
 }
 
