@@ -18,6 +18,11 @@ pub trait Columns {
     fn json_member(&self, _slot: usize, _key: &str, _rows: &[u32]) -> Option<Vector> {
         None
     }
+
+    /// The bytes of a column that is stored as `bytea`, lent; `None` if the source cannot do that, and within for NULL.
+    fn byte_strings(&self, _slot: usize, _rows: &[u32]) -> Option<Vec<Option<&[u8]>>> {
+        None
+    }
 }
 
 /// The selection of all `count` rows.
@@ -117,6 +122,22 @@ impl<'s> Selected<'s> {
     pub fn new(source: &'s dyn Columns, rows: &'s [u32], width: usize) -> Selected<'s> {
         Selected { source, rows, columns: vec![OnceCell::new(); width] }
     }
+
+    /// Like [`ColumnBatch::read`], for the last use. A column that has not been asked for is read in these `rows` alone.
+    pub fn into_batch(mut self, needed: &[bool], rows: &[u32]) -> Option<ColumnBatch> {
+        let in_source = self.in_source(rows);
+        let column = |(slot, is_needed): (usize, &bool)| match self.columns.get_mut(slot).and_then(OnceCell::take) {
+            _ if !is_needed => Some(Vector::nulls(rows.len())),
+            Some(read) if rows.len() == self.rows.len() => read.map(Cow::into_owned),
+            Some(read) => Some(read?.gather(rows)),
+            None => self.source.column(slot, &in_source).map(Cow::into_owned),
+        };
+        Some(ColumnBatch { count: rows.len(), columns: needed.iter().enumerate().map(column).collect::<Option<_>>()? })
+    }
+
+    fn in_source(&self, rows: &[u32]) -> Vec<u32> {
+        rows.iter().map(|row| self.rows[*row as usize]).collect()
+    }
 }
 
 impl Columns for Selected<'_> {
@@ -130,6 +151,10 @@ impl Columns for Selected<'_> {
     }
 
     fn json_member(&self, slot: usize, key: &str, rows: &[u32]) -> Option<Vector> {
-        self.source.json_member(slot, key, &rows.iter().map(|row| self.rows[*row as usize]).collect::<Vec<_>>())
+        self.source.json_member(slot, key, &self.in_source(rows))
+    }
+
+    fn byte_strings(&self, slot: usize, rows: &[u32]) -> Option<Vec<Option<&[u8]>>> {
+        self.source.byte_strings(slot, &self.in_source(rows))
     }
 }

@@ -61,11 +61,21 @@ impl Ranking {
     }
 
     pub fn add(&mut self, batch: &ColumnBatch) {
+        self.append(batch, &self.admitted(batch));
+    }
+
+    /// The rows of a batch that may come out. Only the columns of the keys are read.
+    pub fn admitted(&self, batch: &ColumnBatch) -> Vec<u32> {
         let mut rows = all_rows(batch.count);
         if let Some(last) = self.last_kept {
             rows.retain(|row| self.compare((batch, *row as usize), (&self.rows, last)).is_lt());
         }
-        self.rows.extend_from(batch, &rows);
+        rows
+    }
+
+    /// Keeps `rows` of a batch.
+    pub fn append(&mut self, batch: &ColumnBatch, rows: &[u32]) {
+        self.rows.extend_from(batch, rows);
         self.bytes += batch.size() * rows.len() / batch.count.max(1);
         if self.limit.is_some_and(|limit| limit <= MOST_RANKED && self.rows.count > LEAST_KEPT.max(2 * limit)) {
             self.trim();

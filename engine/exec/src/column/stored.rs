@@ -130,6 +130,13 @@ impl Columns for StoredPairs {
         };
         Texts::from_stored(false, fields.iter().map(member)).map(Vector::Texts)
     }
+
+    fn byte_strings(&self, slot: usize, rows: &[u32]) -> Option<Vec<Option<&[u8]>>> {
+        let StoredPairs::Rows(stored) = self else { return None };
+        let (column, fields) = stored.fields(slot, rows).filter(|(column, _)| column.ty == Type::Bytea)?;
+        let string = |field: Field| field.bytes(&stored.bytes).map(Some).or(column.is_null(field).then_some(None));
+        fields.into_iter().map(string).collect()
+    }
 }
 
 impl StoredRows {

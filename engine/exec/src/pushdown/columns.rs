@@ -30,8 +30,8 @@ const MOST_FILTER_BYTES: usize = 512 << 10;
 pub enum Demand<'p> {
     Rows,
     Groups(Grouping<'p>),
-    /// Only the first rows in this order, up to the given number.
-    First(&'p [SortKey], usize),
+    /// Only the first rows in this order, up to the given number. The keys are over the results of a projection, if one is given.
+    First(&'p [SortKey], usize, Option<&'p [Expr]>),
 }
 
 /// All that is known of the use of a scan's rows.
@@ -67,6 +67,9 @@ pub(super) enum Output {
     Groups(Vec<Code>, Vec<PartialCall<Code>>),
     /// Like `Rows`, but only the first rows in an order, up to the given number.
     First(Vec<bool>, Vec<(Code, Direction)>, usize),
+    /// Like `First`, with the computed values of a projection that are no keys: one that fails in any row fails the statement.
+    /// Nodes of cluster version 4 decline it.
+    CheckedFirst(Vec<bool>, Vec<(Code, Direction)>, usize, Vec<Code>),
 }
 
 #[derive(Encode, Decode)]
@@ -112,9 +115,12 @@ impl ColumnProgram {
         }
         let demand = if residual.is_empty() { wanted.demand } else { Demand::Rows };
         let output = reduced_output(demand, &sent, &mut compiler).unwrap_or_else(|| Output::Rows(sent.clone()));
+        // Documents are parsed to be sent, which pays only if most rows are dropped before.
+        let is_first = matches!(output, Output::First(..) | Output::CheckedFirst(..));
+        let can_send = |ty: &Type| is_simple(ty) || is_first && matches!(ty.stored(), Type::Json | Type::Jsonb);
         let width = match &output {
             Output::Groups(keys, calls) => keys.len() + 2 * calls.len(),
-            _ if wanted.types.iter().zip(&sent).any(|(ty, is_sent)| *is_sent && !is_simple(ty)) => return None,
+            _ if wanted.types.iter().zip(&sent).any(|(ty, is_sent)| *is_sent && !can_send(ty)) => return None,
             _ => sent.len(),
         };
         let mut defaults = vec![quorate_types::Value::Null; layout.defaults.last().map_or(0, |(slot, _)| slot + 1)];
@@ -156,7 +162,7 @@ impl Wire {
             Output::Rows(_) => "projection",
             Output::Groups(_, calls) if calls.is_empty() => "distinct",
             Output::Groups(..) => "aggregate",
-            Output::First(..) => "top N",
+            Output::First(..) | Output::CheckedFirst(..) => "top N",
         };
         let filters = [(!self.key_filters.is_empty(), "join keys, "), (!self.conditions.is_empty(), "filter, ")];
         filters.iter().filter(|(is_there, _)| *is_there).map(|(_, name)| *name).chain([output]).collect()
@@ -167,9 +173,21 @@ fn reduced_output<'p>(demand: Demand<'p>, sent: &[bool], compiler: &mut Compiler
     compiler.attempt(|compiler| match demand {
         Demand::Rows => None,
         Demand::Groups(grouping) => compiler.grouping(grouping).map(|(keys, calls)| Output::Groups(keys, calls)),
-        Demand::First(keys, limit) => {
+        Demand::First(keys, limit, None) => {
             let keys = keys.iter().map(|key| Some((compiler.code(&key.expr)?, Direction::of(key))));
             Some(Output::First(sent.to_vec(), keys.collect::<Option<_>>()?, limit))
+        }
+        Demand::First(keys, limit, Some(projection)) => {
+            let is_key = |at| keys.iter().any(|key| matches!(key.expr, Expr::Column { slot, .. } if slot == at));
+            let may_fail = |expr: &Expr| !matches!(expr, Expr::Column { .. } | Expr::Literal { .. });
+            let checked = projection.iter().enumerate().filter(|(at, expr)| may_fail(expr) && !is_key(*at));
+            let checks: Vec<Code> = checked.map(|(_, expr)| compiler.code(expr)).collect::<Option<_>>()?;
+            let keys = keys.iter().map(|key| Some((compiler.code_through(&key.expr, projection)?, Direction::of(key))));
+            let (sent, keys) = (sent.to_vec(), keys.collect::<Option<_>>()?);
+            Some(match checks.is_empty() {
+                true => Output::First(sent, keys, limit),
+                false => Output::CheckedFirst(sent, keys, limit, checks),
+            })
         }
     })
 }

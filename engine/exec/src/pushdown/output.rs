@@ -3,7 +3,8 @@
 use super::columns::{self, put_batch};
 use super::wire::{encode_values, put_item};
 use crate::column::{
-    ColumnBatch, Columns, GroupTable, Kernel, KernelReader, MOST_RANKED, Partials, Ranking, Selected, Vector, all_rows,
+    ColumnBatch, Columns, Direction, GroupTable, Kernel, KernelReader, MOST_RANKED, Partials, Ranking, Selected,
+    Vector, all_rows,
 };
 use quorate_planner::plan::fragment::{Code, Fold, PartialCall};
 use quorate_types::{Numeric, Value};
@@ -31,8 +32,18 @@ enum Form {
     Groups(Groups),
     /// The slots that are sent, the pending rows, and the number of rows that makes a batch.
     Rows(Vec<bool>, ColumnBatch, usize),
-    /// The slots that are sent, and the keys, which follow them in the ranking.
-    First(Vec<bool>, Vec<Kernel>, Ranking),
+    First(First),
+}
+
+/// The first rows of a piece in an order.
+struct First {
+    /// For each slot, whether it is sent.
+    sent: Vec<bool>,
+    /// Their values follow the slots in the ranking.
+    keys: Vec<Kernel>,
+    /// Expressions that must not fail in any row.
+    checks: Vec<Kernel>,
+    ranking: Ranking,
 }
 
 /// The groups of a piece, in order of first appearance.
@@ -59,18 +70,19 @@ impl Output {
 
     /// For a program whose output is batches.
     pub(super) fn of_columns(output: columns::Output, batch_rows: usize, reader: &mut KernelReader) -> Option<Output> {
-        if let columns::Output::Rows(sent) | columns::Output::First(sent, ..) = &output {
+        if let columns::Output::Rows(sent)
+        | columns::Output::First(sent, ..)
+        | columns::Output::CheckedFirst(sent, ..) = &output
+        {
             u16::try_from(sent.len()).ok()?;
             reader.slots.extend((0..sent.len()).filter(|slot| sent[*slot]));
         }
         let form = match output {
             columns::Output::Rows(sent) => Form::Rows(sent, ColumnBatch::default(), batch_rows),
             columns::Output::Groups(keys, calls) => Form::Groups(Groups::new(&keys, &calls, reader)?),
-            columns::Output::First(_, _, limit) if limit > MOST_RANKED => return None,
-            columns::Output::First(sent, keys, limit) => {
-                let kernels = keys.iter().map(|(code, _)| reader.read(code)).collect::<Option<_>>()?;
-                let order = (sent.len()..).zip(keys.iter().map(|(_, direction)| *direction)).collect();
-                Form::First(sent, kernels, Ranking::new(order, Some(limit)))
+            columns::Output::First(sent, keys, limit) => Form::First(First::new(sent, &keys, limit, &[], reader)?),
+            columns::Output::CheckedFirst(sent, keys, limit, checks) => {
+                Form::First(First::new(sent, &keys, limit, &checks, reader)?)
             }
         };
         Some(Output { form, bytes: Vec::new() })
@@ -114,14 +126,7 @@ impl Output {
                     put_batch(std::mem::take(waiting), &mut self.bytes);
                 }
             }
-            Form::First(sent, keys, ranking) => {
-                let mut batch = ColumnBatch::read(pairs, sent, rows)?;
-                for key in keys.iter() {
-                    let values = key.values(&batch, &all_rows(batch.count))?.into_owned();
-                    batch.columns.push(values);
-                }
-                ranking.add(&batch);
-            }
+            Form::First(first) => first.add(pairs, rows)?,
         }
         Some(())
     }
@@ -131,7 +136,7 @@ impl Output {
             Form::Pairs(..) | Form::Rows(..) => self.bytes.len() >= FULL_BYTES,
             Form::GroupsAsRows(_) => false,
             Form::Groups(groups) => groups.size() >= FULL_GROUP_BYTES,
-            Form::First(_, _, ranking) => ranking.size() >= FULL_GROUP_BYTES,
+            Form::First(first) => first.ranking.size() >= FULL_GROUP_BYTES,
         }
     }
 
@@ -142,12 +147,45 @@ impl Output {
             Form::GroupsAsRows(groups) => groups.put_rows(&mut bytes)?,
             Form::Groups(groups) => put_batch(groups.finish()?, &mut bytes),
             Form::Rows(_, waiting, _) => put_batch(waiting, &mut bytes),
-            Form::First(sent, _, mut ranking) => {
+            Form::First(First { sent, mut ranking, .. }) => {
                 ranking.trim();
                 put_batch(ranking.rows().gather(&sent, &all_rows(ranking.rows().count)), &mut bytes);
             }
         }
         (bytes.len() <= MOST_BYTES).then_some(bytes)
+    }
+}
+
+impl First {
+    fn new(
+        sent: Vec<bool>,
+        keys: &[(Code, Direction)],
+        limit: usize,
+        checks: &[Code],
+        reader: &mut KernelReader,
+    ) -> Option<First> {
+        let order = (sent.len()..).zip(keys.iter().map(|(_, direction)| *direction)).collect();
+        let keys = keys.iter().map(|(code, _)| reader.read(code)).collect::<Option<_>>()?;
+        let checks = checks.iter().map(|code| reader.read(code)).collect::<Option<_>>()?;
+        (limit <= MOST_RANKED).then(|| First { sent, keys, checks, ranking: Ranking::new(order, Some(limit)) })
+    }
+
+    /// Computes the keys of all `rows`, and decodes the other columns only in the few that may come out.
+    fn add(&mut self, pairs: &dyn Columns, rows: &[u32]) -> Option<()> {
+        let (selected, all) = (Selected::new(pairs, rows, self.sent.len()), all_rows(rows.len()));
+        self.checks.iter().try_for_each(|check| check.values(&selected, &all).map(drop))?;
+        let mut keys = ColumnBatch { count: rows.len(), columns: vec![Vector::nulls(rows.len()); self.sent.len()] };
+        for key in &self.keys {
+            keys.columns.push(key.values(&selected, &all)?.into_owned());
+        }
+        let admitted = self.ranking.admitted(&keys);
+        if !admitted.is_empty() {
+            let mut batch = selected.into_batch(&self.sent, &admitted)?;
+            let of_admitted = |key: Vector| if admitted.len() == all.len() { key } else { key.gather(&admitted) };
+            batch.columns.extend(keys.columns.into_iter().skip(self.sent.len()).map(of_admitted));
+            self.ranking.append(&batch, &all[..admitted.len()]);
+        }
+        Some(())
     }
 }
 

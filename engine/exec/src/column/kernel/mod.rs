@@ -18,6 +18,7 @@ pub use read::{KernelReader, member, type_of};
 
 use super::vector::Vector;
 use quorate_function::Function;
+use quorate_function::extension::vector::Query;
 use quorate_planner::plan::CompareOp;
 use quorate_types::arith::ArithOp;
 use quorate_types::like::LikePattern;
@@ -44,6 +45,8 @@ pub enum Kernel {
     Coalesce(Vec<Kernel>),
     /// A function, its arguments, and the type of its result.
     Call(Function, Vec<Kernel>, Type),
+    /// The distance of a vector from a constant one.
+    Distance(Box<Kernel>, Query),
     /// `->>`
     JsonText(Box<Kernel>, Box<Kernel>),
 }

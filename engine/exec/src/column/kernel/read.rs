@@ -1,6 +1,8 @@
 //! Kernels from the code of a fragment, which may come from another node and be malformed.
 
 use super::Kernel;
+use quorate_function::Function;
+use quorate_function::extension::vector;
 use quorate_planner::plan::CompareOp;
 use quorate_planner::plan::fragment::{MOST_DEPTH, MOST_OPS, Op, TypeCode, function_at};
 use quorate_types::arith::ArithOp;
@@ -69,9 +71,7 @@ impl KernelReader {
             Op::Like(ignore_case) => Kernel::Like(next()?, pattern(&*next()?, ignore_case)?),
             Op::Case(count) => Kernel::Case(list(count.checked_mul(2)?, &mut next)?, next()?),
             Op::Coalesce(count) => Kernel::Coalesce(list(count, next)?),
-            Op::Call { function, args, result } => {
-                Kernel::Call(function_at(function)?, list(args, next)?, type_of(result)?)
-            }
+            Op::Call { function, args, result } => call(function_at(function)?, list(args, next)?, type_of(result)?),
             Op::InArray => in_array(next()?, *next()?)?,
             Op::JsonText => Kernel::JsonText(next()?, next()?),
         })
@@ -90,6 +90,14 @@ fn constant(kernel: &Kernel) -> Option<&Value> {
     match kernel {
         Kernel::Constant(value) => Some(value),
         _ => None,
+    }
+}
+
+fn call(function: Function, mut args: Vec<Kernel>, result: Type) -> Kernel {
+    let places = if args.len() == 2 { 0..2 } else { 0..0 };
+    match places.into_iter().find_map(|at| Some((at, vector::query(function, constant(&args[at])?)?))) {
+        Some((at, query)) => Kernel::Distance(Box::new(args.swap_remove(1 - at)), query),
+        None => Kernel::Call(function, args, result),
     }
 }
 

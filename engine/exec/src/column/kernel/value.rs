@@ -1,9 +1,10 @@
 //! The values of a kernel in the selected rows of a batch.
 
 use super::super::batch::Columns;
-use super::super::vector::Vector;
+use super::super::vector::{Kind, Vector, Words};
 use super::{Kernel, words};
 use crate::eval::truth;
+use quorate_function::extension::vector::Query;
 use quorate_function::regexes::Regexes;
 use quorate_function::{Body, Call, Function, json};
 use quorate_types::error::Result;
@@ -31,6 +32,7 @@ impl Kernel {
             Kernel::Case(branches, otherwise) => case(branches, otherwise, columns, rows)?,
             Kernel::Coalesce(args) => coalesce(args, columns, rows)?,
             Kernel::Call(function, args, ty) => call(function, args, ty, columns, rows)?,
+            Kernel::Distance(input, query) => distances(input, query, columns, rows)?,
             Kernel::JsonText(document, step) => {
                 if let (Kernel::Column(slot), Kernel::Constant(Value::Text(key))) = (&**document, &**step)
                     && let Some(members) = columns.json_member(*slot, key, rows)
@@ -87,6 +89,29 @@ fn call(function: Function, args: &[Kernel], ty: &Type, columns: &dyn Columns, r
     by_value(&inputs, rows, function.is_strict(), |args, types| {
         body(&Call { args, arg_types: &|_| None, ty, types, regexes: &regexes })
     })
+}
+
+/// Reads stored vectors where they lie, without making values of them.
+fn distances(input: &Kernel, query: &Query, columns: &dyn Columns, rows: &[u32]) -> Option<Vector> {
+    let stored = if let Kernel::Column(slot) = input { columns.byte_strings(*slot, rows) } else { None };
+    let Some(stored) = stored else {
+        let (values, mut distances) = (input.values(columns, rows)?, Vector::default());
+        for row in 0..rows.len() {
+            distances.push(match &*values.value(row) {
+                Value::Null => Value::Null,
+                vector => query.distance(quorate_function::value::bytes(vector))?.into(),
+            });
+        }
+        return Some(distances);
+    };
+    let mut words = Words::new(Kind::Float8, vec![0; rows.len()]);
+    for (row, vector) in stored.into_iter().enumerate() {
+        match vector {
+            Some(vector) => words.words[row] = query.distance(vector)?.to_bits().cast_signed(),
+            None => words.nulls.insert(row),
+        }
+    }
+    Some(Vector::Words(words))
 }
 
 /// A result whose rows are computed in several sets.

@@ -35,8 +35,11 @@ fn is_skipped(expr: &Expr, is_needed: bool) -> bool {
     !is_needed && matches!(expr, Expr::Column { .. })
 }
 
-/// The distinct rows of a projection are the groups of its input by its expressions.
-fn demand_below<'t>(tree: &'t Tree, demand: Demand<'_>) -> Demand<'t> {
+/// The first rows of a projection are made of as many rows of its input, and its distinct rows are the groups of that by its expressions.
+fn demand_below<'t>(tree: &'t Tree, demand: Demand<'t>) -> Demand<'t> {
+    if let (Step::Project(exprs), Demand::First(keys, limit, None)) = (&tree.step, demand) {
+        return Demand::First(keys, limit, Some(exprs));
+    }
     let (Step::Project(exprs), Demand::Groups((keys, []))) = (&tree.step, demand) else { return Demand::Rows };
     let is_column = |(place, key): (usize, &Expr)| matches!(key, Expr::Column { slot, .. } if *slot == place);
     let is_distinct = keys.len() == exprs.len() && keys.iter().enumerate().all(is_column);

@@ -47,7 +47,7 @@ impl Sort {
             None => None,
         };
         let demand =
-            limit.filter(|limit| *limit <= MOST_RANKED).map_or(Demand::Rows, |limit| Demand::First(keys, limit));
+            limit.filter(|limit| *limit <= MOST_RANKED).map_or(Demand::Rows, |limit| Demand::First(keys, limit, None));
         let computed = keys.iter().map(|key| &key.expr).filter(|expr| !matches!(expr, Expr::Column { .. }));
         let computed: Vec<(&Expr, Formula)> = computed.map(|expr| (expr, Formula::new(expr, context))).collect();
         let mut memory = context.reserve("a sort");
