@@ -3,7 +3,7 @@
 //! Between two truncations the changes are regrouped by table, and those of a table are one statement: a COPY that also
 //! updates and deletes. If a trigger fires for replicas, it must see the rows in their order, so each change is a statement.
 //!
-//! Invariant: the triggers, checks, defaults and index expressions of a table run as its owner, not as the subscription's.
+//! Invariant: the triggers, checks, defaults and index expressions of a table never run with more rights than its owner has.
 
 use super::CopyIn;
 use crate::error::{Error, Result, SqlState};
@@ -17,7 +17,7 @@ use quorate_planner::catalog::{RoleId, TableId};
 use quorate_planner::parser::StatementKind;
 use quorate_planner::plan::PlanBody;
 use quorate_types::identifier::quote_ident;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The tables of a stream, by their OIDs at the source. It outlasts transactions, also those that fail.
@@ -139,9 +139,8 @@ impl Session {
     async fn name_of(&mut self, table: TableId) -> Result<String> {
         self.ensure_transaction().await?;
         let view = self.view()?;
-        let gone = || Error::new(SqlState::UNDEFINED_TABLE, "a table of the subscription was dropped");
-        let table = view.table(table).ok_or_else(gone)?;
-        let schema = view.schema_name(table.schema).ok_or_else(gone)?;
+        let table = view.table(table).ok_or_else(dropped)?;
+        let schema = view.schema_name(table.schema).ok_or_else(dropped)?;
         Ok(format!("{}.{}", quote_ident(schema), quote_ident(&table.name)))
     }
 
@@ -158,13 +157,13 @@ impl Session {
             return Ok(());
         }
         let restart = if restarts_identity { " RESTART IDENTITY" } else { "" };
-        let owner = self.owner_of_truncate_triggers(&tables)?;
+        let owner = self.restricted_owner(&self.with_truncate_triggers(&tables)?)?;
         self.run_plain("SAVEPOINT truncation").await?;
         match self.run_restricted(&format!("TRUNCATE {}{restart}", names.join(", ")), owner).await {
             Err(error) if error.is(SqlState::FEATURE_NOT_SUPPORTED) => {
                 self.run_plain("ROLLBACK TO truncation").await?;
                 for (table, name) in tables.into_iter().zip(names) {
-                    let owner = self.restricted_owner(table)?;
+                    let owner = self.restricted_owner(&[table])?;
                     self.run_restricted(&format!("DELETE FROM {name}"), owner).await?;
                 }
             }
@@ -173,31 +172,40 @@ impl Session {
         self.run_plain("RELEASE truncation").await
     }
 
-    /// The role for the triggers that a TRUNCATE of these tables fires. One statement has one role.
-    fn owner_of_truncate_triggers(&self, tables: &[TableId]) -> Result<Option<RoleId>> {
+    /// Those of these tables and their partitions whose triggers a TRUNCATE fires.
+    fn with_truncate_triggers(&self, tables: &[TableId]) -> Result<Vec<TableId>> {
         let view = self.view()?;
         let all = tables.iter().filter_map(|table| view.table(*table)).flat_map(|table| view.partition_tree(table));
         let firing =
             all.filter(|table| table.triggers.iter().any(|it| it.events.has(Events::TRUNCATE) && it.is_enabled(true)));
-        let mut owners = firing.map(|table| self.restricted_owner(table.id)).collect::<Result<BTreeSet<_>>>()?;
-        if owners.len() > 1 {
-            let message = "a TRUNCATE of the source would fire triggers of several owners";
-            return Err(Error::unsupported(message, "Give these tables one owner, or disable the triggers."));
-        }
-        Ok(owners.pop_first().flatten())
+        Ok(firing.map(|table| table.id).collect())
     }
 
-    /// The owner of a table, unless that is a superuser, from whom the subscription needs no protection.
-    fn restricted_owner(&self, table: TableId) -> Result<Option<RoleId>> {
-        let view = self.view()?;
-        let gone = || Error::new(SqlState::UNDEFINED_TABLE, "a table of the subscription was dropped");
-        let owner = view.owner(ObjectClass::Table, table.0).ok_or_else(gone)?;
-        Ok(Some(owner).filter(|owner| !view.role(*owner).is_some_and(|role| role.superuser)))
+    /// The role for one statement that runs the code of these tables. The owners of partitions add code of their own, and
+    /// those of the tables above hand theirs down, so it is the owner whose rights all of them have. `None` if all are
+    /// superusers, from whom the subscription needs no protection.
+    fn restricted_owner(&self, tables: &[TableId]) -> Result<Option<RoleId>> {
+        let (view, mut owners) = (self.view()?, BTreeMap::new());
+        for table in tables {
+            let table = view.table(*table).ok_or_else(dropped)?;
+            for related in view.ancestors(table).chain(&view.partition_tree(table)) {
+                owners.insert(view.owner(ObjectClass::Table, related.id.0).ok_or_else(dropped)?, related.clone());
+            }
+        }
+        owners.retain(|owner, _| !view.role(*owner).is_some_and(|role| role.superuser));
+        let is_least = |least: &RoleId| owners.keys().all(|owner| view.holds(*owner, *least, self.database_id));
+        let least = owners.keys().copied().find(is_least);
+        if least.is_none() && !owners.is_empty() {
+            let names = Vec::from_iter(owners.values().map(|table| format!("\"{}\"", table.name))).join(", ");
+            let message = format!("one change would run the code of tables with different owners: {names}");
+            return Err(Error::unsupported(message, "Give these tables one owner."));
+        }
+        Ok(least)
     }
 
     /// Starts a statement of a subscription that writes to a table.
     pub(crate) async fn execute_as_owner(&mut self, prepared: &Arc<Prepared>, table: TableId) -> Result<Execution> {
-        let owner = self.restricted_owner(table)?;
+        let owner = self.restricted_owner(&[table])?;
         self.execute_restricted(prepared, owner).await
     }
 
@@ -218,6 +226,10 @@ impl Session {
     async fn run_plain(&mut self, sql: &str) -> Result<()> {
         self.run_restricted(sql, None).await
     }
+}
+
+fn dropped() -> Error {
+    Error::new(SqlState::UNDEFINED_TABLE, "a table of the subscription was dropped")
 }
 
 /// Adds the position to an error that concerns no single row.
