@@ -72,6 +72,35 @@ pub struct Position {
     pub system: Option<String>,
     /// All commits that end at or below it are applied; 0 until the slot has been seen.
     pub applied: u64,
+    /// `None` until the stream has moved it.
+    pub trail: Option<Trail>,
+}
+
+/// The end of the stream that was applied, by which a source with another history is recognized.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Trail {
+    /// A digest of the names of the stream's publications.
+    pub publications: u64,
+    /// Between here and [`Position::applied`], the stream had no commit except `commit`.
+    pub from: u64,
+    /// The commit at `from`, if there was one.
+    pub commit: Option<Fingerprint>,
+}
+
+/// The marks that tell a commit from another one at the same position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Fingerprint {
+    /// The time of the commit, as the source has sent it.
+    pub time: i64,
+    /// A digest of its changes.
+    pub changes: u64,
+}
+
+impl Fingerprint {
+    /// Either mark suffices: Quorate only estimates the time, and the text of values follows the source's time zone.
+    pub fn matches(self, other: Fingerprint) -> bool {
+        self.time == other.time || self.changes == other.changes
+    }
 }
 
 /// A table of a subscription.

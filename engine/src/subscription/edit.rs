@@ -1,10 +1,11 @@
-//! The changes that statements make to the stored rows of a subscription.
+//! The changes that statements and a recovery make to the stored rows of a subscription.
 
-use super::source::Published;
+use super::source::{BEGIN_ANEW, Published, unfit};
 use crate::error::{Error, Result, SqlState};
 use crate::job;
 use quorate_exec::backup::records::{StoredJob, SubscriptionWork, Work};
-use quorate_exec::subscription::{Activity, Member, Position, Subscription};
+use quorate_exec::records;
+use quorate_exec::subscription::{Activity, Failure, Member, Position, Subscription};
 use quorate_planner::catalog::{CatalogView, DatabaseId, Relation, TableId};
 use quorate_txn::Transaction;
 use quorate_types::identifier::quote_ident;
@@ -122,6 +123,18 @@ pub(crate) async fn forget_job(txn: &mut Transaction, job: &StoredJob) -> Result
         && let Some(subscription) = Subscription::lock(txn, DatabaseId(work.database), &work.name).await?
     {
         Subscription { job: None, ..subscription }.put(txn);
+    }
+    Ok(())
+}
+
+/// Stops all subscriptions after a recovery that may have lost commits. Their slots need not show it: a position and the
+/// rows that were committed with it lie in different ranges, of which either may be the older one.
+pub(crate) async fn stop_after_loss(txn: &mut Transaction, now: u64) -> Result<()> {
+    let error = unfit("the cluster was recovered, and may have lost changes that were applied".to_owned());
+    let failure = Failure::new(&error.with_hint(BEGIN_ANEW), now);
+    for subscription in records::all::<Subscription>(txn).await? {
+        subscription.job.into_iter().for_each(|id| job::remove(txn, id));
+        Subscription { job: None, failure: Some(failure.clone()), ..subscription }.put(txn);
     }
     Ok(())
 }

@@ -3,12 +3,14 @@
 //! The receiver runs beside the code that applies the queue. While the queue is full it reads nothing, but goes on sending its
 //! status, so the source waits for as long as a commit takes.
 
+use super::replay::{Digest, Replay};
 use super::source::{answer, of_source, silent};
 use super::worker::SILENCE;
 use crate::error::{Error, Result, SqlState};
 use crate::job::Job;
 use bytes::Bytes;
 use parking_lot::Mutex;
+use quorate_exec::subscription::Fingerprint;
 use quorate_exec::{pg_to_wall, wall_to_pg};
 use quorate_pgclient::Client;
 use quorate_pgclient::replication::{Change, FromSender, Lsn, Malformed, Message, Relation, Status};
@@ -32,7 +34,7 @@ pub(super) enum Event {
     /// A change of the transaction that commits at this position, with its tables as they were described then.
     Change { commit: Lsn, change: Change, tables: SmallVec<[Arc<Relation>; 1]> },
     /// The end of a transaction.
-    Commit { commit: Lsn, end: Lsn },
+    Commit { commit: Lsn, end: Lsn, fingerprint: Fingerprint },
     /// Between two transactions: no other one ends at or below this position.
     Idle(Lsn),
 }
@@ -134,11 +136,12 @@ impl Inbox {
     }
 
     /// Fills the queue until the connection fails.
-    pub(super) async fn receive(&self, mut client: Client, job: &Job) -> Result<Infallible> {
-        let (runtime, mut decoder) = (&job.runtime, Decoder::default());
+    pub(super) async fn receive(&self, mut client: Client, replay: Option<Replay>, job: &Job) -> Result<Infallible> {
+        let (runtime, mut decoder) = (&job.runtime, Decoder { replay, ..Decoder::default() });
         let (mut heard, mut due, mut told) = (runtime.now(), runtime.now(), Lsn(0));
         loop {
             let ((is_full, stored), now) = (self.state(), runtime.now());
+            let stored = if decoder.replay.is_some() { Lsn(0) } else { stored };
             let (wants_reply, lag) = (now >= due, self.lag(runtime.wall()));
             job.show(|activity| activity.lag = Some(lag));
             if wants_reply || stored != told || std::mem::take(&mut decoder.wants_reply) {
@@ -184,8 +187,12 @@ impl Inbox {
 /// Turns messages into events, and checks their order.
 #[derive(Default)]
 struct Decoder {
+    /// Set while the source repeats what is applied already. Those events are only checked.
+    replay: Option<Replay>,
     /// The position of the open transaction's commit.
     open: Option<Lsn>,
+    /// The changes of the open transaction so far.
+    changes: Digest,
     /// The position and time of the commit that the last message has announced.
     begun: Option<(Lsn, u64)>,
     tables: BTreeMap<u32, Arc<Relation>>,
@@ -206,10 +213,21 @@ impl Decoder {
             }
             FromSender::Data { time, body, .. } => {
                 self.sent_at = time;
-                self.event_of(Message::decode(body).map_err(unreadable)?)?
+                let message = Message::decode(body.clone()).map_err(unreadable)?;
+                if matches!(message, Message::Change(_)) {
+                    self.changes.add(&body);
+                }
+                self.event_of(message)?
             }
         };
         self.received = event.as_ref().and_then(Event::end).map_or(self.received, |end| end.max(self.received));
+        if let Some(replay) = &mut self.replay {
+            self.begun.take_if(|(commit, _)| *commit < replay.until);
+            if !event.as_ref().map_or(Ok(false), |event| replay.ends_before(event))? {
+                return Ok(None);
+            }
+            self.replay = None;
+        }
         Ok(event)
     }
 
@@ -218,9 +236,10 @@ impl Decoder {
             (Message::Begin { commit, time, .. }, None) => {
                 (self.open, self.begun) = (Some(commit), Some((commit, pg_to_wall(time))))
             }
-            (Message::Commit { commit, end, .. }, Some(open)) if commit == open && end > commit => {
+            (Message::Commit { commit, end, time }, Some(open)) if commit == open && end > commit => {
                 self.open = None;
-                return Ok(Some(Event::Commit { commit, end }));
+                let fingerprint = Fingerprint { time, changes: std::mem::take(&mut self.changes).finish() };
+                return Ok(Some(Event::Commit { commit, end, fingerprint }));
             }
             (Message::Change(change), Some(commit)) => {
                 let ids = change.relations();

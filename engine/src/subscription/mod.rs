@@ -15,6 +15,7 @@
 //! | `worker.rs` | the job: its attempts and transactions, and the choice between retrying and stopping |
 //! | `copy.rs` | the first copy of tables |
 //! | `inbox.rs` | receives the stream into a bounded queue, and keeps the connection alive |
+//! | `replay.rs` | recognizes a source that has gone back to an older copy |
 //! | `stream.rs` | applies the queue |
 //!
 //! `quorate_exec::subscription` has the stored rows.
@@ -28,10 +29,11 @@
 mod copy;
 mod edit;
 mod inbox;
+mod replay;
 mod source;
 mod statement;
 mod stream;
 mod worker;
 
-pub(crate) use edit::forget_job;
+pub(crate) use edit::{forget_job, stop_after_loss};
 pub(crate) use worker::run;

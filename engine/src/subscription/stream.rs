@@ -4,6 +4,7 @@
 //! cannot be applied, they are applied one by one: the subscription then stops right before the one that needs a repair.
 
 use super::inbox::{Event, Inbox};
+use super::replay::{Replay, trail_of};
 use super::worker::{Worker, may_pass};
 use crate::error::{Error, Result, SqlState};
 use crate::session::{Applier, Streamed};
@@ -27,13 +28,13 @@ const PAUSES: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_se
 
 impl Worker<'_> {
     /// Follows the stream until something fails.
-    pub(super) async fn follow(&mut self, client: Client) -> Result<Infallible> {
+    pub(super) async fn follow(&mut self, client: Client, replay: Option<Replay>) -> Result<Infallible> {
         let (inbox, job) = (Inbox::new(Lsn(self.position.applied)), self.job);
         let mut stream =
             Stream { worker: self, inbox: &inbox, applier: Applier::default(), described: BTreeMap::new() };
         tokio::select! {
             biased;
-            failed = inbox.receive(client, job) => failed,
+            failed = inbox.receive(client, replay, job) => failed,
             failed = stream.run() => failed,
         }
     }
@@ -100,7 +101,8 @@ impl Stream<'_, '_> {
             };
             let Err(error) = committed.await else { return Ok(()) };
             self.worker.session.abandon().await;
-            if !error.is_retryable() || error.is(SqlState::ADMIN_SHUTDOWN) || attempt == ATTEMPTS {
+            let is_refused = error.is_retryable() || error.is_ambiguous() && planted("subscription-retries-unknown");
+            if !is_refused || error.is(SqlState::ADMIN_SHUTDOWN) || attempt == ATTEMPTS {
                 return Err(error);
             }
             pauses.wait(&self.worker.job.runtime).await;
@@ -193,9 +195,14 @@ impl Stream<'_, '_> {
     async fn commit(&mut self, events: &[Event], changes: u64) -> Result<()> {
         let worker = &mut *self.worker;
         let applied = events.last().and_then(Event::end).unwrap_or_default().0.max(worker.position.applied);
-        let (skip, position) = (worker.subscription.skip, Position { applied, ..worker.position.clone() });
-        let moves = position != worker.position;
-        worker.commit(position).await?;
+        let (skip, moves) = (worker.subscription.skip, applied > worker.position.applied);
+        let mut trail = trail_of(&worker.position, &worker.subscription);
+        for event in events {
+            if let Event::Commit { commit, fingerprint, .. } = event {
+                (trail.from, trail.commit) = (commit.0, Some(*fingerprint));
+            }
+        }
+        worker.commit(Position { applied, trail: Some(trail), ..worker.position.clone() }).await?;
         self.inbox.confirm(Lsn(applied));
         if let Some(skip) = skip.filter(|_| worker.subscription.skip.is_none()).map(Lsn) {
             let was_found = events.iter().any(|event| matches!(event, Event::Commit { commit, .. } if *commit == skip));

@@ -8,6 +8,7 @@
 //! ```
 //! An attempt keeps nothing of the one before, so a commit with an unknown outcome needs no further care.
 
+use super::replay::{Replay, is_divergence};
 use super::source::{BEGIN_ANEW, SETTINGS, Source, unfit};
 use crate::error::{Error, Result, SqlState};
 use crate::job::{Job, Jobs, Tenure};
@@ -19,6 +20,7 @@ use quorate_exec::subscription::{Activity, Failure, Member, Position, Subscripti
 use quorate_net::Backoff;
 use quorate_pgclient::replication::Lsn;
 use quorate_planner::catalog::{CatalogView, DatabaseId, Role};
+use quorate_storage::mutation::planted;
 use quorate_txn::Transaction;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -159,8 +161,22 @@ async fn attempt(
         worker.copy_tables(source).await?;
     }
     let (source, slot) = worker.connect(SILENCE).await?;
-    let client = source.start(&worker.subscription, &slot, Lsn(worker.position.applied)).await?;
-    worker.follow(client).await
+    let confirmed = worker.confirmed;
+    let replay = Replay::of(&worker.position, &worker.subscription, confirmed);
+    let from = replay.as_ref().map_or(Lsn(worker.position.applied), |replay| replay.from);
+    let client = source.start(&worker.subscription, &slot, from).await?;
+    let Err(error) = worker.follow(client, replay).await;
+    // A commit is also left out if the last report of an earlier connection has moved the slot since it was read.
+    if is_divergence(&error) {
+        worker.connect(SILENCE).await?;
+        if worker.confirmed != confirmed {
+            return Err(Error::new(
+                SqlState::OBJECT_IN_USE,
+                format!("replication slot \"{slot}\" has moved meanwhile"),
+            ));
+        }
+    }
+    Err(error)
 }
 
 /// The state of one attempt.
@@ -171,8 +187,9 @@ pub(super) struct Worker<'j> {
     pub subscription: Subscription,
     /// The position as it is stored.
     pub position: Position,
-    /// The source's position when it was last connected to.
+    /// The positions of the source and of its slot when it was last connected to.
     pub newest: Lsn,
+    confirmed: Lsn,
     /// The tables, by their OIDs at the source.
     pub members: BTreeMap<u32, Member>,
     /// Whether something has lasted since the last error.
@@ -214,7 +231,7 @@ impl<'j> Worker<'j> {
         session.start().await?;
         job.show(|activity| activity.session = Some(session.process_id()));
         let members = members.into_iter().map(|member| (member.remote, member)).collect();
-        Ok(Worker { job, session, subscription, position, newest: Lsn(0), members, progressed })
+        Ok(Worker { job, session, subscription, position, newest: Lsn(0), confirmed: Lsn(0), members, progressed })
     }
 
     /// Connects to the source, checks that its slot goes on where the subscription stands, and returns the slot's name too.
@@ -225,7 +242,7 @@ impl<'j> Worker<'j> {
         let system = source.identify().await?;
         system.check(&self.position)?;
         let (confirmed, applied) = (source.slot_position(&slot, &system).await?, Lsn(self.position.applied));
-        self.newest = system.newest;
+        (self.newest, self.confirmed) = (system.newest, confirmed);
         self.job.show(|activity| activity.received = system.newest.0);
         let detail = |theirs: Lsn| format!("It is at {theirs}, and the subscription at {applied}.");
         if applied == Lsn(0) {
@@ -248,7 +265,8 @@ impl<'j> Worker<'j> {
         let (txn, view) = self.session.open_transaction()?;
         self.job.tenure.fence(txn).await?;
         let stored = Subscription::get(txn, self.subscription.database, &self.subscription.name).await?;
-        if stored.as_ref() != Some(&self.subscription) || self.subscription.position(txn).await? != self.position {
+        let has_moved = self.subscription.position(txn).await? != self.position;
+        if stored.as_ref() != Some(&self.subscription) || has_moved && !planted("subscription-retries-unknown") {
             return Err(outdated());
         }
         owner_of(&self.subscription, &view)?;

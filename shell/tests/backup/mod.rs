@@ -61,6 +61,8 @@ fn a_recovery_that_may_lose_commits_gives_cursors_up_and_begins_new_backups() {
     crate::operating::until(|| typed(root.path(), "cluster status n1").out.contains("Every range has 3 replicas"));
     sql(&directories[0], "CREATE TABLE t AS SELECT 1 AS a");
     typed(root.path(), "changes n1 --create-cursor search");
+    sql(&directories[0], "SELECT pg_create_logical_replication_slot('out', 'pgoutput')");
+    sql(&directories[0], "CREATE SUBSCRIPTION feed CONNECTION 'host=127.0.0.1' PUBLICATION p WITH (connect = false)");
     typed(root.path(), "backup n1 saved");
     // The last commits must have reached the survivor.
     typed(root.path(), "check n1");
@@ -69,7 +71,9 @@ fn a_recovery_that_may_lose_commits_gives_cursors_up_and_begins_new_backups() {
     let mut server = Server::start(&directories[0], None);
     server.until("  data ");
     let status = typed(root.path(), "cluster status n1").out;
-    assert!(status.contains("cursor \"search\" has lost its history"), "{status}");
+    for warning in ["cursor \"search\" has lost", "slot \"out\" has lost", "subscription \"feed\" has stopped"] {
+        assert!(status.contains(warning), "{status}");
+    }
     let read = run(["changes", directories[0].to_str().unwrap(), "--cursor", "search", "--once"]);
     assert!(read.code != 0 && read.err.contains("no longer kept"), "{read:?}");
     assert!(typed(root.path(), "backup n1 saved").err.contains("Full backup"));

@@ -298,7 +298,7 @@ impl Metrics {
         self.by(Gauge, ["quorate_backup_restorable_timestamp_seconds", "store"], "The newest state in a store.", times);
         let ages = holds.into_iter().map(|(kind, time)| (kind, now.saturating_sub(time) as f64 / 1e6)).collect();
         self.by(Gauge, ["quorate_hold_oldest_age_seconds", "kind"], "Age of the oldest state that is held.", ages);
-        self.one(Gauge, "quorate_holds_lost", "Backups and cursors whose history is gone.", lost_holds as f64);
+        self.one(Gauge, "quorate_holds_lost", "Backups, slots and cursors whose history is gone.", lost_holds as f64);
         // Subscriptions of one name in several databases share a series, which shows the worst of them.
         let worst = |value: &dyn Fn(&subscription::Status) -> Option<f64>| {
             let mut series = BTreeMap::<String, f64>::new();

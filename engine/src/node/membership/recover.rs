@@ -4,7 +4,8 @@
 //!   1  mark all directories as unusable             an interrupted recovery is repeated, never started from
 //!   2  apply their whole logs                       `quorate_storage::store::salvage`
 //!   3  copy what other survivors have newer; make this node the only voter of every range; rebuild directory and oracle
-//!   4  remove all other members from the catalog; if commits may be lost, give up cursors and series of backups
+//!   4  remove all other members from the catalog; if commits may be lost, give up cursors and series of backups,
+//!      and stop subscriptions
 //!   5  mark this directory with the next epoch
 //! ```
 //! Every handshake compares epochs, and a node of an earlier one is refused. Otherwise the lost nodes could return as a
@@ -20,6 +21,7 @@ use crate::node::health::census::has_majority;
 use crate::node::options::{NodeOptions, Storage};
 use crate::node::start::storage::{self, Cluster, NodeHome, Opened, Purpose, storage_error};
 use crate::node::start::{self, Ground};
+use crate::subscription::stop_after_loss;
 use bincode::{Decode, Encode};
 use quorate_exec::backup::records::{self, Newest, Stored};
 use quorate_exec::catalog::store::allocate_ids;
@@ -166,6 +168,8 @@ impl Recovery {
             // Readers of the feed may have seen commits that the cluster has lost, and no later change would undo
             // these.
             retry(client, |txn| Box::pin(async { Ok(holds::give_up_all(txn).await?) })).await?;
+            let now = node.inner.runtime.wall();
+            retry(client, |txn| Box::pin(stop_after_loss(txn, now))).await?;
             // An older catalog would give a new table the id, and so the rows, of one that it does not know.
             allocate_ids(client, OID_GAP).await?;
         }

@@ -128,6 +128,41 @@ async fn a_slot_that_is_ahead_stops() {
     pair.server.stop().await;
 }
 
+/// Another database of the node stands for the source after a restore: it has its identifier, and other commits.
+#[tokio::test]
+async fn a_slot_that_is_behind_must_repeat_the_last_commit() {
+    let pair = Pair::start(TABLE, "SELECT", "TABLE t").await;
+    let address = |database| format!("host=127.0.0.1 port={} user=root dbname={database}", pair.server.port());
+    let slot = |name| format!("SELECT pg_create_logical_replication_slot('{name}', 'pgoutput')");
+    pair.source.batch_execute("CREATE DATABASE restored TEMPLATE postgres").await.unwrap();
+    let (restored, connection) = tokio_postgres::connect(&address("restored"), NoTls).await.unwrap();
+    tokio::spawn(connection);
+    restored.batch_execute(&slot("lacking")).await.unwrap();
+    pair.source.batch_execute(&slot("behind")).await.unwrap();
+    pair.source.batch_execute("INSERT INTO t VALUES (1, 'a')").await.unwrap();
+    pair.reaches(ROWS, "1a").await;
+    let switch = async |database, slot: &str| {
+        let connection = format!("ALTER SUBSCRIPTION s CONNECTION '{}'", address(database));
+        let sql = format!("{connection}; ALTER SUBSCRIPTION s SET (slot_name = {slot}); ALTER SUBSCRIPTION s ENABLE");
+        pair.target.batch_execute(&sql).await.unwrap();
+    };
+    for _ in 0..2 {
+        switch("restored", "lacking").await;
+        assert!(pair.stops_with("55000").await.contains("no longer has the commit"));
+    }
+    switch("postgres", "behind").await;
+    pair.source.batch_execute("INSERT INTO t VALUES (2, 'b')").await.unwrap();
+    pair.reaches(ROWS, "1a 2b").await;
+
+    restored.batch_execute(&slot("other")).await.unwrap();
+    restored.batch_execute("INSERT INTO t VALUES (3, 'c')").await.unwrap();
+    let end = value(&restored, "SELECT pg_current_wal_lsn()").await;
+    pair.reaches(&format!("SELECT applied_lsn >= '{end}' FROM quorate.subscriptions"), "t").await;
+    switch("restored", "other").await;
+    assert!(pair.stops_with("55000").await.contains("not one that it has sent before"));
+    pair.server.stop().await;
+}
+
 #[tokio::test]
 async fn a_subscription_keeps_no_node_alive() {
     let (source, target) = (Server::start().await, Server::start().await);
@@ -174,4 +209,30 @@ async fn the_code_of_a_table_runs_as_its_owner() {
     let all = "INSERT ann pg_catalog, INSERT ann pg_catalog, TRUNCATE ann pg_catalog, UPDATE ann pg_catalog";
     pair.reaches("SELECT string_agg(event, ', ' ORDER BY event) FROM seen", all).await;
     pair.server.stop().await;
+}
+
+#[tokio::test]
+async fn no_owner_of_a_partitioned_table_gains_the_rights_of_another() {
+    let schema = "CREATE TABLE t (k INT, v TEXT) PARTITION BY LIST (k); CREATE TABLE rest PARTITION OF t DEFAULT";
+    for published in ["TABLE t", "TABLE t WITH (publish_via_partition_root)"] {
+        let pair = Pair::start(schema, "SELECT", published).await;
+        let signing = "CREATE ROLE ann; CREATE ROLE bob; CREATE ROLE boss IN ROLE ann;
+            CREATE FUNCTION sign() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.v = current_user; RETURN NEW; END $$;
+            CREATE TRIGGER sign BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION sign();
+            ALTER TABLE t ENABLE ALWAYS TRIGGER sign";
+        pair.target.batch_execute(signing).await.unwrap();
+        let insert = async |k: usize, [above, below]: [&str; 2]| {
+            let owned = format!("ALTER TABLE t OWNER TO {above}; ALTER TABLE rest OWNER TO {below}");
+            pair.target.batch_execute(&owned).await.unwrap();
+            pair.source.batch_execute(&format!("INSERT INTO t VALUES ({k})")).await.unwrap();
+        };
+        for (k, owners) in [["root", "ann"], ["ann", "root"], ["boss", "ann"], ["ann", "boss"]].into_iter().enumerate()
+        {
+            insert(k, owners).await;
+            pair.reaches(&format!("SELECT v FROM t WHERE k = {k}"), "ann").await;
+        }
+        insert(9, ["ann", "bob"]).await;
+        assert!(pair.stops_with("0A000").await.contains("different owners"));
+        pair.server.stop().await;
+    }
 }

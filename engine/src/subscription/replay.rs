@@ -1,0 +1,83 @@
+//! Checks that a source still has the history that was applied here.
+//!
+//! A source that goes back to an older copy keeps its identifier and its slots, and uses positions a second time. Once it has
+//! written past the subscription, a stream from there would leave its new commits out. Its slot is behind the subscription
+//! then, as it also is after a mere crash. So the stream begins earlier, and must repeat the stored [`Trail`].
+//!
+//! Invariant: nothing is confirmed until it has, since a slot that has moved would hide the difference from the next attempt.
+
+use super::inbox::Event;
+use super::source::{BEGIN_ANEW, unfit};
+use crate::error::{Error, Result};
+use quorate_exec::subscription::{Fingerprint, Position, Subscription, Trail};
+use quorate_pgclient::replication::Lsn;
+use ring::digest::{Context, SHA256};
+
+const DIVERGED: &str = "the source has another history than the one that was applied here";
+
+/// A digest that is stored, and so is the same in every release.
+pub(super) struct Digest(Context);
+
+impl Default for Digest {
+    fn default() -> Digest {
+        Digest(Context::new(&SHA256))
+    }
+}
+
+impl Digest {
+    pub(super) fn add(&mut self, bytes: &[u8]) {
+        self.0.update(bytes);
+    }
+
+    pub(super) fn finish(self) -> u64 {
+        self.0.finish().as_ref().first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes))
+    }
+}
+
+/// The trail that leads to a position. Other publications have another stream, of which nothing is known yet.
+pub(super) fn trail_of(position: &Position, subscription: &Subscription) -> Trail {
+    let mut digest = Digest::default();
+    digest.add(subscription.publications.join("\0").as_bytes());
+    let publications = digest.finish();
+    let stored = position.trail.filter(|trail| trail.publications == publications);
+    stored.unwrap_or(Trail { publications, from: position.applied, commit: None })
+}
+
+/// The part of a stream that has been applied before.
+pub(super) struct Replay {
+    pub from: Lsn,
+    pub until: Lsn,
+    /// The commit at `from`, until it has come.
+    expected: Option<Fingerprint>,
+}
+
+impl Replay {
+    /// The part of the trail that a slot at `confirmed` can send again, if any.
+    pub(super) fn of(position: &Position, subscription: &Subscription, confirmed: Lsn) -> Option<Replay> {
+        let trail = trail_of(position, subscription);
+        let (from, until) = (confirmed.max(Lsn(trail.from)), Lsn(position.applied));
+        (from < until).then_some(Replay { from, until, expected: trail.commit.filter(|_| from.0 == trail.from) })
+    }
+
+    /// Checks the next event, and returns whether it is the first one behind the replay.
+    pub(super) fn ends_before(&mut self, event: &Event) -> Result<bool> {
+        match event {
+            Event::Commit { commit, fingerprint, .. } if *commit < self.until => match self.expected.take() {
+                Some(expected) if *commit == self.from && expected.matches(*fingerprint) => Ok(false),
+                _ => Err(diverged(format!("Its commit at {commit} is not one that it has sent before."))),
+            },
+            Event::Change { commit: at, .. } | Event::Idle(at) if *at < self.until => Ok(false),
+            _ if self.expected.is_some() => Err(diverged(format!("It no longer has the commit at {}.", self.from))),
+            _ => Ok(true),
+        }
+    }
+}
+
+fn diverged(detail: String) -> Error {
+    unfit(DIVERGED.to_owned()).with_detail(detail).with_hint(BEGIN_ANEW)
+}
+
+/// Whether a replay has ended with this error.
+pub(super) fn is_divergence(error: &Error) -> bool {
+    error.message() == DIVERGED
+}
