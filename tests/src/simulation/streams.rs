@@ -1,7 +1,7 @@
 //! Connections that nodes open to the SQL port of others, as a subscription does. The host `n3` is node 3.
 //!
-//! Bytes arrive in order, late, and not while their link is cut. The first connections of a world may break after any
-//! byte. An end learns that the other is gone either at once, or much later, as after a power failure.
+//! Bytes arrive in order, late, and not while their link is cut. The first connections of a world with faults may break
+//! after any byte. An end learns that the other is gone either at once, or much later, as after a power failure.
 
 use super::network::Network;
 use super::trace::Trace;
@@ -28,6 +28,7 @@ const UNNOTICED: Duration = Duration::from_secs(20);
 pub(super) struct Streams {
     network: Network,
     trace: Trace,
+    has_faults: bool,
     state: Mutex<State>,
 }
 
@@ -44,9 +45,9 @@ struct Dialer {
 }
 
 impl Streams {
-    pub(super) fn new(seed: u64, network: Network, trace: Trace) -> Arc<Streams> {
+    pub(super) fn new(seed: u64, network: Network, trace: Trace, has_faults: bool) -> Arc<Streams> {
         let state = State { rng: StdRng::seed_from_u64(seed), listening: BTreeMap::new(), opened: 0 };
-        Arc::new(Streams { network, trace, state: Mutex::new(state) })
+        Arc::new(Streams { network, trace, has_faults, state: Mutex::new(state) })
     }
 
     /// Opens the port of a node that has started, and returns the means by which it reaches the others.
@@ -95,7 +96,7 @@ impl Dial for Dialer {
         let State { rng, listening, opened } = &mut *self.streams.state.lock();
         let (node, runtime) = listening.get(&to).ok_or(io::ErrorKind::ConnectionRefused)?;
         *opened += 1;
-        let breaks = *opened <= FRAGILE && rng.random_bool(0.5);
+        let breaks = streams.has_faults && *opened <= FRAGILE && rng.random_bool(0.5);
         // Of all magnitudes, so that it breaks in the login, in a copy, and far into a stream.
         let magnitude = rng.random_range(8..17);
         let bytes = if breaks { rng.random_range(0..1 << magnitude) } else { usize::MAX };

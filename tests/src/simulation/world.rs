@@ -123,7 +123,7 @@ impl World {
         let world = Arc::new(World {
             seed,
             settings: settings(plan),
-            streams: Streams::new(seed ^ 0x0074_6370, network.clone(), trace.clone()),
+            streams: Streams::new(seed ^ 0x0074_6370, network.clone(), trace.clone(), !plan.faults.is_empty()),
             has_jobs: crate::workload::named(plan.workload).has_jobs(),
             network,
             trace,

@@ -22,13 +22,22 @@ impl Consumer {
 
     /// The changes of the next transaction, and the positions of its messages.
     async fn transaction(&mut self) -> Result<(String, Vec<Lsn>), String> {
+        self.transaction_before(Lsn(u64::MAX)).await.map(Option::unwrap)
+    }
+
+    /// Like [`Consumer::transaction`], but `None` once a keepalive has reached `end`.
+    async fn transaction_before(&mut self, end: Lsn) -> Result<Option<(String, Vec<Lsn>)>, String> {
         let (mut changes, mut positions) = (Vec::new(), Vec::new());
         loop {
             let data = self.0.receive().await.map_err(|error| error.sqlstate)?.unwrap();
-            let FromSender::Data { start, body, .. } = FromSender::decode(data).unwrap() else { continue };
+            let (start, body) = match FromSender::decode(data).unwrap() {
+                FromSender::Data { start, body, .. } => (start, body),
+                FromSender::Keepalive { sent, .. } if sent >= end => return Ok(None),
+                FromSender::Keepalive { .. } => continue,
+            };
             positions.extend((start != Lsn(0)).then_some(start));
             match Message::decode(body).unwrap() {
-                Message::Commit { .. } => return Ok((changes.join(" "), positions)),
+                Message::Commit { .. } => return Ok(Some((changes.join(" "), positions))),
                 Message::Change(Change::Insert { new, .. }) => changes.push(format!("+{}", shown(&new))),
                 Message::Change(Change::Update { new, .. }) => changes.push(format!("={}", shown(&new))),
                 Message::Change(Change::Delete { old, .. }) => changes.push(format!("-{}", shown(old.tuple()))),
@@ -53,6 +62,10 @@ fn shown(tuple: &Tuple) -> String {
     tuple.iter().filter_map(text).collect::<Vec<_>>().join(",")
 }
 
+async fn newest_position(client: &Client) -> Lsn {
+    client.query_one("SELECT pg_current_wal_lsn()::text", &[]).await.unwrap().get::<_, &str>(0).parse().unwrap()
+}
+
 /// A server with the slot `s`, which begins behind `schema`.
 async fn publishing(schema: &str) -> (Server, Client) {
     let server = Server::start().await;
@@ -68,11 +81,17 @@ async fn expect(schema: &str, steps: &[(&str, &str)]) {
     for (text, _) in steps {
         client.batch_execute(text).await.unwrap();
     }
+    let end = newest_position(&client).await;
     let mut consumer = Consumer::of(&server, "root").await.unwrap();
     consumer.start(Lsn(0)).await.unwrap();
     for (text, changes) in steps.iter().filter(|(_, changes)| !changes.is_empty()) {
-        assert_eq!(consumer.transaction().await.unwrap().0, *changes, "{text}");
+        assert_eq!(
+            consumer.transaction_before(end).await.unwrap().map(|sent| sent.0).as_deref(),
+            Some(*changes),
+            "{text}"
+        );
     }
+    assert_eq!(consumer.transaction_before(end).await.unwrap(), None);
     server.stop().await;
 }
 
@@ -189,8 +208,7 @@ async fn a_stream_ends_with_the_rights_of_its_role() {
         ("ALTER ROLE ann NOREPLICATION", "ALTER ROLE ann REPLICATION"),
     ] {
         client.batch_execute("GRANT SELECT ON t TO ann").await.unwrap();
-        let now = client.query_one("SELECT pg_current_wal_lsn()::text", &[]).await.unwrap();
-        consumer.start(now.get::<_, &str>(0).parse().unwrap()).await.unwrap();
+        consumer.start(newest_position(&client).await).await.unwrap();
         client.batch_execute(take).await.unwrap();
         client.batch_execute("INSERT INTO t SELECT count(*) FROM t").await.unwrap();
         assert_eq!(consumer.transaction().await.unwrap_err(), "42501", "{take}");

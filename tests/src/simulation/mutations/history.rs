@@ -73,4 +73,9 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "a subscription applies the commits that the first copy of a table holds already",
         finder: Finder::Seed { workload: "subscription", seed: 2, within: None },
     },
+    Mutation {
+        name: "subscription-retries-unknown",
+        what: "a subscription repeats a commit whose outcome is unknown, without reading its position again",
+        finder: Finder::Test("a_subscription_applies_a_commit_of_unknown_outcome_once"),
+    },
 ];
