@@ -114,9 +114,15 @@ fn a_move_survives_a_kill_and_ends_only_when_both_sides_are_equal() {
 
     let remedy = "ALTER TABLE public.log REPLICA IDENTITY FULL;";
     it.source("SET ROLE mover; CREATE TABLE twice (a int, b int GENERATED ALWAYS AS (a * 2) STORED PRIMARY KEY)");
-    it.migrate(&["--accept-losses"], 4, &[remedy, "CREATE TABLE public.shape", "\n    public.twice", "3 blockers"]);
-    it.source(&format!("{remedy} DROP TABLE twice; GRANT UPDATE ON log TO mover"));
-    it.migrate(&[], 4, &["0 blockers", "--accept-losses"]);
+    it.source(
+        "CREATE ROLE other; CREATE TABLE whole (id int PRIMARY KEY) PARTITION BY LIST (id);
+         CREATE TABLE part PARTITION OF whole DEFAULT; ALTER TABLE whole OWNER TO other; ALTER TABLE part OWNER TO mover;
+         GRANT SELECT ON whole TO mover",
+    );
+    let blockers = [remedy, "\n    public.twice", "one owner\n    public.part", "switch\n    public.log", "4 blockers"];
+    it.migrate(&["--accept-losses"], 4, &blockers);
+    it.source(&format!("{remedy} DROP TABLE twice, whole; GRANT UPDATE ON log TO mover"));
+    it.migrate(&[], 4, &["0 blockers", "CREATE TABLE public.shape", "--accept-losses"]);
     it.migrate(&["--check", "--accept-losses"], 0, &["their rows do not move\n    public.shape"]);
     assert_eq!((&*it.source(made), &*it.target("SELECT count(*) FROM pg_roles WHERE rolname = 'mover'")), ("0", "0"));
 

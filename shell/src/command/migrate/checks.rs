@@ -171,6 +171,13 @@ pub(super) async fn tables(source: &mut Source, tables: &BTreeSet<Name>, report:
     );
     let text = "the hash of these tables' keys would put rows into other partitions; move such a database with pg_dump";
     report.list(Level::Blocker, text, source.session.names::<Vec<_>>(&condition).await?);
+    // A subscription writes to a partition as the one of its owners and its parents' whose rights all of them have.
+    let condition = "c.relispartition AND (WITH owners AS (SELECT t.relowner AS id FROM pg_partition_ancestors(c.oid) a \
+        JOIN pg_class t ON t.oid = a.relid JOIN pg_roles r ON r.oid = t.relowner WHERE NOT r.rolsuper) \
+        SELECT bool_and(EXISTS (SELECT FROM owners o WHERE NOT pg_has_role(o.id, l.id, 'USAGE'))) FROM owners l)";
+    let found: BTreeSet<Name> = source.session.names(condition).await?;
+    let text = "these partitions and their parents have unrelated owners; give them one owner";
+    report.list(Level::Blocker, text, found.intersection(tables));
     Ok(is_readable)
 }
 
