@@ -7,9 +7,11 @@
 //!   scan as of 50     † † † † † a b c        nothing in [start, a) between the newest † and 50
 //!   scan as of 70     ──────────► a ...      begins at a, if nothing was written there in (50, 70]
 //! ```
-//! A write removes nothing here: the recent writes show whether a span has changed since.
+//! A write removes nothing here. A scan uses a span up to the first key that the recent writes show as changed between
+//! the two IDs. So neither a writer at the tail of a queue nor a reader that began before the last deletion has to start
+//! over at the first tombstone.
 
-use super::recent::{Change, Recent};
+use super::recent::Recent;
 use crate::TxnId;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
@@ -26,7 +28,7 @@ const MAX_BYTES: usize = 4 << 20;
 pub struct Vacancy {
     /// The span.
     pub span: Span,
-    /// The greatest ID of the span's versions: it has been vacant since then.
+    /// No version of the span has a greater ID: it has been vacant since then.
     pub since: TxnId,
 }
 
@@ -86,13 +88,19 @@ impl Vacant {
         let up_to = if reverse { Bound::Excluded(span.end.as_slice()) } else { Bound::Included(span.start.as_slice()) };
         let (start, found) = self.found.range::<[u8], _>((Bound::Unbounded, up_to)).next_back()?;
         let reaches = if reverse { found.end >= span.end } else { found.end > span.start };
-        if !reaches || at < found.since {
+        if !reaches {
             return None;
         }
         let vacant = Span { start: start.clone(), end: found.end.clone() }.intersect(span)?;
-        let unchanged =
-            at <= found.seen || recent.changed(&vacant, found.seen, at) == Change::No || planted("vacancies-unchecked");
-        unchanged.then_some(Vacancy { span: vacant, since: found.since })
+        // Outside the time in which the span is known to be vacant, a key is absent if it has not changed in between.
+        let span = if at < found.since && !planted("vacancies-backdated") {
+            recent.unwritten(vacant, reverse, at)?
+        } else if at > found.seen && !planted("vacancies-unchecked") {
+            recent.unwritten(vacant, reverse, found.seen)?
+        } else {
+            vacant
+        };
+        Some(Vacancy { span, since: found.since.min(at) })
     }
 }
 
@@ -107,22 +115,25 @@ mod tests {
     }
 
     #[test]
-    fn a_vacancy_serves_whoever_begins_in_it_as_long_as_nothing_is_written_there() {
+    fn a_vacancy_serves_whoever_begins_in_it_up_to_the_first_change() {
         let (vacant, mut recent) = (vacant(), Recent::new(TxnId(10)));
+        recent.wrote(b"e".to_vec(), TxnId(40));
         let ends = |span: Span, reverse, at, recent: &Recent| {
             vacant.at_border(&span, reverse, TxnId(at), recent).map(|vacancy| vacancy.span)
         };
         let (whole, from_c) = (Some(Span::new("b", "f")), Some(Span::new("c", "f")));
         assert_eq!(ends(Span::new("b", "z"), false, 60, &recent), whole);
         assert_eq!(ends(Span::new("c", "z"), false, 40, &recent), from_c, "it was so since 40");
-        assert_eq!(ends(Span::new("c", "z"), false, 39, &recent), None, "a deleted key was visible then");
+        assert_eq!(ends(Span::new("c", "z"), false, 39, &recent), Some(Span::new("c", "e")), "e was visible then");
         assert_eq!(ends(Span::new("a", "z"), false, 60, &recent), None, "there may be keys before it");
         assert_eq!(ends(Span::new("f", "z"), false, 60, &recent), None);
         assert_eq!(ends(Span::new("a", "f"), true, 60, &recent), whole);
         assert_eq!(ends(Span::new("c", "e"), true, 60, &recent), Some(Span::new("c", "e")), "no more than is scanned");
         assert_eq!(ends(Span::new("a", "g"), true, 60, &recent), None);
         recent.wrote(b"d".to_vec(), TxnId(55));
-        assert_eq!(ends(Span::new("b", "z"), false, 60, &recent), None);
+        assert_eq!(ends(Span::new("b", "z"), false, 60, &recent), Some(Span::new("b", "d")));
+        assert_eq!(ends(Span::new("d", "z"), false, 60, &recent), None);
+        assert_eq!(ends(Span::new("a", "f"), true, 60, &recent), Some(Span::new("d\0", "f")));
         assert_eq!(ends(Span::new("b", "z"), false, 50, &recent), whole, "written later than that");
     }
 
@@ -139,7 +150,9 @@ mod tests {
     #[test]
     fn what_is_older_than_the_recent_writes_does_not_count() {
         let recent = Recent::new(TxnId(51));
-        assert_eq!(vacant().at_border(&Span::new("b", "z"), false, TxnId(60), &recent), None);
+        for at in [39, 60] {
+            assert_eq!(vacant().at_border(&Span::new("b", "z"), false, TxnId(at), &recent), None);
+        }
     }
 
     #[test]

@@ -64,6 +64,16 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Seed { workload: "index", seed: 0, within: Some(200) },
     },
     Mutation {
+        name: "vacancies-backdated",
+        what: "scans step over keys that were deleted after their ID",
+        finder: Finder::Test("scans_find_the_keys_of_their_id"),
+    },
+    Mutation {
+        name: "vacancy-cut-late",
+        what: "a descending scan steps over all but the least of the deleted keys that were written again",
+        finder: Finder::Test("scans_find_the_keys_of_their_id"),
+    },
+    Mutation {
         name: "history-unfenced",
         what: "reads pass below what is collected",
         finder: Finder::Seed { workload: "bank", seed: 8, within: Some(200) },

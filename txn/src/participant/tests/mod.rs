@@ -16,4 +16,5 @@ mod planted;
 mod reserve;
 mod sleep;
 mod token;
+mod vacancies;
 mod world;

@@ -1,6 +1,6 @@
 //! Tests of this folder fail when the bug that they guard against is planted.
 
-use super::{changes, collect, large, leases, locks, one, pipeline, reserve};
+use super::{changes, collect, large, leases, locks, one, pipeline, reserve, vacancies};
 use quorate_storage::mutation::assert_noticed;
 
 #[test]
@@ -76,4 +76,14 @@ fn drawn_below_read_id() {
 #[test]
 fn invalid_read_unsettled() {
     assert_noticed("invalid-read-unsettled", one::a_refused_commit_stays_refused_when_its_columns_change_back);
+}
+
+#[test]
+fn vacancies_backdated() {
+    assert_noticed("vacancies-backdated", vacancies::scans_find_the_keys_of_their_id);
+}
+
+#[test]
+fn vacancy_cut_late() {
+    assert_noticed("vacancy-cut-late", vacancies::scans_find_the_keys_of_their_id);
 }
