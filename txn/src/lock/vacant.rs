@@ -59,11 +59,15 @@ impl Vacant {
             *self = Vacant::default();
         }
         let Vacancy { span, since } = self.with_neighbours(vacancy, seen);
-        let known = self.found.get(&span.start);
-        if known.is_none_or(|known| known.seen <= seen) {
-            self.bytes += if known.is_none() { span.start.len() + span.end.len() } else { 0 };
-            self.found.insert(span.start, Found { end: span.end, since, seen });
+        if self.found.get(&span.start).is_some_and(|known| known.seen > seen) {
+            return;
         }
+        // An older vacancy that begins within this one would hide it from `at_border` and from the scan's next page.
+        for (start, older) in self.found.extract_if(&span.start..&span.end, |_, known| known.seen <= seen) {
+            self.bytes -= start.len() + older.end.len();
+        }
+        self.bytes += span.start.len() + span.end.len();
+        self.found.insert(span.start, Found { end: span.end, since, seen });
     }
 
     /// Merges adjacent vacancies: one scan finds them page by page, and the next should skip them all at once.
@@ -72,6 +76,7 @@ impl Vacant {
             && behind.get().seen == seen
         {
             let behind = behind.remove();
+            self.bytes -= span.end.len() + behind.end.len();
             (span.end, since) = (behind.end, since.max(behind.since));
         }
         let before =
@@ -145,6 +150,19 @@ mod tests {
         }
         let found = vacant.at_border(&Span::new("a", "z"), false, TxnId(50), &Recent::new(TxnId(0)));
         assert_eq!(found, Some(Vacancy { span: Span::new("a", "h"), since: TxnId(45) }));
+    }
+
+    #[test]
+    fn older_vacancies_within_the_pages_do_not_keep_them_apart() {
+        let mut vacant = Vacant::default();
+        for (start, end, seen) in [("b", "c", 30), ("e", "h", 30), ("a", "d", 50), ("d", "g", 50), ("g", "k", 50)] {
+            vacant.note(Vacancy { span: Span::new(start, end), since: TxnId(20) }, TxnId(seen));
+        }
+        for reverse in [false, true] {
+            let found = vacant.at_border(&Span::new("a", "k"), reverse, TxnId(50), &Recent::new(TxnId(40)));
+            assert_eq!(found.map(|vacancy| vacancy.span), Some(Span::new("a", "k")));
+        }
+        assert_eq!((vacant.found.len(), vacant.bytes), (1, 2));
     }
 
     #[test]
