@@ -26,8 +26,12 @@ pub(super) async fn tables(
     tables: &BTreeSet<Name>,
 ) -> Result<Compared, Stop> {
     let mut columns: BTreeMap<Name, Vec<String>> = BTreeMap::new();
-    for [schema, name, column] in source.rows(&sql::columns()).await? {
-        columns.entry(Name::new(schema, name)).or_default().push(identifier(&column));
+    let vectors: BTreeSet<[String; 3]> = source.rows(&sql::vector_columns()).await?.into_iter().collect();
+    for found in source.rows(&sql::columns()).await? {
+        let is_vector = vectors.contains(&found);
+        let [schema, name, column] = found;
+        let value = if is_vector { without_negative_zeros(&column) } else { identifier(&column) };
+        columns.entry(Name::new(schema, name)).or_default().push(value);
     }
     let (mut compared, mut progress) = (Compared::default(), Progress::new(context, "compare"));
     for (done, table) in tables.iter().enumerate() {
@@ -51,6 +55,11 @@ pub(super) async fn tables(
         });
     }
     Ok(compared)
+}
+
+/// The text of a column of vectors with 0 for each -0, as the target stores it. Rounding to a `halfvec` makes many.
+fn without_negative_zeros(column: &str) -> String {
+    format!("replace(replace({}::text, '-0,', '0,'), '-0]', '0]')", identifier(column))
 }
 
 /// The query for the count and the checksum. The sum of the rows' hashes does not depend on their order, and unlike

@@ -57,9 +57,21 @@ impl fmt::Display for Name {
 
 /// The query for the columns of all tables that can be published, in their order: schema, table and name.
 pub(super) fn columns() -> String {
+    columns_where("true")
+}
+
+/// Like [`columns`], for those of pgvector's types, of domains over them, and of arrays of either.
+pub(super) fn vector_columns() -> String {
+    columns_where(
+        "a.atttypid IN (SELECT unnest(ARRAY[t.oid, t.typarray]) FROM pg_type t, pg_proc p \
+         WHERE p.oid = t.typoutput AND p.proname IN ('vector_out', 'halfvec_out'))",
+    )
+}
+
+fn columns_where(condition: &str) -> String {
     format!(
         "SELECT n.nspname, c.relname, a.attname FROM pg_attribute a, {RELATIONS} AND {PUBLISHABLE} \
-         AND a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY c.oid, a.attnum"
+         AND a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped AND {condition} ORDER BY c.oid, a.attnum"
     )
 }
 
