@@ -1,0 +1,98 @@
+"""Searches the same vectors with pgvector and with Quorate; benches/vectors.sh starts both.
+
+The queries are glosses that the table does not hold. They are sent in binary to a prepared statement, by one client. A time is the
+median of five turns, which the systems take alternately after one that warms up. Every answer is checked against NumPy's.
+
+PostgreSQL is set up for its best: the vectors lie inline in a frozen table that fits its buffers, and JIT is off. It runs once with
+one process, and once with as many as there are cores. The ratios are to the better of the two, for elapsed and for CPU time each.
+"""
+
+import argparse
+import os
+from pathlib import Path
+from statistics import median
+from typing import NamedTuple
+
+import numpy as np
+from data import binary, distances, split
+from servers import Pgvector, Server, Took
+
+NEAREST = 10
+TURNS = 5
+# Sums in single precision may swap rows whose distances differ by less.
+ROUNDING = 1e-6
+
+
+class Bench(NamedTuple):
+    pgvector: Pgvector
+    quorate: Server
+    rows: np.ndarray
+    queries: np.ndarray
+
+
+def medians(turns: list[Took]) -> Took:
+    return Took(median(turn.elapsed for turn in turns), median(turn.cpu for turn in turns))
+
+
+def check_exact(name: str, found: list[list[int]], true: np.ndarray) -> None:
+    for number, (ids, to_rows) in enumerate(zip(found, true, strict=True)):
+        if len(set(ids)) != NEAREST or np.abs(to_rows[ids] - np.sort(to_rows)[:NEAREST]).max() > ROUNDING:
+            raise SystemExit(f"{name} finds {ids} for query {number}; the nearest rows are {np.argsort(to_rows)[:NEAREST].tolist()}")
+
+
+def scan(bench: Bench, kind: str, operator: str) -> None:
+    statement = f"SELECT id FROM items ORDER BY embedding {operator} $1::{kind} LIMIT {NEAREST}"
+    queries = [binary(query, kind) for query in bench.queries]
+    true = distances(bench.rows, bench.queries, kind, operator)
+
+    def turn(server: Server, workers: int = 0) -> Took:
+        if isinstance(server, Pgvector):
+            server.use_workers(workers)
+        found, took = server.search(statement, queries)
+        check_exact("pgvector" if server is bench.pgvector else "Quorate", found, true)
+        return took
+
+    workers = len(os.sched_getaffinity(0)) - 1
+    turns = [(turn(bench.pgvector), turn(bench.pgvector, workers), turn(bench.quorate)) for _ in range(1 + TURNS)]
+    alone, parallel, ours = (medians(list(each)) for each in zip(*turns[1:], strict=True))
+    times = (f"{took.elapsed * 1e3:.1f}; {took.cpu * 1e3:.1f}" for took in (alone, parallel, ours))
+    ratios = f"{ours.elapsed / min(alone.elapsed, parallel.elapsed):.2f}; {ours.cpu / min(alone.cpu, parallel.cpu):.2f}"
+    print(f"| `{kind} {operator}` |", " | ".join([*times, ratios]), "|", flush=True)
+
+
+def exact(bench: Bench) -> None:
+    print("| exact scan, ms: elapsed; CPU | pgvector, one process | pgvector, parallel | Quorate | ratio |\n|---|---|---|---|---|")
+    for kind, operators in ("vector", ["<->", "<#>", "<=>"]), ("halfvec", ["<=>"]):
+        for server in bench.pgvector, bench.quorate:
+            server.create(kind, bench.rows.shape[1])
+            server.load(bench.rows, kind)
+            server.settle()
+        for operator in operators:
+            scan(bench, kind, operator)
+
+
+PARTS = {"exact": exact}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("vectors", type=Path, help="the output of embed.py")
+    parser.add_argument("parts", nargs="*", help=f"of {', '.join(PARTS)}; all by default")
+    for system in "--pgvector", "--quorate":
+        parser.add_argument(system, nargs=2, metavar=("URL", "PID"), required=True)
+    parser.add_argument("--rows", type=int, help="all by default")
+    parser.add_argument("--queries", type=int, default=20)
+    options = parser.parse_args()
+    if unknown := set(options.parts) - set(PARTS):
+        parser.error(f"unknown part {min(unknown)}")
+
+    rows, queries = split(options.vectors)
+    pgvector, quorate = Pgvector(options.pgvector[0], int(options.pgvector[1])), Server(options.quorate[0], int(options.quorate[1]))
+    bench = Bench(pgvector, quorate, rows[: options.rows], queries[: options.queries])
+    print(f"{len(bench.rows)} rows of {rows.shape[1]} dimensions, {len(bench.queries)} queries")
+    for part in options.parts or PARTS:
+        PARTS[part](bench)
+
+
+if __name__ == "__main__":
+    main()
