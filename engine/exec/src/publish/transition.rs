@@ -6,6 +6,7 @@
 //!   ATTACH                       they come there, and go from the table that they were sent as
 //!   CREATE TABLE AS, RESTORE     the rows come
 //!   DROP, UNDROP                 nothing: the consumer has kept the rows
+//!   UNDROP, and a loss of rows   the rows that the consumer has kept go, and all rows come
 //! ```
 //! Rows go by deletes, which spare the rows that the consumer has from elsewhere. A Truncate stands for TRUNCATE, and for rows that no
 //! key names. It must mean all rows of the consumer's table, and include all tables that refer to it: PostgreSQL refuses any other.
@@ -22,6 +23,8 @@ pub(super) struct Transition<'s> {
     /// One table for each name that is truncated.
     pub truncated: Vec<&'s Member>,
     pub emptied: Vec<&'s Member>,
+    /// One table for each name that is truncated and did not exist before the commit.
+    pub outdated: Vec<&'s Member>,
     /// All their rows are sent as inserts.
     pub loaded: Vec<&'s Member>,
     /// Their changes in the commit are left out.
@@ -31,8 +34,7 @@ pub(super) struct Transition<'s> {
 impl<'s> Transition<'s> {
     pub fn between(before: &'s Selection, after: &'s Selection) -> Transition<'s> {
         let mut transition = Transition::default();
-        let mut by_target: BTreeMap<u32, Vec<&Member>> = BTreeMap::new();
-        before.members.values().for_each(|member| by_target.entry(member.target()).or_default().push(member));
+        let by_target = members_by_target(before);
         let loses_rows = |member: &&Member| has_lost_rows(member, before, after) && sends_loss(member, after);
         let is_whole =
             |members: &Vec<&Member>| members.iter().all(|member| loses_rows(member) && needs_truncate(member, after));
@@ -51,7 +53,11 @@ impl<'s> Transition<'s> {
                 transition.emptied.extend(members.iter().copied().filter(loses_rows));
             }
         }
-        for member in after.members.values().filter(|member| has_new_rows(member, before)) {
+        let mut outdated = members_by_target(after);
+        outdated.retain(|_, members| is_outdated(members, before));
+        transition.outdated = outdated.values().map(|members| members[0]).collect();
+        let is_sent = |member: &&Member| has_new_rows(member, before) || outdated.contains_key(&member.target());
+        for member in after.members.values().filter(is_sent) {
             let former = before.members.get(&member.table.id.0);
             // The consumer still has the rows of a rewrite whose loss is not sent.
             let is_kept = former.is_some_and(|it| is_reshaped(&it.table, &member.table) && !sends_loss(it, after));
@@ -64,10 +70,32 @@ impl<'s> Transition<'s> {
     }
 }
 
+fn members_by_target(selection: &Selection) -> BTreeMap<u32, Vec<&Member>> {
+    let mut by_target: BTreeMap<u32, Vec<&Member>> = BTreeMap::new();
+    selection.members.values().for_each(|member| by_target.entry(member.target()).or_default().push(member));
+    by_target
+}
+
+/// Whether a table has the rows with which UNDROP last brought it back.
+fn is_back(table: &Table) -> bool {
+    table.provenance.undropped == Some(table.primary.id)
+}
+
+/// Whether the commit has undropped the table that these are sent as, and taken rows from it. The catalog before the commit lacks
+/// the table, so only a Truncate can remove those rows.
+fn is_outdated(members: &[&Member], before: &Selection) -> bool {
+    let (published, is_new) = (&members[0].published, |table: &Table| before.catalog.table(table.id).is_none());
+    let target = &published.table;
+    let kept = || members.iter().filter(|member| is_new(&member.table) && is_back(&member.table)).count() as u64;
+    is_new(target)
+        && target.provenance.undropped.is_some()
+        && published.publishes(Operation::Truncate)
+        && (!is_back(target) || kept() != target.provenance.leaves)
+}
+
 /// Whether the rows of a table are new under the name that they are sent as. A table that only joins a publication has none:
 /// the consumer copies it.
 fn has_new_rows(member: &Member, before: &Selection) -> bool {
-    let is_back = |table: &Table| table.provenance.undropped == Some(table.primary.id);
     match before.catalog.table(member.table.id) {
         Some(former) => former.primary.id != member.table.primary.id || !before.is_within(former, member.target()),
         None => !is_back(&member.table) || !is_back(&member.published.table),

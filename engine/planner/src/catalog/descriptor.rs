@@ -157,9 +157,11 @@ pub struct Provenance {
     pub truncations: u64,
     /// The primary index with which UNDROP last brought the table back under its own name.
     pub undropped: Option<IndexId>,
+    /// The number of tables that stored its rows before that drop: itself, or its lowest partitions.
+    pub leaves: u64,
 }
 
-tagged! { struct Provenance { 1 truncations, 2 undropped } }
+tagged! { struct Provenance { 1 truncations, 2 undropped, 3 leaves } }
 
 /// Names and values from WITH (...), in the order of `pg_class.reloptions`. They have no effect.
 pub type StorageOptions = Vec<(String, String)>;

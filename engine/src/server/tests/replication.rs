@@ -161,6 +161,27 @@ async fn a_rewrite_is_no_truncation_and_an_undrop_adds_no_rows() {
 }
 
 #[tokio::test]
+async fn rows_that_an_undropping_transaction_removes_do_not_stay() {
+    let schema = "CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY LIST (id);
+        CREATE TABLE one PARTITION OF t FOR VALUES IN (1); CREATE TABLE two PARTITION OF t FOR VALUES IN (2);
+        CREATE TABLE three PARTITION OF t FOR VALUES IN (3); CREATE TABLE plain (id int PRIMARY KEY);
+        CREATE PUBLICATION p FOR ALL TABLES WITH (publish_via_partition_root)";
+    let steps = [
+        ("INSERT INTO t VALUES (1, 1), (2, 2), (3, 3); INSERT INTO plain VALUES (7)", "+1,1 +2,2 +3,3 +7"),
+        ("DROP TABLE t, plain", ""),
+        ("UNDROP TABLE t", ""),
+        ("DROP TABLE t", ""),
+        ("UNDROP TABLE t; DROP TABLE three", "T1 +1,1 +2,2"),
+        ("DROP TABLE t", ""),
+        ("UNDROP TABLE t; TRUNCATE two", "T1 +1,1"),
+        ("DROP TABLE t", ""),
+        ("UNDROP TABLE t; ALTER TABLE t ALTER n TYPE int USING n + 1", "T1 +1,2"),
+        ("UNDROP TABLE plain; TRUNCATE plain; INSERT INTO plain VALUES (8)", "T1 +8"),
+    ];
+    expect(schema, &steps).await;
+}
+
+#[tokio::test]
 async fn a_name_means_the_publication_that_had_it_at_the_commit() {
     let schema = "CREATE TABLE a (id int); CREATE TABLE b (id int);
         CREATE PUBLICATION p FOR TABLE a; CREATE PUBLICATION next FOR TABLE b";
