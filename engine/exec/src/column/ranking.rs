@@ -73,6 +73,12 @@ impl Ranking {
         rows
     }
 
+    /// A value that the first key of no further row may exceed, if that key is an ascending double and enough rows are kept.
+    pub fn cutoff(&self) -> Option<f64> {
+        let (column, _) = self.keys.first().filter(|(_, direction)| !direction.descending)?;
+        self.rows.columns.get(*column)?.value(self.last_kept?).as_f64()
+    }
+
     /// Keeps `rows` of a batch.
     pub fn append(&mut self, batch: &ColumnBatch, rows: &[u32]) {
         self.rows.extend_from(batch, rows);

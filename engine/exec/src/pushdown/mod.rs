@@ -4,7 +4,7 @@
 //!   SELECT n % 10, sum(n) FROM big GROUP BY 1
 //!
 //!   gateway       plan::fragment + constants + layout ─► program       columns.rs, wire.rs
-//!   leaseholder   pairs ─► batches ─► kernels ─► selected rows         reduction.rs
+//!   leaseholder   pairs ─► batches ─► kernels ─► selected rows         reduction.rs, cutoff.rs
 //!                 ─► (key, count, sum) per group                       output.rs
 //!   gateway       merges the groups of the pieces in key order
 //! ```
@@ -16,6 +16,7 @@
 //! leaseholder declines, and the gateway's own evaluation reports it.
 
 mod columns;
+mod cutoff;
 mod output;
 mod reduction;
 mod wire;

@@ -6,6 +6,7 @@ use crate::column::{
     ColumnBatch, Columns, Direction, GroupTable, Kernel, KernelReader, MOST_RANKED, Partials, Ranking, Selected,
     Vector, all_rows,
 };
+use quorate_function::extension::vector::Query;
 use quorate_planner::plan::fragment::{Code, Fold, PartialCall};
 use quorate_types::{Numeric, Value};
 use std::borrow::Cow;
@@ -129,6 +130,19 @@ impl Output {
             Form::First(first) => first.add(pairs, rows)?,
         }
         Some(())
+    }
+
+    /// The slot and the vector of an order by distance, if nothing else is computed that could fail in a distant row.
+    pub(super) fn nearest(&self) -> Option<(usize, &Query)> {
+        let Form::First(First { keys, checks, .. }) = &self.form else { return None };
+        let (Kernel::Distance(input, query), others) = keys.split_first()? else { return None };
+        let Kernel::Column(slot) = **input else { return None };
+        others.iter().chain(checks).all(|other| matches!(other, Kernel::Column(_))).then_some((slot, query))
+    }
+
+    /// See [`Ranking::cutoff`].
+    pub(super) fn cutoff(&self) -> Option<f64> {
+        if let Form::First(first) = &self.form { first.ranking.cutoff() } else { None }
     }
 
     pub(super) fn is_full(&self) -> bool {

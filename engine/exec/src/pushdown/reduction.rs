@@ -3,6 +3,7 @@
 //! A batch ends by the number and the size of its pairs alone, so the output does not depend on how the pairs arrive.
 
 use super::columns::{self, MARK, Wire};
+use super::cutoff::Cutoff;
 use super::output::Output;
 use super::wire::{MOST_PROGRAM_BYTES, Program, Source, decode_values};
 use crate::column::{Columns, Kernel, KernelReader, KeyFilter, StoredColumn, StoredPairs, all_rows, type_of};
@@ -39,6 +40,7 @@ struct RowReduction {
     /// Key filters by column id, which drop a row before it enters a batch; and the others, by slot.
     row_filters: Vec<(u32, KeyFilter)>,
     key_filters: Vec<(u16, KeyFilter)>,
+    cutoff: Option<Cutoff>,
     conditions: Vec<Kernel>,
     output: Output,
 }
@@ -49,8 +51,17 @@ impl RowReduction {
         let conditions = reader.optional(fragment.filter.as_deref())?.into_iter().collect();
         let output = Output::of_rows(fragment.grouping, &mut reader)?;
         let pairs = stored_pairs(source, &reader.slots, &[])?;
-        let (row_filters, key_filters) = Default::default();
-        Some(RowReduction { pairs, bytes: 0, batch_rows: BATCH_ROWS, row_filters, key_filters, conditions, output })
+        let (row_filters, key_filters, cutoff) = Default::default();
+        Some(RowReduction {
+            pairs,
+            bytes: 0,
+            batch_rows: BATCH_ROWS,
+            row_filters,
+            key_filters,
+            cutoff,
+            conditions,
+            output,
+        })
     }
 
     fn of_columns(wire: Wire) -> Option<RowReduction> {
@@ -60,11 +71,13 @@ impl RowReduction {
         }
         let mut reader = KernelReader::new(decode_values(&constants)?);
         let output = Output::of_columns(output, batch_rows, &mut reader)?;
+        // A condition must see every row, since it may fail, and it spares the distances of those that it drops.
+        let cutoff = if conditions.is_empty() { cutoff_of(&output, &source) } else { None };
         let conditions = conditions.iter().map(|condition| reader.read(condition)).collect::<Option<_>>()?;
         let (row_filters, key_filters) = divide_filters(key_filters, &source);
         reader.slots.extend(key_filters.iter().map(|(slot, _)| usize::from(*slot)));
         let pairs = stored_pairs(source, &reader.slots, &decode_values(&defaults)?)?;
-        Some(RowReduction { pairs, bytes: 0, batch_rows, row_filters, key_filters, conditions, output })
+        Some(RowReduction { pairs, bytes: 0, batch_rows, row_filters, key_filters, cutoff, conditions, output })
     }
 
     fn end_batch(&mut self) -> Option<()> {
@@ -77,6 +90,9 @@ impl RowReduction {
             rows = condition.select(&self.pairs, &rows)?;
         }
         self.output.add(&self.pairs, &rows)?;
+        if let Some(cutoff) = &mut self.cutoff {
+            cutoff.distance = self.output.cutoff();
+        }
         self.pairs.clear();
         self.bytes = 0;
         Some(())
@@ -85,7 +101,9 @@ impl RowReduction {
 
 impl Reduction for RowReduction {
     fn add(&mut self, key: &[u8], value: &[u8]) -> Option<()> {
-        if self.row_filters.iter().any(|(id, filter)| filter.excludes(value, *id)) {
+        if self.row_filters.iter().any(|(id, filter)| filter.excludes(value, *id))
+            || self.cutoff.as_ref().is_some_and(|cutoff| cutoff.excludes(value))
+        {
             return Some(());
         }
         self.pairs.push(key, value)?;
@@ -102,6 +120,11 @@ impl Reduction for RowReduction {
         self.end_batch()?;
         self.output.finish()
     }
+}
+
+fn cutoff_of(output: &Output, source: &Source) -> Option<Cutoff> {
+    let (Source::Row(columns), (slot, query)) = (source, output.nearest()?) else { return None };
+    columns.iter().find(|(_, own, _)| *own == slot).map(|(id, ..)| Cutoff::new(*id, query.clone()))
 }
 
 /// The filters on integer columns of rows, by ascending id since the first columns are found soonest, and the others.

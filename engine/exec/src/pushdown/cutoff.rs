@@ -1,0 +1,31 @@
+//! `Cutoff`: drops the rows that are too far from a vector to be among the nearest, before they are copied into a batch.
+
+use quorate_function::extension::vector::Query;
+use quorate_types::row::{Field, locate_fields};
+
+/// The distance that a row must not exceed.
+pub(super) struct Cutoff {
+    /// The id of the column with the vectors.
+    column: u32,
+    query: Query,
+    /// That of the last of the nearest rows so far; `None` until there are enough.
+    pub(super) distance: Option<f64>,
+}
+
+impl Cutoff {
+    pub(super) fn new(column: u32, query: Query) -> Cutoff {
+        Cutoff { column, query, distance: None }
+    }
+
+    /// A row without a distance is left to the batch, where it is NULL, has a default, or fails.
+    #[inline]
+    pub(super) fn excludes(&self, row: &[u8]) -> bool {
+        self.distance.is_some_and(|most| self.distance_of(row).is_some_and(|own| own > most))
+    }
+
+    fn distance_of(&self, row: &[u8]) -> Option<f64> {
+        let mut fields = [Field::ABSENT];
+        locate_fields(row, 0, &[self.column], &mut fields)?;
+        self.query.distance(fields[0].bytes(row)?)
+    }
+}
