@@ -100,6 +100,13 @@ a | b | c | d | e | f
 1 | x | NULL | NULL | NULL | NULL
 SELECT 1
 
+-- The second argument of NULLIF does not take the modifier of the first.
+SELECT nullif(1.2::numeric(3,1), 1.24) AS a, nullif('a'::char(1), 'ab') AS b, nullif(B'101'::bit(3), '1') AS c
+----
+a | b | c
+1.2 | a | 101
+SELECT 1
+
 SELECT pg_typeof(nullif('a'::varchar, 'b'::varchar)) AS a, pg_typeof(nullif(1, 2::int8)) AS b, pg_typeof(nullif(1, 2.5)) AS c,
        pg_typeof(nullif(date '2024-02-29', now())) AS d, nullif(1::int2, 1) AS e, nullif('a', 'b') AS f
 ----

@@ -142,7 +142,7 @@ impl Binder<'_> {
             ty => ty.clone(),
         };
         let left = self.coerce(left, &ty, CastKind::Implicit, call.span)?;
-        let right = self.coerce(right, &ty, CastKind::Implicit, call.span)?;
+        let right = self.coerce(right, &ty.without_modifiers(), CastKind::Implicit, call.span)?;
         let value = Expr::Call { function: &syntax::NULLIF, args: vec![left, right], ty: ty.clone() };
         if has_own_operator && given != ty {
             return self.coerce(value, &given, CastKind::Explicit, call.span);
