@@ -61,6 +61,13 @@ SELECT id FROM t ORDER BY v <=> '[1,2,3]', id LIMIT 3; SELECT id, j, '[1,1,50]' 
 SET column_batch_rows = 0; SELECT id FROM t ORDER BY v <=> '[1,2,3]', id LIMIT 3; SELECT id, j, '[1,1,50]' <-> h AS d FROM t WHERE j ->> 'a' = '1' ORDER BY d, id LIMIT 3; SELECT id, 1 - (v <#> '[1,2,3]') FROM t ORDER BY v <#> '[1,2,3]' DESC LIMIT 2; SET column_batch_rows = 4
 ----
 
+EXPLAIN (COSTS OFF) SELECT id FROM t ORDER BY v <=> '[1,2,3]' LIMIT 3
+----
+
+-- Rows beyond the nearest are dropped before they reach a batch, but not those that tie.
+SELECT id, v <+> '[3,3,3]' AS d FROM t ORDER BY d, id DESC LIMIT 6; SELECT id FROM t ORDER BY v <+> '[3,3,3]' NULLS FIRST LIMIT 2
+----
+
 -- A row that is not among the first still fails the statement.
 SELECT 1 / (id - 90), v <-> '[1,2,3]' AS d FROM t ORDER BY d LIMIT 1
 ----
@@ -93,10 +100,17 @@ SELECT to_regtype('sparsevec'), to_regtype('halfvec'), 'l2_distance(vector,vecto
 SELECT castsource::regtype, castcontext, castfunc::regprocedure FROM pg_cast WHERE casttarget = 'vector'::regtype ORDER BY castsource
 ----
 
-CREATE VIEW bits AS SELECT B'10' <~> B'11' AS d; DROP EXTENSION vector
+-- A user's overload does not hide the functions of the extension.
+CREATE FUNCTION l2_distance(real[], real[]) RETURNS float8 LANGUAGE sql RETURN -1; SELECT l2_distance(v, '[1,2,4]'), l2_distance(h, h), l2_distance(v::real[], '{1}'), l2_norm('[0.1]'::vector) FROM t WHERE id = 1
 ----
 
-DROP TABLE k; DROP EXTENSION vector CASCADE; SELECT * FROM t WHERE id = 1; SELECT count(*) FROM pg_proc WHERE proname = 'l2_distance'
+SELECT pg_describe_object('pg_cast'::regclass, oid, 0) FROM pg_cast WHERE castsource = 'vector'::regtype ORDER BY casttarget
+----
+
+CREATE VIEW labeled AS SELECT 1 AS vector; CREATE VIEW typed AS SELECT CAST('[1]' AS vector)::text; CREATE VIEW bits AS SELECT B'10' <~> B'11' AS d; DROP EXTENSION vector
+----
+
+DROP TABLE k; DROP EXTENSION vector CASCADE; SELECT * FROM t WHERE id = 1; SELECT count(*) FROM pg_proc WHERE proname = 'l1_distance'
 ----
 
 -- In a schema of its own, definitions name it, and its use needs a right.

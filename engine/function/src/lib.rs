@@ -97,7 +97,7 @@ pub static FAMILIES: &[(&str, &[Builtin])] = &[
     ("Extensions", extension::uuid::BUILTINS),
     ("Vectors", extension::vector::OF_VECTOR),
     ("Vectors", extension::vector::OF_HALFVEC),
-    ("Vectors", extension::vector::OF_BIT),
+    ("Vectors", extension::vector::OTHERS),
     ("Catalog", postgres::BUILTINS),
     ("Session, sequences and cluster", hosted::session::BUILTINS),
     ("Catalog", hosted::catalog::BUILTINS),

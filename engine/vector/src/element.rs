@@ -95,7 +95,7 @@ impl Precision {
     }
 }
 
-/// An element as a kernel reads it. No form needs a branch, so that decoding is vectorized with the loop around it.
+/// An element as a kernel reads it. Each `if` here becomes a selection without a jump, so decoding is vectorized with the loop around it.
 pub(crate) trait Element: Copy {
     fn get(self) -> f32;
 }

@@ -85,6 +85,11 @@ impl Describer<'_> {
             "pg_trigger" => self.view.trigger(id).map(|_| self.holder(id)),
             "pg_proc" => named("function", self.env.types.names.as_ref().and_then(|names| names.signature_of(id))),
             "pg_operator" => named("operator", self.env.types.names.as_ref().and_then(|it| it.operator_signature(id))),
+            "pg_cast" => {
+                let side =
+                    |column| self.name(ObjectKind::Type, system::fixed_value("pg_cast", id, column)?.as_i64()? as u32);
+                side("castsource").zip(side("casttarget")).map(|(from, to)| format!("cast from {from} to {to}"))
+            }
             "pg_type" => named("type", self.name(ObjectKind::Type, id)),
             "pg_namespace" => named("schema", self.view.schema_name(SchemaId(id)).map(str::to_owned)),
             "pg_authid" => named("role", self.view.role(RoleId(id)).map(|it| it.name.clone())),

@@ -104,7 +104,9 @@ macro_rules! functions {
 pub static OF_VECTOR: &[Builtin] = functions!("vector", Single, norm: "vector_norm", other: "halfvec");
 pub static OF_HALFVEC: &[Builtin] = functions!("halfvec", Half, norm: "l2_norm", other: "vector");
 
-pub static OF_BIT: &[Builtin] = &[
+pub static OTHERS: &[Builtin] = &[
+    // Without it, the implicit cast to `halfvec` would round the elements.
+    builtin("vector.l2_norm(vector) -> float8", Immutable, |c| Ok(norm(Single, c.bytes(0)).into())),
     builtin("vector.hamming_distance(bit, bit) -> float8", Immutable, |c| {
         count_ones(c).map(|(both, either)| (either - both).into())
     }),

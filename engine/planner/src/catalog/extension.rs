@@ -6,6 +6,7 @@
 use super::acl::ObjectClass;
 use super::codec::tagged;
 use super::routine::Routine;
+use super::stored::{Name as Named, NameRef};
 use super::{
     CatalogView, ColumnId, DatabaseId, Dependency, Described, Name, NameKind, Object, SchemaId, SearchPath, Stored,
     Table, Tie, UserType, quote_ident,
@@ -124,6 +125,10 @@ impl Extension {
 
     /// Whether a text calls one of its functions, or casts to one of its types.
     fn is_named_in(&self, text: &Stored) -> bool {
+        let is_own = |oid: u32| Type::from_oid(oid, -1).is_some_and(|ty| self.has_type(&ty));
+        let names_type = |place: &NameRef| matches!(place.name, Named::Type(oid) | Named::Cast(oid) if is_own(oid));
+        // A label such as `vector` is no type. Resolved texts have references to theirs, except in the casts that the binder adds.
+        let may_name_type = !text.is_resolved() || text.places().iter().any(names_type);
         let text = text.without_references();
         let outline = Outline::of(&text);
         (0..outline.pieces.len()).any(|at| {
@@ -133,7 +138,8 @@ impl Extension {
                 return self.name == "vector" && (rest.starts_with("<~>") || rest.starts_with("<%>"));
             };
             let is_call = outline.is(at + 1, "(") && quorate_function::signatures(&name).is_none();
-            of_extension(&name).is_some_and(|(extension, _)| extension == self.name)
+            let is_label = !may_name_type && !text[..outline.pieces[at].bytes.start].ends_with([':', '.']);
+            !is_label && of_extension(&name).is_some_and(|(extension, _)| extension == self.name)
                 || is_call && quorate_function::extension::declaring(&name).is_some_and(|(it, _)| it.name == self.name)
         })
     }

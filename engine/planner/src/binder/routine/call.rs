@@ -169,6 +169,9 @@ impl Binder<'_> {
         let rival = functions::scalar(built_in).and_then(|found| functions::choose(found, &types));
         let aggregate = functions::aggregate(built_in).and_then(|function| function.typing(&types)).map(|_| true);
         let fits = choose(self.context.catalog, candidates, arguments);
+        if arguments.names.is_empty() && self.extension_wins(&parts, &fits, &types) {
+            return Ok(None);
+        }
         let hides = |fit: &Fit, wanted: &[Option<Type>]| {
             self.context.catalog.precedes_built_ins(self.context.path, &fit.routine)
                 && (fit.is_exact() || fit.takes(wanted))
@@ -186,6 +189,19 @@ impl Binder<'_> {
             Some(is_exact) if is_exact || !fits.iter().any(Fit::is_exact) => Ok(None),
             _ => self.only_fit(fits, name, arguments, false).map(Some),
         }
+    }
+
+    /// Whether a call means an extension's function rather than a user's overload: none of those fits, or only the extension's takes
+    /// an argument of its own type as it is.
+    fn extension_wins(&self, name: &[String], fits: &[Fit], given: &[Type]) -> bool {
+        let Some((bare, schema)) = name.split_last() else { return false };
+        let declared = self.extension_function(schema.last().map(String::as_str), bare);
+        let takes_own = |(wanted, given): (&Option<Type>, &Type)| {
+            given.extension().is_some() && wanted.as_ref().is_some_and(|wanted| wanted.same_base(given))
+        };
+        declared.and_then(functions::scalar).and_then(|found| functions::choose(found, given)).is_some_and(|choice| {
+            fits.is_empty() || !fits.iter().any(Fit::is_exact) && choice.args.iter().zip(given).any(takes_own)
+        })
     }
 
     /// Whether a call still means a user's function, as it did in the releases without the built-in `rival`.

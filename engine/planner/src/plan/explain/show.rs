@@ -1,6 +1,7 @@
 //! Bound expressions as SQL text, for EXPLAIN.
 
 use crate::plan::{Bound, Expr, IndexSpan, JoinKind, Node, NodeKind, Scan};
+use quorate_function::extension::vector;
 use quorate_types::stack::descend;
 use quorate_types::{Type, TypeContext, Value, meter};
 
@@ -215,6 +216,12 @@ pub(in crate::plan) fn show(expr: &Expr, names: &Names, outer: &[Names]) -> Stri
         Expr::Shared { .. } => "$value".into(),
         Expr::Coalesce { args, .. } => format!("COALESCE({})", list(args)),
         Expr::Routine { call, args, .. } => format!("{}({})", call.routine.name, list(args)),
+        Expr::Call { function, args, .. }
+            if let Some((symbol, _)) = vector::OPERATORS.iter().find(|(_, name)| *name == function.name())
+                && let [left, right] = args.as_slice() =>
+        {
+            format!("({} {symbol} {})", sub(left), sub(right))
+        }
         Expr::Call { function, args, .. } => format!("{}({})", function.name(), list(args)),
         Expr::Array { elements, .. } => format!("ARRAY[{}]", list(elements)),
         Expr::Subscript { array, indexes, .. } => format!("{}[{}]", sub(array), list(indexes)),

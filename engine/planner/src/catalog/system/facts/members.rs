@@ -2,7 +2,7 @@
 //! declarations, and only a database that has the extension lists them, in its schema.
 
 use super::{FACTS, PG_CATALOG_ID, by_name, oid_at, value};
-use quorate_function::extension::vector::{OF_BIT, OF_HALFVEC, OF_VECTOR, OPERATORS};
+use quorate_function::extension::vector::{OF_HALFVEC, OF_VECTOR, OPERATORS, OTHERS};
 use quorate_function::{Builtin, Param, Signature};
 use quorate_types::named::base::vector::{HALFVEC, VECTOR};
 use quorate_types::{CastKind, Type, TypeContext, Value, can_cast, oid};
@@ -45,7 +45,7 @@ struct Members {
 impl Members {
     fn new() -> Members {
         let mut members = Members::default();
-        for signature in [OF_VECTOR, OF_HALFVEC, OF_BIT].into_iter().flatten().flat_map(Builtin::signatures) {
+        for signature in [OF_VECTOR, OF_HALFVEC, OTHERS].into_iter().flatten().flat_map(Builtin::signatures) {
             let params: Vec<u32> = signature.params.iter().map(|param| fixed(param).oid()).collect();
             let id = members.function(bare(&signature), 'f', &params, fixed(&signature.result).oid());
             members.functions.push((id, signature));
