@@ -228,29 +228,24 @@ impl Stream {
     ) -> Result<()> {
         let before = self.selection.clone();
         let Transition { truncated, emptied, outdated, loaded, skipped } = Transition::between(&before, &after);
-        self.send_truncate(&truncated)?;
         for member in emptied {
             let encoder = Encoder::new(&before.catalog, member, &self.format, true)?;
             self.send_rows(TxnId(id.0 - 1), &encoder, Encoder::removal, outlet).await?;
         }
         self.enter(after.clone()).await?;
-        self.send_truncate(&outdated)?;
+        // One message, since these tables may refer to each other.
+        let truncated = truncated.iter().map(|it| (&before, it)).chain(outdated.iter().map(|it| (&after, it)));
+        let tables = truncated.map(|(selection, member)| Encoder::new(&selection.catalog, member, &self.format, false));
+        let tables: Vec<Encoder> = tables.collect::<Result<_>>()?;
+        if !tables.is_empty() {
+            let relations = tables.iter().map(|table| table.relation).collect();
+            self.pages.add(&tables, Change::Truncate { relations, cascades: false, restarts_identity: false });
+        }
         skipped.into_iter().for_each(|table| changes.skip(id, table));
         self.send_changes(id, changes, outlet).await?;
         for member in loaded {
             let encoder = Encoder::new(&after.catalog, member, &self.format, false)?;
             self.send_rows(id, &encoder, Encoder::addition, outlet).await?;
-        }
-        Ok(())
-    }
-
-    /// Sends one Truncate for these tables of the current selection, if there are any.
-    fn send_truncate(&mut self, members: &[&Member]) -> Result<()> {
-        let describe = |member: &&Member| Encoder::new(&self.selection.catalog, member, &self.format, false);
-        let tables: Vec<Encoder> = members.iter().map(describe).collect::<Result<_>>()?;
-        if !tables.is_empty() {
-            let relations = tables.iter().map(|table| table.relation).collect();
-            self.pages.add(&tables, Change::Truncate { relations, cascades: false, restarts_identity: false });
         }
         Ok(())
     }

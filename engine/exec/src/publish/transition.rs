@@ -90,6 +90,7 @@ fn is_outdated(members: &[&Member], before: &Selection) -> bool {
     is_new(target)
         && target.provenance.undropped.is_some()
         && published.publishes(Operation::Truncate)
+        && published.publishes(Operation::Insert)
         && (!is_back(target) || kept() != target.provenance.leaves)
 }
 

@@ -176,7 +176,7 @@ async fn rows_that_an_undropping_transaction_removes_do_not_stay() {
         ("UNDROP TABLE t; TRUNCATE two", "T1 +1,1"),
         ("DROP TABLE t", ""),
         ("UNDROP TABLE t; ALTER TABLE t ALTER n TYPE int USING n + 1", "T1 +1,2"),
-        ("UNDROP TABLE plain; TRUNCATE plain; INSERT INTO plain VALUES (8)", "T1 +8"),
+        ("UNDROP TABLE plain; TRUNCATE plain, t; INSERT INTO plain VALUES (8)", "T2 +8"),
     ];
     expect(schema, &steps).await;
 }

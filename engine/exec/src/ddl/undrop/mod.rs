@@ -218,8 +218,7 @@ async fn restore(
     forget_roles(writer, &mut table);
     let has_own_name = then.table(table.id).is_some_and(|old| old.name == table.name);
     table.provenance.undropped = has_own_name.then_some(table.primary.id);
-    let tree = then.table(table.id).map(|old| then.partition_tree(old)).unwrap_or_default();
-    table.provenance.leaves = tree.iter().filter(|it| it.partitioning.is_none()).count() as u64;
+    table.provenance.leaves = then.table(table.id).map_or(0, |old| then.leaves_of(old).len() as u64);
     let id = table.id.0;
     writer.put_table(table).await?;
     let members = writer.view.descriptor(id).map(|table| table.members()).unwrap_or_default();
