@@ -260,7 +260,7 @@ impl Inner {
             None => (sql, values),
         };
         let prepared = self.prepare(sql, &values).await?;
-        params::fit(&mut values, &prepared.param_types, || self.session.type_context())?;
+        params::fit(&mut values, &prepared.param_types, &prepared.parameters, || self.session.type_context())?;
         self.busy = true;
         let started = self.session.execute(&prepared, values, ExecuteMode::Autocommit).await;
         let mut execution = self.settle(started)?;

@@ -79,14 +79,21 @@ tuples! {
     (A B C D E F G H I J K L M N) (A B C D E F G H I J K L M N O) (A B C D E F G H I J K L M N O P)
 }
 
-/// Turns the given values into values of the types that a statement wants.
-pub(super) fn fit(values: &mut [Value], types: &[Type], context: impl Fn() -> TypeContext) -> Result<()> {
+/// Turns the given values into values of the types that a statement wants. `declared` are those types as the engine knows them.
+pub(super) fn fit(
+    values: &mut [Value],
+    types: &[Type],
+    declared: &[quorate_types::Type],
+    context: impl Fn() -> TypeContext,
+) -> Result<()> {
     if values.len() != types.len() {
         let message = format!("the statement has {} parameters, but {} were given", types.len(), values.len());
         return Err(Error::of_kind(ErrorKind::Params, message));
     }
     for (index, (value, ty)) in values.iter_mut().zip(types).enumerate() {
-        if !is_exactly(value, ty) {
+        // A vector is text outside the engine, but the session also makes one of an array.
+        let is_vector = || declared.get(index).is_some_and(|ty| ty.vector_precision().is_some());
+        if !(is_exactly(value, ty) || matches!(value, Value::Array(_)) && is_vector()) {
             let given = std::mem::take(value);
             *value = fit_one(index, given, ty, &context())?;
         }
@@ -171,7 +178,7 @@ mod tests {
 
     fn fitted(value: impl IntoValue, ty: Type) -> std::result::Result<String, String> {
         let mut values = [value.into_value()];
-        fit(&mut values, std::slice::from_ref(&ty), TypeContext::default).map_err(|error| error.to_string())?;
+        fit(&mut values, std::slice::from_ref(&ty), &[], TypeContext::default).map_err(|error| error.to_string())?;
         let mut text = String::new();
         values[0].write_text(&ty, &TypeContext::default(), &mut text);
         Ok(text)
@@ -195,7 +202,7 @@ mod tests {
             Err("ERROR 22P02: invalid input syntax for type integer: \"x\"".to_owned())
         );
         assert_eq!(fitted(true, Type::Int8), Err("parameter $1 is of type boolean, but bigint is wanted".to_owned()));
-        let error = fit(&mut [], &[Type::Int4], TypeContext::default).unwrap_err();
+        let error = fit(&mut [], &[Type::Int4], &[], TypeContext::default).unwrap_err();
         assert_eq!(error.message(), "the statement has 1 parameters, but 0 were given");
         assert_eq!(error.kind(), ErrorKind::Params);
     }
