@@ -7,7 +7,7 @@ use super::access::Access;
 use super::encoder::{Encoder, Format};
 use super::order::Unordered;
 use super::pages::Pages;
-use super::selection::{Member, Selection, Wanted};
+use super::selection::{Selection, Wanted};
 use super::transition::Transition;
 use super::{Page, Progress, StreamOptions};
 use crate::catalog::CatalogCache;
