@@ -22,10 +22,7 @@ impl Worker<'_> {
         let waiting = self.members.values().filter(|member| member.copied_at.is_none());
         let waiting = waiting.map(|member| Ok((member.clone(), published.get(&member.remote).ok_or_else(withdrawn)?)));
         let waiting: Vec<(Member, &Published)> = waiting.collect::<Result<_>>()?;
-        // A table that PostgreSQL rewrites looks empty to an older snapshot. Reading it keeps ALTER TABLE out until the end.
-        let locks: String =
-            waiting.iter().map(|(_, table)| format!("SELECT FROM {} LIMIT 0;", table.relation())).collect();
-        source.query(&locks).await?;
+        source.pin(&waiting.iter().map(|(_, table)| *table).collect::<Vec<_>>()).await?;
         let (total, done) = (self.members.len(), self.members.len() - waiting.len());
         for (at, (member, table)) in waiting.into_iter().enumerate() {
             self.job.stage(done + at, total, "tables");

@@ -179,6 +179,29 @@ impl Source {
         parsed(self.query(&sql).await.map_err(waits)?.first().ok_or_else(odd_answer)?, 1)
     }
 
+    /// Makes sure that the snapshot has the rows of these tables. One that PostgreSQL truncates or rewrites looks empty to an older
+    /// snapshot. Reading it keeps those statements out from now on; one that came before asks for a new snapshot.
+    pub(super) async fn pin(&mut self, tables: &[&Published]) -> Result<()> {
+        let locks: String = tables.iter().map(|table| format!("SELECT FROM {} LIMIT 0;", table.relation())).collect();
+        // Quorate has no such files, and its snapshots keep their rows.
+        let has_files = "SELECT 1 WHERE pg_catalog.to_regproc('pg_catalog.pg_relation_filenode') IS NOT NULL";
+        if self.query(&(locks + has_files)).await?.is_empty() {
+            return Ok(());
+        }
+        // The column is that of the snapshot, while the function knows the newest file.
+        let sql = format!(
+            "SELECT c.relname FROM pg_catalog.unnest('{{{}}}'::pg_catalog.oid[]) t (id) \
+             LEFT JOIN LATERAL pg_catalog.pg_partition_tree(t.id) p ON true \
+             JOIN pg_catalog.pg_class c ON c.oid = coalesce(p.relid::pg_catalog.oid, t.id) \
+             WHERE c.relkind = 'r' AND c.relfilenode IS DISTINCT FROM pg_catalog.pg_relation_filenode(c.oid) LIMIT 1",
+            tables.iter().map(|table| table.id.to_string()).collect::<Vec<_>>().join(",")
+        );
+        let changed = self.query(&sql).await?;
+        let Some(row) = changed.first() else { return Ok(()) };
+        let message = format!("table \"{}\" was truncated or rewritten as its first copy began", field(row, 0)?);
+        Err(Error::new(SqlState::SERIALIZATION_FAILURE, message))
+    }
+
     /// Drops a slot once its reader has gone. Returns whether it existed.
     pub(super) async fn drop_slot(&mut self, slot: &str) -> Result<bool> {
         match self.query(&format!("DROP_REPLICATION_SLOT {} WAIT", name(slot))).await {

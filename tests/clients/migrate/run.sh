@@ -69,3 +69,18 @@ move() { # DATABASE PORT PROGRAMS
 
 move from15 "$postgres_port" "$pg"
 move from18 "$newer_port" "$newer"
+
+# A table that is rewritten between the snapshot of a first copy and its lock looks empty, and no change in the stream says so.
+old=postgres://root@127.0.0.1:$postgres_port/rewritten new=postgres://root@127.0.0.1:$quorate_port/rewritten
+for url in "$old" "$new"; do
+  sql "${url%/*}/postgres" -c 'CREATE DATABASE rewritten'
+  sql "$url" -c 'CREATE TABLE t (id int PRIMARY KEY, n int)'
+done
+sql "$old" -c 'INSERT INTO t SELECT i, i FROM generate_series(1, 100) i' -c 'CREATE PUBLICATION t FOR TABLE t'
+until [ -e "$work/stop" ]; do echo 'ALTER TABLE t ALTER n TYPE int USING n + 0;'; sleep 0.005; done | sql "$old" &
+writer=$!
+sql "$new" -c "CREATE SUBSCRIPTION t CONNECTION '$old' PUBLICATION t" 2>/dev/null
+sleep 2
+touch "$work/stop" && wait "$writer"
+await 'the first copy' holds "$new" 'SELECT tables_copied = 1 FROM quorate.subscriptions'
+database=rewritten same 'a first copy beside rewrites'
