@@ -42,8 +42,8 @@ impl Value {
             Value::Int4(value) => write_integer(i64::from(*value), out),
             Value::Int8(value) => write_integer(*value, out),
             Value::Oid(value) => write_integer(i64::from(*value), out),
-            Value::Float4(value) => float::write_f32(*value, ctx.style.float_digits, out),
-            Value::Float8(value) => float::write_f64(*value, ctx.style.float_digits, out),
+            Value::Float4(value) => float::write(*value, ctx.style.float_digits, out),
+            Value::Float8(value) => float::write(*value, ctx.style.float_digits, out),
             Value::Numeric(number) => {
                 let written = write!(out, "{number}");
                 assert!(written.is_ok(), "writing to a String never fails");

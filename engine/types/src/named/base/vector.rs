@@ -108,7 +108,7 @@ pub fn from_elements(precision: Precision, numbers: impl ExactSizeIterator<Item 
     for number in numbers {
         if !finite(precision, number).map(|number| precision.round(number))?.is_finite() {
             let mut shown = String::new();
-            float::write_shortest_f32(number, &mut shown);
+            float::write_shortest(number, &mut shown);
             return Err(out_of_range(precision, &shown));
         }
         precision.push(number, &mut stored);
@@ -231,7 +231,7 @@ fn write(precision: Precision, value: &Value, out: &mut String) {
     out.push('[');
     for (at, number) in precision.elements(bytes(value)).enumerate().take_while(|_| !interrupt::stopped(1)) {
         out.push_str(if at == 0 { "" } else { "," });
-        float::write_shortest_f32(number, out);
+        float::write_shortest(number, out);
     }
     out.push(']');
 }
