@@ -12,7 +12,8 @@
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
 //!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
 //!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex,
-//!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition, SchemaAdditions, Replication
+//!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition, SchemaAdditions, Replication,
+//!                                   CheckedTopN
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -100,6 +101,8 @@ pub enum Feature {
     SchemaAdditions,
     /// Publications, replica identities, replication slots and subscriptions.
     Replication,
+    /// Reduced scans that compute the other values of a projection below a top N, to see whether one fails.
+    CheckedTopN,
 }
 
 impl Feature {
@@ -134,7 +137,8 @@ impl Feature {
             | Feature::MemoryUse
             | Feature::ImagePosition
             | Feature::SchemaAdditions
-            | Feature::Replication => 5,
+            | Feature::Replication
+            | Feature::CheckedTopN => 5,
         }
     }
 }

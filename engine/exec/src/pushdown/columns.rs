@@ -15,6 +15,7 @@ use bytes::Bytes;
 use quorate_net::codec;
 use quorate_planner::plan::fragment::{Code, Compiler, Grouping, PartialCall, is_simple};
 use quorate_planner::plan::{Expr, Scan, SortKey};
+use quorate_storage::{ClusterVersion, Feature};
 use quorate_types::error::Result;
 use quorate_types::{Type, Value};
 
@@ -42,6 +43,7 @@ pub struct Wanted<'p> {
     pub demand: Demand<'p>,
     pub key_filters: Vec<(usize, KeyFilter)>,
     pub batch_rows: usize,
+    pub version: &'p ClusterVersion,
 }
 
 /// All that a leaseholder needs.
@@ -68,7 +70,7 @@ pub(super) enum Output {
     /// Like `Rows`, but only the first rows in an order, up to the given number.
     First(Vec<bool>, Vec<(Code, Direction)>, usize),
     /// Like `First`, with the computed values of a projection that are no keys: one that fails in any row fails the statement.
-    /// Nodes of cluster version 4 decline it.
+    /// Known since `Feature::CheckedTopN`.
     CheckedFirst(Vec<bool>, Vec<(Code, Direction)>, usize, Vec<Code>),
 }
 
@@ -114,7 +116,8 @@ impl ColumnProgram {
             }
         }
         let demand = if residual.is_empty() { wanted.demand } else { Demand::Rows };
-        let output = reduced_output(demand, &sent, &mut compiler).unwrap_or_else(|| Output::Rows(sent.clone()));
+        let output = reduced_output(demand, &sent, wanted.version, &mut compiler);
+        let output = output.unwrap_or_else(|| Output::Rows(sent.clone()));
         // Documents are parsed to be sent, which pays only if most rows are dropped before.
         let is_first = matches!(output, Output::First(..) | Output::CheckedFirst(..));
         let can_send = |ty: &Type| is_simple(ty) || is_first && matches!(ty.stored(), Type::Json | Type::Jsonb);
@@ -169,7 +172,12 @@ impl Wire {
     }
 }
 
-fn reduced_output<'p>(demand: Demand<'p>, sent: &[bool], compiler: &mut Compiler<'p>) -> Option<Output> {
+fn reduced_output<'p>(
+    demand: Demand<'p>,
+    sent: &[bool],
+    version: &ClusterVersion,
+    compiler: &mut Compiler<'p>,
+) -> Option<Output> {
     compiler.attempt(|compiler| match demand {
         Demand::Rows => None,
         Demand::Groups(grouping) => compiler.grouping(grouping).map(|(keys, calls)| Output::Groups(keys, calls)),
@@ -184,10 +192,10 @@ fn reduced_output<'p>(demand: Demand<'p>, sent: &[bool], compiler: &mut Compiler
             let checks: Vec<Code> = checked.map(|(_, expr)| compiler.code(expr)).collect::<Option<_>>()?;
             let keys = keys.iter().map(|key| Some((compiler.code_through(&key.expr, projection)?, Direction::of(key))));
             let (sent, keys) = (sent.to_vec(), keys.collect::<Option<_>>()?);
-            Some(match checks.is_empty() {
-                true => Output::First(sent, keys, limit),
-                false => Output::CheckedFirst(sent, keys, limit, checks),
-            })
+            match checks.is_empty() {
+                true => Some(Output::First(sent, keys, limit)),
+                false => version.has(Feature::CheckedTopN).then(|| Output::CheckedFirst(sent, keys, limit, checks)),
+            }
         }
     })
 }
@@ -233,4 +241,24 @@ fn decode_batch(bytes: &[u8]) -> Option<ColumnBatch> {
         (column.count() == count).then_some(column)
     };
     Some(ColumnBatch { count, columns: columns.into_iter().map(column).collect::<Option<_>>()? })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_top_n_with_checks_waits_for_its_version() {
+        let column = Expr::Column { slot: 0, ty: Type::Int4 };
+        let projection = [column.clone(), Expr::IsNull { input: Box::new(column.clone()), negated: false }];
+        let keys = [SortKey { expr: column, descending: false, nulls_first: false }];
+        let output = |projection: &[Expr], reached| {
+            let (demand, version) =
+                (Demand::First(&keys, 3, Some(projection)), ClusterVersion::new(5, reached, reached));
+            reduced_output(demand, &[true], &version, &mut Compiler::extended())
+        };
+        assert!(matches!(output(&projection, 5), Some(Output::CheckedFirst(..))));
+        assert!(output(&projection, 4).is_none());
+        assert!(matches!(output(&projection[..1], 4), Some(Output::First(..))));
+    }
 }

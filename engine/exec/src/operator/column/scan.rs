@@ -108,7 +108,8 @@ impl ColumnScan {
         let Step::Scan(scan, layout) = &tree.step else { return Ok(()) };
         if self.program.is_none() {
             let key_filters = std::mem::take(&mut self.key_filters);
-            let wanted = Wanted { types: &tree.types, needed, demand, key_filters, batch_rows: batch_rows(context) };
+            let (batch_rows, version) = (batch_rows(context), context.client.version());
+            let wanted = Wanted { types: &tree.types, needed, demand, key_filters, batch_rows, version };
             self.program = context.program.plan.room.provide(|| ColumnProgram::new(scan, layout, wanted, context.env));
             let places = self.program.iter().flat_map(|program| &program.residual);
             self.residual = places.map(|place| (*place, Formula::new(&conjuncts(scan)[*place], context))).collect();
