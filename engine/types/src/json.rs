@@ -179,20 +179,33 @@ fn key_order(a: &str, b: &str) -> Ordering {
 /// Appends a quoted JSON string.
 pub fn write_string(text: &str, out: &mut String) {
     out.push('"');
-    for character in budget::pieces(text).take_while(|piece| !interrupt::stopped(piece.len())).flat_map(str::chars) {
-        match character {
-            '"' => out.push_str("\\\""),
-            '\\' => out.push_str("\\\\"),
-            '\n' => out.push_str("\\n"),
-            '\r' => out.push_str("\\r"),
-            '\t' => out.push_str("\\t"),
-            '\u{8}' => out.push_str("\\b"),
-            '\u{c}' => out.push_str("\\f"),
-            control if control < ' ' => out.push_str(&format!("\\u{:04x}", control as u32)),
-            other => out.push(other),
+    for piece in budget::pieces(text).take_while(|piece| !interrupt::stopped(piece.len())) {
+        // Runs without an escape are copied whole. All escaped characters are ASCII, so the cuts are between characters.
+        let (bytes, mut copied, mut at) = (piece.as_bytes(), 0, 0);
+        while at < bytes.len() {
+            if let byte @ (b'"' | b'\\' | ..b' ') = bytes[at] {
+                out.push_str(&piece[copied..at]);
+                write_escape(byte, out);
+                copied = at + 1;
+            }
+            at += 1;
         }
+        out.push_str(&piece[copied..]);
     }
     out.push('"');
+}
+
+fn write_escape(byte: u8, out: &mut String) {
+    match byte {
+        b'"' => out.push_str("\\\""),
+        b'\\' => out.push_str("\\\\"),
+        b'\n' => out.push_str("\\n"),
+        b'\r' => out.push_str("\\r"),
+        b'\t' => out.push_str("\\t"),
+        0x08 => out.push_str("\\b"),
+        0x0c => out.push_str("\\f"),
+        control => out.push_str(&format!("\\u{control:04x}")),
+    }
 }
 
 /// The canonical text.
