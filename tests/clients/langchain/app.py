@@ -9,6 +9,7 @@ from langchain_core.documents import Document
 from langchain_core.embeddings import Embeddings
 from langchain_postgres import Column, PGEngine, PGVector, PGVectorStore
 from langchain_postgres.v2.indexes import DistanceStrategy as StoreDistance
+from langchain_postgres.v2.indexes import HNSWIndex, HNSWQueryOptions, IVFFlatIndex, IVFFlatQueryOptions
 from langchain_postgres.vectorstores import DistanceStrategy
 
 SIZE = 48
@@ -61,4 +62,12 @@ for driver, distance in zip(["psycopg", "asyncpg", "asyncpg"], StoreDistance, st
     engine, table = PGEngine.from_connection_string(url(driver)), distance.name.lower()
     engine.init_vectorstore_table(table, SIZE, metadata_columns=[Column("page", "integer"), Column("topic", "text")])
     use(PGVectorStore.create_sync(engine, Seeded(), table, metadata_columns=["page", "topic"], distance_strategy=distance))
+    # With this effort the indexes of both servers find the nearest rows.
+    for index, effort in [(HNSWIndex(), HNSWQueryOptions(ef_search=1000)), (IVFFlatIndex(lists=4), IVFFlatQueryOptions(probes=32768))]:
+        index.distance_strategy = distance
+        indexed = PGVectorStore.create_sync(engine, Seeded(), table, distance_strategy=distance, index_query_options=effort)
+        indexed.apply_vector_index(index, "nearest", concurrently=isinstance(index, HNSWIndex))
+        indexed.reindex("nearest")
+        print(indexed.is_valid_index("nearest"), indexed.similarity_search_with_score("note 5", k=3))
+        indexed.drop_vector_index("nearest")
     engine.drop_table(table)

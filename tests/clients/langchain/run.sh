@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# LangChain's two vector stores for PostgreSQL, with an embedding that needs no model. No index is made.
+# LangChain's two vector stores for PostgreSQL, with an embedding that needs no model. The newer one also makes indexes.
 # shellcheck source=tests/clients/lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/clients/pgvector/server.sh

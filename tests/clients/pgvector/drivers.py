@@ -7,7 +7,9 @@ import numpy as np
 import psycopg
 import sqlalchemy as sa
 from django.conf import settings
+from django.contrib.postgres.indexes import OpClass
 from django.db import connection, models
+from django.db.models.functions import Cast
 from pgvector import Bit, HalfVector, Vector
 from pgvector import django as in_django
 from pgvector import sqlalchemy as in_alchemy
@@ -17,10 +19,13 @@ from sqlalchemy.orm import DeclarativeBase, Session, mapped_column
 URL = os.environ["DATABASE_URL"]
 POINTS = np.random.default_rng(1).integers(-9, 10, (2000, 20)).astype(np.float32)
 QUERY = POINTS[0] + 1
+# With this effort the indexes of both servers find the nearest rows.
+os.environ["PGOPTIONS"] = "-c hnsw.ef_search=1000 -c ivfflat.probes=32768"
 
 
 def with_django() -> None:
-    settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", "NAME": os.environ["PGDATABASE"]}})
+    database = {"ENGINE": "django.db.backends.postgresql", "NAME": os.environ["PGDATABASE"]}
+    settings.configure(DATABASES={"default": database}, INSTALLED_APPS=["django.contrib.postgres"])
     django.setup()
 
     class Item(models.Model):
@@ -44,6 +49,23 @@ def with_django() -> None:
         print(list(Item.objects.annotate(d=distance("b", "101")).order_by("d", "id").values_list("id", "d")[:3]))
     print(Item.objects.alias(d=in_django.L2Distance("v", QUERY)).filter(d__lt=25).count())
     print(Item.objects.aggregate(models.Avg("v"), models.Sum("v"), models.Avg("h")))
+
+    halved = Cast("v", in_django.HalfVectorField(dimensions=20))
+    indexes = [
+        in_django.HnswIndex(name="by_length", fields=["v"], m=16, ef_construction=64, opclasses=["vector_l2_ops"]),
+        in_django.IvfflatIndex(name="by_product", fields=["h"], lists=10, opclasses=["halfvec_ip_ops"], condition=models.Q(id__gte=0)),
+        in_django.HnswIndex(OpClass(halved, name="halfvec_cosine_ops"), name="by_angle"),
+    ]
+    with connection.schema_editor(atomic=False) as editor:
+        for index in indexes:
+            editor.add_index(Item, index, concurrently=True)
+    Item.objects.filter(id__lt=50).delete()
+    half = HalfVector(QUERY)
+    for measure in [in_django.L2Distance("v", QUERY), in_django.MaxInnerProduct("h", half), in_django.CosineDistance(halved, half)]:
+        print(list(Item.objects.filter(id__gte=0).annotate(d=measure).order_by("d").values_list("d", flat=True)[:5]))
+    with connection.cursor() as cursor:
+        found = connection.introspection.get_constraints(cursor, "shop_item")
+    print([(index.name, found[index.name]["type"], found[index.name]["options"], found[index.name]["definition"]) for index in indexes])
 
 
 def with_psycopg() -> None:
@@ -93,6 +115,12 @@ def with_sqlalchemy() -> None:
         halved = sa.cast(Note.v, in_alchemy.HALFVEC(20)).l2_distance(QUERY)
         print(session.scalars(sa.select(Note.id).where(halved < 25).order_by(Note.id)).all())
     print([(column["name"], column["type"]) for column in sa.inspect(engine).get_columns("notes")])
+
+    options = {"postgresql_using": "hnsw", "postgresql_with": {"m": 8, "ef_construction": 32}, "postgresql_ops": {"v": "vector_cosine_ops"}}
+    sa.Index("notes_by_angle", Note.v, **options).create(engine)  # type: ignore[arg-type]
+    with Session(engine) as session:
+        print(session.scalars(sa.select(Note.v.cosine_distance(QUERY).label("d")).order_by("d").limit(5)).all())
+    print(sa.inspect(engine).get_indexes("notes"))
 
 
 with_django()

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The extension `vector` beside pgvector: the answers of its functions; the Python package with psycopg, SQLAlchemy and Django; dumps in both
-# directions; subscriptions in both directions; and `quorate migrate`. No index is made.
+# directions; subscriptions in both directions; and `quorate migrate`.
 # shellcheck source=tests/clients/lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/clients/pgvector/server.sh

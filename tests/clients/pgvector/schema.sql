@@ -1,4 +1,5 @@
 -- Vectors in all kinds of definitions. The extension is off the search path, as it is while a dump is loaded.
+SET client_min_messages = warning;
 CREATE SCHEMA ext;
 CREATE EXTENSION vector WITH SCHEMA ext;
 SET search_path = public, ext;
@@ -14,6 +15,9 @@ CREATE TABLE items (
 );
 CREATE INDEX ON items (v);
 CREATE INDEX ON items ((binary_quantize(v)::bit(3)));
+CREATE INDEX by_length ON items USING ivfflat (v) WITH (lists = 1);
+CREATE INDEX by_angle ON items USING hnsw (h halfvec_cosine_ops) WITH (m = 16, ef_construction = 300);
+CREATE INDEX by_product ON items USING hnsw ((p::halfvec(3)) halfvec_ip_ops) WHERE id > 9;
 INSERT INTO items (id, v, p, m, many)
 SELECT i, ARRAY[i, i % 5 - 2, 0.25], ARRAY[i, 1, 0.1]::vector, ROW('m', '[1,2.5]')::mark, ARRAY['[1,2]'::vector, NULL] FROM generate_series(1, 50) i;
 CREATE VIEW summary AS SELECT id % 2 AS odd, avg(v) AS mean, sum(h) AS total, sum(id) AS ids FROM items GROUP BY 1;
