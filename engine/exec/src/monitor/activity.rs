@@ -341,6 +341,7 @@ impl Activity {
         };
         let is_sequential = scan.index == scan.table.primary.id && scan.spans.iter().any(is_whole);
         let searched = scan.search.as_ref().and_then(|search| Some(search.keys().first()?.index.0));
+        let searched = searched.or(scan.nearest.as_ref().map(|nearest| nearest.index.0));
         let key = (scan.table.id.0, searched.or((!is_sequential).then_some(scan.index.0)));
         self.count(key, TableCounts { scans: scans as u64, read: read as u64, ..TableCounts::default() });
     }

@@ -74,6 +74,7 @@ pub struct Operator {
 enum State {
     Columns(Box<ColumnOperator>),
     Scan(Box<scan::ScanOperator>),
+    Nearest(Box<scan::nearest::NearestScan>),
     Leaf(Box<leaf::Leaf>),
     Rowwise(Box<rowwise::Rowwise>),
     ProjectSet(Box<project_set::ProjectSet>),
@@ -151,6 +152,7 @@ impl Operator {
         Pull::new(match &mut self.state {
             State::Columns(operator) => boxed(|| operator.next_rows(context)),
             State::Scan(operator) => boxed(|| operator.next(context)),
+            State::Nearest(operator) => boxed(|| operator.next(context)),
             State::Leaf(operator) => boxed(|| async move {
                 give_way().await;
                 operator.next(context).await
@@ -236,6 +238,9 @@ impl State {
     fn new(tree: &Arc<Tree>) -> State {
         let own = tree.clone();
         match &tree.step {
+            Step::Scan(scan, _) if scan.nearest.is_some() => {
+                State::Nearest(Box::new(scan::nearest::NearestScan::new(own)))
+            }
             Step::Scan(..) => State::Scan(Box::new(scan::ScanOperator::new(own))),
             Step::VirtualScan { .. }
             | Step::CteScan(_)

@@ -196,7 +196,8 @@ impl Subquery {
 fn is_repeatable(tree: &Tree) -> bool {
     let mut exprs: Vec<&Expr> = Vec::new();
     match &tree.step {
-        Step::Scan(scan, _) if scan.lock.is_none() => exprs.extend(of_scan(scan)),
+        // A search of a vector index does its own reads, and would do them again in each round.
+        Step::Scan(scan, _) if scan.lock.is_none() && scan.nearest.is_none() => exprs.extend(of_scan(scan)),
         Step::LookupJoin { scan, filter, .. } if scan.lock.is_none() => exprs.extend(of_scan(scan).chain(filter)),
         Step::Filter(expr) | Step::Gate(expr) | Step::WorkTableScan(expr) => exprs.push(expr),
         Step::Project(list) | Step::Distinct(Some(list)) => exprs.extend(list),

@@ -87,7 +87,7 @@ pub struct Derived {
     pub isolation: IsolationLevel,
     /// `default_transaction_read_only`
     pub read_only: bool,
-    /// `optimizer`, `optimizer_rules_off`, `optimizer_seed`, `enable_hashjoin`
+    /// `optimizer`, `optimizer_rules_off`, `optimizer_seed`, `enable_hashjoin`, `enable_indexscan`, `enable_seqscan`
     pub planning: optimizer::Options,
     /// `track_counts`
     pub refreshes_statistics: bool,
@@ -185,7 +185,8 @@ impl Settings {
 
     /// The settings whose changes are reported to clients.
     pub fn reported(&self) -> impl Iterator<Item = (&'static str, &str)> {
-        self.all().filter(|(definition, _)| definition.reported).map(|(definition, value)| (definition.name, value))
+        let reported = DEFINITIONS.iter().enumerate().filter(|(_, definition)| definition.reported);
+        reported.map(|(index, definition)| (definition.name, self.value(&Key::Defined(index))))
     }
 
     /// The value that RESET goes back to, and where the present one comes from, as `pg_settings` says it.
@@ -356,6 +357,8 @@ impl Settings {
             "default_transaction_isolation" => self.derived.isolation = isolation(&value),
             "default_transaction_read_only" => self.derived.read_only = value == "on",
             "enable_hashjoin" => self.derived.planning.hash_joins = value == "on",
+            "enable_indexscan" => self.derived.planning.index_scans = value == "on",
+            "enable_seqscan" => self.derived.planning.sequential_scans = value == "on",
             "optimizer_rules_off" => self.derived.planning.rules_off = value::rules(&value)?,
             "optimizer_seed" => self.derived.planning.seed = value.parse().unwrap_or(0),
             "track_counts" => self.derived.refreshes_statistics = value == "on",

@@ -172,6 +172,8 @@ const MAX: i64 = i32::MAX as i64;
 const LOG_LEVELS: &[&str] =
     &["debug5", "debug4", "debug3", "debug2", "debug1", "info", "notice", "warning", "error", "log", "fatal", "panic"];
 
+const ALWAYS_ITERATIVE: &str = "Has no effect: a vector search always goes on until it has its rows.";
+
 /// All settings, by name in lower case.
 pub const DEFINITIONS: &[Definition] = &[
     report("application_name", "", Kind::Text, "Sets the application name to be reported in statistics and logs."),
@@ -265,7 +267,7 @@ pub const DEFINITIONS: &[Definition] = &[
     define("enable_hashjoin", "on", Kind::Bool, "Enables the planner's use of hash join plans."),
     on("enable_incremental_sort", "Enables the planner's use of incremental sort steps."),
     on("enable_indexonlyscan", "Enables the planner's use of index-only-scan plans."),
-    on("enable_indexscan", "Enables the planner's use of index-scan plans."),
+    define("enable_indexscan", "on", Kind::Bool, "Enables the planner's use of index-scan plans."),
     on("enable_material", "Enables the planner's use of materialization."),
     on("enable_memoize", "Enables the planner's use of memoization."),
     on("enable_mergejoin", "Enables the planner's use of merge join plans."),
@@ -275,7 +277,7 @@ pub const DEFINITIONS: &[Definition] = &[
     on("enable_partition_pruning", "Enables plan-time and execution-time partition pruning."),
     off("enable_partitionwise_aggregate", "Enables partitionwise aggregation and grouping."),
     off("enable_partitionwise_join", "Enables partitionwise join."),
-    on("enable_seqscan", "Enables the planner's use of sequential-scan plans."),
+    define("enable_seqscan", "on", Kind::Bool, "Enables the planner's use of sequential-scan plans."),
     on("enable_sort", "Enables the planner's use of explicit sort steps."),
     on("enable_tidscan", "Enables the planner's use of TID scan plans."),
     on("escape_string_warning", "Warn about backslash escapes in ordinary string literals."),
@@ -292,6 +294,10 @@ pub const DEFINITIONS: &[Definition] = &[
     int("gin_fuzzy_search_limit", "0", (0, MAX), "Sets the largest exact result of a search by GIN."),
     size("gin_pending_list_limit", "4MB", (64, MAX), Unit::Kilobytes, "Sets the size of a GIN index's pending list."),
     real("hash_mem_multiplier", "2", (1.0, 1000.0), "Multiple of work_mem to use for hash tables."),
+    define("hnsw.ef_search", "40", Kind::Integer(1, 1_000), "Sets the effort of a search of a vector index."),
+    word("hnsw.iterative_scan", "off", &["off", "relaxed_order", "strict_order"], ALWAYS_ITERATIVE),
+    int("hnsw.max_scan_tuples", "20000", (1, MAX), ALWAYS_ITERATIVE),
+    real("hnsw.scan_mem_multiplier", "1", (1.0, 1000.0), ALWAYS_ITERATIVE),
     define(
         "idle_in_transaction_session_timeout",
         "0",
@@ -313,6 +319,14 @@ pub const DEFINITIONS: &[Definition] = &[
         "Sets the display format for interval values.",
     ),
     report("is_superuser", "on", Kind::Fixed, "Shows whether the current user is a superuser."),
+    word("ivfflat.iterative_scan", "off", &["off", "relaxed_order"], ALWAYS_ITERATIVE),
+    int("ivfflat.max_probes", "32768", (1, 32_768), ALWAYS_ITERATIVE),
+    define(
+        "ivfflat.probes",
+        "1",
+        Kind::Integer(1, 32_768),
+        "Sets the least cells that a vector search opens at first.",
+    ),
     define("jit", "off", Kind::Bool, "Allow JIT compilation (there is none)."),
     real("jit_above_cost", "100000", (-1.0, f64::MAX), "Compile queries that cost more."),
     on("jit_expressions", "Allow JIT compilation of expressions."),

@@ -73,6 +73,7 @@ pub(super) struct Planner {
     pub(super) spare_projections: usize,
     pub(super) init: Vec<InitPlan>,
     pub(super) indexes: super::scan::computed::Indexes,
+    pub(super) nearest_sorts: Vec<super::scan::nearest::NearestSort>,
     pub(super) splits: crate::plan::partition::Splits,
     pub(super) cte_queries: Vec<Option<Query>>,
     /// The WITH queries that are not inlined, and have been rewritten.
@@ -101,6 +102,7 @@ impl Planner {
             init: Vec::new(),
             spare_projections: 32,
             indexes: Default::default(),
+            nearest_sorts: Vec::new(),
             splits: Default::default(),
             cte_queries: ctes.into_iter().map(Some).collect(),
             cte_rewritten: BTreeSet::new(),
@@ -399,23 +401,35 @@ impl Planner {
         Ok(leaf(NodeKind::CteScan { cte: crate::plan::CteId(index), name }, &columns, rows))
     }
 
-    fn sort(&mut self, input: Rel, keys: Vec<SortKey>, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+    fn sort(&mut self, mut input: Rel, keys: Vec<SortKey>, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
         let order = self.index_order(&keys, &input).filter(|_| self.options.optimizer);
         // The first rows in another order may be any rows of this one.
         let fits = want.order.is_empty() || order.as_ref().is_some_and(|order| access::satisfied(order, &want.order));
         let limit = want.limit.clone().filter(|_| fits);
-        let below = Want {
-            columns: want.columns.clone(),
-            order: order.clone().unwrap_or_default(),
-            limit: limit.clone().filter(|_| order.is_some()),
-            expected: want.expected.filter(|_| fits && order.is_some()),
-            skipped: want.skipped,
+        if let Some(limit) = limit.as_ref().filter(|_| conjuncts.is_empty()) {
+            self.limit_ranked(&keys, &mut input, limit);
+        }
+        let nearest = match &limit {
+            Some(limit) => self.nearest_order(&keys, &mut input, limit)?,
+            None => None,
+        };
+        let columns = want.columns.clone();
+        let below = match nearest {
+            Some(order) => Want { columns, order, limit: limit.clone(), expected: self.rows_read(want), skipped: 0.0 },
+            None => Want {
+                columns,
+                order: order.clone().unwrap_or_default(),
+                limit: limit.clone().filter(|_| order.is_some()),
+                expected: want.expected.filter(|_| fits && order.is_some()),
+                skipped: want.skipped,
+            },
         };
         let below = below.and_exprs(keys.iter().map(|key| &key.expr));
         let mut built = self.build(input, conjuncts, &below)?;
         if order.as_ref().is_some_and(|order| access::satisfied(&built.order, order)) {
             return Ok(built);
         }
+        built = self.first_nearest(built, &below.order, keys.first().map(|key| &key.expr))?;
         let mut lifted = Vec::with_capacity(keys.len());
         for key in keys {
             lifted.push(SortKey { expr: self.lift(key.expr, &mut built)?, ..key });

@@ -22,6 +22,7 @@ impl Planner {
             return;
         }
         let sees_many = match &node.kind {
+            NodeKind::Scan(scan) if scan.nearest.is_some() => true,
             NodeKind::Scan(scan) => !scan.is_point && scan.cost > MANY_ROWS * 100.0 || scan.search.is_some(),
             _ => node.inputs().iter().any(|input| input.rows > MANY_ROWS),
         };

@@ -33,7 +33,7 @@ impl Planner {
             columns: used.iter().filter(|id| !own.contains(id)).copied().collect(),
             order: want.order.iter().map(|(id, descending)| (renamed(*id, &columns), *descending)).collect(),
             limit: want.limit.clone().filter(|_| here.is_empty()),
-            expected: want.expected.filter(|_| here.is_empty()),
+            expected: want.expected.filter(|_| here.is_empty() || self.nearest_sort(&want.order).is_some()),
             skipped: want.skipped,
         };
         below = below.and_exprs(columns.iter().map(|(_, expr)| expr));

@@ -29,8 +29,10 @@ impl Planner {
         let is_fence = limit.is_none() && offset.is_none();
         let (limit, offset) = (self.lifted_without_columns(limit)?, self.lifted_without_columns(offset)?);
         let (offset, limit) = (offset.map(|count| self.count_once(count)), limit.map(|count| self.count_once(count)));
+        // The order of a vector index passes the fence of a policy: a distance has no effect, and cannot fail.
+        let is_nearest = is_fence && self.is_nearest_of(&want.order, |id| input.shows(id));
         let most = match is_fence {
-            true => want.limit.clone().filter(|_| conjuncts.is_empty() && want.order.is_empty()),
+            true => want.limit.clone().filter(|_| conjuncts.is_empty() && (want.order.is_empty() || is_nearest)),
             // The number of rows that tie with the last one is not known in advance.
             false => most(&limit, &offset).filter(|_| ties.is_empty()),
         };
@@ -39,7 +41,10 @@ impl Planner {
         let dropped = offset.as_ref().map_or(0.0, |offset| self.estimator.count(offset).unwrap_or(LONG_OFFSET));
         let fetches_late = dropped >= LONG_OFFSET && ties.is_empty() && self.allows(Rule::LateFetch);
         let (expected, skipped) = (wanted.map(|rows| rows + dropped), if fetches_late { dropped } else { 0.0 });
-        let below = Want { limit: most, expected, skipped, ..Want::columns(want.columns.clone()) };
+        let mut below = Want { limit: most, expected, skipped, ..Want::columns(want.columns.clone()) };
+        if is_nearest {
+            (below.order, below.expected) = (want.order.clone(), want.expected);
+        }
         let below = below.and_exprs(conjuncts.iter().chain(ties.iter().map(|key| &key.expr)));
         let mut built = self.build(input, Vec::new(), &below)?;
         if is_fence {

@@ -22,7 +22,7 @@
 //! wrong or slow plan from a wrong query.
 //!
 //! Invariant: a plan gives the same rows as the tree it came from; only the order of rows that is not asked for and
-//! the time when an error is met may differ.
+//! the time when an error is met may differ. The one exception is a vector index, which may miss some of the nearest rows.
 
 mod aggregate;
 mod build;
@@ -62,6 +62,10 @@ pub struct Options {
     pub optimizer: bool,
     /// `enable_hashjoin`: off, rows are joined by looking them up or by trying all pairs.
     pub hash_joins: bool,
+    /// `enable_indexscan`: off, no vector index is searched.
+    pub index_scans: bool,
+    /// `enable_seqscan`: off, a vector index is searched rather than its whole table, whatever the price.
+    pub sequential_scans: bool,
     /// `optimizer_rules_off`
     pub rules_off: RuleSet,
     /// `optimizer_seed`: unless it is 0, statistics are drawn from it.
@@ -72,7 +76,15 @@ pub struct Options {
 
 impl Default for Options {
     fn default() -> Options {
-        Options { optimizer: true, hash_joins: true, rules_off: RuleSet::default(), seed: 0, may_write: false }
+        Options {
+            optimizer: true,
+            hash_joins: true,
+            index_scans: true,
+            sequential_scans: true,
+            rules_off: RuleSet::default(),
+            seed: 0,
+            may_write: false,
+        }
     }
 }
 

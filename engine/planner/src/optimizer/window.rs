@@ -1,15 +1,17 @@
 //! Window functions. A condition on the partition's columns holds for whole partitions and is pushed down; all others
 //! stay above.
 //!
-//! `row_number() <= n` stays above as well, but the rows below need only be the first n of each partition.
+//! `row_number() <= n` stays above as well, but the rows below need only be the first n of each partition. Likewise, ranks by a
+//! distance that are sorted and limited need only the nearest rows, which a vector index can find.
 
 use super::build::{Built, Planner, Want};
 use super::limit::first_rows;
+use super::scan::nearest::is_distance;
 use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::safety::has_subquery;
 use crate::plan::window::WindowFunction;
-use crate::plan::{CompareOp, Expr, Node, NodeKind, Window};
+use crate::plan::{CompareOp, Expr, Node, NodeKind, SortKey, Window};
 use quorate_function::syntax;
 use quorate_types::error::Result;
 use quorate_types::{Type, Value};
@@ -53,6 +55,31 @@ impl Planner {
         self.filter(Built { node, layout, order }, here)
     }
 
+    /// Puts the `limit` of a sort below a window that only ranks rows by a distance, if the sort is by that rank or distance.
+    pub(super) fn limit_ranked(&mut self, keys: &[SortKey], mut rel: &mut Rel, limit: &Expr) {
+        let [SortKey { expr, descending: false, nulls_first: false }] = keys else { return };
+        let mut key = expr.clone();
+        while let Rel::Extend { input, columns } = rel {
+            key = definition(&key, columns).cloned().unwrap_or(key);
+            rel = input;
+        }
+        let Rel::Window { input, window, columns } = rel else { return };
+        let Rel::Sort { input: sorted, .. } = &**input else { return };
+        let Rel::Extend { columns: computed, .. } = &**sorted else { return };
+        let [SortKey { expr: order, descending: false, nulls_first: false }] = window.order.as_slice() else { return };
+        let Some(distance) = definition(order, computed).filter(|it| is_distance(it)) else { return };
+        let ranks = [WindowFunction::RowNumber, WindowFunction::Rank, WindowFunction::DenseRank];
+        let only_ranks = window.partition.is_empty() && window.calls.iter().all(|call| ranks.contains(&call.function));
+        if only_ranks
+            && self.allows(Rule::RowNumberLimit)
+            && (columns.iter().any(|col| col.expr() == key) || self.indexes.are_equal(&key, distance))
+        {
+            self.fire(Rule::RowNumberLimit);
+            let all = Box::new(std::mem::replace(&mut **input, Rel::Values { rows: Vec::new(), columns: Vec::new() }));
+            **input = Rel::Limit { input: all, limit: Some(limit.clone()), offset: None, ties: Vec::new() };
+        }
+    }
+
     /// The rows of `input`. Those after the first `most` of a partition may be missing.
     fn first_of_partitions(
         &mut self,
@@ -75,6 +102,11 @@ impl Planner {
         }
         Ok(built)
     }
+}
+
+/// The definition of a column that is one of the `computed` ones.
+fn definition<'e>(column: &Expr, computed: &'e [(Col, Expr)]) -> Option<&'e Expr> {
+    computed.iter().find(|(col, _)| col.expr() == *column).map(|(_, expr)| expr)
 }
 
 /// The greatest row number that a condition lets one of the `numbers` have, as a limit.

@@ -75,6 +75,8 @@ rules! {
     UniqueKeys = "unique_keys",
     /// A LEFT JOIN on a unique key is left out if none of its columns is read.
     UnusedJoin = "unused_join",
+    /// ORDER BY a distance with a LIMIT searches a vector index. Unlike the other rules, it may change the answer.
+    VectorIndex = "vector_index",
 }
 
 /// A set of rules.

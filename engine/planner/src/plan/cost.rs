@@ -128,7 +128,10 @@ pub fn of(node: &Node, runs: f64) -> Cost {
 fn with_inputs(node: &Node, runs: f64) -> Cost {
     let passed = node.rows * ROW;
     match &node.kind {
-        NodeKind::Scan(scan) => Cost::default().along(scan.cost),
+        NodeKind::Scan(scan) => match &scan.nearest {
+            Some(nearest) => Cost::default().before(scan.cost).along(nearest.exact_cost),
+            None => Cost::default().along(scan.cost),
+        },
         NodeKind::VirtualScan { .. } => Cost::default().before(node.rows * VIRTUAL_ROW),
         NodeKind::Sort { input, limit, .. } => {
             of(input, runs).blocking(sort(input.rows, limit.as_ref().map(|_| WANTED)))

@@ -229,6 +229,7 @@ impl Scan {
         let of_keys = is_primary && self.spans.iter().all(|span| span.equal.len() == self.table.primary.columns.len());
         self.skip.is_none()
             && self.search.is_none()
+            && self.nearest.is_none()
             && !self.is_point
             && !of_keys
             && !self.reverse

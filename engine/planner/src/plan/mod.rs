@@ -42,6 +42,7 @@ pub mod function;
 pub mod height;
 pub mod implication;
 pub mod logical;
+pub mod nearest;
 pub mod needs;
 pub mod node;
 mod operator;

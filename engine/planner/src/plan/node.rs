@@ -349,6 +349,8 @@ pub struct Scan {
     pub skip: Option<Skip>,
     /// Only the rows that inverted indexes find are read, through the primary index.
     pub search: Option<super::search::Search>,
+    /// The rows come from a vector index, roughly in the order of a distance.
+    pub nearest: Option<Box<super::nearest::Nearest>>,
     /// The estimated nanoseconds for all its rows; in a lookup join, for one key.
     pub cost: f64,
     /// The rows of the whole table, if it has statistics.

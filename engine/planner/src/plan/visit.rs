@@ -106,6 +106,7 @@ impl Scan {
             span.equal.iter_mut().chain(bounds)
         });
         let spans = spans.chain(self.search.iter_mut().flat_map(|search| search.operands_mut()));
+        let spans = spans.chain(self.nearest.iter_mut().flat_map(|it| [&mut it.distance.query, &mut it.wanted]));
         spans.chain(&mut self.limit).chain(&mut self.first).chain(self.skip.iter_mut().map(|skip| &mut skip.rows))
     }
 }

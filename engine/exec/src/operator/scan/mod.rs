@@ -8,6 +8,7 @@
 //!   groups              scan, and jump            only the first rows of each (skip.rs)
 //!   secondary           scan, then get_many       unless the entry holds all that is needed
 //!   search              scans, then get_many      the rows that inverted indexes list (inverted.rs)
+//!   nearest             cells, then get_many      the rows that a vector index names (nearest.rs, an operator of its own)
 //! ```
 //! Locks: a primary scan without residual filter locks in the read itself. Otherwise rows are read first and those that
 //! pass the filter are locked and read again, since their newest versions may differ. With SKIP LOCKED, the transaction
@@ -19,6 +20,7 @@
 //! others, every row that the join reads is locked, whether it comes out or not.
 
 mod inverted;
+pub(super) mod nearest;
 pub(super) mod reduced;
 mod skip;
 mod spans;

@@ -330,6 +330,7 @@ impl Planner {
         let mut below = Want::columns(&graph.needed & &leaf.columns);
         if input.is_some() && self.may_lead(leaf, &want.order) {
             (below.order, below.limit) = (want.order.clone(), limit.clone());
+            below.expected = want.expected.filter(|_| self.nearest_sort(&want.order).is_some());
         }
         let access = match (input, &leaf.table) {
             (Some(Input::Built(built)), _) => self.access(|it| it.filter(*built, leaf.own.clone()))?,
@@ -346,7 +347,8 @@ impl Planner {
     fn may_lead(&self, leaf: &Leaf, order: &Order) -> bool {
         self.allows(Rule::OrderedJoin)
             && leaf.kind == JoinKind::Inner
-            && order.iter().all(|(id, _)| leaf.columns.contains(id))
+            && (order.iter().all(|(id, _)| leaf.columns.contains(id))
+                || self.is_nearest_of(order, |id| leaf.columns.contains(&id)))
     }
 
     /// Plans the access of the leaf that can give the wanted order, of which a `fraction` is read.

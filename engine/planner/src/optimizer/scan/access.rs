@@ -127,7 +127,7 @@ pub(in crate::optimizer) fn cheapest(wish: &Wish<'_>) -> Path {
     let served: Vec<Option<(usize, Serves)>> = wish.conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
     let facts = wish.computed.facts(wish.conjuncts);
     let primary = Usable { places: wish.table.key_places(&wish.table.primary), implied: Vec::new(), share: 1.0 };
-    let secondary = wish.table.indexes.iter().filter(|it| it.ready && !it.method.is_inverted() && !it.is_stale());
+    let secondary = wish.table.indexes.iter().filter(|it| it.ready && it.method.is_ordered() && !it.is_stale());
     let secondary = secondary.filter_map(|index| Some((index, wish.computed.usable(wish.table, index, &facts)?)));
     let first = path(wish, &wish.table.primary, &primary, &served);
     if first.is_point {

@@ -37,6 +37,13 @@ impl Indexes {
         Indexes { bound, values: values.into(), orders: Vec::new(), wants_values: false }
     }
 
+    /// Whether two expressions have the same value for each row. If that is up to their parameters, the plan asks for these.
+    pub(in crate::optimizer) fn are_equal(&mut self, one: &Expr, other: &Expr) -> bool {
+        let [one, other] = [one, other].map(|expr| comparable(expr, Constants::Given(&self.values)));
+        self.wants_values |= one != other && has_parameter(&one) && has_parameter(&other);
+        one == other && one.is_repeatable()
+    }
+
     /// Decides a target of ON CONFLICT that depends on parameters. A plan without values has no arbiter, and does not run.
     pub(in crate::optimizer) fn choose_arbiters(&mut self, clause: &mut OnConflict) -> Result<()> {
         let Some(open) = clause.open.take() else { return Ok(()) };

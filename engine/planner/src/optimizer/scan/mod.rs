@@ -5,12 +5,13 @@
 //!   keyset.rs      several ranges of one index          union.rs          one index for each alternative of an OR
 //!   skip.rs        jumps from group to group            search.rs         inverted indexes
 //!   partition.rs   partitioned tables                   prune.rs          which partitions can hold a row
-//!   virtual_scan.rs   system tables
+//!   nearest.rs     vector indexes                       virtual_scan.rs   system tables
 //! ```
 
 pub(super) mod access;
 pub(super) mod computed;
 mod keyset;
+pub(super) mod nearest;
 mod partition;
 mod prune;
 pub(super) mod search;
@@ -72,9 +73,15 @@ impl Planner {
         // Conditions that read no row are evaluated once, before the first row: `WHERE 1 = 0` reads nothing.
         let (mut own, once): (Vec<Expr>, Vec<Expr>) =
             own.into_iter().partition(|conjunct| !columns_of(conjunct).is_disjoint(&local) || conjunct.is_volatile());
+        self.indexes.wants_values |= self.nearest_wants_values(&source, &want.order);
         let first = self.rows_read(want).map(|first| first / cost::FILTERED.powi(later.len() as i32));
         let skipped = if later.is_empty() && source.lock.is_none() { want.skipped } else { 0.0 };
         let wish = Wish { first, skipped, ..self.wish(&source, &own, &local, &needed, &want.order) };
+        if let Some(chosen) = self.choose_nearest(&wish) {
+            let built = self.nearest_scan((source, own), chosen, &needed, &want.order)?;
+            let built = self.filter_for(built, later, want)?;
+            return self.filter(built, once);
+        }
         if let Some(searched) = search::choose(&wish) {
             let limit = want.limit.clone().filter(|_| later.is_empty());
             let built = self.searching_scan((source, own), searched, &needed, limit, want)?;
@@ -189,6 +196,7 @@ impl Planner {
             alias: shown,
             skip: None,
             search: None,
+            nearest: None,
             cost: path.whole,
             table_rows: profile.statistics.map(|_| profile.rows),
             table,
@@ -242,7 +250,7 @@ pub(super) fn locking_scan(node: &mut Node, mut keys: Vec<SortKey>) -> Option<(&
 /// The scan with its values in the wanted order, if none is wanted twice and it has no filter that would lose a column.
 pub(super) fn relaid(built: &Built, wanted: &[ColId]) -> Option<Built> {
     let NodeKind::Scan(scan) = &built.node.kind else { return None };
-    if wanted.iter().collect::<BTreeSet<_>>().len() < wanted.len() {
+    if scan.nearest.is_some() || wanted.iter().collect::<BTreeSet<_>>().len() < wanted.len() {
         return None;
     }
     let slots: Vec<usize> =

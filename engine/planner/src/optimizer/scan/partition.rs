@@ -33,6 +33,11 @@ impl Planner {
             below.columns.extend(want.order.iter().map(|(id, _)| *id));
             (below.order, below.limit) = (want.order.clone(), want.limit.clone().filter(|_| later.is_empty()));
         }
+        // Each partition gives its nearest rows, and the sort above takes the best of all.
+        let is_nearest = self.is_nearest_of(&want.order, |id| source.columns.iter().any(|col| col.id == id));
+        if is_nearest && later.is_empty() && want.limit.is_some() {
+            (below.order, below.limit) = (want.order.clone(), want.limit.clone());
+        }
         let columns: Vec<Col> = source.columns.iter().filter(|col| below.columns.contains(&col.id)).cloned().collect();
         let prunes = self.options.optimizer && split.partitioning.follows_comparisons();
         let pruner = Pruner::new(split, &source.columns, if prunes { &own[..] } else { &[] });
@@ -44,6 +49,7 @@ impl Planner {
             }
             let rel = self.partition(&source, partition, &own, &below);
             let built = self.build(rel, Vec::new(), &below)?;
+            let built = self.first_nearest(built, &below.order, None)?;
             are_ordered &= access::satisfied(&built.order, &below.order);
             let mut node = self.project_to(built, &columns)?.node;
             if gate == Expr::bool(true) {

@@ -93,6 +93,7 @@ impl Planner {
 pub(in crate::optimizer) fn is_fixed(node: &Node) -> bool {
     let fixed = is_fixed_value;
     match &node.kind {
+        NodeKind::Scan(scan) if scan.nearest.is_some() => false,
         NodeKind::Scan(scan) => scan.lock.is_none() && scan.limit.is_none() && exprs_of(scan).all(fixed),
         NodeKind::VirtualScan { keys, .. } => keys.iter().flat_map(|(_, values)| values).all(fixed),
         NodeKind::CteScan { .. } => true,

@@ -368,12 +368,15 @@ impl Text<'_> {
 
     fn scan(&mut self, scan: &Scan, grouping: Option<Grouping<'_>>, node: &Node, depth: usize, outer: &[Names]) {
         let nothing = Names::default();
-        let condition = show_index_condition(scan, &nothing, outer);
+        let condition =
+            if scan.nearest.is_some() { String::new() } else { show_index_condition(scan, &nothing, outer) };
         let is_primary = scan.index == scan.table.primary.id;
         let direction = if scan.reverse { " Backward" } else { "" };
         let used = scan.search.as_ref().map_or_else(|| index_name(scan).to_owned(), |search| search.index_names(scan));
         let name = if scan.search.is_some() {
             format!("Inverted Index Scan{direction} using {used} on {}", table_name(scan))
+        } else if scan.nearest.is_some() {
+            format!("Vector Index Scan using {used} on {}", table_name(scan))
         } else if is_primary && condition.is_empty() && !scan.ordered {
             format!("Seq Scan on {}", table_name(scan))
         } else {
@@ -403,6 +406,9 @@ impl Text<'_> {
     }
 
     fn scan_facts(&mut self, scan: &Scan, outer: &[Names]) {
+        if let Some(nearest) = &scan.nearest {
+            self.fact("Order By", show(&nearest.distance.expr(), &Names::of_scan(scan), outer));
+        }
         if let Some(filter) = &scan.filter {
             self.fact("Filter", show(filter, &Names::of_scan(scan), outer));
         }
@@ -484,7 +490,7 @@ fn conjunction(parts: Vec<String>) -> String {
 }
 
 fn index_name(scan: &Scan) -> &str {
-    match scan.table.index(scan.index) {
+    match scan.table.index(scan.nearest.as_ref().map_or(scan.index, |nearest| nearest.index)) {
         Some(index) if !index.name.is_empty() => &index.name,
         _ => "rowid",
     }

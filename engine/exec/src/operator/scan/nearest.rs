@@ -1,0 +1,390 @@
+//! The scan of a vector index: the rows that pass the filter, those nearest to a vector first.
+//!
+//! ```text
+//!   open the nearest cells ─► read their rows by lower bound, until none can be among the best k
+//!        ▲                                   │
+//!        └─ as many cells again ◄─ the last cells brought too many of the best k, or there are not k
+//! ```
+//! The first batch is the best k rows, for the k that the plan expects. Each later batch is as long as all before it. The index
+//! only names rows: each is read at the statement's snapshot, filtered, and then measured.
+//!
+//! The exact scan takes over where the index cannot answer, has no more rows, or would cost more than that scan. So rows
+//! without a distance come last, and a filter never cuts the result short.
+//!
+//! Invariant: read to its end, the scan yields each row that passes the filter once.
+
+use crate::Row;
+use crate::cells::{Space, Walk};
+use crate::column::MOST_RANKED;
+use crate::eval::Context;
+use crate::keys::ScanLayout;
+use crate::memory::{LISTED, MemoryCharge};
+use crate::operator::{BATCH, Operator};
+use crate::program::{Step, Tree};
+use crate::settings::Settings;
+use quorate_planner::plan::nearest::{Distance, Nearest, breadth};
+use quorate_planner::plan::{Expr, Node, NodeKind, Scan, SortKey};
+use quorate_storage::mutation::planted;
+use quorate_types::error::{Error, Result};
+use quorate_types::{Type, Value, interrupt, row};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+const PURPOSE: &str = "a vector search";
+/// Cells of the first round for each unit of `hnsw.ef_search`.
+const CELLS_PER_EF: f64 = 0.6;
+/// Cells of the first round under the default settings.
+const USUAL_EFFORT: f64 = 24.0;
+/// A row that is read by its key costs as much as this many rows of the exact scan.
+const KEY_PRICE: u64 = 10;
+/// Rows that a search may read, however small its index.
+const LEAST_ALLOWANCE: u64 = 512;
+/// Cells that are opened before their memory is charged.
+const CELLS_AT_ONCE: usize = 256;
+/// Each pass of the exact scan looks for this many times the rows of the one before.
+const EXACT_GROWTH: usize = 16;
+
+/// State of the scan.
+pub struct NearestScan {
+    tree: Arc<Tree>,
+    /// `None` before the first pull.
+    run: Option<Run>,
+}
+
+struct Run {
+    /// The value by which rows are ordered, with the query as a literal.
+    measure: Expr,
+    source: Source,
+    /// Rows of the first batch.
+    first: usize,
+    /// The slots of the primary key, and its values in the rows that have come out.
+    key_slots: Vec<usize>,
+    returned: BTreeSet<Vec<Value>>,
+    memory: MemoryCharge,
+}
+
+enum Source {
+    Index(Box<Search>),
+    /// The next pass of the exact scan has yet to begin, and looks for so many rows.
+    Due(usize),
+    /// A pass of the exact scan, with its limit and the rows that it has given.
+    Exact(Operator, Option<usize>, usize),
+    Done,
+}
+
+impl NearestScan {
+    /// A scan that has not started.
+    pub fn new(tree: Arc<Tree>) -> NearestScan {
+        NearestScan { tree, run: None }
+    }
+
+    /// The next rows.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let tree = &*self.tree;
+        let Step::Scan(scan, layout) = &tree.step else { return Ok(None) };
+        let Some(nearest) = &scan.nearest else { return Ok(None) };
+        let run = match &mut self.run {
+            Some(run) => run,
+            none => none.insert(Run::begin(scan, nearest, layout, context).await?),
+        };
+        loop {
+            let wanted = run.first.max(run.returned.len());
+            let mut rows = match &mut run.source {
+                Source::Index(search) => {
+                    let rows = search.best(wanted, (scan, layout, &run.measure), context).await?;
+                    if context.env.profile.is_some() {
+                        context.remark(tree, "Searched", search.summary());
+                    }
+                    let is_at_end = search.walk.closed() == 0;
+                    rows.unwrap_or_else(|| {
+                        let ends = is_at_end && planted("search-ends-with-cells");
+                        run.source = if ends { Source::Done } else { Source::Due(wanted) };
+                        Vec::new()
+                    })
+                }
+                Source::Due(rows) => {
+                    let limit = Some(rows.saturating_add(run.returned.len())).filter(|limit| *limit <= MOST_RANKED);
+                    let node = exact_plan(tree, scan, run.measure.clone(), limit);
+                    let pass = context.program.plan.room.provide(|| Tree::new(&node))?;
+                    context.remark(tree, "Exact Scan", format_args!("after {} rows", run.returned.len()));
+                    run.source = Source::Exact(Operator::new(&pass), limit, 0);
+                    continue;
+                }
+                Source::Exact(pass, limit, given) => {
+                    let Some(rows) = pass.pull(context).await? else {
+                        run.source = match limit.filter(|limit| *given >= *limit) {
+                            Some(limit) => Source::Due(limit.saturating_mul(EXACT_GROWTH)),
+                            None => Source::Done,
+                        };
+                        continue;
+                    };
+                    *given += rows.len();
+                    rows
+                }
+                Source::Done => return Ok(None),
+            };
+            run.keep_new(&mut rows)?;
+            if !rows.is_empty() {
+                return Ok(Some(rows));
+            }
+        }
+    }
+}
+
+impl Run {
+    async fn begin(scan: &Scan, nearest: &Nearest, layout: &ScanLayout, context: &mut Context<'_>) -> Result<Run> {
+        let index = scan.table.index(nearest.index);
+        let described = index.and_then(|index| Some((Space::of(scan.table.id, index)?, index.vector_key()?)));
+        let (space, key) = described.ok_or_else(|| Error::internal("a plan names a vector index that is gone"))?;
+        let limit = context.env.look(&nearest.wanted, &[])?.as_i64();
+        // Where the operators above drop rows by chance, one standard deviation more saves most second batches.
+        let with_spare = |rows: f64| (rows + (rows * (nearest.factor - 1.0)).max(0.0).sqrt()).round();
+        let first = limit.map_or(f64::MAX, |limit| with_spare(limit as f64 * nearest.factor));
+        let first = (first.max(1.0) as usize).saturating_add(usize::from(nearest.has_ties));
+        let value = context.value(&nearest.distance.query, &[]).await?;
+        let query = Expr::literal(value.clone(), nearest.distance.query.ty().clone());
+        let Distance { function, key: vector, .. } = &nearest.distance;
+        let measure = match &value {
+            // The operators above raise the error, and only for a row that the policies let through.
+            Value::Bytea(bytes) if key.precision.dimensions(bytes) != key.dimensions => {
+                Expr::IsNull { input: Box::new(vector.clone()), negated: false }
+            }
+            _ => Distance { function: *function, key: vector.clone(), query }.expr(),
+        };
+        context.env.facts.state.activity.scanned(scan, 1, 0);
+        let effort = effort(&context.env.settings);
+        let node = context.env.facts.state.notes.node.clone();
+        let walk = Walk::begin(&mut context.reader(), &space, &node, &value, margin(effort, nearest.share)).await?;
+        let source = match walk {
+            Some(walk) => Source::Index(Box::new(Search::new(walk, effort, (scan, layout), context))),
+            None => Source::Due(first),
+        };
+        let key_places = scan.table.key_places(&scan.table.primary);
+        let key_slots = (0..scan.columns.len()).filter(|slot| key_places.contains(&scan.columns[*slot])).collect();
+        Ok(Run { measure, source, first, key_slots, returned: BTreeSet::new(), memory: context.reserve(PURPOSE) })
+    }
+
+    /// Drops the rows that have come out before, and remembers the others unless no pass can follow.
+    fn keep_new(&mut self, rows: &mut Vec<Row>) -> Result<()> {
+        let (is_last, mut added) = (matches!(self.source, Source::Exact(_, None, _)), Ok(()));
+        rows.retain(|row| {
+            let key: Vec<Value> = self.key_slots.iter().map(|slot| row[*slot].clone()).collect();
+            if self.returned.contains(&key) {
+                return planted("exact-scan-repeats-rows");
+            }
+            if !is_last && added.is_ok() {
+                added = self.memory.charge(&key, LISTED);
+                self.returned.insert(key);
+            }
+            true
+        });
+        added
+    }
+}
+
+/// The plan that measures all rows. The leaseholders run it where they can.
+fn exact_plan(tree: &Tree, scan: &Scan, measure: Expr, limit: Option<usize>) -> Node {
+    let rows = scan.nearest.as_ref().map_or(1.0, |nearest| nearest.rows);
+    let whole = NodeKind::Scan(Box::new(Scan { nearest: None, ..scan.clone() }));
+    let kind = NodeKind::Sort {
+        input: Box::new(Node { kind: whole, types: tree.types.clone(), rows }),
+        keys: vec![SortKey { expr: measure, descending: false, nulls_first: false }],
+        limit: limit.map(|limit| Expr::literal(Value::Int8(limit as i64), Type::Int8)),
+    };
+    Node { kind, types: tree.types.clone(), rows }
+}
+
+/// The cells of the first round of a search for ten rows.
+fn effort(settings: &Settings) -> f64 {
+    let number = |name| settings.get(name).and_then(|value| value.parse::<f64>().ok()).unwrap_or(1.0);
+    (CELLS_PER_EF * number("hnsw.ef_search")).max(number("ivfflat.probes"))
+}
+
+/// The standard errors by which an estimate may be too high. Under a filter each candidate costs many rows, so it is less.
+fn margin(effort: f64, share: f64) -> f32 {
+    ((1.0 + share.sqrt() / 2.0) * (effort / USUAL_EFFORT).sqrt().sqrt()) as f32
+}
+
+/// A row that has passed the filter and has yet to come out.
+struct Found {
+    distance: f64,
+    /// The number of the round in which it was read.
+    round: usize,
+    row: Row,
+}
+
+/// The search of the index.
+struct Search {
+    walk: Walk,
+    effort: f64,
+    opened: usize,
+    round: usize,
+    /// By distance.
+    found: Vec<Found>,
+    /// Rows that were read, that passed the filter, and that came out.
+    read: usize,
+    passed: usize,
+    given: usize,
+    /// The columns that the filter reads and the others, so that a rejected row is hardly decoded.
+    columns: [Vec<(u32, usize, Type)>; 2],
+    /// A row before any column is decoded.
+    blank: Row,
+    row_memory: MemoryCharge,
+    walk_memory: MemoryCharge,
+}
+
+/// The scan, its layout, and the distance of its rows.
+type Reading<'s> = (&'s Scan, &'s ScanLayout, &'s Expr);
+
+impl Search {
+    fn new(walk: Walk, effort: f64, (scan, layout): (&Scan, &ScanLayout), context: &mut Context<'_>) -> Search {
+        let is_filtered = |(_, place, _): &(u32, usize, Type)| {
+            let is_it = &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if slot == place);
+            scan.filter.as_ref().is_some_and(|filter| filter.any(is_it))
+        };
+        let (filtered, others) = layout.row_columns.iter().cloned().partition(is_filtered);
+        let mut blank = vec![Value::Null; layout.width];
+        layout.defaults.iter().for_each(|(slot, value)| blank[*slot] = value.clone());
+        Search {
+            walk,
+            effort,
+            opened: 0,
+            round: 0,
+            found: Vec::new(),
+            read: 0,
+            passed: 0,
+            given: 0,
+            columns: [filtered, others],
+            blank,
+            row_memory: context.reserve(PURPOSE),
+            walk_memory: context.reserve(PURPOSE),
+        }
+    }
+
+    /// The next `wanted` rows; `None` if the exact scan has to find them.
+    async fn best(
+        &mut self,
+        wanted: usize,
+        reading: Reading<'_>,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Vec<Row>>> {
+        let allowance = (self.walk.rows() / KEY_PRICE).max(LEAST_ALLOWANCE) as usize;
+        // The round that has doubled the cells for these rows, if one has.
+        let mut trial = None;
+        if wanted > allowance || self.given > 0 && !self.open(0, context).await? {
+            return Ok(None);
+        }
+        loop {
+            let share = (self.passed + 1) as f64 / (self.read + 1) as f64;
+            // So few rows pass that the exact scan will be needed anyway.
+            if wanted.saturating_sub(self.found.len()) as f64 / share > 2.0 * allowance as f64 {
+                return Ok(None);
+            }
+            let due = (self.effort * breadth((self.given + wanted) as f64 / share)).ceil() as usize;
+            let more = if self.walk.closed() > 0 && self.opened.saturating_mul(3) < due.saturating_mul(2) {
+                trial = None;
+                due - self.opened
+            } else {
+                let last = self.found.get(wanted - 1).map(|found| found.distance);
+                let keys = self.walk.take(last.unwrap_or(f64::INFINITY), self.batch(wanted, share));
+                if !keys.is_empty() {
+                    if self.read > allowance || self.row_memory.must_spill() {
+                        return Ok(None);
+                    }
+                    let keys =
+                        Vec::from_iter(keys.iter().map(|key| [&reading.1.primary_prefix[..], &key[..]].concat()));
+                    self.read_rows(&keys, reading, context).await?;
+                    continue;
+                }
+                let is_settled = match trial {
+                    Some(round) => self.brought(round, wanted) <= tolerated(wanted),
+                    None => self.opened >= due.saturating_mul(2),
+                };
+                match (last, self.walk.closed()) {
+                    (Some(_), closed) if closed == 0 || is_settled => break,
+                    (None, 0) => return Ok(None),
+                    _ => trial = Some(self.round + 1),
+                }
+                self.opened
+            };
+            if !self.open(more, context).await? {
+                return Ok(None);
+            }
+        }
+        self.given += wanted;
+        Ok(Some(self.found.drain(..wanted).map(|found| found.row).collect()))
+    }
+
+    /// Begins a round with so many more cells. Returns whether the search can go on.
+    async fn open(&mut self, cells: usize, context: &mut Context<'_>) -> Result<bool> {
+        let mut left = cells.min(self.walk.closed());
+        (self.opened, self.round) = (self.opened + left, self.round + 1);
+        loop {
+            let (now, entries) = (left.min(CELLS_AT_ONCE), self.walk.counts().entries);
+            let goes_on = self.walk.open(&mut context.reader(), now).await?;
+            context.count_entries(self.walk.counts().entries.saturating_sub(entries) as usize);
+            self.walk_memory.clear();
+            self.walk_memory.grow(self.walk.bytes())?;
+            left -= now;
+            if !goes_on || self.walk_memory.must_spill() {
+                return Ok(false);
+            }
+            if left == 0 {
+                return Ok(true);
+            }
+        }
+    }
+
+    /// The rows to read at once: more save requests, and fewer save rows that a better bound would have spared.
+    fn batch(&self, wanted: usize, share: f64) -> usize {
+        let rows = match wanted.saturating_sub(self.found.len()) {
+            0 => wanted.max(self.read / 4),
+            _ if self.read == 0 => 2 * wanted,
+            missing => ((missing as f64 / share) as usize).min(2 * self.read).max(wanted),
+        };
+        rows.min(BATCH)
+    }
+
+    /// How many of the best rows were read in a round.
+    fn brought(&self, round: usize, wanted: usize) -> usize {
+        self.found.iter().take(wanted).filter(|found| found.round == round).count()
+    }
+
+    async fn read_rows(&mut self, keys: &[Vec<u8>], reading: Reading<'_>, context: &mut Context<'_>) -> Result<()> {
+        let (scan, layout, measure) = reading;
+        let values = context.reader().get_many_columns(keys, None, &layout.used).await?;
+        context.env.facts.state.activity.scanned(scan, 0, keys.len());
+        self.read += keys.len();
+        let mut row = Row::new();
+        // An entry stays in its cell for a while after its row is gone.
+        for value in values.iter().flatten() {
+            row.clone_from(&self.blank);
+            if let Some(filter) = &scan.filter {
+                row::decode_row(value, &self.columns[0], &mut row)?;
+                if !context.holds(filter, &row).await? {
+                    continue;
+                }
+            }
+            row::decode_row(value, &self.columns[1], &mut row)?;
+            self.passed += 1;
+            if let Some(distance) = context.value(measure, &row).await?.as_f64().filter(|it| !it.is_nan()) {
+                self.row_memory.charge(&row, size_of::<Found>())?;
+                self.found.push(Found { distance, round: self.round, row: std::mem::take(&mut row) });
+            }
+        }
+        // The sort is stable, so a row at the distance of an earlier one does not count as brought by its round.
+        self.found.sort_by(|one, other| one.distance.total_cmp(&other.distance));
+        interrupt::turn(self.found.len()).await
+    }
+
+    /// The figures for EXPLAIN ANALYZE.
+    fn summary(&self) -> String {
+        let counts = self.walk.counts();
+        format!("cells={} notes={} rows={}", counts.cells, counts.notes, self.read)
+    }
+}
+
+/// How many of the best `wanted` rows the last round may bring: one of ten, five of a hundred.
+fn tolerated(wanted: usize) -> usize {
+    (wanted / 10).min((wanted + 10) / 20)
+}

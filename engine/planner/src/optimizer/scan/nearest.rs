@@ -1,0 +1,304 @@
+//! Scans that search vector indexes: which sorts they serve, and when that beats measuring all rows.
+//!
+//! ```text
+//!   ORDER BY v <-> $1 LIMIT 10      Sort                       the true order of the rows that were found
+//!                                     ->  Limit 10
+//!                                           ->  joins and filters, which keep the order of their input
+//!                                                 ->  Vector Index Scan
+//! ```
+//! The sort asks for an order under an id of its own. That order is only roughly right, so nothing else may rely on it.
+
+use super::access::{self, Order, Path, Wish, key_column};
+use super::{TableAccess, TableSource, search};
+use crate::catalog::{IndexId, Table};
+use crate::optimizer::build::{Built, Planner, Want};
+use crate::plan::choices::Rule;
+use crate::plan::cost;
+use crate::plan::logical::{Col, ColId, Rel, columns_of};
+use crate::plan::nearest::{Distance, Nearest, breadth};
+use crate::plan::safety::has_subquery;
+use crate::plan::{Expr, Function, JoinKind, Node, NodeKind, SortKey};
+use quorate_types::error::Result;
+use quorate_types::{Type, meter};
+use quorate_vector::Metric;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Maximum nodes of a sort key with the definitions of its columns put in.
+const MOST_NODES: usize = 256;
+/// Cells that a search for ten rows opens.
+const CELLS: f64 = 50.0;
+/// The cost of reading a cell, and that of its estimates for each dimension.
+const CELL: (f64, f64) = (8_000.0, 25.0);
+/// Rows that a search reads for each that it must look at.
+const ROWS_READ: f64 = 2.0;
+/// The cost of a distance for each dimension.
+const DIMENSION: f64 = 0.25;
+
+/// A sort that a vector index may serve. Its expressions are over column ids.
+#[derive(Clone)]
+pub(in crate::optimizer) struct NearestSort {
+    /// The id of its order.
+    id: ColId,
+    /// A column of the table.
+    column: ColId,
+    distance: Distance,
+    limit: Expr,
+    /// Further keys decide between rows at the same distance.
+    has_ties: bool,
+}
+
+/// A vector index that is the cheapest way to the first rows of a table.
+pub(super) struct Chosen {
+    /// The path of the exact scan, with the price of the search.
+    path: Path,
+    nearest: Nearest,
+}
+
+/// The metric of an operator that an index can serve.
+fn metric(function: Function) -> Option<Metric> {
+    match function.name() {
+        "vector.l2_distance" => Some(Metric::L2),
+        "vector.cosine_distance" => Some(Metric::Cosine),
+        "vector.vector_negative_inner_product" | "vector.halfvec_negative_inner_product" => {
+            Some(Metric::NegativeInnerProduct)
+        }
+        _ => None,
+    }
+}
+
+/// Whether the expression is a distance that an index can serve.
+pub(in crate::optimizer) fn is_distance(expr: &Expr) -> bool {
+    matches!(expr, Expr::Call { function, .. } if metric(function).is_some())
+}
+
+/// The tables and computed columns below a sort whose order and values reach it unchanged.
+#[derive(Default)]
+struct Below<'r> {
+    /// The columns of the tables that may have a vector index.
+    tables: Vec<&'r [Col]>,
+    definitions: BTreeMap<ColId, &'r mut Expr>,
+}
+
+impl<'r> Below<'r> {
+    fn of(input: &'r mut Rel) -> Below<'r> {
+        let (mut below, mut open) = (Below::default(), vec![input]);
+        while let Some(rel) = open.pop() {
+            meter::step(1);
+            match rel {
+                Rel::Table { table, columns, lock: None, .. } if may_have_index(table) => below.tables.push(columns),
+                Rel::Extend { input, columns } => {
+                    below.definitions.extend(columns.iter_mut().map(|(col, expr)| (col.id, expr)));
+                    open.push(input);
+                }
+                Rel::Filter { input, .. } => open.push(input),
+                // Other fences stay closed: a MATERIALIZED query is the usual way to ask for an exact search.
+                Rel::Limit { input, limit: None, offset: None, .. } if is_under_policy(input) => open.push(input),
+                Rel::Join { left, right, kind, .. } => match kind {
+                    JoinKind::Inner => open.extend([&mut **left, &mut **right]),
+                    JoinKind::Left | JoinKind::Semi | JoinKind::Anti => open.push(left),
+                    JoinKind::Right => open.push(right),
+                    JoinKind::Full => {}
+                },
+                _ => {}
+            }
+        }
+        below
+    }
+}
+
+fn may_have_index(table: &Table) -> bool {
+    table.partitioning.is_some() || table.indexes.iter().any(|index| index.method.is_vector())
+}
+
+/// Whether the relation is a table with row security below nothing but conditions.
+fn is_under_policy(mut rel: &Rel) -> bool {
+    loop {
+        rel = match rel {
+            Rel::Filter { input, .. } | Rel::Join { left: input, kind: JoinKind::Semi | JoinKind::Anti, .. } => input,
+            other => return matches!(other, Rel::Table { table, .. } if table.security.enabled),
+        };
+    }
+}
+
+impl Planner {
+    /// The order to ask of `input` if the first key is a distance that a vector index of one of its tables may serve.
+    pub(in crate::optimizer) fn nearest_order(
+        &mut self,
+        keys: &[SortKey],
+        input: &mut Rel,
+        limit: &Expr,
+    ) -> Result<Option<Order>> {
+        let first = keys.first().filter(|key| !key.descending && !key.nulls_first && *key.expr.ty() == Type::Float8);
+        let Some(first) = first.filter(|_| self.allows(Rule::VectorIndex) && self.options.index_scans) else {
+            return Ok(None);
+        };
+        let Below { tables, mut definitions } = Below::of(input);
+        let tables: Vec<BTreeSet<ColId>> = tables.iter().map(|it| it.iter().map(|col| col.id).collect()).collect();
+        if tables.is_empty() {
+            return Ok(None);
+        }
+        let Some(Expr::Call { function, args, .. }) = self.resolved(first.expr.clone(), &mut definitions)? else {
+            return Ok(None);
+        };
+        let ([one, other], Some(_)) = (args.as_slice(), metric(function)) else { return Ok(None) };
+        let made = input.made();
+        let found = [(one, other), (other, one)].into_iter().find_map(|(key, query)| {
+            let read = columns_of(key);
+            let fits = tables.iter().any(|columns| read.is_subset(columns)) && columns_of(query).is_disjoint(&made);
+            let distance = || Distance { function, key: key.clone(), query: query.clone() };
+            read.first().filter(|_| fits).map(|column| (*column, distance()))
+        });
+        let Some((column, distance)) = found else { return Ok(None) };
+        let id = self.new_col();
+        self.nearest_sorts.push(NearestSort { id, column, distance, limit: limit.clone(), has_ties: keys.len() > 1 });
+        Ok(Some(vec![(id, false)]))
+    }
+
+    /// The expression with definitions in the place of computed columns, and init plans in that of subqueries. `None` if it
+    /// cannot be evaluated a second time.
+    fn resolved(&mut self, mut expr: Expr, definitions: &mut BTreeMap<ColId, &mut Expr>) -> Result<Option<Expr>> {
+        for _ in 0..MOST_NODES {
+            if expr.is_volatile() || has_subquery(&expr) || !expr.has_at_most(MOST_NODES) {
+                break;
+            }
+            let Some(id) = columns_of(&expr).into_iter().find(|id| definitions.contains_key(id)) else {
+                return Ok(Some(expr));
+            };
+            let Some(definition) = definitions.get_mut(&id).filter(|it| it.has_at_most(MOST_NODES)) else { break };
+            if has_subquery(definition) {
+                **definition = self.lift_constants(vec![Expr::clone(definition)])?.remove(0);
+            }
+            expr.transform(&mut |part| {
+                if matches!(part, Expr::Column { slot, .. } if *slot == id) {
+                    *part = Expr::clone(definition);
+                }
+            });
+        }
+        Ok(None)
+    }
+
+    /// The sort that asks for `order`, if that is the order of a vector index.
+    pub(in crate::optimizer) fn nearest_sort(&self, order: &Order) -> Option<&NearestSort> {
+        let [(id, _)] = order.as_slice() else { return None };
+        self.nearest_sorts.iter().find(|sort| sort.id == *id)
+    }
+
+    /// Whether the rows of a relation with these columns can have the order of a vector index that `order` asks for.
+    pub(in crate::optimizer) fn is_nearest_of(&self, order: &Order, has: impl Fn(ColId) -> bool) -> bool {
+        self.nearest_sort(order).is_some_and(|sort| has(sort.column))
+    }
+
+    /// The first rows of `built`, if it has the order of a vector index. `distance` is a column that holds the distance.
+    pub(in crate::optimizer) fn first_nearest(
+        &self,
+        built: Built,
+        order: &Order,
+        distance: Option<&Expr>,
+    ) -> Result<Built> {
+        let Some(sort) = self.nearest_sort(order).filter(|_| access::satisfied(&built.order, order)) else {
+            return Ok(built);
+        };
+        let mut ties = Vec::new();
+        if sort.has_ties {
+            let expr = self.slots(distance.cloned().unwrap_or_else(|| sort.distance.expr()), &built.layout)?;
+            ties.push(SortKey { expr, descending: false, nulls_first: false });
+        }
+        let Built { node, layout, order } = built;
+        let (types, rows) = (node.types.clone(), self.estimator.limit_rows(&sort.limit).min(node.rows));
+        let kind = NodeKind::Limit { input: Box::new(node), limit: Some(sort.limit.clone()), offset: None, ties };
+        Ok(Built { node: Node { kind, types, rows }, layout, order })
+    }
+
+    /// `None` if no vector index gives the wanted order, or an exact scan is cheaper.
+    pub(super) fn choose_nearest(&self, wish: &Wish<'_>) -> Option<Chosen> {
+        let (sort, first) = (self.nearest_sort(wish.order)?, wish.first?);
+        // The exact scan may test rows that the search has rejected.
+        if wish.conjuncts.iter().any(Expr::is_volatile) {
+            return None;
+        }
+        let (index, dimensions, indexed) = index_for(wish, &sort.distance)?;
+        self.estimator.chooses.set(true);
+        // A search of few rows stays exact in a transaction that may write, whatever its read set costs.
+        let unordered = Order::new();
+        let whole = Wish { order: &unordered, first: None, skipped: 0.0, keeps_keys: false, ..*wish };
+        let path = access::choose(&whole);
+        let searched = search::choose(&whole);
+        let exact = searched.as_ref().map_or(&path, |searched| &searched.path);
+        let is_narrowed = searched.is_some() || !path.is_whole();
+        let share = (exact.passing / (wish.profile.rows * indexed)).clamp(1e-9, 1.0);
+        let looked_at = first / share;
+        let price = match (is_narrowed, wish.profile.statistics.is_some()) {
+            (false, _) if !self.options.sequential_scans => 0.0,
+            // Without statistics, as elsewhere, an index that serves a condition wins.
+            (true, false) => return None,
+            _ => {
+                let cells = CELLS * breadth(looked_at) * (CELL.0 + CELL.1 * dimensions as f64);
+                cells + ROWS_READ * looked_at * wish.profile.prices().key
+            }
+        };
+        let measuring = exact.passing * DIMENSION * dimensions as f64 + cost::sort(exact.passing, Some(first));
+        let exact_cost = exact.whole + measuring;
+        if path.is_point || price >= exact_cost {
+            return None;
+        }
+        let nearest = Nearest {
+            index,
+            distance: sort.distance.clone(),
+            wanted: sort.limit.clone(),
+            factor: first / self.estimator.limit_rows(&sort.limit),
+            has_ties: sort.has_ties,
+            share,
+            rows: path.passing,
+            exact_cost,
+        };
+        let fetch = path.index != wish.table.primary.id;
+        Some(Chosen { path: Path { used: Vec::new(), whole: price, fetch, reverse: false, ..path }, nearest })
+    }
+
+    /// Whether the values of the parameters might make the key of the wanted distance that of a vector index.
+    pub(super) fn nearest_wants_values(&self, source: &TableSource, order: &Order) -> bool {
+        let is_open = |key: &Expr| {
+            key.any(&mut |part| matches!(part, Expr::Parameter { .. })) && source.computed.place_of(key).is_none()
+        };
+        self.nearest_sort(order).is_some_and(|sort| is_open(&sort.distance.key))
+            && source.table.indexes.iter().any(|index| index.method.is_vector() && index.is_computed())
+    }
+
+    /// The scan of a vector index, which yields the `needed` columns.
+    pub(super) fn nearest_scan(
+        &mut self,
+        (source, conjuncts): (TableSource, Vec<Expr>),
+        Chosen { path, mut nearest }: Chosen,
+        needed: &BTreeSet<ColId>,
+        order: &Order,
+    ) -> Result<Built> {
+        self.fire(Rule::VectorIndex);
+        let mut needed = Want::columns(needed.clone()).and_exprs([&nearest.distance.key]).columns;
+        // The exact scan knows the rows that the search has returned by their primary keys.
+        let key_places = source.table.key_places(&source.table.primary);
+        needed.extend(key_places.iter().map(|place| source.columns[*place].id));
+        let mut built = self.scan(TableAccess { source, path, conjuncts }, &needed, None, &Want::default(), &[])?;
+        let Distance { function, key, query } = nearest.distance;
+        nearest.distance = Distance { function, key: self.slots(key, &built.layout)?, query: self.slots(query, &[])? };
+        if let NodeKind::Scan(scan) = &mut built.node.kind {
+            scan.nearest = Some(Box::new(nearest));
+        }
+        Ok(Built { order: order.clone(), ..built })
+    }
+}
+
+/// The index for a distance that holds the fewest rows besides those of the scan, its dimensions, and its share of the table.
+fn index_for(wish: &Wish<'_>, distance: &Distance) -> Option<(IndexId, usize, f64)> {
+    let (place, metric) = (key_column(wish, &distance.key)?, metric(distance.function)?);
+    let facts = wish.computed.facts(wish.conjuncts);
+    let fitting = wish.table.indexes.iter().filter(|index| index.ready && !index.is_stale()).filter_map(|index| {
+        let key = index.vector_key().filter(|key| key.metric == metric)?;
+        let usable = wish.computed.usable(wish.table, index, &facts).filter(|usable| usable.places == [place])?;
+        let share = match usable.implied.as_slice() {
+            [] => usable.share,
+            implied => wish.estimator.share(implied.iter().map(|at| &wish.conjuncts[*at]), wish.local),
+        };
+        Some((index.id, key.dimensions, share.max(1e-9)))
+    });
+    fitting.min_by(|one, other| one.2.total_cmp(&other.2))
+}
