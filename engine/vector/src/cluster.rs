@@ -1,0 +1,92 @@
+//! The steps of k-means over sketches, by Euclidean distance. Each is short, so that its caller can yield in between.
+
+use crate::sketch::Sketch;
+use multiversion::multiversion;
+
+const ROUNDS: usize = 6;
+
+/// The mean of sketches, of which there must be one.
+#[multiversion(targets("x86_64+avx2"))]
+pub fn mean(members: &[Sketch]) -> Sketch {
+    let mut sums = vec![0.0; members.first().map_or(0, Sketch::components)];
+    for member in members {
+        sums.iter_mut().zip(member.values()).for_each(|(sum, value)| *sum += value);
+    }
+    sums.iter_mut().for_each(|sum| *sum /= members.len() as f32);
+    Sketch::of(&sums)
+}
+
+/// For each member, the position of the nearest centroid, and the first of those that are equally near. One pass over the centroids
+/// serves all members, so pass as many as stay in the processor's first cache: about 16.
+#[multiversion(targets("x86_64+avx2"))]
+pub fn nearest(centroids: &[Sketch], members: &[Sketch]) -> Vec<usize> {
+    let mut best = vec![(f32::INFINITY, 0); members.len()];
+    for (place, centroid) in centroids.iter().enumerate() {
+        for (member, best) in members.iter().zip(&mut best) {
+            let distance = centroid.apart(member);
+            if distance < best.0 {
+                *best = (distance, place);
+            }
+        }
+    }
+    best.into_iter().map(|(_, at)| at).collect()
+}
+
+/// The squared distances of sketches from one.
+#[multiversion(targets("x86_64+avx2"))]
+pub fn distances(from: &Sketch, others: &[Sketch]) -> Vec<f32> {
+    let mut out = vec![0.0; others.len()];
+    for (out, other) in out.iter_mut().zip(others) {
+        *out = from.apart(other);
+    }
+    out
+}
+
+/// Cuts the members in two by 2-means, and returns the centroids and each member's side. Either side gets at least 30 %, even of equal
+/// members, so repeated halving ends. `None` for fewer than two.
+pub fn halve(members: &[Sketch]) -> Option<([Sketch; 2], Vec<usize>)> {
+    let count = Some(members.len()).filter(|count| *count >= 2)?;
+    let (mut centroids, mut sides) = ([count / 4, count * 3 / 4].map(|at| members[at].clone()), vec![0; count]);
+    let least = (count * 3).div_ceil(10);
+    for _ in 0..ROUNDS {
+        let [first, second] = centroids.each_ref().map(|centroid| distances(centroid, members));
+        let mut order: Vec<usize> = (0..count).collect();
+        order.sort_by(|a, b| (first[*a] - second[*a]).total_cmp(&(first[*b] - second[*b])));
+        let cut = order.partition_point(|at| first[*at] < second[*at]).clamp(least, count - least);
+        order.iter().enumerate().for_each(|(rank, at)| sides[*at] = usize::from(rank >= cut));
+        let ordered: Vec<Sketch> = order.iter().map(|at| members[*at].clone()).collect();
+        centroids = [mean(&ordered[..cut]), mean(&ordered[cut..])];
+    }
+    Some((centroids, sides))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Metric;
+    use crate::sketch::tests::{cloud, point};
+
+    fn sketches(vectors: &[Vec<f32>]) -> Vec<Sketch> {
+        vectors.iter().map(|vector| point(Metric::L2, vector).sketch()).collect()
+    }
+
+    #[test]
+    fn halving_finds_two_clouds_although_it_begins_in_one() {
+        let members = sketches(&[cloud(8, 5, 50.0, 0.1), cloud(24, 5, 49.0, 0.1), cloud(8, 5, 50.0, 0.1)].concat());
+        let members = [&members[..4], &members[8..], &members[4..8]].concat();
+        let (centroids, sides) = halve(&members).unwrap();
+        assert_eq!(sides.iter().filter(|side| **side == sides[0]).count(), 16);
+        assert_eq!(nearest(&centroids, &members), sides);
+    }
+
+    #[test]
+    fn equal_members_are_cut_too() {
+        for count in 2..40 {
+            let (centroids, sides) = halve(&sketches(&vec![vec![1.0, 2.0]; count])).unwrap();
+            let second: usize = sides.iter().sum();
+            assert!(10 * second.min(count - second) >= 3 * count, "{second} of {count}");
+            assert!(distances(&centroids[0], &centroids)[1] < 1e-6);
+        }
+        assert_eq!(halve(&sketches(&[vec![1.0]])), None);
+    }
+}
