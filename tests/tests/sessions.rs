@@ -2,6 +2,11 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
+#[path = "sessions/vector_writers.rs"]
+mod vector_writers;
+#[path = "sessions/vectors.rs"]
+mod vectors;
+
 use quorate_bench::target::{Connection, Target};
 use quorate_storage::mutation::plant;
 use quorate_tests::simulation::{Nodes, Plan, World};

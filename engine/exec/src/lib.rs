@@ -14,8 +14,8 @@
 //! | | `records` | rows that the cluster keeps beside the catalog |
 //! | | `memory` | the accounts that rows are charged to |
 //! | evaluation | `eval` | `Env` and `Context`, the state of a running statement, and the values of expressions |
-//! | | `keys`, `spill` | rows as keys and values; rows that do not fit in memory |
-//! | | `settings`, `catalog`, `sequence` | settings of a session; the stored catalog and its cache; sequences |
+//! | | `spill`, `settings`, `catalog` | rows that do not fit in memory; settings of a session; the stored catalog and its cache |
+//! | | `cells`, `keys`, `sequence` | the vector index; rows as keys and values; sequences |
 //! | | `notify`, `monitor`, `cluster`, `statistics`, `session_call` | services of a node that expressions and system tables use |
 //! | | `subscription` | the stored rows of subscriptions |
 //! | | `function`, `system` | functions that need the session or the catalog; rows of system tables |
@@ -37,6 +37,7 @@
 pub mod backup;
 mod broadcast;
 pub mod catalog;
+mod cells;
 mod change;
 pub mod check;
 pub mod cluster;
@@ -74,6 +75,7 @@ use async_recursion::async_recursion as boxed;
 pub use backup::restore::{IndexKey, Restoration, RowSource, copy_database};
 pub use broadcast::Broadcast;
 pub use catalog::need_named_locks;
+pub use cells::{SessionNotes, VectorIndexes};
 pub use ddl::{CatalogChange, DdlContext, open_abandoned, password, run_ddl};
 pub use dml::{Deferred, DeferredMark, Inserter, Replica, Streamed, begin_copy, finish_copy};
 pub use eval::{Authority, Context, Effects, Env, Facts, Notice, SessionSequences, Severity, pg_to_wall, wall_to_pg};

@@ -4,6 +4,7 @@
 
 use crate::broadcast::Broadcast;
 use crate::catalog::need_named_locks;
+use crate::cells::SessionNotes;
 use crate::eval::{Context, Notice};
 use crate::monitor::{Activity, SlotClaim};
 use crate::sequence;
@@ -30,6 +31,8 @@ pub struct SessionState {
     pub activity: Activity,
     /// The statistics of tables, and its changes that they do not count yet.
     pub statistics: SessionStatistics,
+    /// The node's vector indexes, and the session's notes in them that the node has not counted yet.
+    pub notes: SessionNotes,
     /// The session's LISTEN and NOTIFY state.
     pub channels: crate::notify::Channels,
     /// The locks of its temporary replication slots, by name. Held for one look or change.
@@ -52,6 +55,7 @@ impl SessionState {
         client: Client,
         activity: Activity,
         statistics: SessionStatistics,
+        notes: SessionNotes,
         hub: Arc<crate::notify::Hub>,
     ) -> SessionState {
         SessionState {
@@ -61,6 +65,7 @@ impl SessionState {
             channels: crate::notify::Channels::new(hub),
             activity,
             statistics,
+            notes,
             temporary_slots: Default::default(),
             transaction_id: AtomicU64::new(0),
             last_commit: AtomicU64::new(0),

@@ -114,7 +114,8 @@ impl MemoryBudget {
         (shared(self.total) / 32).min(64 * MIB)
     }
 
-    /// The bytes of values in the sample of a table. With its rows and its summary it takes twice as much, for seconds.
+    /// The bytes of values in the sample of a table. With its rows and its summary it takes twice as much, for seconds. The cached
+    /// centroids of vector indexes have the same limit, and so has the sample that such an index is trained on.
     pub(super) fn sample(&self) -> u64 {
         shared(self.total) / 48
     }

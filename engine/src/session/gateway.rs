@@ -8,7 +8,7 @@ pub use quorate_exec::cluster::{ClusterInfo, NodeStatus, RangeStatus};
 use quorate_exec::monitor::Monitor;
 use quorate_exec::notify::Hub;
 use quorate_exec::statistics::Statistics;
-use quorate_exec::{Broadcast, QueryMemory, Sequences, wall_to_pg};
+use quorate_exec::{Broadcast, QueryMemory, Sequences, VectorIndexes, wall_to_pg};
 use quorate_net::runtime::Runtime;
 use quorate_txn::Listener;
 use std::sync::Arc;
@@ -36,6 +36,8 @@ pub struct Gateway {
     pub(crate) jobs: Arc<crate::job::Jobs>,
     /// The statistics of tables.
     pub(crate) statistics: Arc<Statistics>,
+    /// The centroids and the workers of vector indexes.
+    pub(crate) vectors: Arc<VectorIndexes>,
     /// The listeners of the sessions.
     pub(super) hub: Arc<Hub>,
     /// Plans of statements sent as text.
@@ -102,6 +104,7 @@ impl Gateway {
             monitor,
             started: wall_to_pg(runtime.wall()),
             backends,
+            vectors: Arc::new(VectorIndexes::new(client.clone(), runtime.clone())),
             client,
             catalog: CatalogCache::new(),
             runtime,

@@ -129,6 +129,7 @@ impl Session {
                 gateway.client.clone(),
                 Activity::new(gateway.monitor.clone()),
                 SessionStatistics::new(gateway.statistics.clone()),
+                quorate_exec::SessionNotes::new(gateway.vectors.clone()),
                 gateway.hub.clone(),
             )),
             measure: Measure::default(),

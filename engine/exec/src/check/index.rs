@@ -21,7 +21,11 @@ impl Sum {
     pub(super) fn add(&mut self, key: &[u8], value: &[u8]) {
         let mut hasher = DefaultHasher::new();
         (key, value).hash(&mut hasher);
-        *self = Sum(self.0 + 1, self.1.wrapping_add(hasher.finish()));
+        self.join(Sum(1, hasher.finish()));
+    }
+
+    pub(super) fn join(&mut self, other: Sum) {
+        *self = Sum(self.0 + other.0, self.1.wrapping_add(other.1));
     }
 }
 

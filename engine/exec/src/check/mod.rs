@@ -2,11 +2,12 @@
 //!
 //! ```text
 //!   rows ──► decodable, under the right key, NOT NULL, CHECK, domains, generated columns, partition bound, keys
-//!        └─► a sum of the hashes of each index's entries  ═?═  the same sum over the stored entries        (index.rs)
+//!        └─► a sum of the hashes of each index's entries  ═?═  the same sum over the stored entries        (index.rs, cells.rs)
 //! ```
 //! Invariant: damage is a finding, never an error; nothing is written.
 //! Invariant: the expressions of a table are evaluated as its owner.
 
+mod cells;
 mod index;
 
 use crate::Row;
@@ -110,6 +111,7 @@ impl Checker {
                 let Some(row) = self.row(context, key, value).await? else { continue };
                 self.check_row(context, key, &row).await?;
                 for (place, sum) in sums.iter_mut().enumerate() {
+                    interrupt::spend(self.layout.secondary[place].steps(&row))?;
                     index::entries(&self.layout, place, &row, &mut |key, value| sum.add(key, value))?;
                 }
                 rows.push(row);
@@ -118,7 +120,10 @@ impl Checker {
             self.check_exclusions(context, &rows).await?;
         }
         for (place, sum) in sums.into_iter().enumerate() {
-            self.check_index(context, place, sum).await?;
+            match self.layout.secondary[place].space {
+                Some(_) => Box::pin(self.check_cells(context, place, sum)).await?,
+                None => self.check_index(context, place, sum).await?,
+            }
         }
         Ok(self.report(count))
     }

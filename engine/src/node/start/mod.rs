@@ -208,6 +208,7 @@ pub(super) async fn start_release(
     node.gateway.memory.limit(budget.queries);
     node.gateway.plans.limit(budget.plans());
     node.gateway.statistics.limit_samples(budget.sample());
+    node.gateway.vectors.limit(budget.sample());
     let scratch = node.gateway.client.scratch().cloned();
     let quota = if scratch.is_some() { super::options::QUERY_DISK } else { budget.queries };
     node.gateway.memory.spill_to(quorate_storage::spill::SpillArea::new(scratch, quota));

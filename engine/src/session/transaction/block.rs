@@ -168,6 +168,7 @@ impl Session {
         block.streams.clear();
         self.deferred.forget_checks();
         self.state.statistics.end_transaction(false);
+        self.state.notes.end_transaction(false);
         self.state.end_transaction();
     }
 
@@ -219,6 +220,7 @@ impl Session {
 
     pub(super) fn end_block(&mut self, committed: bool) {
         self.state.statistics.end_transaction(committed);
+        self.state.notes.end_transaction(committed);
         self.state.channels.end_transaction(committed);
         self.state.end_transaction();
         for id in self.sequences.dropped.lock().drain(..).filter(|_| committed) {

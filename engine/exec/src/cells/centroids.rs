@@ -1,0 +1,152 @@
+//! The centroids of an index as of one head, and a node's cache of them.
+//!
+//! A reader whose head is newer than a cached set drops the cells that the head lists as ended, and reads the centroids with newer
+//! numbers. The head's digest then tells whether that was all; if not, it reads every centroid. So no history can mislead the cache,
+//! not even one that `cluster recover` has cut off.
+//!
+//! Invariant: a reader gets exactly the centroids of its own head.
+//! Invariant: the cache learns only from reads, never from a transaction that may still fail.
+
+use super::Space;
+use super::format::{Head, Part, hash};
+use parking_lot::Mutex;
+use quorate_planner::catalog::IndexId;
+use quorate_storage::Span;
+use quorate_storage::mutation::planted;
+use quorate_txn::{Scan, Transaction};
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use quorate_vector::Sketch;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+/// Sets that are kept for one index, since statements that overlap a split have different heads. They share their sketches.
+const SETS: usize = 4;
+/// Bytes of a centroid in a set, besides its levels.
+const OVERHEAD: usize = 64;
+
+/// The cells of an index, by ascending number.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Centroids {
+    /// As in the head.
+    pub next: u64,
+    pub digest: u64,
+    pub numbers: Vec<u64>,
+    pub sketches: Vec<Sketch>,
+}
+
+impl Centroids {
+    pub fn get(&self, cell: u64) -> Option<&Sketch> {
+        self.sketches.get(self.numbers.binary_search(&cell).ok()?)
+    }
+
+    /// Adds a cell whose number is above all others.
+    pub fn push(&mut self, cell: u64, centroid: Sketch) {
+        self.digest = self.digest.wrapping_add(term(cell, &centroid));
+        self.numbers.push(cell);
+        self.sketches.push(centroid);
+    }
+
+    pub fn remove(&mut self, cell: u64) {
+        let Ok(at) = self.numbers.binary_search(&cell) else { return };
+        self.numbers.remove(at);
+        self.digest = self.digest.wrapping_sub(term(cell, &self.sketches.remove(at)));
+    }
+
+    fn is_of(&self, head: &Head) -> bool {
+        (self.next, self.digest) == (head.next, head.digest)
+    }
+
+    /// Reads all centroids.
+    pub async fn read(txn: &mut Transaction, space: &Space, head: &Head) -> Result<Centroids> {
+        let all = Centroids::default().updated(txn, space, head).await?;
+        if all.is_of(head) { Ok(all) } else { Err(space.damaged("a centroid")) }
+    }
+
+    async fn updated(mut self, txn: &mut Transaction, space: &Space, head: &Head) -> Result<Centroids> {
+        head.ended.iter().for_each(|cell| self.remove(*cell));
+        let newer = Span::new(space.centroid_key(self.next), space.span(Part::Centroids).end);
+        let mut rest = (self.next < head.next).then_some(newer);
+        while let Some(span) = rest {
+            let page = txn.scan(Scan { looks_only: true, ..Scan::all(span) }).await?;
+            for (key, value) in &page.pairs {
+                interrupt::turn(space.steps(16)).await?;
+                self.push(space.numbered(key)?.0, space.sketch(value)?);
+            }
+            rest = page.resume;
+        }
+        self.next = head.next;
+        Ok(self)
+    }
+}
+
+/// A centroid's share of the digest.
+fn term(cell: u64, centroid: &Sketch) -> u64 {
+    let mut stored = Vec::new();
+    centroid.write(&mut stored);
+    hash(&[&cell.to_be_bytes(), &stored])
+}
+
+/// The sets of one index, in the order in which they were read.
+#[derive(Debug, Default)]
+struct Kept {
+    sets: VecDeque<Arc<Centroids>>,
+    /// The value of the clock at the last use.
+    used: u64,
+    bytes: usize,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    indexes: BTreeMap<IndexId, Kept>,
+    clock: u64,
+    bytes: usize,
+}
+
+/// The centroids that a node has read. The lock is held for one look or change, inside no other.
+#[derive(Debug, Default)]
+pub(super) struct Cache(Mutex<State>);
+
+impl Cache {
+    /// The centroids of `head`, which `txn` has read. Beyond `limit` bytes, the other indexes are dropped, the longest unused first.
+    pub async fn at(&self, txn: &mut Transaction, space: &Space, head: &Head, limit: usize) -> Result<Arc<Centroids>> {
+        let mut updated = Centroids::default();
+        match self.closest(space.id.1, head) {
+            Some(known) if known.is_of(head) || known.next > head.next => return Ok(known),
+            Some(known) => updated = Centroids::clone(&known).updated(txn, space, head).await?,
+            None => {}
+        }
+        let read = Arc::new(if updated.is_of(head) { updated } else { Centroids::read(txn, space, head).await? });
+        self.keep(space.id.1, read.clone(), limit);
+        Ok(read)
+    }
+
+    /// The newest set that is not ahead of `head`.
+    fn closest(&self, index: IndexId, head: &Head) -> Option<Arc<Centroids>> {
+        let State { indexes, clock, .. } = &mut *self.0.lock();
+        let kept = indexes.get_mut(&index)?;
+        *clock += 1;
+        kept.used = *clock;
+        let usable = kept.sets.iter().filter(|set| set.next <= head.next || planted("centroids-ahead"));
+        usable.max_by_key(|set| set.next).cloned()
+    }
+
+    fn keep(&self, index: IndexId, set: Arc<Centroids>, limit: usize) {
+        let State { indexes, clock, bytes } = &mut *self.0.lock();
+        let own =
+            OVERHEAD * SETS + set.sketches.len() * set.sketches.first().map_or(0, |it| it.bytes() + OVERHEAD * SETS);
+        let kept = indexes.entry(index).or_default();
+        *clock += 1;
+        *bytes = *bytes - kept.bytes + own;
+        (kept.used, kept.bytes) = (*clock, own);
+        kept.sets.retain(|other| other.next != set.next);
+        if kept.sets.len() == SETS {
+            kept.sets.pop_front();
+        }
+        kept.sets.push_back(set);
+        while *bytes > limit && indexes.len() > 1 {
+            let oldest = indexes.iter().min_by_key(|(_, kept)| kept.used).map(|(id, _)| *id);
+            *bytes -= oldest.and_then(|id| indexes.remove(&id)).map_or(0, |kept| kept.bytes);
+        }
+    }
+}

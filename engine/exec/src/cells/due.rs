@@ -1,0 +1,130 @@
+//! Starts the worker of an index when enough notes wait: after commits of this node, or when a search meets them.
+//!
+//! There is no timer and no stored job. Counts that are lost with a node only delay the work until the next search.
+//!
+//! Invariant: a node runs at most one worker for an index, each in a task of its own, so an index that is blocked delays no other.
+
+use super::Space;
+use super::centroids::{Cache, Centroids};
+use super::format::Head;
+use super::worker::{Caller, run};
+use parking_lot::Mutex;
+use quorate_net::runtime::Runtime;
+use quorate_planner::catalog::IndexId;
+use quorate_txn::{Client, Transaction};
+use quorate_types::error::{Result, SqlState};
+use quorate_types::interrupt::Interrupt;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+/// The pause after a failure, in which searches cannot start the worker again.
+const PAUSE: Duration = Duration::from_secs(1);
+/// With more indexes than this, the counts are forgotten: most belong to indexes that were dropped.
+const MOST_COUNTED: usize = 4_096;
+
+#[derive(Debug, Default)]
+struct Backlog {
+    /// Notes that were counted since the worker last began.
+    notes: usize,
+    is_running: bool,
+}
+
+/// A node's state of all vector indexes.
+pub struct VectorIndexes {
+    client: Client,
+    runtime: Runtime,
+    cache: Cache,
+    memory: AtomicUsize,
+    /// Held for one look or change, inside no other lock.
+    backlogs: Mutex<BTreeMap<IndexId, Backlog>>,
+}
+
+impl VectorIndexes {
+    pub fn new(client: Client, runtime: Runtime) -> VectorIndexes {
+        let memory = AtomicUsize::new(16 << 20);
+        VectorIndexes { client, runtime, cache: Cache::default(), memory, backlogs: Mutex::default() }
+    }
+
+    /// Sets the bytes of cached centroids, and those of the sample that an index is trained on.
+    pub fn limit(&self, bytes: u64) {
+        self.memory.store(usize::try_from(bytes).unwrap_or(usize::MAX), Ordering::Relaxed);
+    }
+
+    pub(super) fn memory(&self) -> usize {
+        self.memory.load(Ordering::Relaxed)
+    }
+
+    /// The centroids of `head`, which `txn` has read.
+    pub(super) async fn centroids(&self, txn: &mut Transaction, space: &Space, head: &Head) -> Result<Arc<Centroids>> {
+        self.cache.at(txn, space, head, self.memory()).await
+    }
+
+    /// Counts notes that wait, and starts the worker if they are enough.
+    pub(super) fn count(self: &Arc<Self>, space: &Space, notes: usize) {
+        {
+            let mut backlogs = self.backlogs.lock();
+            if backlogs.len() > MOST_COUNTED {
+                backlogs.retain(|_, backlog| backlog.is_running);
+            }
+            let backlog = backlogs.entry(space.id.1).or_default();
+            backlog.notes = backlog.notes.saturating_add(notes);
+            if backlog.is_running || backlog.notes < space.due_notes() {
+                return;
+            }
+            *backlog = Backlog { notes: 0, is_running: true };
+        }
+        // The interrupt makes the worker yield its thread as a statement does.
+        let interrupt = Interrupt::new(self.runtime.clone(), Arc::default(), None);
+        self.client.spawn(interrupt.watch(self.clone().work(space.clone())));
+    }
+
+    async fn work(self: Arc<Self>, space: Space) {
+        loop {
+            if let Err(error) = run(&self.client, &self, &space, Caller::Node).await {
+                if error.is(SqlState::DATA_CORRUPTED) {
+                    tracing::warn!(%error, "new rows cannot be put into a vector index");
+                } else {
+                    tracing::debug!(%error, "new rows cannot be put into a vector index now");
+                }
+                self.runtime.sleep(PAUSE).await;
+            }
+            let mut backlogs = self.backlogs.lock();
+            let backlog = backlogs.entry(space.id.1).or_default();
+            if backlog.notes < space.due_notes() {
+                backlog.is_running = false;
+                return;
+            }
+            backlog.notes = 0;
+        }
+    }
+}
+
+/// The notes that the open transaction of a session has written.
+pub struct SessionNotes {
+    pub node: Arc<VectorIndexes>,
+    open: Mutex<Vec<(Space, usize)>>,
+}
+
+impl SessionNotes {
+    pub fn new(node: Arc<VectorIndexes>) -> SessionNotes {
+        SessionNotes { node, open: Mutex::default() }
+    }
+
+    pub(crate) fn wrote(&self, space: &Space, notes: usize) {
+        let mut open = self.open.lock();
+        match open.iter_mut().rfind(|(known, _)| known.id == space.id) {
+            Some((_, count)) => *count += notes,
+            None => open.extend((notes > 0).then(|| (space.clone(), notes))),
+        }
+    }
+
+    /// Hands the counts to the node if the transaction has committed.
+    pub fn end_transaction(&self, committed: bool) {
+        let open = std::mem::take(&mut *self.open.lock());
+        for (space, notes) in open.iter().filter(|_| committed) {
+            self.node.count(space, *notes);
+        }
+    }
+}

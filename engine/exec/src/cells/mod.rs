@@ -1,0 +1,111 @@
+//! The vector index: rows grouped into cells around centroids, all in ordinary keys.
+//!
+//! ```text
+//!   writer ── a note for each row ──► queue ── worker ──► the row's home, and its entry in a cell
+//!                                       │                                            │
+//!   search ◄────────── all notes ───────┘◄──────── the cells of the nearest centroids┘
+//! ```
+//! A writer reads nothing of the index and writes no key twice, so it meets neither another writer nor the worker. The worker reads
+//! no row, so it needs no rights and evaluates no SQL. The index only proposes rows: a search reads each, and the row decides.
+//!
+//! | file | job |
+//! |---|---|
+//! | `format.rs` | the keys and values |
+//! | `centroids.rs` | the centroids as of a head, and their cache |
+//! | `batch.rs` | the cells and homes that one transaction of the worker changes |
+//! | `reshape.rs` | training; splitting, repairing and dissolving cells |
+//! | `worker.rs` | takes notes from the queue |
+//! | `due.rs` | counts notes, and starts the worker |
+//! | `walk.rs` | the candidates of a search |
+//! | `verify.rs` | homes against cells, for CHECK TABLE |
+//!
+//! Invariant: a row's sketch is that of its last note, or without notes that of its home.
+//! Invariant: each home has one entry, in its cell, with the code of its sketch; there are no other entries.
+//! Invariant: the stamps of a row's notes rise with their commits. The exception is the stamp 0 of a build, whose note is that of the
+//! row as it is at its commit.
+//! Invariant: each transaction of the worker writes the head, so of two that overlap only one commits.
+//! Invariant: the worker scans the queue from its start every time, since a low stamp may commit late.
+
+mod batch;
+mod centroids;
+mod due;
+mod format;
+mod reshape;
+#[cfg(test)]
+mod tests;
+mod verify;
+mod walk;
+mod worker;
+
+pub use due::{SessionNotes, VectorIndexes};
+pub(crate) use verify::{Flaw, Found, verify};
+pub(crate) use walk::Walk;
+pub(crate) use worker::drain;
+
+use quorate_planner::catalog::{Index, IndexId, TableId, VectorKey};
+use quorate_txn::TxnId;
+use quorate_types::Value;
+use quorate_types::error::{Error, SqlState};
+use quorate_types::row::TableKey;
+use quorate_vector::{Metric, Point};
+
+/// A vector index: the place of its keys, its vectors and its limits.
+#[derive(Clone, Debug)]
+pub struct Space {
+    id: (TableId, IndexId),
+    name: String,
+    prefix: Vec<u8>,
+    key: VectorKey,
+}
+
+impl Space {
+    /// `None` for another kind of index.
+    pub fn of(table: TableId, index: &Index) -> Option<Space> {
+        let key = index.vector_key()?;
+        Some(Space {
+            id: (table, index.id),
+            name: index.name.clone(),
+            prefix: TableKey::prefix(table.0, index.id.0),
+            key,
+        })
+    }
+
+    /// Whether a row with this vector has an entry: not for NULL, nor for zero under the cosine, which have no distance.
+    pub fn holds(&self, vector: &Value) -> bool {
+        self.elements(vector)
+            .is_some_and(|mut elements| self.key.metric != Metric::Cosine || elements.any(|it| it != 0.0))
+    }
+
+    /// The note that gives a row this vector, or removes it. `key` is the row's key without its prefix.
+    pub fn note(&self, stamp: TxnId, key: &[u8], vector: Option<&Value>) -> (Vec<u8>, Vec<u8>) {
+        let mut value = Vec::new();
+        if let Some(point) = vector.and_then(|vector| self.point(vector)) {
+            point.sketch().write(&mut value);
+        }
+        (self.note_key(stamp, key), value)
+    }
+
+    fn elements(&self, vector: &Value) -> Option<impl ExactSizeIterator<Item = f32>> {
+        let Value::Bytea(stored) = vector else { return None };
+        Some(self.key.precision.elements(stored)).filter(|elements| elements.len() == self.key.dimensions)
+    }
+
+    fn point(&self, vector: &Value) -> Option<Point> {
+        Point::new(self.key.metric, self.elements(vector)?)
+    }
+
+    /// The notes for which the worker is started. Fewer may stay for ever, and cost a search less than one cell does.
+    fn due_notes(&self) -> usize {
+        self.key.cell_size / 8
+    }
+
+    /// The steps of `interrupt` for so many distances between sketches.
+    fn steps(&self, distances: usize) -> usize {
+        distances * (2 + self.key.dimensions / 128)
+    }
+
+    fn damaged(&self, part: &str) -> Error {
+        Error::new(SqlState::DATA_CORRUPTED, format!("{part} of index \"{}\" is damaged", self.name))
+            .with_hint("REINDEX builds the index again.")
+    }
+}

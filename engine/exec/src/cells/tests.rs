@@ -1,0 +1,90 @@
+//! The stored form of a vector index. The worker and searches are tested through sessions, and in the simulator.
+
+use super::Space;
+use super::format::{Head, Home, List, Size, Tail, hash};
+use bytes::Bytes;
+use proptest::prelude::*;
+use quorate_planner::catalog::{IndexId, TableId, VectorKey};
+use quorate_txn::TxnId;
+use quorate_types::Value;
+use quorate_types::error::SqlState;
+use quorate_vector::{Metric, Precision};
+
+fn space(metric: Metric) -> Space {
+    let key = VectorKey { precision: Precision::Single, metric, dimensions: 2, cell_size: 8 };
+    Space { id: (TableId(1), IndexId(2)), name: "near".to_owned(), prefix: vec![0xaa], key }
+}
+
+fn vector(elements: &[f32]) -> Value {
+    let mut stored = Vec::new();
+    elements.iter().for_each(|element| Precision::Single.push(*element, &mut stored));
+    Value::Bytea(stored.into())
+}
+
+fn tail() -> Vec<u8> {
+    let added = [(Bytes::from_static(b"ab"), Bytes::from(vec![7; 32]))];
+    Tail::encode(Size { entries: 3, bytes: 258 }, &added, &[Bytes::from_static(b"c"), Bytes::from_static(b"de")])
+}
+
+#[test]
+fn keys_and_values_keep_their_bytes() {
+    let (space, nine) = (space(Metric::L2), [0, 0, 0, 0, 0, 0, 0, 9]);
+    assert_eq!(space.head_key(), [0xaa, 0]);
+    assert_eq!(space.centroid_key(9), [&[0xaa, 1][..], &nine].concat());
+    assert_eq!(space.cell_keys(9), [0, 1].map(|half| [&[0xaa, 2][..], &nine, &[half]].concat()));
+    assert_eq!(space.home_key(b"k"), [0xaa, 3, b'k']);
+    assert_eq!(space.note(TxnId(9), b"k", None), ([&[0xaa, 4][..], &nine, b"k"].concat(), Vec::new()));
+
+    let head = Head { next: 1, digest: 2, homes: 3, ended: vec![9] };
+    assert_eq!(head.encode(), [1, 2, 3, 9].map(u64::to_be_bytes).concat());
+    assert_eq!(space.head(Some(&head.encode().into())).unwrap(), head);
+    assert_eq!(hash(&[b"a", b"bc"]), 0xc416_6b2e_ec47_bc94);
+
+    let (_, sketch) = space.note(TxnId(0), b"k", Some(&vector(&[1.0, 2.0])));
+    let home = Home { cell: 9, sketch: space.sketch(&sketch).unwrap() };
+    assert_eq!(home.encode(), [&nine[..], &sketch].concat());
+    assert_eq!(space.home(&home.encode()).unwrap(), home);
+
+    let added = [&[0, 0, 0, 1][..], &[7; 32], &[0, 0, 0, 2], b"ab"].concat();
+    let gone = [&[0, 0, 0, 2, 0, 0, 0, 1, 0, 0, 0, 3][..], b"cde"].concat();
+    assert_eq!(tail(), [&[0, 0, 0, 3, 0, 0, 1, 2][..], &added, &gone].concat());
+    let read = space.tail(Some(tail().into())).unwrap();
+    assert!(read.gone.has(b"de") && !read.gone.has(b"cd"));
+    assert!(space.base(Some(added.into())).unwrap().entries().eq(read.added.entries()));
+}
+
+#[test]
+fn vectors_without_a_distance_are_noted_as_removals() {
+    let zero = vector(&[0.0, 0.0]);
+    for (metric, value, is_held) in [
+        (Metric::L2, &zero, true),
+        (Metric::Cosine, &zero, false),
+        (Metric::Cosine, &vector(&[0.0, 1e-45]), true),
+        (Metric::L2, &vector(&[1.0]), false),
+        (Metric::L2, &Value::Null, false),
+    ] {
+        assert_eq!(space(metric).holds(value), is_held);
+        assert_eq!(space(metric).note(TxnId(1), b"k", Some(value)).1.is_empty(), !is_held);
+    }
+}
+
+proptest! {
+    #[test]
+    fn damaged_values_are_refused_or_can_be_read(
+        changes in prop::collection::vec((0..65_usize, prop_oneof![0..4_u8, any::<u8>()]), 0..4),
+        span in prop_oneof![Just((0, 65)), Just((8, 50)), (0..20_usize, 20..65_usize)],
+    ) {
+        let (space, mut stored) = (space(Metric::L2), tail());
+        changes.into_iter().for_each(|(at, byte)| stored[at] = byte);
+        let stored = Bytes::from(stored).slice(span.0..span.1);
+        let read = |list: List| assert_eq!(list.entries().count(), list.len());
+        let results = [
+            space.base(Some(stored.clone())).map(read),
+            space.tail(Some(stored.clone())).map(|tail| [tail.added, tail.gone].into_iter().for_each(read)),
+            space.head(Some(&stored)).map(drop),
+            space.home(&stored).map(drop),
+            space.numbered(&stored).map(drop),
+        ];
+        prop_assert!(results.into_iter().filter_map(Result::err).all(|error| error.is(SqlState::DATA_CORRUPTED)));
+    }
+}

@@ -1,0 +1,253 @@
+//! The candidates of one search: the rows of all notes and of the nearest cells, by the lower bounds of their distances.
+//!
+//! All reads only look: a commit does not validate them, or every search would conflict with the worker.
+//!
+//! Invariant: head, notes and cells are read at one S, so a row that a split has moved is in exactly one of the cells.
+//! Invariant: no key is given out twice, and no candidate is dropped for being far.
+
+use super::centroids::Centroids;
+use super::format::{List, Part};
+use super::{Space, VectorIndexes};
+use ahash::{HashMap, HashSet};
+use bytes::Bytes;
+use quorate_storage::Span;
+use quorate_storage::mutation::planted;
+use quorate_txn::{Page, Scan, Transaction, TxnId};
+use quorate_types::error::Result;
+use quorate_types::{Value, interrupt};
+use quorate_vector::Target;
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::sync::Arc;
+
+/// With more notes than this, and more than one for so many homes, the exact scan is no slower.
+const MOST_NOTES: u64 = 4_096;
+const HOMES_PER_NOTE: u64 = 8;
+/// Notes, and cells, in one request.
+const NOTES_PER_READ: u64 = 1_024;
+const CELLS_PER_READ: usize = 256;
+/// Centroids that are ranked between two looks at the clock.
+const RANKED: usize = 4_096;
+
+/// The work of a search.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Counts {
+    pub cells: u64,
+    pub entries: u64,
+    pub notes: u64,
+}
+
+/// Numbers by ascending score. Both share a word, so that a comparison is one instruction.
+#[derive(Debug, Default)]
+struct Queue(BinaryHeap<Reverse<u64>>);
+
+impl Queue {
+    /// The bits of a score, which order as it does.
+    fn bits(score: f32) -> u64 {
+        let bits = (score + 0.0).to_bits();
+        u64::from(if bits >> 31 == 0 { bits | (1 << 31) } else { !bits })
+    }
+
+    /// Adds the numbers from `first` on, with these scores.
+    fn extend(&mut self, first: usize, scores: &[f32]) {
+        self.0.extend(scores.iter().zip(first as u64..).map(|(score, at)| Reverse((Queue::bits(*score) << 32) | at)));
+    }
+
+    /// The number with the least score, unless that is above `most`. A NaN is above all.
+    fn pop(&mut self, most: f32) -> Option<usize> {
+        self.0.peek().filter(|Reverse(least)| most.is_nan() || least >> 32 <= Queue::bits(most))?;
+        self.0.pop().map(|Reverse(least)| least as u32 as usize)
+    }
+}
+
+/// A base or the additions of a tail.
+#[derive(Debug)]
+struct Opened {
+    /// The number of its first candidate.
+    first: usize,
+    entries: List,
+    gone: List,
+}
+
+/// The state of a walk that belongs to one S.
+#[derive(Debug, Default)]
+struct View {
+    read_id: TxnId,
+    centroids: Arc<Centroids>,
+    /// The positions among the centroids of the cells that are not open.
+    closed: Queue,
+    /// The rows of `noted` have the first numbers, and the entries of `opened` the next.
+    candidates: Queue,
+    numbered: usize,
+    noted: Vec<Bytes>,
+    opened: Vec<Opened>,
+    /// The bounds of all rows with notes, whose entries are out of date; `None` for a removal.
+    notes: HashMap<Bytes, Option<f32>>,
+    homes: u64,
+    bytes: usize,
+}
+
+/// One search of a vector index.
+pub struct Walk {
+    space: Space,
+    node: Arc<VectorIndexes>,
+    target: Target,
+    view: View,
+    taken: HashSet<Bytes>,
+    counts: Counts,
+}
+
+impl std::fmt::Debug for Walk {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Walk").field("counts", &self.counts).finish_non_exhaustive()
+    }
+}
+
+impl Walk {
+    /// Reads the notes and ranks the cells. A bound lies `margin` standard errors below its estimate. `None` if the table must be
+    /// scanned instead: the index could not hold the query as a vector, or too many notes wait.
+    pub async fn begin(
+        txn: &mut Transaction,
+        space: &Space,
+        node: &Arc<VectorIndexes>,
+        query: &Value,
+        margin: f32,
+    ) -> Result<Option<Walk>> {
+        let Some(point) = space.point(query) else { return Ok(None) };
+        let mut walk = Walk {
+            space: space.clone(),
+            node: node.clone(),
+            target: Target::new(space.key.metric, point, margin),
+            view: View::default(),
+            taken: HashSet::default(),
+            counts: Counts::default(),
+        };
+        Ok(walk.look(txn).await?.then_some(walk))
+    }
+
+    /// Replaces the view by one without open cells. False if too many notes wait.
+    async fn look(&mut self, txn: &mut Transaction) -> Result<bool> {
+        let space = &self.space;
+        let scan = |span: Span| Scan { limit: Some(NOTES_PER_READ), looks_only: true, ..Scan::all(span) };
+        let scans = [scan(Span::point(&space.head_key())), scan(space.span(Part::Notes))];
+        let mut pages = txn.scan_many(&scans, &None).await?.into_iter();
+        let head = space.head(pages.next().unwrap_or_default().pairs.first().map(|(_, head)| head))?;
+        let mut view = View { read_id: txn.read_id(), homes: head.homes, ..View::default() };
+        let (mut page, mut count) = (pages.next().unwrap_or_default(), 0);
+        loop {
+            let Page { pairs, resume } = page;
+            count += pairs.len();
+            self.counts.notes += pairs.len() as u64;
+            if count >= space.due_notes() {
+                self.node.count(space, count);
+            }
+            if count as u64 > MOST_NOTES.max(head.homes / HOMES_PER_NOTE) {
+                return Ok(false);
+            }
+            for (key, value) in pairs.iter().filter(|_| !planted("notes-unsearched")) {
+                interrupt::turn(space.steps(8)).await?;
+                let (key, bound) = (space.numbered(key)?.1, space.noted(value)?.map(|it| self.target.bound(&it)));
+                view.bytes += key.len() + 128;
+                // A copy, since the key may keep its whole page in memory.
+                view.notes.insert(Bytes::copy_from_slice(&key), bound);
+            }
+            let Some(rest) = resume else { break };
+            page = txn.scan(scan(rest)).await?;
+        }
+        let mut noted: Vec<(&Bytes, f32)> =
+            view.notes.iter().filter_map(|(key, bound)| Some((key, (*bound)?))).collect();
+        // The order of a hash table must not decide between equal bounds.
+        noted.sort_unstable_by_key(|(key, _)| *key);
+        let bounds: Vec<f32>;
+        (view.noted, bounds) = noted.into_iter().map(|(key, bound)| (key.clone(), bound)).unzip();
+        view.candidates.extend(0, &bounds);
+        view.numbered = bounds.len();
+        view.centroids = self.node.centroids(txn, space, &head).await?;
+        for (at, centroids) in view.centroids.sketches.chunks(RANKED).enumerate() {
+            interrupt::turn(space.steps(centroids.len())).await?;
+            view.closed.extend(at * RANKED, &self.target.scores(centroids));
+        }
+        self.view = view;
+        Ok(true)
+    }
+
+    /// Makes candidates of the rows in so many more cells, the nearest first. If a lock has moved S, the walk first begins again, up
+    /// to as many cells as it had open. False if the table must be scanned instead.
+    pub async fn open(&mut self, txn: &mut Transaction, mut cells: usize) -> Result<bool> {
+        if txn.read_id() != self.view.read_id && !planted("walk-keeps-moved-id") {
+            let (open, was_whole) = (self.view.centroids.numbers.len() - self.closed(), self.closed() == 0);
+            cells = if was_whole { usize::MAX } else { cells.saturating_add(open) };
+            if !self.look(txn).await? {
+                return Ok(false);
+            }
+        }
+        let (view, mut bounds) = (&mut self.view, Vec::new());
+        while cells > 0 && !view.closed.0.is_empty() {
+            let next = std::iter::from_fn(|| view.closed.pop(f32::NAN));
+            let mut places: Vec<usize> = next.take(cells.min(CELLS_PER_READ)).collect();
+            cells -= places.len();
+            places.sort_unstable();
+            let keys: Vec<Vec<u8>> =
+                places.iter().flat_map(|at| self.space.cell_keys(view.centroids.numbers[*at])).collect();
+            let mut stored = txn.look_at_many(&keys, &None).await?.into_iter();
+            for at in places {
+                let (base, tail) =
+                    (self.space.base(stored.next().flatten())?, self.space.tail(stored.next().flatten())?);
+                interrupt::turn(self.space.steps(32 + base.len())).await?;
+                let probe = self.target.probe(&view.centroids.sketches[at]);
+                for (entries, gone) in [(base, tail.gone), (tail.added, List::default())] {
+                    probe.bounds(entries.codes(), &mut bounds);
+                    view.candidates.extend(view.numbered, &bounds);
+                    view.bytes += entries.bytes() + gone.bytes() + 8 * bounds.len() + size_of::<Opened>();
+                    view.opened.push(Opened { first: view.numbered, entries, gone });
+                    view.numbered += bounds.len();
+                    self.counts.entries += bounds.len() as u64;
+                }
+                self.counts.cells += 1;
+            }
+        }
+        Ok(true)
+    }
+
+    /// The keys, without their prefix, of up to `most` candidates whose distance may be at most `below`; the least bound first.
+    pub fn take(&mut self, below: f64, most: usize) -> Vec<Bytes> {
+        let (below, mut keys) = (self.target.score_of(below), Vec::new());
+        while keys.len() < most
+            && let Some(number) = self.view.candidates.pop(below)
+        {
+            keys.extend(self.view.key(number).filter(|key| self.taken.insert(key.clone())));
+        }
+        keys
+    }
+
+    /// The cells that are not open.
+    pub fn closed(&self) -> usize {
+        self.view.closed.0.len()
+    }
+
+    /// The rows in the index, or a few more.
+    pub fn rows(&self) -> u64 {
+        self.view.homes + self.view.noted.len() as u64
+    }
+
+    /// The memory that the walk holds.
+    pub fn bytes(&self) -> usize {
+        self.view.bytes + 8 * self.closed() + 2 * size_of::<Bytes>() * self.taken.len()
+    }
+
+    pub fn counts(&self) -> Counts {
+        self.counts
+    }
+}
+
+impl View {
+    /// The key of a candidate; `None` for an entry that a tail or a note has replaced.
+    fn key(&self, number: usize) -> Option<Bytes> {
+        if let Some(key) = self.noted.get(number) {
+            return Some(key.clone());
+        }
+        let list = self.opened.get(self.opened.partition_point(|list| list.first <= number).checked_sub(1)?)?;
+        let key = list.entries.shared_key(number - list.first);
+        (!list.gone.has(&key) && !self.notes.contains_key(&key)).then_some(key)
+    }
+}

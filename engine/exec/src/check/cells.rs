@@ -1,0 +1,112 @@
+//! Checks a vector index against the rows: the last note of each row, or else its home, must have the sketch of its vector. As for
+//! other indexes, rows are looked up only if two sums of hashes differ.
+
+use super::index::{Sum, entries};
+use super::{Checker, finding_of};
+use crate::cells::{Flaw, Found, Space, verify};
+use crate::eval::Context;
+use crate::memory::MemoryCharge;
+use quorate_storage::Span;
+use quorate_txn::{Scan, TxnId};
+use quorate_types::error::Result;
+use std::collections::BTreeMap;
+
+/// Bytes of an entry of a map, besides those of its key.
+const OVERHEAD: usize = 96;
+
+/// The entry that a build would write for this sketch; none for a removal.
+fn as_built(space: &Space, key: &[u8], sketch: &[u8]) -> Sum {
+    let mut sum = Sum::default();
+    if !sketch.is_empty() {
+        sum.add(&space.note_key(TxnId(0), key), sketch);
+    }
+    sum
+}
+
+/// Entries by the keys of their rows, without the prefix.
+struct Held {
+    rows: BTreeMap<Vec<u8>, Sum>,
+    charge: MemoryCharge,
+}
+
+impl Held {
+    fn new(context: &Context<'_>) -> Held {
+        Held { rows: BTreeMap::new(), charge: context.env.facts.memory.reserve("the check of a vector index") }
+    }
+
+    fn set(&mut self, key: &[u8], entry: Sum) -> Result<()> {
+        match self.rows.insert(key.to_vec(), entry) {
+            Some(_) => Ok(()),
+            None => self.charge.grow(key.len() + OVERHEAD),
+        }
+    }
+}
+
+impl Checker {
+    pub(super) async fn check_cells(&mut self, context: &mut Context<'_>, place: usize, derived: Sum) -> Result<()> {
+        let Some(space) = self.layout.secondary[place].space.clone() else { return Ok(()) };
+        let subject = format!("index {}", self.layout.table.indexes[place].name);
+        let (mut noted, mut stored) = (Held::new(context), Sum::default());
+        let verified = verify(context.txn, &space, &mut |found| match found {
+            Found::Note(key, sketch) => noted.set(key, as_built(&space, key, sketch)),
+            Found::Home(key, _) if noted.rows.contains_key(key) => Ok(()),
+            Found::Home(key, sketch) => {
+                stored.join(as_built(&space, key, sketch));
+                Ok(())
+            }
+        })
+        .await;
+        let flaws = match verified {
+            Ok(flaws) => flaws,
+            Err(error) => {
+                let (reason, prefix) = (finding_of(error)?, self.layout.secondary[place].prefix.clone());
+                self.fail(&subject, &prefix, &format!("cannot be read: {reason}"));
+                return Ok(());
+            }
+        };
+        flaws.into_iter().for_each(|Flaw { key, what }| self.fail(&subject, &key, what));
+        noted.rows.values().for_each(|entry| stored.join(*entry));
+        if stored != derived {
+            drop(noted);
+            self.find_differing(context, (place, &space), &subject).await?;
+        }
+        Ok(())
+    }
+
+    /// Reports each row on which the index and the table disagree.
+    async fn find_differing(
+        &mut self,
+        context: &mut Context<'_>,
+        (place, space): (usize, &Space),
+        subject: &str,
+    ) -> Result<()> {
+        let (mut held, prefix) = (Held::new(context), self.layout.primary.prefix.clone());
+        verify(context.txn, space, &mut |found| match found {
+            Found::Home(key, _) if held.rows.contains_key(key) => Ok(()),
+            Found::Note(key, sketch) | Found::Home(key, sketch) => held.set(key, as_built(space, key, sketch)),
+        })
+        .await?;
+        let (none, mut rest) = (Sum::default(), Some(Span::prefix(&prefix)));
+        while let Some(span) = rest {
+            let page = context.txn.scan(Scan::all(span)).await?;
+            rest = page.resume;
+            for (key, value) in &page.pairs {
+                let (stored, mut derived) = (held.rows.remove(&key[prefix.len()..]).unwrap_or(none), none);
+                // A row that cannot be decoded has been reported already.
+                let Ok(row) = self.decoded(context, value).await else { continue };
+                entries(&self.layout, place, &row, &mut |key, value| derived.add(key, value))?;
+                if stored != derived {
+                    self.fail(
+                        subject,
+                        key,
+                        if stored == none { "has no entry" } else { "has an entry with other values" },
+                    );
+                }
+            }
+        }
+        for (key, _) in held.rows.iter().filter(|(_, stored)| **stored != none) {
+            self.fail(subject, &[&prefix[..], &key[..]].concat(), "has an entry, but no row");
+        }
+        Ok(())
+    }
+}
