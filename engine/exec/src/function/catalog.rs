@@ -11,7 +11,7 @@ use crate::system::{Describer, type_fact, user_views};
 use quorate_planner::binder::{ShownExpression, view_text};
 use quorate_planner::catalog::names::parse_qualified;
 use quorate_planner::catalog::quote_ident;
-use quorate_planner::catalog::{CatalogView, ColumnId, Index, Relation, RoleId, Table, TableId, system};
+use quorate_planner::catalog::{CatalogView, ColumnId, Index, IndexMethod, Relation, RoleId, Table, TableId, system};
 use quorate_planner::plan::CatalogFn;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{ObjectKind, ObjectNames, Type, Value};
@@ -145,13 +145,13 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         F::IndexamHasProperty => {
             let able: &[&str] = match call.text(1).to_ascii_lowercase().as_str() {
                 "can_order" | "can_unique" => &["btree"],
-                "can_multi_col" => &["btree", "gist", "gin", "brin"],
+                "can_multi_col" => &["btree", "gist", "gin", "brin", "bloom"],
                 "can_exclude" => &["btree", "hash", "gist", "spgist"],
                 "can_include" => &["btree", "gist", "spgist"],
                 _ => return Ok(Value::Null),
             };
-            let method = system::fixed_value("pg_am", oid(call, 0), "amname").and_then(Value::as_str);
-            Ok(method.filter(|name| *name != "heap").map(|name| able.contains(&name)).into())
+            let method = IndexMethod::ALL.into_iter().find(|method| method.oid() == oid(call, 0));
+            Ok(method.map(|method| able.contains(&method.name())).into())
         }
         F::SequenceLastValue => Ok(Value::Null),
         // One bit each for UPDATE, INSERT and DELETE.
@@ -315,6 +315,7 @@ fn index_column_property(call: &Call<'_>) -> Value {
     let key = usize::try_from(call.int(1) - 1).ok().and_then(|place| index.columns.get(place));
     let Some(key) = key else { return Value::Null };
     Value::Bool(match call.text(2) {
+        property if index.method.is_vector() => property == "distance_orderable",
         "asc" => !key.descending,
         "desc" => key.descending,
         "nulls_first" => key.nulls_first(),

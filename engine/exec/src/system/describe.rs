@@ -3,7 +3,8 @@
 use super::classes::default_oid;
 use crate::eval::Env;
 use quorate_planner::catalog::{
-    CatalogView, ColumnId, IndexId, Object, OperatorClass, Part, RoleId, SchemaId, Shared, TableId, quote_ident, system,
+    CatalogView, ColumnId, IndexId, IndexMethod, Object, OperatorClass, Part, RoleId, SchemaId, Shared, TableId,
+    quote_ident, system,
 };
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Collation, ObjectKind, Value};
@@ -102,7 +103,7 @@ impl Describer<'_> {
             "pg_collation" => own("collation")
                 .or_else(|| named("collation", Collation::from_oid(id).map(|it| quote_ident(it.name())))),
             "pg_language" => named("language", fixed("lanname")),
-            "pg_am" => named("access method", fixed("amname")),
+            "pg_am" => named("access method", method_name(id).map(str::to_owned)),
             "pg_opclass" => named("operator class", index_class(id, class.name, ("opcname", "opcmethod"))),
             "pg_opfamily" => named("operator family", index_class(id, class.name, ("opfname", "opfmethod"))),
             other => {
@@ -167,7 +168,8 @@ impl Describer<'_> {
     }
 }
 
-/// An operator class or family with its access method. The facts have it in these columns of `table`, unless it is inverted.
+/// An operator class or family with its access method. The facts have it in these columns of `table`, unless it is inverted
+/// or for vectors.
 fn index_class(id: u32, table: &str, (name, method): (&str, &str)) -> Option<String> {
     let (name, method) = match OperatorClass::all().iter().find(|class| class.oid == id) {
         Some(class) => (class.name.as_str(), class.method.oid()),
@@ -176,5 +178,11 @@ fn index_class(id: u32, table: &str, (name, method): (&str, &str)) -> Option<Str
             _ => return None,
         },
     };
-    Some(format!("{name} for access method {}", system::fixed_value("pg_am", method, "amname")?.as_str()?))
+    Some(format!("{name} for access method {}", method_name(method)?))
+}
+
+/// The name of an access method, which the facts lack if an extension brings it.
+fn method_name(id: u32) -> Option<&'static str> {
+    let of_index = IndexMethod::ALL.into_iter().find(|method| method.oid() == id).map(IndexMethod::name);
+    of_index.or_else(|| system::fixed_value("pg_am", id, "amname")?.as_str())
 }

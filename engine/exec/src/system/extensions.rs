@@ -1,4 +1,4 @@
-//! Extensions, the operator classes of inverted indexes and the configurations of text search in `pg_catalog`.
+//! Extensions, their access methods, the operator classes of inverted and vector indexes and the configurations of text search in `pg_catalog`.
 
 use super::types::{self, Derived, Owner};
 use super::{OWNER, Rows, letter, oid, rights, text};
@@ -10,6 +10,7 @@ use quorate_types::search::Configuration;
 use quorate_types::{Type, Value};
 
 /// OIDs of catalogs.
+const ACCESS_METHOD: u32 = 2_601;
 const CAST: u32 = 2_605;
 const CONFIGURATION: u32 = 3_602;
 const EXTENSION: u32 = 3_079;
@@ -47,9 +48,11 @@ pub fn fill(rows: &mut Rows<'_>) {
         "pg_depend" => members(rows),
         "pg_type" => base_types(rows),
         "pg_proc" | "pg_aggregate" | "pg_operator" | "pg_cast" => declared_members(rows),
-        "pg_am" if installed(rows).iter().any(|it| it.name == "bloom") => {
-            let (id, name) = (oid(IndexMethod::Bloom.oid()), text(IndexMethod::Bloom.name()));
-            rows.push([("oid", id), ("amname", name), ("amhandler", oid(0)), ("amtype", letter('i'))]);
+        "pg_am" => {
+            for method in installed(rows).iter().flat_map(|it| methods_of(it.name)) {
+                let (id, name) = (oid(method.oid()), text(method.name()));
+                rows.push([("oid", id), ("amname", name), ("amhandler", oid(0)), ("amtype", letter('i'))]);
+            }
         }
         "pg_opclass" | "pg_opfamily" => operator_classes(rows),
         "pg_collation" => super::collations::fill(rows),
@@ -140,7 +143,8 @@ fn members(rows: &mut Rows<'_>) {
             let ids = system::member_rows(name, table).iter().filter_map(|row| row.first()?.as_i64());
             ids.map(move |id| (class, id as u32))
         });
-        for (class, member) in classes.chain(types.map(|ty| (TYPE, ty))).chain(declared) {
+        let methods = methods_of(name).map(|method| (ACCESS_METHOD, method.oid()));
+        for (class, member) in classes.chain(types.map(|ty| (TYPE, ty))).chain(declared).chain(methods) {
             super::depend::depends(rows, (class, member, 0), (EXTENSION, id, 0), 'e');
         }
         if schema != system::PG_CATALOG_ID {
@@ -160,6 +164,10 @@ fn declared_members(rows: &mut Rows<'_>) {
             rows.push_whole(&row);
         }
     }
+}
+
+fn methods_of(extension: &str) -> impl Iterator<Item = IndexMethod> {
+    IndexMethod::ALL.into_iter().filter(move |method| method.extension() == Some(extension))
 }
 
 fn types_of(extension: &str) -> impl Iterator<Item = Type> {

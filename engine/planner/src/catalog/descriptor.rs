@@ -281,7 +281,7 @@ pub struct Index {
     /// The index of a PRIMARY KEY that does not hold the rows, because it is deferrable.
     pub primary_key: bool,
     pub method: IndexMethod,
-    /// The version of the terms or sort keys in its entries; 0 if they hold neither.
+    /// The version of the terms, sort keys or codes of vectors in its entries; 0 if they hold none.
     pub key_version: u32,
     /// In a partition, the index of the partitioned table that this one is a part of.
     pub parent: Option<IndexId>,
@@ -293,13 +293,15 @@ pub struct Index {
     pub options: StorageOptions,
     /// REPLICA IDENTITY USING INDEX has named it. The mark counts only while the table has that kind of identity.
     pub is_identity: bool,
+    /// The number of elements in each key of a vector index; 0 for other indexes.
+    pub dimensions: u32,
 }
 
 tagged! {
     struct Index {
         1 id, 2 name, 3 columns, 4 unique, 5 constraint, 6 ready, 7 nulls_equal,
         8 expressions, 9 predicate, 10 include, 11 deferral, 12 primary_key, 13 method, 40 key_version,
-        30 parent, 41 has_shapes, 42 exclusion, 43 options, 44 is_identity,
+        30 parent, 41 has_shapes, 42 exclusion, 43 options, 44 is_identity, 45 dimensions,
     }
 }
 

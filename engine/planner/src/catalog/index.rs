@@ -4,6 +4,7 @@ use super::codec::tagged;
 use super::{ColumnId, Index, IndexColumn, Stored, Table};
 use quorate_function::inverted::Class;
 use quorate_types::{Collation, collation};
+use quorate_vector::{Metric, Precision};
 
 /// When a constraint is checked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -35,7 +36,7 @@ impl Deferral {
     }
 }
 
-/// The method after USING. There are two kinds of indexes, ordered and inverted ones; the rest is kept to be shown.
+/// The method after USING. An index is ordered, inverted or a vector index; the rest is kept to be shown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum IndexMethod {
     #[default]
@@ -47,11 +48,35 @@ pub enum IndexMethod {
     Spgist,
     /// The method of the extension `bloom`.
     Bloom,
+    /// The two methods of the extension `vector`, which make the same index.
+    Hnsw,
+    Ivfflat,
 }
 
-tagged! { enum IndexMethod { 0 Btree, 1 Hash, 2 Brin, 3 Gin, 4 Gist, 5 Spgist, 6 Bloom } }
+tagged! { enum IndexMethod { 0 Btree, 1 Hash, 2 Brin, 3 Gin, 4 Gist, 5 Spgist, 6 Bloom, 7 Hnsw, 8 Ivfflat } }
 
 impl IndexMethod {
+    /// All methods, whether or not their extensions are installed.
+    pub const ALL: [IndexMethod; 9] = {
+        use IndexMethod::{Bloom, Brin, Btree, Gin, Gist, Hash, Hnsw, Ivfflat, Spgist};
+        [Btree, Hash, Brin, Gin, Gist, Spgist, Bloom, Hnsw, Ivfflat]
+    };
+
+    /// Whether a row has one entry, in the order of its keys.
+    pub fn is_ordered(self) -> bool {
+        matches!(self, IndexMethod::Btree | IndexMethod::Hash | IndexMethod::Brin)
+    }
+
+    /// Whether rows are grouped by the nearness of their vectors.
+    pub fn is_vector(self) -> bool {
+        matches!(self, IndexMethod::Hnsw | IndexMethod::Ivfflat)
+    }
+
+    /// The extension that brings it.
+    pub fn extension(self) -> Option<&'static str> {
+        (self == IndexMethod::Bloom).then_some("bloom").or(self.is_vector().then_some("vector"))
+    }
+
     /// Whether a row has an entry for each term of its keys, rather than one in all.
     pub fn is_inverted(self) -> bool {
         matches!(self, IndexMethod::Gin | IndexMethod::Gist | IndexMethod::Spgist | IndexMethod::Bloom)
@@ -67,6 +92,8 @@ impl IndexMethod {
             IndexMethod::Gist => "gist",
             IndexMethod::Spgist => "spgist",
             IndexMethod::Bloom => "bloom",
+            IndexMethod::Hnsw => "hnsw",
+            IndexMethod::Ivfflat => "ivfflat",
         }
     }
 
@@ -80,6 +107,8 @@ impl IndexMethod {
             IndexMethod::Gist => 783,
             IndexMethod::Spgist => 4_000,
             IndexMethod::Bloom => 13_999,
+            IndexMethod::Hnsw => 13_998,
+            IndexMethod::Ivfflat => 13_997,
         }
     }
 }
@@ -121,6 +150,31 @@ pub struct Grouping {
     pub equal: Vec<usize>,
     /// The key whose terms order a group.
     pub ordering: Option<usize>,
+}
+
+/// The vectors that a vector index holds, and the distance that it serves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct VectorKey {
+    pub precision: Precision,
+    /// The measure of the class's operator: `L2`, `NegativeInnerProduct` or `Cosine`.
+    pub metric: Metric,
+    pub dimensions: usize,
+    /// The number of rows above which a cell is split.
+    pub cell_size: usize,
+}
+
+impl VectorKey {
+    /// The name of the option that sets [`VectorKey::cell_size`].
+    pub const CELL_SIZE: &str = "cell_size";
+    /// Its least and its greatest value.
+    pub const CELL_SIZES: (i32, i32) = (8, 1_024);
+    const DEFAULT_CELL_SIZE: i32 = 256;
+}
+
+/// The value of an integer option. PostgreSQL rounds a fraction.
+pub(crate) fn integer_option(value: &str) -> Option<i32> {
+    let number: f64 = Some(value).filter(|value| value.len() < 32)?.parse().ok()?;
+    (number.abs() <= f64::from(i32::MAX)).then(|| number.round_ties_even() as i32)
 }
 
 /// A key of an index that is computed from the row.
@@ -185,7 +239,7 @@ impl Index {
         if !self.method.is_inverted() {
             return None;
         }
-        let class = |at: usize| self.columns[at].operator_class().map(|class| class.class);
+        let class = |at: usize| self.columns[at].terms();
         let (all, clash) = (0..self.columns.len(), |at: usize| self.exclusion.get(at).copied());
         let is_equal = |at: &usize| clash(*at).map_or(class(*at) == Some(Class::Plain), |it| it == Clash::Equal);
         let (equal, others): (Vec<usize>, Vec<usize>) = all.partition(is_equal);
@@ -197,9 +251,24 @@ impl Index {
         is_grouped.then(|| Grouping { equal, ordering: interval.or(others.first()).copied() })
     }
 
+    /// The only key of a vector index; `None` for other indexes.
+    pub fn vector_key(&self) -> Option<VectorKey> {
+        let key = self.columns.first().filter(|_| self.method.is_vector())?;
+        let (precision, metric) = key.operator_class()?.distance()?;
+        let (least, most) = VectorKey::CELL_SIZES;
+        let cell_size = self.option(VectorKey::CELL_SIZE).unwrap_or(VectorKey::DEFAULT_CELL_SIZE).clamp(least, most);
+        Some(VectorKey { precision, metric, dimensions: self.dimensions as usize, cell_size: cell_size as usize })
+    }
+
+    /// The value of an integer option, if it is set.
+    pub(crate) fn option(&self, name: &str) -> Option<i32> {
+        self.options.iter().find(|(known, _)| known == name).and_then(|(_, value)| integer_option(value))
+    }
+
     /// Whether nodes of cluster version 4 make the same entries and checks.
     pub fn is_of_version_4(&self) -> bool {
         self.exclusion.is_empty()
+            && !self.method.is_vector()
             && (self.include.is_empty() || !self.method.is_inverted())
             && self.columns.iter().filter_map(IndexColumn::operator_class).all(|it| it.is_of_version_4())
     }
@@ -220,6 +289,7 @@ impl Index {
         match self.key_version {
             0 => false,
             version if self.method.is_inverted() => version != quorate_function::inverted::VERSION,
+            version if self.method.is_vector() => version != quorate_vector::INDEX_VERSION,
             version => version != collation::KEY_VERSION || !collation::HAS_LOCALES,
         }
     }
@@ -276,8 +346,7 @@ impl Index {
 
     /// Whether it holds all rows, and its first keys are these columns in any order.
     pub fn begins_with(&self, columns: &[ColumnId]) -> bool {
-        let first =
-            self.columns.get(..columns.len()).filter(|_| self.predicate.is_none() && !self.method.is_inverted());
+        let first = self.columns.get(..columns.len()).filter(|_| self.predicate.is_none() && self.method.is_ordered());
         first.is_some_and(|first| first.iter().all(|key| columns.contains(&key.column)))
     }
 }
@@ -295,7 +364,7 @@ impl Table {
 
     /// The positions of the INCLUDE columns that the entries of an index hold: those whose values decode exactly.
     pub fn included_places(&self, index: &Index) -> Vec<usize> {
-        let held = index.include.iter().filter(|_| !index.method.is_inverted());
+        let held = index.include.iter().filter(|_| index.method.is_ordered());
         let places = held.filter_map(|column| self.place(*column));
         places.filter(|place| quorate_types::row::is_exact_in_key(&self.columns[*place].ty)).collect()
     }

@@ -69,7 +69,8 @@ pub use descriptor::{
     Table, TableId,
 };
 pub use extension::Extension;
-pub use index::{Clash, Deferral, Grouping, IndexMethod, KeyExpression};
+pub(crate) use index::integer_option;
+pub use index::{Clash, Deferral, Grouping, IndexMethod, KeyExpression, VectorKey};
 pub use kind::{Described, Descriptor, Kind, Name, NameKind, Shared};
 pub use links::Links;
 pub use missing::MissingValue;

@@ -1,4 +1,5 @@
-//! The operator classes of inverted indexes. A class says how the values of a key are taken apart into terms.
+//! The operator classes of inverted and vector indexes. A class says how the values of a key are taken apart into terms, or by
+//! which distance they are near.
 //!
 //! The position of a class in the lists decides its OID, which descriptors store, so new classes are appended.
 
@@ -6,7 +7,9 @@ use super::{IndexColumn, IndexMethod};
 use quorate_function::inverted::Class;
 use quorate_types::named::base::hstore::HSTORE;
 use quorate_types::named::base::ltree::LTREE;
+use quorate_types::named::base::vector::{self, HALFVEC, VECTOR};
 use quorate_types::{Type, oid};
+use quorate_vector::{Metric, Precision};
 use std::sync::LazyLock;
 
 const FIRST_OID: u32 = 13_910;
@@ -30,7 +33,13 @@ pub struct OperatorClass {
     pub input: u32,
     pub is_default: bool,
     pub extension: Option<&'static str>,
-    pub class: Class,
+    purpose: Purpose,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Purpose {
+    Terms(Class),
+    Distance(Precision, Metric),
 }
 
 /// The types of `btree_gin`.
@@ -75,23 +84,60 @@ static ALL: LazyLock<Vec<OperatorClass>> = LazyLock::new(|| {
     let scalars =
         names.iter().map(|(name, ty)| (name.as_str(), Gist, input(ty), true, Some("btree_gist"), Class::Plain));
     let earlier = special.into_iter().chain(plain).chain(later);
-    let rows = Vec::from_iter(earlier).into_iter().chain(scalars).zip(FIRST_OID..);
-    rows.map(|((name, method, input, is_default, extension, class), oid)| OperatorClass {
-        oid,
+    let rows = Vec::from_iter(earlier).into_iter().chain(scalars);
+    let inverted = rows.map(|(name, method, input, is_default, extension, class)| OperatorClass {
+        oid: 0,
         name: format!("{name}_ops"),
         method,
         input,
         is_default,
         extension,
-        class,
-    })
-    .collect()
+        purpose: Purpose::Terms(class),
+    });
+    inverted.chain(of_vectors()).zip(FIRST_OID..).map(|(class, oid)| OperatorClass { oid, ..class }).collect()
 });
+
+/// The classes of the extension `vector`, without their OIDs.
+fn of_vectors() -> Vec<OperatorClass> {
+    let mut classes = Vec::new();
+    for method in [IndexMethod::Hnsw, IndexMethod::Ivfflat] {
+        for (ty, precision) in [(&VECTOR, Precision::Single), (&HALFVEC, Precision::Half)] {
+            for (word, metric) in [("l2", Metric::L2), ("ip", Metric::NegativeInnerProduct), ("cosine", Metric::Cosine)]
+            {
+                classes.push(OperatorClass {
+                    oid: 0,
+                    name: format!("{}_{word}_ops", vector::name(precision)),
+                    method,
+                    input: ty.ty().oid(),
+                    is_default: (method, precision, metric) == (IndexMethod::Ivfflat, Precision::Single, Metric::L2),
+                    extension: Some("vector"),
+                    purpose: Purpose::Distance(precision, metric),
+                });
+            }
+        }
+    }
+    classes
+}
 
 impl OperatorClass {
     /// All classes, whether or not their extensions are installed.
     pub fn all() -> &'static [OperatorClass] {
         &ALL
+    }
+
+    /// The way in which a class of an inverted index takes values apart.
+    pub fn terms(&self) -> Option<Class> {
+        match self.purpose {
+            Purpose::Terms(class) => Some(class),
+            Purpose::Distance(..) => None,
+        }
+    }
+
+    pub(super) fn distance(&self) -> Option<(Precision, Metric)> {
+        match self.purpose {
+            Purpose::Distance(precision, metric) => Some((precision, metric)),
+            Purpose::Terms(_) => None,
+        }
     }
 
     pub(super) fn is_of_version_4(&self) -> bool {
@@ -105,16 +151,21 @@ impl OperatorClass {
             (ANY_ENUM, ty) => ty.labels().is_some(),
             (ANY_RANGE, ty) => ty.is_range(),
             (ANY_MULTIRANGE, ty) => ty.is_multirange(),
-            (INET, ty) if ty.oid() == CIDR => self.class == Class::Network || self.method == IndexMethod::Gist,
+            (INET, ty) if ty.oid() == CIDR => self.terms() == Some(Class::Network) || self.method == IndexMethod::Gist,
             (oid::TEXT, Type::Varchar(_)) => true,
-            (oid::TEXT, ty) if ty.is_citext() => self.class == Class::Trigram,
+            (oid::TEXT, ty) if ty.is_citext() => self.terms() == Some(Class::Trigram),
             (input, ty) => input == ty.oid(),
         }
     }
 }
 
 impl IndexColumn {
-    /// The class of a key of an inverted index.
+    /// The way in which a key of an inverted index is taken apart.
+    pub fn terms(&self) -> Option<Class> {
+        self.operator_class()?.terms()
+    }
+
+    /// The class of a key of an inverted or a vector index.
     pub fn operator_class(&self) -> Option<&'static OperatorClass> {
         ALL.get(self.class.checked_sub(FIRST_OID)? as usize)
     }

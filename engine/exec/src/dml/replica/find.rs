@@ -110,7 +110,7 @@ fn best_index(store: Store<'_>, places: &[usize]) -> (Option<usize>, bool) {
     let layout = store.layout;
     let is_usable = |index: &Option<usize>| {
         let descriptor = layout.descriptor(*index);
-        index.is_none() || descriptor.ready && descriptor.predicate.is_none() && !layout.index(*index).is_inverted()
+        index.is_none() || descriptor.ready && descriptor.predicate.is_none() && descriptor.method.is_ordered()
     };
     let rank = |index: Option<usize>| {
         let columns = &layout.index(index).columns;

@@ -45,7 +45,7 @@ impl Binder<'_> {
                 || in_catalog && values_of(table, [column]).any(|[known]| known.as_str() == Some(name.as_str()))
         };
         Ok(match kind {
-            "access method" => is_among("heap btree hash brin gin gist spgist bloom"),
+            "access method" => is_among("heap btree hash brin gin gist spgist bloom hnsw ivfflat"),
             "language" => is_among("c internal sql plpgsql"),
             "tablespace" => is_among("pg_default pg_global"),
             "rule" => name == "_RETURN",

@@ -18,7 +18,7 @@ impl Binder<'_> {
         let ast::ExcludeConstraint { name, index_method: using, elements, include, where_clause, characteristics } =
             key;
         let method = using.as_ref().map_or(Ok(IndexMethod::Btree), |name| self.method_named(&ident(name), span))?;
-        if matches!(method, IndexMethod::Gin | IndexMethod::Brin | IndexMethod::Bloom) {
+        if matches!(method, IndexMethod::Gin | IndexMethod::Brin | IndexMethod::Bloom) || method.is_vector() {
             return Err(self.at(lacking(method, "exclusion constraints"), span));
         }
         let mut index = NewIndex { constraint: true, ready: true, method, ..NewIndex::default() };
@@ -78,7 +78,7 @@ impl Binder<'_> {
 
 /// Whether PostgreSQL's operator class of a key has an operator.
 fn serves(method: IndexMethod, key: &IndexColumn, clash: Clash) -> bool {
-    match (key.operator_class().map(|class| class.class), clash) {
+    match (key.terms(), clash) {
         (None | Some(Class::Plain | Class::Trigram | Class::Path | Class::Range | Class::Network), Clash::Equal)
         | (Some(Class::Network), Clash::Unequal | Clash::Overlapping)
         | (Some(Class::Range), Clash::Overlapping | Clash::Adjacent) => true,

@@ -94,29 +94,22 @@ impl Binder<'_> {
     }
 
     pub(super) fn method_named(&self, name: &str, span: Span) -> Result<IndexMethod> {
-        use IndexMethod::{Bloom, Brin, Btree, Gin, Gist, Hash, Spgist};
         let error = Error::new(SqlState::UNDEFINED_OBJECT, format!("access method \"{name}\" does not exist"));
-        match [Btree, Hash, Brin, Gin, Gist, Spgist, Bloom].into_iter().find(|method| method.name() == name) {
-            Some(Bloom) if !self.has_extension(name) => {
-                Err(self.at(error.with_hint("It comes with CREATE EXTENSION bloom."), span))
-            }
-            None if matches!(name, "hnsw" | "ivfflat") && self.has_extension("vector") => {
-                let hint =
-                    "Leave the index out: ORDER BY a distance with LIMIT finds the exact nearest rows without one.";
-                Err(self.at(Error::unsupported(format!("access method \"{name}\" is not supported"), hint), span))
-            }
-            found => found.ok_or_else(|| self.at(error, span)),
+        let found = IndexMethod::ALL.into_iter().find(|method| method.name() == name);
+        match found.and_then(IndexMethod::extension).filter(|extension| !self.has_extension(extension)) {
+            Some(missing) => Err(self.at(error.with_hint(format!("It comes with CREATE EXTENSION {missing}.")), span)),
+            None => found.ok_or_else(|| self.at(error, span)),
         }
     }
 }
 
 /// Refuses an index that PostgreSQL could not restore from a dump, though it would work here.
 pub(super) fn refuse_beyond_method(index: &NewIndex) -> Result<()> {
-    use IndexMethod::{Gist, Hash, Spgist};
+    use IndexMethod::{Gist, Hash, Hnsw, Ivfflat, Spgist};
     let clauses = [
         (index.unique, "unique indexes"),
         (!index.include.is_empty() && !matches!(index.method, Gist | Spgist), "included columns"),
-        (index.columns.len() > 1 && matches!(index.method, Hash | Spgist), "multicolumn indexes"),
+        (index.columns.len() > 1 && matches!(index.method, Hash | Spgist | Hnsw | Ivfflat), "multicolumn indexes"),
     ];
     match clauses.into_iter().find(|(is_used, _)| *is_used && index.method != IndexMethod::Btree) {
         Some((_, clause)) => Err(lacking(index.method, clause)),

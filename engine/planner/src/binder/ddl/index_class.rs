@@ -1,5 +1,6 @@
-//! The operator classes of inverted indexes, the collations of ordered ones, and the version of the keys that these give.
+//! The operator classes of inverted and vector indexes, the collations of ordered ones, and the version of the keys that these give.
 
+use super::index_vector;
 use crate::binder::expr::collation::nondeterministic;
 use crate::binder::scope::{name_parts, name_span};
 use crate::binder::{BindContext, Binder};
@@ -28,8 +29,9 @@ pub fn fit_indexes(catalog: &CatalogView, table: &mut Table) -> Result<()> {
 }
 
 impl Binder<'_> {
-    /// The OID of the class of a key of an inverted index.
-    pub(super) fn inverted_class(&self, method: IndexMethod, name: Option<&str>, ty: &Type, span: Span) -> Result<u32> {
+    /// The OID of the class of a key of an inverted or a vector index.
+    pub(super) fn listed_class(&self, method: IndexMethod, name: Option<&str>, ty: &Type, span: Span) -> Result<u32> {
+        index_vector::refuse_lacking_class(method, name).map_err(|error| self.at(error, span))?;
         let of_method = OperatorClass::all().iter().filter(|class| class.method == method);
         let mut fitting =
             of_method.filter(|class| name.map_or(class.is_default && class.accepts(ty), |it| class.name == it));
@@ -80,7 +82,13 @@ impl Binder<'_> {
             let Some(value) = column.or_else(|| expressions.next()) else { continue };
             if let Some(class) = key.operator_class().filter(|class| !class.accepts(value.ty())) {
                 let name = (!class.is_default).then_some(class.name.as_str());
-                key.class = self.inverted_class(index.method, name, value.ty(), span)?;
+                key.class = self.listed_class(index.method, name, value.ty(), span)?;
+            }
+            if index.method.is_vector() {
+                // A domain hides the dimensions of its base from pgvector.
+                let declared = table.column(key.column).map_or(value.ty(), |column| &column.ty);
+                index.dimensions = index_vector::dimensions(index.method, declared)?;
+                continue;
             }
             let (own, is_inverted) = (self.equality_of_key(&value, span)?, index.method.is_inverted());
             if !key.collate || !value.ty().is_collatable() {
@@ -99,11 +107,13 @@ impl Binder<'_> {
             }
         }
         self.check_clashes(index, span)?;
+        index_vector::check_options(index)?;
         let compares = bound.keys.iter().chain(&bound.predicate).any(|it| it.any(&mut Expr::is_sort_key));
-        index.key_version = match index.method.is_inverted() {
-            true => quorate_function::inverted::VERSION,
-            false if compares || index.is_collated() => collation::KEY_VERSION,
-            false => 0,
+        index.key_version = match index.method {
+            method if method.is_inverted() => quorate_function::inverted::VERSION,
+            method if method.is_vector() => quorate_vector::INDEX_VERSION,
+            _ if compares || index.is_collated() => collation::KEY_VERSION,
+            _ => 0,
         };
         Ok(())
     }

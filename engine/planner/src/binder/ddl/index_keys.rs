@@ -148,7 +148,7 @@ impl Binder<'_> {
         let ast::IndexColumn { column: ast::OrderByExpr { expr, options, with_fill }, operator_class } = key;
         let (ast::OrderByOptions { sort, nulls_first }, span) = (options, expr.span());
         self.refuse(with_fill.is_some(), "WITH FILL", "Leave it out.", span)?;
-        if !method.is_inverted() && (!ty.is_orderable() || matches!(ty.base(), Type::Json | Type::Record)) {
+        if method.is_ordered() && (!ty.is_orderable() || matches!(ty.base(), Type::Json | Type::Record)) {
             let (ty, method) = (ty.sql_name(), method.name());
             let message = format!("data type {ty} has no default operator class for access method \"{method}\"");
             return self.fail(SqlState::UNDEFINED_OBJECT, message, span);
@@ -158,7 +158,7 @@ impl Binder<'_> {
             return Err(self.at(lacking(method, words), span));
         }
         let class = match operator_class.as_ref().map(name_parts).transpose()?.and_then(|mut parts| parts.pop()) {
-            name if method.is_inverted() => self.inverted_class(method, name.as_deref(), ty, span)?,
+            name if !method.is_ordered() => self.listed_class(method, name.as_deref(), ty, span)?,
             Some(name) => self.operator_class(&name, ty, span)?,
             None => 0,
         };
@@ -207,5 +207,7 @@ impl Binder<'_> {
 
 /// The error for a clause that PostgreSQL's index method lacks.
 pub(in crate::binder) fn lacking(method: IndexMethod, clause: &str) -> Error {
-    Error::unsupported(format!("access method \"{}\" does not support {clause}", method.name()), "Use btree.")
+    let hint =
+        if method.is_vector() { "A vector index has one key, and only finds the nearest rows." } else { "Use btree." };
+    Error::unsupported(format!("access method \"{}\" does not support {clause}", method.name()), hint)
 }

@@ -4,7 +4,7 @@
 //!   tables        create.rs, like.rs, temporary.rs, alter.rs, alter_type.rs, foresee.rs (the effect of an action)
 //!   columns       generated.rs, identity.rs
 //!   constraints   key.rs (PRIMARY KEY, UNIQUE), key_change.rs, constraint.rs (CHECK, foreign keys)
-//!   indexes       index.rs, index_keys.rs, index_class.rs (operator classes, collations, REINDEX)
+//!   indexes       index.rs, index_keys.rs, index_class.rs (operator classes, collations, REINDEX), index_vector.rs
 //!   other kinds   sequence.rs, user_type.rs, domain.rs, extension.rs, collation.rs
 //!   replication   publication.rs, publication_entry.rs, replica_identity.rs
 //!   any object    drop.rs (DROP and TRUNCATE), comment.rs
@@ -33,6 +33,7 @@ mod identity;
 mod index;
 pub(super) mod index_class;
 pub(super) mod index_keys;
+mod index_vector;
 pub(super) mod key;
 mod key_change;
 mod like;

@@ -3,6 +3,7 @@
 //! Invariant: an option is kept only if PostgreSQL takes it for the same object, so that a dump loads there. Earlier releases took
 //! any value, and any known name for any object; such an option is left out with a notice.
 
+use super::index_vector;
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_parts};
 use crate::catalog::{Index, IndexMethod, StorageOptions, Table};
@@ -78,7 +79,19 @@ impl Binder<'_> {
     }
 
     pub(super) fn index_options(&mut self, method: IndexMethod, given: &Options) -> Result<StorageOptions> {
-        self.with_options(Vec::new(), given, method.name())
+        self.with_index_options(Vec::new(), given, method)
+    }
+
+    fn with_index_options(
+        &mut self,
+        known: StorageOptions,
+        given: &Options,
+        method: IndexMethod,
+    ) -> Result<StorageOptions> {
+        match method.is_vector() {
+            true => index_vector::with_options(known, given, method),
+            false => self.with_options(known, given, method.name()),
+        }
     }
 
     /// The options that the statement gives the key whose text begins at `span`.
@@ -100,7 +113,7 @@ impl Binder<'_> {
         let mut options = index.map_or(&table.options, |index| &index.options).clone();
         match index {
             _ if resets => options.retain(|(known, _)| given.iter().all(|(name, _)| name != known)),
-            Some(index) => options = self.with_options(options, given, index.method.name())?,
+            Some(index) => options = self.with_index_options(options, given, index.method)?,
             None => options = self.table_options(options, given, table.partitioning.is_some())?,
         }
         Ok(AlterAction::SetOptions { index: index.map(|index| index.id), options })

@@ -62,6 +62,9 @@ mod tests {
         assert!(is_known(Index::default()));
         assert!(!is_known(Index { exclusion: vec![Clash::Equal], ..Index::default() }));
         assert!(!is_known(Index { method: IndexMethod::Gist, include: vec![ColumnId(1)], ..Index::default() }));
+        for method in IndexMethod::ALL.into_iter().filter(|method| method.is_vector()) {
+            assert!(!is_known(Index { method, ..Index::default() }));
+        }
         let template = Database { id: DatabaseId(5), name: "t".into(), locale: Default::default(), is_template: true };
         assert!(!Descriptor::Database(template).limit_to_version_4());
     }

@@ -109,7 +109,7 @@ fn keys(wish: &Wish<'_>) -> Vec<Key> {
             continue;
         };
         for (key, (column, place)) in index.columns.iter().zip(usable.places).enumerate() {
-            keys.extend(column.operator_class().map(|it| Key { index: index.id, key, class: it.class, place }));
+            keys.extend(column.terms().map(|class| Key { index: index.id, key, class, place }));
         }
     }
     keys
