@@ -195,18 +195,6 @@ w | count
 [5] | 98
 SELECT 2
 
-CREATE INDEX ON t USING hnsw (v vector_cosine_ops) WITH (m = 16)
-----
-ERROR 0A000: access method "hnsw" is not supported
-POSITION: 17
-HINT: Leave the index out: ORDER BY a distance with LIMIT finds the exact nearest rows without one.
-
-CREATE INDEX ON t USING ivfflat (v)
-----
-ERROR 0A000: access method "ivfflat" is not supported
-POSITION: 17
-HINT: Leave the index out: ORDER BY a distance with LIMIT finds the exact nearest rows without one.
-
 CREATE TABLE s (v sparsevec(3))
 ----
 ERROR 0A000: type sparsevec is not supported

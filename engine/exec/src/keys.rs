@@ -6,13 +6,15 @@
 //!                                                   └ unless unique and without NULL
 //! ```
 //! The value of an index entry repeats the encoded primary key, so that the row's key is found without decoding. The entries of
-//! inverted indexes are in `dml/inverted.rs`.
+//! inverted indexes are in `dml/inverted.rs`, the keys of vector indexes in `cells/`.
 //!
 //! The values of predicates and expressions are appended to the columns of a row, index by index
 //! (`TableLayout::compute`).
 //!
-//! Invariant: an index entry of a row is a function of the row, so that deleting it needs no search.
+//! Invariant: an index entry of a row is a function of the row, so that deleting it needs no search. Only the worker of a vector
+//! index keeps keys that are not.
 
+use crate::cells::Space;
 use crate::eval::Env;
 use quorate_function::inverted::{Class, term};
 use quorate_planner::catalog::{Clash, Grouping, Index, IndexColumn, Table};
@@ -91,6 +93,8 @@ pub struct IndexLayout {
     /// The operator class of each key column, if the index is inverted.
     pub classes: Vec<Class>,
     pub grouping: Option<Box<Grouping>>,
+    /// The stored form of a vector index.
+    pub space: Option<Box<Space>>,
     /// The operator of each key column, if the index is that of an exclusion constraint.
     pub exclusion: Vec<Clash>,
     /// Whether keys without NULL are unique.
@@ -118,8 +122,9 @@ impl IndexLayout {
         IndexLayout {
             prefix: TableKey::prefix(table.id.0, index.id.0),
             columns: key_columns(table, index, computed + usize::from(predicate.is_some())),
-            classes: index.columns.iter().filter_map(|key| Some(key.operator_class()?.class)).collect(),
+            classes: index.columns.iter().filter_map(IndexColumn::terms).collect(),
             grouping: index.grouping().map(Box::new),
+            space: Space::of(table.id, index).map(Box::new),
             exclusion: index.exclusion.clone(),
             unique: index.unique,
             nulls_equal: index.nulls_equal,
@@ -133,6 +138,11 @@ impl IndexLayout {
     /// Whether a row has an entry for each term of its keys.
     pub fn is_inverted(&self) -> bool {
         !self.classes.is_empty()
+    }
+
+    /// Whether a row has one entry, in the order of the keys.
+    pub fn is_ordered(&self) -> bool {
+        !self.is_inverted() && self.space.is_none()
     }
 
     /// The positions of the values that determine a row's entries, besides its primary key.
@@ -195,7 +205,7 @@ impl IndexLayout {
 
     /// Sets the pair to a row's entry in this ordered secondary index. Returns whether the row has an entry.
     pub fn set_entry(&self, (key, value): &mut (Vec<u8>, Vec<u8>), primary: &IndexLayout, row: &[Value]) -> bool {
-        if !self.holds(row) || self.is_inverted() {
+        if !self.holds(row) || !self.is_ordered() {
             return false;
         }
         value.clear();

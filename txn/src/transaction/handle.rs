@@ -308,6 +308,15 @@ impl Transaction {
         }
     }
 
+    /// Makes any version of a written key above the present S a conflict, also after S has moved. At SERIALIZABLE, a move passes
+    /// versions that leave the columns of a read as they were; at the other levels the base of the write sees to this.
+    pub fn must_stay_unwritten(&mut self, key: &[u8]) {
+        if self.notes_reads() {
+            self.bound_reads();
+            self.reads.add_point(key, &None);
+        }
+    }
+
     /// Shrinks the read set to its limits. This runs before a read rather than after: by then the keys of the previous
     /// read have been written, if they ever will be.
     pub(super) fn bound_reads(&mut self) {

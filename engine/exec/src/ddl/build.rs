@@ -167,8 +167,8 @@ async fn write_entries(
 ) -> Result<()> {
     let (layout, mut batch, mut pair) = (of_table.index(place), WriteBatch::default(), Default::default());
     for row in rows.iter() {
-        interrupt::turn(8).await?;
-        if layout.is_inverted() {
+        interrupt::turn(layout.steps(row)).await?;
+        if !layout.is_ordered() {
             of_table.each_entry(place, row, &mut |key, value| batch.push(key, Some(value)))?;
         } else if of_table.set_pair(&mut pair, place, row) {
             batch.push(&pair.0, Some(&pair.1));
@@ -176,6 +176,9 @@ async fn write_entries(
     }
     if batch.count() == 0 {
         return Ok(());
+    }
+    if let Some(space) = &layout.space {
+        writer.context.env.facts.state.notes.wrote(space, batch.count());
     }
     let duplicate = if writer.in_block {
         write_chunk(writer.context.txn, layout, rows, batch).await?

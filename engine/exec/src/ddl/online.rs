@@ -3,7 +3,7 @@
 //! ```text
 //!   1  the index exists but is not ready: writers maintain it, queries do not use it
 //!   2  backfill in batches, each in a separate transaction that fails if an indexed column changes meanwhile; the
-//!      batch is then made smaller, down to a single locked row
+//!      batch is then made smaller, down to a single locked row. The notes of a vector index are then filed into its cells
 //!   3  the index is ready
 //! ```
 //! A write planned without the index cannot commit after step 1, so the statement waits for such writes first (`lull`): with
@@ -132,6 +132,12 @@ async fn build(
     if let Err(Failed { error, row }) = fill(client, &facts.runtime, context.env, filler).await {
         unfinished.remove().await?;
         return Err(row.map_or(error, |row| not_unique(context.env, &layout, Some(0), &row)));
+    }
+    if let Some(space) = &layout.secondary[0].space
+        && let Err(error) = crate::cells::drain(client, &facts.state.notes.node, space).await
+    {
+        unfinished.remove().await?;
+        return Err(error);
     }
     Ok((unfinished, index))
 }
@@ -345,7 +351,7 @@ impl Filler<'_> {
             if self.index.set_entry(&mut pair, &self.layout.primary, row) {
                 entries.push(&pair.0, Some(&pair.1));
             } else {
-                interrupt::turn(64).await?;
+                interrupt::turn(self.index.steps(row).max(64)).await?;
                 self.layout.each_entry(Some(0), row, &mut |key, value| entries.push(key, Some(value)))?;
             }
         }

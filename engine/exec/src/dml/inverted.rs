@@ -19,13 +19,13 @@ use quorate_types::error::Result;
 use quorate_types::{Value, interrupt, row};
 
 impl TableLayout {
-    /// Visits key and value of each entry that a row has in an index of any kind.
+    /// Visits key and value of each entry that a row has in an index of any kind; for a vector index, the note of a build.
     pub fn each_entry(&self, index: Option<usize>, row: &[Value], visit: &mut dyn FnMut(&[u8], &[u8])) -> Result<()> {
         let (layout, mut pair) = (self.index(index), Default::default());
         if layout.is_inverted() {
             return each_pair(layout, &self.primary, row, visit);
         }
-        if self.set_pair(&mut pair, index, row) {
+        if layout.set_built_note(&mut pair, &self.primary, row) || self.set_pair(&mut pair, index, row) {
             visit(&pair.0, &pair.1);
         }
         Ok(())

@@ -12,7 +12,7 @@
 //!
 //! ```text
 //!   statements    insert.rs, conflict.rs, update.rs, delete.rs, merge.rs, parts.rs (WITH), changed_rows.rs, replica/ (subscriptions)
-//!   writing       writer.rs, partition.rs, store.rs, layout.rs, inverted.rs
+//!   writing       writer.rs, partition.rs, store.rs, layout.rs, inverted.rs, notes.rs (vector indexes)
 //!   constraints   unique.rs, deferrable_key.rs, exclusion.rs, foreign_key.rs, cascade.rs, check_option.rs, violation.rs (messages)
 //!   later work    events.rs, deferred.rs, trigger.rs
 //! ```
@@ -33,6 +33,7 @@ mod insert;
 pub(super) mod inverted;
 pub(super) mod layout;
 mod merge;
+mod notes;
 mod partition;
 mod parts;
 mod replica;

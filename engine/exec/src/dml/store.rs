@@ -108,7 +108,7 @@ impl Store<'_> {
             let key = layout.index(index).values(changes[change].row());
             return Err(violation::unique(context.env, &layout.table, layout.descriptor(index), &key));
         }
-        self.add_new(context.txn, changes).await?;
+        self.add_new(context, changes).await?;
         for index in 0..layout.secondary.len() {
             if !layout.secondary[index].exclusion.is_empty() {
                 boxed(|| exclusion::entries_written(context, *self, (index, changes), place)).await?;
@@ -203,14 +203,15 @@ impl Store<'_> {
     }
 
     /// Writes the new rows, and their missing index entries.
-    async fn add_new(&self, txn: &mut Transaction, changes: &[Change]) -> Result<()> {
+    async fn add_new(&self, context: &mut Context<'_>, changes: &[Change]) -> Result<()> {
         let layout = self.layout;
         let (mut writes, mut before, mut after) = (Writes::of(changes), Pair::default(), spare_pair());
         for index in layout.indexes() {
-            if let Some(place) = index.filter(|_| layout.index(index).is_inverted()) {
-                boxed(|| super::inverted::write(txn, layout, place, changes)).await?;
+            if let Some(place) = index.filter(|_| !layout.index(index).is_ordered()) {
+                boxed(|| self.write_unordered(context, place, changes)).await?;
                 continue;
             }
+            let txn = &mut *context.txn;
             for change in changes {
                 let Some(new) = change.after() else { continue };
                 interrupt::turn(8).await?;
@@ -227,6 +228,16 @@ impl Store<'_> {
             }
             writes.flush(txn).await?;
         }
+        Ok(())
+    }
+
+    /// Brings an inverted or a vector index up to date with the changes.
+    async fn write_unordered(&self, context: &mut Context<'_>, place: usize, changes: &[Change]) -> Result<()> {
+        let Some(space) = &self.layout.secondary[place].space else {
+            return super::inverted::write(context.txn, self.layout, place, changes).await;
+        };
+        let count = super::notes::write(context.txn, self.layout, (place, space), changes).await?;
+        context.env.facts.state.notes.wrote(space, count);
         Ok(())
     }
 }

@@ -107,6 +107,11 @@ async fn every_kind_of_object_comes_back() {
          ALTER TABLE shop.orders REPLICA IDENTITY USING INDEX orders_pkey",
     )
     .await;
+    old.run(
+        "CREATE EXTENSION vector; CREATE TABLE shop.colors (rgb vector(3)); CREATE INDEX ON shop.colors USING ivfflat (rgb);
+         INSERT INTO shop.colors VALUES ('[1,0,0]'), ('[0,0,1]'), (NULL)",
+    )
+    .await;
     if cfg!(feature = "icu") {
         old.run("CREATE INDEX ON shop.customers (name COLLATE \"en-x-icu\")").await;
     }
@@ -122,7 +127,7 @@ async fn every_kind_of_object_comes_back() {
 
     // The copy has new ids. After the original is dropped, a reference that was not renumbered would dangle.
     new.run(&format!("RESTORE DATABASE postgres FROM '{store}' AS copy")).await;
-    new.run("DROP SCHEMA shop CASCADE; DROP EXTENSION citext, hstore, pg_trgm").await;
+    new.run("DROP SCHEMA shop CASCADE; DROP EXTENSION citext, hstore, pg_trgm, vector").await;
     let after = new.catalog().await;
     let contents = |catalog: &CatalogView, name| objects_in(catalog, catalog.database_named(name).unwrap().id.0);
     assert_eq!(contents(&after, "copy"), contents(&before, "postgres"));
@@ -130,6 +135,8 @@ async fn every_kind_of_object_comes_back() {
     let mut copy = connect(new.node.gateway(), "copy").await.unwrap();
     let spans = answer(&mut copy, "SELECT *, (SELECT shop.span(7)) AS again FROM shop.spans").await;
     assert!(spans.contains("[2,5) | [7,8)"), "{spans}");
+    let checked = answer(&mut copy, "CHECK TABLE shop.colors").await;
+    assert!(checked.contains("| ok |") && !checked.contains("failed"), "{checked}");
     let published =
         "SELECT pg_get_expr(prqual, prrelid), pnnspid::regnamespace, pg_get_replica_identity_index('shop.orders')
         FROM pg_publication_rel, pg_publication_namespace";
