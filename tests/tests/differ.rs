@@ -111,7 +111,7 @@ async fn stories_go_as_in_postgresql() {
     let addresses = Addresses { postgres: std::env::var("DIFFER_POSTGRES").ok(), ..Addresses::default() };
     let servers = Servers::open(&addresses).await.unwrap();
     let (grammar, report) = Default::default();
-    let mut run = Run { servers: &servers, grammar, replays: 0, verbose: false, report };
+    let mut run = Run { servers: &servers, grammar, replays: 0, verbose: false, vectors: false, report };
     for seed in STORIES {
         run.seed(seed).await.unwrap();
     }

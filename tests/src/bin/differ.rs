@@ -85,6 +85,9 @@ struct Stories {
     /// Print each step.
     #[arg(long)]
     verbose: bool,
+    /// Give each of Quorate's tables a vector index, which must change no answer.
+    #[arg(long)]
+    vectors: bool,
 }
 
 fn seeds(text: &str) -> Result<Range<u64>, std::num::ParseIntError> {
@@ -165,8 +168,8 @@ async fn play(arguments: &Stories) -> Result<bool, String> {
     let grammar = arguments.rules.as_deref().map_or_else(|| Ok(Grammar::default()), Grammar::read);
     let grammar = grammar.map_err(|error| format!("--rules: {error}"))?;
     let servers = Servers::open(&arguments.addresses).await?;
-    let (replays, verbose) = (arguments.replays, arguments.verbose);
-    let mut run = Run { servers: &servers, grammar, replays, verbose, report: Default::default() };
+    let (replays, verbose, vectors) = (arguments.replays, arguments.verbose, arguments.vectors);
+    let mut run = Run { servers: &servers, grammar, replays, verbose, vectors, report: Default::default() };
     let played = if arguments.script.is_empty() {
         play_seeds(&mut run, arguments).await
     } else {

@@ -77,6 +77,7 @@ impl Player<'_> {
             Check::Undo => self.undo(argument).await,
             Check::Undrop => self.undrop(argument).await.and(Err(Stop::Finished)),
             Check::Reorder => self.reorder(argument).await,
+            Check::Vectors => self.vectors(argument).await,
         }
     }
 
@@ -128,7 +129,12 @@ impl Player<'_> {
         Ok(Some(answer))
     }
 
-    async fn consistency(&mut self, subject: &'static str, quorate: &Connection, condition: &str) -> Result<(), Stop> {
+    pub(super) async fn consistency(
+        &mut self,
+        subject: &'static str,
+        quorate: &Connection,
+        condition: &str,
+    ) -> Result<(), Stop> {
         let mut failures = Vec::new();
         for Relation { name, .. } in self.relations(&format!("{condition} AND relispopulated")).await? {
             if let Some(answer) = self.must(subject, quorate, &format!("CHECK TABLE {name}")).await? {

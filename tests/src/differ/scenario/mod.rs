@@ -8,7 +8,7 @@
 //!   connection  a session and its replies          dump, feed the other two checks
 //!   explained   acceptable differences             coverage   each kind of statement succeeds, or is excused
 //!   databases   their names, and their removal     difference two answers, as they are shown
-//!   run         seeds, shrinking, and the report
+//!   run         seeds, shrinking, and the report        vectors    vector indexes on Quorate's side alone
 //! ```
 //! The author has no model of the database: after each change of the schema it asks PostgreSQL's catalog what exists.
 //! So a step uses the objects of the steps before it, whatever failed, was rolled back or went with a CASCADE.
@@ -40,3 +40,4 @@ mod player;
 pub mod run;
 pub mod servers;
 pub mod step;
+mod vectors;

@@ -9,6 +9,7 @@ use super::grammar::Grammar;
 use super::player::{Player, Record, Stop};
 use super::servers::Servers;
 use super::step::{Check, Step, begins, is_open_after};
+use super::vectors;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -28,6 +29,8 @@ pub struct Run<'a> {
     pub replays: usize,
     /// Whether each step is printed.
     pub verbose: bool,
+    /// Whether Quorate's tables get vector indexes.
+    pub vectors: bool,
     pub report: Report,
 }
 
@@ -82,6 +85,9 @@ impl Run<'_> {
 
     async fn write(&self, author: &mut Author, player: &mut Player<'_>, steps: &mut Vec<Step>) -> Result<(), Stop> {
         while let Some(step) = author.step() {
+            if let Step::Check(check, _) = &step {
+                self.index_vectors(player, steps, if *check == Check::Dump { vectors::REMOVED } else { "" }).await?;
+            }
             steps.push(step.clone());
             let before = player.record.succeeded.len();
             let played = player.play(&step).await;
@@ -103,8 +109,21 @@ impl Run<'_> {
                 steps.push(Step::rows());
                 player.play(&Step::rows()).await?;
             }
+            if begins(sql, &["CREATE TABLE", "ALTER TABLE", "TRUNCATE"]) {
+                self.index_vectors(player, steps, "").await?;
+            }
         }
         Ok(())
+    }
+
+    /// Plays a step that the author knows nothing of, so that a seed has the same story with vector indexes as without.
+    async fn index_vectors(&self, player: &mut Player<'_>, steps: &mut Vec<Step>, argument: &str) -> Result<(), Stop> {
+        if !self.vectors {
+            return Ok(());
+        }
+        let step = Step::Check(Check::Vectors, argument.to_owned());
+        steps.push(step.clone());
+        player.play(&step).await
     }
 
     async fn play(
@@ -154,8 +173,8 @@ impl Run<'_> {
         // Replays need only the check that has failed. Without the others, a story that differs only now and then may
         // pass.
         let last = outcome.steps.len() - 1;
-        let needed =
-            outcome.steps.iter().enumerate().filter(|(at, step)| *at == last || !matches!(step, Step::Check(..)));
+        let only_compares = |step: &Step| matches!(step, Step::Check(check, _) if *check != Check::Vectors);
+        let needed = outcome.steps.iter().enumerate().filter(|(at, step)| *at == last || !only_compares(step));
         let steps: Vec<Step> = needed.map(|(_, step)| step.clone()).collect();
         let found = match self.differs(&steps, &outline).await? {
             Some(again) => match self.second_opinion(&again).await? {

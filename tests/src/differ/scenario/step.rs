@@ -31,9 +31,11 @@ pub enum Check {
     Undrop,
     /// Compares nothing: PostgreSQL stores its rows anew, in the order of the argument.
     Reorder,
+    /// Quorate's tables get vector indexes, which must agree with their rows; or they lose them.
+    Vectors,
 }
 
-const CHECKS: [(&str, Check); 9] = [
+const CHECKS: [(&str, Check); 10] = [
     ("rows", Check::Rows),
     ("views", Check::Views),
     ("consistency", Check::Consistency),
@@ -43,6 +45,7 @@ const CHECKS: [(&str, Check); 9] = [
     ("undo", Check::Undo),
     ("undrop", Check::Undrop),
     ("reorder", Check::Reorder),
+    ("vectors", Check::Vectors),
 ];
 
 /// One step of a story.
