@@ -16,8 +16,11 @@ use std::time::Duration;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
+/// The number of workloads that the fixed seeds play in turn. Later ones have their own tests, so that each seed keeps its run.
+const IN_TURN: usize = 27;
+
 fn plan(seed: u64, kinds: &[Kind]) -> Plan {
-    let at = usize::try_from(seed).unwrap() % workload::NAMES.len();
+    let at = usize::try_from(seed).unwrap() % IN_TURN;
     Plan::of(seed, workload::NAMES[at], 5, 200, kinds)
 }
 
@@ -72,6 +75,11 @@ fn nothing_is_violated_with_further_seeds_second_half() {
 }
 
 #[test]
+fn vector_indexes_agree_with_their_rows() {
+    check(&Plan::of(1, "vectors", 5, 120, &Kind::ALL));
+}
+
+#[test]
 fn ranges_merge_while_they_are_used() {
     let kinds = [&Kind::ALL[..], &[Kind::MergeStorm]].concat();
     let merged = |(seed, workload)| check(&Plan::of(seed, workload, 5, 300, &kinds)).merges;
@@ -90,10 +98,7 @@ fn nothing_is_violated_between_distant_nodes() {
 /// Nodes die for good, others take their places, and what they held is gone when they come back after all.
 #[test]
 fn nodes_and_replicas_come_and_go() {
-    let injected = (0..30).flat_map(|seed| {
-        let at = usize::try_from(seed).unwrap() % workload::NAMES.len();
-        check(&Plan::of(seed, workload::NAMES[at], 5, 200, &Kind::LASTING)).faults.into_keys()
-    });
+    let injected = (0..30).flat_map(|seed| check(&plan(seed, &Kind::LASTING)).faults.into_keys());
     let injected: Vec<&str> = injected.collect();
     assert!(Kind::TOPOLOGY.iter().all(|kind| injected.contains(&kind.name())), "{injected:?}");
 }

@@ -27,6 +27,7 @@
 //!   search       inverted indexes that come and go    a search shows what a scan shows, and enters the read set
 //!   bookings     rooms under exclusion constraints    none is booked twice
 //!   subscription one database follows another        whole transactions, each once; equal in the end
+//!   vectors      vector indexes over moving points    a search of all cells shows what a scan shows; none is short
 //! ```
 //! A workload talks SQL to a [`Target`], simulated or real. Everything that the check needs it keeps itself.
 
@@ -56,6 +57,7 @@ mod subscription;
 mod tpcc;
 mod triggers;
 mod unique;
+mod vectors;
 mod wide;
 
 pub use clients::{Client, Clients, Outcome, PROTOCOLS};
@@ -64,7 +66,7 @@ use quorate_bench::target::{Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 27] = [
+pub const NAMES: [&str; 28] = [
     "bank",
     "list-append",
     "register",
@@ -92,6 +94,7 @@ pub const NAMES: [&str; 27] = [
     "triggers",
     "bookings",
     "subscription",
+    "vectors",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -152,6 +155,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "triggers" => Arc::new(triggers::Triggers::default()),
         "bookings" => Arc::new(bookings::Bookings::default()),
         "subscription" => Arc::new(subscription::Subscription::default()),
+        "vectors" => Arc::new(vectors::Vectors::default()),
         "tpcc" => Arc::new(tpcc::Tpcc),
         _ => Arc::new(bank::Bank::default()),
     }

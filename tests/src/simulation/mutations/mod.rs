@@ -19,6 +19,7 @@ mod ranges;
 mod reads;
 mod sleep;
 mod sql;
+mod vectors;
 
 pub use pin::Pin;
 
@@ -37,6 +38,7 @@ const AREAS: &[&[Mutation]] = &[
     reads::BUGS,
     sleep::BUGS,
     sql::BUGS,
+    vectors::BUGS,
 ];
 
 /// A bug, and what finds it.
