@@ -39,6 +39,8 @@ const USUAL_EFFORT: f64 = 24.0;
 const KEY_PRICE: u64 = 10;
 /// Rows that a search may read, however small its index.
 const LEAST_ALLOWANCE: u64 = 512;
+/// Rows that are read at once at least, if so many may matter. A request costs about as much as they do.
+const LEAST_READ: usize = 8;
 /// Cells that are opened before their memory is charged.
 const CELLS_AT_ONCE: usize = 256;
 /// Each pass of the exact scan looks for this many times the rows of the one before.
@@ -342,7 +344,7 @@ impl Search {
             _ if self.read == 0 => 2 * wanted,
             missing => ((missing as f64 / share) as usize).min(2 * self.read).max(wanted),
         };
-        rows.min(BATCH)
+        rows.clamp(LEAST_READ, BATCH)
     }
 
     /// How many of the best rows were read in a round.
