@@ -26,6 +26,9 @@ impl Worker<'_> {
         let (total, done) = (self.members.len(), self.members.len() - waiting.len());
         for (at, (member, table)) in waiting.into_iter().enumerate() {
             self.job.stage(done + at, total, "tables");
+            if at > 0 && table.is_partitioned {
+                source.pin(&[table]).await?;
+            }
             let context = format!("first copy of table \"{}.{}\" at {snapshot}", table.schema, table.name);
             let copied = self.copy_table(&mut source, table, member, snapshot).await;
             let member = copied.map_err(|error| error.with_context(context))?;

@@ -63,7 +63,7 @@ pub(super) struct Published {
     pub id: u32,
     pub schema: String,
     pub name: String,
-    is_partitioned: bool,
+    pub is_partitioned: bool,
     /// The columns and the row filter, for each publication.
     parts: BTreeMap<String, (Vec<String>, Option<String>)>,
 }
@@ -71,7 +71,11 @@ pub(super) struct Published {
 impl Published {
     /// The table in a FROM clause, without the tables that inherit from it.
     pub(super) fn relation(&self) -> String {
-        format!("{}{}.{}", if self.is_partitioned { "" } else { "ONLY " }, name(&self.schema), name(&self.name))
+        format!("{}{}", if self.is_partitioned { "" } else { "ONLY " }, self.qualified())
+    }
+
+    fn qualified(&self) -> String {
+        format!("{}.{}", name(&self.schema), name(&self.name))
     }
 
     /// The published columns, as a list in SQL.
@@ -179,27 +183,40 @@ impl Source {
         parsed(self.query(&sql).await.map_err(waits)?.first().ok_or_else(odd_answer)?, 1)
     }
 
-    /// Makes sure that the snapshot has the rows of these tables. One that PostgreSQL truncates or rewrites looks empty to an older
-    /// snapshot. Reading it keeps those statements out from now on; one that came before asks for a new snapshot.
+    /// Makes sure that reading these tables gives their rows in the snapshot. PostgreSQL finds a table and its partitions in its
+    /// newest catalog, and shows one that was truncated or rewritten as empty to an older snapshot. Reading a table keeps such
+    /// statements out from now on, except ATTACH PARTITION; one that came before asks for a new snapshot.
     pub(super) async fn pin(&mut self, tables: &[&Published]) -> Result<()> {
+        let changed = |what: &str| {
+            Error::new(SqlState::SERIALIZATION_FAILURE, format!("{what} has changed as its first copy began"))
+        };
         let locks: String = tables.iter().map(|table| format!("SELECT FROM {} LIMIT 0;", table.relation())).collect();
-        // Quorate has no such files, and its snapshots keep their rows.
+        // Quorate has no such files, and its snapshots keep their catalog.
         let has_files = "SELECT 1 WHERE pg_catalog.to_regproc('pg_catalog.pg_relation_filenode') IS NOT NULL";
-        if self.query(&(locks + has_files)).await?.is_empty() {
-            return Ok(());
+        match self.query(&(locks + has_files)).await {
+            Ok(rows) if rows.is_empty() => return Ok(()),
+            Err(error) if error.is(SqlState::UNDEFINED_TABLE) || error.is(SqlState::INVALID_SCHEMA_NAME) => {
+                return Err(changed("the name of a table").with_detail(error.message().to_owned()));
+            }
+            locked => drop(locked?),
         }
-        // The column is that of the snapshot, while the function knows the newest file.
+        let row = |table: &&Published| format!("({}::oid, {})", table.id, quoted(&table.qualified()));
+        // The catalog's tables are those of the snapshot, while its functions know the newest state.
         let sql = format!(
-            "SELECT c.relname FROM pg_catalog.unnest('{{{}}}'::pg_catalog.oid[]) t (id) \
-             LEFT JOIN LATERAL pg_catalog.pg_partition_tree(t.id) p ON true \
-             JOIN pg_catalog.pg_class c ON c.oid = coalesce(p.relid::pg_catalog.oid, t.id) \
-             WHERE c.relkind = 'r' AND c.relfilenode IS DISTINCT FROM pg_catalog.pg_relation_filenode(c.oid) LIMIT 1",
-            tables.iter().map(|table| table.id.to_string()).collect::<Vec<_>>().join(",")
+            "WITH t (id, name) AS (VALUES {}), \
+             tree AS (SELECT name, relid::oid AS id, level FROM t, pg_partition_tree(t.id)), \
+             newest AS (SELECT name, id FROM tree WHERE level > 0), \
+             seen AS (SELECT name, inhrelid AS id FROM tree JOIN pg_inherits ON inhparent = id AND NOT inhdetachpending) \
+             SELECT name FROM t WHERE to_regclass(name)::oid IS DISTINCT FROM id \
+             UNION ALL SELECT name FROM newest FULL JOIN seen USING (name, id) WHERE newest.id IS NULL OR seen.id IS NULL \
+             UNION ALL SELECT name FROM (SELECT name, id FROM t UNION ALL TABLE newest) stored JOIN pg_class c ON c.oid = id \
+             WHERE relkind = 'r' AND relfilenode IS DISTINCT FROM pg_relation_filenode(id) LIMIT 1",
+            tables.iter().map(row).collect::<Vec<_>>().join(", ")
         );
-        let changed = self.query(&sql).await?;
-        let Some(row) = changed.first() else { return Ok(()) };
-        let message = format!("table \"{}\" was truncated or rewritten as its first copy began", field(row, 0)?);
-        Err(Error::new(SqlState::SERIALIZATION_FAILURE, message))
+        match self.query(&sql).await?.first() {
+            Some(row) => Err(changed(&format!("table {}", field(row, 0)?))),
+            None => Ok(()),
+        }
     }
 
     /// Drops a slot once its reader has gone. Returns whether it existed.

@@ -70,17 +70,45 @@ move() { # DATABASE PORT PROGRAMS
 move from15 "$postgres_port" "$pg"
 move from18 "$newer_port" "$newer"
 
-# A table that is rewritten between the snapshot of a first copy and its lock looks empty, and no change in the stream says so.
-old=postgres://root@127.0.0.1:$postgres_port/rewritten new=postgres://root@127.0.0.1:$quorate_port/rewritten
-for url in "$old" "$new"; do
-  sql "${url%/*}/postgres" -c 'CREATE DATABASE rewritten'
-  sql "$url" -c 'CREATE TABLE t (id int PRIMARY KEY, n int)'
-done
-sql "$old" -c 'INSERT INTO t SELECT i, i FROM generate_series(1, 100) i' -c 'CREATE PUBLICATION t FOR TABLE t'
-until [ -e "$work/stop" ]; do echo 'ALTER TABLE t ALTER n TYPE int USING n + 0;'; sleep 0.005; done | sql "$old" &
-writer=$!
-sql "$new" -c "CREATE SUBSCRIPTION t CONNECTION '$old' PUBLICATION t" 2>/dev/null
-sleep 2
-touch "$work/stop" && wait "$writer"
-await 'the first copy' holds "$new" 'SELECT tables_copied = 1 FROM quorate.subscriptions'
-database=rewritten same 'a first copy beside rewrites'
+# PostgreSQL reads a table by its newest name, partitions and file, also at an older snapshot, and no change in the stream says so.
+# A new slot waits for two generations of open transactions. So one of the third commits between a first copy's snapshot and its lock.
+is_open() { holds "$old" "SELECT count(backend_xid) = 1 FROM pg_stat_activity WHERE application_name = '$1' AND state LIKE 'idle%'"; }
+is_awaited() { holds "$old" "SELECT count(*) > 0 FROM pg_stat_activity w, pg_stat_activity h WHERE h.application_name = '$1' AND h.pid = ANY (pg_blocking_pids(w.pid))"; }
+open() { # NAME SQL: a transaction that lasts as long as the file of its name
+  touch "$work/$1"
+  { echo "BEGIN; $2;" && while [ -e "$work/$1" ]; do sleep 0.05; done && echo 'COMMIT;'; } | PGAPPNAME=$1 sql "$old" >/dev/null &
+  await "transaction $1" is_open "$1"
+}
+end_when_awaited() { await "a wait for transaction $1" is_awaited "$1" && rm "$work/$1"; }
+
+beside_first_copy() { # DATABASE SQL
+  old=postgres://root@127.0.0.1:$postgres_port/$1 new=postgres://root@127.0.0.1:$quorate_port/$1
+  for url in "$old" "$new"; do sql "${url%/*}/postgres" -c "CREATE DATABASE $1"; done
+  sql "$new" -c 'CREATE TABLE t (id int PRIMARY KEY, n int)'
+  sql "$old" -c 'CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY RANGE (id); CREATE TABLE u (LIKE t INCLUDING ALL);
+    CREATE TABLE low PARTITION OF t FOR VALUES FROM (0) TO (5); CREATE TABLE high PARTITION OF t FOR VALUES FROM (5) TO (10);
+    INSERT INTO t VALUES (1, 1), (6, 6); INSERT INTO u VALUES (11, 11), (12, 12);
+    CREATE PUBLICATION t FOR TABLE t WITH (publish_via_partition_root)'
+  local rows='SELECT array_agg((id, n) ORDER BY id) FROM' name
+  sql "$new" -c "CREATE SUBSCRIPTION t CONNECTION '$old' PUBLICATION t WITH (enabled = false)" 2>/dev/null
+  open first 'SELECT pg_current_xact_id()'
+  sql "$new" -c 'ALTER SUBSCRIPTION t ENABLE'
+  await 'the slot of the copy' is_awaited first
+  open second 'SELECT pg_current_xact_id()'
+  end_when_awaited first
+  await 'the slot of the copy' is_awaited second
+  open third "LOCK t; $2"
+  end_when_awaited second
+  end_when_awaited third
+  await 'the first copy' holds "$new" "SELECT state = 'streaming' FROM quorate.subscriptions WHERE database_name = '$1'"
+  name=$(sql "$old" -c 'SELECT tablename FROM pg_publication_tables')
+  diff <(sql "$old" -c "$rows $name") <(sql "$new" -c "$rows t")
+  sql "$new" -c 'DROP SUBSCRIPTION t' 2>/dev/null
+  echo "migrate: a table that is $1 as its first copy begins is the same"
+}
+
+beside_first_copy rewritten 'ALTER TABLE t ALTER n TYPE int USING n + 1'
+beside_first_copy renamed 'ALTER TABLE t RENAME TO v'
+beside_first_copy swapped 'ALTER TABLE t RENAME TO v; ALTER TABLE u RENAME TO t'
+beside_first_copy extended 'DELETE FROM u WHERE id = 12; ALTER TABLE t ATTACH PARTITION u FOR VALUES FROM (10) TO (20)'
+beside_first_copy reduced 'INSERT INTO t VALUES (7, 7); ALTER TABLE t DETACH PARTITION high'
