@@ -3,7 +3,7 @@
 use super::build::{self, Rows};
 use super::closing::is_constant;
 use super::writer::Writer;
-use super::{constraint, create, definition, drop, object, owner};
+use super::{constraint, create, definition, drop, object, owner, publication};
 use crate::Row;
 use crate::dml::{TableLayout, check_children, check_parents};
 use crate::eval::Context;
@@ -332,6 +332,7 @@ pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, index: &N
     }
     let mut table = before.as_ref().clone();
     table.primary = create::new_index(writer, index).await?;
+    publication::refuse_rewrite(writer, &before).await?;
     build::renew_index_ids(writer, &mut table).await?;
     let hidden = table.columns.iter().position(|column| column.hidden);
     if let Some(hidden) = hidden {
@@ -360,6 +361,7 @@ pub async fn drop_primary_key(writer: &mut Writer<'_, '_>, id: TableId) -> Resul
     let before = writer.table(id)?;
     let mut table = before.as_ref().clone();
     table.primary = create::add_rowid(writer, &mut table).await?;
+    publication::refuse_rewrite(writer, &before).await?;
     build::renew_index_ids(writer, &mut table).await?;
     build::rebuild(writer, &before, &table, |env, mut row| {
         row.push(Value::Int8(env.facts.sequences.rowid(&env.facts.runtime)));
@@ -416,6 +418,7 @@ async fn convert_rows(
     let place = |(column, value)| before.place(column).map(|place| (place, value));
     let values = convert.values.iter().filter_map(|(id, value)| place((*id, value)));
     let (generated, given): (Vec<(usize, &Expr)>, Vec<_>) = values.partition(|(at, _)| table.columns[*at].generated);
+    publication::refuse_rewrite(writer, &before).await?;
     build::renew_index_ids(writer, &mut table).await?;
     let (old, new) = (TableLayout::new(before.clone()), TableLayout::new(Arc::new(table.clone())));
     let mut rows = Rows::new(writer, &old);

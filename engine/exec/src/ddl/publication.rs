@@ -2,11 +2,13 @@
 
 use super::definition;
 use super::writer::Writer;
+use crate::catalog::store;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::publication::Publication;
+use quorate_planner::catalog::publication::{Operation, Publication};
 use quorate_planner::catalog::{Actor, Descriptor, Object, RoleId, Table};
 use quorate_planner::plan::needs::denied_object;
 use quorate_types::error::{Error, Result, SqlState};
+use std::sync::Arc;
 
 /// CREATE PUBLICATION, or ALTER PUBLICATION of one that has an id.
 pub async fn put(writer: &mut Writer<'_, '_>, publication: &Publication) -> Result<()> {
@@ -51,4 +53,25 @@ pub fn refuse_listed(writer: &Writer<'_, '_>, table: &Table) -> Result<()> {
     let message = format!("cannot change table \"{}\" to unlogged because it is part of a publication", table.name);
     Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
         .with_detail("Unlogged relations cannot be replicated."))
+}
+
+/// Fails for the rewrite of a table that this transaction has undropped, if a publication would send the new rows but no
+/// Truncate. Its consumers have kept the old rows, and the stream has no other way to remove them.
+pub async fn refuse_rewrite(writer: &mut Writer<'_, '_>, table: &Arc<Table>) -> Result<()> {
+    let view = writer.view.clone();
+    let only_adds = |publication: &&Arc<Publication>| {
+        let has = |operation| publication.operations.contains(&operation);
+        has(Operation::Insert) && !has(Operation::Truncate) && publication.source(&view, table).is_some()
+    };
+    let found = table.provenance.undropped.and_then(|_| view.publications(writer.database()).find(only_adds));
+    let Some(publication) = found else { return Ok(()) };
+    let (client, id) = (writer.context.client, writer.context.txn.read_id());
+    let mut committed = client.begin_as_of(id).await?;
+    if committed.get(&store::descriptor_key(table.id.0), None).await?.is_some() {
+        return Ok(());
+    }
+    let message = format!("cannot rewrite table \"{}\" in the transaction that has undropped it", table.name);
+    let detail =
+        format!("Publication \"{}\" lacks truncate, so its subscribers would get each row twice.", publication.name);
+    Err(Error::unsupported(message, "Commit the UNDROP first.").with_detail(detail))
 }

@@ -161,6 +161,19 @@ async fn a_rewrite_is_no_truncation_and_an_undrop_adds_no_rows() {
 }
 
 #[tokio::test]
+async fn a_rewrite_that_would_double_undropped_rows_is_refused() {
+    let schema = "CREATE TABLE t (n int); CREATE PUBLICATION p FOR ALL TABLES WITH (publish = 'insert, delete')";
+    let (server, client) = publishing(schema).await;
+    let rewrite = "ALTER TABLE t ALTER n TYPE int USING n + 1";
+    client.batch_execute("DROP TABLE t").await.unwrap();
+    let refused = client.batch_execute(&format!("UNDROP TABLE t; {rewrite}")).await.unwrap_err();
+    assert_eq!(refused.code().map(|state| state.code()), Some("0A000"));
+    client.batch_execute("UNDROP TABLE t").await.unwrap();
+    client.batch_execute(rewrite).await.unwrap();
+    server.stop().await;
+}
+
+#[tokio::test]
 async fn rows_that_an_undropping_transaction_removes_do_not_stay() {
     let schema = "CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY LIST (id);
         CREATE TABLE one PARTITION OF t FOR VALUES IN (1); CREATE TABLE two PARTITION OF t FOR VALUES IN (2);
