@@ -74,6 +74,8 @@ fn a_recovery_that_may_lose_commits_gives_cursors_up_and_begins_new_backups() {
     for warning in ["cursor \"search\" has lost", "slot \"out\" has lost", "subscription \"feed\" has stopped"] {
         assert!(status.contains(warning), "{status}");
     }
+    // `quorate migrate` knows such a subscription by these words, and does not enable it.
+    assert!(sql(&directories[0], "SELECT error FROM quorate.subscriptions").starts_with("the cluster was recovered"));
     let read = run(["changes", directories[0].to_str().unwrap(), "--cursor", "search", "--once"]);
     assert!(read.code != 0 && read.err.contains("no longer kept"), "{read:?}");
     assert!(typed(root.path(), "backup n1 saved").err.contains("Full backup"));

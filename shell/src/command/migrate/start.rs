@@ -200,6 +200,10 @@ async fn subscribe(
             );
             target.run(&sql).await.map_err(of_nodes)?;
         }
+        // Its slot may go on without an error, although rows are missing.
+        Some(subscription) if subscription.error.starts_with("the cluster was recovered") => {
+            return Err(Stop::failed("the target was recovered, and may have lost rows that had moved", ABANDON));
+        }
         Some(subscription) => {
             if !matches!(subscription.state.as_str(), "copying" | "streaming") {
                 // The password may be new. An address from an earlier --source-for-nodes stays.
