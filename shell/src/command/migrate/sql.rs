@@ -60,11 +60,14 @@ pub(super) fn columns() -> String {
     columns_where("true")
 }
 
-/// Like [`columns`], for those of pgvector's types, of domains over them, and of arrays of either.
+/// Like [`columns`], for those of pgvector's types, and of the arrays, domains and composite types that hold them.
 pub(super) fn vector_columns() -> String {
     columns_where(
-        "a.atttypid IN (SELECT unnest(ARRAY[t.oid, t.typarray]) FROM pg_type t, pg_proc p \
-         WHERE p.oid = t.typoutput AND p.proname IN ('vector_out', 'halfvec_out'))",
+        "a.atttypid IN (WITH RECURSIVE holder (id) AS (\
+         SELECT t.oid FROM pg_type t, pg_proc p WHERE p.oid = t.typoutput AND p.proname IN ('vector_out', 'halfvec_out') \
+         UNION SELECT whole FROM holder JOIN (SELECT oid, unnest(ARRAY[typelem, typbasetype]) FROM pg_type \
+         UNION ALL SELECT t.oid, f.atttypid FROM pg_type t JOIN pg_attribute f ON f.attrelid = t.typrelid\
+         ) parts (whole, part) ON part = id) TABLE holder)",
     )
 }
 
